@@ -1,6 +1,6 @@
 /** Verifies that the AWS credentials belong to the environment's account before a command uses them. */
 
-import { bounded, using } from '../app/cli/aws.ts';
+import { timeoutOptions, withClient } from '../app/cli/aws.ts';
 
 /** The credentials are missing, invalid or for another account. */
 export class WrongAccount extends Error {
@@ -16,13 +16,13 @@ interface AccountAndRegion {
 /** @throws WrongAccount when the credentials of this process do not belong to the account. */
 export async function requireAccount({ account, region }: AccountAndRegion): Promise<void> {
   const { GetCallerIdentityCommand, STSClient } = (await import('@aws-sdk/client-sts')).default;
-  await using(new STSClient({ region }), async (client) => {
-    const identity = await client.send(new GetCallerIdentityCommand(), bounded()).catch((cause: unknown) => {
+  await withClient(new STSClient({ region }), async (client) => {
+    const identity = await client.send(new GetCallerIdentityCommand(), timeoutOptions()).catch((cause: unknown) => {
       throw new WrongAccount(`credentials: missing or rejected by AWS, expected account ${account}`, { cause });
     });
-    const { Account: got } = identity;
-    if (got !== account) {
-      throw new WrongAccount(`credentials: got account ${got}, expected account ${account}`);
+    const { Account: actualAccount } = identity;
+    if (actualAccount !== account) {
+      throw new WrongAccount(`credentials: got account ${actualAccount}, expected account ${account}`);
     }
   });
 }

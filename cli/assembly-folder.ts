@@ -14,12 +14,12 @@ import {
 import { basename, dirname, join, resolve } from 'node:path';
 
 /** The CDK's write and read lock files. Each contains the holder's process id. */
-const WRITER = 'synth.lock';
-const LOCK = /^(synth|read\.\d+\.\d+)\.lock$/;
+const WRITE_LOCK_FILE = 'synth.lock';
+const LOCK_FILE_PATTERN = /^(synth|read\.\d+\.\d+)\.lock$/;
 /** No synth takes this long, so an older temporary directory was left by a killed process. */
 const STALE_AFTER_MS = 3_600_000;
 /** The subdirectory of the temporary directory that holds the previous assembly during the swap. */
-const OLD = 'old';
+const PREVIOUS_DIR = 'old';
 
 /** A running process holds a lock on the assembly. */
 export class AssemblyInUse extends Error {
@@ -28,47 +28,47 @@ export class AssemblyInUse extends Error {
 
 /**
  * Builds a new assembly next to the existing one and swaps it in. A failure leaves the existing assembly unchanged.
- * @param make writes an assembly into the given directory and returns whether it succeeded.
- * @returns the result of `make`.
+ * @param build writes an assembly into the given directory and returns whether it succeeded.
+ * @returns the result of `build`.
  * @throws AssemblyInUse before the build or before the swap.
  */
-export function replaceAssembly(output: string, make: (folder: string) => boolean): boolean {
+export function replaceAssembly(output: string, build: (folder: string) => boolean): boolean {
   requireUnlocked(output);
   const folder = resolve(output);
   const tempPrefix = join(dirname(folder), `.${basename(folder)}-`);
   mkdirSync(dirname(folder), { recursive: true });
   // A synth that was killed may have moved the last good assembly away without replacing it.
   for (const tempDir of listTempDirs(tempPrefix))
-    if (!isAlive(writerOf(join(tempDir, OLD)))) restorePrevious(join(tempDir, OLD), folder);
+    if (!isAlive(readWriterPid(join(tempDir, PREVIOUS_DIR)))) restorePrevious(join(tempDir, PREVIOUS_DIR), folder);
   removeStaleTempDirs(tempPrefix);
-  const work = mkdtempSync(tempPrefix);
+  const workDir = mkdtempSync(tempPrefix);
   try {
-    const made = join(work, 'new');
-    if (!make(made)) return false;
+    const newAssemblyDir = join(workDir, 'new');
+    if (!build(newAssemblyDir)) return false;
     requireUnlocked(folder);
     if (existsSync(folder)) {
       // This lock stops other CDK commands from reading the directory.
-      writeFileSync(join(folder, WRITER), String(process.pid));
-      renameSync(folder, join(work, OLD));
+      writeFileSync(join(folder, WRITE_LOCK_FILE), String(process.pid));
+      renameSync(folder, join(workDir, PREVIOUS_DIR));
     }
-    renameSync(made, folder);
+    renameSync(newAssemblyDir, folder);
     return true;
   } finally {
-    restorePrevious(join(work, OLD), folder);
-    rmSync(work, { recursive: true, force: true });
+    restorePrevious(join(workDir, PREVIOUS_DIR), folder);
+    rmSync(workDir, { recursive: true, force: true });
   }
 }
 
 /** Restores the previous assembly unless a new one is in place. */
-function restorePrevious(old: string, folder: string): void {
-  if (!existsSync(old) || existsSync(folder)) return;
-  renameSync(old, folder);
-  rmSync(join(folder, WRITER), { force: true });
+function restorePrevious(previousDir: string, folder: string): void {
+  if (!existsSync(previousDir) || existsSync(folder)) return;
+  renameSync(previousDir, folder);
+  rmSync(join(folder, WRITE_LOCK_FILE), { force: true });
 }
 
 /** @returns the id of the process that moved the assembly aside, or 0 if there is none. */
-function writerOf(old: string): number {
-  const lock = join(old, WRITER);
+function readWriterPid(previousDir: string): number {
+  const lock = join(previousDir, WRITE_LOCK_FILE);
   return existsSync(lock) ? Number(readFileSync(lock, 'utf8')) : 0;
 }
 
@@ -81,7 +81,7 @@ function listTempDirs(tempPrefix: string): readonly string[] {
 }
 
 function requireUnlocked(folder: string): void {
-  const locks = existsSync(folder) ? readdirSync(folder).filter((name) => LOCK.test(name)) : [];
+  const locks = existsSync(folder) ? readdirSync(folder).filter((name) => LOCK_FILE_PATTERN.test(name)) : [];
   const holderPid = locks.map((name) => Number(readFileSync(join(folder, name), 'utf8'))).find(isAlive);
   if (holderPid !== undefined)
     throw new AssemblyInUse(

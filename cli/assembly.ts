@@ -109,7 +109,7 @@ export function readAssembly(folder: string): readonly AssembledStack[] {
       terminationProtection: properties.terminationProtection,
       tags: properties.tags,
       executionRoleArn: literalRoleArn(properties.cloudFormationExecutionRoleArn),
-      bootstrap: bootstrapOf(properties),
+      bootstrap: bootstrapRequirement(properties),
       template: readJson(folder, properties.templateFile, templateSchema) as unknown as Template,
     };
   });
@@ -117,11 +117,11 @@ export function readAssembly(folder: string): readonly AssembledStack[] {
 
 /** Returns the stacks of one environment. @throws AssemblyRefused if there are none. */
 export function stacksOf(stacks: readonly AssembledStack[], environment: string): readonly AssembledStack[] {
-  const own = stacks.filter((stack) => stack.environment === environment);
-  if (own.length > 0) return own;
-  const known = [...new Set(stacks.flatMap((stack) => stack.environment ?? []))].sort();
+  const environmentStacks = stacks.filter((stack) => stack.environment === environment);
+  if (environmentStacks.length > 0) return environmentStacks;
+  const environmentNames = [...new Set(stacks.flatMap((stack) => stack.environment ?? []))].sort();
   throw new AssemblyRefused(
-    `environment: got "${environment}", allowed: ${known.join(', ') || 'none, the assembly has no environment'}`,
+    `environment: got "${environment}", allowed: ${environmentNames.join(', ') || 'none, the assembly has no environment'}`,
   );
 }
 
@@ -184,19 +184,19 @@ export function asArray(value: TemplateValue | undefined): readonly TemplateValu
 export function tagOf({ Properties: properties }: Pick<Resource, 'Properties'>, key: string): string | undefined {
   const tag = asArray(properties?.['Tags'])
     .map(asObject)
-    .find((one) => one['Key'] === key);
+    .find((candidate) => candidate['Key'] === key);
   return typeof tag?.['Value'] === 'string' ? tag['Value'] : undefined;
 }
 
 /** Splits `<environment>-<region>-<layer>`; other names belong to no environment. */
 function parseStackName(name: string, region: string): Pick<AssembledStack, 'environment' | 'layer'> {
-  const middle = `-${region}-`;
-  const at = name.indexOf(middle);
-  if (at <= 0) return { environment: undefined, layer: undefined };
-  return { environment: name.slice(0, at), layer: name.slice(at + middle.length) };
+  const regionInfix = `-${region}-`;
+  const infixIndex = name.indexOf(regionInfix);
+  if (infixIndex <= 0) return { environment: undefined, layer: undefined };
+  return { environment: name.slice(0, infixIndex), layer: name.slice(infixIndex + regionInfix.length) };
 }
 
-function bootstrapOf({
+function bootstrapRequirement({
   requiresBootstrapStackVersion: versionMin,
   bootstrapStackVersionSsmParameter: versionParameter,
 }: z.infer<typeof stackArtifact>['properties']): AssembledStack['bootstrap'] {
@@ -230,9 +230,9 @@ function readJson<Schema extends z.ZodType>(folder: string, file: string, schema
   return validate(schema, value, path);
 }
 
-function validate<Schema extends z.ZodType>(schema: Schema, value: unknown, what: string): z.infer<Schema> {
+function validate<Schema extends z.ZodType>(schema: Schema, value: unknown, sourceName: string): z.infer<Schema> {
   const parsed = schema.safeParse(value);
   if (parsed.success) return parsed.data;
   const errors = parsed.error.issues.map(({ path, message }) => `${path.join('.') || '(root)'}: ${message}`);
-  throw new AssemblyRefused(`assembly: ${what} is malformed: ${errors.join('; ')}`);
+  throw new AssemblyRefused(`assembly: ${sourceName} is malformed: ${errors.join('; ')}`);
 }

@@ -1,7 +1,7 @@
 /** Lists the resources of a deployed CloudFormation stack. */
 
 import type { CloudFormationClient } from '@aws-sdk/client-cloudformation';
-import { bounded } from '../app/cli/aws.ts';
+import { timeoutOptions } from '../app/cli/aws.ts';
 
 /** Maps logical ids to physical ids. The map is empty if the stack does not exist. */
 export async function physicalIds(
@@ -11,7 +11,7 @@ export async function physicalIds(
   const { paginateListStackResources } = (await import('@aws-sdk/client-cloudformation')).default;
   const ids = new Map<string, string>();
   try {
-    for await (const page of paginateListStackResources({ client }, { StackName: stackName }, bounded())) {
+    for await (const page of paginateListStackResources({ client }, { StackName: stackName }, timeoutOptions())) {
       for (const { LogicalResourceId: id = '', PhysicalResourceId: physical } of page.StackResourceSummaries ?? []) {
         if (physical !== undefined) ids.set(id, physical);
       }

@@ -8,7 +8,7 @@ import { requireAccount } from './account.ts';
 import { type AssembledStack, accountAndRegionOf, readAssembly, resourcesOf, stacksOf } from './assembly.ts';
 import { deleteStacks } from './destroy/delete-stacks.ts';
 import { removeLogGroups } from './destroy/log-groups.ts';
-import { lostResources, protectionText, retainedResources } from './destroy/plan.ts';
+import { findDeletionBlocker, lostResources, retainedResources } from './destroy/plan.ts';
 import { assemblyOption } from './options.ts';
 
 interface Options {
@@ -31,7 +31,7 @@ await new Command('npm run destroy --')
   )
   .action(async (environment: string, options: Options) => {
     process.exitCode = await destroy(environment, options).catch((error: unknown) => {
-      console.error(`destroy: ${explain(error)}`);
+      console.error(`destroy: ${formatErrorChain(error)}`);
       return EXIT_FAILURE;
     });
   })
@@ -39,9 +39,9 @@ await new Command('npm run destroy --')
 
 async function destroy(environment: string, { assembly, yes, dryRun }: Options): Promise<number> {
   const stacks = stacksOf(readAssembly(assembly), environment);
-  const reason = protectionText(stacks);
-  if (reason !== undefined && !dryRun) {
-    console.error(`destroy: cannot delete ${environment}: ${reason}`);
+  const protectionReason = findDeletionBlocker(stacks);
+  if (protectionReason !== undefined && !dryRun) {
+    console.error(`destroy: cannot delete ${environment}: ${protectionReason}`);
     return EXIT_FAILURE;
   }
   printPlan(environment, stacks);
@@ -71,16 +71,16 @@ function printPlan(environment: string, stacks: readonly AssembledStack[]): void
 /** Prompts for a line on stdin. Returns undefined at end of input. */
 async function promptLine(question: string): Promise<string | undefined> {
   const terminal = createInterface({ input: process.stdin, output: process.stdout });
-  const ended = new Promise<undefined>((resolve) => terminal.once('close', () => resolve(undefined)));
+  const inputClosed = new Promise<undefined>((resolve) => terminal.once('close', () => resolve(undefined)));
   try {
-    return await Promise.race([terminal.question(question), ended]);
+    return await Promise.race([terminal.question(question), inputClosed]);
   } finally {
     terminal.close();
   }
 }
 
 /** Joins the messages of an error and its causes. */
-function explain(error: unknown): string {
+function formatErrorChain(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  return error.cause === undefined ? error.message : `${error.message}: ${explain(error.cause)}`;
+  return error.cause === undefined ? error.message : `${error.message}: ${formatErrorChain(error.cause)}`;
 }

@@ -28,8 +28,8 @@ export function changedFiles(folder: string, commit: string, paths: readonly str
 
 /** Reads a commit's files, keyed by path. @param paths files and directories, relative to `folder`. */
 export function readFilesAt(folder: string, commit: string, paths: readonly string[]): ReadonlyMap<string, Buffer> {
-  const listed = git(folder, 'ls-tree', '-r', '-z', commit, '--', ...paths);
-  const files = [...listed.matchAll(/\d+ blob ([0-9a-f]+)\t([^\0]+)/g)];
+  const treeListing = git(folder, 'ls-tree', '-r', '-z', commit, '--', ...paths);
+  const files = [...treeListing.matchAll(/\d+ blob ([0-9a-f]+)\t([^\0]+)/g)];
   const contents = readBlobs(
     folder,
     files.map(([, id = '']) => id),

@@ -45,23 +45,25 @@ new Command('npm run guard --')
 function guard({ base: baseRef, accept, json }: Options): number {
   const { base, comparison } = compareWithCommit(baseRef, process.cwd());
   const { changes, refusals, accepted } = comparison;
-  const stateful = changes.losses.filter(({ lost }) => lost !== undefined);
-  const known = new Set([...stateful, ...refusals].map(({ resource }) => resource));
-  const unknown = accept.filter((one) => !known.has(one));
-  if (unknown.length > 0) {
-    console.error(`guard: --accept: got ${unknown.join(', ')}, allowed: a resource or stack that the guard rejects`);
+  const dataLosses = changes.losses.filter(({ lost }) => lost !== undefined);
+  const flaggedResources = new Set([...dataLosses, ...refusals].map(({ resource }) => resource));
+  const unmatchedAccepts = accept.filter((resource) => !flaggedResources.has(resource));
+  if (unmatchedAccepts.length > 0) {
+    console.error(
+      `guard: --accept: got ${unmatchedAccepts.join(', ')}, allowed: a resource or stack that the guard rejects`,
+    );
     return EXIT_NOT_COMPARED;
   }
-  for (const name of accepted.resources.filter((one) => !known.has(one)))
+  for (const name of accepted.resources.filter((resource) => !flaggedResources.has(resource)))
     console.error(`guard: warning: ${ACCEPTED_FILE} accepts ${name}, which the guard does not reject`);
-  const isRefused = ({ resource }: { readonly resource: string }) =>
+  const isNotAccepted = ({ resource }: { readonly resource: string }) =>
     ![...accept, ...accepted.resources].includes(resource);
   const verdict = {
     base,
     ...changes,
-    refused: stateful.filter(isRefused),
-    refusedByAws: refusals.filter(isRefused),
-    acceptedRefusals: refusals.filter((refusal) => !isRefused(refusal)),
+    refused: dataLosses.filter(isNotAccepted),
+    refusedByAws: refusals.filter(isNotAccepted),
+    acceptedRefusals: refusals.filter((refusal) => !isNotAccepted(refusal)),
     neverDeployed: accepted.neverDeployed,
   };
   console.log(json ? JSON.stringify(verdict, null, 1) : reportLines(verdict).join('\n'));

@@ -4,9 +4,9 @@
  */
 
 import type { EC2Client } from '@aws-sdk/client-ec2';
-import { bounded } from '../app/cli/aws.ts';
+import { timeoutOptions } from '../app/cli/aws.ts';
 
-const SERVICE = /\.guardduty-data(-fips)?$/;
+const ENDPOINT_SERVICE = /\.guardduty-data(-fips)?$/;
 const GROUP_PREFIX = 'GuardDutyManagedSecurityGroup-';
 
 export interface GuardDutyResources {
@@ -14,16 +14,18 @@ export interface GuardDutyResources {
   readonly groupIds: readonly string[];
 }
 
-export async function findGuardDuty(client: EC2Client, vpcId: string): Promise<GuardDutyResources> {
+export async function findGuardDutyResources(client: EC2Client, vpcId: string): Promise<GuardDutyResources> {
   const { DescribeSecurityGroupsCommand, DescribeVpcEndpointsCommand } = (await import('@aws-sdk/client-ec2')).default;
   const vpcFilter = { Filters: [{ Name: 'vpc-id', Values: [vpcId] }] };
   const [{ VpcEndpoints: endpoints = [] }, { SecurityGroups: groups = [] }] = await Promise.all([
-    client.send(new DescribeVpcEndpointsCommand(vpcFilter), bounded()),
-    client.send(new DescribeSecurityGroupsCommand(vpcFilter), bounded()),
+    client.send(new DescribeVpcEndpointsCommand(vpcFilter), timeoutOptions()),
+    client.send(new DescribeSecurityGroupsCommand(vpcFilter), timeoutOptions()),
   ]);
   return {
     endpointIds: endpoints
-      .filter(({ ServiceName: service = '', State: state }) => SERVICE.test(service) && String(state) !== 'deleted')
+      .filter(
+        ({ ServiceName: service = '', State: state }) => ENDPOINT_SERVICE.test(service) && String(state) !== 'deleted',
+      )
       .map(({ VpcEndpointId: id = '' }) => id),
     groupIds: groups
       .filter(({ GroupName: name = '' }) => name.startsWith(GROUP_PREFIX))

@@ -35,7 +35,7 @@ export interface InstanceGroup extends StackResource {
   readonly imageId: string | undefined;
 }
 
-const GROUP = 'AWS::AutoScaling::AutoScalingGroup';
+const AUTO_SCALING_GROUP = 'AWS::AutoScaling::AutoScalingGroup';
 const LAUNCH_TEMPLATE = 'AWS::EC2::LaunchTemplate';
 /** Roles whose groups are deployed empty and run permanently once an operator starts them. */
 const MANUALLY_STARTED_ROLES: readonly string[] = ['ring-node'];
@@ -44,7 +44,7 @@ const IMAGE_DISK_GIB = 8;
 
 /** @throws Error if a group's launch template is in another stack, or has no literal instance type or role tag. */
 export function instanceGroups(stacks: readonly AssembledStack[]): readonly InstanceGroup[] {
-  return resourcesOf(stacks, GROUP).map((group) => {
+  return resourcesOf(stacks, AUTO_SCALING_GROUP).map((group) => {
     const { stack, id, resource } = group;
     const { LaunchTemplate: launch, MinSize: min, MaxSize: max } = resource.Properties ?? {};
     const launchId = referredId(asObject(launch)['LaunchTemplateId']) ?? '';
@@ -67,7 +67,7 @@ export function instanceGroups(stacks: readonly AssembledStack[]): readonly Inst
       machinesMin: Number(min),
       machinesMax: Number(max),
       publicAddress: hasPublicAddress(launchData) && !usesElasticIp(stack, tagOf(tags, MACHINE_TAG)),
-      ...settingsOf(launchData),
+      ...readLaunchSettings(launchData),
     };
   });
 }
@@ -77,30 +77,35 @@ export function steadyStateInstances({ role, machinesMin, machinesMax }: Instanc
   return MANUALLY_STARTED_ROLES.includes(role) ? machinesMax : machinesMin;
 }
 
-function hasPublicAddress(data: Properties): boolean {
-  const interfaces = asArray(data['NetworkInterfaces']).map(asObject);
-  return interfaces.some((one) => one['AssociatePublicIpAddress'] === true);
+function hasPublicAddress(launchData: Properties): boolean {
+  const interfaces = asArray(launchData['NetworkInterfaces']).map(asObject);
+  return interfaces.some((networkInterface) => networkInterface['AssociatePublicIpAddress'] === true);
 }
 
-function usesElasticIp(stack: AssembledStack, machine: string | undefined): boolean {
-  const addresses = resourcesOf([stack], 'AWS::EC2::EIP');
-  return machine !== undefined && addresses.some(({ resource }) => tagOf(resource, ELASTIC_ADDRESS_TAG) === machine);
+function usesElasticIp(stack: AssembledStack, instanceName: string | undefined): boolean {
+  const elasticIps = resourcesOf([stack], 'AWS::EC2::EIP');
+  return (
+    instanceName !== undefined &&
+    elasticIps.some(({ resource }) => tagOf(resource, ELASTIC_ADDRESS_TAG) === instanceName)
+  );
 }
 
 /** Returns the launch template's instance tags in the shape that `tagOf` accepts. */
-function instanceTags(data: Properties): Pick<Resource, 'Properties'> {
-  const specification = asArray(data['TagSpecifications'])
+function instanceTags(launchData: Properties): Pick<Resource, 'Properties'> {
+  const specification = asArray(launchData['TagSpecifications'])
     .map(asObject)
-    .find((one) => one['ResourceType'] === 'instance');
+    .find((candidate) => candidate['ResourceType'] === 'instance');
   return { Properties: specification ?? {} };
 }
 
-function settingsOf(data: Properties): Pick<InstanceGroup, 'diskGiB' | 'monitored' | 'imageId'> {
-  const disks = asArray(data['BlockDeviceMappings']).map((mapping) => asObject(asObject(mapping)['Ebs'])['VolumeSize']);
-  const imageId = data['ImageId'];
+function readLaunchSettings(launchData: Properties): Pick<InstanceGroup, 'diskGiB' | 'monitored' | 'imageId'> {
+  const disks = asArray(launchData['BlockDeviceMappings']).map(
+    (mapping) => asObject(asObject(mapping)['Ebs'])['VolumeSize'],
+  );
+  const imageId = launchData['ImageId'];
   return {
     diskGiB: disks.length === 0 ? [IMAGE_DISK_GIB] : disks.map((gib) => Number(gib ?? IMAGE_DISK_GIB)),
-    monitored: asObject(data['Monitoring'])['Enabled'] === true,
+    monitored: asObject(launchData['Monitoring'])['Enabled'] === true,
     imageId: typeof imageId === 'string' ? imageId : undefined,
   };
 }

@@ -32,31 +32,34 @@ interface JarsOptions {
  * @throws Error if Maven fails or the digest does not match.
  */
 export async function fetchJars(options: JarsOptions): Promise<void> {
-  const { what, version, folder, jarsSha256 } = options;
+  const { what: productName, version, folder, jarsSha256 } = options;
   if ((await digestOfJars(folder)) === jarsSha256) return;
   await mkdir(dirname(folder), { recursive: true });
-  const fetched = await mkdtemp(`${folder}-`);
+  const downloadDir = await mkdtemp(`${folder}-`);
   try {
-    await copyDependencies(fetched, options);
-    const digest = await digestOfJars(fetched);
+    await copyDependencies(downloadDir, options);
+    const digest = await digestOfJars(downloadDir);
     if (digest !== jarsSha256)
-      throw new Error(`the jars of ${what} ${version} must have the digest ${jarsSha256}, got ${digest}`);
-    await putInPlace(fetched, { folder, jarsSha256 });
+      throw new Error(`the jars of ${productName} ${version} must have the digest ${jarsSha256}, got ${digest}`);
+    await putInPlace(downloadDir, { folder, jarsSha256 });
   } finally {
-    await rm(fetched, { recursive: true, force: true });
+    await rm(downloadDir, { recursive: true, force: true });
   }
 }
 
-async function copyDependencies(folder: string, { what, pom, properties, environment }: JarsOptions): Promise<void> {
-  const parameters = [
+async function copyDependencies(
+  folder: string,
+  { what: productName, pom, properties, environment }: JarsOptions,
+): Promise<void> {
+  const mavenArgs = [
     ...['--quiet', '--batch-mode', '--strict-checksums', '--file', pom],
     ...Object.entries(properties).map(([name, value]) => `-D${name}=${value}`),
     ...[COPY_DEPENDENCIES, `-DoutputDirectory=${folder}`, '-DincludeScope=runtime'],
   ];
-  const run = promisify(execFile)('mvn', parameters, { timeout: MAVEN_TIMEOUT_MS, env: environment });
+  const run = promisify(execFile)('mvn', mavenArgs, { timeout: MAVEN_TIMEOUT_MS, env: environment });
   await run.catch((cause: { stdout?: string }) => {
     const remedy = 'it needs java, mvn (tools/install-test-packages.sh) and Maven Central on its first run';
-    throw new Error(`Maven could not fetch ${what}: ${remedy}\n${cause.stdout ?? ''}`, { cause });
+    throw new Error(`Maven could not fetch ${productName}: ${remedy}\n${cause.stdout ?? ''}`, { cause });
   });
 }
 
@@ -64,16 +67,16 @@ async function copyDependencies(folder: string, { what, pom, properties, environ
  * Moves the jars into place. Keeps a complete directory that another process created, and replaces an incomplete one.
  */
 async function putInPlace(
-  fetched: string,
+  downloadDir: string,
   { folder, jarsSha256 }: Pick<JarsOptions, 'folder' | 'jarsSha256'>,
 ): Promise<void> {
   try {
-    await rename(fetched, folder);
+    await rename(downloadDir, folder);
   } catch (cause) {
     if ((await digestOfJars(folder)) === jarsSha256) return;
     if ((cause as NodeJS.ErrnoException).code !== 'ENOTEMPTY') throw cause;
     await rm(folder, { recursive: true, force: true });
-    await rename(fetched, folder);
+    await rename(downloadDir, folder);
   }
 }
 
@@ -82,7 +85,7 @@ async function digestOfJars(folder: string): Promise<string | undefined> {
   const names = await readdir(folder).catch(() => undefined);
   if (names === undefined) return undefined;
   const digest = createHash('sha256');
-  for (const name of names.filter((one) => one.endsWith('.jar')).sort()) {
+  for (const name of names.filter((fileName) => fileName.endsWith('.jar')).sort()) {
     const fileHash = createHash('sha256');
     for await (const chunk of createReadStream(join(folder, name))) fileHash.update(chunk);
     digest.update(`${fileHash.digest('hex')}  ${name}\n`);

@@ -9,7 +9,7 @@ import { ringCommand } from './cassandra/ring/command.ts';
 import { costCommand } from './cost/command.ts';
 import { doctorCommand } from './doctor/command.ts';
 import { environmentKeysCommand } from './keys/command.ts';
-import { logsOfEnvironmentsCommand } from './logs/command.ts';
+import { environmentLogsCommand } from './logs/command.ts';
 
 await runCommandLine(
   'Operates the identity service: AWS account, secrets and keys, Cassandra cluster and schema, storage nodes and their users, and cost.',
@@ -19,7 +19,7 @@ await runCommandLine(
       clusterCommand(),
       ringCommand(),
       regionCommand(),
-      logsOfEnvironmentsCommand(),
+      environmentLogsCommand(),
     ),
     ...[costCommand(), doctorCommand()],
   ],

@@ -8,13 +8,13 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { setTimeout as wait } from 'node:timers/promises';
 import { findPorts } from '../app/box/ports.ts';
-import { bounded, failed } from '../app/cli/aws.ts';
+import { timeoutOptions, wrapAwsError } from '../app/cli/aws.ts';
 import { HTTPS_PORT } from '../lib/ports.ts';
 
-const OPEN_MS_MAX = 60_000;
+const OPEN_TIMEOUT_MS = 60_000;
 const POLL_MS = 200;
-const END_MS_MAX = 5000;
-const SAID_CHARACTERS_MAX = 500;
+const EXIT_TIMEOUT_MS = 5000;
+const OUTPUT_CHARACTERS_MAX = 500;
 /** AWS's Session Manager plugin, which the AWS CLI also uses. */
 const PLUGIN = 'session-manager-plugin';
 /** The plugin reads the session token from this variable, which keeps it out of process listings. */
@@ -35,7 +35,12 @@ interface PortSessionOptions {
 }
 
 /** @throws Error when the session does not open */
-export async function openPortSession({ region, instanceId, via, host }: PortSessionOptions): Promise<PortSession> {
+export async function openPortSession({
+  region,
+  instanceId,
+  via: instanceRole,
+  host,
+}: PortSessionOptions): Promise<PortSession> {
   // Pick a free local port.
   const { near: port } = await findPorts({ near: 0 });
   const { default: sdk } = await import('@aws-sdk/client-ssm');
@@ -50,9 +55,9 @@ export async function openPortSession({ region, instanceId, via, host }: PortSes
     },
   };
   const { SessionId, TokenValue, StreamUrl } = await client
-    .send(new sdk.StartSessionCommand(request), bounded())
+    .send(new sdk.StartSessionCommand(request), timeoutOptions())
     .catch((cause: unknown) => {
-      throw failed(`no session opens on the ${via} ${instanceId}`, cause);
+      throw wrapAwsError(`no session opens on the ${instanceRole} ${instanceId}`, cause);
     });
   const { AWS_PROFILE: profile = '' } = process.env;
   const plugin = spawn(
@@ -64,13 +69,13 @@ export async function openPortSession({ region, instanceId, via, host }: PortSes
     },
   );
   const close = async () => {
-    await end(plugin);
+    await stopPlugin(plugin);
     // A failure is ignored, because AWS terminates an abandoned session after its idle timeout.
-    await client.send(new sdk.TerminateSessionCommand({ SessionId }), bounded()).catch(() => undefined);
+    await client.send(new sdk.TerminateSessionCommand({ SessionId }), timeoutOptions()).catch(() => undefined);
     client.destroy();
   };
   try {
-    await waitUntilOpen(plugin, port, via);
+    await waitUntilOpen(plugin, port, instanceRole);
   } catch (error) {
     await close();
     throw error;
@@ -79,43 +84,43 @@ export async function openPortSession({ region, instanceId, via, host }: PortSes
 }
 
 /** @throws Error with the session's output if it exits or times out. */
-async function waitUntilOpen(plugin: ChildProcess, port: number, via: string): Promise<void> {
-  let said = '';
+async function waitUntilOpen(plugin: ChildProcess, port: number, instanceRole: string): Promise<void> {
+  let pluginOutput = '';
   for (const stream of [plugin.stdout, plugin.stderr]) {
     stream?.setEncoding('utf8').on('data', (text: string) => {
-      said = (said + text).slice(-SAID_CHARACTERS_MAX);
+      pluginOutput = (pluginOutput + text).slice(-OUTPUT_CHARACTERS_MAX);
     });
   }
-  const notThere = once(plugin, 'error').then(([cause]) => {
+  const spawnFailure = once(plugin, 'error').then(([cause]) => {
     throw new Error(`${PLUGIN} must be installed (the Session Manager plugin for the AWS CLI)`, { cause });
   });
   // Prevents an unhandled rejection if the plugin fails while nothing awaits this promise.
-  notThere.catch(() => undefined);
-  const endsAt = Date.now() + OPEN_MS_MAX;
-  while (!(await answers(port))) {
-    if (plugin.exitCode !== null || Date.now() > endsAt) {
-      throw new Error(`cannot open an SSM session through a ${via}: ${said.trim()}`);
+  spawnFailure.catch(() => undefined);
+  const deadline = Date.now() + OPEN_TIMEOUT_MS;
+  while (!(await acceptsConnections(port))) {
+    if (plugin.exitCode !== null || Date.now() > deadline) {
+      throw new Error(`cannot open an SSM session through a ${instanceRole}: ${pluginOutput.trim()}`);
     }
-    await Promise.race([wait(POLL_MS), notThere]);
+    await Promise.race([wait(POLL_MS), spawnFailure]);
   }
 }
 
-function answers(port: number): Promise<boolean> {
+function acceptsConnections(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect(port, '127.0.0.1');
-    const end = (isOpen: boolean) => {
+    const finish = (isOpen: boolean) => {
       socket.destroy();
       resolve(isOpen);
     };
-    socket.once('connect', () => end(true)).once('error', () => end(false));
+    socket.once('connect', () => finish(true)).once('error', () => finish(false));
   });
 }
 
-async function end(plugin: ChildProcess): Promise<void> {
+async function stopPlugin(plugin: ChildProcess): Promise<void> {
   if (plugin.pid === undefined || plugin.exitCode !== null || plugin.signalCode !== null) return;
-  const ended = once(plugin, 'exit');
+  const exited = once(plugin, 'exit');
   plugin.kill('SIGINT');
-  const timer = setTimeout(() => plugin.kill('SIGKILL'), END_MS_MAX);
-  await ended;
+  const timer = setTimeout(() => plugin.kill('SIGKILL'), EXIT_TIMEOUT_MS);
+  await exited;
   clearTimeout(timer);
 }

@@ -13,7 +13,7 @@ export async function reportConfigErrors(run: () => unknown): Promise<void> {
   try {
     await run();
   } catch (error) {
-    const isExpected = [EnvironmentsWrong, NotBaked, SynthesisFailed].some((one) => error instanceof one);
+    const isExpected = [EnvironmentsWrong, NotBaked, SynthesisFailed].some((errorClass) => error instanceof errorClass);
     if (!(error instanceof Error && isExpected)) throw error;
     process.stderr.write(`${error.message}\n`);
     process.exitCode = 1;

@@ -31,6 +31,6 @@ new Command('npm run review --')
 
 function review(baseRef: string | undefined, json: boolean): string {
   const { base, snapshots, comparison } = compareWithCommit(baseRef, process.cwd());
-  const found = reviewChange(base, comparison, readSourceChanges(base, snapshots.operatorSettings, process.cwd()));
-  return json ? `${JSON.stringify(found, null, 1)}\n` : reviewMarkdown(found);
+  const report = reviewChange(base, comparison, readSourceChanges(base, snapshots.operatorSettings, process.cwd()));
+  return json ? `${JSON.stringify(report, null, 1)}\n` : reviewMarkdown(report);
 }

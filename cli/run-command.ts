@@ -1,15 +1,15 @@
 /** Runs a short script on an instance through SSM Run Command, which needs no open port. */
 
 import type { GetCommandInvocationResult } from '@aws-sdk/client-ssm';
-import type { Clock } from '../app/cassandra/admin/gate.ts';
-import { awsErrorText, bounded, failed, isAwsError, using } from '../app/cli/aws.ts';
+import type { Clock } from '../app/cassandra/admin/wait-for-condition.ts';
+import { awsErrorText, isAwsError, timeoutOptions, withClient, wrapAwsError } from '../app/cli/aws.ts';
 
-const ANSWER_SECONDS_MAX = 30;
+const COMMAND_TIMEOUT_SECONDS = 30;
 const POLL_MS = 500;
 const POLLS_MAX = 80;
 const ERROR_CHARACTERS_MAX = 300;
 /** The SSM statuses of an unfinished command. */
-const RUNNING: readonly (string | undefined)[] = ['Pending', 'InProgress', 'Delayed'];
+const UNFINISHED_STATUSES: readonly (string | undefined)[] = ['Pending', 'InProgress', 'Delayed'];
 /** Errors that stop the polling. Unlike throttling or a network error, they do not go away on a retry. */
 const CREDENTIAL_ERRORS = [
   'AccessDeniedException',
@@ -33,32 +33,32 @@ export class CommandFailed extends Error {
  */
 export async function runCommand(
   { region, instanceId, clock }: { readonly region: string; readonly instanceId: string; readonly clock: Clock },
-  line: string,
+  script: string,
 ): Promise<string> {
   const { GetCommandInvocationCommand, SendCommandCommand, SSMClient } = (await import('@aws-sdk/client-ssm')).default;
-  return using(new SSMClient({ region }), async (client) => {
+  return withClient(new SSMClient({ region }), async (client) => {
     const send = new SendCommandCommand({
       DocumentName: 'AWS-RunShellScript',
       InstanceIds: [instanceId],
-      TimeoutSeconds: ANSWER_SECONDS_MAX,
-      Parameters: { commands: [line], executionTimeout: [String(ANSWER_SECONDS_MAX)] },
+      TimeoutSeconds: COMMAND_TIMEOUT_SECONDS,
+      Parameters: { commands: [script], executionTimeout: [String(COMMAND_TIMEOUT_SECONDS)] },
     });
-    const { Command: command } = await client.send(send, bounded()).catch((cause: unknown) => {
+    const { Command: command } = await client.send(send, timeoutOptions()).catch((cause: unknown) => {
       if (isAwsError(cause, 'InvalidInstanceId'))
-        throw failed(`instance ${instanceId} is not yet registered with SSM`, cause);
-      throw failed(`ssm:SendCommand failed for instance ${instanceId}`, cause);
+        throw wrapAwsError(`instance ${instanceId} is not yet registered with SSM`, cause);
+      throw wrapAwsError(`ssm:SendCommand failed for instance ${instanceId}`, cause);
     });
     const get = new GetCommandInvocationCommand({ CommandId: command?.CommandId, InstanceId: instanceId });
     let readError: unknown;
     for (let poll = 0; poll < POLLS_MAX; poll += 1) {
       await clock.sleep(POLL_MS);
       readError = undefined;
-      const invocation = await client.send(get, bounded()).catch((error: unknown) => {
+      const invocation = await client.send(get, timeoutOptions()).catch((error: unknown) => {
         // `InvocationDoesNotExist` is expected at first, because SSM is eventually consistent.
         if (!isAwsError(error, 'InvocationDoesNotExist')) readError = error;
       });
       if (isAwsError(readError, ...CREDENTIAL_ERRORS)) break;
-      if (invocation === undefined || RUNNING.includes(invocation.Status)) continue;
+      if (invocation === undefined || UNFINISHED_STATUSES.includes(invocation.Status)) continue;
       if (invocation.Status === 'Success') return invocation.StandardOutputContent ?? '';
       throw new CommandFailed(invocation);
     }

@@ -6,10 +6,10 @@ import { Command } from 'commander';
 import { RELEASE_OF_SOURCES } from '../lib/machine/readable-settings.ts';
 import { loadEnvironments } from '../regions/environments.ts';
 import { OPERATOR_SETTINGS_FILE, operatorSettingsText } from './guard/operator-settings.ts';
-import { filesBelow, SNAPSHOTS, snapshotsOf } from './guard/snapshot.ts';
+import { createSnapshots, filesBelow, SNAPSHOTS } from './guard/snapshot.ts';
 import { releaseText, SETTINGS_SNAPSHOT } from './images/recorded-file.ts';
 import { reportConfigErrors } from './report-errors.ts';
-import { synthesizeNow } from './topology/synthesize-now.ts';
+import { synthesizeWorkingTree } from './topology/synthesize-now.ts';
 
 new Command('npm run snapshots --')
   .description(
@@ -19,22 +19,22 @@ new Command('npm run snapshots --')
   .parse();
 
 function writeSnapshots(): void {
-  const wanted = new Map(snapshotsOf(synthesizeNow()));
-  wanted.set(OPERATOR_SETTINGS_FILE, operatorSettingsText(loadEnvironments().environments));
-  const before = new Set(filesBelow(SNAPSHOTS));
-  for (const [path, text] of wanted) {
-    if (before.has(path) && readFileSync(join(SNAPSHOTS, path), 'utf8') === text) continue;
+  const newSnapshots = new Map(createSnapshots(synthesizeWorkingTree()));
+  newSnapshots.set(OPERATOR_SETTINGS_FILE, operatorSettingsText(loadEnvironments().environments));
+  const existingPaths = new Set(filesBelow(SNAPSHOTS));
+  for (const [path, text] of newSnapshots) {
+    if (existingPaths.has(path) && readFileSync(join(SNAPSHOTS, path), 'utf8') === text) continue;
     mkdirSync(dirname(join(SNAPSHOTS, path)), { recursive: true });
     writeFileSync(join(SNAPSHOTS, path), text);
-    console.log(`${before.has(path) ? 'changed' : 'new    '} ${path}`);
+    console.log(`${existingPaths.has(path) ? 'changed' : 'new    '} ${path}`);
   }
   const settings = releaseText(RELEASE_OF_SOURCES);
   if (!existsSync(SETTINGS_SNAPSHOT) || readFileSync(SETTINGS_SNAPSHOT, 'utf8') !== settings) {
     writeFileSync(SETTINGS_SNAPSHOT, settings);
     console.log(`changed ${SETTINGS_SNAPSHOT}`);
   }
-  for (const path of before) {
-    if (wanted.has(path)) continue;
+  for (const path of existingPaths) {
+    if (newSnapshots.has(path)) continue;
     rmSync(join(SNAPSHOTS, path));
     console.log(`removed ${path}`);
   }

@@ -7,12 +7,12 @@ import { basename, join } from 'node:path';
  * Matches hidden files, editor backups, merge leftovers and file manager metadata. Vim creates `4913` to test whether a
  * directory is writable.
  */
-const STRAY =
+const IGNORED_NAME =
   /^[.#]|[~#]$|\.(bak|orig|rej|sw[a-p]|tmp)$|^(Thumbs\.db|desktop\.ini|4913)$|___jb_\w+___$|\.(BACKUP|BASE|LOCAL|REMOTE)\.\d+\./;
 
 /** Whether a file or directory name can belong to a source file. */
 export function isSourceName(path: string): boolean {
-  return !STRAY.test(basename(path));
+  return !IGNORED_NAME.test(basename(path));
 }
 
 /**

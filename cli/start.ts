@@ -16,16 +16,16 @@ const startedAt = Date.now() - Math.round(performance.now());
 const EXIT_CONFIG = 78;
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const args = process.argv.slice(2);
-const jars = lacksJars() ? await fetchJars() : undefined;
+const jarsFolder = lacksJars() ? await fetchJars() : undefined;
 const { buildForStart } = await import('./release/start-release.ts');
 const { folder, cache } = buildOrExit();
 // `execve` replaces this process with the box's main process. That frees the build's memory, and signals reach the box
 // directly.
-const parameters = ['--disable-warning=ExperimentalWarning', join(folder, 'box.js'), ...args];
-if (jars !== undefined && args.length > 0) parameters.push('--cassandra-jars', jars);
-process.execve?.(process.execPath, [process.execPath, ...parameters], {
+const nodeArgs = ['--disable-warning=ExperimentalWarning', join(folder, 'box.js'), ...args];
+if (jarsFolder !== undefined && args.length > 0) nodeArgs.push('--cassandra-jars', jarsFolder);
+process.execve?.(process.execPath, [process.execPath, ...nodeArgs], {
   ...process.env,
-  ...(jars !== undefined && args.length === 0 ? { BOX_CASSANDRA_JARS: jars } : {}),
+  ...(jarsFolder !== undefined && args.length === 0 ? { BOX_CASSANDRA_JARS: jarsFolder } : {}),
   BOX_STARTED_AT: String(startedAt),
   // All processes share one compile cache, which speeds up later starts.
   NODE_COMPILE_CACHE: join(cache, 'node'),

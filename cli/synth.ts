@@ -10,7 +10,7 @@ import { AssemblyInUse, replaceAssembly } from './assembly-folder.ts';
 
 const root = join(import.meta.dirname, '..');
 
-const settingsSchema = z.object({ app: z.string(), context: z.record(z.string(), z.unknown()) });
+const cdkJsonSchema = z.object({ app: z.string(), context: z.record(z.string(), z.unknown()) });
 /**
  * The CDK metadata type for validation findings that are acknowledged (suppressed). Its data maps each finding id to a
  * reason.
@@ -30,7 +30,7 @@ new Command('npm run synth --')
   .description(
     'Synthesizes and validates the templates of all environments. Needs no AWS account, credentials or network.',
   )
-  .option('--output <folder>', 'the output folder; an existing assembly is replaced', assemblyFolder, 'cdk.out')
+  .option('--output <folder>', 'the output folder; an existing assembly is replaced', validateOutputFolder, 'cdk.out')
   .option('--acknowledged', 'list the acknowledged findings with their reasons', false)
   .showHelpAfterError('(run npm run synth -- --help for usage)')
   .action(({ output, acknowledged }: { output: string; acknowledged: boolean }) => {
@@ -41,9 +41,11 @@ new Command('npm run synth --')
   .parse();
 
 /** @throws InvalidArgumentError if the folder contains other files, which synthesis would delete. */
-function assemblyFolder(folder: string): string {
-  const isFree = !existsSync(folder) || existsSync(join(folder, 'manifest.json')) || readdirSync(folder).length === 0;
-  if (!isFree) throw new InvalidArgumentError('Allowed: a folder that is new, is empty or contains an assembly.');
+function validateOutputFolder(folder: string): string {
+  const isSafeToReplace =
+    !existsSync(folder) || existsSync(join(folder, 'manifest.json')) || readdirSync(folder).length === 0;
+  if (!isSafeToReplace)
+    throw new InvalidArgumentError('Allowed: a folder that is new, is empty or contains an assembly.');
   return folder;
 }
 
@@ -67,7 +69,7 @@ function writeAssembly(output: string): boolean {
  * @returns the exit code. Findings are printed to stderr.
  */
 function runApp(output: string): number {
-  const { app, context } = settingsSchema.parse(JSON.parse(readFileSync(join(root, 'cdk.json'), 'utf8')));
+  const { app, context } = cdkJsonSchema.parse(JSON.parse(readFileSync(join(root, 'cdk.json'), 'utf8')));
   const { status } = spawnSync(app, {
     cwd: root,
     shell: true,
@@ -86,18 +88,23 @@ function runApp(output: string): number {
 function resourceCountLines(stacks: readonly AssembledStack[]): readonly string[] {
   const width = Math.max(...stacks.map(({ name }) => name.length)) + 2;
   const line = (name: string, resources: number) => `${name.padEnd(width)}${String(resources).padStart(5)}`;
-  const lines = [...Map.groupBy(stacks, ({ environment }) => environment ?? 'release')].flatMap(([name, own]) => [
-    line(`${name}: ${own.length} ${own.length === 1 ? 'stack' : 'stacks'}`, sum(own)),
-    ...own.map((stack) => line(`  ${stack.name}`, resourcesIn(stack))),
-  ]);
-  return [...lines, line(`all: ${stacks.length} stacks`, sum(stacks))];
+  const lines = [...Map.groupBy(stacks, ({ environment }) => environment ?? 'release')].flatMap(
+    ([name, environmentStacks]) => [
+      line(
+        `${name}: ${environmentStacks.length} ${environmentStacks.length === 1 ? 'stack' : 'stacks'}`,
+        totalResources(environmentStacks),
+      ),
+      ...environmentStacks.map((stack) => line(`  ${stack.name}`, countResources(stack))),
+    ],
+  );
+  return [...lines, line(`all: ${stacks.length} stacks`, totalResources(stacks))];
 }
 
-function sum(stacks: readonly AssembledStack[]): number {
-  return stacks.reduce((total, stack) => total + resourcesIn(stack), 0);
+function totalResources(stacks: readonly AssembledStack[]): number {
+  return stacks.reduce((total, stack) => total + countResources(stack), 0);
 }
 
-function resourcesIn({ template }: AssembledStack): number {
+function countResources({ template }: AssembledStack): number {
   return Object.keys(template.Resources).length;
 }
 
@@ -105,16 +112,18 @@ function resourcesIn({ template }: AssembledStack): number {
 function acknowledgedFindings(output: string): readonly string[] {
   const findings = readdirSync(output)
     .filter((file) => file.endsWith('.metadata.json'))
-    .flatMap((file) => acknowledgementsIn(readFileSync(join(output, file), 'utf8')));
+    .flatMap((file) => parseAcknowledgements(readFileSync(join(output, file), 'utf8')));
   return [...Map.groupBy(findings, ({ rule, reason }) => `${rule}: ${reason}`)]
     .sort(([left], [right]) => (left < right ? -1 : 1))
-    .flatMap(([reason, own]) => [
+    .flatMap(([reason, sameReason]) => [
       reason,
-      ...[...Map.groupBy(own, ({ where }) => where)].map(([where, here]) => `  ${here.length} x ${where}`),
+      ...[...Map.groupBy(sameReason, ({ where }) => where)].map(
+        ([where, samePath]) => `  ${samePath.length} x ${where}`,
+      ),
     ]);
 }
 
-function acknowledgementsIn(metadata: string) {
+function parseAcknowledgements(metadata: string) {
   return Object.entries(metadataSchema.parse(JSON.parse(metadata))).flatMap(([path, entries]) =>
     entries.flatMap((entry) =>
       Object.entries(entry?.data ?? {}).map(([id, reason]) => ({

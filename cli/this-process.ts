@@ -3,14 +3,14 @@
 import { hostname } from 'node:os';
 import { createInterface } from 'node:readline/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Clock } from '../app/cassandra/admin/gate.ts';
+import type { Clock } from '../app/cassandra/admin/wait-for-condition.ts';
 
 export const systemClock: Clock = { now: Date.now, sleep: (milliseconds) => sleep(milliseconds) };
 
 /**
  * Returns a label for this process, which is shown to other operators whose commands wait for this process to finish.
  */
-export function runner(): string {
+export function processLabel(): string {
   return `process ${process.pid} on ${hostname()}`;
 }
 

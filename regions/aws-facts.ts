@@ -85,9 +85,9 @@ export const SEARCH_VOLUMES_GIB_MAX: Readonly<Partial<Record<string, number>>> =
   'r6g.large.search': 1024,
 };
 
-function lookUp<Facts>(what: string, all: Readonly<Partial<Record<string, Facts>>>, name: string): Facts {
-  const facts = all[name];
-  if (facts === undefined) throw new RangeError(`${what} ${name} is not in regions/aws-facts.ts`);
+function lookUp<Facts>(kind: string, table: Readonly<Partial<Record<string, Facts>>>, name: string): Facts {
+  const facts = table[name];
+  if (facts === undefined) throw new RangeError(`${kind} ${name} is not in regions/aws-facts.ts`);
   return facts;
 }
 

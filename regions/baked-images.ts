@@ -28,12 +28,12 @@ export function isPlaceholderImage(id: string): boolean {
 
 /** Removes placeholder IDs from the recorded images, and drops entries that have no AMI left. */
 export function withoutPlaceholders({ service, ring }: RecordedImages): RecordedImages {
-  const real = (images: readonly RecordedImage[]): RecordedImage[] =>
+  const dropPlaceholders = (images: readonly RecordedImage[]): RecordedImage[] =>
     images.flatMap((image) => {
       const amis = Object.entries(image.amis).filter(([, id]) => !isPlaceholderImage(id));
       return amis.length === 0 ? [] : [{ ...image, amis: Object.fromEntries(amis) }];
     });
-  return { service: real(service), ring: real(ring) };
+  return { service: dropPlaceholders(service), ring: dropPlaceholders(ring) };
 }
 
 /** An AMI in one region, and its entry in `recorded-images.json`. */
@@ -48,7 +48,7 @@ export function bakedServiceImage(
   environment: Environment,
   region: string,
 ): BakedAmi | undefined {
-  return launchable(withoutPlaceholders(recorded).service.slice(0, 1), environment, region)[0];
+  return findLaunchableAmis(withoutPlaceholders(recorded).service.slice(0, 1), environment, region)[0];
 }
 
 /** The Cassandra images that the environment can launch in a region, newest first. */
@@ -57,7 +57,7 @@ export function bakedRingImages(
   environment: Environment,
   region: string,
 ): readonly BakedAmi[] {
-  return launchable(withoutPlaceholders(recorded).ring, environment, region);
+  return findLaunchableAmis(withoutPlaceholders(recorded).ring, environment, region);
 }
 
 /**
@@ -95,7 +95,11 @@ export function missingImages(recorded: RecordedImages, environment: Environment
   );
 }
 
-function launchable(images: readonly RecordedImage[], environment: Environment, region: string): readonly BakedAmi[] {
+function findLaunchableAmis(
+  images: readonly RecordedImage[],
+  environment: Environment,
+  region: string,
+): readonly BakedAmi[] {
   const { account } = environment;
   return images.flatMap((record) => {
     const { owner, sharedWith = [], amis } = record;

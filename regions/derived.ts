@@ -6,7 +6,7 @@ export type ImageKind = keyof RecordedImages;
 
 export const IMAGE_KINDS: readonly ImageKind[] = ['service', 'ring'];
 
-const SERVING_REGIONS = 2;
+const MAX_SERVING_REGIONS = 2;
 
 /** Returns `shape.twoRegions`. @throws RangeError for a single-instance environment. */
 export function twoRegionsOf({ name, shape }: Environment): TwoRegions {
@@ -28,12 +28,12 @@ export function isPrimary(environment: Environment, { name }: Region): boolean {
 
 /** The regions that serve clients, with the primary first. */
 export function servingRegions({ regions, shape }: Environment): readonly Region[] {
-  return 'twoRegions' in shape ? regions.slice(0, SERVING_REGIONS) : regions;
+  return 'twoRegions' in shape ? regions.slice(0, MAX_SERVING_REGIONS) : regions;
 }
 
 /** The region whose single Cassandra node breaks ties between the serving regions, if any. */
 export function witnessRegion({ regions, shape }: Environment): Region | undefined {
-  return 'twoRegions' in shape && 'region' in shape.twoRegions.witness ? regions[SERVING_REGIONS] : undefined;
+  return 'twoRegions' in shape && 'region' in shape.twoRegions.witness ? regions[MAX_SERVING_REGIONS] : undefined;
 }
 
 /** Whether the region is the environment's witness. */
@@ -86,7 +86,7 @@ export interface BakeLocation {
  * Lists the distinct account and region pairs in which release AMIs must be baked, in the order of the environments.
  */
 export function bakeLocations(environments: readonly Environment[]): readonly BakeLocation[] {
-  const wanted = environments
+  const locations = environments
     .filter(({ images }) => images === 'recorded')
     .flatMap((environment) =>
       environment.regions.map((region) => ({
@@ -95,8 +95,8 @@ export function bakeLocations(environments: readonly Environment[]): readonly Ba
         kinds: imageKinds(environment, region),
       })),
     );
-  return [...Map.groupBy(wanted, ({ account, region }) => `${account} ${region}`).values()].flatMap((same) => {
-    const [first] = same;
-    return first ? [{ ...first, kinds: [...new Set(same.flatMap(({ kinds }) => kinds))] }] : [];
+  return [...Map.groupBy(locations, ({ account, region }) => `${account} ${region}`).values()].flatMap((duplicates) => {
+    const [first] = duplicates;
+    return first ? [{ ...first, kinds: [...new Set(duplicates.flatMap(({ kinds }) => kinds))] }] : [];
   });
 }

@@ -28,8 +28,8 @@ const ENVIRONMENTS = [dev, loadtest, prod];
 /** Thrown if environments violate the schema or a rule. The message has one line per error. */
 export class EnvironmentsWrong extends Error {
   override readonly name = 'EnvironmentsWrong';
-  constructor(faults: readonly string[]) {
-    super(`invalid environment configuration:\n${faults.map((fault) => `  ${fault}`).join('\n')}`);
+  constructor(errors: readonly string[]) {
+    super(`invalid environment configuration:\n${errors.map((error) => `  ${error}`).join('\n')}`);
   }
 }
 
@@ -53,11 +53,13 @@ export function loadEnvironments(): Environments {
  * @throws Error if the name is unknown, or EnvironmentsWrong that lists the environment's validation errors.
  */
 export function loadEnvironment(name: string): Environment {
-  const named = ENVIRONMENTS.filter((one) => one.name === name);
-  const [candidate] = named;
+  const matches = ENVIRONMENTS.filter((environment) => environment.name === name);
+  const [candidate] = matches;
   if (candidate === undefined)
-    throw new Error(`environment: got "${name}", allowed: ${ENVIRONMENTS.map((one) => one.name).join(', ')}`);
-  throwIfInvalid(environmentFaults(named));
+    throw new Error(
+      `environment: got "${name}", allowed: ${ENVIRONMENTS.map((environment) => environment.name).join(', ')}`,
+    );
+  throwIfInvalid(environmentFaults(matches));
   return environmentSchema.parse(candidate);
 }
 
@@ -138,9 +140,9 @@ function validate<Schema extends z.ZodType>(
 ): Validated<z.infer<Schema>> {
   const parsed = schema.safeParse(candidate);
   if (parsed.success) return { faults: [], value: parsed.data };
-  const { faults, isShaped } = schemaFaults(label, candidate, parsed.error.issues);
+  const { faults, isShaped: hasValidTypes } = schemaFaults(label, candidate, parsed.error.issues);
   // The schemas transform nothing, so the rules can check the raw value as long as its types are correct.
-  return { faults, value: isShaped ? (candidate as z.infer<Schema>) : undefined };
+  return { faults, value: hasValidTypes ? (candidate as z.infer<Schema>) : undefined };
 }
 
 /** Labels an environment in error messages: by name, or by index if the name is missing or a duplicate. */

@@ -15,8 +15,8 @@ export interface Fault {
 export function faultLine({ path, got, rule }: Fault): string {
   if (got === undefined) return `${path}: is missing, ${rule}`;
   const value = typeof got === 'bigint' ? `${got}n` : JSON.stringify(got);
-  const shown = value.length > VALUE_LENGTH_MAX ? `${value.slice(0, VALUE_LENGTH_MAX)}...` : value;
-  return `${path}: got ${shown}, ${rule}`;
+  const truncated = value.length > VALUE_LENGTH_MAX ? `${value.slice(0, VALUE_LENGTH_MAX)}...` : value;
+  return `${path}: got ${truncated}, ${rule}`;
 }
 
 /** The result of a failed schema validation. */
@@ -50,13 +50,13 @@ const NON_TYPE_ISSUE_CODES: readonly string[] = [
 /** Zod reports issues for every branch of a union. Keep only the branch whose keys match the input. */
 function unwrapUnion(issue: z.core.$ZodIssue): readonly z.core.$ZodIssue[] {
   if (issue.code !== 'invalid_union') return [issue];
-  const matching = issue.errors.filter((branch) => branch.length > 0 && !branch.some(isAboutWholeBranch));
-  const [only] = matching;
-  if (only === undefined || matching.length > 1) return [issue];
-  return only.map((inner) => ({ ...inner, path: [...issue.path, ...inner.path] })).flatMap(unwrapUnion);
+  const matching = issue.errors.filter((branch) => branch.length > 0 && !branch.some(isBranchMismatch));
+  const [matchedBranch] = matching;
+  if (matchedBranch === undefined || matching.length > 1) return [issue];
+  return matchedBranch.map((inner) => ({ ...inner, path: [...issue.path, ...inner.path] })).flatMap(unwrapUnion);
 }
 
-function isAboutWholeBranch({ code, path }: z.core.$ZodIssue): boolean {
+function isBranchMismatch({ code, path }: z.core.$ZodIssue): boolean {
   return path.length === 0 && (code === 'unrecognized_keys' || code === 'invalid_type');
 }
 

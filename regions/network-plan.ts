@@ -26,16 +26,16 @@ export type SubnetKind = keyof typeof SUBNET_POSITIONS;
 
 const ZONE_SLOTS = 8;
 /** AWS reserves the first four addresses of a subnet, and the last one. */
-const RESERVED_FIRST = 4;
+const AWS_RESERVED_HOSTS = 4;
 const LAST_OCTET = 255;
 /** Load balancers with fixed addresses use this host number in each of their subnets, within a reserved /29. */
 const BALANCER_HOST = 10;
-const BALANCERS_FIRST = 8;
-const BALANCERS_PREFIX = 29;
+const BALANCER_RANGE_START = 8;
+const BALANCER_PREFIX_LENGTH = 29;
 /** Each Cassandra subnet reserves a /28 for nodes, starting at this host number. */
-const RING_NODES_FIRST = 16;
-const RING_NODES_COUNT = 16;
-const RING_NODES_PREFIX = 28;
+const CASSANDRA_RANGE_START = 16;
+const CASSANDRA_RANGE_SIZE = 16;
+const CASSANDRA_PREFIX_LENGTH = 28;
 
 /**
  * Returns the CIDR range for a kind and zone slot, for example `10.20.40.0/24`.
@@ -65,18 +65,18 @@ export function balancerAddress(cidr: string): string {
 
 /** The range of a /24 that is reserved for load balancers, for example `10.20.40.8/29`. */
 export function balancersCidr(cidr: string): string {
-  return cidr.replace(/\d+\/24$/, `${BALANCERS_FIRST}/${BALANCERS_PREFIX}`);
+  return cidr.replace(/\d+\/24$/, `${BALANCER_RANGE_START}/${BALANCER_PREFIX_LENGTH}`);
 }
 
 /** The range of a /24 that is reserved for Cassandra nodes, for example `10.20.40.16/28`. */
 export function ringNodesCidr(cidr: string): string {
-  return cidr.replace(/\d+\/24$/, `${RING_NODES_FIRST}/${RING_NODES_PREFIX}`);
+  return cidr.replace(/\d+\/24$/, `${CASSANDRA_RANGE_START}/${CASSANDRA_PREFIX_LENGTH}`);
 }
 
 /** Whether an address is in the range that is reserved for Cassandra nodes. */
 export function isRingNodeAddress(address: string): boolean {
-  const host = hostOf(address);
-  return host >= RING_NODES_FIRST && host < RING_NODES_FIRST + RING_NODES_COUNT;
+  const host = hostNumber(address);
+  return host >= CASSANDRA_RANGE_START && host < CASSANDRA_RANGE_START + CASSANDRA_RANGE_SIZE;
 }
 
 /** Whether an address is in the given /24. */
@@ -86,10 +86,10 @@ export function isInSubnet(address: string, cidr: string): boolean {
 
 /** Whether AWS reserves an address of a /24. */
 export function isReserved(address: string): boolean {
-  const host = hostOf(address);
-  return host < RESERVED_FIRST || host === LAST_OCTET;
+  const host = hostNumber(address);
+  return host < AWS_RESERVED_HOSTS || host === LAST_OCTET;
 }
 
-function hostOf(address: string): number {
+function hostNumber(address: string): number {
   return Number(address.slice(address.lastIndexOf('.') + 1));
 }

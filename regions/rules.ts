@@ -13,7 +13,7 @@ import type { Candidates, Rule, WithImages } from './rules/rule.ts';
 import { SIZE_RULES } from './rules/size.ts';
 
 /** The rules that do not depend on `recorded-images.json`, the list of built AMIs. */
-const RULES_BEFORE_BAKING: readonly Rule[] = [
+const DEFINITION_RULES: readonly Rule[] = [
   ...ENVIRONMENT_RULES,
   ...NETWORK_RULES,
   ...SIZE_RULES,
@@ -22,15 +22,16 @@ const RULES_BEFORE_BAKING: readonly Rule[] = [
   ...IMAGE_SOURCE_RULES,
 ];
 
-export const RULE_IDS: readonly string[] = [...RULES_BEFORE_BAKING, ...RECORDED_IMAGE_RULES].map(({ id }) => id);
+export const RULE_IDS: readonly string[] = [...DEFINITION_RULES, ...RECORDED_IMAGE_RULES].map(({ id }) => id);
 
 /**
  * Returns all violations, in rule order.
  * @param images the recorded images and releases. Pass undefined to skip their rules.
  */
 export function brokenRules(candidates: Candidates, images: WithImages | undefined): readonly Fault[] {
-  const withImages = images === undefined ? [] : findViolations(RECORDED_IMAGE_RULES, { ...candidates, ...images });
-  return [...findViolations(RULES_BEFORE_BAKING, candidates), ...withImages];
+  const imageViolations =
+    images === undefined ? [] : findViolations(RECORDED_IMAGE_RULES, { ...candidates, ...images });
+  return [...findViolations(DEFINITION_RULES, candidates), ...imageViolations];
 }
 
 function findViolations<Input extends Candidates>(rules: readonly Rule<Input>[], input: Input): readonly Fault[] {

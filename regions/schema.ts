@@ -7,13 +7,17 @@ import { isIPv4 } from 'node:net';
 import * as z from 'zod';
 
 /** A string that matches `pattern`. As in all schemas here, the error text completes the phrase "must be ...". */
-const name = (allowed: string, pattern: RegExp) => z.string({ error: allowed }).regex(pattern, { error: allowed });
+const stringMatching = (allowed: string, pattern: RegExp) =>
+  z.string({ error: allowed }).regex(pattern, { error: allowed });
 
-const domainName = name('a domain name in lower case', /^(?=.{4,200}$)([a-z0-9]([a-z0-9-]*[a-z0-9])?\.)+[a-z]{2,}$/);
-const amiId = name('an image id, for example ami-0123456789abcdef0', /^ami-[0-9a-f]{8,17}$/);
-const instanceType = name('an instance type, for example c7g.large', /^[a-z][a-z0-9-]*\.[a-z0-9-]+$/);
+const domainName = stringMatching(
+  'a domain name in lower case',
+  /^(?=.{4,200}$)([a-z0-9]([a-z0-9-]*[a-z0-9])?\.)+[a-z]{2,}$/,
+);
+const amiId = stringMatching('an image id, for example ami-0123456789abcdef0', /^ami-[0-9a-f]{8,17}$/);
+const instanceType = stringMatching('an instance type, for example c7g.large', /^[a-z][a-z0-9-]*\.[a-z0-9-]+$/);
 const address = z.string({ error: 'an IPv4 address' }).refine(isIPv4, { error: 'an IPv4 address' });
-const mailbox = name('an email address', /^[^\s@<>]{1,64}@[a-z0-9.-]{4,190}$/);
+const emailAddress = stringMatching('an email address', /^[^\s@<>]{1,64}@[a-z0-9.-]{4,190}$/);
 const integerBetween = (min: number, max: number) => {
   const allowed = `an integer from ${min} to ${max}`;
   return z.int({ error: allowed }).min(min, { error: allowed }).max(max, { error: allowed });
@@ -24,8 +28,8 @@ const sentence = z
   .string({ error: 'a sentence' })
   .regex(/^\S.{20,300}[.]$/, { error: 'a sentence of 20 to 300 characters' });
 
-const regionName = name('a region, for example us-east-1', /^[a-z]{2}(-[a-z]+)+-\d$/);
-const zoneName = name('a zone, for example us-east-1a', /^[a-z]{2}(-[a-z]+)+-\d[a-z]$/);
+const regionName = stringMatching('a region, for example us-east-1', /^[a-z]{2}(-[a-z]+)+-\d$/);
+const zoneName = stringMatching('a zone, for example us-east-1a', /^[a-z]{2}(-[a-z]+)+-\d[a-z]$/);
 const trueOrFalse = z.boolean({ error: 'true or false' });
 const listOf = <Item extends z.ZodType>(
   item: Item,
@@ -36,13 +40,13 @@ const zone = z.strictObject({
   /** The zone's name in this account; names differ between accounts. */
   name: zoneName,
   /** The zone ID, which is the same in every account. It is the Cassandra rack name and must never change. */
-  id: name('a zone id, for example use1-az1', /^[a-z]{2,4}\d-az\d$/),
+  id: stringMatching('a zone id, for example use1-az1', /^[a-z]{2,4}\d-az\d$/),
   /** Determines the zone's subnet ranges. Never change or reuse a slot. */
   slot: integerBetween(0, 7),
 });
 
 const ringNode = z.strictObject({
-  name: name('ring-1, ring-2 and so on', /^ring-[1-9]\d?$/),
+  name: stringMatching('ring-1, ring-2 and so on', /^ring-[1-9]\d?$/),
   zone: zoneName,
   /** The node's fixed IP address, which survives instance replacement. */
   address,
@@ -57,7 +61,10 @@ const ringNode = z.strictObject({
 
 const region = z.strictObject({
   name: regionName,
-  cidr: name('a /16 within 10.0.0.0/8, 172.16.0.0/12 or 192.168.0.0/16, for example 10.20.0.0/16', privateNetwork),
+  cidr: stringMatching(
+    'a /16 within 10.0.0.0/8, 172.16.0.0/12 or 192.168.0.0/16, for example 10.20.0.0/16',
+    privateNetwork,
+  ),
   zones: listOf(zone, { min: 1, max: 6, allowed: 'from 1 to 6 zones' }),
   ringNodes: listOf(ringNode, { min: 0, max: 30, allowed: 'at most 30 Cassandra nodes' }),
 });
@@ -100,16 +107,16 @@ const lifetime = z.union(
 
 /** An additional public OAuth client, without a secret. The service's settings schema validates it further. */
 const oauthClient = z.strictObject({
-  id: name('16 hexadecimal digits', /^[0-9a-f]{16}$/),
+  id: stringMatching('16 hexadecimal digits', /^[0-9a-f]{16}$/),
   /** The name that users see on the consent page. */
-  name: name('1 to 64 letters, digits, spaces, dots and hyphens', /^\w[\w .-]{0,63}$/),
-  redirectUri: name('a URL of up to 256 characters', /^[a-z][\w@%+=:,./?&~-]{1,255}$/),
-  scope: name('up to 256 characters of space-separated scopes', /^[\w:./ -]{1,256}$/),
+  name: stringMatching('1 to 64 letters, digits, spaces, dots and hyphens', /^\w[\w .-]{0,63}$/),
+  redirectUri: stringMatching('a URL of up to 256 characters', /^[a-z][\w@%+=:,./?&~-]{1,255}$/),
+  scope: stringMatching('up to 256 characters of space-separated scopes', /^[\w:./ -]{1,256}$/),
   /** Whether the client signs users in itself, as Firefox does, without an authorization page. */
   isBrowser: trueOrFalse.optional(),
 });
 
-const idpKeyName = name('idp-1, idp-2 and so on', /^idp-[1-9]\d?$/);
+const idpKeyName = stringMatching('idp-1, idp-2 and so on', /^idp-[1-9]\d?$/);
 const idpKeyNames = (max: number) => listOf(idpKeyName, { min: 1, max, allowed: `from 1 to ${max} keys` });
 
 /** The keys that sign certificates, if they are in AWS KMS. lib/secrets/idp-keys.ts describes how to rotate them. */
@@ -123,14 +130,14 @@ const idpKeysInKms = z.strictObject({
 /** Image Builder allows 30 tags on a build instance, and this app needs some of them for its own tags. */
 const TAGS_MAX = 25;
 /** A tag key or value, limited to the characters that every AWS service allows. */
-const tagText = (what: string, lengthMax: number) =>
-  name(
-    `a tag ${what} of 1 to ${lengthMax} ASCII letters, digits, inner spaces and _ . : / = + - @`,
+const tagText = (kind: string, lengthMax: number) =>
+  stringMatching(
+    `a tag ${kind} of 1 to ${lengthMax} ASCII letters, digits, inner spaces and _ . : / = + - @`,
     new RegExp(`^(?! )[\\w .:/=+@-]{1,${lengthMax}}(?<! )$`),
   );
 const tags = z
   .record(tagText('key', 128), tagText('value', 255), { error: 'an object of tag keys and values' })
-  .refine((all) => Object.keys(all).length <= TAGS_MAX, { error: `at most ${TAGS_MAX} tags` });
+  .refine((tagMap) => Object.keys(tagMap).length <= TAGS_MAX, { error: `at most ${TAGS_MAX} tags` });
 
 const twoRegions = z.strictObject({
   clusters: z.strictObject({
@@ -152,7 +159,10 @@ const twoRegions = z.strictObject({
    */
   idpKeysInKms: idpKeysInKms.optional(),
   search: z.strictObject({
-    instanceType: name('an OpenSearch instance type, for example t3.small.search', /^[a-z0-9]+\.[a-z0-9]+\.search$/),
+    instanceType: stringMatching(
+      'an OpenSearch instance type, for example t3.small.search',
+      /^[a-z0-9]+\.[a-z0-9]+\.search$/,
+    ),
     machines: integerBetween(1, 9),
     volumeGiB: integerBetween(10, 3000),
     daysKept: integerBetween(1, 90),
@@ -177,15 +187,15 @@ export const environmentSchema = z.strictObject({
    * At most 16 characters, because CloudFormation truncates role names and the deploy policy matches them by this
    * prefix.
    */
-  name: name(
+  name: stringMatching(
     '2 to 16 lowercase letters and digits without hyphens, starting with a letter, for example devalice',
     /^[a-z][a-z0-9]{1,15}$/,
   ),
-  account: name('twelve digits', /^\d{12}$/),
+  account: stringMatching('twelve digits', /^\d{12}$/),
   /** The first region is the primary, which hosts the shared resources. */
   regions: listOf(region, { min: 1, max: 3, allowed: 'from 1 to 3 regions' }),
   publicZone: z.strictObject({
-    id: name('a hosted zone id, for example Z0123456789ABCDEFGHIJ', /^Z[A-Z0-9]{8,31}$/),
+    id: stringMatching('a hosted zone id, for example Z0123456789ABCDEFGHIJ', /^Z[A-Z0-9]{8,31}$/),
     name: domainName,
   }),
   /** The public domain name of the accounts service. */
@@ -207,7 +217,7 @@ export const environmentSchema = z.strictObject({
     [
       z.strictObject({
         via: z.literal('ses'),
-        sender: mailbox,
+        sender: emailAddress,
         /**
          * Regions in which the public zone's domain is already an SES identity. The stacks use that identity unchanged.
          */
@@ -218,7 +228,7 @@ export const environmentSchema = z.strictObject({
     { error: 'ses with its sender, or sink' },
   ),
   /** The email address for alarm and budget notifications. */
-  operatorsMailbox: mailbox,
+  operatorsMailbox: emailAddress,
   budgetDollarsAMonth: integerBetween(1, 100_000),
   /**
    * Tags for every stack, resource, instance, volume and AMI of the environment. A running instance gets new tags only
@@ -230,7 +240,7 @@ export const environmentSchema = z.strictObject({
    * The AWS account that builds this environment's recorded AMIs and shares them, for example the prod account.
    * @default - the environment's account
    */
-  imagesAccount: name('twelve digits', /^\d{12}$/).optional(),
+  imagesAccount: stringMatching('twelve digits', /^\d{12}$/).optional(),
   /** Whether to retain stateful resources on stack deletion and enable termination protection. */
   keepsData: trueOrFalse,
   /** When the environment deletes itself. Required for `twoRegions` without `keepsData`, and not allowed otherwise. */
@@ -249,13 +259,17 @@ export type OneMachine = z.infer<typeof oneMachine>;
 export type ClusterSize = z.infer<typeof clusterSize>;
 
 /** A prefix of the release's hash, as reported by `/__version__`. */
-const releaseId = name('12 hexadecimal digits', /^[0-9a-f]{12}$/);
+const releaseId = stringMatching('12 hexadecimal digits', /^[0-9a-f]{12}$/);
 
-const record = z.strictObject({
-  contentHash: name('64 hexadecimal digits', /^[0-9a-f]{64}$/),
-  owner: name('twelve digits', /^\d{12}$/),
+const recordedImage = z.strictObject({
+  contentHash: stringMatching('64 hexadecimal digits', /^[0-9a-f]{64}$/),
+  owner: stringMatching('twelve digits', /^\d{12}$/),
   /** Other AWS accounts that may launch the image. */
-  sharedWith: listOf(name('twelve digits', /^\d{12}$/), { min: 1, max: 100, allowed: '1 to 100 accounts' }).optional(),
+  sharedWith: listOf(stringMatching('twelve digits', /^\d{12}$/), {
+    min: 1,
+    max: 100,
+    allowed: '1 to 100 accounts',
+  }).optional(),
   amis: z.record(regionName, amiId),
   /** The image's release, which has a file in `regions/releases`. Absent in records written by the first release. */
   release: releaseId.optional(),
@@ -263,15 +277,18 @@ const record = z.strictObject({
 
 /** The images that were built and recorded for releases, newest first. */
 export const recordedImagesSchema = z.strictObject({
-  service: listOf(record, { min: 0, max: 1000, allowed: 'at most 1000 images' }),
-  ring: listOf(record, { min: 0, max: 1000, allowed: 'at most 1000 images' }),
+  service: listOf(recordedImage, { min: 0, max: 1000, allowed: 'at most 1000 images' }),
+  ring: listOf(recordedImage, { min: 0, max: 1000, allowed: 'at most 1000 images' }),
 });
 
 export type RecordedImages = Readonly<z.infer<typeof recordedImagesSchema>>;
 
-const unitName = name('the name of a unit, for example picl-idp-webhead.service', /^picl-idp-[a-z-]+\.service$/);
-const migrationName = name('the name of a migration, for example 0001-accounts', /^\d{4}-[a-z0-9-]+$/);
-const settingName = name('the name of a setting, for example WEBHEAD_PORT', /^[A-Z][A-Z0-9_]{1,127}$/);
+const unitName = stringMatching(
+  'the name of a unit, for example picl-idp-webhead.service',
+  /^picl-idp-[a-z-]+\.service$/,
+);
+const migrationName = stringMatching('the name of a migration, for example 0001-accounts', /^\d{4}-[a-z0-9-]+$/);
+const settingName = stringMatching('the name of a setting, for example WEBHEAD_PORT', /^[A-Z][A-Z0-9_]{1,127}$/);
 
 /** Whether a setting is required, is optional or has a default. */
 const settingRequirement = z.union(
@@ -285,13 +302,13 @@ const settingRequirement = z.union(
 /** The settings and systemd units that a release supports. The record is written when the release's AMIs are built. */
 const recordedRelease = z.strictObject({
   /** The source commit. Absent if the release was built from uncommitted changes. */
-  commit: name('40 hexadecimal digits', /^[0-9a-f]{40}$/).optional(),
+  commit: stringMatching('40 hexadecimal digits', /^[0-9a-f]{40}$/).optional(),
   units: listOf(unitName, { min: 1, max: 100, allowed: 'from 1 to 100 units' }),
   /** The Cassandra migrations that the release requires. Absent in older records. */
   migrations: listOf(migrationName, { min: 0, max: 1000, allowed: 'at most 1000 migrations' }).optional(),
   /** The supported settings, keyed by settings file and then by setting name. */
   settings: z.record(
-    name('the name of a settings file, for example webhead', /^[a-z][a-z-]*$/),
+    stringMatching('the name of a settings file, for example webhead', /^[a-z][a-z-]*$/),
     z.record(settingName, settingRequirement),
   ),
 });

@@ -5,14 +5,14 @@
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { reportConfigErrors } from '../cli/report-errors.ts';
-import { synthesizeNow } from '../cli/topology/synthesize-now.ts';
+import { synthesizeWorkingTree } from '../cli/topology/synthesize-now.ts';
 import { generateDocuments } from './docs/documents.ts';
-import { regionFailuresPage } from './prove/cases-page.ts';
+import { renderRegionFailuresPage } from './prove/cases-page.ts';
 
 await reportConfigErrors(async () => {
   const documents = {
-    ...(await generateDocuments(synthesizeNow())),
-    'docs/region-failures.md': regionFailuresPage(),
+    ...(await generateDocuments(synthesizeWorkingTree())),
+    'docs/region-failures.md': renderRegionFailuresPage(),
   };
   for (const [file, text] of Object.entries(documents)) {
     if (!process.argv.includes('--check')) {

@@ -4,9 +4,9 @@ import { access, constants, readFile, stat, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { Command, Option } from 'commander';
 import { explain } from '../app/cli/explain.ts';
-import { integerUpTo, serviceUrlOf } from '../app/cli/options.ts';
+import { integerUpTo, parseServiceUrl } from '../app/cli/options.ts';
 import { escapeForTerminal } from '../app/platform/terminal-text.ts';
-import { decodeText, parseTypedJson } from '../app/platform/typed-json.ts';
+import { decodeText, parseUserJson } from '../app/platform/user-json.ts';
 import { withRunContext } from './loadtest/context.ts';
 import { FAULTS, type PlannedFault } from './loadtest/faults.ts';
 import { parseDuration, parseFaults, parseScale } from './loadtest/options.ts';
@@ -48,7 +48,7 @@ const options = new Command('npm run loadtest --')
     integerUpTo(2_000_000),
   )
   .option('--during <faults>', `faults to inject, for example 2m:lose-zone,6m:cut (${FAULTS.join(', ')})`, parseFaults)
-  .option('--mail-url <url>', 'URL of the mail sink, if the target is a URL', serviceUrlOf)
+  .option('--mail-url <url>', 'URL of the mail sink, if the target is a URL', parseServiceUrl)
   .option('--allow-remote', 'allow a target URL that is not on loopback; you must own the host', false)
   .option('--json <file>', 'write the result to this file as JSON')
   .option('--report <file>', 'write an HTML report to this file')
@@ -79,21 +79,21 @@ process.stdout.write('', () => process.exit());
 async function main(options: Options): Promise<number> {
   const { target, json, report, compare = [] } = options;
   await checkOptions(options);
-  const earlier = await Promise.all(compare.map(readResult));
+  const earlierResults = await Promise.all(compare.map(readResult));
   const writeReport = async (results: readonly LoadTestResult[]) => {
     if (report !== undefined) await writeFile(report, renderReport(results));
   };
-  if (target === undefined) return writeReport(earlier).then(() => EXIT_CODES.pass);
+  if (target === undefined) return writeReport(earlierResults).then(() => EXIT_CODES.pass);
   if (target === 'rehearsal' && !IS_INSIDE_REHEARSAL) return rerunInRehearsal(interruption.signal);
-  const chosen = await chooseTarget(target, options);
+  const resolvedTarget = await chooseTarget(target, options);
   const mix = options.mix === undefined ? undefined : await readMix(options.mix);
-  const load = { ...options, mix, seconds: options.for, faults: options.during ?? [] };
+  const runOptions = { ...options, mix, seconds: options.for, faults: options.during ?? [] };
   const { result, isClean } = await withRunContext(interruption.signal, (context) =>
-    runLoadTest(chosen, load, context),
+    runLoadTest(resolvedTarget, runOptions, context),
   );
   console.log(`\n${resultLines(result).join('\n')}`);
   if (json !== undefined) await writeFile(json, `${JSON.stringify(result)}\n`);
-  await writeReport([...earlier, result]);
+  await writeReport([...earlierResults, result]);
   return result.verdict === 'pass' && !isClean ? EXIT_CODES.invalid : EXIT_CODES[result.verdict];
 }
 
@@ -102,8 +102,9 @@ async function checkOptions({ target, json, report, compare = [] }: Options): Pr
     throw new Error('--target is missing, allowed: box, rehearsal, an environment or a URL');
   if (compare.length > 0 && report === undefined) throw new Error('--compare needs --report');
   if (target === undefined && json !== undefined) throw new Error('--json needs --target');
-  const comparedMax = target === undefined ? 2 : 1;
-  if (compare.length > comparedMax) throw new Error(`--compare: got ${compare.length} files, allowed: ${comparedMax}`);
+  const maxCompareFiles = target === undefined ? 2 : 1;
+  if (compare.length > maxCompareFiles)
+    throw new Error(`--compare: got ${compare.length} files, allowed: ${maxCompareFiles}`);
   // Check the output files first, so that the result of a long run is not lost.
   for (const [option, file] of Object.entries({ json, report }))
     if (file !== undefined) await checkWritable(option, file);
@@ -111,9 +112,9 @@ async function checkOptions({ target, json, report, compare = [] }: Options): Pr
 
 async function checkWritable(option: string, file: string): Promise<void> {
   try {
-    const found = await stat(file).catch(() => undefined);
-    if (found?.isDirectory()) throw new Error('it is a folder');
-    await access(found === undefined ? dirname(file) : file, constants.W_OK);
+    const stats = await stat(file).catch(() => undefined);
+    if (stats?.isDirectory()) throw new Error('it is a folder');
+    await access(stats === undefined ? dirname(file) : file, constants.W_OK);
   } catch (cause) {
     throw new Error(`--${option}: ${file} cannot be written`, { cause });
   }
@@ -121,7 +122,7 @@ async function checkWritable(option: string, file: string): Promise<void> {
 
 async function readResult(file: string): Promise<LoadTestResult> {
   try {
-    const result = parseTypedJson(decodeText(await readFile(file))) as LoadTestResult | null;
+    const result = parseUserJson(decodeText(await readFile(file))) as LoadTestResult | null;
     if (result?.format !== 1) throw new Error('it has no "format": 1');
     // A trial render detects missing fields now, instead of after the run.
     renderReport([result]);

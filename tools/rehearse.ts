@@ -8,7 +8,7 @@ import { explain } from '../app/cli/explain.ts';
 import { EXIT_FAILURE, jsonOption } from '../app/cli/options.ts';
 import { assemblyOption } from '../cli/options.ts';
 import { sendConsoleRequest } from './rehearse/console/client.ts';
-import { enter, followLogs } from './rehearse/console/enter.ts';
+import { execInRehearsal, followLogs } from './rehearse/console/enter.ts';
 import type { ConsoleRequest, Status } from './rehearse/console/protocol.ts';
 import { renderStatus } from './rehearse/console/render-status.ts';
 import { addSystemFolders } from './rehearse/host-requirements.ts';
@@ -16,7 +16,10 @@ import type { Credentials } from './rehearse/journey.ts';
 import { type DeployOptions, redeploy } from './rehearse/redeploy.ts';
 import { type StartOptions, start } from './rehearse/start.ts';
 
-const MACHINE = new Argument('<machine>', 'instance name as listed by status, for example webhead-1.us-east-1');
+const INSTANCE_ARGUMENT = new Argument(
+  '<machine>',
+  'instance name as listed by status, for example webhead-1.us-east-1',
+);
 
 const program = new Command('npm run rehearse --')
   .description(
@@ -46,12 +49,12 @@ program
   .argument('<place>', 'an instance name, or `operator` or `client` (both are outside the regions)')
   .argument('[command...]')
   .passThroughOptions()
-  .action((place: string, command: readonly string[]) => reportErrors(enter(place, command)));
+  .action((target: string, command: readonly string[]) => reportErrors(execInRehearsal(target, command)));
 program
   .command('logs')
   .description('Follows the logs of an instance.')
-  .addArgument(MACHINE)
-  .action((machine: string) => reportErrors(followLogs(machine)));
+  .addArgument(INSTANCE_ARGUMENT)
+  .action((instance: string) => reportErrors(followLogs(instance)));
 for (const [command, description] of [
   ['kill', 'Terminates an instance abruptly, like a hardware failure.'],
   ['stop', 'Shuts down an instance and leaves it stopped.'],
@@ -60,8 +63,8 @@ for (const [command, description] of [
   program
     .command(command)
     .description(description)
-    .addArgument(MACHINE)
-    .action((machine: string) => reportErrors(sendAndPrint({ command, machine })));
+    .addArgument(INSTANCE_ARGUMENT)
+    .action((instance: string) => reportErrors(sendAndPrint({ command, machine: instance })));
 }
 program
   .command('cut')
@@ -84,7 +87,7 @@ program
   .command('lose')
   .description('Disconnects a region or an Availability Zone from the network.')
   .argument('<place>', 'for example us-east-1, or us-east-1a')
-  .action((place: string) => reportErrors(sendAndPrint({ command: 'lose', place })));
+  .action((regionOrZone: string) => reportErrors(sendAndPrint({ command: 'lose', place: regionOrZone })));
 program
   .command('near')
   .description('Sets the region with the lowest latency for external clients.')
@@ -93,15 +96,15 @@ program
 program
   .command('flows')
   .description('Tests connectivity between hosts and compares the result with docs/flow-matrix.md.')
-  .action(() => reportErrors(sendAndPrint({ command: 'flows' }, (found) => JSON.stringify(found, null, 1))));
+  .action(() => reportErrors(sendAndPrint({ command: 'flows' }, (result) => JSON.stringify(result, null, 1))));
 program
   .command('sign-up')
   .description('Signs up a user and syncs, as an external client closest to the given region.')
   .argument('<region>', 'for example us-west-2')
   .action((region: string) =>
     reportErrors(
-      sendAndPrint({ command: 'sign-up', region }, (made) => {
-        const { email, password } = made as Credentials;
+      sendAndPrint({ command: 'sign-up', region }, (credentials) => {
+        const { email, password } = credentials as Credentials;
         return `${email} with the password ${password} syncs`;
       }),
     ),
@@ -113,7 +116,7 @@ program
   )
   .option('--assembly <folder>', 'deploy this cloud assembly instead (the output of `npm run synth`)')
   .option('--region <region>', 'deploy only the stacks of this region')
-  .action((options: DeployOptions) => reportErrors(redeploy(options, say).then(print)));
+  .action((options: DeployOptions) => reportErrors(redeploy(options, printProgress).then(printResult)));
 
 // `exec` and `logs` pass through the output of other programs, so they have no --json option.
 for (const command of program.commands) if (!['exec', 'logs'].includes(command.name())) command.addOption(jsonOption());
@@ -121,8 +124,8 @@ for (const command of program.commands) if (!['exec', 'logs'].includes(command.n
 addSystemFolders();
 await program.parseAsync();
 
-async function reportErrors(done: Promise<unknown>): Promise<void> {
-  await done.catch((error: unknown) => {
+async function reportErrors(task: Promise<unknown>): Promise<void> {
+  await task.catch((error: unknown) => {
     console.error(`rehearse: ${explain(error)}`);
     process.exitCode = EXIT_FAILURE;
   });
@@ -134,20 +137,20 @@ function isJsonOutput(): boolean {
 }
 
 /** Prints progress. With --json it goes to stderr, so that stdout contains only the result. */
-function say(line: string): void {
+function printProgress(line: string): void {
   (isJsonOutput() ? console.error : console.log)(line);
 }
 
 /** Formats a result as text. Commands without a formatter print their result only with --json. */
-type Formatter = (answer: unknown) => string;
+type Formatter = (result: unknown) => string;
 
-function print(answer: unknown, format?: Formatter): void {
-  if (isJsonOutput()) console.log(JSON.stringify(answer ?? {}));
-  else if (format !== undefined) console.log(format(answer));
+function printResult(result: unknown, format?: Formatter): void {
+  if (isJsonOutput()) console.log(JSON.stringify(result ?? {}));
+  else if (format !== undefined) console.log(format(result));
 }
 
 async function sendAndPrint(request: ConsoleRequest, format?: Formatter): Promise<void> {
-  print(await sendConsoleRequest(request, say), format);
+  printResult(await sendConsoleRequest(request, printProgress), format);
 }
 
 function parseMilliseconds(text: string): number {

@@ -11,17 +11,17 @@ import { assemblyOption, type TemplatesOptions } from '../cli/options.ts';
 import { loadEnvironment } from '../regions/environments.ts';
 import { startMoto } from './moto/moto.ts';
 import { reportJson, reportLines, trialPassed } from './trial/report.ts';
-import { tryDeploy } from './trial/try-deploy.ts';
+import { runTrialDeployment } from './trial/try-deploy.ts';
 
 /** The pseudo-environment name that selects the stacks that build AMIs. Those stacks belong to no real environment. */
-const RELEASES = 'release';
+const RELEASE_ENVIRONMENT = 'release';
 
 await new Command('npm run trial --')
   .description(
     "Creates each resource of an environment's templates in a local AWS emulator, through the service APIs and in deployment order. " +
       'Reports, per stack, which resources were created, were rejected, or differ from the template.',
   )
-  .argument('<environment>', `for example loadtest; ${RELEASES} for the stacks that bake images`)
+  .argument('<environment>', `for example loadtest; ${RELEASE_ENVIRONMENT} for the stacks that bake images`)
   .addOption(assemblyOption())
   .addOption(jsonOption())
   .addHelpText('after', '\nNeeds no AWS account or credentials. Exits with 0 if all resources match their templates.')
@@ -34,13 +34,15 @@ await new Command('npm run trial --')
   .parseAsync();
 
 async function trialDeploy(environment: string, { assembly, json }: TemplatesOptions): Promise<number> {
-  const all = readAssembly(assembly);
+  const allStacks = readAssembly(assembly);
   const stacks =
-    environment === RELEASES ? all.filter((one) => one.environment === undefined) : stacksOf(all, environment);
-  const zones = environment === RELEASES ? [] : [loadEnvironment(environment).publicZone];
+    environment === RELEASE_ENVIRONMENT
+      ? allStacks.filter((stack) => stack.environment === undefined)
+      : stacksOf(allStacks, environment);
+  const zones = environment === RELEASE_ENVIRONMENT ? [] : [loadEnvironment(environment).publicZone];
   const moto = await startMoto({ accountId: accountAndRegionOf(stacks).account, managedPolicies: true });
   try {
-    const trial = await tryDeploy(moto, stacks, zones, ({ name }) => showProgress(`created ${name}`));
+    const trial = await runTrialDeployment(moto, stacks, zones, ({ name }) => showProgress(`created ${name}`));
     showProgress('');
     console.log(json ? JSON.stringify(reportJson(trial), null, 1) : reportLines(trial).join('\n'));
     return trialPassed(trial) ? EXIT_OK : EXIT_FAILURE;

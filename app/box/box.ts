@@ -19,11 +19,11 @@ import { EXIT_CONFIG } from '../platform/lifecycle.ts';
 import type { LogFields } from '../platform/log-fields.ts';
 import { readJsonSecret } from '../platform/secrets.ts';
 import { readKeyring } from '../services/dbwriter/keyring.ts';
-import { storageHostOf, storageNodeOf, storagePort, withStorageNode } from './built-in-storage.ts';
+import { resolveStorageNode, storageListenHost, storagePort, withFallbackStorageNode } from './built-in-storage.ts';
 import type { BoxCassandraPorts, CassandraConnection } from './cassandra/cluster.ts';
 import { type BoxCertificate, buildCaBundle, openCertificate } from './certificate.ts';
 import type { BoxConfig } from './config.ts';
-import { checkData, expectKeyring, expectRecords } from './data-checks.ts';
+import { checkData, writeKeyringCanary, writeRecordsMarker } from './data-checks.ts';
 import {
   type DataFolder,
   DataFolderInvalid,
@@ -31,17 +31,17 @@ import {
   openDataFolder,
   writeOperatorsFile,
 } from './data-folder.ts';
-import { createHealth, serveHealth } from './health.ts';
-import { healthChecksOf, request } from './health-checks.ts';
+import { createHealthChecker, serveHealth } from './health.ts';
+import { createHealthChecks, httpGet } from './health-checks.ts';
 import { listenHostOf, trustedProxyCount } from './listening.ts';
 import { hasMailSink } from './mail-settings.ts';
-import { followMove } from './move.ts';
-import { readBox } from './options.ts';
+import { migrateToCurrentUrl } from './move.ts';
+import { loadBoxConfig } from './options.ts';
 import { type Output, openOutput, printReady } from './output.ts';
 import { type BoxPorts, findPorts, type RequestedPort } from './ports.ts';
 import { forkRole, isConfigExitCode } from './role-process.ts';
 import { type BoxPlan, planBox, type Role } from './roles.ts';
-import { startFailureOf } from './start-errors.ts';
+import { toStartFailure } from './start-errors.ts';
 import { startWarnings } from './start-warnings.ts';
 import { readStorageHistory, type StorageHistory } from './storage-history.ts';
 import { startPurging, watchRotations } from './storage-nodes.ts';
@@ -73,7 +73,7 @@ export async function runBox({
   // Make all files that the box and its child processes create private to their owner.
   process.umask(0o077);
   try {
-    const config = readBox({ parameters, environment }, startedBy);
+    const config = loadBoxConfig({ parameters, environment }, startedBy);
     const { BOX_SMTP_LOGIN_FILE: loginFile } = config;
     // Fail early on a bad login file. Otherwise the dbwriter would crash in a loop.
     if (loginFile !== undefined) await readJsonSecret(`file:${loginFile}`, smtpLogin);
@@ -81,8 +81,8 @@ export async function runBox({
     const data = await openDataFolder(config.BOX_DATA_FOLDER);
     // Under sudo, the services create their databases and logs as root. Give those files to the owner of the data
     // folder, so that a later start without sudo can use them.
-    const handOverNewFiles = trackNewFiles(config.BOX_DATA_FOLDER);
-    process.once('exit', handOverNewFiles);
+    const chownNewFiles = trackNewFiles(config.BOX_DATA_FOLDER);
+    process.once('exit', chownNewFiles);
     const { keyring } = await readKeyring(data.secrets.sealingKeyring);
     const store = config.BOX_STORE ?? 'sqlite';
     const dataWarnings = await checkData(data, { store, keyring, needsRecords: config.BOX_STORAGE_NODE === undefined });
@@ -92,18 +92,18 @@ export async function runBox({
         ? await openCertificate(join(config.BOX_DATA_FOLDER, 'https'), Date.now(), listenHost)
         : undefined;
     const { nodeSecrets } = await readJsonSecret(data.secrets.tokenSigning, signingSecretSchema);
-    const before = readStorageHistory(data, nodeSecrets);
-    const portRequests = requestedPorts(config, before);
+    const storageHistory = readStorageHistory(data, nodeSecrets);
+    const portRequests = requestedPorts(config, storageHistory);
     const ports = await findPorts(portRequests, {
       webhead: listenHost,
       tokenserver: listenHost,
       mailHttp: listenHost,
-      syncstorage: storageHostOf(config),
+      syncstorage: storageListenHost(config),
     });
-    const isStoragePortTaken = isTaken(portRequests.syncstorage, ports.syncstorage);
-    const effectiveConfig = withStorageNode(config, portRequests.syncstorage, ports.syncstorage);
-    const { addresses } = before;
-    await ensureStorageNodeSecret(data, storageNodeOf(effectiveConfig, ports.syncstorage), {
+    const isStoragePortTaken = isPortTaken(portRequests.syncstorage, ports.syncstorage);
+    const effectiveConfig = withFallbackStorageNode(config, portRequests.syncstorage, ports.syncstorage);
+    const { addresses } = storageHistory;
+    await ensureStorageNodeSecret(data, resolveStorageNode(effectiveConfig, ports.syncstorage), {
       isOwn: ports.syncstorage !== 0,
       addresses,
     });
@@ -117,13 +117,16 @@ export async function runBox({
     for (const warning of dataWarnings) output.log.warn(warning);
     if (certificate?.isReplaced === true)
       output.log.warn(`the HTTPS certificate was replaced: import ${certificate.authorityFile} into browsers again`);
-    const readyMsMax = SLOW_START_MS[store];
-    const slow = setTimeout(() => output.log.error({ readyMsMax }, 'not ready yet; see the lines above'), readyMsMax);
-    const extraFile = environment['NODE_EXTRA_CA_CERTS'];
-    const trustedFile = certificate && (await buildCaBundle(certificate, extraFile));
+    const slowStartMs = SLOW_START_MS[store];
+    const slowStartTimer = setTimeout(
+      () => output.log.error({ readyMsMax: slowStartMs }, 'not ready yet; see the lines above'),
+      slowStartMs,
+    );
+    const extraCaFile = environment['NODE_EXTRA_CA_CERTS'];
+    const trustedFile = certificate && (await buildCaBundle(certificate, extraCaFile));
     const authorityFile = certificate?.authorityFile;
     const ca = authorityFile === undefined ? undefined : readFileSync(authorityFile, 'utf8');
-    const start = {
+    const context = {
       config: effectiveConfig,
       data,
       ports,
@@ -135,14 +138,14 @@ export async function runBox({
       ca,
       isStoragePortTaken,
     };
-    const plan = await startAll(start);
-    const endpoints = { ...plan, isStoragePortTaken, storageBefore: before, storagePort: ports.syncstorage };
+    const plan = await startAll(context);
+    const endpoints = { ...plan, isStoragePortTaken, storageBefore: storageHistory, storagePort: ports.syncstorage };
     for (const doubt of startWarnings({ parameters, environment }, config, endpoints)) output.log.warn(doubt);
-    await awaitRoles(plan, start, handOverNewFiles);
-    clearTimeout(slow);
+    await awaitRoles(plan, context, chownNewFiles);
+    clearTimeout(slowStartTimer);
     printReady({ ...plan, authorityFile }, Date.now() - startedAt);
   } catch (error) {
-    const failure = startFailureOf(error);
+    const failure = toStartFailure(error);
     if (failure === undefined) throw error;
     process.stderr.write(`${failure.message}\n`);
     process.exit(failure.exitCode);
@@ -165,25 +168,28 @@ function checkTemporaryFolder(): void {
 }
 
 /** Whether a port was requested but is already in use. */
-function isTaken(requested: RequestedPort | undefined, found: number): boolean {
-  return requested !== undefined && found === 0;
+function isPortTaken(requested: RequestedPort | undefined, allocatedPort: number): boolean {
+  return requested !== undefined && allocatedPort === 0;
 }
 
 type Ports = BoxPorts & BoxCassandraPorts;
 
-function requestedPorts(config: BoxConfig, before: StorageHistory): Record<keyof Ports, RequestedPort | undefined> {
+function requestedPorts(
+  config: BoxConfig,
+  storageHistory: StorageHistory,
+): Record<keyof Ports, RequestedPort | undefined> {
   const { BOX_PORT, BOX_MAIL_PORT, BOX_TOKEN_PORT } = config;
   const cassandraPorts = { ringClients: 0, ringNodes: 0, ringManagement: 0, ringJmx: 0 };
   // Prefer the same token server port on every start, because browsers remember the URL.
-  const next = Math.max(BOX_PORT, BOX_MAIL_PORT) + 1;
+  const nextPort = Math.max(BOX_PORT, BOX_MAIL_PORT) + 1;
   // With a production reverse proxy in front of all services, the port must not vary, because the proxy's configuration
   // contains it.
   const isFixed = config.BOX_PRODUCTION && config.BOX_URL !== undefined;
-  const tokenserver = BOX_TOKEN_PORT ?? (BOX_PORT === 0 ? 0 : isFixed ? next : { from: next });
-  const own = { webhead: BOX_PORT, mailHttp: hasMailSink(config) ? BOX_MAIL_PORT : 0, tokenserver };
+  const tokenserver = BOX_TOKEN_PORT ?? (BOX_PORT === 0 ? 0 : isFixed ? nextPort : { from: nextPort });
+  const publicPorts = { webhead: BOX_PORT, mailHttp: hasMailSink(config) ? BOX_MAIL_PORT : 0, tokenserver };
   return {
-    ...own,
-    syncstorage: storagePort(config, before),
+    ...publicPorts,
+    syncstorage: storagePort(config, storageHistory),
     mailSmtp: 0,
     dbwriter: 0,
     keysigner: 0,
@@ -206,8 +212,8 @@ interface StartContext {
 }
 
 /** Installs the shutdown handlers and starts all processes. Cassandra is ready before its clients start. */
-async function startAll(start: StartContext): Promise<BoxPlan> {
-  const { config, data, ports, output, release, certificate, trustedFile } = start;
+async function startAll(context: StartContext): Promise<BoxPlan> {
+  const { config, data, ports, output, release, certificate, trustedFile } = context;
   const children: Child[] = [];
   const shutdown = createShutdown(children, async () => {
     await output.ended();
@@ -215,23 +221,23 @@ async function startAll(start: StartContext): Promise<BoxPlan> {
   });
   process.on('SIGTERM', () => void shutdown.exit(0));
   process.on('SIGINT', () => void shutdown.exit(0));
-  const ring =
-    config.BOX_STORE === 'cassandra' ? await bringUpCassandra(start, { children, ending: shutdown }) : undefined;
-  const plan = planBox(config, { ports, data, release, ring, certificate, trustedFile });
-  await followMove({ data, plan, log: output.log });
-  const healthUrl = await startHealth(plan, start);
-  // If a shutdown signal arrived during `followMove`, start nothing more and wait for the process to exit.
+  const cassandra =
+    config.BOX_STORE === 'cassandra' ? await bringUpCassandra(context, { children, ending: shutdown }) : undefined;
+  const plan = planBox(config, { ports, data, release, ring: cassandra, certificate, trustedFile });
+  await migrateToCurrentUrl({ data, plan, log: output.log });
+  const healthUrl = await startHealthServer(plan, context);
+  // If a shutdown signal arrived during `migrateToCurrentUrl`, start nothing more and wait for the process to exit.
   if (shutdown.hasBegun()) return new Promise(() => undefined);
-  for (const { name, settings: own, nodeFlags } of plan.roles) {
-    const settings = name === 'webhead' ? { ...own, BOX_HEALTH_URL: healthUrl } : own;
+  for (const { name, settings: roleSettings, nodeFlags } of plan.roles) {
+    const settings = name === 'webhead' ? { ...roleSettings, BOX_HEALTH_URL: healthUrl } : roleSettings;
     const program = join(release, `${name}.js`);
     children.push(
       startChild({
         name,
         start: () => forkRole({ program, settings, nodeFlags, output: output.follow }),
         log: output.log,
-        isHopeless: isConfigExitCode,
-        onHopeless: () => {
+        isFatalExit: isConfigExitCode,
+        onFatalExit: () => {
           output.log.fatal({ process: name }, 'a process rejected its configuration');
           void shutdown.exit(EXIT_CONFIG);
         },
@@ -250,7 +256,7 @@ async function startAll(start: StartContext): Promise<BoxPlan> {
  * Starts the internal health check server.
  * @returns the URL from which the webhead fetches the results
  */
-function startHealth(
+function startHealthServer(
   plan: BoxPlan,
   { config, data, keyring, ca, output, isStoragePortTaken }: StartContext,
 ): Promise<string> {
@@ -261,8 +267,8 @@ function startHealth(
   // If another program has the storage port, a development box uses that program as its storage node. A production box
   // has none.
   const lacksStorage = isStoragePortTaken && plan.storageNode === undefined;
-  const checks = healthChecksOf({ plan, data, databases, keyring, ca, lacksStorage });
-  return serveHealth(createHealth(checks, { log: output.log, now: Date.now }));
+  const checks = createHealthChecks({ plan, data, databases, keyring, ca, lacksStorage });
+  return serveHealth(createHealthChecker(checks, { log: output.log, now: Date.now }));
 }
 
 /** Starts and initializes Cassandra. The promise never resolves if the box is shutting down. */
@@ -272,12 +278,12 @@ async function bringUpCassandra(
 ): Promise<CassandraConnection> {
   const fail = (fields: LogFields) => {
     log.fatal({ ...fields, logFolder: join(data.ringFolder, 'log') }, 'failed to start Cassandra');
-    void shutdown.exit(startFailureOf(fields.err)?.exitCode ?? EXIT_FAILURE);
+    void shutdown.exit(toStartFailure(fields.err)?.exitCode ?? EXIT_FAILURE);
   };
   try {
     // Imported lazily, because most boxes use SQLite.
     const { startBoxCassandra } = await import('./cassandra/cluster.ts');
-    const ring = await startBoxCassandra({
+    const cassandra = await startBoxCassandra({
       folder: data.ringFolder,
       secretsFolder: data.secretsFolder,
       jarsFolder: config.BOX_CASSANDRA_JARS ?? '',
@@ -285,12 +291,12 @@ async function bringUpCassandra(
       log,
       output: (stream) =>
         createInterface({ input: stream }).on('line', (line) => log.info({ process: 'cassandra' }, line)),
-      onHopeless: () => fail({ reason: 'Cassandra exited during startup' }),
+      onFatalExit: () => fail({ reason: 'Cassandra exited during startup' }),
     });
-    children.push(ring.child);
-    await ring.bringUp();
-    await expectKeyring(data, keyring);
-    if (!shutdown.hasBegun()) return ring.access;
+    children.push(cassandra.child);
+    await cassandra.bringUp();
+    await writeKeyringCanary(data, keyring);
+    if (!shutdown.hasBegun()) return cassandra.connection;
   } catch (error) {
     // Errors are expected during shutdown, and the stopping processes log their own.
     if (!shutdown.hasBegun()) fail({ err: error });
@@ -323,8 +329,8 @@ function createShutdown(children: readonly Child[], release: () => Promise<void>
  * Waits for each role in dependency order. A webhead that is polled too early would log errors about its dependencies.
  * @param onServing called after each role is ready and has created its files
  */
-async function awaitRoles({ roles, publicUrl }: BoxPlan, start: StartContext, onServing: () => void): Promise<void> {
-  const { data, ports, certificate, ca } = start;
+async function awaitRoles({ roles, publicUrl }: BoxPlan, context: StartContext, onServing: () => void): Promise<void> {
+  const { data, ports, certificate, ca } = context;
   for (const role of roles) {
     while (!(await isServing(role, ca))) await wait(POLL_INTERVAL_MS);
     // Write these marker files only now, because later starts treat them as evidence that the database existed.
@@ -332,14 +338,14 @@ async function awaitRoles({ roles, publicUrl }: BoxPlan, start: StartContext, on
       const certificateFile = certificate?.certificateFile;
       await writeOperatorsFile(data, { accountsUrl: publicUrl, certificateFile, dbwriterPort: ports.dbwriter });
     }
-    if (role.name === 'syncstorage') expectRecords(data.recordsFile);
+    if (role.name === 'syncstorage') writeRecordsMarker(data.recordsFile);
     onServing();
   }
 }
 
 /** Checks a role's heartbeat. The webhead checks only itself, so the box can be ready before its reverse proxy is. */
 function isServing({ name, heartbeatUrl }: Role, ca: string | undefined): Promise<boolean> {
-  return request(name === 'webhead' ? `${heartbeatUrl}?self` : heartbeatUrl, ca).then(
+  return httpGet(name === 'webhead' ? `${heartbeatUrl}?self` : heartbeatUrl, ca).then(
     ({ statusCode }) => statusCode === 200,
     () => false,
   );

@@ -15,7 +15,7 @@ const DEFAULT_STORAGE_PORT = 8000;
 export const DEFAULT_STORAGE_NODE = loopbackUrl(DEFAULT_STORAGE_PORT);
 
 /** The default quota in production. 99.9% of users store less than 25 MiB. */
-const QUOTA_MIB = 1000;
+const PRODUCTION_QUOTA_MIB = 1000;
 
 /** URLs of the built-in storage service. */
 export interface BuiltInStorage {
@@ -31,20 +31,20 @@ type PreviousState = Omit<StorageHistory, 'people'>;
  * Returns the port to request for the storage service, or undefined if the service is disabled. A production box with
  * operator-added storage nodes keeps using those, unless BOX_STORAGE_URL is set.
  */
-export function storagePort(config: BoxConfig, before: PreviousState): RequestedPort | undefined {
-  if (config.BOX_STORAGE_NODE !== undefined || (config.BOX_PRODUCTION && !isStorageEnabled(config, before)))
+export function storagePort(config: BoxConfig, history: PreviousState): RequestedPort | undefined {
+  if (config.BOX_STORAGE_NODE !== undefined || (config.BOX_PRODUCTION && !isStorageEnabled(config, history)))
     return undefined;
-  return config.BOX_STORAGE_PORT ?? (config.BOX_PRODUCTION ? productionPort : developmentPort)(config, before);
+  return config.BOX_STORAGE_PORT ?? (config.BOX_PRODUCTION ? productionPort : developmentPort)(config, history);
 }
 
 function isStorageEnabled(
-  { BOX_TOKEN_URL: tokens, BOX_STORAGE_URL: url }: BoxConfig,
+  { BOX_TOKEN_URL: tokenUrl, BOX_STORAGE_URL: url }: BoxConfig,
   { nodeSecrets, hasRecords }: PreviousState,
 ): boolean {
-  if (tokens === undefined) return false;
+  if (tokenUrl === undefined) return false;
   if (url !== undefined || hasRecords) return true;
   const hasNodes = nodeSecrets.kind !== 'listed' || Object.keys(nodeSecrets.nodes).length > 0;
-  return !hasNodes && isNodeAddress(tokens);
+  return !hasNodes && isNodeAddress(tokenUrl);
 }
 
 /**
@@ -62,8 +62,8 @@ function productionPort({ BOX_STORAGE_URL: url }: BoxConfig, { hasRecords }: Pre
 function developmentPort(config: BoxConfig, { nodeSecrets, addresses }: PreviousState): RequestedPort {
   const usesRandomPorts = config.BOX_PORT === 0;
   if (config.BOX_STORAGE_URL !== undefined) return usesRandomPorts ? 0 : DEFAULT_STORAGE_PORT;
-  const latest = addresses.flatMap((address) => loopbackPort(address) ?? []).at(-1);
-  if (latest !== undefined) return { ifFree: latest };
+  const lastUsedPort = addresses.flatMap((address) => loopbackPort(address) ?? []).at(-1);
+  if (lastUsedPort !== undefined) return { ifFree: lastUsedPort };
   const usedDefaultNode = nodeSecrets.kind === 'listed' && DEFAULT_STORAGE_NODE in nodeSecrets.nodes;
   return usesRandomPorts && !usedDefaultNode ? 0 : { ifFree: DEFAULT_STORAGE_PORT };
 }
@@ -81,10 +81,14 @@ function loopbackPort(address: string): number | undefined {
 /**
  * In development, configures the program that occupies the storage port as an external storage node. Users then keep
  * their node assignment, and find their data again once the box starts with the port free.
- * @param found the port allocated to the storage service, or 0 if none
+ * @param allocatedPort the port allocated to the storage service, or 0 if none
  */
-export function withStorageNode(config: BoxConfig, requested: RequestedPort | undefined, found: number): BoxConfig {
-  const isTaken = found === 0 && typeof requested === 'object' && 'ifFree' in requested;
+export function withFallbackStorageNode(
+  config: BoxConfig,
+  requested: RequestedPort | undefined,
+  allocatedPort: number,
+): BoxConfig {
+  const isTaken = allocatedPort === 0 && typeof requested === 'object' && 'ifFree' in requested;
   return isTaken && !config.BOX_PRODUCTION ? { ...config, BOX_STORAGE_NODE: loopbackUrl(requested.ifFree) } : config;
 }
 
@@ -92,17 +96,17 @@ export function withStorageNode(config: BoxConfig, requested: RequestedPort | un
  * Returns the storage node to assign to users, or undefined if the operator manages the nodes.
  * @param port the port of the built-in storage service, or 0 if it is disabled
  */
-export function storageNodeOf(config: BoxConfig, port: number): string | undefined {
-  const { BOX_PRODUCTION: production, BOX_STORAGE_NODE: node, BOX_STORAGE_URL: url, BOX_TOKEN_URL: tokens } = config;
+export function resolveStorageNode(config: BoxConfig, port: number): string | undefined {
+  const { BOX_PRODUCTION: production, BOX_STORAGE_NODE: node, BOX_STORAGE_URL: url, BOX_TOKEN_URL: tokenUrl } = config;
   if (node !== undefined) return node;
   if (port === 0) return production ? undefined : DEFAULT_STORAGE_NODE;
-  return url ?? (production ? tokens : (config.BOX_URL ?? loopbackUrl(port)));
+  return url ?? (production ? tokenUrl : (config.BOX_URL ?? loopbackUrl(port)));
 }
 
 /** Returns the listen address of the storage service, which must be reachable through its public URL. */
-export function storageHostOf({ BOX_LISTEN_HOST: host = LOOPBACK, ...config }: BoxConfig): string {
-  const hasOwnUrl = config.BOX_PRODUCTION || (config.BOX_STORAGE_URL ?? config.BOX_URL) !== undefined;
-  return hasOwnUrl || localUrlHost(host) === LOOPBACK ? host : LOOPBACK;
+export function storageListenHost({ BOX_LISTEN_HOST: host = LOOPBACK, ...config }: BoxConfig): string {
+  const hasPublicUrl = config.BOX_PRODUCTION || (config.BOX_STORAGE_URL ?? config.BOX_URL) !== undefined;
+  return hasPublicUrl || localUrlHost(host) === LOOPBACK ? host : LOOPBACK;
 }
 
 /**
@@ -113,5 +117,5 @@ export function storageQuotaOf({
   BOX_STORAGE_QUOTA_MIB: quota,
   BOX_PRODUCTION: production,
 }: BoxConfig): number | undefined {
-  return quota ?? (production ? QUOTA_MIB : undefined);
+  return quota ?? (production ? PRODUCTION_QUOTA_MIB : undefined);
 }

@@ -42,15 +42,15 @@ export async function openCertificate(
     keyFile: join(folder, 'private-key.pem'),
   };
   await makePrivate(folder);
-  const stored = await Promise.all([files.authorityFile, files.certificateFile, files.keyFile].map(readIfPresent));
-  if (isUsable(stored, { host, now })) return { ...files, isReplaced: false };
+  const storedPems = await Promise.all([files.authorityFile, files.certificateFile, files.keyFile].map(readIfPresent));
+  if (isUsable(storedPems, { host, now })) return { ...files, isReplaced: false };
   const ca = await createCa(`picl-idp box of ${new Date(now).toISOString().slice(0, 10)}`, now);
-  const leaf = await createNodeCertificate(ca, identityOf(host), now);
+  const leaf = await createNodeCertificate(ca, subjectAltNames(host), now);
   const write = (path: string, text: string) => writeSecretFile(path, text, { replace: true });
   await write(files.authorityFile, `${ca.certificatePem}\n`);
   await write(files.keyFile, `${leaf.privateKeyPem}\n`);
   await write(files.certificateFile, `${leaf.certificatePem}\n${ca.certificatePem}\n`);
-  return { ...files, isReplaced: stored.some((pem) => pem !== undefined) };
+  return { ...files, isReplaced: storedPems.some((pem) => pem !== undefined) };
 }
 
 function readIfPresent(path: string): Promise<string | undefined> {
@@ -63,12 +63,12 @@ function readIfPresent(path: string): Promise<string | undefined> {
 /** Whether the three files are complete, match each other, and are valid for the host and time. */
 function isUsable(
   [caPem = '', certificatePem = '', keyPem = '']: readonly (string | undefined)[],
-  purpose: { readonly host: string; readonly now: number },
+  required: { readonly host: string; readonly now: number },
 ): boolean {
   try {
     const certificate = new X509Certificate(certificatePem);
     const isSigned = certificate.verify(new X509Certificate(caPem).publicKey);
-    return isSigned && certificate.checkPrivateKey(createPrivateKey(keyPem)) && isValidFor(certificate, purpose);
+    return isSigned && certificate.checkPrivateKey(createPrivateKey(keyPem)) && isValidFor(certificate, required);
   } catch {
     // A file is not valid PEM.
     return false;
@@ -77,17 +77,17 @@ function isUsable(
 
 /**
  * Builds the bundle of additional CAs that the services trust when they call the box's public URL.
- * @param extraFile the PEM file in NODE_EXTRA_CA_CERTS. Node itself warns if it is unreadable.
+ * @param extraCaFile the PEM file in NODE_EXTRA_CA_CERTS. Node itself warns if it is unreadable.
  * @returns the path of the bundle
  */
 export async function buildCaBundle(
   { authorityFile }: Pick<BoxCertificate, 'authorityFile'>,
-  extraFile: string | undefined,
+  extraCaFile: string | undefined,
 ): Promise<string> {
-  if (!extraFile) return authorityFile;
-  const all = [await readFile(authorityFile, 'utf8'), await readFile(extraFile, 'utf8').catch(() => '')];
+  if (!extraCaFile) return authorityFile;
+  const pems = [await readFile(authorityFile, 'utf8'), await readFile(extraCaFile, 'utf8').catch(() => '')];
   const file = join(dirname(authorityFile), 'trusted.pem');
-  await writeSecretFile(file, all.join('\n'), { replace: true });
+  await writeSecretFile(file, pems.join('\n'), { replace: true });
   return file;
 }
 
@@ -95,11 +95,11 @@ function isValidFor(
   certificate: X509Certificate,
   { host, now }: { readonly host: string; readonly now: number },
 ): boolean {
-  const named = isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host);
-  return named !== undefined && certificate.validToDate.getTime() - RENEW_BEFORE_MS > now;
+  const matchedName = isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host);
+  return matchedName !== undefined && certificate.validToDate.getTime() - RENEW_BEFORE_MS > now;
 }
 
-function identityOf(host: string): CertificateIdentity {
+function subjectAltNames(host: string): CertificateIdentity {
   if (isIP(host) !== 0) return { address: host, domainNames: ['localhost'] };
   return { address: '127.0.0.1', domainNames: host === 'localhost' ? [host] : [host, 'localhost'] };
 }

@@ -25,7 +25,7 @@ import {
   regionName,
   sesConfigurationSet,
   text,
-  typedJson,
+  userJson,
 } from '../platform/config.ts';
 import { parseSmtpServer, type SmtpServer } from './smtp-server.ts';
 
@@ -43,19 +43,19 @@ export interface BoxOption<Setting extends z.ZodType = z.ZodType> {
   /** The default on the command line. It does not apply to environment variables, where the setting is required. */
   readonly defaultValue?: string | false;
   /** Converts the option's argument to the value of the environment variable. */
-  readonly parse?: (typed: string) => string;
+  readonly parse?: (argument: string) => string;
 }
 
 function option<Setting extends z.ZodType>(
   flags: string,
   help: string,
   setting: Setting,
-  more: Pick<BoxOption, 'defaultValue' | 'parse'> = {},
+  extras: Pick<BoxOption, 'defaultValue' | 'parse'> = {},
 ): BoxOption<Setting> {
-  return { flags, help, setting, ...more };
+  return { flags, help, setting, ...extras };
 }
 
-const withoutSlash = (url: string) => url.replace(/\/+$/, '');
+const trimTrailingSlashes = (url: string) => url.replace(/\/+$/, '');
 
 /** The option, help text and schema of each setting, by environment variable. */
 export const BOX_OPTIONS = {
@@ -99,19 +99,19 @@ export const BOX_OPTIONS = {
     '--url <url>',
     'single public URL of all services behind a reverse proxy; replaces --public-url and --token-url',
     httpUrl.optional(),
-    { parse: withoutSlash },
+    { parse: trimTrailingSlashes },
   ),
   BOX_PUBLIC_URL: option(
     '--public-url <url>',
     'public URL of the accounts service, if not 127.0.0.1 and its port; signatures include its host and port',
     httpUrl.optional(),
-    { parse: withoutSlash },
+    { parse: trimTrailingSlashes },
   ),
   BOX_TOKEN_URL: option(
     '--token-url <url>',
     'public URL of the token server, if not 127.0.0.1 and its port',
     httpUrl.optional(),
-    { parse: withoutSlash },
+    { parse: trimTrailingSlashes },
   ),
   BOX_HTTPS: option('--https', 'serve HTTPS with a certificate that is generated on the first start', flag.optional(), {
     defaultValue: false,
@@ -120,7 +120,7 @@ export const BOX_OPTIONS = {
     '--storage-node <url>',
     'external storage node to use instead of the built-in storage service',
     httpUrl.optional(),
-    { parse: withoutSlash },
+    { parse: trimTrailingSlashes },
   ),
   BOX_STORAGE_PORT: option(
     '--storage-port <number>',
@@ -131,7 +131,7 @@ export const BOX_OPTIONS = {
     '--storage-url <url>',
     'public URL of the storage service, if not 127.0.0.1 and its port (default in production: the token server URL)',
     httpUrl.optional(),
-    { parse: withoutSlash },
+    { parse: trimTrailingSlashes },
   ),
   BOX_STORAGE_QUOTA_MIB: option(
     '--storage-quota <MiB>',
@@ -141,7 +141,7 @@ export const BOX_OPTIONS = {
   BOX_OAUTH_CLIENTS: option(
     '--oauth-clients <json>',
     'OAuth clients in addition to Firefox: a list of objects with id, name, redirectUri, scope and, for browsers, isBrowser: true',
-    typedJson.pipe(addedClients).optional(),
+    userJson.pipe(addedClients).optional(),
   ),
   BOX_LOADTEST: option(
     '--loadtest',
@@ -209,7 +209,7 @@ export const BOX_SETTINGS = z
     Object.fromEntries(Object.entries(BOX_OPTIONS).map(([name, { setting }]) => [name, setting])) as Settings,
   )
   .check((payload) => {
-    const value = withUrls(payload.value);
+    const value = withDefaultUrls(payload.value);
     const report = createUrlAwareReporter(payload, value);
     checkMail(value, report);
     checkStorage(value, report);
@@ -229,10 +229,10 @@ function createUrlAwareReporter(payload: z.core.ParsePayload<BoxConfig>, value: 
   const reported = new Set<string>();
   return (name, message) => {
     const key = name as keyof BoxConfig;
-    const isImplied = payload.value[key] === undefined && value[key] !== undefined;
-    if (isImplied && reported.has(message)) return;
+    const isDerived = payload.value[key] === undefined && value[key] !== undefined;
+    if (isDerived && reported.has(message)) return;
     reported.add(message);
-    report(isImplied ? 'BOX_URL' : name, message);
+    report(isDerived ? 'BOX_URL' : name, message);
   };
 }
 
@@ -297,7 +297,7 @@ function checkStore(value: BoxConfig, report: ReportIssue): void {
 export type BoxConfig = Readonly<z.infer<typeof BOX_SETTINGS>>;
 
 /** Defaults BOX_PUBLIC_URL and BOX_TOKEN_URL to BOX_URL. */
-function withUrls<Config extends z.infer<typeof BOX_SETTINGS>>(config: Config): Config {
+function withDefaultUrls<Config extends z.infer<typeof BOX_SETTINGS>>(config: Config): Config {
   const { BOX_URL: url } = config;
   if (url === undefined) return config;
   return { ...config, BOX_PUBLIC_URL: config.BOX_PUBLIC_URL ?? url, BOX_TOKEN_URL: config.BOX_TOKEN_URL ?? url };
@@ -308,5 +308,5 @@ function withUrls<Config extends z.infer<typeof BOX_SETTINGS>>(config: Config): 
  * @throws ConfigError that lists every invalid variable with its received and allowed values.
  */
 export function readBoxConfig(environment: Environment): BoxConfig {
-  return withUrls(readConfig('BOX_', BOX_SETTINGS, environment));
+  return withDefaultUrls(readConfig('BOX_', BOX_SETTINGS, environment));
 }

@@ -8,20 +8,20 @@ import { accessSync, constants, existsSync, statSync, writeFileSync } from 'node
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { RING_ROLES } from '../cassandra/admin/logins.ts';
+import { CASSANDRA_ROLES } from '../cassandra/admin/logins.ts';
 import { openWithKeyring, SealBroken, type SealingKeyring, sealWithKeyring } from '../domain/accounts/sealing.ts';
 import { writeSecretFile } from '../platform/secret-file.ts';
-import { openSecrets } from '../services/dbwriter/commands/account-secrets.ts';
+import { decryptSecrets } from '../services/dbwriter/commands/account-secrets.ts';
 import type { SealedAccountRecord } from '../storage/records.ts';
 import { isCorruptionError } from '../storage/sql/dialect/sqlite.ts';
 import { type DataFolder, DataFolderInvalid, DataFolderRefused } from './data-folder.ts';
-import { RESTORE_FIX } from './folder-secrets.ts';
+import { RESTORE_HINT } from './folder-secrets.ts';
 
 /** Sample size for the keyring check. If no sampled account decrypts, all accounts are tried. */
 const SAMPLE_ACCOUNTS = 1000;
 /** SQLite's busy timeout. A process left over from a killed run may still hold a lock. */
-const BUSY_MS_MAX = 5000;
-const CHECK_CONTEXT = 'box:keyring-check';
+const BUSY_TIMEOUT_MS = 5000;
+const CANARY_ENCRYPTION_CONTEXT = 'box:keyring-check';
 
 interface CheckOptions {
   readonly store: 'sqlite' | 'cassandra';
@@ -48,16 +48,16 @@ export async function checkData(data: DataFolder, options: CheckOptions): Promis
   const evidence = [`${sqliteFile}-wal`, data.operatorsFile].find(hasContent);
   if (evidence === undefined && !hasUsers(recordsFile)) return [];
   throw new DataFolderInvalid(
-    `${sqliteFile} is ${stateOf(sqliteFile)}, but ${evidence ?? recordsFile} shows that this folder has been in use. ${RESTORE_FIX}`,
+    `${sqliteFile} is ${emptyOrMissing(sqliteFile)}, but ${evidence ?? recordsFile} shows that this folder has been in use. ${RESTORE_HINT}`,
   );
 }
 
 /** Writes a marker file, so that a later start detects a missing records database. */
-export function expectRecords(recordsFile: string): void {
-  if (hasContent(recordsFile) && !existsSync(markerOf(recordsFile))) writeFileSync(markerOf(recordsFile), '');
+export function writeRecordsMarker(recordsFile: string): void {
+  if (hasContent(recordsFile) && !existsSync(markerPath(recordsFile))) writeFileSync(markerPath(recordsFile), '');
 }
 
-function markerOf(recordsFile: string): string {
+function markerPath(recordsFile: string): string {
   return `${recordsFile}.expected`;
 }
 
@@ -72,10 +72,10 @@ function checkRecords(file: string): void {
     query(file, () => undefined);
     return;
   }
-  const evidence = [markerOf(file), `${file}-wal`].filter((path) => existsSync(path));
+  const evidence = [markerPath(file), `${file}-wal`].filter((path) => existsSync(path));
   if (evidence.length === 0) return;
   throw new DataFolderInvalid(
-    `${file} is ${stateOf(file)}: it held the users' Sync data. Copy it back, or run \`picl-idp restore BACKUP\`. To start with empty storage instead, delete ${evidence.join(' and ')}`,
+    `${file} is ${emptyOrMissing(file)}: it held the users' Sync data. Copy it back, or run \`picl-idp restore BACKUP\`. To start with empty storage instead, delete ${evidence.join(' and ')}`,
   );
 }
 
@@ -86,21 +86,21 @@ function hasUsers(recordsFile: string): boolean {
 
 function checkKeyring({ sqliteFile, secrets }: DataFolder, keyring: SealingKeyring): readonly string[] {
   const counts = { opened: 0, failed: 0 };
-  const count = (database: DatabaseSync) => {
+  const countDecryptable = (database: DatabaseSync) => {
     const accounts = database.prepare('SELECT uid, generation, sealedSecrets FROM accounts WHERE deadAt IS NULL');
     for (const account of accounts.iterate() as Iterable<unknown> as Iterable<SealedAccountRecord>) {
-      counts[opens(() => openSecrets(account, keyring)) ? 'opened' : 'failed'] += 1;
+      counts[canDecrypt(() => decryptSecrets(account, keyring)) ? 'opened' : 'failed'] += 1;
       if (counts.opened > 0 && counts.opened + counts.failed >= SAMPLE_ACCOUNTS) break;
     }
   };
-  query(sqliteFile, count, 'accounts');
+  query(sqliteFile, countDecryptable, 'accounts');
   const { opened, failed } = counts;
   if (failed === 0) return [];
-  if (opened === 0) throw wrongKeyring(secrets.sealingKeyring, sqliteFile);
+  if (opened === 0) throw wrongKeyringError(secrets.sealingKeyring, sqliteFile);
   // Only warn if some accounts decrypt. An earlier release silently replaced a missing keyring, and the accounts
   // created after that replacement still work.
   return [
-    `${pathOf(secrets.sealingKeyring)} does not open ${failed} of ${opened + failed} checked accounts: they were encrypted with a key that it lacks, and cannot sign in`,
+    `${secretFilePath(secrets.sealingKeyring)} does not open ${failed} of ${opened + failed} checked accounts: they were encrypted with a key that it lacks, and cannot sign in`,
   ];
 }
 
@@ -110,14 +110,14 @@ function checkKeyring({ sqliteFile, secrets }: DataFolder, keyring: SealingKeyri
  */
 async function checkCassandra(data: DataFolder, keyring: SealingKeyring): Promise<readonly string[]> {
   const { ringFolder, secrets, sqliteFile } = data;
-  const checkFile = join(ringFolder, 'keyring-check');
-  if (existsSync(checkFile)) {
-    const sealed = await readFile(checkFile, 'utf8');
-    if (!opens(() => openWithKeyring(sealed, { keyring, context: CHECK_CONTEXT })))
-      throw wrongKeyring(secrets.sealingKeyring, ringFolder);
+  const canaryFile = join(ringFolder, 'keyring-check');
+  if (existsSync(canaryFile)) {
+    const canary = await readFile(canaryFile, 'utf8');
+    if (!canDecrypt(() => openWithKeyring(canary, { keyring, context: CANARY_ENCRYPTION_CONTEXT })))
+      throw wrongKeyringError(secrets.sealingKeyring, ringFolder);
   }
   if (existsSync(join(ringFolder, 'data'))) return checkCassandraSecrets(data);
-  if (existsSync(checkFile) || (existsSync(data.operatorsFile) && !hasContent(sqliteFile)))
+  if (existsSync(canaryFile) || (existsSync(data.operatorsFile) && !hasContent(sqliteFile)))
     throw new DataFolderInvalid(
       `${join(ringFolder, 'data')} is missing, but this folder has been in use. Copy it back, or start with an empty data folder`,
     );
@@ -125,7 +125,7 @@ async function checkCassandra(data: DataFolder, keyring: SealingKeyring): Promis
 }
 
 function checkCassandraSecrets({ ringFolder, secretsFolder }: DataFolder): readonly string[] {
-  const missing = ['authority-clients', ...RING_ROLES.map((role) => `role-${role}`)]
+  const missing = ['authority-clients', ...CASSANDRA_ROLES.map((role) => `role-${role}`)]
     .map((name) => join(secretsFolder, `ring-${name}.json`))
     .filter((path) => !existsSync(path));
   if (missing.length > 0)
@@ -139,20 +139,20 @@ function checkCassandraSecrets({ ringFolder, secretsFolder }: DataFolder): reado
 /**
  * Writes the canary value that identifies the keyring of the accounts in Cassandra. Call this once Cassandra is ready.
  */
-export async function expectKeyring({ ringFolder }: DataFolder, keyring: SealingKeyring): Promise<void> {
-  const sealed = sealWithKeyring(Buffer.alloc(0), { keyring, context: CHECK_CONTEXT, random: randomBytes });
-  await writeSecretFile(join(ringFolder, 'keyring-check'), sealed, { replace: true });
+export async function writeKeyringCanary({ ringFolder }: DataFolder, keyring: SealingKeyring): Promise<void> {
+  const canary = sealWithKeyring(Buffer.alloc(0), { keyring, context: CANARY_ENCRYPTION_CONTEXT, random: randomBytes });
+  await writeSecretFile(join(ringFolder, 'keyring-check'), canary, { replace: true });
 }
 
-function wrongKeyring(reference: string, store: string): DataFolderInvalid {
+function wrongKeyringError(reference: string, store: string): DataFolderInvalid {
   return new DataFolderInvalid(
-    `${pathOf(reference)} does not open the accounts in ${store}: they were encrypted with another keyring, and no user can sign in without that one. ${RESTORE_FIX}`,
+    `${secretFilePath(reference)} does not open the accounts in ${store}: they were encrypted with another keyring, and no user can sign in without that one. ${RESTORE_HINT}`,
   );
 }
 
-function opens(open: () => unknown): boolean {
+function canDecrypt(decrypt: () => unknown): boolean {
   try {
-    open();
+    decrypt();
     return true;
   } catch (error) {
     if (error instanceof SealBroken) return false;
@@ -167,13 +167,13 @@ function opens(open: () => unknown): boolean {
 function query<Value>(file: string, read: (database: DatabaseSync) => Value, table = ''): Value | undefined {
   let database: DatabaseSync | undefined;
   try {
-    database = new DatabaseSync(file, { readOnly: true, timeout: BUSY_MS_MAX });
+    database = new DatabaseSync(file, { readOnly: true, timeout: BUSY_TIMEOUT_MS });
     const hasTable = database.prepare('SELECT 1 FROM sqlite_schema WHERE name = ?').get(table) !== undefined;
     return hasTable ? read(database) : undefined;
   } catch (cause) {
     const { message } = cause as Error;
     if (isCorruptionError(cause))
-      throw new DataFolderInvalid(`${file} is damaged (${message}). ${RESTORE_FIX}`, { cause });
+      throw new DataFolderInvalid(`${file} is damaged (${message}). ${RESTORE_HINT}`, { cause });
     throw new DataFolderRefused(
       `${file} cannot be read (${message}); check that the disk of ${dirname(file)} works and is not full`,
       { cause },
@@ -187,10 +187,10 @@ function hasContent(file: string): boolean {
   return (statSync(file, { throwIfNoEntry: false })?.size ?? 0) > 0;
 }
 
-function stateOf(file: string): string {
+function emptyOrMissing(file: string): string {
   return existsSync(file) ? 'empty' : 'missing';
 }
 
-function pathOf(reference: string): string {
+function secretFilePath(reference: string): string {
   return reference.slice('file:'.length);
 }

@@ -9,7 +9,7 @@ import { dirname, join } from 'node:path';
 import { completeRestore, OLD_NODE_SECRETS } from '../cli/backup/replacing.ts';
 import { OPERATORS_FILE, type OperatorsFile } from '../cli/operators-file.ts';
 import { signingSecretSchema, withNewNodeSecret, withNodeSecret } from '../domain/assignments/signing-secret.ts';
-import { handOver, ownerOfFolder } from '../platform/file-owner.ts';
+import { chownFromRoot, ownerOfFolder } from '../platform/file-owner.ts';
 import { writeSecretFile } from '../platform/secret-file.ts';
 import { readJsonSecret } from '../platform/secrets.ts';
 import { LockHeld, lockForWriting } from '../storage/sql/dialect/sqlite.ts';
@@ -58,12 +58,12 @@ export async function openDataFolder(folder: string): Promise<OpenedDataFolder> 
     // Finish a restore that was interrupted by a crash.
     await completeRestore(folder);
     await makePrivate(secretsFolder);
-    const dataPath = DATA_PATHS.map((name) => join(folder, name)).find(holdsData);
-    const { references: secrets, created } = await openFolderSecrets(secretsFolder, dataPath);
+    const existingDataPath = DATA_PATHS.map((name) => join(folder, name)).find(containsData);
+    const { references: secrets, created } = await openFolderSecrets(secretsFolder, existingDataPath);
     const isKeyringNew = created.some((path) => `file:${path}` === secrets.sealingKeyring);
     const notices = [
       ...(isKeyringNew ? [] : created.map((path) => `${path} was missing, and a new one was created`)),
-      ...(dataPath === undefined ? [`${folder} has no database yet: starting without any accounts`] : []),
+      ...(existingDataPath === undefined ? [`${folder} has no database yet: starting without any accounts`] : []),
     ];
     return {
       sqliteFile: join(folder, 'accounts.sqlite'),
@@ -85,7 +85,7 @@ export async function openDataFolder(folder: string): Promise<OpenedDataFolder> 
  * Whether the path is a directory or a non-empty file. Existence is not enough: before the first start, a database may
  * be a bind-mounted empty file or a dangling symlink.
  */
-function holdsData(path: string): boolean {
+function containsData(path: string): boolean {
   const stats = statSync(path, { throwIfNoEntry: false });
   return stats !== undefined && (stats.isDirectory() || stats.size > 0);
 }
@@ -97,7 +97,7 @@ function holdsData(path: string): boolean {
  */
 export async function makePrivate(folder: string): Promise<void> {
   const isNew = (await mkdir(folder, { recursive: true, mode: 0o700 })) !== undefined;
-  if (isNew) handOver(folder, ownerOfFolder(dirname(folder)));
+  if (isNew) chownFromRoot(folder, ownerOfFolder(dirname(folder)));
   const { uid, mode } = await stat(folder);
   // Keep the mode of a root-owned, group-writable volume, because the service's user accesses it through the group.
   const isGroupVolume = uid === 0 && (mode & 0o022) === 0o020;
@@ -143,14 +143,14 @@ export async function writeOperatorsFile(
     dbwriterPort,
   }: Pick<OperatorsFile, 'accountsUrl' | 'certificateFile'> & { readonly dbwriterPort: number },
 ): Promise<void> {
-  const own: OperatorsFile = {
+  const connectionDetails: OperatorsFile = {
     accountsUrl,
     certificateFile,
     dbwriterUrl: `http://127.0.0.1:${dbwriterPort}`,
     operatorSecret: secrets.operatorToDbwriter,
     signingSecret: secrets.tokenSigning,
   };
-  await writeSecretFile(operatorsFile, JSON.stringify(own), { replace: true });
+  await writeSecretFile(operatorsFile, JSON.stringify(connectionDetails), { replace: true });
 }
 
 /**
@@ -166,15 +166,15 @@ export async function ensureStorageNodeSecret(
   if (node === undefined) return;
   const secret = await readJsonSecret(secrets.tokenSigning, signingSecretSchema);
   const now = Date.now();
-  const oldNodeSecretsFile = join(dirname(secretsFolder), OLD_NODE_SECRETS);
-  const isOld = isOwn && secret.nodeSecrets.kind === 'listed' && (await exists(oldNodeSecretsFile));
-  const secured = isOld
+  const restoreMarkerFile = join(dirname(secretsFolder), OLD_NODE_SECRETS);
+  const needsRenewal = isOwn && secret.nodeSecrets.kind === 'listed' && (await exists(restoreMarkerFile));
+  const updatedSecret = needsRenewal
     ? [...new Set([...addresses, node])].reduce(
-        (renewed, own) => withNewNodeSecret(renewed, { node: own, now, from: now, others: 'dropped' }),
+        (renewed, nodeUrl) => withNewNodeSecret(renewed, { node: nodeUrl, now, from: now, others: 'dropped' }),
         secret,
       )
     : withNodeSecret(secret, { node, now });
-  if (secured !== secret)
-    await writeSecretFile(secrets.tokenSigning.slice('file:'.length), JSON.stringify(secured), { replace: true });
-  if (isOld) await rm(oldNodeSecretsFile);
+  if (updatedSecret !== secret)
+    await writeSecretFile(secrets.tokenSigning.slice('file:'.length), JSON.stringify(updatedSecret), { replace: true });
+  if (needsRenewal) await rm(restoreMarkerFile);
 }

@@ -12,7 +12,7 @@ import { createPairSecrets, readJsonSecret, readPairSecrets, SecretUnavailable }
 import { createKeyring, readKeyring } from '../services/dbwriter/keyring.ts';
 import { createKeySet, keySetSchema } from '../services/keysigner/key-set.ts';
 
-export const RESTORE_FIX =
+export const RESTORE_HINT =
   'Copy it back, or run `picl-idp restore BACKUP`; docs/self-hosting.md says what to do without a backup';
 
 interface FolderSecret {
@@ -80,9 +80,9 @@ export async function openFolderSecrets(
   const problems: string[] = [];
   for (const secret of secrets) {
     const { path, isMissing, neededFor } = secret;
-    if (!isMissing) problems.push(...(await problemsOf(secret, dataPath !== undefined)));
+    if (!isMissing) problems.push(...(await validateSecret(secret, dataPath !== undefined)));
     else if (dataPath !== undefined && neededFor !== undefined)
-      problems.push(`${path} is missing, but ${dataPath} exists: ${neededFor}. ${RESTORE_FIX}`);
+      problems.push(`${path} is missing, but ${dataPath} exists: ${neededFor}. ${RESTORE_HINT}`);
   }
   if (problems.length > 0) throw new SecretUnavailable(problems.join('\n'));
   const missing = secrets.filter(({ isMissing }) => isMissing);
@@ -93,7 +93,7 @@ export async function openFolderSecrets(
   };
 }
 
-async function problemsOf(
+async function validateSecret(
   { path, create, read, neededFor }: FolderSecret & { readonly path: string },
   hasData: boolean,
 ): Promise<readonly string[]> {
@@ -104,7 +104,7 @@ async function problemsOf(
     if (!(error instanceof SecretUnavailable)) throw error;
     // An error with a `cause` is a file access error, and its message already includes the fix.
     if (error.cause !== undefined) return [error.message];
-    const fix = hasData && neededFor !== undefined ? RESTORE_FIX : 'Delete it, and the next start creates a new one';
+    const fix = hasData && neededFor !== undefined ? RESTORE_HINT : 'Delete it, and the next start creates a new one';
     return [`${error.message}. ${fix}`];
   }
 }

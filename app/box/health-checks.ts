@@ -23,12 +23,12 @@ const PROBE_BYTES = 4096;
  * The timeout of one HTTP request. It is shorter than the timeout of the whole check, so that the log shows the real
  * cause.
  */
-const REQUEST_MS_MAX = 2500;
+const REQUEST_TIMEOUT_MS = 2500;
 /**
  * The name of each service's check. The webhead has none because it reports its own health, and the mail sink has none
  * because users do not depend on it.
  */
-const CHECK_OF_ROLE: Partial<Record<Role['name'], string>> = {
+const CHECK_NAME_BY_ROLE: Partial<Record<Role['name'], string>> = {
   keysigner: 'keysigner',
   dbwriter: 'dbwriter',
   tokenserver: 'tokenserver',
@@ -48,11 +48,18 @@ interface HealthCheckOptions {
   readonly lacksStorage: boolean;
 }
 
-export function healthChecksOf({ plan, data, databases, keyring, ca, lacksStorage }: HealthCheckOptions): HealthChecks {
+export function createHealthChecks({
+  plan,
+  data,
+  databases,
+  keyring,
+  ca,
+  lacksStorage,
+}: HealthCheckOptions): HealthChecks {
   const checks = new Map<string, () => Promise<void>>();
   for (const { name, heartbeatUrl } of plan.roles) {
-    const check = CHECK_OF_ROLE[name];
-    if (check !== undefined) checks.set(check, () => checkRole(heartbeatUrl, ca));
+    const checkName = CHECK_NAME_BY_ROLE[name];
+    if (checkName !== undefined) checks.set(checkName, () => checkRole(heartbeatUrl, ca));
   }
   if (lacksStorage)
     checks.set('storage', () =>
@@ -66,7 +73,7 @@ export function healthChecksOf({ plan, data, databases, keyring, ca, lacksStorag
 }
 
 async function checkRole(url: string, ca: string | undefined): Promise<void> {
-  const { statusCode } = await request(url, ca);
+  const { statusCode } = await httpGet(url, ca);
   if (statusCode !== 200) throw new Error(`${url} responded with ${statusCode}; that service's log has the reason`);
 }
 
@@ -101,8 +108,8 @@ async function checkDatabases(files: readonly string[]): Promise<void> {
 }
 
 /** Checks that the keyring file still has all its keys, because the dbwriter reloads the file whenever it restarts. */
-async function checkKeyring(reference: string, atStart: SealingKeyring): Promise<void> {
-  const id = missingKeyId((await readKeyring(reference)).keyring, atStart);
+async function checkKeyring(reference: string, startupKeyring: SealingKeyring): Promise<void> {
+  const id = missingKeyId((await readKeyring(reference)).keyring, startupKeyring);
   if (id !== undefined)
     throw new Error(`${reference} no longer has the key ${id} that it had at the start; put the original back`);
 }
@@ -110,7 +117,7 @@ async function checkKeyring(reference: string, atStart: SealingKeyring): Promise
 /** Fetches the signing keys as the token server does: through the proxy, and trusting the same CAs. */
 async function checkPublicUrl(publicUrl: string, ca: string | undefined): Promise<void> {
   const url = `${publicUrl}/v1/jwks`;
-  const problem = await request(url, ca).then(
+  const problem = await httpGet(url, ca).then(
     ({ statusCode, headers }) =>
       statusCode === 200 && headers['content-type']?.includes('json') === true
         ? undefined
@@ -128,28 +135,35 @@ async function checkPublicUrl(publicUrl: string, ca: string | undefined): Promis
  * service's shutdown.
  * @param ca a PEM certificate to trust in addition to the public CAs and NODE_EXTRA_CA_CERTS
  */
-export function request(url: string, ca: string | undefined): Promise<IncomingMessage> {
+export function httpGet(url: string, ca: string | undefined): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
-    const options = { agent: false, signal: AbortSignal.timeout(REQUEST_MS_MAX) };
-    const sent: ClientRequest = url.startsWith('https:')
-      ? getByTls(url, { ...options, ...trustOf(ca) })
+    const options = { agent: false, signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) };
+    const clientRequest: ClientRequest = url.startsWith('https:')
+      ? getByTls(url, { ...options, ...tlsOptions(ca) })
       : get(url, options);
-    sent.on('error', reject).on('response', (response) => {
+    clientRequest.on('error', reject).on('response', (response) => {
       resolve(response);
       response.on('error', () => undefined).destroy();
     });
   });
 }
 
-const contexts = new Map<string | undefined, SecureContext>();
+const secureContextCache = new Map<string | undefined, SecureContext>();
 
 /**
  * Returns TLS options that trust the same CAs as the services. This process's defaults may differ, because the services
  * do not inherit variables such as NODE_USE_SYSTEM_CA. The context is cached, because parsing the public CAs is slow.
  */
-function trustOf(ca: string | undefined): { readonly secureContext: SecureContext; readonly rejectUnauthorized: true } {
-  const cas = () => [...getCACertificates('bundled'), ...getCACertificates('extra'), ...(ca === undefined ? [] : [ca])];
-  const secureContext = contexts.get(ca) ?? createSecureContext({ ca: cas() });
-  contexts.set(ca, secureContext);
+function tlsOptions(ca: string | undefined): {
+  readonly secureContext: SecureContext;
+  readonly rejectUnauthorized: true;
+} {
+  const trustedCas = () => [
+    ...getCACertificates('bundled'),
+    ...getCACertificates('extra'),
+    ...(ca === undefined ? [] : [ca]),
+  ];
+  const secureContext = secureContextCache.get(ca) ?? createSecureContext({ ca: trustedCas() });
+  secureContextCache.set(ca, secureContext);
   return { secureContext, rejectUnauthorized: true };
 }

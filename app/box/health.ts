@@ -13,7 +13,7 @@ import { LOOPBACK } from './listening.ts';
 /** How long the results are cached. */
 const CACHE_MS = 2000;
 /** The timeout of one check. It is shorter than the webhead's timeout for fetching the results. */
-const CHECK_MS_MAX = 3000;
+const CHECK_TIMEOUT_MS = 3000;
 /** A check that keeps failing for the same reason is logged again after this time. */
 const LOG_EVERY_MS = 60_000;
 
@@ -24,32 +24,32 @@ const LOG_EVERY_MS = 60_000;
 export type HealthChecks = ReadonlyMap<string, () => Promise<void>>;
 
 /** @returns a function that resolves to the names of the failing checks */
-export function createHealth(
+export function createHealthChecker(
   checks: HealthChecks,
   { log, now }: { readonly log: Log; readonly now: () => number },
 ): () => Promise<readonly string[]> {
-  const logged = new Map<string, { readonly reason: string; readonly at: number }>();
-  const runs = [...checks].map(([name, check]) => {
+  const loggedFailures = new Map<string, { readonly reason: string; readonly at: number }>();
+  const checkRunners = [...checks].map(([name, check]) => {
     // A check that hangs, for example on a dead disk, is not started a second time.
-    const run = singleFlight(CHECK_MS_MAX, check);
+    const run = singleFlight(CHECK_TIMEOUT_MS, check);
     return async (): Promise<readonly string[]> => {
       try {
         await run();
-        if (logged.delete(name)) log.info(`the health check ${name} passes again`);
+        if (loggedFailures.delete(name)) log.info(`the health check ${name} passes again`);
         return [];
       } catch (error) {
         const { message: reason } = error as Error;
-        const last = logged.get(name);
-        if (last?.reason !== reason || now() - last.at >= LOG_EVERY_MS) {
-          logged.set(name, { reason, at: now() });
+        const lastLogged = loggedFailures.get(name);
+        if (lastLogged?.reason !== reason || now() - lastLogged.at >= LOG_EVERY_MS) {
+          loggedFailures.set(name, { reason, at: now() });
           log.error({ unwell: name, reason }, 'a health check fails');
         }
         return [name];
       }
     };
   });
-  const runAll = async () => (await Promise.all(runs.map((run) => run()))).flat();
-  return cachedCall({ everyMs: CACHE_MS, timeoutMs: 2 * CHECK_MS_MAX, now }, runAll);
+  const runAll = async () => (await Promise.all(checkRunners.map((run) => run()))).flat();
+  return cachedCall({ everyMs: CACHE_MS, timeoutMs: 2 * CHECK_TIMEOUT_MS, now }, runAll);
 }
 
 /** Serves the names of the failing checks as a JSON array, on loopback. @returns the URL */

@@ -27,7 +27,7 @@ export function mailTransportSettings(
   ports: BoxPorts,
 ): Readonly<Record<string, string | number | boolean>> {
   const { BOX_SES_REGION: region, BOX_BOUNCE_QUEUE_URL: queueUrl, BOX_SMTP: smtp } = config;
-  const { BOX_SMTP_LOGIN_FILE: login } = config;
+  const { BOX_SMTP_LOGIN_FILE: loginFile } = config;
   if (region !== undefined) {
     return {
       DBWRITER_MAIL_TRANSPORT: 'ses',
@@ -43,8 +43,8 @@ export function mailTransportSettings(
     // TLS is not required on loopback, where traffic cannot be intercepted.
     DBWRITER_SMTP_TLS:
       smtp?.tlsFirst === true ||
-      ((config.BOX_PRODUCTION || login !== undefined) && !isLoopback(smtp?.host ?? LOOPBACK)),
+      ((config.BOX_PRODUCTION || loginFile !== undefined) && !isLoopback(smtp?.host ?? LOOPBACK)),
     ...(smtp?.tlsFirst === true ? { DBWRITER_SMTP_TLS_FIRST: true } : {}),
-    ...optional('DBWRITER_SMTP_LOGIN_SECRET', login && `file:${login}`),
+    ...optional('DBWRITER_SMTP_LOGIN_SECRET', loginFile && `file:${loginFile}`),
   };
 }

@@ -12,7 +12,7 @@ import { signingSecretSchema, withMovedNodeSecrets } from '../domain/assignments
 import type { Log } from '../platform/log.ts';
 import { writeSecretFile } from '../platform/secret-file.ts';
 import { readJsonSecret } from '../platform/secrets.ts';
-import { announceAddress, forgetOtherAddresses } from '../services/syncstorage/store/addresses.ts';
+import { addPendingAddress, deleteOtherAddresses } from '../services/syncstorage/store/addresses.ts';
 import type { NodeRecord } from '../storage/assignment-ports.ts';
 import { moveNode } from '../storage/move-node.ts';
 import { type MovedUsers, moveUsers } from '../storage/move-users.ts';
@@ -20,7 +20,7 @@ import type { Store } from '../storage/open.ts';
 import { storeOf } from '../storage/settings.ts';
 import { type DataFolder, DataFolderRefused } from './data-folder.ts';
 import type { BoxPlan } from './roles.ts';
-import { hasUsersToMove, readActivity, readOwnAddresses } from './storage-history.ts';
+import { hasUsersToMove, readActivity, readBuiltInNodeUrls } from './storage-history.ts';
 
 /**
  * Issuers whose users are not migrated. The load-test issuer (`--loadtest`) is the only external issuer that a box
@@ -33,9 +33,9 @@ const DEVELOPMENT_CAPACITY = 1_000_000;
  * Attempts to reach the store. It may be migrating its schema, or be locked by a dbwriter left over from a killed run.
  */
 const OPEN_ATTEMPTS_MAX = 60;
-const OPEN_EVERY_MS = 500;
-const BUSY_MS_MAX = 5000;
-const KEPT_LINES_MAX = 100;
+const OPEN_RETRY_INTERVAL_MS = 500;
+const BUSY_TIMEOUT_MS = 5000;
+const MAX_INACTIVE_DATA_WARNINGS = 100;
 
 interface MoveOptions {
   readonly data: Pick<DataFolder, 'sqliteFile' | 'recordsFile'> & {
@@ -50,27 +50,28 @@ interface MoveOptions {
  * @throws DataFolderRefused if the move fails. The services must not start in that case, because users would get empty
  * storage.
  */
-export async function followMove(options: MoveOptions): Promise<void> {
+export async function migrateToCurrentUrl(options: MoveOptions): Promise<void> {
   const { data, plan, log } = options;
   const host = new URL(plan.publicUrl).host;
-  const dbwriter = plan.roles.find(({ name }) => name === 'dbwriter')?.settings ?? {};
+  const dbwriterSettings = plan.roles.find(({ name }) => name === 'dbwriter')?.settings ?? {};
   const { storageUrl: node } = plan;
-  const hasNodeMoved = node !== undefined && readOwnAddresses(data.recordsFile).some((address) => address !== node);
-  const isEmbedded = dbwriter['DBWRITER_STORE'] === 'sqlite';
-  if (isEmbedded && !hasNodeMoved && !hasUsersToMove(data.sqliteFile, { host, foreignHosts: FOREIGN_HOSTS })) return;
+  const hasNodeMoved = node !== undefined && readBuiltInNodeUrls(data.recordsFile).some((address) => address !== node);
+  const usesSqlite = dbwriterSettings['DBWRITER_STORE'] === 'sqlite';
+  if (usesSqlite && !hasNodeMoved && !hasUsersToMove(data.sqliteFile, { host, foreignHosts: FOREIGN_HOSTS })) return;
   let store: Store | undefined;
   try {
-    store = await openStoreOf(dbwriter, { host, log });
-    const capacity = dbwriter['DBWRITER_STORAGE_NODE_CAPACITY'];
-    if (hasNodeMoved) await moveOwnNode(store, { ...options, node, capacity: capacity ? Number(capacity) : undefined });
+    store = await openAccountStore(dbwriterSettings, { host, log });
+    const capacity = dbwriterSettings['DBWRITER_STORAGE_NODE_CAPACITY'];
+    if (hasNodeMoved)
+      await moveBuiltInNode(store, { ...options, node, capacity: capacity ? Number(capacity) : undefined });
     // Read the URLs from the database, because a disabled storage service is not moved and keeps its old URL.
-    const own = readOwnAddresses(data.recordsFile);
+    const builtInNodeUrls = readBuiltInNodeUrls(data.recordsFile);
     const activityOf = (user: { uid: number; node: string }) =>
-      own.includes(user.node) ? readActivity(data.recordsFile, user.uid) : undefined;
-    logUsers(await moveUsers({ store, host, foreignHosts: FOREIGN_HOSTS, activityOf }), { host, log });
+      builtInNodeUrls.includes(user.node) ? readActivity(data.recordsFile, user.uid) : undefined;
+    logMovedUsers(await moveUsers({ store, host, foreignHosts: FOREIGN_HOSTS, activityOf }), { host, log });
   } catch (cause) {
     throw new DataFolderRefused(
-      `the Sync data cannot be moved to ${plan.publicUrl}: ${reasonOf(cause)}. Nothing is lost; the next start continues the move`,
+      `the Sync data cannot be moved to ${plan.publicUrl}: ${formatErrorChain(cause)}. Nothing is lost; the next start continues the move`,
       { cause },
     );
   } finally {
@@ -78,20 +79,20 @@ export async function followMove(options: MoveOptions): Promise<void> {
   }
 }
 
-function reasonOf(error: unknown): string {
+function formatErrorChain(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  return error.cause === undefined ? error.message : `${error.message}: ${reasonOf(error.cause)}`;
+  return error.cause === undefined ? error.message : `${error.message}: ${formatErrorChain(error.cause)}`;
 }
 
 /** Opens the account store with the dbwriter's settings, and waits until it responds. */
-async function openStoreOf(
-  dbwriter: Readonly<Record<string, string>>,
+async function openAccountStore(
+  dbwriterSettings: Readonly<Record<string, string>>,
   { host, log }: { readonly host: string; readonly log: Log },
 ): Promise<Store> {
   // Imported lazily, because most starts need no move.
   const { readDbwriterConfig } = await import('../services/dbwriter/config.ts');
   const { openStore } = await import('../storage/open.ts');
-  const config = readDbwriterConfig(dbwriter);
+  const config = readDbwriterConfig(dbwriterSettings);
   const store = openStore({
     settings: storeOf('DBWRITER', config),
     region: config.DBWRITER_REGION,
@@ -106,55 +107,55 @@ async function openStoreOf(
       await store.ping();
       return store;
     } catch (error) {
-      if (attempt < OPEN_ATTEMPTS_MAX) await wait(OPEN_EVERY_MS);
+      if (attempt < OPEN_ATTEMPTS_MAX) await wait(OPEN_RETRY_INTERVAL_MS);
       else throw await store.close().then(() => error);
     }
   }
 }
 
-interface OwnNodeMove extends MoveOptions {
+interface NodeMoveOptions extends MoveOptions {
   readonly node: string;
   /** The capacity of a new node in production; undefined in development. */
   readonly capacity: number | undefined;
 }
 
-async function moveOwnNode(store: Store, { data, node, capacity, log }: OwnNodeMove): Promise<void> {
-  using records = new DatabaseSync(data.recordsFile, { timeout: BUSY_MS_MAX });
-  const addresses = announceAddress(records, node);
+async function moveBuiltInNode(store: Store, { data, node, capacity, log }: NodeMoveOptions): Promise<void> {
+  using records = new DatabaseSync(data.recordsFile, { timeout: BUSY_TIMEOUT_MS });
+  const addresses = addPendingAddress(records, node);
   const reference = data.secrets.tokenSigning;
   const secret = await readJsonSecret(reference, signingSecretSchema);
-  const moved = withMovedNodeSecrets(secret, { to: node, addresses });
-  if (moved !== secret)
-    await writeSecretFile(reference.slice('file:'.length), JSON.stringify(moved), { replace: true });
-  const capacityOf = (before: NodeRecord) =>
-    before.capacity === DEVELOPMENT_CAPACITY && before.node.startsWith('http:')
-      ? (capacity ?? before.capacity)
-      : before.capacity;
-  const merged = await moveNode(store, { to: node, addresses, capacityOf });
-  forgetOtherAddresses(records, node);
-  log.info({ node }, `moved the storage node from ${addresses.filter((one) => one !== node).join(' and ')}`);
+  const updatedSecret = withMovedNodeSecrets(secret, { to: node, addresses });
+  if (updatedSecret !== secret)
+    await writeSecretFile(reference.slice('file:'.length), JSON.stringify(updatedSecret), { replace: true });
+  const capacityOf = (oldNode: NodeRecord) =>
+    oldNode.capacity === DEVELOPMENT_CAPACITY && oldNode.node.startsWith('http:')
+      ? (capacity ?? oldNode.capacity)
+      : oldNode.capacity;
+  const mergedNodes = await moveNode(store, { to: node, addresses, capacityOf });
+  deleteOtherAddresses(records, node);
+  log.info({ node }, `moved the storage node from ${addresses.filter((url) => url !== node).join(' and ')}`);
   // If several node records were merged, the settings of the last record apply. Warn about settings that were
   // dropped.
-  const applied = merged.at(-1);
-  const textOf = (one: NodeRecord) =>
-    `capacity ${one.capacity}, ${one.closed ? 'closed' : 'open'}${one.down ? ', down' : ''}`;
-  for (const dropped of merged.slice(0, -1))
-    if (applied !== undefined && textOf(dropped) !== textOf(applied))
+  const applied = mergedNodes.at(-1);
+  const describeSettings = (record: NodeRecord) =>
+    `capacity ${record.capacity}, ${record.closed ? 'closed' : 'open'}${record.down ? ', down' : ''}`;
+  for (const dropped of mergedNodes.slice(0, -1))
+    if (applied !== undefined && describeSettings(dropped) !== describeSettings(applied))
       log.warn(
-        `${dropped.node} (${textOf(dropped)}) and ${applied.node} (${textOf(applied)}) were the same storage service, and the settings of the latter apply; change them with \`picl-idp nodes update ${node}\``,
+        `${dropped.node} (${describeSettings(dropped)}) and ${applied.node} (${describeSettings(applied)}) were the same storage service, and the settings of the latter apply; change them with \`picl-idp nodes update ${node}\``,
       );
 }
 
-function logUsers({ formerHosts, renamed, kept }: MovedUsers, { host, log }: { host: string; log: Log }): void {
+function logMovedUsers({ formerHosts, renamed, kept }: MovedUsers, { host, log }: { host: string; log: Log }): void {
   if (renamed > 0) log.info({ host }, `moved ${renamed} Sync users from ${formerHosts.join(' and ')}`);
   const origin =
     formerHosts.length === 0 ? 'another name of this server' : `${formerHosts.join(' and ')}, before ${host}`;
-  for (const { user, number } of kept.slice(0, KEPT_LINES_MAX))
+  for (const { user, number } of kept.slice(0, MAX_INACTIVE_DATA_WARNINGS))
     log.warn(
       `${user} has several sets of Sync data, from syncing under ${origin}, and they cannot be merged on the server. Set ${number} is kept but not in use: switch to it with \`picl-idp users switch ${user} --set ${number}\`, or see docs/moving.md`,
     );
-  if (kept.length > KEPT_LINES_MAX)
+  if (kept.length > MAX_INACTIVE_DATA_WARNINGS)
     log.warn(
-      `${kept.length - KEPT_LINES_MAX} more sets of Sync data are kept; \`picl-idp users show\` lists those of a user`,
+      `${kept.length - MAX_INACTIVE_DATA_WARNINGS} more sets of Sync data are kept; \`picl-idp users show\` lists those of a user`,
     );
 }

@@ -35,8 +35,8 @@ export interface StartRequest {
  * @param command the command name to show in `--help`.
  * @throws OptionsRefused (options) or ConfigError (variables), which lists every error
  */
-export function readBox({ parameters, environment }: StartRequest, command = 'npm start --'): BoxConfig {
-  if (usesVariables({ parameters, environment })) return readBoxConfig(environment);
+export function loadBoxConfig({ parameters, environment }: StartRequest, command = 'npm start --'): BoxConfig {
+  if (usesEnvironmentVariables({ parameters, environment })) return readBoxConfig(environment);
   try {
     return readBoxConfig(readOptions(parameters, command));
   } catch (error) {
@@ -49,7 +49,7 @@ export function readBox({ parameters, environment }: StartRequest, command = 'np
  * Whether the configuration comes from environment variables. The variables are ignored if any command-line option is
  * given.
  */
-export function usesVariables({ parameters, environment }: StartRequest): boolean {
+export function usesEnvironmentVariables({ parameters, environment }: StartRequest): boolean {
   return parameters.length === 0 && Object.keys(environment).some((name) => name.startsWith('BOX_'));
 }
 
@@ -67,16 +67,16 @@ function readOptions(parameters: readonly string[], name: string): Environment {
     'Runs all services on this host: accounts, tokens and storage for Firefox Sync, and a test inbox for email.',
   );
   for (const { option } of OPTIONS) command.addOption(option);
-  const typed = command
+  const parsedOptions = command
     .addHelpText('after', '\nWithout options, the same settings are read from BOX_* environment variables.')
     .showHelpAfterError()
     // Commander's default exit code is 1, which would make a supervisor restart the box forever.
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : EXIT_USAGE))
     .parse(parameters, { from: 'user' })
     .opts<Readonly<Record<string, string | boolean>>>();
-  const given = OPTIONS.flatMap(({ setting, parse, option }) => {
-    const value = typed[option.attributeName()];
+  const variables = OPTIONS.flatMap(({ setting, parse, option }) => {
+    const value = parsedOptions[option.attributeName()];
     return value === undefined || value === false ? [] : [[setting, parse(String(value))]];
   });
-  return { BOX_PRODUCTION: 'false', ...Object.fromEntries(given) };
+  return { BOX_PRODUCTION: 'false', ...Object.fromEntries(variables) };
 }

@@ -26,10 +26,10 @@ export interface Output {
 }
 
 export async function openOutput(dataFolder: string): Promise<Output> {
-  const givenFolder = logsFolder();
-  const print = givenFolder === undefined ? await openPrinter() : undefined;
+  const systemdLogsFolder = logsFolder();
+  const print = systemdLogsFolder === undefined ? await openPrinter() : undefined;
   const append = createRotatingLog({
-    folder: givenFolder ?? join(dataFolder, BOX_LOGS_FOLDER),
+    folder: systemdLogsFolder ?? join(dataFolder, BOX_LOGS_FOLDER),
     onDropped: (lostLines) => log.error({ lostLines }, 'log lines were dropped because they could not be written'),
   });
   const write = (line: string) => {
@@ -37,24 +37,24 @@ export async function openOutput(dataFolder: string): Promise<Output> {
     append(`${line}\n`);
   };
   const log = createLogger({ service: 'box', write: (line) => write(line.trimEnd()) });
-  return { log, ...eachLine(write) };
+  return { log, ...createStreamFollower(write) };
 }
 
-function eachLine(onLine: (line: string) => void): Pick<Output, 'follow' | 'ended'> {
-  const open = new Set<Readable>();
+function createStreamFollower(onLine: (line: string) => void): Pick<Output, 'follow' | 'ended'> {
+  const openStreams = new Set<Readable>();
   return {
     follow: (stream) => {
       const { write, end } = createLineSplitter(onLine);
-      open.add(stream);
+      openStreams.add(stream);
       stream.on('data', write).once('end', end);
-      stream.once('close', () => open.delete(stream));
+      stream.once('close', () => openStreams.delete(stream));
     },
     ended: async () => {
-      const closed = [...open].map((stream) => new Promise((resolve) => stream.once('close', resolve)));
+      const closed = [...openStreams].map((stream) => new Promise((resolve) => stream.once('close', resolve)));
       // The timer is cancelled, or it would keep the process alive after the last stream has closed.
-      const done = new AbortController();
-      const timeout = wait(FLUSH_TIMEOUT_MS, undefined, { signal: done.signal });
-      await Promise.race([Promise.all(closed), timeout]).finally(() => done.abort());
+      const timeoutController = new AbortController();
+      const timeout = wait(FLUSH_TIMEOUT_MS, undefined, { signal: timeoutController.signal });
+      await Promise.race([Promise.all(closed), timeout]).finally(() => timeoutController.abort());
     },
   };
 }
@@ -70,7 +70,7 @@ export function printReady(
   }: Pick<BoxPlan, 'publicUrl' | 'mailUrl' | 'tokensUrl' | 'storageUrl'> & {
     readonly authorityFile: string | undefined;
   },
-  afterMs: number,
+  startupMs: number,
 ): void {
   // Without a token server, Firefox has nothing to sync with.
   if (tokensUrl !== undefined) {
@@ -82,7 +82,7 @@ export function printReady(
   if (authorityFile !== undefined)
     process.stdout.write(`trust ${authorityFile} (Firefox: Settings, View Certificates, Authorities, Import)\n`);
   const urls = [publicUrl, ...(mailUrl === undefined ? [] : [mailUrl])].join(' ');
-  process.stdout.write(`ready ${urls} in ${afterMs} ms\n`);
+  process.stdout.write(`ready ${urls} in ${startupMs} ms\n`);
 }
 
 async function openPrinter(): Promise<(line: string) => void> {

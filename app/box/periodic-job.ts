@@ -10,7 +10,7 @@ interface PeriodicJobOptions {
   readonly start: () => ChildProcess;
   readonly log: Log;
   /** Delay before the first run. */
-  readonly firstAfterMs: number;
+  readonly initialDelayMs: number;
   /** Interval between the starts of two runs. Runs never overlap. */
   readonly intervalMs: number;
   /** Timeout after which a run is terminated. The next run continues its work. */
@@ -18,26 +18,33 @@ interface PeriodicJobOptions {
 }
 
 /** Schedules the process until the returned handle is stopped. */
-export function startPeriodicJob({ name, start, log, firstAfterMs, intervalMs, timeoutMs }: PeriodicJobOptions): Child {
-  let running: ChildProcess | undefined;
+export function startPeriodicJob({
+  name,
+  start,
+  log,
+  initialDelayMs,
+  intervalMs,
+  timeoutMs,
+}: PeriodicJobOptions): Child {
+  let child: ChildProcess | undefined;
   let stopping = false;
   const run = () => {
     const startedAt = Date.now();
     const onExit = (fields: LogFields, succeeded: boolean) => {
       clearTimeout(timeout);
-      running = undefined;
+      child = undefined;
       if (stopping) return;
       if (!succeeded) log.warn({ process: name, ...fields }, 'a periodic job failed and will run again later');
       timer = setTimeout(run, Math.max(0, startedAt + intervalMs - Date.now()));
     };
-    const timeout = setTimeout(() => running?.kill('SIGTERM'), timeoutMs);
-    running = trySpawn(start, (err) => onExit({ err }, false));
-    running?.on('exit', (code, signal) => onExit({ exitCode: code, signal }, code === 0));
+    const timeout = setTimeout(() => child?.kill('SIGTERM'), timeoutMs);
+    child = trySpawn(start, (err) => onExit({ err }, false));
+    child?.on('exit', (code, signal) => onExit({ exitCode: code, signal }, code === 0));
   };
-  let timer = setTimeout(run, firstAfterMs);
+  let timer = setTimeout(run, initialDelayMs);
   return {
     name,
-    pid: () => running?.pid,
+    pid: () => child?.pid,
     expectExit: () => {
       stopping = true;
       clearTimeout(timer);
@@ -45,7 +52,7 @@ export function startPeriodicJob({ name, start, log, firstAfterMs, intervalMs, t
     stop: async () => {
       stopping = true;
       clearTimeout(timer);
-      if (running !== undefined) await terminateProcess(running);
+      if (child !== undefined) await terminateProcess(child);
     },
   };
 }

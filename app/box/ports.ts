@@ -29,13 +29,13 @@ export class PortTaken extends Error {
 /** An exact port, 0 for any free port, the first free port starting at `from`, or an optional port (`ifFree`). */
 export type RequestedPort = number | { readonly from: number } | { readonly ifFree: number };
 
-const NEXT_PORTS_MAX = 50;
+const MAX_BIND_ATTEMPTS = 50;
 /**
  * The range for random ports. It lies below the ephemeral range, so the kernel cannot assign a chosen port to another
  * socket before our process binds it.
  */
-const FREE_PORTS_START = 20_000;
-const FREE_PORTS_END = 28_000;
+const RANDOM_PORTS_START = 20_000;
+const RANDOM_PORTS_END = 28_000;
 /** How long a random port stays reserved. This is longer than a process takes to start. */
 const RESERVED_MS = 120_000;
 
@@ -49,19 +49,19 @@ export async function findPorts<Name extends string>(
   requests: Readonly<Record<Name, RequestedPort | undefined>>,
   hosts?: Readonly<Partial<Record<Name, string>>>,
 ): Promise<Record<Name, number>> {
-  const bound: Server[] = [];
+  const boundServers: Server[] = [];
   try {
-    const found: [string, number][] = [];
+    const allocated: [string, number][] = [];
     for (const [name, request] of Object.entries<RequestedPort | undefined>(requests)) {
       const host = hosts?.[name as Name] ?? LOOPBACK;
       const server = await bindRequested(request, host);
-      if (server !== undefined) bound.push(server);
+      if (server !== undefined) boundServers.push(server);
       const address = server?.address();
-      found.push([name, typeof address === 'object' ? (address?.port ?? 0) : 0]);
+      allocated.push([name, typeof address === 'object' ? (address?.port ?? 0) : 0]);
     }
-    return Object.fromEntries(found) as Record<Name, number>;
+    return Object.fromEntries(allocated) as Record<Name, number>;
   } finally {
-    await Promise.all(bound.map((server) => new Promise((resolve) => server.close(resolve))));
+    await Promise.all(boundServers.map((server) => new Promise((resolve) => server.close(resolve))));
   }
 }
 
@@ -75,18 +75,18 @@ async function bindRequested(request: RequestedPort | undefined, host: string): 
 }
 
 async function bindNextFree(from: number, host: string): Promise<Server> {
-  for (let port = from; port < from + NEXT_PORTS_MAX && port < PORTS_END; port += 1) {
-    const bound = await bind(port, host).catch(() => undefined);
-    if (bound !== undefined) return bound;
+  for (let port = from; port < from + MAX_BIND_ATTEMPTS && port < PORTS_END; port += 1) {
+    const server = await bind(port, host).catch(() => undefined);
+    if (server !== undefined) return server;
   }
   return bindRandom(host);
 }
 
 async function bindRandom(host: string): Promise<Server> {
-  for (let tries = 0; tries < NEXT_PORTS_MAX; tries += 1) {
-    const port = randomInt(FREE_PORTS_START, FREE_PORTS_END);
-    const bound = (await reserve(port)) ? await bind(port, host).catch(() => undefined) : undefined;
-    if (bound !== undefined) return bound;
+  for (let tries = 0; tries < MAX_BIND_ATTEMPTS; tries += 1) {
+    const port = randomInt(RANDOM_PORTS_START, RANDOM_PORTS_END);
+    const server = (await reserve(port)) ? await bind(port, host).catch(() => undefined) : undefined;
+    if (server !== undefined) return server;
   }
   // Let the kernel choose. This also surfaces the error if the address cannot be bound at all.
   return bind(0, host);

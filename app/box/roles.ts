@@ -7,7 +7,7 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { localUrlHost } from '../platform/addresses.ts';
 import { DAY_MS } from '../platform/durations.ts';
-import { type BuiltInStorage, storageHostOf, storageNodeOf, storageQuotaOf } from './built-in-storage.ts';
+import { type BuiltInStorage, resolveStorageNode, storageListenHost, storageQuotaOf } from './built-in-storage.ts';
 import type { CassandraConnection } from './cassandra/cluster.ts';
 import type { BoxCertificate } from './certificate.ts';
 import type { BoxConfig } from './config.ts';
@@ -78,35 +78,35 @@ export function planBox(
 ): BoxPlan {
   const scheme = certificate === undefined ? 'http' : 'https';
   const listenHost = listenHostOf(config);
-  const node = storageNodeOf(config, ports.syncstorage);
-  const hosts: Partial<Record<Role['name'], string>> = {
+  const node = resolveStorageNode(config, ports.syncstorage);
+  const listenHosts: Partial<Record<Role['name'], string>> = {
     'mail-sink': listenHost,
     webhead: listenHost,
     tokenserver: listenHost,
-    syncstorage: storageHostOf(config),
+    syncstorage: storageListenHost(config),
   };
   const hasTls = (name: Role['name']) =>
     PUBLIC_ROLES.includes(name) || (name === 'syncstorage' && node?.startsWith('https:') === true);
-  const urlOf = (name: Role['name'], port: number) =>
-    `${hasTls(name) ? scheme : 'http'}://${localUrlHost(hosts[name] ?? LOOPBACK)}:${port}`;
-  const publicUrl = config.BOX_PUBLIC_URL ?? urlOf('webhead', ports.webhead);
-  const mailUrl = hasMailSink(config) ? urlOf('mail-sink', ports.mailHttp) : undefined;
-  const role = (
+  const localUrl = (name: Role['name'], port: number) =>
+    `${hasTls(name) ? scheme : 'http'}://${localUrlHost(listenHosts[name] ?? LOOPBACK)}:${port}`;
+  const publicUrl = config.BOX_PUBLIC_URL ?? localUrl('webhead', ports.webhead);
+  const mailUrl = hasMailSink(config) ? localUrl('mail-sink', ports.mailHttp) : undefined;
+  const defineRole = (
     name: Role['name'],
     port: number,
     settings: Readonly<Record<string, string | number | boolean>>,
-    probe: string,
+    healthPath: string,
   ): Role => ({
     name,
     nodeFlags: NODE_FLAGS[name],
     settings: Object.fromEntries(Object.entries(settings).map(([setting, value]) => [setting, String(value)])),
-    heartbeatUrl: `${urlOf(name, port)}/${probe}`,
+    heartbeatUrl: `${localUrl(name, port)}/${healthPath}`,
   });
   const tokenUrl =
-    config.BOX_TOKEN_URL ?? (config.BOX_PRODUCTION ? undefined : urlOf('tokenserver', ports.tokenserver));
+    config.BOX_TOKEN_URL ?? (config.BOX_PRODUCTION ? undefined : localUrl('tokenserver', ports.tokenserver));
   const hasStorage = ports.syncstorage !== 0 && node !== undefined;
-  const storage = hasStorage ? { node, url: urlOf('syncstorage', ports.syncstorage) } : undefined;
-  const shared = { config, ports, data, publicUrl, storage, ring, certificate, trustedFile };
+  const storage = hasStorage ? { node, url: localUrl('syncstorage', ports.syncstorage) } : undefined;
+  const context = { config, ports, data, publicUrl, storage, ring, certificate, trustedFile };
   return {
     publicUrl,
     mailUrl,
@@ -116,16 +116,16 @@ export function planBox(
     roles: [
       ...(mailUrl === undefined
         ? []
-        : [role('mail-sink', ports.mailHttp, mailSinkSettings(ports, listenHost), '__lbheartbeat__')]),
-      role('keysigner', ports.keysigner, keysignerSettings(shared), '__heartbeat__'),
-      role('dbwriter', ports.dbwriter, dbwriterSettings(shared), '__heartbeat__'),
-      role('webhead', ports.webhead, webheadSettings(shared, { release, tokenUrl }), '__heartbeat__'),
+        : [defineRole('mail-sink', ports.mailHttp, mailSinkSettings(ports, listenHost), '__lbheartbeat__')]),
+      defineRole('keysigner', ports.keysigner, keysignerSettings(context), '__heartbeat__'),
+      defineRole('dbwriter', ports.dbwriter, dbwriterSettings(context), '__heartbeat__'),
+      defineRole('webhead', ports.webhead, webheadSettings(context, { release, tokenUrl }), '__heartbeat__'),
       ...(tokenUrl === undefined
         ? []
-        : [role('tokenserver', ports.tokenserver, tokenserverSettings(shared, tokenUrl), '__heartbeat__')]),
+        : [defineRole('tokenserver', ports.tokenserver, tokenserverSettings(context, tokenUrl), '__heartbeat__')]),
       ...(storage === undefined
         ? []
-        : [role('syncstorage', ports.syncstorage, syncstorageSettings(shared, storage), '__heartbeat__')]),
+        : [defineRole('syncstorage', ports.syncstorage, syncstorageSettings(context, storage), '__heartbeat__')]),
     ],
   };
 }
@@ -168,13 +168,13 @@ function keysignerSettings({ config, ports, data, publicUrl }: RoleContext) {
   };
 }
 
-function dbwriterSettings(shared: RoleContext) {
-  const { config, ports, data, publicUrl, storage, ring, trustedFile } = shared;
+function dbwriterSettings(context: RoleContext) {
+  const { config, ports, data, publicUrl, storage, ring, trustedFile } = context;
   return {
     DBWRITER_PORT: ports.dbwriter,
     DBWRITER_URL: `http://${LOOPBACK}:${ports.dbwriter}`,
     DBWRITER_REGION: 'local',
-    ...storeSettings('DBWRITER', shared),
+    ...storeSettings('DBWRITER', context),
     // The box migrates the Cassandra schema itself, before the services start.
     DBWRITER_MIGRATE_AT_START: ring === undefined,
     DBWRITER_PUBLIC_URL: publicUrl,
@@ -182,7 +182,7 @@ function dbwriterSettings(shared: RoleContext) {
     DBWRITER_WEBHEAD_SECRET: data.secrets.webheadToDbwriter,
     DBWRITER_TOKENSERVER_SECRET: data.secrets.tokenserverToDbwriter,
     DBWRITER_OPERATOR_SECRET: data.secrets.operatorToDbwriter,
-    ...optional('DBWRITER_STORAGE_NODE', storageNodeOf(config, ports.syncstorage)),
+    ...optional('DBWRITER_STORAGE_NODE', resolveStorageNode(config, ports.syncstorage)),
     ...optional('DBWRITER_STORAGE_URL', storage?.url),
     ...(storage?.url.startsWith('https:') === true ? optional('NODE_EXTRA_CA_CERTS', trustedFile) : {}),
     ...optional('DBWRITER_STORAGE_SECRET', storage && data.secrets.dbwriterToSyncstorage),
@@ -222,10 +222,10 @@ function storeSettings(
 }
 
 function webheadSettings(
-  shared: RoleContext,
+  context: RoleContext,
   { release, tokenUrl }: { readonly release: string; readonly tokenUrl: string | undefined },
 ) {
-  const { config, ports, data, publicUrl, ring, certificate } = shared;
+  const { config, ports, data, publicUrl, ring, certificate } = context;
   const { BOX_PRODUCTION: production, BOX_PROCESSES: processes = availableParallelism() } = config;
   const { BOX_OAUTH_CLIENTS: clients } = config;
   return {
@@ -239,7 +239,7 @@ function webheadSettings(
     ...optional('WEBHEAD_OAUTH_CLIENTS', clients && JSON.stringify(clients)),
     ...optional('WEBHEAD_HAWK_SKEW_SECONDS', config.BOX_HAWK_SKEW_SECONDS),
     WEBHEAD_PAGES_FOLDER: join(release, 'pages'),
-    ...storeSettings('WEBHEAD', shared),
+    ...storeSettings('WEBHEAD', context),
     WEBHEAD_DBWRITER_URL: `http://${LOOPBACK}:${ports.dbwriter}`,
     WEBHEAD_DBWRITER_SECRET: data.secrets.webheadToDbwriter,
     WEBHEAD_KEYSIGNER_URL: `http://${LOOPBACK}:${ports.keysigner}`,
@@ -253,8 +253,8 @@ function webheadSettings(
   };
 }
 
-function tokenserverSettings(shared: RoleContext, tokenUrl: string) {
-  const { config, ports, data, publicUrl, ring, certificate, trustedFile } = shared;
+function tokenserverSettings(context: RoleContext, tokenUrl: string) {
+  const { config, ports, data, publicUrl, ring, certificate, trustedFile } = context;
   return {
     TOKENSERVER_LISTEN_HOST: listenHostOf(config),
     TOKENSERVER_PORT: ports.tokenserver,
@@ -277,7 +277,7 @@ function tokenserverSettings(shared: RoleContext, tokenUrl: string) {
 
 function syncstorageSettings({ config, ports, data, certificate }: RoleContext, { node, url }: BuiltInStorage) {
   return {
-    SYNCSTORAGE_LISTEN_HOST: storageHostOf(config),
+    SYNCSTORAGE_LISTEN_HOST: storageListenHost(config),
     SYNCSTORAGE_PORT: ports.syncstorage,
     ...(node.startsWith('https:') ? tlsSettings('SYNCSTORAGE', certificate) : {}),
     SYNCSTORAGE_PUBLIC_URL: node,

@@ -6,7 +6,7 @@ import { createSegmentWriter } from '../platform/log-segments.ts';
 
 const BYTES_MAX = 256 * 2 ** 20;
 /** The log is split into this many files, so that old lines can be deleted one file at a time. */
-const FILES = 16;
+const FILE_COUNT = 16;
 const MAX_AGE_MS = 14 * 86_400_000;
 const CLEANUP_INTERVAL_MS = 3_600_000;
 
@@ -28,15 +28,15 @@ export function createRotatingLog({
   bytesMax = BYTES_MAX,
   now = Date.now,
 }: RotatingLogOptions): (line: string) => void {
-  const fileBytesMax = bytesMax / FILES;
+  const fileBytesMax = bytesMax / FILE_COUNT;
   const write = createSegmentWriter({ folder, onDropped, bytesMax: fileBytesMax, now });
-  let bytes = 0;
+  let bytesSinceCleanup = 0;
   let cleanedAt = Number.NEGATIVE_INFINITY;
   return (line) => {
-    bytes += Buffer.byteLength(line);
-    if (bytes > fileBytesMax || now() - cleanedAt >= CLEANUP_INTERVAL_MS) {
+    bytesSinceCleanup += Buffer.byteLength(line);
+    if (bytesSinceCleanup > fileBytesMax || now() - cleanedAt >= CLEANUP_INTERVAL_MS) {
       deleteOldFiles(folder, { bytesMax: bytesMax - fileBytesMax, oldest: now() - MAX_AGE_MS });
-      bytes = Buffer.byteLength(line);
+      bytesSinceCleanup = Buffer.byteLength(line);
       cleanedAt = now();
     }
     write(line);
@@ -49,13 +49,13 @@ function deleteOldFiles(
 ): void {
   try {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
-    let bytes = 0;
+    let totalBytes = 0;
     // File names start with a timestamp, so this visits the newest first.
     for (const name of readdirSync(folder).sort().reverse()) {
       const path = join(folder, name);
       const { size, mtimeMs } = statSync(path);
-      bytes += size;
-      if (bytes > bytesMax || mtimeMs < oldest) rmSync(path, { force: true });
+      totalBytes += size;
+      if (totalBytes > bytesMax || mtimeMs < oldest) rmSync(path, { force: true });
     }
   } catch {
     // The next cleanup retries. Meanwhile the writer counts any dropped lines.

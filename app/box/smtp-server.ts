@@ -26,6 +26,6 @@ export function parseSmtpServer(text: string): SmtpServer | undefined {
   if (!isHostName(host)) return undefined;
   const tlsFirst = scheme.toLowerCase() === 'smtps' || port === String(PORTS.submissions);
   const defaultPort = tlsFirst ? PORTS.submissions : isLoopback(host) ? PORTS.local : PORTS.submission;
-  const chosen = port === undefined ? defaultPort : Number(port);
-  return chosen >= 1 && chosen <= PORT_MAX ? { host, port: chosen, tlsFirst } : undefined;
+  const effectivePort = port === undefined ? defaultPort : Number(port);
+  return effectivePort >= 1 && effectivePort <= PORT_MAX ? { host, port: effectivePort, tlsFirst } : undefined;
 }

@@ -17,7 +17,7 @@ interface StartFailure {
 }
 
 /** @returns undefined for an unexpected error, which needs its stack trace */
-export function startFailureOf(error: unknown): StartFailure | undefined {
+export function toStartFailure(error: unknown): StartFailure | undefined {
   if (isFileError(error)) {
     // Files are first written under a temporary name. Remove that suffix, so that the message shows the final path.
     const path = error.path.replace(/\.[0-9a-f]+\.new$/, '');

@@ -9,7 +9,7 @@ import { DEFAULT_STORAGE_NODE } from './built-in-storage.ts';
 import type { BoxConfig } from './config.ts';
 import { LOOPBACK, listenHostOf } from './listening.ts';
 import { hasMailSink } from './mail-settings.ts';
-import { type StartRequest, usesVariables, withOptionNames } from './options.ts';
+import { type StartRequest, usesEnvironmentVariables, withOptionNames } from './options.ts';
 import type { BoxPlan } from './roles.ts';
 import type { StorageHistory } from './storage-history.ts';
 
@@ -23,13 +23,13 @@ interface Endpoints extends Pick<BoxPlan, 'publicUrl' | 'tokensUrl' | 'storageNo
 
 /** @returns one message per problem. Messages name options or variables, depending on which the operator used. */
 export function startWarnings(request: StartRequest, config: BoxConfig, plan: Endpoints): readonly string[] {
-  const warnings = warningsOf(config, plan);
-  return usesVariables(request)
+  const warnings = collectWarnings(config, plan);
+  return usesEnvironmentVariables(request)
     ? warnings
     : [...warnings.map(withOptionNames), ...ignoredVariableWarnings(request.environment)];
 }
 
-function warningsOf(config: BoxConfig, plan: Endpoints): readonly string[] {
+function collectWarnings(config: BoxConfig, plan: Endpoints): readonly string[] {
   const { publicUrl, tokensUrl } = plan;
   return [
     ...(isInsecureUrl(publicUrl)
@@ -74,7 +74,7 @@ function openInboxWarnings(config: BoxConfig): readonly string[] {
 }
 
 function noTokenServerWarnings(config: BoxConfig): readonly string[] {
-  const without = [
+  const dependentSettings = [
     'BOX_TOKEN_PORT',
     'BOX_STORAGE_NODE',
     'BOX_STORAGE_PORT',
@@ -83,7 +83,7 @@ function noTokenServerWarnings(config: BoxConfig): readonly string[] {
   ] as const;
   return [
     'BOX_TOKEN_URL: is missing, so the token server is disabled and users cannot sync',
-    ...without
+    ...dependentSettings
       .filter((name) => config[name] !== undefined)
       .map((name) => `${name}: has no effect without BOX_TOKEN_URL`),
   ];
@@ -93,14 +93,14 @@ function noTokenServerWarnings(config: BoxConfig): readonly string[] {
 function storageWarnings(config: BoxConfig, plan: Endpoints): readonly string[] {
   const { publicUrl, tokensUrl = publicUrl, storageNode: node, isStoragePortTaken, storageBefore } = plan;
   const hasRemoteUsers = ![publicUrl, tokensUrl].every(isLoopbackUrl) || !isLoopback(listenHostOf(config));
-  const data =
+  const consequence =
     node === undefined ? 'users cannot sync yet' : `users are sent to that program for their data, at ${node}`;
   const fix = storageBefore.hasRecords
     ? 'stop that program and restart the box, which holds the data'
     : 'choose another port, or set BOX_STORAGE_NODE if that program is a storage server';
   return [
     ...(isStoragePortTaken
-      ? [`BOX_STORAGE_PORT: another program is using the port of the storage service, so ${data}; ${fix}`]
+      ? [`BOX_STORAGE_PORT: another program is using the port of the storage service, so ${consequence}; ${fix}`]
       : []),
     ...(hasRemoteUsers && config.BOX_STORAGE_NODE === undefined && node !== undefined && isLoopbackUrl(node)
       ? [`BOX_STORAGE_URL: is missing, so remote users are sent to the loopback URL ${node} for their data`]

@@ -32,14 +32,14 @@ export function readStorageHistory(
   return {
     nodeSecrets,
     hasRecords: existsSync(recordsFile),
-    addresses: readOwnAddresses(recordsFile),
-    people: new Map(readFrom(sqliteFile, readUserCounts)),
+    addresses: readBuiltInNodeUrls(recordsFile),
+    people: new Map(tryRead(sqliteFile, readUserCounts)),
   };
 }
 
 /** Returns the URLs that the built-in storage service has had, oldest first. */
-export function readOwnAddresses(recordsFile: string): readonly string[] {
-  return readFrom(recordsFile, readAddresses) ?? [];
+export function readBuiltInNodeUrls(recordsFile: string): readonly string[] {
+  return tryRead(recordsFile, readAddresses) ?? [];
 }
 
 /**
@@ -58,7 +58,7 @@ export function hasUsersToMove(
     }
     return false;
   };
-  return readFrom(sqliteFile, read) ?? false;
+  return tryRead(sqliteFile, read) ?? false;
 }
 
 /**
@@ -76,8 +76,11 @@ export function readActivity(recordsFile: string, uid: number): DataActivity {
     .all(uid)
     .filter(({ at }) => at !== null);
   // Exclude Sync's bookkeeping collections.
-  const ofUser = collections.filter(({ name }) => !['meta', 'crypto', 'clients'].includes(String(name)));
-  return { hasRecords: collections.length > 0, writtenAt: Math.max(0, ...ofUser.map(({ at }) => Number(at))) };
+  const userDataCollections = collections.filter(({ name }) => !['meta', 'crypto', 'clients'].includes(String(name)));
+  return {
+    hasRecords: collections.length > 0,
+    writtenAt: Math.max(0, ...userDataCollections.map(({ at }) => Number(at))),
+  };
 }
 
 function readUserCounts(database: DatabaseSync): readonly (readonly [string, number])[] {
@@ -86,7 +89,7 @@ function readUserCounts(database: DatabaseSync): readonly (readonly [string, num
 }
 
 /** @returns undefined if the file is missing or corrupt. The service that owns the file reports that error. */
-function readFrom<Value>(file: string, read: (database: DatabaseSync) => Value): Value | undefined {
+function tryRead<Value>(file: string, read: (database: DatabaseSync) => Value): Value | undefined {
   if (!existsSync(file)) return undefined;
   try {
     const database = new DatabaseSync(file, { readOnly: true, timeout: BUSY_TIMEOUT_MS });

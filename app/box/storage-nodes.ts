@@ -15,7 +15,7 @@ import { forkRole } from './role-process.ts';
 
 const PURGE_EVERY_MS = 24 * 60 * MINUTE_MS;
 /** The delay before the first purge, which avoids the busy startup period. */
-const PURGE_FIRST_MS = 10 * MINUTE_MS;
+const PURGE_INITIAL_DELAY_MS = 10 * MINUTE_MS;
 const PURGE_TIMEOUT_MS = 60 * MINUTE_MS;
 const POLL_INTERVAL_MS = 5000;
 const UNREACHABLE_TIMEOUT_MS = 60 * MINUTE_MS;
@@ -33,7 +33,7 @@ interface PurgingOptions {
 }
 
 /** Runs `picl-idp purge` once a day. */
-export function startPurging({ program, folder, log, firstAfterMs = PURGE_FIRST_MS }: PurgingOptions): Child {
+export function startPurging({ program, folder, log, firstAfterMs = PURGE_INITIAL_DELAY_MS }: PurgingOptions): Child {
   const name = 'purge';
   return startPeriodicJob({
     name,
@@ -46,7 +46,7 @@ export function startPurging({ program, folder, log, firstAfterMs = PURGE_FIRST_
         output: (stream) => createInterface({ input: stream }).on('line', (line) => log.info({ process: name }, line)),
       }),
     log,
-    firstAfterMs,
+    initialDelayMs: firstAfterMs,
     intervalMs: PURGE_EVERY_MS,
     timeoutMs: PURGE_TIMEOUT_MS,
   });
@@ -57,9 +57,9 @@ interface WatchOptions {
   readonly reference: string;
   readonly log: Log;
   /** The polling interval. @default five seconds */
-  readonly askEveryMs?: number;
+  readonly pollIntervalMs?: number;
   /** How long to wait before activating the new secret of an unreachable node. @default one hour */
-  readonly unaskedMsMax?: number;
+  readonly unreachableTimeoutMs?: number;
 }
 
 /** The state of a node whose new secret is not active yet. */
@@ -76,30 +76,30 @@ interface PendingRotation {
  * does not apply to a node that has rejected the secret.
  */
 export function watchRotations(options: WatchOptions): Child {
-  const { reference, log, askEveryMs = POLL_INTERVAL_MS, unaskedMsMax = UNREACHABLE_TIMEOUT_MS } = options;
-  const waits = new Map<string, PendingRotation>();
+  const { reference, log, pollIntervalMs = POLL_INTERVAL_MS, unreachableTimeoutMs = UNREACHABLE_TIMEOUT_MS } = options;
+  const rotations = new Map<string, PendingRotation>();
   let isPolling = false;
   const pollNode = async (node: string, secret: string) => {
     // Imported lazily, because rotations are rare.
-    const { signWithNewSecret, tryActivateSecret } = await import('../cli/assignments/rotation.ts');
-    const obstacle = await tryActivateSecret(reference, { node, service: SYNC_SERVICE });
-    if (obstacle === undefined) {
+    const { activateSecret, tryActivateSecret } = await import('../cli/assignments/rotation.ts');
+    const failure = await tryActivateSecret(reference, { node, service: SYNC_SERVICE });
+    if (failure === undefined) {
       log.info({ node }, 'a storage node accepted its new secret: tokens are now signed with it');
       return;
     }
-    const before = waits.get(node);
-    if (before?.obstacle !== obstacle.text) log.warn({ node, reason: obstacle.text }, OLD_SECRET_WARNING);
-    const { since, hasRefused } = before ?? { since: Date.now(), hasRefused: false };
-    const wait = { since, hasRefused: hasRefused || obstacle.isRefusal, obstacle: obstacle.text };
-    waits.set(node, wait);
-    if (wait.hasRefused || Date.now() - since < unaskedMsMax) return;
-    await signWithNewSecret(reference, { node, secret });
+    const previous = rotations.get(node);
+    if (previous?.obstacle !== failure.text) log.warn({ node, reason: failure.text }, OLD_SECRET_WARNING);
+    const { since, hasRefused } = previous ?? { since: Date.now(), hasRefused: false };
+    const rotation = { since, hasRefused: hasRefused || failure.isRefusal, obstacle: failure.text };
+    rotations.set(node, rotation);
+    if (rotation.hasRefused || Date.now() - since < unreachableTimeoutMs) return;
+    await activateSecret(reference, { node, secret });
     log.warn({ node }, 'a storage node is unreachable: tokens are now signed with its new secret');
   };
   const poll = async () => {
-    const waiting = pendingSecrets(await readJsonSecret(reference, signingSecretSchema));
-    for (const node of waits.keys()) if (!waiting.has(node)) waits.delete(node);
-    for (const [node, secret] of waiting) await pollNode(node, secret);
+    const pendingByNode = pendingSecrets(await readJsonSecret(reference, signingSecretSchema));
+    for (const node of rotations.keys()) if (!pendingByNode.has(node)) rotations.delete(node);
+    for (const [node, secret] of pendingByNode) await pollNode(node, secret);
   };
   const timer = setInterval(() => {
     if (isPolling) return;
@@ -109,7 +109,7 @@ export function watchRotations(options: WatchOptions): Child {
       .finally(() => {
         isPolling = false;
       });
-  }, askEveryMs);
-  const end = () => clearInterval(timer);
-  return { name: 'rotations', pid: () => undefined, expectExit: end, stop: async () => end() };
+  }, pollIntervalMs);
+  const stopPolling = () => clearInterval(timer);
+  return { name: 'rotations', pid: () => undefined, expectExit: stopPolling, stop: async () => stopPolling() };
 }

@@ -3,7 +3,7 @@
 import { Command, Option } from 'commander';
 import { FLAWS, type Flaw } from '../loadtest/flaws.ts';
 import { HOUR_MS } from '../platform/durations.ts';
-import { integerUpTo, originOf } from './options.ts';
+import { integerUpTo, parseOrigin } from './options.ts';
 
 const COUNT_MAX = 1_000_000;
 const HOURS_MAX = 8760;
@@ -20,7 +20,7 @@ interface AssertionOptions {
 export function assertionsCommand(): Command {
   return new Command('assertions')
     .description('Prints BrowserID assertions for load-test users, one per line, to send to token servers.')
-    .requiredOption('--audience <url>', 'token server URL, for example http://127.0.0.1:9002', originOf)
+    .requiredOption('--audience <url>', 'token server URL, for example http://127.0.0.1:9002', parseOrigin)
     .option(
       '--key <secret>',
       'signing key, as file:PATH or secretsmanager:NAME (default: the test key that a box trusts)',
@@ -40,7 +40,7 @@ async function printAssertions({ audience, key, count, known, flaw, hours }: Ass
   // Imported lazily to keep `--help` fast.
   const [
     { createAssertionKey, LOADTEST_HOST, privateKeySchema, wellKnownKey },
-    { createSyncUsers },
+    { createAssertionFactory },
     { readJsonSecret },
   ] = await Promise.all([
     import('../loadtest/assertion-maker.ts'),
@@ -51,8 +51,8 @@ async function printAssertions({ audience, key, count, known, flaw, hours }: Ass
     key === undefined
       ? wellKnownKey(LOADTEST_HOST)
       : createAssertionKey((await readJsonSecret(key, privateKeySchema)).x);
-  const assertionOf = createSyncUsers(issuerKey, audience);
+  const createAssertion = createAssertionFactory(issuerKey, audience);
   const expiresAt = Date.now() + hours * HOUR_MS;
-  for (let number = 0; number < count; number += 1)
-    console.log(assertionOf({ user: known ? number : undefined, flaw, expiresAt }));
+  for (let index = 0; index < count; index += 1)
+    console.log(createAssertion({ user: known ? index : undefined, flaw, expiresAt }));
 }

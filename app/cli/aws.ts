@@ -7,12 +7,12 @@ const CALL_TIMEOUT_MS = 30_000;
 const TIMEOUT_MESSAGE = `no response within ${CALL_TIMEOUT_MS / 1000} s`;
 
 /** Returns request options that apply the timeout to one call. */
-export function bounded(): { readonly abortSignal: AbortSignal } {
+export function timeoutOptions(): { readonly abortSignal: AbortSignal } {
   return { abortSignal: AbortSignal.timeout(CALL_TIMEOUT_MS) };
 }
 
 /** Runs `use` with the client, then destroys the client. */
-export async function using<Client extends { destroy(): void }, Result>(
+export async function withClient<Client extends { destroy(): void }, Result>(
   client: Client,
   use: (client: Client) => Promise<Result>,
 ): Promise<Result> {
@@ -30,7 +30,7 @@ export function awsErrorText(error: unknown): string {
 }
 
 /** Wraps the error of a failed AWS call, and mentions a timeout if that was the cause. */
-export function failed(message: string, cause: unknown): Error {
+export function wrapAwsError(message: string, cause: unknown): Error {
   return new Error(isTimeout(cause) ? `${message}: ${TIMEOUT_MESSAGE}` : message, { cause });
 }
 

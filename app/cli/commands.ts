@@ -8,14 +8,14 @@ import { firefoxCommand } from './firefox/command.ts';
 import { migrateCommand } from './migrate.ts';
 import { startCommand } from './start.ts';
 
-/** @param others commands specific to the release or checkout CLI. The help lists them after `migrate`. */
-export function serviceCommands(...others: readonly Command[]): readonly Command[] {
+/** @param extraCommands commands specific to the release or checkout CLI. The help lists them after `migrate`. */
+export function serviceCommands(...extraCommands: readonly Command[]): readonly Command[] {
   return [
     startCommand(),
     backupCommand(),
     restoreCommand(),
     migrateCommand(),
-    ...others,
+    ...extraCommands,
     nodesCommand(),
     usersCommand(),
     secretsCommand(),

@@ -34,13 +34,13 @@ async function findTarget(options: TargetOptions): Promise<Target> {
     return { dbwriterUrl: dbwriter, operatorSecret, signingSecret: signingSecret ?? '', contact };
   }
   const path = join(resolve(data), OPERATORS_FILE);
-  const found = await readJsonSecret(`file:${path}`, operatorsFileSchema).catch((cause: Error) => {
+  const localTarget = await readJsonSecret(`file:${path}`, operatorsFileSchema).catch((cause: Error) => {
     if ((cause.cause as NodeJS.ErrnoException | undefined)?.code !== 'ENOENT') throw cause;
     throw new Error(`no box has run on ${resolve(data)}: start one, or pass --dbwriter`, {
       cause: cause.cause,
     });
   });
-  return { ...found, ...(signingSecret === undefined ? {} : { signingSecret }) };
+  return { ...localTarget, ...(signingSecret === undefined ? {} : { signingSecret }) };
 }
 
 /**

@@ -32,7 +32,7 @@ async function runMigrate(options: MigrateOptions): Promise<void> {
     // A dry run must not create a missing file, so use an empty in-memory database instead.
     const { database, close } = openSqlite(existsSync(file) ? { file, readOnly: true } : EMPTY_DATABASE);
     await pendingMigrations(database)
-      .then((steps) => printMigrations(steps, options))
+      .then((migrations) => printMigrations(migrations, options))
       .finally(close);
     return;
   }
@@ -42,19 +42,19 @@ async function runMigrate(options: MigrateOptions): Promise<void> {
   try {
     const { database, close } = openSqlite({ file, readOnly: false });
     await migrateToLatest(database)
-      .then((steps) => printMigrations(steps, options))
+      .then((migrations) => printMigrations(migrations, options))
       .finally(close);
   } finally {
     unlock();
   }
 }
 
-function printMigrations(steps: readonly string[], { file, dryRun, json }: MigrateOptions): void {
+function printMigrations(migrations: readonly string[], { file, dryRun, json }: MigrateOptions): void {
   if (json) {
-    console.log(JSON.stringify({ file, dryRun, steps }));
-  } else if (steps.length === 0) {
+    console.log(JSON.stringify({ file, dryRun, steps: migrations }));
+  } else if (migrations.length === 0) {
     console.log(`${file}: the schema is current`);
   } else {
-    console.log(`${file}: ${dryRun ? 'would run' : 'ran'} ${steps.join(', ')}`);
+    console.log(`${file}: ${dryRun ? 'would run' : 'ran'} ${migrations.join(', ')}`);
   }
 }

@@ -16,13 +16,13 @@ export function integerUpTo(max: number): (text: string) => number {
 }
 
 /** Parses a service URL. Keeps the path and drops the query and fragment. */
-export function serviceUrlOf(text: string): string {
-  const origin = originOf(text);
+export function parseServiceUrl(text: string): string {
+  const origin = parseOrigin(text);
   return origin + new URL(text).pathname.replace(/\/+$/, '');
 }
 
 /** Parses a URL and returns its origin. */
-export function originOf(text: string): string {
+export function parseOrigin(text: string): string {
   const url = URL.parse(text);
   if (url === null || !/^https?:$/.test(url.protocol)) throw new InvalidArgumentError('allowed: an http or https URL');
   return url.origin;
@@ -35,8 +35,8 @@ export interface Endpoint {
 
 /** Parses `HOST:PORT`. */
 export function readEndpoint(text: string): Endpoint {
-  const [, named, port] = /^(\[.*\]|[^:]+):(\d{1,5})$/.exec(text) ?? [];
-  const host = named && withoutBrackets(named);
+  const [, rawHost, port] = /^(\[.*\]|[^:]+):(\d{1,5})$/.exec(text) ?? [];
+  const host = rawHost && withoutBrackets(rawHost);
   if (host === undefined || !isHostName(host) || Number(port) < 1 || Number(port) > 65_535) {
     throw new InvalidArgumentError('allowed: HOST:PORT, for example 127.0.0.1:9042.');
   }
@@ -45,15 +45,15 @@ export function readEndpoint(text: string): Endpoint {
 
 /** Creates a progress line on stderr. It prints nothing with `--json` or without a terminal. */
 export function progressLine({ json }: { readonly json: boolean }): {
-  readonly isSeen: boolean;
+  readonly isVisible: boolean;
   print(text: string): void;
   end(): void;
 } {
-  const isSeen = process.stderr.isTTY === true && !json;
+  const isVisible = process.stderr.isTTY === true && !json;
   return {
-    isSeen,
-    print: (text) => void (isSeen && process.stderr.write(`\r\u001b[K${text}`)),
-    end: () => void (isSeen && process.stderr.write('\n')),
+    isVisible,
+    print: (text) => void (isVisible && process.stderr.write(`\r\u001b[K${text}`)),
+    end: () => void (isVisible && process.stderr.write('\n')),
   };
 }
 

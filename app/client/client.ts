@@ -73,7 +73,7 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
     body: Readonly<Record<string, unknown>>,
     token?: ClientRequest['token'],
   ) => transport.send({ method: 'POST', path, body, ...(token === undefined ? {} : { token }) }) as Promise<Result>;
-  const session = (token: string) => deriveTokenKeys('sessionToken', token);
+  const sessionKeys = (token: string) => deriveTokenKeys('sessionToken', token);
 
   /**
    * Sends a password-authenticated request. The email address salts the password hash, so its letter case matters. If
@@ -86,10 +86,10 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
     try {
       return await send(await deriveCredentials(email, password), false);
     } catch (error) {
-      const stored =
+      const storedEmail =
         error instanceof AccountsError && error.errno === ERRNO_EMAIL_CASE ? error.extras['email'] : undefined;
-      if (typeof stored !== 'string') throw error;
-      return send(await deriveCredentials(stored, password), true);
+      if (typeof storedEmail !== 'string') throw error;
+      return send(await deriveCredentials(storedEmail, password), true);
     }
   };
 
@@ -147,11 +147,11 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
       service?: string;
       reason?: string;
     }): Promise<Session> =>
-      withStoredSpelling({ email, password }, async ({ email: salted, authPW, unwrapBkey }, retried) => {
+      withStoredSpelling({ email, password }, async ({ email: saltEmail, authPW, unwrapBkey }, retried) => {
         const original = retried ? { originalLoginEmail: email } : {};
-        const body = { email: salted, authPW, service, reason, ...original };
-        const opened = await post<SessionResponse>(`/v1/account/login${keysQuery(keys)}`, body);
-        return { verified: false, ...opened, unwrapBkey };
+        const body = { email: saltEmail, authPW, service, reason, ...original };
+        const response = await post<SessionResponse>(`/v1/account/login${keysQuery(keys)}`, body);
+        return { verified: false, ...response, unwrapBkey };
       }),
 
     /** Fetches the account's keys; each key fetch token works once. */
@@ -160,29 +160,29 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
     accountExists: async (email: string) => (await post<{ exists: boolean }>('/v1/account/status', { email })).exists,
     accountStatus: (uid: string) => get<{ exists: boolean }>(`/v1/account/status?uid=${encodeURIComponent(uid)}`),
     profile: (sessionToken: string) =>
-      get<{ email?: string; locale?: string }>('/v1/account/profile', session(sessionToken)),
+      get<{ email?: string; locale?: string }>('/v1/account/profile', sessionKeys(sessionToken)),
     destroyAccount: ({ email, password }: { email: string; password: string }) =>
-      withStoredSpelling({ email, password }, ({ email: salted, authPW }) =>
-        post('/v1/account/destroy', { email: salted, authPW }),
+      withStoredSpelling({ email, password }, ({ email: saltEmail, authPW }) =>
+        post('/v1/account/destroy', { email: saltEmail, authPW }),
       ),
 
     sessionStatus: (sessionToken: string) =>
-      get<{ uid: string; state: string }>('/v1/session/status', session(sessionToken)),
+      get<{ uid: string; state: string }>('/v1/session/status', sessionKeys(sessionToken)),
     /** Revokes this session, or the same account's session with the given token id. */
     destroySession: (sessionToken: string, otherTokenId?: string) =>
-      post('/v1/session/destroy', { customSessionToken: otherTokenId }, session(sessionToken)),
+      post('/v1/session/destroy', { customSessionToken: otherTokenId }, sessionKeys(sessionToken)),
 
     emailStatus: (sessionToken: string) =>
-      get<{ email: string; verified: boolean } & MailStatus>('/v1/recovery_email/status', session(sessionToken)),
+      get<{ email: string; verified: boolean } & MailStatus>('/v1/recovery_email/status', sessionKeys(sessionToken)),
     /** @returns the delivery status of the previous email */
     resendVerifyCode: (sessionToken: string, mail: MailOptions = {}) =>
-      post<MailStatus>('/v1/recovery_email/resend_code', { ...mail }, session(sessionToken)),
+      post<MailStatus>('/v1/recovery_email/resend_code', { ...mail }, sessionKeys(sessionToken)),
     /** `sessionToken` is needed only after an error with `extras.sessionRequired`. */
     verifyEmail: ({ uid, code, sessionToken }: { uid: string; code: string; sessionToken?: string }) =>
       post(
         '/v1/recovery_email/verify_code',
         { uid, code },
-        sessionToken === undefined ? undefined : session(sessionToken),
+        sessionToken === undefined ? undefined : sessionKeys(sessionToken),
       ),
 
     /** @param durationMs at most 24 hours */
@@ -190,8 +190,13 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
       sessionToken: string,
       { publicKey, durationMs }: { publicKey: BrowserIdPublicKey; durationMs: number },
     ) =>
-      (await post<{ cert: string }>('/v1/certificate/sign', { publicKey, duration: durationMs }, session(sessionToken)))
-        .cert,
+      (
+        await post<{ cert: string }>(
+          '/v1/certificate/sign',
+          { publicKey, duration: durationMs },
+          sessionKeys(sessionToken),
+        )
+      ).cert,
 
     /** Changes the password and preserves the keys. @returns a replacement session if `sessionToken` was passed. */
     changePassword: async ({
@@ -226,7 +231,7 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
         authPW,
         wrapKb: bytesToHex(xor(hexToBytes(kB), unwrapBkey)),
         email: started.credentials.email,
-        sessionToken: sessionToken === undefined ? undefined : session(sessionToken).id,
+        sessionToken: sessionToken === undefined ? undefined : sessionKeys(sessionToken).id,
       };
       const token = deriveTokenKeys('passwordChangeToken', started.passwordChangeToken);
       const changed = await post<SessionResponse>(`/v1/password/change/finish${keysQuery(keys)}`, body, token);
@@ -281,28 +286,28 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
     },
 
     putDevice: (sessionToken: string, device: DeviceChange) =>
-      post<{ id: string; createdAt?: number }>('/v1/account/device', { ...device }, session(sessionToken)),
+      post<{ id: string; createdAt?: number }>('/v1/account/device', { ...device }, sessionKeys(sessionToken)),
     devices: async (sessionToken: string) =>
-      (await get<{ list: readonly Device[] }>('/v1/account/devices', session(sessionToken))).list,
+      (await get<{ list: readonly Device[] }>('/v1/account/devices', sessionKeys(sessionToken))).list,
     destroyDevice: (sessionToken: string, id: string) =>
-      post('/v1/account/device/destroy', { id }, session(sessionToken)),
+      post('/v1/account/device/destroy', { id }, sessionKeys(sessionToken)),
     attachedClients: async (sessionToken: string) =>
-      (await get<{ list: readonly AttachedClient[] }>('/v1/account/attached_clients', session(sessionToken))).list,
+      (await get<{ list: readonly AttachedClient[] }>('/v1/account/attached_clients', sessionKeys(sessionToken))).list,
     /** Signs out one of the attached clients. */
     endAttachedClient: (
       sessionToken: string,
       { sessionTokenId, refreshTokenId }: Pick<AttachedClient, 'sessionTokenId' | 'refreshTokenId'>,
-    ) => post('/v1/account/attached_client/destroy', { sessionTokenId, refreshTokenId }, session(sessionToken)),
+    ) => post('/v1/account/attached_client/destroy', { sessionTokenId, refreshTokenId }, sessionKeys(sessionToken)),
     /** Signs out every attached client except the current one. */
     endOtherClients: (sessionToken: string) =>
-      post('/v1/account/attached_client/destroy_others', {}, session(sessionToken)),
+      post('/v1/account/attached_client/destroy_others', {}, sessionKeys(sessionToken)),
 
     /** Returns the account's Firefox Sync storage usage. */
-    syncData: (sessionToken: string) => get<SyncData>('/v1/account/sync_data', session(sessionToken)),
+    syncData: (sessionToken: string) => get<SyncData>('/v1/account/sync_data', sessionKeys(sessionToken)),
     /** Deletes the account's Firefox Sync data. Signed-in devices will upload their data again. */
     deleteSyncData: ({ email, password }: { email: string; password: string }) =>
-      withStoredSpelling({ email, password }, ({ email: salted, authPW }) =>
-        post<Pick<SyncData, 'isStoredHere'>>('/v1/account/sync_data/destroy', { email: salted, authPW }),
+      withStoredSpelling({ email, password }, ({ email: saltEmail, authPW }) =>
+        post<Pick<SyncData, 'isStoredHere'>>('/v1/account/sync_data/destroy', { email: saltEmail, authPW }),
       ),
 
     /** Creates an authorization code, which an OAuth client exchanges for tokens. */
@@ -310,21 +315,21 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
       post<{ code: string; state: string; redirect: string; scope: string }>(
         '/v1/oauth/authorization',
         { ...parameters },
-        session(sessionToken),
+        sessionKeys(sessionToken),
       ),
     /** Exchanges the session for an access token, as Firefox does. */
     accessToken: (sessionToken: string, { clientId, scope }: { clientId: string; scope: string }) =>
       post<{ access_token: string; expires_in: number }>(
         '/v1/oauth/token',
         { grant_type: 'fxa-credentials', client_id: clientId, scope },
-        session(sessionToken),
+        sessionKeys(sessionToken),
       ),
     /** Returns the key rotation timestamp for each scope. Scopes without keys are omitted. */
     scopedKeyData: (sessionToken: string, { clientId, scope }: { clientId: string; scope: string }) =>
       post<Readonly<Record<string, { readonly keyRotationTimestamp: number }>>>(
         '/v1/account/scoped-key-data',
         { client_id: clientId, scope },
-        session(sessionToken),
+        sessionKeys(sessionToken),
       ),
     notifyDevices: (
       sessionToken: string,
@@ -334,12 +339,12 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
         payload: Readonly<Record<string, unknown>>;
         TTL?: number;
       },
-    ) => post('/v1/account/devices/notify', message, session(sessionToken)),
+    ) => post('/v1/account/devices/notify', message, sessionKeys(sessionToken)),
 
     /** For test suites. */
     lockAccount: ({ email, password }: { email: string; password: string }) =>
-      withStoredSpelling({ email, password }, ({ email: salted, authPW }) =>
-        post('/v1/account/lock', { email: salted, authPW }),
+      withStoredSpelling({ email, password }, ({ email: saltEmail, authPW }) =>
+        post('/v1/account/lock', { email: saltEmail, authPW }),
       ),
     /** @returns the delivery status of the previous email */
     sendUnlockCode: (email: string, mail: MailOptions = {}) =>

@@ -72,12 +72,12 @@ export function openKeyBundle(bundleKey: Uint8Array, bundle: string): { kA: Uint
   const keys = derive(bundleKey, 'account/keys', 3 * KEY_BYTES);
   const bytes = hexToBytes(bundle);
   const ciphertext = bytes.subarray(0, 2 * KEY_BYTES);
-  const expected = hmac(sha256, keys.subarray(0, KEY_BYTES), ciphertext);
-  if (bytes.length !== 3 * KEY_BYTES || !equalBytes(expected, bytes.subarray(2 * KEY_BYTES))) {
+  const expectedMac = hmac(sha256, keys.subarray(0, KEY_BYTES), ciphertext);
+  if (bytes.length !== 3 * KEY_BYTES || !equalBytes(expectedMac, bytes.subarray(2 * KEY_BYTES))) {
     throw new KeyBundleBroken('failed to decrypt the key bundle');
   }
-  const plain = xor(ciphertext, keys.subarray(KEY_BYTES));
-  return { kA: plain.subarray(0, KEY_BYTES), wrapKb: plain.subarray(KEY_BYTES) };
+  const plaintext = xor(ciphertext, keys.subarray(KEY_BYTES));
+  return { kA: plaintext.subarray(0, KEY_BYTES), wrapKb: plaintext.subarray(KEY_BYTES) };
 }
 
 /** XORs two byte arrays of equal length. Used to wrap and unwrap kB. */

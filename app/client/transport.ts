@@ -53,7 +53,7 @@ export function createTransport(options: TransportOptions): Transport {
   const prefix = pathname === '/' ? '' : pathname.replace(/\/$/, '');
   let clockOffsetMs = 0;
 
-  const authorization = ({ method, path, token }: ClientRequest, body: string | undefined): string | undefined => {
+  const buildAuthorization = ({ method, path, token }: ClientRequest, body: string | undefined): string | undefined => {
     if (token === undefined) return undefined;
     const ts = Math.floor((now() + clockOffsetMs) / 1000);
     const nonce = bytesToHex(random(NONCE_BYTES));
@@ -61,26 +61,26 @@ export function createTransport(options: TransportOptions): Transport {
     const resource = prefix + path;
     const text = hawkNormalizedString({ ts, nonce, method, resource, host: hostname, port, hash });
     const mac = base64(hmac(sha256, token.hawkKey, utf8ToBytes(text)));
-    const hashed = hash === undefined ? '' : `hash="${hash}", `;
-    return `Hawk id="${token.id}", ts="${ts}", nonce="${nonce}", ${hashed}mac="${mac}"`;
+    const hashAttribute = hash === undefined ? '' : `hash="${hash}", `;
+    return `Hawk id="${token.id}", ts="${ts}", nonce="${nonce}", ${hashAttribute}mac="${mac}"`;
   };
 
   const attempt = async (request: ClientRequest): Promise<Readonly<Record<string, unknown>>> => {
     const { method, path, body: value } = request;
     const body = value === undefined ? undefined : JSON.stringify(value);
-    const signed = authorization(request, body);
+    const authorizationHeader = buildAuthorization(request, body);
     const headers: Record<string, string> = {};
-    if (signed !== undefined) headers['authorization'] = signed;
+    if (authorizationHeader !== undefined) headers['authorization'] = authorizationHeader;
     if (body !== undefined) headers['content-type'] = CONTENT_TYPE;
     if (language !== undefined) headers['accept-language'] = language;
-    const { status, answer } = await exchange(options, new URL(url).origin + prefix + path, {
+    const { status, answer: responseBody } = await fetchJson(options, new URL(url).origin + prefix + path, {
       method,
       headers,
       body: body ?? null,
       signal: AbortSignal.timeout(timeoutMs),
     });
-    if (status === 200) return answer;
-    const { errno, message, code: _code, error: _error, info: _info, ...extras } = answer;
+    if (status === 200) return responseBody;
+    const { errno, message, code: _code, error: _error, info: _info, ...extras } = responseBody;
     if (typeof errno !== 'number') throw new NetworkError(`the response had status ${status} but no errno`);
     throw new AccountsError(String(message), { errno, statusCode: status, extras });
   };
@@ -88,7 +88,7 @@ export function createTransport(options: TransportOptions): Transport {
   /**
    * Corrects for clock skew using the server time in a timestamp error. @returns whether the error included that time
    */
-  const setClock = ({ errno, extras: { serverTime } }: AccountsError): boolean => {
+  const syncClock = ({ errno, extras: { serverTime } }: AccountsError): boolean => {
     if (errno !== ERRNO_TIMESTAMP || typeof serverTime !== 'number') return false;
     clockOffsetMs = 1000 * serverTime - now();
     return true;
@@ -98,7 +98,7 @@ export function createTransport(options: TransportOptions): Transport {
     try {
       return await attempt(request);
     } catch (error) {
-      if (!(error instanceof AccountsError && setClock(error))) throw error;
+      if (!(error instanceof AccountsError && syncClock(error))) throw error;
     }
     return attempt(request);
   };
@@ -135,7 +135,7 @@ function isRetryable({ method, path }: ClientRequest, { errno }: AccountsError):
   if (errno !== ERRNO_UNAVAILABLE) return false;
   return (
     (method === 'GET' && !path.startsWith('/v1/account/keys')) ||
-    RETRYABLE_PATHS.some((start) => path.startsWith(start))
+    RETRYABLE_PATHS.some((pathPrefix) => path.startsWith(pathPrefix))
   );
 }
 const RETRYABLE_PATHS = [
@@ -147,7 +147,7 @@ const RETRYABLE_PATHS = [
   '/v1/get_random_bytes',
 ];
 
-async function exchange(
+async function fetchJson(
   { fetch }: TransportOptions,
   url: string,
   init: RequestInit,
@@ -159,11 +159,12 @@ async function exchange(
       redirect: 'error',
       referrerPolicy: 'no-referrer',
     });
-    const answer: unknown = await response.json();
-    if (typeof answer !== 'object' || answer === null) throw new NetworkError('the response was not a JSON object');
+    const responseBody: unknown = await response.json();
+    if (typeof responseBody !== 'object' || responseBody === null)
+      throw new NetworkError('the response was not a JSON object');
     return {
       status: response.status,
-      answer: Array.isArray(answer) ? { list: answer } : (answer as Record<string, unknown>),
+      answer: Array.isArray(responseBody) ? { list: responseBody } : (responseBody as Record<string, unknown>),
     };
   } catch (cause) {
     if (cause instanceof NetworkError) throw cause;

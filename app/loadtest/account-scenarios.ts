@@ -12,27 +12,33 @@ import { type Account, type Accounts, randomAuthPW } from './accounts.ts';
 import type { Scenario, Timed } from './open-loop.ts';
 import { check } from './responses.ts';
 
-const CERTIFICATE_MS = 3_600_000;
+const CERTIFICATE_LIFETIME_MS = 3_600_000;
 export const FIREFOX_SYNC = { clientId: '5882386c6d801776', scope: SYNC_SCOPE };
 
 /** Returns the scenarios by name. `prepare` sends the setup request that fetches the service's public key. */
 export async function createAccountScenarios(accounts: Accounts, prepare: Timed) {
   const { client, draw, signUp, fetchKb, readCode } = accounts;
   const { publicKey } = await makeBrowserIdKeyPair();
-  const document = await prepare('support document', () => client.supportDocument());
-  const issuer = importVerificationKey(serializedKeySchema.parse(document['public-key']));
+  const supportDocument = await prepare('support document', () => client.supportDocument());
+  const issuer = importVerificationKey(serializedKeySchema.parse(supportDocument['public-key']));
   check(issuer !== undefined, 'the support document has no usable key');
 
   return {
-    poll: (timed) => timed('poll', () => checkStatus(accounts, draw())),
+    poll: (timed) => timed('poll', () => checkEmailStatus(accounts, draw())),
 
     certificate: (timed) =>
       timed('certificate', async () => {
         const { uid, sessionToken } = draw();
-        const certificate = await client.signCertificate(sessionToken, { publicKey, durationMs: CERTIFICATE_MS });
-        const dot = certificate.lastIndexOf('.');
-        const signature = Buffer.from(certificate.slice(dot + 1), 'base64url');
-        check(verify('sha256', Buffer.from(certificate.slice(0, dot)), issuer.key, signature), 'wrong signature');
+        const certificate = await client.signCertificate(sessionToken, {
+          publicKey,
+          durationMs: CERTIFICATE_LIFETIME_MS,
+        });
+        const lastDotIndex = certificate.lastIndexOf('.');
+        const signature = Buffer.from(certificate.slice(lastDotIndex + 1), 'base64url');
+        check(
+          verify('sha256', Buffer.from(certificate.slice(0, lastDotIndex)), issuer.key, signature),
+          'wrong signature',
+        );
         const claims = decodeJwt<{ principal: { email: string }; 'public-key': { n: string } }>(certificate);
         check(claims.principal.email.startsWith(`${uid}@`), 'the certificate is for another account');
         check(claims['public-key'].n === publicKey['n'], 'the certificate is for another key');
@@ -41,9 +47,9 @@ export async function createAccountScenarios(accounts: Accounts, prepare: Timed)
     login: async (timed) => {
       const { email, authPW, uid, kB } = draw();
       const session = await timed('login', async () => {
-        const opened = await client.login({ email, password: authPW, keys: true, service: 'sync' });
-        check(opened.uid === uid && opened.verified, 'the session is of another account, or unverified');
-        return opened;
+        const newSession = await client.login({ email, password: authPW, keys: true, service: 'sync' });
+        check(newSession.uid === uid && newSession.verified, 'the session is of another account, or unverified');
+        return newSession;
       });
       await timed('keys', async () => check((await fetchKb(session)) === kB, 'wrong kB'));
     },
@@ -68,17 +74,17 @@ export async function createAccountScenarios(accounts: Accounts, prepare: Timed)
       await timed('keys', async () => check((await fetchKb(session)) !== kB, 'a password reset kept kB'));
     },
 
-    'oauth-token': (timed) => timed('oauth-token', () => accessTokenOf(accounts, draw())),
+    'oauth-token': (timed) => timed('oauth-token', () => fetchAccessToken(accounts, draw())),
   } satisfies Record<string, Scenario>;
 }
 
-export async function checkStatus({ client }: Accounts, { email, sessionToken }: Account): Promise<void> {
+export async function checkEmailStatus({ client }: Accounts, { email, sessionToken }: Account): Promise<void> {
   const status = await client.emailStatus(sessionToken);
   check(status.email === email && status.verified, 'the status is of another account, or unverified');
 }
 
 /** Requests an OAuth access token for Sync. Returns the token and its lifetime in seconds. */
-export async function accessTokenOf({ client }: Accounts, { uid, sessionToken }: Account) {
+export async function fetchAccessToken({ client }: Accounts, { uid, sessionToken }: Account) {
   const { access_token: token, expires_in: seconds } = await client.accessToken(sessionToken, FIREFOX_SYNC);
   check(decodeJwt(token).sub === uid, 'the access token is for another account');
   return { token, seconds };

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type AccountsClient, createAccountsClient, type Session } from '../client/client.ts';
 import { NetworkError } from '../client/errors.ts';
 import { readSecret } from '../platform/secrets.ts';
-import { type Http, REQUEST_MS_MAX } from './http.ts';
+import { type Http, REQUEST_TIMEOUT_MS } from './http.ts';
 import type { Timed } from './open-loop.ts';
 import type { Plan } from './plan.ts';
 import { check, UnexpectedStatus } from './responses.ts';
@@ -17,8 +17,8 @@ import { seededAccounts } from './seeded-accounts.ts';
  * The number of accounts to sign up before the run if the target has no seeded (pre-created) accounts. Each account may
  * request 2 certificates per second, so the process can request 40 per second.
  */
-const SIGNED_UP_ACCOUNTS = 20;
-const MAIL_POLL_MS = 100;
+const FALLBACK_ACCOUNT_COUNT = 20;
+const MAIL_POLL_INTERVAL_MS = 100;
 
 export interface Account {
   readonly email: string;
@@ -46,7 +46,7 @@ export interface Accounts {
 }
 
 /** @param prepare sends setup requests, which run before the load starts and are not measured. */
-export async function openAccounts(plan: Plan, http: Http, prepare: Timed): Promise<Accounts> {
+export async function prepareAccounts(plan: Plan, http: Http, prepare: Timed): Promise<Accounts> {
   const { accountsUrl, mailUrl } = plan;
   const seeded = plan.seeded && {
     count: plan.seeded.accounts,
@@ -56,7 +56,7 @@ export async function openAccounts(plan: Plan, http: Http, prepare: Timed): Prom
     url: accountsUrl,
     fetch: http.fetch,
     retriesMax: 0,
-    timeoutMs: REQUEST_MS_MAX,
+    timeoutMs: REQUEST_TIMEOUT_MS,
     deriveCredentials: async (email, authPW) => ({
       email,
       authPW,
@@ -70,7 +70,7 @@ export async function openAccounts(plan: Plan, http: Http, prepare: Timed): Prom
   };
 
   const readCode: Accounts['readCode'] = async (email, header) => {
-    for (const deadline = Date.now() + REQUEST_MS_MAX; Date.now() < deadline; await sleep(MAIL_POLL_MS)) {
+    for (const deadline = Date.now() + REQUEST_TIMEOUT_MS; Date.now() < deadline; await sleep(MAIL_POLL_INTERVAL_MS)) {
       const { status, body } = await http.send(`${mailUrl}/mail/${email.split('@')[0]}`);
       if (status !== 200) throw new UnexpectedStatus(status);
       const mails = body as readonly { headers: Record<string, string> }[];
@@ -92,17 +92,23 @@ export async function openAccounts(plan: Plan, http: Http, prepare: Timed): Prom
     return { email, authPW, uid, sessionToken, kB: await timed('keys', () => fetchKb(session)) };
   };
 
-  const signedUp: Account[] = [];
-  while (seeded === undefined && signedUp.length < SIGNED_UP_ACCOUNTS)
-    signedUp.push(await prepare('sign-up', () => signUp((_name, request) => request())));
+  const fallbackAccounts: Account[] = [];
+  while (seeded === undefined && fallbackAccounts.length < FALLBACK_ACCOUNT_COUNT)
+    fallbackAccounts.push(await prepare('sign-up', () => signUp((_name, request) => request())));
 
-  const draw = (): Account => {
-    if (seeded === undefined) return signedUp[randomInt(signedUp.length)] as Account;
-    const n = randomInt(seeded.count);
+  const pickAccount = (): Account => {
+    if (seeded === undefined) return fallbackAccounts[randomInt(fallbackAccounts.length)] as Account;
+    const accountIndex = randomInt(seeded.count);
     const { authPW, emailOf, uidOf, sessionTokenOf, kBOf } = seeded;
-    return { authPW, email: emailOf(n), uid: uidOf(n), sessionToken: sessionTokenOf(n), kB: kBOf(n) };
+    return {
+      authPW,
+      email: emailOf(accountIndex),
+      uid: uidOf(accountIndex),
+      sessionToken: sessionTokenOf(accountIndex),
+      kB: kBOf(accountIndex),
+    };
   };
-  return { client, draw, signUp, fetchKb, readCode };
+  return { client, draw: pickAccount, signUp, fetchKb, readCode };
 }
 
 export function randomAuthPW(): string {

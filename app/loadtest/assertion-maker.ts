@@ -78,17 +78,17 @@ export function makeAssertion(input: AssertionInput): string {
 
 /** Signs claims as a compact JWS. */
 export function signClaims(claims: unknown, { algorithm, privateKey: key }: AssertionKey): string {
-  const part = (value: unknown) => Buffer.from(JSON.stringify(value)).toString('base64url');
-  const text = `${part({ alg: algorithm })}.${part(claims)}`;
+  const encodeSegment = (value: unknown) => Buffer.from(JSON.stringify(value)).toString('base64url');
+  const signingInput = `${encodeSegment({ alg: algorithm })}.${encodeSegment(claims)}`;
   const hash = algorithm === 'DS128' ? 'sha1' : 'sha256';
-  return `${text}.${sign(hash, Buffer.from(text), { key, dsaEncoding: 'ieee-p1363' }).toString('base64url')}`;
+  return `${signingInput}.${sign(hash, Buffer.from(signingInput), { key, dsaEncoding: 'ieee-p1363' }).toString('base64url')}`;
 }
 
 function modPow(base: bigint, exponent: bigint, modulus: bigint): bigint {
   let result = 1n;
   let square = base % modulus;
-  for (let left = exponent; left > 0n; left >>= 1n) {
-    if ((left & 1n) === 1n) result = (result * square) % modulus;
+  for (let remainingBits = exponent; remainingBits > 0n; remainingBits >>= 1n) {
+    if ((remainingBits & 1n) === 1n) result = (result * square) % modulus;
     square = (square * square) % modulus;
   }
   return result;

@@ -27,6 +27,6 @@ export function encodeHistogram(histogram: Histogram): string | undefined {
   return histogram.totalCount === 0 ? undefined : encodeIntoCompressedBase64(histogram);
 }
 
-export function addEncoded(sum: Histogram, encoded: string | undefined): void {
-  if (encoded !== undefined) sum.add(decodeFromCompressedBase64(encoded));
+export function mergeEncodedHistogram(merged: Histogram, encoded: string | undefined): void {
+  if (encoded !== undefined) merged.add(decodeFromCompressedBase64(encoded));
 }

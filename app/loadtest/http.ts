@@ -12,12 +12,12 @@ import { getOrAdd } from './recorder.ts';
  * The request timeout. It exceeds the longest wait in the service's password hashing queue, so that an overloaded
  * service returns its error before the client gives up.
  */
-export const REQUEST_MS_MAX = 20_000;
+export const REQUEST_TIMEOUT_MS = 20_000;
 /**
  * The connection limit per origin. A lower limit would queue requests inside the generator while the service is slow.
  */
 const CONNECTIONS_MAX = 4096;
-const HOP = /\bhop;dur=([\d.]+)/;
+const HOP_TIMING_PATTERN = /\bhop;dur=([\d.]+)/;
 
 interface Request {
   readonly method?: string;
@@ -41,15 +41,15 @@ export function createHttp(onHop: (ms: number) => void) {
   const send = async (url: string, { method = 'GET', headers, body }: Request = {}) => {
     const { origin, pathname, search } = new URL(url);
     const pool = getOrAdd(pools, origin, () =>
-      createFailoverPool({ url: origin, connections: CONNECTIONS_MAX, timeoutMs: REQUEST_MS_MAX }),
+      createFailoverPool({ url: origin, connections: CONNECTIONS_MAX, timeoutMs: REQUEST_TIMEOUT_MS }),
     );
-    const timing: Request['headers'] = pathname.endsWith('/certificate/sign') ? { 'x-timing': 'hop' } : {};
+    const timingHeader: Request['headers'] = pathname.endsWith('/certificate/sign') ? { 'x-timing': 'hop' } : {};
     const response = await pool
-      .request({ method, path: pathname + search, headers: { ...headers, ...timing }, body, idempotent: false })
+      .request({ method, path: pathname + search, headers: { ...headers, ...timingHeader }, body, idempotent: false })
       .catch((cause: unknown) => {
         throw new NetworkError('no response', { cause });
       });
-    const [, hopMs] = HOP.exec(String(response.headers['server-timing'])) ?? [];
+    const [, hopMs] = HOP_TIMING_PATTERN.exec(String(response.headers['server-timing'])) ?? [];
     if (hopMs !== undefined) onHop(Number(hopMs));
     return { status: response.statusCode, body: tryParseJson(response.body.toString()) };
   };

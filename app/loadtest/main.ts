@@ -6,17 +6,17 @@
 import { describeError } from '../platform/log-errors.ts';
 import { runGenerator } from './generator.ts';
 import type { Plan } from './plan.ts';
-import { measureSpeed } from './speed.ts';
+import { measureCpuSpeed } from './speed.ts';
 
-const [encoded] = process.argv.slice(2);
+const [encodedPlan] = process.argv.slice(2);
 // An error on stdout means that the process that reads the results has exited, so stop sending load.
 process.stdout.on('error', () => process.exit(1));
 
 try {
-  if (encoded === undefined) {
-    console.log(JSON.stringify(await measureSpeed()));
+  if (encodedPlan === undefined) {
+    console.log(JSON.stringify(await measureCpuSpeed()));
   } else {
-    const plan = JSON.parse(Buffer.from(encoded, 'base64url').toString()) as Plan;
+    const plan = JSON.parse(Buffer.from(encodedPlan, 'base64url').toString()) as Plan;
     if (plan.format !== 1) throw new Error(`plan format: got ${plan.format}, allowed: 1; deploy the current release`);
     await runGenerator(plan, (line) => console.log(JSON.stringify(line)));
   }

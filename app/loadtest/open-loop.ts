@@ -11,11 +11,11 @@ import { classifyError } from './responses.ts';
 /** The maximum number of running scenarios. Further scenarios are dropped, which invalidates the current load step. */
 const IN_FLIGHT_MAX = 20_000;
 /** A scenario that is further behind schedule than this is also dropped. */
-const LATE_MS_MAX = 5000;
+const MAX_START_DELAY_MS = 5000;
 /**
  * A generator that is behind schedule yields to the event loop after this many starts, so that it can read responses.
  */
-const STARTS_PER_TURN = 32;
+const STARTS_PER_YIELD = 32;
 /** Multiples of this number, modulo 1, are evenly distributed. */
 const GOLDEN_RATIO = 0.618_034;
 
@@ -29,7 +29,7 @@ export interface Clock {
   sleep(ms: number): Promise<unknown>;
 }
 
-export function clockFrom(startsAt: number): Clock {
+export function createRunClock(startsAt: number): Clock {
   const origin = performance.now() + startsAt - Date.now();
   return { now: () => performance.now() - origin, sleep: (ms) => (ms > 0 ? sleep(ms) : nextTurn()) };
 }
@@ -46,21 +46,27 @@ type Schedule = Pick<Plan, 'steps' | 'process' | 'processes'>;
 export async function runOpenLoop(schedule: Schedule, { scenarios, recorder, clock }: LoopDeps): Promise<void> {
   const running = new Set<Promise<unknown>>();
   const readyAt = clock.now();
-  let starts = 0;
+  let startCount = 0;
   for (const { at, name, step } of arrivals(schedule)) {
     const scenario = scenarios.get(name);
     // Skip unsupported scenarios, and warm-up scenarios that were scheduled while setup was still running.
     if (scenario === undefined || (at < readyAt && step.kind === 'warm-up')) continue;
-    starts += 1;
-    if (at > clock.now() || starts % STARTS_PER_TURN === 0) await clock.sleep(at - clock.now());
-    const lateMs = clock.now() - at;
-    if (lateMs > LATE_MS_MAX || running.size >= IN_FLIGHT_MAX) {
+    startCount += 1;
+    if (at > clock.now() || startCount % STARTS_PER_YIELD === 0) await clock.sleep(at - clock.now());
+    const startDelayMs = clock.now() - at;
+    if (startDelayMs > MAX_START_DELAY_MS || running.size >= IN_FLIGHT_MAX) {
       recorder.dropped(at);
       continue;
     }
-    recorder.started(at, lateMs);
+    recorder.started(at, startDelayMs);
     // A timer may fire up to 1 ms early. In that case, measure from the actual start.
-    const run: Promise<unknown> = runScenario(scenario, { name, at, dueAt: at + Math.min(0, lateMs), recorder, clock })
+    const run: Promise<unknown> = runScenario(scenario, {
+      name,
+      at,
+      dueAt: at + Math.min(0, startDelayMs),
+      recorder,
+      clock,
+    })
       .then((isComplete) => isComplete && recorder.completed(at))
       .finally(() => running.delete(run));
     running.add(run);
@@ -82,43 +88,44 @@ export async function runScenario(
 ): Promise<boolean> {
   const { name, recorder, clock } = options;
   let { at, dueAt } = options;
-  let current = name;
+  let currentRequestName = name;
   try {
-    await scenario(async (request, send) => {
-      current = request;
+    await scenario(async (requestName, send) => {
+      currentRequestName = requestName;
       const result = await send();
       const now = clock.now();
-      recorder.succeeded(at, request, now - dueAt);
-      [at, dueAt, current] = [now, now, name];
+      recorder.succeeded(at, requestName, now - dueAt);
+      [at, dueAt, currentRequestName] = [now, now, name];
       return result;
     });
     return true;
   } catch (error) {
-    recorder.failed(at, current, classifyError(error));
+    recorder.failed(at, currentRequestName, classifyError(error));
     return false;
   }
 }
 
 /** Yields this process's share of the scheduled scenario starts, in time order. */
 function* arrivals({ steps, process, processes }: Schedule): Generator<{ at: number; name: ScenarioName; step: Step }> {
-  let stepAt = 0;
+  let stepStartsAt = 0;
   for (const step of steps) {
     const streams = SCENARIOS.map((name, index) => {
       const count = arrivalCount(step, name);
       // Offset each scenario's schedule, so that scenarios with equal rates do not start together.
       const phase = ((index + 1) * GOLDEN_RATIO) % 1;
-      const timeOf = (n: number) => (n < count ? stepAt + ((n + phase) * 1000 * step.seconds) / count : Infinity);
+      const arrivalTime = (n: number) =>
+        n < count ? stepStartsAt + ((n + phase) * 1000 * step.seconds) / count : Infinity;
       const next = (process + index) % processes;
-      return { name, timeOf, next, at: timeOf(next) };
+      return { name, timeOf: arrivalTime, next, at: arrivalTime(next) };
     });
     for (;;) {
-      const stream = streams.reduce((first, other) => (other.at < first.at ? other : first));
+      const stream = streams.reduce((earliest, other) => (other.at < earliest.at ? other : earliest));
       if (stream.at === Infinity) break;
       yield { at: stream.at, name: stream.name, step };
       stream.next += processes;
       stream.at = stream.timeOf(stream.next);
     }
-    stepAt += 1000 * step.seconds;
+    stepStartsAt += 1000 * step.seconds;
   }
 }
 

@@ -24,13 +24,13 @@ export type Recorder = ReturnType<typeof createRecorder>;
 export function createRecorder(sliceSeconds: number) {
   const slices = new Map<number, ReturnType<typeof createSlice>>();
   const sliceAt = (at: number) => getOrAdd(slices, Math.max(0, Math.floor(at / 1000 / sliceSeconds)), createSlice);
-  const requestAt = (at: number, name: string) =>
+  const requestStatsAt = (at: number, name: string) =>
     getOrAdd(sliceAt(at).requests, name, () => ({ ok: 0, failed: 0, wrong: 0, latency: createHistogram() }));
   return {
-    started: (at: number, lateMs: number): void => {
+    started: (at: number, startDelayMs: number): void => {
       const slice = sliceAt(at);
       slice.counts.due += 1;
-      recordMs(slice.lateness, lateMs);
+      recordMs(slice.lateness, startDelayMs);
     },
     dropped: (at: number): void => {
       const { counts } = sliceAt(at);
@@ -41,15 +41,15 @@ export function createRecorder(sliceSeconds: number) {
       sliceAt(at).counts.completed += 1;
     },
     succeeded: (at: number, name: string, ms: number): void => {
-      const request = requestAt(at, name);
+      const request = requestStatsAt(at, name);
       request.ok += 1;
       recordMs(request.latency, ms);
     },
     failed: (at: number, request: string, { kind, text }: RequestError): void => {
-      requestAt(at, request)[kind] += 1;
+      requestStatsAt(at, request)[kind] += 1;
       const { errors } = sliceAt(at);
-      const short = text.slice(0, ERROR_CHARACTERS_MAX);
-      const error = errors.size < ERROR_TEXTS_MAX || errors.has(`${request} ${short}`) ? short : 'other';
+      const truncated = text.slice(0, ERROR_CHARACTERS_MAX);
+      const error = errors.size < ERROR_TEXTS_MAX || errors.has(`${request} ${truncated}`) ? truncated : 'other';
       getOrAdd(errors, `${request} ${error}`, () => ({ request, error, count: 0 })).count += 1;
     },
     // Records the hop latency between the public HTTP service and the signing service.
@@ -63,7 +63,7 @@ export function createRecorder(sliceSeconds: number) {
           ...counts,
           lateness: encodeHistogram(lateness),
           hop: encodeHistogram(hop),
-          requests: [...requests].map(([name, one]) => ({ name, ...one, latency: encodeHistogram(one.latency) })),
+          requests: [...requests].map(([name, stats]) => ({ name, ...stats, latency: encodeHistogram(stats.latency) })),
           errors: [...errors.values()],
         }),
       );

@@ -16,8 +16,8 @@ export class UnexpectedStatus extends Error {
 }
 
 /** Asserts a condition on a response. The error that it throws is classified as `wrong`. */
-export function check(isRight: boolean, problem: string): asserts isRight {
-  if (!isRight) throw new Error(problem);
+export function check(condition: boolean, problem: string): asserts condition {
+  if (!condition) throw new Error(problem);
 }
 
 export function classifyError(error: unknown): RequestError {
@@ -27,12 +27,12 @@ export function classifyError(error: unknown): RequestError {
     // A 403 comes from the firewall and a 429 from a rate limit. Any other 4xx wrongly rejects a valid request.
     return { kind: statusCode >= 500 || statusCode === 429 || statusCode === 403 ? 'failed' : 'wrong', text };
   }
-  if (error instanceof NetworkError) return { kind: 'failed', text: rootCause(error) };
+  if (error instanceof NetworkError) return { kind: 'failed', text: describeRootCause(error) };
   return { kind: 'wrong', text: error instanceof Error ? error.message : String(error) };
 }
 
-function rootCause(error: Error): string {
-  if (error.cause instanceof Error) return rootCause(error.cause);
+function describeRootCause(error: Error): string {
+  if (error.cause instanceof Error) return describeRootCause(error.cause);
   // Use the code of a system error, because its message contains an IP address and port and could not be grouped.
   return 'syscall' in error && 'code' in error ? `${error.syscall} ${error.code}` : error.message;
 }

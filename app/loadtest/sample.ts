@@ -12,15 +12,15 @@ export interface Sample<Item> {
   draw(): Item;
 }
 
-export function createSample<Item>(itemsMax: number): Sample<Item> {
+export function createSample<Item>(capacity: number): Sample<Item> {
   const items: Item[] = [];
-  let added = 0;
+  let addedCount = 0;
   return {
     items,
     add: (item) => {
-      added += 1;
-      const index = added <= itemsMax ? added - 1 : randomInt(added);
-      if (index < itemsMax) items[index] = item;
+      addedCount += 1;
+      const index = addedCount <= capacity ? addedCount - 1 : randomInt(addedCount);
+      if (index < capacity) items[index] = item;
     },
     draw: () => items[randomInt(items.length)] as Item,
   };

@@ -15,10 +15,10 @@ export interface SeededAccounts {
   readonly authPW: string;
   /** The password-derived key that decrypts kB, an account's Sync encryption key. */
   readonly unwrapBkey: Uint8Array;
-  emailOf(n: number): string;
-  uidOf(n: number): string;
-  sessionTokenOf(n: number): string;
-  kBOf(n: number): string;
+  emailOf(index: number): string;
+  uidOf(index: number): string;
+  sessionTokenOf(index: number): string;
+  kBOf(index: number): string;
 }
 
 /**
@@ -28,24 +28,26 @@ export interface SeededAccounts {
  * @throws RangeError if the secret has another format.
  */
 export function seededAccounts(secret: string): SeededAccounts {
-  const key = Buffer.from(hkdfSync('sha256', privateValue(secret), '', 'picl-idp/loadtest/seeded-accounts/1', 32));
+  const key = Buffer.from(
+    hkdfSync('sha256', parsePrivateKeyHex(secret), '', 'picl-idp/loadtest/seeded-accounts/1', 32),
+  );
   const derive = (label: string): string => createHmac('sha256', key).update(label).digest('hex');
   const prefix = `seeded-${derive('email').slice(0, 8)}`;
   return {
     authPW: derive('authPW'),
     unwrapBkey: Buffer.from(derive('unwrapBkey'), 'hex'),
-    emailOf: (n) => `${prefix}-${n}@${DOMAIN}`,
-    uidOf: (n) => {
+    emailOf: (index) => `${prefix}-${index}@${DOMAIN}`,
+    uidOf: (index) => {
       // Format the uid as a version 4 UUID, as in a real account.
-      const hex = derive(`uid ${n}`);
+      const hex = derive(`uid ${index}`);
       return `${hex.slice(0, 12)}4${hex.slice(13, 16)}8${hex.slice(17, 32)}`;
     },
-    sessionTokenOf: (n) => derive(`sessionToken ${n}`),
-    kBOf: (n) => derive(`kB ${n}`),
+    sessionTokenOf: (index) => derive(`sessionToken ${index}`),
+    kBOf: (index) => derive(`kB ${index}`),
   };
 }
 
-function privateValue(secret: string): string {
+function parsePrivateKeyHex(secret: string): string {
   const x: unknown = Object(tryParseJson(secret)).x;
   if (typeof x === 'string' && /^[0-9a-f]+$/i.test(x)) return x.toLowerCase();
   throw new RangeError(

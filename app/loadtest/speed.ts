@@ -5,15 +5,17 @@ import { arch, cpus } from 'node:os';
 import { stretchPassword } from '../domain/accounts/verifier.ts';
 import type { ReadyLine } from './plan.ts';
 
-const SIGNATURES = 200;
-const HASHES = 2;
+const SIGNATURE_COUNT = 200;
+const HASH_COUNT = 2;
 
 /** Measures CPU time, so that other processes do not affect the result. This process must be otherwise idle. */
-export async function measureSpeed(): Promise<Pick<ReadyLine, 'cpu' | 'scryptMs' | 'rsaSignaturesPerSecond'>> {
+export async function measureCpuSpeed(): Promise<Pick<ReadyLine, 'cpu' | 'scryptMs' | 'rsaSignaturesPerSecond'>> {
   const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
   const bytes = randomBytes(32);
-  const signatureMs = await cpuMsEach(SIGNATURES, () => sign('sha256', bytes, privateKey));
-  const hashMs = await cpuMsEach(HASHES, () => stretchPassword({ authPW: bytes, authSalt: bytes, verifierVersion: 2 }));
+  const signatureMs = await averageCpuMs(SIGNATURE_COUNT, () => sign('sha256', bytes, privateKey));
+  const hashMs = await averageCpuMs(HASH_COUNT, () =>
+    stretchPassword({ authPW: bytes, authSalt: bytes, verifierVersion: 2 }),
+  );
   return {
     cpu: `${cpus()[0]?.model ?? 'unknown'} (${arch()})`,
     scryptMs: Math.round(hashMs),
@@ -21,7 +23,7 @@ export async function measureSpeed(): Promise<Pick<ReadyLine, 'cpu' | 'scryptMs'
   };
 }
 
-async function cpuMsEach(count: number, operation: () => unknown): Promise<number> {
+async function averageCpuMs(count: number, operation: () => unknown): Promise<number> {
   const before = process.cpuUsage();
   for (let done = 0; done < count; done += 1) await operation();
   const { user, system } = process.cpuUsage(before);

@@ -6,7 +6,7 @@ import { deriveSyncKey } from '../client/scoped-keys.ts';
 import { writeHawkHeader } from '../platform/hawk/header.ts';
 import { hawkMac, portOf } from '../platform/hawk/mac.ts';
 import { readJsonSecret } from '../platform/secrets.ts';
-import { accessTokenOf, FIREFOX_SYNC } from './account-scenarios.ts';
+import { FIREFOX_SYNC, fetchAccessToken } from './account-scenarios.ts';
 import type { Account, Accounts } from './accounts.ts';
 import { createAssertionKey, LOADTEST_HOST, privateKeySchema, wellKnownKey } from './assertion-maker.ts';
 import type { Flaw } from './flaws.ts';
@@ -15,10 +15,10 @@ import type { Scenario, Timed } from './open-loop.ts';
 import type { Plan } from './plan.ts';
 import { check, UnexpectedStatus } from './responses.ts';
 import { createSample } from './sample.ts';
-import { createSyncUsers } from './sync-users.ts';
+import { createAssertionFactory } from './sync-users.ts';
 
 const RETURNING_USERS_MAX = 50_000;
-const ASSERTION_MS = 300_000;
+const ASSERTION_LIFETIME_MS = 300_000;
 /** About the size of an encrypted history record. */
 const PAYLOAD_BYTES = 450;
 const RECORD_TTL_SECONDS = 600;
@@ -36,25 +36,25 @@ interface SyncDeps {
 
 export async function createSyncScenarios(plan: Plan & { tokensUrl: string }, { accounts, http, prepare }: SyncDeps) {
   const url = `${plan.tokensUrl}/1.0/sync/1.5`;
-  const assertionOf = createSyncUsers(await issuerKeyOf(plan), new URL(url).origin);
-  const browserId = (asked: { user?: number; flaw?: Flaw }) => ({
-    authorization: `BrowserID ${assertionOf({ ...asked, expiresAt: Date.now() + ASSERTION_MS })}`,
+  const createAssertion = createAssertionFactory(await loadIssuerKey(plan), new URL(url).origin);
+  const browserIdHeaders = (options: { user?: number; flaw?: Flaw }) => ({
+    authorization: `BrowserID ${createAssertion({ ...options, expiresAt: Date.now() + ASSERTION_LIFETIME_MS })}`,
   });
-  const returning = createSample<{ credentials: Credentials; uid: number }>(RETURNING_USERS_MAX);
+  const returningUsers = createSample<{ credentials: Credentials; uid: number }>(RETURNING_USERS_MAX);
 
   const fetchToken = async (headers: Record<string, string>): Promise<SyncToken> => {
     const { status, body } = await http.send(url, { headers });
     if (status !== 200) throw new UnexpectedStatus(status);
     return tokenSchema.parse(body);
   };
-  const firstVisit = async (credentials: Credentials, timed: Timed): Promise<SyncToken> => {
+  const fetchFirstToken = async (credentials: Credentials, timed: Timed): Promise<SyncToken> => {
     const headers = await credentials(timed);
     const token = await timed('sync-token.new', () => fetchToken(headers));
-    returning.add({ credentials, uid: token.uid });
+    returningUsers.add({ credentials, uid: token.uid });
     return token;
   };
-  const laterVisit = async (timed: Timed): Promise<SyncToken> => {
-    const { credentials, uid } = returning.draw();
+  const fetchReturningUserToken = async (timed: Timed): Promise<SyncToken> => {
+    const { credentials, uid } = returningUsers.draw();
     const headers = await credentials(timed);
     return timed('sync-token.returning', async () => {
       const token = await fetchToken(headers);
@@ -62,44 +62,44 @@ export async function createSyncScenarios(plan: Plan & { tokensUrl: string }, { 
       return token;
     });
   };
-  const rejected =
+  const invalidAssertionScenario =
     (flaw: Flaw): Scenario =>
     (timed) =>
       timed(`assertion.${flaw}`, async () => {
-        const { status } = await http.send(url, { headers: browserId({ flaw }) });
+        const { status } = await http.send(url, { headers: browserIdHeaders({ flaw }) });
         // A token server that accepts all issuers responds with 503 if it cannot fetch the issuer's public key.
         if (status !== 401 && !(status === 503 && flaw === 'unreachable')) throw new UnexpectedStatus(status);
       });
-  const newUser: Scenario = (timed) => {
+  const newUserScenario: Scenario = (timed) => {
     const user = randomInt(2 ** 48 - 1);
-    return firstVisit(async () => browserId({ user }), timed);
+    return fetchFirstToken(async () => browserIdHeaders({ user }), timed);
   };
-  const isAllowed = (token: SyncToken) => plan.storageHosts.includes(new URL(token.api_endpoint).hostname);
+  const isStorageHostAllowed = (token: SyncToken) => plan.storageHosts.includes(new URL(token.api_endpoint).hostname);
   const storage: Scenario = async (timed) => {
-    const token = await laterVisit(timed);
+    const token = await fetchReturningUserToken(timed);
     // Check the host every time, because users may be assigned to different storage nodes.
-    if (isAllowed(token)) await uploadAndRead(http, token, timed);
+    if (isStorageHostAllowed(token)) await uploadAndRead(http, token, timed);
   };
 
-  const first = await prepare('Sync token', () =>
-    firstVisit(oauthCredentials(accounts, accounts.draw()), (_name, request) => request()),
+  const setupToken = await prepare('Sync token', () =>
+    fetchFirstToken(oauthCredentials(accounts, accounts.draw()), (_name, request) => request()),
   );
   return {
     /** Requests a new account's first Sync token with OAuth, as Firefox does. */
-    startSyncing: (account: Account, timed: Timed) => firstVisit(oauthCredentials(accounts, account), timed),
+    startSyncing: (account: Account, timed: Timed) => fetchFirstToken(oauthCredentials(accounts, account), timed),
     scenarios: {
-      'sync-new': plan.issuerKey === undefined ? undefined : newUser,
-      'sync-returning': laterVisit,
-      storage: isAllowed(first) ? storage : undefined,
-      'assertion-unreachable': rejected('unreachable'),
-      'assertion-malformed': rejected('malformed'),
-      'assertion-expired': rejected('expired'),
-      'assertion-forged': rejected('forged'),
+      'sync-new': plan.issuerKey === undefined ? undefined : newUserScenario,
+      'sync-returning': fetchReturningUserToken,
+      storage: isStorageHostAllowed(setupToken) ? storage : undefined,
+      'assertion-unreachable': invalidAssertionScenario('unreachable'),
+      'assertion-malformed': invalidAssertionScenario('malformed'),
+      'assertion-expired': invalidAssertionScenario('expired'),
+      'assertion-forged': invalidAssertionScenario('forged'),
     },
   };
 }
 
-async function issuerKeyOf({ issuerKey }: Plan) {
+async function loadIssuerKey({ issuerKey }: Plan) {
   if (issuerKey === undefined || issuerKey === 'well-known') return wellKnownKey(LOADTEST_HOST);
   return createAssertionKey((await readJsonSecret(issuerKey, privateKeySchema)).x);
 }
@@ -108,17 +108,17 @@ async function issuerKeyOf({ issuerKey }: Plan) {
  * Returns OAuth credentials for an account. The access token is cached for half of its lifetime (500 ms per second).
  */
 function oauthCredentials(accounts: Accounts, account: Account): Credentials {
-  let kept = { headers: {}, until: 0 };
+  let cached = { headers: {}, until: 0 };
   return async (timed) => {
-    if (Date.now() < kept.until) return kept.headers;
-    const { token, seconds } = await timed('oauth-token', () => accessTokenOf(accounts, account));
+    if (Date.now() < cached.until) return cached.headers;
+    const { token, seconds } = await timed('oauth-token', () => fetchAccessToken(accounts, account));
     const keys = await timed('key-data', () => accounts.client.scopedKeyData(account.sessionToken, FIREFOX_SYNC));
     const { kid } = deriveSyncKey({
       kB: account.kB,
       keysChangedAt: keys[FIREFOX_SYNC.scope]?.keyRotationTimestamp ?? 0,
     });
-    kept = { headers: { authorization: `Bearer ${token}`, 'x-keyid': kid }, until: Date.now() + 500 * seconds };
-    return kept.headers;
+    cached = { headers: { authorization: `Bearer ${token}`, 'x-keyid': kid }, until: Date.now() + 500 * seconds };
+    return cached.headers;
   };
 }
 
@@ -126,10 +126,10 @@ async function uploadAndRead(http: Http, token: SyncToken, timed: Timed): Promis
   const url = new URL(`${token.api_endpoint}/storage/history/${randomBytes(9).toString('base64url')}`);
   const payload = randomBytes(PAYLOAD_BYTES).toString('base64');
   const send = async (method: 'PUT' | 'GET', body?: string): Promise<unknown> => {
-    const once = { ts: Math.floor(Date.now() / 1000), nonce: randomBytes(6).toString('hex') };
+    const timestampAndNonce = { ts: Math.floor(Date.now() / 1000), nonce: randomBytes(6).toString('hex') };
     const request = { method, resource: url.pathname, host: url.hostname, port: portOf(url) };
-    const mac = hawkMac(Buffer.from(token.key), { ...once, ...request });
-    const authorization = writeHawkHeader({ id: token.id, ...once, mac });
+    const mac = hawkMac(Buffer.from(token.key), { ...timestampAndNonce, ...request });
+    const authorization = writeHawkHeader({ id: token.id, ...timestampAndNonce, mac });
     const headers = { authorization, ...(body === undefined ? {} : { 'content-type': 'application/json' }) };
     const response = await http.send(url.href, { method, headers, body });
     if (response.status !== 200) throw new UnexpectedStatus(response.status);

@@ -20,7 +20,10 @@ interface AssertionRequest {
  * @param issuerKey the load generators' key, which the token servers under test trust.
  * @param audience the origin of the token servers.
  */
-export function createSyncUsers(issuerKey: AssertionKey, audience: string): (request: AssertionRequest) => string {
+export function createAssertionFactory(
+  issuerKey: AssertionKey,
+  audience: string,
+): (request: AssertionRequest) => string {
   const [userKey, untrustedKey] = [createAssertionKey(), createAssertionKey()];
   return ({ user, flaw, expiresAt }) => {
     const issuer = flaw === 'unreachable' ? UNREACHABLE_HOST : LOADTEST_HOST;

@@ -39,7 +39,7 @@ export interface MailTransport {
  * Converts an email to nodemailer's format. The recipient is an object, because nodemailer parses a string as an
  * address list.
  */
-export function messageOf({ to, headers, ...mail }: RenderedMail) {
+export function toNodemailerMessage({ to, headers, ...mail }: RenderedMail) {
   return { ...mail, to: { name: '', address: to }, headers: { ...headers } };
 }
 
@@ -65,7 +65,8 @@ export function openMailer({ transport, ...settings }: MailSettings & { transpor
         await queue.run(() => transport.send(rendered, signal), signal);
       } catch (error) {
         if (error instanceof MailFailed) throw error;
-        const reason = error instanceof QueueFull ? `too many concurrent sends: ${error.message}` : kindOf(error);
+        const reason =
+          error instanceof QueueFull ? `too many concurrent sends: ${error.message}` : errorNameAndCode(error);
         throw new MailFailed(`the mail transport failed: ${reason}`, { fault: 'server' });
       }
     },
@@ -74,7 +75,7 @@ export function openMailer({ transport, ...settings }: MailSettings & { transpor
 }
 
 /** Returns only the error's name and code, because its message may contain the address. */
-function kindOf(error: unknown): string {
+function errorNameAndCode(error: unknown): string {
   if (!(error instanceof Error)) return 'unknown';
   const { code } = error as { readonly code?: unknown };
   return typeof code === 'string' ? `${error.name} ${code}` : error.name;

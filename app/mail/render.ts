@@ -33,7 +33,7 @@ export interface RenderedMail {
 export function renderMail(mail: Mail, { id, ...settings }: MailSettings & { readonly id: string }): RenderedMail {
   const language = mailLanguage(mail.context.acceptLanguage);
   const text = mailText(mail.kind, language);
-  const links = linksOf(mail, settings);
+  const links = candidateLinks(mail, settings);
   const link = links.find(({ length }) => length <= BODY_LINK_CHARACTERS_MAX) ?? links[2];
   const headerLink = links.find(({ length }) => length <= HEADER_LINK_CHARACTERS_MAX);
   return {
@@ -74,7 +74,7 @@ function codeHeaders(mail: Mail): Record<string, string> {
  * Returns progressively shorter links: complete, without `resume`, and without `redirectTo`. Both parameters are
  * optional for the pages.
  */
-function linksOf(mail: Mail, settings: MailSettings): readonly [string, string, string] {
+function candidateLinks(mail: Mail, settings: MailSettings): readonly [string, string, string] {
   const linkWith = (context: MailContext) => mailLink({ ...mail, context }, settings);
   const { service, redirectTo } = mail.context;
   return [linkWith(mail.context), linkWith({ service, redirectTo }), linkWith({ service })];
@@ -111,8 +111,10 @@ function linkParameters({ service, redirectTo, resume }: MailContext) {
 }
 
 function withQuery(url: string, parameters: Readonly<Record<string, string | undefined>>): string {
-  const given = Object.entries(parameters).filter((entry): entry is [string, string] => entry[1] !== undefined);
-  return `${url}?${new URLSearchParams(given)}`;
+  const definedParameters = Object.entries(parameters).filter(
+    (entry): entry is [string, string] => entry[1] !== undefined,
+  );
+  return `${url}?${new URLSearchParams(definedParameters)}`;
 }
 
 function htmlPart(text: MailText, { language, link }: { language: MailLanguage; link: string }): string {

@@ -1,7 +1,7 @@
 /** The Amazon SES mail transport. */
 
 import { createTransport } from 'nodemailer';
-import { MailFailed, type MailTransport, messageOf } from './mailer.ts';
+import { MailFailed, type MailTransport, toNodemailerMessage } from './mailer.ts';
 
 const ATTEMPTS_MAX = 2;
 /** Per-attempt timeouts. Without them the SDK would hang on a dead connection instead of retrying on a new one. */
@@ -46,7 +46,7 @@ export async function openSesTransport({
   return {
     send: async (mail, signal) => {
       try {
-        await abortableTransport(signal).sendMail({ ...messageOf(mail), ...sesOptions, signal });
+        await abortableTransport(signal).sendMail({ ...toNodemailerMessage(mail), ...sesOptions, signal });
       } catch (error) {
         // Use only the error's name, because its message may contain the recipient.
         const { name } = error as Error;

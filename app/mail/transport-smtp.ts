@@ -4,7 +4,7 @@ import { isIPv4 } from 'node:net';
 import { createTransport } from 'nodemailer';
 import type * as z from 'zod';
 import { isLoopback, withoutBrackets } from '../platform/addresses.ts';
-import { MailFailed, type MailTransport, messageOf } from './mailer.ts';
+import { MailFailed, type MailTransport, toNodemailerMessage } from './mailer.ts';
 import type { smtpLogin } from './smtp-login.ts';
 
 /** Generous, because some servers delay their greeting to unknown clients and scan a message before accepting it. */
@@ -57,9 +57,9 @@ export function openSmtpTransport(options: SmtpOptions): MailTransport {
   return {
     send: async (mail, signal) => {
       try {
-        await transport.sendMail({ ...messageOf(mail), signal });
+        await transport.sendMail({ ...toNodemailerMessage(mail), signal });
       } catch (error) {
-        throw failureOf(error as SmtpError, `${host}:${port}`);
+        throw toMailFailed(error as SmtpError, `${host}:${port}`);
       }
     },
     close: () => transport.close(),
@@ -83,10 +83,10 @@ const NO_SUCH_ADDRESS = /^5\d\d[ -]5\.1\.[1236]\b/;
  * Converts an SMTP error to MailFailed. Omits the error message and server response, because both may contain the
  * recipient.
  */
-function failureOf({ code, originalCode, response = '', responseCode, command = '' }: SmtpError, server: string) {
-  const certificate = describeCertificateError(originalCode ?? code, server);
-  const kind = [originalCode ?? code, command.split(' ')[0], responseCode].filter(Boolean).join(' ');
-  const message = `the mail transport failed: ${certificate ?? `${server} ${kind}`}`;
+function toMailFailed({ code, originalCode, response = '', responseCode, command = '' }: SmtpError, server: string) {
+  const certificateProblem = describeCertificateError(originalCode ?? code, server);
+  const errorSummary = [originalCode ?? code, command.split(' ')[0], responseCode].filter(Boolean).join(' ');
+  const message = `the mail transport failed: ${certificateProblem ?? `${server} ${errorSummary}`}`;
   const isMessageError = command === 'RCPT TO' || command === 'DATA';
   return new MailFailed(message, {
     fault: !isMessageError ? 'server' : NO_SUCH_ADDRESS.test(response) ? 'address' : 'mail',
@@ -110,6 +110,6 @@ const CERTIFICATE_ERRORS: Readonly<Record<string, string>> = {
 
 /** @returns undefined for a code that is not about a certificate */
 function describeCertificateError(code: string | undefined, server: string): string | undefined {
-  const fault = code === undefined ? undefined : CERTIFICATE_ERRORS[code];
-  return fault && `the certificate of ${server} ${fault} (${code})`;
+  const explanation = code === undefined ? undefined : CERTIFICATE_ERRORS[code];
+  return explanation && `the certificate of ${server} ${explanation} (${code})`;
 }

@@ -4,7 +4,7 @@ import { BlockList, isIP, isIPv6, SocketAddress } from 'node:net';
 
 const LOOPBACK = /^(127(\.\d{1,3}){3}|::1|localhost)$/;
 
-const PRIVATE = new BlockList();
+const PRIVATE_RANGES = new BlockList();
 for (const [address, prefix] of [
   ['10.0.0.0', 8],
   ['100.64.0.0', 10],
@@ -16,7 +16,7 @@ for (const [address, prefix] of [
   ['fc00::', 7],
   ['fe80::', 10],
 ] as const)
-  PRIVATE.addSubnet(address, prefix, address.includes(':') ? 'ipv6' : 'ipv4');
+  PRIVATE_RANGES.addSubnet(address, prefix, address.includes(':') ? 'ipv6' : 'ipv4');
 
 /** Strips the brackets that surround an IPv6 address in a URL. */
 export function withoutBrackets(host: string): string {
@@ -31,7 +31,7 @@ export function isHostName(text: string): boolean {
 
 /** Whether an address belongs to a private network. */
 export function isPrivateAddress(address: string): boolean {
-  return isIP(address) !== 0 && PRIVATE.check(address, isIPv6(address) ? 'ipv6' : 'ipv4');
+  return isIP(address) !== 0 && PRIVATE_RANGES.check(address, isIPv6(address) ? 'ipv6' : 'ipv4');
 }
 
 /** The well-known NAT64 prefix. @see RFC 6052 */
@@ -50,9 +50,11 @@ export function clientNetwork(address: string): string {
   const canonical = new SocketAddress({ address: address.replace(/%.*$/, ''), family: 'ipv6' }).address;
   if (canonical.startsWith('::ffff:') && canonical.includes('.')) return canonical.slice('::ffff:'.length);
   if (isPrivateAddress(canonical) || NAT64.check(canonical, 'ipv6')) return canonical;
-  const [before = [], after = []] = canonical.split('::').map((groups) => groups.split(':').filter(Boolean));
-  const zeros = Array<string>(8 - before.length - after.length).fill('0');
-  return `${[...before, ...zeros, ...after].slice(0, 4).join(':')}::/64`;
+  const [leadingGroups = [], trailingGroups = []] = canonical
+    .split('::')
+    .map((groups) => groups.split(':').filter(Boolean));
+  const zeros = Array<string>(8 - leadingGroups.length - trailingGroups.length).fill('0');
+  return `${[...leadingGroups, ...zeros, ...trailingGroups].slice(0, 4).join(':')}::/64`;
 }
 
 /** Whether a listen address accepts only local connections. */

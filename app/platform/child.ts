@@ -23,16 +23,16 @@ interface ChildOptions {
   readonly start: () => ChildProcess;
   readonly log: Log;
   /** Whether this exit code is fatal, so that a restart would not help. @default never */
-  readonly isHopeless?: (exitCode: number | null) => boolean;
+  readonly isFatalExit?: (exitCode: number | null) => boolean;
   /** Called once after a fatal exit. */
-  readonly onHopeless?: () => void;
+  readonly onFatalExit?: () => void;
   /** Time between SIGTERM and SIGKILL. @default 32,000 */
-  readonly stopMsMax?: number;
+  readonly stopTimeoutMs?: number;
 }
 
 /** Starts a process and restarts it after every exit until `stop` is called. */
 export function startChild(options: ChildOptions): Child {
-  const { name, start, log, isHopeless, onHopeless, stopMsMax } = options;
+  const { name, start, log, isFatalExit, onFatalExit, stopTimeoutMs } = options;
   let child: ChildProcess | undefined;
   let stopping = false;
   let stopped: Promise<void> | undefined;
@@ -48,10 +48,10 @@ export function startChild(options: ChildOptions): Child {
       log.warn({ process: name, ...fields, restartMs }, message);
       setTimeout(launch, restartMs);
     };
-    const started = trySpawn(start, (err) => scheduleRestart({ err }, 'failed to spawn a process; retrying'));
-    child = started;
-    started?.on('exit', (code, signal) => {
-      if (!stopping && isHopeless?.(code) === true) onHopeless?.();
+    const spawned = trySpawn(start, (err) => scheduleRestart({ err }, 'failed to spawn a process; retrying'));
+    child = spawned;
+    spawned?.on('exit', (code, signal) => {
+      if (!stopping && isFatalExit?.(code) === true) onFatalExit?.();
       else scheduleRestart({ exitCode: code, signal }, 'a process ended and will be restarted');
     });
   };
@@ -66,7 +66,7 @@ export function startChild(options: ChildOptions): Child {
     stop: async () => {
       stopping = true;
       // Signal only once, because a second signal would abort the graceful shutdown.
-      stopped ??= child && terminateProcess(child, stopMsMax);
+      stopped ??= child && terminateProcess(child, stopTimeoutMs);
       await stopped;
     },
   };
@@ -75,24 +75,24 @@ export function startChild(options: ChildOptions): Child {
 /**
  * Sends SIGTERM, then SIGKILL after the timeout, and waits for the exit. Does nothing if the process is not running.
  */
-export async function terminateProcess(running: ChildProcess, stopMsMax = STOP_TIMEOUT_MS): Promise<void> {
-  if (running.pid === undefined || running.exitCode !== null || running.signalCode !== null) return;
-  const ended = new Promise((resolve) => running.once('exit', resolve));
-  const timer = setTimeout(() => running.kill('SIGKILL'), stopMsMax);
-  running.kill('SIGTERM');
-  await ended;
+export async function terminateProcess(child: ChildProcess, stopTimeoutMs = STOP_TIMEOUT_MS): Promise<void> {
+  if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
+  const exited = new Promise((resolve) => child.once('exit', resolve));
+  const timer = setTimeout(() => child.kill('SIGKILL'), stopTimeoutMs);
+  child.kill('SIGTERM');
+  await exited;
   clearTimeout(timer);
 }
 
-/** Spawns a process. @param fail called once if spawning fails */
-export function trySpawn(start: () => ChildProcess, fail: (error: unknown) => void): ChildProcess | undefined {
+/** Spawns a process. @param onError called once if spawning fails */
+export function trySpawn(start: () => ChildProcess, onError: (error: unknown) => void): ChildProcess | undefined {
   try {
     const child = start();
     // After a successful spawn, `error` only means that a message or signal was not delivered.
-    child.once('error', (error) => child.pid === undefined && fail(error)).on('error', () => undefined);
+    child.once('error', (error) => child.pid === undefined && onError(error)).on('error', () => undefined);
     return child;
   } catch (error) {
-    fail(error);
+    onError(error);
     return undefined;
   }
 }

@@ -12,10 +12,10 @@ const NETWORK_SUFFIX = '::/64';
  * Maps a client's IP address or /64 network, as returned by {@link clientNetwork}, to its site.
  * @returns undefined if the client is exempt from rate limits
  */
-export type SiteOf = (clientAddress: string) => string | undefined;
+export type SiteResolver = (clientAddress: string) => string | undefined;
 
 /** @param exemptRanges the IP addresses and CIDR ranges that are exempt from rate limits */
-export function createSiteOf(exemptRanges: readonly string[]): SiteOf {
+export function createSiteResolver(exemptRanges: readonly string[]): SiteResolver {
   const exempt = new BlockList();
   for (const range of exemptRanges) {
     const [address = '', prefix = isIPv6(address) ? '128' : '32'] = range.split('/');

@@ -6,7 +6,7 @@
 import { isIP, isIPv4 } from 'node:net';
 import * as z from 'zod';
 import { isHostName, withoutBrackets } from './addresses.ts';
-import { parseTypedJson } from './typed-json.ts';
+import { parseUserJson } from './user-json.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -48,17 +48,17 @@ export function readConfig<Settings extends z.ZodType>(
   const prefixed = Object.entries(environment).filter(
     ([name, value]) => name.startsWith(prefix) && value !== undefined && value !== '',
   );
-  const known = settingNames(settings);
+  const knownNames = settingNames(settings);
   // Report unknown names separately, so that a typo does not suppress the cross-field checks.
-  const misspelt = prefixed.map(([name]) => name).filter((name) => !known.includes(name));
-  const values = Object.fromEntries(prefixed.filter(([name]) => known.includes(name)));
+  const unknownNames = prefixed.map(([name]) => name).filter((name) => !knownNames.includes(name));
+  const values = Object.fromEntries(prefixed.filter(([name]) => knownNames.includes(name)));
   const parsed = settings.safeParse(values);
-  if (parsed.success && misspelt.length === 0)
+  if (parsed.success && unknownNames.length === 0)
     return Object.freeze(parsed.data as object) as Readonly<z.infer<Settings>>;
   const issues = parsed.success ? [] : parsed.error.issues;
   throw new ConfigError([
     ...issues.map((issue) => formatIssue(issue, values)),
-    ...misspelt.map((name) => formatUnknownSetting(name, known)),
+    ...unknownNames.map((name) => formatUnknownSetting(name, knownNames)),
   ]);
 }
 
@@ -66,17 +66,17 @@ function formatIssue(issue: z.core.$ZodIssue, values: Readonly<Record<string, st
   const name = String(issue.path[0] ?? 'settings');
   const value = values[name];
   if (issue.code === 'custom' && value === undefined) return `${name}: ${issue.message}`;
-  const got =
+  const received =
     value === undefined
       ? 'is missing'
       : SENSITIVE_NAME.test(name) || SENSITIVE_VALUE.test(value)
         ? 'got a value that is not shown'
         : `got "${value.replace(LOGIN_IN_URL, ':...@')}"`;
-  return `${name}: ${got}, allowed: ${issue.message.replace(/^allowed: /, '')}`;
+  return `${name}: ${received}, allowed: ${issue.message.replace(/^allowed: /, '')}`;
 }
 
-function formatUnknownSetting(name: string, known: readonly string[]): string {
-  const nearest = nearestName(name, known);
+function formatUnknownSetting(name: string, knownNames: readonly string[]): string {
+  const nearest = nearestName(name, knownNames);
   return `${name}: is no setting${nearest === undefined ? '' : `, did you mean ${nearest}?`}`;
 }
 
@@ -84,8 +84,8 @@ function settingNames(settings: z.ZodType): string[] {
   return settings instanceof z.ZodObject ? Object.keys(settings.shape) : [];
 }
 
-function nearestName(name: string, known: readonly string[]): string | undefined {
-  const [nearest] = known
+function nearestName(name: string, knownNames: readonly string[]): string | undefined {
+  const [nearest] = knownNames
     .map((candidate) => ({ candidate, distance: editDistance(name, candidate) }))
     .filter(({ distance }) => distance <= TYPO_DISTANCE_MAX)
     .sort((left, right) => left.distance - right.distance);
@@ -159,23 +159,23 @@ function isAddressRange(range: string): boolean {
 }
 
 const ADDRESS_RANGES_MAX = 256;
-const ADDRESS_RANGES = `1 to ${ADDRESS_RANGES_MAX} comma-separated IP addresses or CIDR ranges, such as 192.0.2.0/24,2001:db8::/32`;
+const ADDRESS_RANGES_DESCRIPTION = `1 to ${ADDRESS_RANGES_MAX} comma-separated IP addresses or CIDR ranges, such as 192.0.2.0/24,2001:db8::/32`;
 
 /** A list of IPv4 and IPv6 ranges. Each entry is `ADDRESS/PREFIX` or a single `ADDRESS`. */
 export const addressRanges = z
-  .string({ error: ADDRESS_RANGES })
+  .string({ error: ADDRESS_RANGES_DESCRIPTION })
   .transform((value): readonly string[] => value.split(',').map((range) => range.trim()))
   .check(({ value, issues }) => {
     const invalid = value.find((range) => !isAddressRange(range));
     if (invalid === undefined && value.length <= ADDRESS_RANGES_MAX) return;
     const detail = invalid === undefined ? '' : `; ${JSON.stringify(invalid)} is neither`;
-    issues.push({ code: 'custom', input: value, message: `${ADDRESS_RANGES}${detail}`, continue: true });
+    issues.push({ code: 'custom', input: value, message: `${ADDRESS_RANGES_DESCRIPTION}${detail}`, continue: true });
   });
 
 /** User-entered JSON, normalized for piping into another schema. Syntax errors include the position. */
-export const typedJson = z.string().transform((value, { issues }) => {
+export const userJson = z.string().transform((value, { issues }) => {
   try {
-    return JSON.stringify(parseTypedJson(value));
+    return JSON.stringify(parseUserJson(value));
   } catch (error) {
     issues.push({ code: 'custom', input: value, message: `JSON (${(error as Error).message})` });
     return z.NEVER;
@@ -214,7 +214,7 @@ export const developmentOrProduction = oneOf('development', 'production')
   .describe('development enables test-only features, so it must be set explicitly');
 
 /** Listener, logging and shutdown settings common to all services. */
-const SERVICE = {
+const COMMON_SERVICE_SETTINGS = {
   LISTEN_HOST: hostname
     .default('127.0.0.1')
     .describe('listen address; loopback by default, so remote access must be enabled explicitly'),
@@ -229,18 +229,18 @@ const SERVICE = {
 
 /** Returns the common settings to spread into a service's schema. The schema must also call `checkTlsFiles`. */
 export function serviceSettings<Role extends string>(role: Role) {
-  return withRole(role, SERVICE);
+  return withRolePrefix(role, COMMON_SERVICE_SETTINGS);
 }
 
 /** Prefixes each setting name with the role. */
-export function withRole<Role extends string, Settings extends z.core.$ZodShape>(role: Role, settings: Settings) {
+export function withRolePrefix<Role extends string, Settings extends z.core.$ZodShape>(role: Role, settings: Settings) {
   return Object.fromEntries(Object.entries(settings).map(([name, setting]) => [`${role}_${name}`, setting])) as {
     [Name in keyof Settings & string as `${Role}_${Name}`]: Settings[Name];
   };
 }
 
 /** Settings for a service that calls other internal services. */
-const CALLS = {
+const INTERNAL_CALL_SETTINGS = {
   AUTHORITY_FILE: absolutePath
     .optional()
     .describe('PEM file of the CA of the internal load balancers, if it is not a public CA'),
@@ -256,7 +256,7 @@ const CALLS = {
 
 /** Returns the settings for internal calls, to spread into a service's schema. */
 export function callSettings<Role extends string>(role: Role) {
-  return withRole(role, CALLS);
+  return withRolePrefix(role, INTERNAL_CALL_SETTINGS);
 }
 
 /** Reports a cross-field validation error, given the setting's name and its allowed values. */

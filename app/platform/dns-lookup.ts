@@ -3,7 +3,7 @@
 import { Resolver } from 'node:dns/promises';
 import type { LookupFunction } from 'node:net';
 
-const TRY_MS_MAX = 2000;
+const QUERY_TIMEOUT_MS = 2000;
 const TRIES_MAX = 2;
 
 /**
@@ -12,7 +12,7 @@ const TRIES_MAX = 2;
  */
 export function createDnsLookup(
   resolver: { resolve4(name: string): Promise<string[]>; resolve6(name: string): Promise<string[]> } = new Resolver({
-    timeout: TRY_MS_MAX,
+    timeout: QUERY_TIMEOUT_MS,
     tries: TRIES_MAX,
   }),
 ): LookupFunction {

@@ -40,11 +40,11 @@ const DISCONNECT_TIMEOUT_MS = 1000;
  */
 export function prepareDraining(app: FastifyInstance, { drainMs }: { drainMs: number }): void {
   let draining = false;
-  const open = openSockets(app, 'connection');
+  const allSockets = trackSockets(app, 'connection');
   // Connections without a request yet. With TLS, requests arrive on the TLS socket rather than the TCP socket.
-  const silent = openSockets(app, app.server instanceof TlsServer ? 'secureConnection' : 'connection');
+  const socketsWithoutRequest = trackSockets(app, app.server instanceof TlsServer ? 'secureConnection' : 'connection');
   app.addHook('onRequest', (request, _reply, done) => {
-    silent.delete(request.raw.socket);
+    socketsWithoutRequest.delete(request.raw.socket);
     done();
   });
   // Set the header when responding, so that it also covers requests that were in flight when shutdown began.
@@ -55,10 +55,10 @@ export function prepareDraining(app: FastifyInstance, { drainMs }: { drainMs: nu
   app.decorate('isDraining', () => draining);
   app.decorate('drainAndClose', async () => {
     draining = true;
-    if (app.server.listening) await connectionsClosed(app, drainMs);
+    if (app.server.listening) await waitForConnectionsToClose(app, drainMs);
     const timers = [
-      setTimeout(() => destroyAll(silent), FIRST_REQUEST_TIMEOUT_MS),
-      setTimeout(() => destroyAll(open), IN_FLIGHT_TIMEOUT_MS),
+      setTimeout(() => destroyAll(socketsWithoutRequest), FIRST_REQUEST_TIMEOUT_MS),
+      setTimeout(() => destroyAll(allSockets), IN_FLIGHT_TIMEOUT_MS),
     ];
     await app.close().finally(() => {
       for (const timer of timers) clearTimeout(timer);
@@ -68,13 +68,13 @@ export function prepareDraining(app: FastifyInstance, { drainMs }: { drainMs: nu
 }
 
 /** Tracks the open sockets that the server emits with the given event. */
-function openSockets({ server }: FastifyInstance, event: 'connection' | 'secureConnection'): Set<Socket> {
-  const open = new Set<Socket>();
+function trackSockets({ server }: FastifyInstance, event: 'connection' | 'secureConnection'): Set<Socket> {
+  const sockets = new Set<Socket>();
   server.on(event, (socket: Socket) => {
-    open.add(socket);
-    socket.once('close', () => open.delete(socket));
+    sockets.add(socket);
+    socket.once('close', () => sockets.delete(socket));
   });
-  return open;
+  return sockets;
 }
 
 /**
@@ -99,9 +99,9 @@ function destroyAll(sockets: ReadonlySet<Socket>): void {
 }
 
 /** Waits until all clients have closed their connections, for at most `drainMs`. */
-async function connectionsClosed({ server }: FastifyInstance, drainMs: number): Promise<void> {
-  const endsAt = Date.now() + drainMs;
-  while (Date.now() < endsAt) {
+async function waitForConnectionsToClose({ server }: FastifyInstance, drainMs: number): Promise<void> {
+  const deadline = Date.now() + drainMs;
+  while (Date.now() < deadline) {
     const count = await new Promise<number>((resolve) =>
       server.getConnections((_error, connections) => resolve(connections)),
     );

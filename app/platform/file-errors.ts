@@ -4,7 +4,7 @@ import { lstatSync, type Stats, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 
 /** Codes of errors that can go away without a change of configuration. */
-const TEMPORARY = new Set(['ENOSPC', 'EDQUOT', 'EIO', 'EMFILE', 'ENFILE', 'ESTALE']);
+const TEMPORARY_ERROR_CODES = new Set(['ENOSPC', 'EDQUOT', 'EIO', 'EMFILE', 'ENFILE', 'ESTALE']);
 
 /** Whether an error came from a system call on a path. */
 export function isFileError(error: unknown): error is NodeJS.ErrnoException & { readonly path: string } {
@@ -13,7 +13,7 @@ export function isFileError(error: unknown): error is NodeJS.ErrnoException & { 
 }
 
 export function isTemporaryFileError(error: unknown): boolean {
-  return TEMPORARY.has((error as NodeJS.ErrnoException | undefined)?.code ?? '');
+  return TEMPORARY_ERROR_CODES.has((error as NodeJS.ErrnoException | undefined)?.code ?? '');
 }
 
 /** @returns the cause and the fix, for example `the disk is full (ENOSPC); free some space` */
@@ -24,7 +24,7 @@ export function describeFileError(error: unknown, path: string): string {
     case 'EPERM':
       return `permission denied (${code}); ${describeOwnership(path)}`;
     case 'ENOENT':
-      return statOf(path, lstatSync)?.isSymbolicLink() === true
+      return tryStat(path, lstatSync)?.isSymbolicLink() === true
         ? 'it is a symbolic link whose target is missing (ENOENT); mount or restore the target'
         : 'it does not exist (ENOENT); check the path';
     case 'EROFS':
@@ -49,7 +49,7 @@ export function describeFileError(error: unknown, path: string): string {
  * parent.
  */
 function describeOwnership(path: string): string {
-  const stats = statOf(path, statSync);
+  const stats = tryStat(path, statSync);
   if (stats === undefined && dirname(path) !== path) return describeOwnership(dirname(path));
   const mode = ((stats?.mode ?? 0) & 0o7777).toString(8);
   const uid = process.geteuid?.();
@@ -57,7 +57,7 @@ function describeOwnership(path: string): string {
   return `${path} has owner ${stats?.uid}:${stats?.gid} and mode ${mode}, and this process runs as uid ${uid}: ${fix}`;
 }
 
-function statOf(path: string, read: (path: string) => Stats): Stats | undefined {
+function tryStat(path: string, read: (path: string) => Stats): Stats | undefined {
   try {
     return read(path);
   } catch {

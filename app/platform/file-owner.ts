@@ -5,7 +5,7 @@
 import { lchownSync, lstatSync, readdirSync, type Stats, statSync } from 'node:fs';
 import { join } from 'node:path';
 
-const ROOT = 0;
+const ROOT_UID = 0;
 const STICKY_BIT = 0o1000;
 /**
  * The lock file that a box (the single-host deployment) leaves in its data folder. Its owner is the user who ran the
@@ -19,7 +19,7 @@ export interface Owner {
 }
 
 export function isRoot(): boolean {
-  return process.geteuid?.() === ROOT;
+  return process.geteuid?.() === ROOT_UID;
 }
 
 /**
@@ -32,21 +32,21 @@ export function ownerOfFolder(folder: string): Owner | undefined {
   // Ignore shared folders such as /tmp, where any user could plant a lock file and become the owner of root's new
   // files.
   if (stats === undefined || !stats.isDirectory() || (stats.mode & STICKY_BIT) !== 0) return undefined;
-  const owner = stats.uid === ROOT ? lstatSync(join(folder, BOX_LOCK_FILE), { throwIfNoEntry: false }) : stats;
-  return owner === undefined || owner.uid === ROOT ? undefined : { uid: owner.uid, gid: owner.gid };
+  const owner = stats.uid === ROOT_UID ? lstatSync(join(folder, BOX_LOCK_FILE), { throwIfNoEntry: false }) : stats;
+  return owner === undefined || owner.uid === ROOT_UID ? undefined : { uid: owner.uid, gid: owner.gid };
 }
 
 /**
  * Changes the owner of a root-owned file or folder. Symlinks and hard links are skipped, because they may point to a
  * system file.
  */
-export function handOver(path: string, owner: Owner | undefined): void {
+export function chownFromRoot(path: string, owner: Owner | undefined): void {
   if (owner === undefined) return;
   const stats = lstatSync(path, { throwIfNoEntry: false });
-  if (stats?.uid === ROOT && isUnlinked(stats)) lchownSync(path, owner.uid, owner.gid);
+  if (stats?.uid === ROOT_UID && isPlainFileOrFolder(stats)) lchownSync(path, owner.uid, owner.gid);
 }
 
-function isUnlinked(stats: Stats): boolean {
+function isPlainFileOrFolder(stats: Stats): boolean {
   return stats.isDirectory() || (stats.isFile() && stats.nlink === 1);
 }
 
@@ -58,21 +58,21 @@ function isUnlinked(stats: Stats): boolean {
 export function trackNewFiles(folder: string): () => void {
   const owner = ownerOfFolder(folder);
   if (owner === undefined) return () => undefined;
-  const existing = new Set(pathsBelow(folder));
+  const existing = new Set(walkFolder(folder));
   return () => {
-    for (const path of pathsBelow(folder)) if (!existing.has(path)) handOver(path, owner);
+    for (const path of walkFolder(folder)) if (!existing.has(path)) chownFromRoot(path, owner);
   };
 }
 
-function* pathsBelow(folder: string): Generator<string> {
-  for (const entry of entriesOf(folder)) {
+function* walkFolder(folder: string): Generator<string> {
+  for (const entry of readEntries(folder)) {
     const path = join(folder, entry.name);
     yield path;
-    if (entry.isDirectory()) yield* pathsBelow(path);
+    if (entry.isDirectory()) yield* walkFolder(path);
   }
 }
 
-function entriesOf(folder: string) {
+function readEntries(folder: string) {
   try {
     return readdirSync(folder, { withFileTypes: true });
   } catch (error) {

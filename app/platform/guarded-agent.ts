@@ -51,14 +51,14 @@ for (const [address, prefix] of BLOCKED_RANGES) {
 export function isPublicAddress(address: string): boolean {
   const family = isIP(address);
   if (family === 0) return false;
-  const name = family === 4 ? 'ipv4' : 'ipv6';
-  return !blocked[name].check(address, name);
+  const familyName = family === 4 ? 'ipv4' : 'ipv6';
+  return !blocked[familyName].check(address, familyName);
 }
 
 interface GuardedAgentOptions {
   readonly connectionsMax: number;
   readonly timeoutMs: number;
-  readonly answerBytesMax: number;
+  readonly responseBytesMax: number;
   /** Development only: allows plain http and private addresses. */
   readonly allowPrivate: boolean;
   readonly lookup?: LookupFunction;
@@ -70,14 +70,14 @@ interface GuardedAgentOptions {
  * an overall deadline.
  */
 export function createGuardedAgent(options: GuardedAgentOptions): Dispatcher {
-  const { connectionsMax, timeoutMs, answerBytesMax, allowPrivate } = options;
+  const { connectionsMax, timeoutMs, responseBytesMax, allowPrivate } = options;
   const { lookup = allowPrivate ? (systemLookup as LookupFunction) : createDnsLookup() } = options;
   const connect = buildConnector({ timeout: timeoutMs, lookup: allowPrivate ? lookup : guardedLookup(lookup) });
   return new Agent({
     connections: connectionsMax,
     headersTimeout: timeoutMs,
     bodyTimeout: timeoutMs,
-    maxResponseSize: answerBytesMax,
+    maxResponseSize: responseBytesMax,
     keepAliveTimeout: 1000,
     keepAliveMaxTimeout: 1000,
     connect: (target, callback) => {

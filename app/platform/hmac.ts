@@ -31,12 +31,12 @@ export function hmacSha256Text(key: Uint8Array, text: string | Uint8Array, encod
 }
 
 function outerInput(key: Uint8Array, text: string | Uint8Array): Buffer {
-  const short = key.length > BLOCK_BYTES ? sha256(key) : key;
+  const blockKey = key.length > BLOCK_BYTES ? sha256(key) : key;
   const length = typeof text === 'string' ? Buffer.byteLength(text) : text.length;
   const inner = Buffer.allocUnsafe(BLOCK_BYTES + length);
   const outer = Buffer.allocUnsafe(BLOCK_BYTES + DIGEST_BYTES);
   for (let index = 0; index < BLOCK_BYTES; index += 1) {
-    const byte = short[index] ?? 0;
+    const byte = blockKey[index] ?? 0;
     inner[index] = byte ^ INNER_PAD;
     outer[index] = byte ^ OUTER_PAD;
   }

@@ -8,7 +8,7 @@ import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest }
 import { cachedCall } from './bounded-calls.ts';
 import { prepareDraining } from './draining.ts';
 import { JsonTooDeep, parseBoundedJson } from './json-depth.ts';
-import { identifyRequests } from './request-id.ts';
+import { assignRequestIds } from './request-id.ts';
 import { measureRequests } from './request-metrics.ts';
 import { type ReleaseVersion, versionText } from './version.ts';
 
@@ -30,29 +30,29 @@ const HEARTBEAT_TIMEOUT_MS = 5000;
 export interface HttpServerOptions {
   readonly bodyBytesMax: number;
   /** Timeout for receiving a complete request. @default 30 s */
-  readonly requestMsMax?: number;
+  readonly requestTimeoutMs?: number;
   /** How long to drain connections before shutdown. */
   readonly drainMs: number;
   /** PEM files. Without them the server uses plain HTTP. */
   readonly tls?: { readonly certificateFile: string; readonly keyFile: string } | undefined;
   /** The response to a malformed HTTP request. */
-  readonly malformedAnswer?: { readonly headers: () => Record<string, string>; readonly body: string };
+  readonly malformedResponse?: { readonly headers: () => Record<string, string>; readonly body: string };
   /** Handles a request whose path cannot be decoded. No route or hook runs for such a request. */
-  readonly answerUnroutable?: (error: Error, request: FastifyRequest, reply: FastifyReply) => void;
+  readonly onUnroutable?: (error: Error, request: FastifyRequest, reply: FastifyReply) => void;
 }
 
 /** Creates a server without routes. The caller handles route errors with `setErrorHandler`. */
 export function createHttpServer({
   bodyBytesMax,
-  requestMsMax = REQUEST_TIMEOUT_MS,
+  requestTimeoutMs = REQUEST_TIMEOUT_MS,
   drainMs,
   tls,
-  malformedAnswer,
-  answerUnroutable,
+  malformedResponse,
+  onUnroutable,
 }: HttpServerOptions): FastifyInstance {
   const limits = {
     keepAliveTimeout: KEEP_ALIVE_MS,
-    requestTimeout: requestMsMax,
+    requestTimeout: requestTimeoutMs,
     headersTimeout: HEADERS_TIMEOUT_MS,
     connectionsCheckingInterval: TIMEOUT_CHECK_INTERVAL_MS,
     maxHeaderSize: HEADER_BYTES_MAX,
@@ -64,8 +64,8 @@ export function createHttpServer({
     return503OnClosing: false,
     forceCloseConnections: 'idle',
     routerOptions: { maxParamLength: PARAMETER_CHARACTERS_MAX },
-    ...(answerUnroutable === undefined ? {} : { frameworkErrors: answerUnroutable }),
-    clientErrorHandler: (error, socket) => respondToMalformed(error, socket, malformedAnswer),
+    ...(onUnroutable === undefined ? {} : { frameworkErrors: onUnroutable }),
+    clientErrorHandler: (error, socket) => respondToMalformed(error, socket, malformedResponse),
     serverFactory: (handler) => {
       const listener = handler as (request: unknown, response: ServerResponse) => void;
       if (tls === undefined) return createPlainServer(limits, listener);
@@ -76,7 +76,7 @@ export function createHttpServer({
   app.addContentTypeParser('application/json', { parseAs: 'string' }, async (_request: FastifyRequest, body: string) =>
     parseJsonBody(body),
   );
-  identifyRequests(app);
+  assignRequestIds(app);
   measureRequests(app);
   prepareDraining(app, { drainMs });
   return app;
@@ -112,7 +112,7 @@ export function tlsFiles(certificateFile: string | undefined, keyFile: string | 
 function respondToMalformed(
   error: NodeJS.ErrnoException,
   socket: Socket,
-  response: HttpServerOptions['malformedAnswer'],
+  response: HttpServerOptions['malformedResponse'],
 ): void {
   if (error.code === 'ECONNRESET' || !socket.writable) {
     socket.destroy();

@@ -52,7 +52,7 @@ export function parseBoundedJson(text: string): unknown {
  */
 export function quoteDeepJson(text: string, depthMax: number): string {
   let result = '';
-  let copied = 0;
+  let copiedUpTo = 0;
   let depth = 0;
   for (let index = 0; index < text.length; index += 1) {
     const code = text.charCodeAt(index);
@@ -60,14 +60,14 @@ export function quoteDeepJson(text: string, depthMax: number): string {
     const step = depthStep(code);
     depth += step;
     if (step === 1 && depth === depthMax + 1) {
-      result += text.slice(copied, index);
-      copied = index;
+      result += text.slice(copiedUpTo, index);
+      copiedUpTo = index;
     } else if (step === -1 && depth === depthMax) {
-      result += JSON.stringify(text.slice(copied, index + 1));
-      copied = index + 1;
+      result += JSON.stringify(text.slice(copiedUpTo, index + 1));
+      copiedUpTo = index + 1;
     }
   }
-  const rest = text.slice(copied);
+  const rest = text.slice(copiedUpTo);
   return result + (depth > depthMax ? JSON.stringify(rest) : rest);
 }
 

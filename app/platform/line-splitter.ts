@@ -10,7 +10,7 @@ interface LineSplitter {
   /** Ends the stream and emits any buffered bytes as the last line. */
   end(): void;
   /** The size of the buffered incomplete line. */
-  heldBytes(): number;
+  bufferedBytes(): number;
 }
 
 /**
@@ -18,31 +18,35 @@ interface LineSplitter {
  * @param onLine called with each line, without its line feed
  */
 export function createLineSplitter(onLine: (line: string) => void): LineSplitter {
-  let held: Buffer[] = [];
-  let heldBytes = 0;
-  const hold = (bytes: Buffer) => {
+  let bufferedChunks: Buffer[] = [];
+  let bufferedBytes = 0;
+  const bufferChunk = (bytes: Buffer) => {
     // Copy the bytes, because the caller may reuse its buffer.
-    held.push(Buffer.from(bytes));
-    heldBytes += bytes.length;
+    bufferedChunks.push(Buffer.from(bytes));
+    bufferedBytes += bytes.length;
   };
-  const finish = (bytes: Buffer) => {
-    onLine(Buffer.concat([...held, bytes]).toString('utf8'));
-    held = [];
-    heldBytes = 0;
+  const emitLine = (bytes: Buffer) => {
+    onLine(Buffer.concat([...bufferedChunks, bytes]).toString('utf8'));
+    bufferedChunks = [];
+    bufferedBytes = 0;
   };
   return {
-    heldBytes: () => heldBytes,
+    bufferedBytes: () => bufferedBytes,
     end: () => {
-      if (heldBytes > 0) finish(EMPTY);
+      if (bufferedBytes > 0) emitLine(EMPTY);
     },
     write: (bytes) => {
       let start = 0;
-      for (let at = bytes.indexOf(LINE_END); at !== -1; at = bytes.indexOf(LINE_END, start)) {
-        finish(bytes.subarray(start, at));
-        start = at + 1;
+      for (
+        let newlineIndex = bytes.indexOf(LINE_END);
+        newlineIndex !== -1;
+        newlineIndex = bytes.indexOf(LINE_END, start)
+      ) {
+        emitLine(bytes.subarray(start, newlineIndex));
+        start = newlineIndex + 1;
       }
-      if (start < bytes.length) hold(bytes.subarray(start));
-      if (heldBytes > LINE_BYTES_MAX) finish(EMPTY);
+      if (start < bytes.length) bufferChunk(bytes.subarray(start));
+      if (bufferedBytes > LINE_BYTES_MAX) emitLine(EMPTY);
     },
   };
 }

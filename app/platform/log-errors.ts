@@ -10,7 +10,7 @@ const STACK_CHARACTERS_MAX = 8000;
 const WILDCARDS = ['::', '0.0.0.0'];
 
 /** Sensitive values that drivers, mail servers and parsers quote in their errors, with their replacements. */
-const SECRETS: readonly (readonly [RegExp, string | ((found: string) => string)])[] = [
+const REDACTIONS: readonly (readonly [RegExp, string | ((match: string) => string)])[] = [
   // Email addresses, plain or URL-encoded. Matches start only at word boundaries, or long words would be slow to scan.
   // First, addresses with a quoted local part of up to 64 characters.
   [/"(?:[^"\n]|\\"){1,64}"(?:@|%40)[^\s<>"'):,/]+/gi, '…@…'],
@@ -29,25 +29,28 @@ const SECRETS: readonly (readonly [RegExp, string | ((found: string) => string)]
   [/\b(?:mac|nonce|hash)="[^"]*"/gi, '…'],
   // Public IP addresses, which may identify clients. IPv6 comes first, because it may end in an IPv4 address and a
   // port.
-  [/(?<![\w:])(?:[0-9a-f]{0,4}:){2,8}(?:\d{1,3}(?:\.\d{1,3}){3}|[0-9a-f]{0,4})(?::\d{1,5})?(?![\w:])/gi, maskedAddress],
-  [/\b\d{1,3}(?:\.\d{1,3}){3}\b/g, maskedAddress],
+  [
+    /(?<![\w:])(?:[0-9a-f]{0,4}:){2,8}(?:\d{1,3}(?:\.\d{1,3}){3}|[0-9a-f]{0,4})(?::\d{1,5})?(?![\w:])/gi,
+    redactPublicIp,
+  ],
+  [/\b\d{1,3}(?:\.\d{1,3}){3}\b/g, redactPublicIp],
 ];
 
-function maskedAddress(found: string): string {
+function redactPublicIp(match: string): string {
   // Error messages append the port to an IPv6 address without brackets, so test the match both with and without its
   // last group.
-  const [, host = found, port = ''] = /^(.*)(:\d+)$/.exec(found) ?? [];
-  const readings = [found, host];
-  if (readings.some((address) => WILDCARDS.includes(address) || isPrivateAddress(address))) return found;
-  if (isIP(found) !== 0) return '(address)';
-  return isIP(host) === 0 ? found : `(address)${port}`;
+  const [, host = match, port = ''] = /^(.*)(:\d+)$/.exec(match) ?? [];
+  const candidates = [match, host];
+  if (candidates.some((address) => WILDCARDS.includes(address) || isPrivateAddress(address))) return match;
+  if (isIP(match) !== 0) return '(address)';
+  return isIP(host) === 0 ? match : `(address)${port}`;
 }
 
 /** Redacts email addresses, tokens, codes and public IP addresses. */
 export function redactSecrets(text: string): string {
   let masked = text;
   // The branches are identical because no overload of `replace` accepts the union type.
-  for (const [pattern, replacement] of SECRETS)
+  for (const [pattern, replacement] of REDACTIONS)
     masked =
       typeof replacement === 'string' ? masked.replace(pattern, replacement) : masked.replace(pattern, replacement);
   return masked;
@@ -66,11 +69,11 @@ interface ErrorFields {
  * their parameters and headers.
  */
 export function describeError(thrown: unknown): ErrorFields {
-  const errors = chainOf(thrown);
+  const errors = causeChain(thrown);
   const [first, ...causes] = errors;
   if (first === undefined)
     return { type: typeof thrown, message: truncateAndRedact(String(thrown), MESSAGE_CHARACTERS_MAX) };
-  const code = errors.map(codeOf).find((one) => one !== undefined);
+  const code = errors.map(codeOf).find((candidate) => candidate !== undefined);
   const messages = errors.map(({ message }) => message).filter((message) => message !== '');
   const stacks = errors.map(({ stack }) => stack).filter((stack) => stack !== undefined);
   return {
@@ -83,7 +86,7 @@ export function describeError(thrown: unknown): ErrorFields {
 }
 
 /** Returns an error and its causes, outermost first. Follows only the first error of an AggregateError. */
-function chainOf(thrown: unknown): readonly Error[] {
+function causeChain(thrown: unknown): readonly Error[] {
   const errors: Error[] = [];
   let next = thrown;
   while (next instanceof Error && errors.length < CAUSES_MAX && !errors.includes(next)) {
@@ -106,7 +109,7 @@ export function describeReason(reason: unknown): string {
 function truncateAndRedact(text: string, charactersMax: number): string {
   if (text.length <= charactersMax) return redactSecrets(text);
   // Truncate before redacting, to bound the cost. Drop the last word, which could be a partial secret.
-  const cut = text.slice(0, charactersMax);
-  const lastSpace = Math.max(cut.lastIndexOf(' '), cut.lastIndexOf('\n'));
-  return `${redactSecrets(cut.slice(0, lastSpace + 1))}…`;
+  const truncated = text.slice(0, charactersMax);
+  const lastSpace = Math.max(truncated.lastIndexOf(' '), truncated.lastIndexOf('\n'));
+  return `${redactSecrets(truncated.slice(0, lastSpace + 1))}…`;
 }

@@ -170,10 +170,10 @@ export type LogFields = {
 } & { readonly err?: unknown };
 
 /** Rejects unknown fields even if the argument is not an object literal. */
-type Known<Fields> = Fields & { readonly [Name in Exclude<keyof Fields, keyof LogFields>]: never };
+type OnlyKnownFields<Fields> = Fields & { readonly [Name in Exclude<keyof Fields, keyof LogFields>]: never };
 
 export interface WriteLine {
   (message: string): void;
   // The message is required. Otherwise pino would log the error's message without redaction.
-  <Fields extends LogFields>(fields: Known<Fields>, message: string): void;
+  <Fields extends LogFields>(fields: OnlyKnownFields<Fields>, message: string): void;
 }

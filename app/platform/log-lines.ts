@@ -9,14 +9,14 @@ export const LEVELS = { trace: 10, debug: 20, info: 30, warn: 40, error: 50, fat
 
 /** Matches Cassandra's configured log format: timestamp, level and message. */
 const CASSANDRA_LINE = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z) (TRACE|DEBUG|INFO|WARN|ERROR) (\[.*)$/s;
-const LEVELS_IN_CAPITALS = new Map(Object.entries(LEVELS).map(([name, level]) => [name.toUpperCase(), level]));
+const LEVEL_BY_UPPERCASE_NAME = new Map(Object.entries(LEVELS).map(([name, level]) => [name.toUpperCase(), level]));
 /** Log levels indexed by syslog severity, from emergency to debug. */
-const LEVELS_OF_SEVERITY: readonly number[] = [
+const LEVEL_BY_SEVERITY: readonly number[] = [
   ...[LEVELS.fatal, LEVELS.fatal, LEVELS.fatal, LEVELS.error],
   ...[LEVELS.warn, LEVELS.info, LEVELS.info, LEVELS.debug],
 ];
 /** Matches the creation time in a log file's name: `webhead/20261222T101500123Z-4711.log`. */
-const SEGMENT = /(?:^|\/)(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)(\d{3})Z[^/]*$/;
+const FILE_NAME_TIME = /(?:^|\/)(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)(\d{3})Z[^/]*$/;
 
 /**
  * The maximum nesting depth of a parsed line. The services' log lines have three levels, and OpenSearch maps at most
@@ -52,18 +52,18 @@ interface TextLine {
 /** @param severity the syslog severity, if the line is a journal entry */
 export function readTextLine(line: string, severity: unknown): TextLine {
   const [, time, level = '', msg] = CASSANDRA_LINE.exec(line) ?? [];
-  if (msg !== undefined) return { time, level: LEVELS_IN_CAPITALS.get(level) ?? LEVELS.info, msg };
-  return { level: LEVELS_OF_SEVERITY[Number(fieldText(severity))] ?? LEVELS.info, msg: line };
+  if (msg !== undefined) return { time, level: LEVEL_BY_UPPERCASE_NAME.get(level) ?? LEVELS.info, msg };
+  return { level: LEVEL_BY_SEVERITY[Number(fieldText(severity))] ?? LEVELS.info, msg: line };
 }
 
 /** Converts a journal timestamp from µs to ms since the epoch. */
-export function timeOfJournal(at: unknown): number | undefined {
-  return /^\d{13,17}$/.test(fieldText(at)) ? Math.floor(Number(at) / 1000) : undefined;
+export function timeOfJournal(microseconds: unknown): number | undefined {
+  return /^\d{13,17}$/.test(fieldText(microseconds)) ? Math.floor(Number(microseconds) / 1000) : undefined;
 }
 
 /** Parses a log file's creation time from its name. */
 export function timeOfSegment(file: unknown): number | undefined {
-  const [, year, month, day, hours, minutes, seconds, ms] = SEGMENT.exec(fieldText(file)) ?? [];
+  const [, year, month, day, hours, minutes, seconds, ms] = FILE_NAME_TIME.exec(fieldText(file)) ?? [];
   if (year === undefined) return undefined;
   const time = Date.parse(`${year}-${month}-${day}T${hours}:${minutes}:${seconds}.${ms}Z`);
   return Number.isNaN(time) ? undefined : time;

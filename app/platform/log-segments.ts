@@ -42,7 +42,7 @@ interface Segment {
 export function createSegmentWriter(options: SegmentOptions): (line: string) => void {
   const { folder, onDropped, bytesMax = BYTES_MAX, now = Date.now } = options;
   let current: Segment | undefined;
-  let lost = 0;
+  let droppedLines = 0;
   let isReporting = false;
 
   const append = (line: string): void => {
@@ -52,27 +52,27 @@ export function createSegmentWriter(options: SegmentOptions): (line: string) => 
       current = undefined;
       closeSync(descriptor);
     }
-    current ??= beginSegment(folder, at);
+    current ??= openSegment(folder, at);
     appendTo(current, line);
   };
 
   const reportDropped = (): void => {
-    const reported = lost;
+    const reported = droppedLines;
     isReporting = true;
     onDropped(reported);
     isReporting = false;
     // The report is itself a log line. Keep the count if that line was dropped too.
-    lost = lost === reported ? 0 : reported;
+    droppedLines = droppedLines === reported ? 0 : reported;
   };
 
   return (line) => {
     try {
       append(line);
     } catch {
-      lost += 1;
+      droppedLines += 1;
       return;
     }
-    if (lost > 0 && !isReporting) reportDropped();
+    if (droppedLines > 0 && !isReporting) reportDropped();
   };
 }
 
@@ -83,7 +83,7 @@ function shouldRotate(segment: Segment, { at, bytesMax }: { at: number; bytesMax
   return fstatSync(segment.descriptor).nlink === 0;
 }
 
-function beginSegment(folder: string, at: number): Segment {
+function openSegment(folder: string, at: number): Segment {
   const time = new Date(at).toISOString().replace(/[-:.]/g, '');
   // Use append mode, because two loggers that start in the same process and millisecond share a file.
   const descriptor = openSync(join(folder, `${time}-${process.pid}.log`), 'a', MODE);

@@ -60,8 +60,8 @@ export function createLogger(options: LoggerOptions): Log {
  */
 function commonFields(): string {
   const requestId = currentRequestId();
-  const cause = requestId === undefined ? '' : `,"requestId":"${requestId}"`;
-  return `${stdTimeFunctions.isoTime()},"id":"${nextId()}"${cause}`;
+  const requestIdField = requestId === undefined ? '' : `,"requestId":"${requestId}"`;
+  return `${stdTimeFunctions.isoTime()},"id":"${nextId()}"${requestIdField}`;
 }
 
 /** Throttles a log message. @returns a function that returns true on the first call, then at most once per `everyMs` */

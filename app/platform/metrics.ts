@@ -31,38 +31,38 @@ export function createMetrics(): Metrics {
   const durations = new Map<string, RecordableHistogram>();
   const gauges = new Set<{ readonly name: string; readonly read: () => number }>();
 
-  const durationsOf = (name: string) => {
-    const known = durations.get(name);
-    if (known !== undefined) return known;
+  const getHistogram = (name: string) => {
+    const existing = durations.get(name);
+    if (existing !== undefined) return existing;
     // Two significant digits: 1,234 ms is recorded as about 1,230.
-    const fresh = createHistogram({ lowest: 1, highest: MAX_DURATION_MS, figures: 2 });
-    durations.set(name, fresh);
-    return fresh;
+    const created = createHistogram({ lowest: 1, highest: MAX_DURATION_MS, figures: 2 });
+    durations.set(name, created);
+    return created;
   };
 
   return {
     count: (name) => void counts.set(name, (counts.get(name) ?? 0) + 1),
-    measure: (name, ms) => durationsOf(name).record(Math.min(MAX_DURATION_MS, Math.max(1, Math.round(ms)))),
+    measure: (name, ms) => getHistogram(name).record(Math.min(MAX_DURATION_MS, Math.max(1, Math.round(ms)))),
     gauge: (name, read) => {
       const gauge = { name, read };
       gauges.add(gauge);
       return () => void gauges.delete(gauge);
     },
     take: () => {
-      const taken = new Map(counts);
+      const snapshot = new Map(counts);
       counts.clear();
       for (const [name, histogram] of durations) {
         if (histogram.count === 0) continue;
-        taken.set(`${name}.count`, histogram.count);
-        for (const percentile of PERCENTILES) taken.set(`${name}.p${percentile}`, histogram.percentile(percentile));
-        taken.set(`${name}.max`, histogram.max);
+        snapshot.set(`${name}.count`, histogram.count);
+        for (const percentile of PERCENTILES) snapshot.set(`${name}.p${percentile}`, histogram.percentile(percentile));
+        snapshot.set(`${name}.max`, histogram.max);
         histogram.reset();
       }
       for (const { name, read } of gauges) {
         const value = read();
-        if (value !== 0) taken.set(name, (taken.get(name) ?? 0) + value);
+        if (value !== 0) snapshot.set(name, (snapshot.get(name) ?? 0) + value);
       }
-      return Object.fromEntries(taken);
+      return Object.fromEntries(snapshot);
     },
   };
 }
@@ -73,8 +73,8 @@ export const processMetrics = createMetrics();
 /** Logs the metrics once a minute. @returns a function that flushes them and stops the timer */
 export function logMetrics(log: Log, registry = processMetrics, everyMs = LOG_INTERVAL_MS): () => void {
   const flush = () => {
-    const taken = registry.take();
-    if (Object.keys(taken).length > 0) log.info({ figures: taken }, 'figures');
+    const snapshot = registry.take();
+    if (Object.keys(snapshot).length > 0) log.info({ figures: snapshot }, 'figures');
   };
   const timer = setInterval(flush, everyMs);
   timer.unref();

@@ -37,15 +37,15 @@ export function startProcessCluster(options: ProcessClusterOptions): ProcessClus
   let rolling = false;
 
   const roll = async () => {
-    for (const old of [...workers]) {
+    for (const oldWorker of [...workers]) {
       if (stopping) return;
-      const fresh = startWorker(options);
-      workers.add(fresh);
-      const isServing = await withTimeout(fresh.serves, START_TIMEOUT_MS).catch(() => false);
+      const newWorker = startWorker(options);
+      workers.add(newWorker);
+      const isServing = await withTimeout(newWorker.listening, START_TIMEOUT_MS).catch(() => false);
       if (!isServing && !stopping) log.error('a new worker failed to start: keeping the old workers');
-      const replaced = isServing ? old : fresh;
-      await replaced.stop();
-      workers.delete(replaced);
+      const workerToStop = isServing ? oldWorker : newWorker;
+      await workerToStop.stop();
+      workers.delete(workerToStop);
       if (!isServing) return;
     }
   };
@@ -67,15 +67,15 @@ export function startProcessCluster(options: ProcessClusterOptions): ProcessClus
 
 interface ClusterWorker extends Pick<Child, 'stop'> {
   /** Resolves to whether the worker's first process started listening. */
-  readonly serves: Promise<boolean>;
+  readonly listening: Promise<boolean>;
 }
 
 function startWorker({ log, environment, onListening }: ProcessClusterOptions): ClusterWorker {
-  const { promise: serves, resolve } = Promise.withResolvers<boolean>();
+  const { promise: listening, resolve } = Promise.withResolvers<boolean>();
   const child = startChild({
     name: 'worker',
     log,
-    stopMsMax: STOP_TIMEOUT_MS,
+    stopTimeoutMs: STOP_TIMEOUT_MS,
     start: () => {
       // The cluster module has no `execPath` option.
       process.execPath = nodeProgram();
@@ -92,5 +92,5 @@ function startWorker({ log, environment, onListening }: ProcessClusterOptions): 
     },
   });
   if (child.pid() === undefined) resolve(false);
-  return { serves, stop: child.stop };
+  return { listening, stop: child.stop };
 }

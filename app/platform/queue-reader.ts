@@ -31,13 +31,13 @@ export async function readQueue(options: QueueReaderOptions): Promise<{ stop(): 
     while (!signal.aborted) {
       try {
         const { Messages = [] } = await client.send(new ReceiveMessageCommand(request), { abortSignal: signal });
-        const handled = await Promise.allSettled(
+        const results = await Promise.allSettled(
           Messages.map(async ({ Body, ReceiptHandle }) => {
             await onMessage(Body ?? '');
             await client.send(new DeleteMessageCommand({ QueueUrl, ReceiptHandle }));
           }),
         );
-        const failed = handled.find(({ status }) => status === 'rejected');
+        const failed = results.find(({ status }) => status === 'rejected');
         if (failed?.status === 'rejected') throw failed.reason;
       } catch (error) {
         if (signal.aborted) return;

@@ -28,14 +28,14 @@ export function createRateLimit({
   return {
     take: (key) => {
       const at = now();
-      const { left, at: before } = buckets.get(key) ?? { left: burst, at };
-      const tokens = Math.min(burst, left + (Math.max(0, at - before) * perMinute) / MINUTE_MS);
+      const { left, at: lastCallAt } = buckets.get(key) ?? { left: burst, at };
+      const tokens = Math.min(burst, left + (Math.max(0, at - lastCallAt) * perMinute) / MINUTE_MS);
       if (tokens >= 1) {
         buckets.set(key, { left: tokens - 1, at });
         return 0;
       }
       // If the clock went backwards, resume refilling from now instead of waiting for it to catch up.
-      if (at < before) buckets.set(key, { left, at });
+      if (at < lastCallAt) buckets.set(key, { left, at });
       return Math.ceil(((1 - tokens) * MINUTE_MS) / perMinute / 1000);
     },
   };

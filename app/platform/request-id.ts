@@ -45,18 +45,20 @@ export function outsideRequests<Result>(begin: () => Result): Result {
  * Assigns each request a new id. Client-supplied ids are ignored, because they could make several requests look like
  * one. Body parsing errors are logged without an id, because they occur before the context is restored.
  */
-export function identifyRequests(app: FastifyInstance): void {
-  const enter = (request: FastifyRequest, done: () => void) => {
+export function assignRequestIds(app: FastifyInstance): void {
+  const enterScope = (request: FastifyRequest, done: () => void) => {
     request.cause ??= { requestId: nextId() };
     // Entering a context copies it, so skip that if it is already current.
     if (scopes.getStore() === request.cause) done();
     else scopes.run(request.cause, done);
   };
   app.decorateRequest('cause', undefined);
-  app.addHook('onRequest', (request, _reply, done) => enter(request, done));
+  app.addHook('onRequest', (request, _reply, done) => enterScope(request, done));
   // Restore the context, because Node emits body and response-finished events in the connection's context.
-  app.addHook('preValidation', (request, _reply, done) => (request.body === undefined ? done() : enter(request, done)));
-  app.addHook('onResponse', (request, _reply, done) => enter(request, done));
+  app.addHook('preValidation', (request, _reply, done) =>
+    request.body === undefined ? done() : enterScope(request, done),
+  );
+  app.addHook('onResponse', (request, _reply, done) => enterScope(request, done));
 }
 
 /** Adopts the id sent by another service. Call this only after verifying the signature. Older releases send no id. */

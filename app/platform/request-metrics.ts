@@ -4,7 +4,7 @@ import type { FastifyInstance, FastifyReply, onResponseHookHandler } from 'fasti
 import { type Metrics, processMetrics } from './metrics.ts';
 
 /** Health checks are excluded, because load balancers poll them every few seconds. */
-const PROBE = /\/__\w+__$/;
+const HEALTH_CHECK_PATH = /\/__\w+__$/;
 
 /**
  * Records each route's latency and status classes, for example `GET /v1/keys.p99` and `GET /v1/keys.5xx`, and totals
@@ -12,19 +12,19 @@ const PROBE = /\/__\w+__$/;
  * adding routes.
  */
 export function measureRequests(app: FastifyInstance, registry: Metrics = processMetrics): void {
-  const all = namesByClass('requests');
+  const totalNames = namesByStatusClass('requests');
   app.addHook('onResponse', ({ is404 }, { statusCode }, done) => {
-    if (is404) registry.count(nameOf(all, statusCode));
+    if (is404) registry.count(nameForStatus(totalNames, statusCode));
     done();
   });
   // Precompute the metric names per route, because looking up a request's route costs more than recording it.
   app.addHook('onRoute', (route) => {
-    if (PROBE.test(route.url)) return;
+    if (HEALTH_CHECK_PATH.test(route.url)) return;
     const name = `${[route.method].flat().join()} ${route.url}`;
-    const names = namesByClass(name);
+    const routeNames = namesByStatusClass(name);
     const measure: onResponseHookHandler = (_request, reply: FastifyReply, done) => {
-      registry.count(nameOf(all, reply.statusCode));
-      registry.count(nameOf(names, reply.statusCode));
+      registry.count(nameForStatus(totalNames, reply.statusCode));
+      registry.count(nameForStatus(routeNames, reply.statusCode));
       registry.measure(name, reply.elapsedTime);
       done();
     };
@@ -32,10 +32,10 @@ export function measureRequests(app: FastifyInstance, registry: Metrics = proces
   });
 }
 
-function namesByClass(name: string): readonly string[] {
+function namesByStatusClass(name: string): readonly string[] {
   return ['other', '1xx', '2xx', '3xx', '4xx', '5xx'].map((statusClass) => `${name}.${statusClass}`);
 }
 
-function nameOf(names: readonly string[], statusCode: number): string {
+function nameForStatus(names: readonly string[], statusCode: number): string {
   return names[Math.floor(statusCode / 100)] ?? names[0] ?? '';
 }

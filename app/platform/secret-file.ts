@@ -22,7 +22,7 @@ export async function writeSecretFile(path: string, text: string, { replace }: {
   const file = await open(temporary, 'wx', 0o600);
   try {
     try {
-      if (isRoot()) await keepAccess(file, path);
+      if (isRoot()) await preserveAccess(file, path);
       await file.writeFile(text);
       await file.sync();
     } finally {
@@ -44,10 +44,12 @@ export async function writeSecretFile(path: string, text: string, { replace }: {
  * Keeps a file written by root accessible to the service. The file gets the owner and mode of the file that it
  * replaces, or otherwise the owner of its folder.
  */
-async function keepAccess(file: FileHandle, path: string): Promise<void> {
-  const old = await lstat(path).catch(() => undefined);
-  const isShared = old?.isFile() === true && (old.mode & 0o044) !== 0 && isSecretMode(old.mode);
-  const owner = old?.isFile() === true && (old.uid !== 0 || isShared) ? old : ownerOfFolder(dirname(path));
+async function preserveAccess(file: FileHandle, path: string): Promise<void> {
+  const oldStats = await lstat(path).catch(() => undefined);
+  const isReadableByOthers =
+    oldStats?.isFile() === true && (oldStats.mode & 0o044) !== 0 && isSecretMode(oldStats.mode);
+  const owner =
+    oldStats?.isFile() === true && (oldStats.uid !== 0 || isReadableByOthers) ? oldStats : ownerOfFolder(dirname(path));
   if (owner !== undefined) await file.chown(owner.uid, owner.gid);
-  if (isShared) await file.chmod(old.mode & 0o777);
+  if (isReadableByOthers) await file.chmod(oldStats.mode & 0o777);
 }

@@ -5,7 +5,7 @@ import { access, constants, readFile, stat } from 'node:fs/promises';
 import * as z from 'zod';
 import { describeFileError } from './file-errors.ts';
 import { isSecretMode } from './secret-file.ts';
-import { decodeText, describeIssues, parseTypedJson } from './typed-json.ts';
+import { decodeText, describeIssues, parseUserJson } from './user-json.ts';
 
 /** A secret is unreadable or invalid. The message never contains its value. */
 export class SecretUnavailable extends Error {
@@ -27,7 +27,7 @@ const PREVIOUS = 'AWSPREVIOUS';
 export async function readSecret(reference: string): Promise<string> {
   return reference.startsWith('file:')
     ? readSecretFile(reference.slice('file:'.length))
-    : readManagedSecret(reference, CURRENT);
+    : readFromSecretsManager(reference, CURRENT);
 }
 
 /** Returns the path of the file that holds a secret's previous version. */
@@ -40,7 +40,7 @@ async function readPreviousSecret(reference: string): Promise<string | undefined
   try {
     return reference.startsWith('file:')
       ? await readSecretFile(previousSecretFile(reference.slice('file:'.length)))
-      : await readManagedSecret(reference, PREVIOUS);
+      : await readFromSecretsManager(reference, PREVIOUS);
   } catch (error) {
     const { name, code } = ((error as Error).cause ?? {}) as { readonly name?: string; readonly code?: string };
     if (name === 'ResourceNotFoundException' || code === 'ENOENT') return undefined;
@@ -49,10 +49,10 @@ async function readPreviousSecret(reference: string): Promise<string | undefined
 }
 
 async function readSecretFile(path: string): Promise<string> {
-  const unreadable = (cause: unknown): never => {
+  const throwUnreadable = (cause: unknown): never => {
     throw new SecretUnavailable(`secret file ${path} cannot be read: ${describeFileError(cause, path)}`, { cause });
   };
-  const stats = await stat(path).catch(unreadable);
+  const stats = await stat(path).catch(throwUnreadable);
   const { mode, size } = stats;
   if (!stats.isDirectory() && !isSecretMode(mode) && !(await isReadOnly(path, mode))) {
     throw new SecretUnavailable(
@@ -61,7 +61,7 @@ async function readSecretFile(path: string): Promise<string> {
   }
   if (size > SECRET_BYTES_MAX)
     throw new SecretUnavailable(`secret file ${path} is larger than ${SECRET_BYTES_MAX} bytes`);
-  return decodeText(await readFile(path).catch(unreadable));
+  return decodeText(await readFile(path).catch(throwUnreadable));
 }
 
 /** Whether this process cannot write the file. Kubernetes mounts secrets read-only with mode 0644, which cannot be changed. */
@@ -72,7 +72,10 @@ function isReadOnly(path: string, mode: number): Promise<boolean> {
   );
 }
 
-async function readManagedSecret(reference: string, label: typeof CURRENT | typeof PREVIOUS): Promise<string> {
+async function readFromSecretsManager(
+  reference: string,
+  versionStage: typeof CURRENT | typeof PREVIOUS,
+): Promise<string> {
   // Imported lazily, because the SDK uses more memory than the rest of a small service.
   const { default: sdk } = await import('@aws-sdk/client-secrets-manager');
   const { GetSecretValueCommand, SecretsManagerClient } = sdk;
@@ -81,7 +84,7 @@ async function readManagedSecret(reference: string, label: typeof CURRENT | type
     const command = new GetSecretValueCommand({
       SecretId: reference.slice('secretsmanager:'.length),
       // The default stage is AWSCURRENT.
-      ...(label === CURRENT ? {} : { VersionStage: label }),
+      ...(versionStage === CURRENT ? {} : { VersionStage: versionStage }),
     });
     const { SecretString } = await client.send(command, {
       abortSignal: AbortSignal.timeout(SECRETS_MANAGER_TIMEOUT_MS),
@@ -119,7 +122,7 @@ function parseSecret<Schema extends z.ZodType>(
 ): z.infer<Schema> {
   let value: unknown;
   try {
-    value = parseTypedJson(secretText);
+    value = parseUserJson(secretText);
   } catch (error) {
     throw new SecretUnavailable(`secret ${reference} is not JSON: ${(error as Error).message}`);
   }

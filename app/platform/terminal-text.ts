@@ -8,7 +8,9 @@ const UNSAFE = /(?![\t\n])[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
  * that JSON text, where it can only be whitespace, still parses to the same value.
  */
 export function escapeForTerminal(text: string): string {
-  return text.replace(UNSAFE, (found) => (found === '\r' ? ' ' : found.split('').map(escapeCodeUnit).join('')));
+  return text.replace(UNSAFE, (character) =>
+    character === '\r' ? ' ' : character.split('').map(escapeCodeUnit).join(''),
+  );
 }
 
 function escapeCodeUnit(unit: string): string {

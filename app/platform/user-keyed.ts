@@ -7,17 +7,20 @@ import * as z from 'zod';
  * returns the object unchanged, so the value schema must not transform. Read the result with `Object.entries` or
  * `Object.hasOwn`, never by indexing.
  */
-export function userKeyed<Value>(name: z.ZodString, value: z.ZodType<Value>): z.ZodType<Record<string, Value>> {
-  const { $schema: _dialect, ...described } = z.toJSONSchema(z.record(name, value));
+export function userKeyed<Value>(
+  keySchema: z.ZodString,
+  valueSchema: z.ZodType<Value>,
+): z.ZodType<Record<string, Value>> {
+  const { $schema: _dialect, ...jsonSchema } = z.toJSONSchema(z.record(keySchema, valueSchema));
   const schema = z.unknown().superRefine((input, context) => {
     if (typeof input !== 'object' || input === null || Array.isArray(input)) {
       context.addIssue({ code: 'custom', message: 'an object', continue: false });
       return;
     }
     const invalid = Object.entries(input).find(
-      ([key, one]) => !(name.safeParse(key).success && value.safeParse(one).success),
+      ([key, fieldValue]) => !(keySchema.safeParse(key).success && valueSchema.safeParse(fieldValue).success),
     );
     if (invalid !== undefined) context.addIssue({ code: 'custom', path: [invalid[0]], continue: false });
   });
-  return schema.meta(described) as z.ZodType<Record<string, Value>>;
+  return schema.meta(jsonSchema) as z.ZodType<Record<string, Value>>;
 }

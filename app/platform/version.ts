@@ -20,7 +20,7 @@ export function readReleaseVersion(): ReleaseVersion {
   if (typeof RELEASE_CONTENT === 'undefined')
     return { version: 'development', commit: 'development', source: 'picl-idp', release: 'development' };
   // The commit is stored outside the bundle, because many commits produce an identical bundle.
-  return { ...RELEASE_CONTENT, commit: readLabel(join(import.meta.dirname, 'commit')) };
+  return { ...RELEASE_CONTENT, commit: readCommitFile(join(import.meta.dirname, 'commit')) };
 }
 
 /** Formats the `/__version__` response body. */
@@ -28,7 +28,7 @@ export function versionText({ version, commit, source, release }: ReleaseVersion
   return `${JSON.stringify({ version, commit, source, release }, null, 2)}\n`;
 }
 
-function readLabel(path: string): string {
+function readCommitFile(path: string): string {
   try {
     return readFileSync(path, 'utf8').trim();
   } catch {

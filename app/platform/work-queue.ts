@@ -54,7 +54,7 @@ export function createWorkQueue(options: WorkQueueOptions): WorkQueue {
     return true;
   };
 
-  const overShare = (client: string | undefined): QueueFull =>
+  const fairShareError = (client: string | undefined): QueueFull =>
     client === undefined
       ? new QueueFull(`more than ${waitingMax} jobs are queued`)
       : new ClientQueueFull('the client has more than its share of the queue');
@@ -64,14 +64,16 @@ export function createWorkQueue(options: WorkQueueOptions): WorkQueue {
    * @throws QueueFull if the client may not add a job
    */
   const ensureCapacity = (client: string | undefined): void => {
-    const own = queues.get(client)?.length ?? 0;
-    if (own > 0 && client !== undefined && own >= waitingPerClientMax) throw overShare(client);
+    const clientJobCount = queues.get(client)?.length ?? 0;
+    if (clientJobCount > 0 && client !== undefined && clientJobCount >= waitingPerClientMax)
+      throw fairShareError(client);
     if (waiting < waitingMax) return;
-    const [longest, jobs = []] = [...queues].sort(([, one], [, other]) => other.length - one.length)[0] ?? [];
+    const [busiestClient, jobs = []] = [...queues].sort(([, a], [, b]) => b.length - a.length)[0] ?? [];
     const newest = jobs.at(-1);
-    if (newest === undefined || jobs.length <= own + 1) throw new QueueFull(`more than ${waitingMax} jobs are queued`);
-    remove(longest, newest);
-    newest.reject(overShare(longest));
+    if (newest === undefined || jobs.length <= clientJobCount + 1)
+      throw new QueueFull(`more than ${waitingMax} jobs are queued`);
+    remove(busiestClient, newest);
+    newest.reject(fairShareError(busiestClient));
   };
 
   const acquireSlot = async (signal: AbortSignal | undefined, client: string | undefined): Promise<void> => {
@@ -82,11 +84,11 @@ export function createWorkQueue(options: WorkQueueOptions): WorkQueue {
     }
     ensureCapacity(client);
     const job: Job = Promise.withResolvers();
-    const leave = (reason: string) => {
+    const cancel = (reason: string) => {
       if (remove(client, job)) job.reject(new QueueFull(reason));
     };
-    const timer = setTimeout(() => leave(`waited ${waitMsMax} ms`), waitMsMax);
-    const onAbort = () => leave('the job was aborted');
+    const timer = setTimeout(() => cancel(`waited ${waitMsMax} ms`), waitMsMax);
+    const onAbort = () => cancel('the job was aborted');
     signal?.addEventListener('abort', onAbort, { once: true });
     const jobs = queues.get(client) ?? [];
     jobs.push(job);

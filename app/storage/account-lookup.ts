@@ -20,21 +20,21 @@ export async function findAccountByAddress(
   requester: Requester | 'unconfirmed',
 ): Promise<AccountRecord | undefined> {
   let unverified: AccountRecord | undefined;
-  let unavailable: StoreUnavailable | undefined;
+  let firstError: StoreUnavailable | undefined;
   for (const key of new Set([email.toLowerCase(), normalizeEmail(email), ...legacyEmailKeys(email)])) {
     try {
-      const found = filterByAddress(await reader.accountByEmail(key, requester), { key, email });
-      if (found?.verified === true) return found;
-      unverified ??= found;
+      const account = filterByAddress(await reader.accountByEmail(key, requester), { key, email });
+      if (account?.verified === true) return account;
+      unverified ??= account;
     } catch (error) {
       if (!(error instanceof StoreUnavailable)) throw error;
       // This key could not be checked, but the account may exist under the next key. Stop at the second failure, so
       // that an outage does not cost one timeout per key.
-      if (unavailable !== undefined) break;
-      unavailable = error;
+      if (firstError !== undefined) break;
+      firstError = error;
     }
   }
-  if (unverified === undefined && unavailable !== undefined) throw unavailable;
+  if (unverified === undefined && firstError !== undefined) throw firstError;
   return unverified;
 }
 
@@ -51,7 +51,7 @@ function filterByAddress(account: AccountRecord | undefined, { key, email }: { k
  * creates the account rejects duplicates. That LWT covers only one key, so all regions are read if the email address
  * also has legacy keys.
  */
-export function accountBeforeSignUp(
+export function findAccountBeforeSignUp(
   reader: Pick<AccountReader, 'accountByEmail'>,
   email: string,
   requester: Requester,

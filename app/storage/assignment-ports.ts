@@ -28,7 +28,7 @@ export interface Assignment extends KnownUser {
   readonly version: string;
 }
 
-export interface FoundUser {
+export interface UserLookupResult {
   /** URL template that builds an endpoint from a node and a uid; undefined for an unknown service. */
   readonly pattern: string | undefined;
   readonly user: Assignment | undefined;
@@ -40,7 +40,7 @@ export interface AssignmentReader {
    * Reads only the local region, so the result may be stale. That is enough to admit a user, and for rejections that
    * `decideUser` treats as final.
    */
-  findUser(user: ServiceUser): Promise<FoundUser>;
+  findUser(user: ServiceUser): Promise<UserLookupResult>;
   ping(): Promise<void>;
   close(): Promise<void>;
 }
@@ -82,7 +82,7 @@ export interface UserRename {
  */
 export interface AssignmentStore extends AssignmentReader {
   /** Reads the user with global consistency. */
-  confirmedUser(user: ServiceUser, requester: Requester): Promise<FoundUser>;
+  confirmedUser(user: ServiceUser, requester: Requester): Promise<UserLookupResult>;
   /** Increases `generation` and `keysChangedAt`, if the user has not changed since `seen`. */
   raiseUser(user: ServiceUser, options: { seen: Assignment; claims: UserClaims }): Promise<'raised' | 'moved'>;
   /**
@@ -137,7 +137,7 @@ export interface AssignmentStore extends AssignmentReader {
    * Recomputes the load of all nodes, which a dbwriter crash can leave too high. If `node` is given, its load also
    * counts former users whose data is not yet purged, because operators need to know that before they remove the node.
    */
-  recountNodes(counted: { readonly service: string; readonly node?: string | undefined }): Promise<void>;
+  recountNodes(scope: { readonly service: string; readonly node?: string | undefined }): Promise<void>;
 
   /**
    * Lists the email addresses of all users without paging, so use it only on a single-host store. Users without data on

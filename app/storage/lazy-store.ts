@@ -16,7 +16,7 @@ interface Pingable {
 /** Initial backoff after a failed attempt. */
 const RETRY_MS = 250;
 /** Minimum interval between log entries for failed attempts. */
-const LOG_EVERY_MS = 60_000;
+const LOG_INTERVAL_MS = 60_000;
 /** How long a call waits for a store that is being opened. */
 const OPEN_TIMEOUT_MS = 2000;
 /**
@@ -24,11 +24,11 @@ const OPEN_TIMEOUT_MS = 2000;
  * the driver waits for each of them. The total must stay below the 30 s in which a replacement worker has to start
  * listening.
  */
-const FIRST_WAITS_MAX = 12;
+const MAX_STARTUP_WAITS = 12;
 /** Interval of the background retries after a failed start. */
 const BACKGROUND_RETRY_MS = 5000;
-const OPENING = 'the store is being opened';
-const CLOSED = 'the store is closed';
+const OPENING_MESSAGE = 'the store is being opened';
+const CLOSED_MESSAGE = 'the store is closed';
 
 interface LazyStoreOptions {
   readonly now: () => number;
@@ -47,8 +47,8 @@ export function createLazyStore<Store extends Closable>(
 ): Store {
   let opened: Store | undefined;
   let opening: Promise<Store> | undefined;
-  let failure = { at: Number.NEGATIVE_INFINITY, retryMs: RETRY_MS, refusal: toOpenError(undefined) };
-  const mayLog = createLogThrottle({ everyMs: LOG_EVERY_MS, now });
+  let lastFailure = { at: Number.NEGATIVE_INFINITY, retryMs: RETRY_MS, refusal: toOpenError(undefined) };
+  const mayLog = createLogThrottle({ everyMs: LOG_INTERVAL_MS, now });
   let closed = false;
 
   const openOnce = async (): Promise<Store> => {
@@ -56,42 +56,42 @@ export function createLazyStore<Store extends Closable>(
       opened = await outsideRequests(open);
       return opened;
     } catch (error) {
-      const hasFailedBefore = failure.at !== Number.NEGATIVE_INFINITY;
-      const retryMs = hasFailedBefore ? Math.min(retryMsMax, 2 * failure.retryMs) : failure.retryMs;
-      failure = { at: now(), retryMs, refusal: toOpenError(error) };
+      const hasFailedBefore = lastFailure.at !== Number.NEGATIVE_INFINITY;
+      const retryMs = hasFailedBefore ? Math.min(retryMsMax, 2 * lastFailure.retryMs) : lastFailure.retryMs;
+      lastFailure = { at: now(), retryMs, refusal: toOpenError(error) };
       if (mayLog()) log.error({ err: error }, 'the store cannot be opened');
-      throw failure.refusal;
+      throw lastFailure.refusal;
     } finally {
       opening = undefined;
     }
   };
-  const store = async (): Promise<Store> => {
-    if (closed) throw new StoreUnavailable(CLOSED);
+  const getStore = async (): Promise<Store> => {
+    if (closed) throw new StoreUnavailable(CLOSED_MESSAGE);
     if (opened !== undefined) return opened;
-    if (opening === undefined && now() - failure.at < failure.retryMs) throw failure.refusal;
+    if (opening === undefined && now() - lastFailure.at < lastFailure.retryMs) throw lastFailure.refusal;
     opening ??= openOnce();
     return withTimeout(opening, OPEN_TIMEOUT_MS).catch((error: unknown) => {
-      throw error instanceof StoreUnavailable ? error : new StoreUnavailable(OPENING);
+      throw error instanceof StoreUnavailable ? error : new StoreUnavailable(OPENING_MESSAGE);
     });
   };
 
   const methods = new Map<string, (...parameters: unknown[]) => Promise<unknown>>();
   const close = async () => {
     closed = true;
-    const last = opened ?? (await opening?.catch(() => undefined));
+    const storeToClose = opened ?? (await opening?.catch(() => undefined));
     opened = undefined;
-    await last?.close().catch(() => undefined);
+    await storeToClose?.close().catch(() => undefined);
   };
   methods.set('close', close);
   return new Proxy({} as Store, {
     get: (_target, name) => {
       // With a `then` method, `await` would treat the proxy as a promise.
       if (typeof name !== 'string' || name === 'then') return undefined;
-      const known = methods.get(name);
-      if (known !== undefined) return known;
+      const cached = methods.get(name);
+      if (cached !== undefined) return cached;
       const method = async (...parameters: unknown[]) => {
-        const value = (opened ?? (await store())) as Record<string, unknown>;
-        return (value[name] as (...all: unknown[]) => unknown)(...parameters);
+        const target = (opened ?? (await getStore())) as Record<string, unknown>;
+        return (target[name] as (...args: unknown[]) => unknown)(...parameters);
       };
       methods.set(name, method);
       return method;
@@ -107,13 +107,14 @@ export function createLazyStore<Store extends Closable>(
  * the connection.
  */
 export async function openAtStart(store: Pingable, retryIntervalMs = BACKGROUND_RETRY_MS): Promise<void> {
-  let refusal: string | undefined = OPENING;
-  for (let wait = 0; wait < FIRST_WAITS_MAX && refusal === OPENING; wait += 1) refusal = await pingError(store);
-  const scheduleRetry = (last: string | undefined): void => {
-    if (last === undefined || last === CLOSED) return;
+  let errorMessage: string | undefined = OPENING_MESSAGE;
+  for (let wait = 0; wait < MAX_STARTUP_WAITS && errorMessage === OPENING_MESSAGE; wait += 1)
+    errorMessage = await pingError(store);
+  const scheduleRetry = (lastError: string | undefined): void => {
+    if (lastError === undefined || lastError === CLOSED_MESSAGE) return;
     setTimeout(() => void pingError(store).then(scheduleRetry), retryIntervalMs).unref();
   };
-  scheduleRetry(refusal);
+  scheduleRetry(errorMessage);
 }
 
 /**

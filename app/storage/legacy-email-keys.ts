@@ -9,18 +9,21 @@ import { normalizeEmail } from '../domain/accounts/email-address.ts';
  * @returns the candidates, most likely first. Empty for the usual address that has only one spelling.
  */
 export function legacyEmailKeys(email: string): readonly string[] {
-  const normal = normalizeEmail(email);
+  const normalized = normalizeEmail(email);
   // Earlier releases lowercased the domain before converting it to ASCII, which yields a different domain if a word
   // ends with Σ.
-  const lowered = normalizeEmail(email.toLowerCase());
-  const ofOtherDomain = lowered === normal ? [] : [lowered, ...spellingsOf(email.toLowerCase())];
-  return [...spellingsOf(email), ...ofOtherDomain].filter((key) => key !== normal);
+  const normalizedAfterLowercasing = normalizeEmail(email.toLowerCase());
+  const otherDomainKeys =
+    normalizedAfterLowercasing === normalized
+      ? []
+      : [normalizedAfterLowercasing, ...equivalentSpellings(email.toLowerCase())];
+  return [...equivalentSpellings(email), ...otherDomainKeys].filter((key) => key !== normalized);
 }
 
-function spellingsOf(email: string): readonly string[] {
-  const normal = normalizeEmail(email);
-  const at = normal.lastIndexOf('@') + 1;
-  const written = normal.slice(0, at) + domainToUnicode(normal.slice(at));
-  const keys = new Set([email.toLowerCase(), written, written.normalize('NFD')]);
-  return [...keys].filter((key) => normalizeEmail(key) === normal);
+function equivalentSpellings(email: string): readonly string[] {
+  const normalized = normalizeEmail(email);
+  const domainStart = normalized.lastIndexOf('@') + 1;
+  const unicodeForm = normalized.slice(0, domainStart) + domainToUnicode(normalized.slice(domainStart));
+  const keys = new Set([email.toLowerCase(), unicodeForm, unicodeForm.normalize('NFD')]);
+  return [...keys].filter((key) => normalizeEmail(key) === normalized);
 }

@@ -15,37 +15,37 @@ export interface LiveToken<Token> {
  * account is deleted or has a newer generation (its password has changed).
  */
 export function liveSession(
-  found: TokenWithAccount<SessionRecord> | undefined,
+  stored: TokenWithAccount<SessionRecord> | undefined,
   options: { now: number; idleMsMax: number },
 ): LiveToken<SessionRecord> | undefined {
-  return found?.token.clientId === null ? liveCredential(found, options) : undefined;
+  return stored?.token.clientId === null ? liveCredential(stored, options) : undefined;
 }
 
 /** Like {@link liveSession}, but accepts only refresh tokens. */
 export function liveRefreshToken(
-  found: TokenWithAccount<SessionRecord> | undefined,
+  stored: TokenWithAccount<SessionRecord> | undefined,
   options: { now: number; idleMsMax: number },
 ): LiveToken<RefreshTokenRecord> | undefined {
-  const live = liveCredential(found, options);
+  const live = liveCredential(stored, options);
   return live !== undefined && isRefreshToken(live.token) ? { ...live, token: live.token } : undefined;
 }
 
 /** Accepts only refresh tokens with a Sync scope, which lets their client act as a device of the account. */
 export function liveDeviceToken(
-  found: TokenWithAccount<SessionRecord> | undefined,
+  stored: TokenWithAccount<SessionRecord> | undefined,
   options: { now: number; idleMsMax: number },
 ): LiveToken<RefreshTokenRecord> | undefined {
-  const live = liveRefreshToken(found, options);
+  const live = liveRefreshToken(stored, options);
   return live?.token.scope.split(' ').some((scope) => SYNC_SCOPES.includes(scope)) === true ? live : undefined;
 }
 
 /** Accepts both sessions and refresh tokens. */
 export function liveCredential(
-  found: TokenWithAccount<SessionRecord> | undefined,
+  stored: TokenWithAccount<SessionRecord> | undefined,
   options: { now: number; idleMsMax: number },
 ): LiveToken<SessionRecord> | undefined {
-  if (found === undefined || isSessionIdle(found.token, options)) return undefined;
-  return liveToken(found);
+  if (stored === undefined || isSessionIdle(stored.token, options)) return undefined;
+  return liveToken(stored);
 }
 
 type RefreshTokenRecord = SessionRecord & { readonly clientId: string; readonly scope: string };
@@ -59,17 +59,17 @@ function isRefreshToken(token: SessionRecord): token is RefreshTokenRecord {
  * deleted or has a newer generation.
  */
 export function liveOneTimeToken(
-  found: TokenWithAccount<OneTimeTokenRecord> | undefined,
+  stored: TokenWithAccount<OneTimeTokenRecord> | undefined,
   { now }: { now: number },
 ): LiveToken<OneTimeTokenRecord> | undefined {
-  if (found === undefined || isTokenExpired(found.token.kind, found.token, now)) return undefined;
-  return liveToken(found);
+  if (stored === undefined || isTokenExpired(stored.token.kind, stored.token, now)) return undefined;
+  return liveToken(stored);
 }
 
 function liveToken<Token extends { generation: number; deadAt: number | null }>(
-  found: TokenWithAccount<Token>,
+  stored: TokenWithAccount<Token>,
 ): LiveToken<Token> | undefined {
-  const { token, account } = found;
+  const { token, account } = stored;
   if (token.deadAt !== null || account === undefined) return undefined;
   return compareGeneration(token, account) === 'same' ? { token, account } : undefined;
 }

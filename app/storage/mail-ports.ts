@@ -22,7 +22,7 @@ export interface QueuedMail extends MailEntry {
  * The kind of the sign-up confirmation email. A full queue drops these first, because losing one cannot lock a user out
  * of an existing account.
  */
-export const CONFIRMATION = 'verify-email';
+export const SIGN_UP_MAIL_KIND = 'verify-email';
 
 export interface MailReader {
   /**

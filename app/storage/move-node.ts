@@ -19,19 +19,24 @@ interface NodeMove {
  */
 export async function moveNode(store: AssignmentStore, move: NodeMove): Promise<readonly NodeRecord[]> {
   const { to, addresses, capacityOf = ({ capacity }) => capacity } = move;
-  const known = await store.nodesOf(SYNC_SERVICE);
-  const own = addresses.flatMap((address) => known.find(({ node }) => node === address) ?? []);
-  const last = own.at(-1);
-  if (last === undefined || own.every(({ node }) => node === to)) return [];
-  const settings = { node: to, capacity: capacityOf(last), closed: last.closed, down: last.down };
+  const allNodes = await store.nodesOf(SYNC_SERVICE);
+  const oldRecords = addresses.flatMap((address) => allNodes.find(({ node }) => node === address) ?? []);
+  const latestRecord = oldRecords.at(-1);
+  if (latestRecord === undefined || oldRecords.every(({ node }) => node === to)) return [];
+  const settings = {
+    node: to,
+    capacity: capacityOf(latestRecord),
+    closed: latestRecord.closed,
+    down: latestRecord.down,
+  };
   await store.addNode(SYNC_SERVICE, settings);
   await store.updateNode(SYNC_SERVICE, settings);
   // Remove the oldest record first, so that a rerun after an interruption still finds the most recent settings.
-  for (const { node: from } of own.filter(({ node }) => node !== to)) {
-    const moved = await store.moveNodeUsers(SYNC_SERVICE, { from, to });
-    if (moved !== 'moved') throw new Error(`the users of ${from} cannot be moved to ${to}: one of the nodes is gone`);
+  for (const { node: from } of oldRecords.filter(({ node }) => node !== to)) {
+    const outcome = await store.moveNodeUsers(SYNC_SERVICE, { from, to });
+    if (outcome !== 'moved') throw new Error(`the users of ${from} cannot be moved to ${to}: one of the nodes is gone`);
     await store.recountNodes({ service: SYNC_SERVICE });
     await store.removeNode(SYNC_SERVICE, from);
   }
-  return own;
+  return oldRecords;
 }

@@ -38,10 +38,10 @@ export interface MovedUsers {
   readonly formerHosts: readonly string[];
   readonly renamed: number;
   /** All retained inactive data sets, including those from earlier moves. */
-  readonly kept: readonly KeptData[];
+  readonly kept: readonly RetainedDataSet[];
 }
 
-interface KeptData {
+interface RetainedDataSet {
   readonly user: string;
   readonly number: number;
 }
@@ -61,22 +61,23 @@ interface DataSet extends NamedUser {
  */
 export async function moveUsers(options: MoveOptions): Promise<MovedUsers> {
   const { store, host } = options;
-  const users = await accountUsers(options);
+  const users = await listAccountUsers(options);
   const renames: UserRename[] = [];
-  for (const [name, group] of Map.groupBy(users, (user) => user.name))
-    if (group.some((user) => user.host !== host)) renames.push(...(await prepare(`${name}@${host}`, group, options)));
+  for (const [name, identities] of Map.groupBy(users, (user) => user.name))
+    if (identities.some((user) => user.host !== host))
+      renames.push(...(await planRenames(`${name}@${host}`, identities, options)));
   if (renames.length > 0) await store.renameUsers(SYNC_SERVICE, renames);
-  const kept: KeptData[] = [];
-  for (const { email, name, kept: number } of renames.length > 0 ? await accountUsers(options) : users) {
+  const kept: RetainedDataSet[] = [];
+  for (const { email, name, kept: number } of renames.length > 0 ? await listAccountUsers(options) : users) {
     if (number === undefined) continue;
     const { user } = await store.findUser({ service: SYNC_SERVICE, email });
     if (user !== undefined && isLive(user)) kept.push({ user: `${name}@${host}`, number });
   }
-  const formerHosts = [...new Set(users.map((user) => user.host))].filter((one) => one !== host);
+  const formerHosts = [...new Set(users.map((user) => user.host))].filter((candidateHost) => candidateHost !== host);
   return { formerHosts, renamed: renames.length, kept };
 }
 
-async function accountUsers({ store, foreignHosts }: MoveOptions): Promise<readonly NamedUser[]> {
+async function listAccountUsers({ store, foreignHosts }: MoveOptions): Promise<readonly NamedUser[]> {
   return (await store.usersOf(SYNC_SERVICE)).flatMap((email) => {
     const user = parseAccountUser(email);
     return user === undefined || foreignHosts.includes(user.host) ? [] : [{ ...user, email }];
@@ -87,45 +88,51 @@ async function accountUsers({ store, foreignHosts }: MoveOptions): Promise<reado
  * Applies missed account deletions and password changes to one user's data sets, and chooses the set that stays active.
  * @returns the renames, ordered so that each target identifier is free when its rename runs.
  */
-async function prepare(address: string, group: readonly NamedUser[], options: MoveOptions): Promise<UserRename[]> {
+async function planRenames(
+  activeIdentifier: string,
+  identities: readonly NamedUser[],
+  options: MoveOptions,
+): Promise<UserRename[]> {
   const { store, host, activityOf } = options;
-  const account = await store.accountByUid(group[0]?.uid ?? '', REQUESTER);
+  const account = await store.accountByUid(identities[0]?.uid ?? '', REQUESTER);
   const sets: DataSet[] = [];
-  for (const user of group) {
+  for (const user of identities) {
     // Earlier releases applied account events only to the data set of the host name in use at the time.
     if (account === undefined) await store.retireUser(user.email);
     else await store.endOlderCredentials(user.email, { generation: account.generation });
     const { user: assignment } = await store.findUser({ service: SYNC_SERVICE, email: user.email });
     if (assignment === undefined) continue;
-    sets.push({ ...user, assignment, activity: group.length > 1 ? activityOf(assignment) : undefined });
+    sets.push({ ...user, assignment, activity: identities.length > 1 ? activityOf(assignment) : undefined });
   }
-  const [chosen, ...others] = ranked(
+  const [activeSet, ...inactiveSets] = rankDataSets(
     sets.filter(({ kept }) => kept === undefined),
     { account, host },
   );
-  for (const { email, activity } of others)
+  for (const { email, activity } of inactiveSets)
     if (activity?.hasRecords === false) await store.unassignUser({ service: SYNC_SERVICE, email });
-  const keptBefore = sets.filter(({ kept }) => kept !== undefined).sort((a, b) => Number(a.kept) - Number(b.kept));
-  const taken = new Set(keptBefore.filter((set) => set.host === host).map(({ kept }) => kept));
-  const renames = [...keptBefore.filter((set) => set.host !== host), ...others].map(({ email }) => {
+  const alreadyRetained = sets.filter(({ kept }) => kept !== undefined).sort((a, b) => Number(a.kept) - Number(b.kept));
+  const usedNumbers = new Set(alreadyRetained.filter((set) => set.host === host).map(({ kept }) => kept));
+  const renames = [...alreadyRetained.filter((set) => set.host !== host), ...inactiveSets].map(({ email }) => {
     let number = 1;
-    while (taken.has(number)) number += 1;
-    taken.add(number);
-    return { from: email, to: keptUser(address, number) };
+    while (usedNumbers.has(number)) number += 1;
+    usedNumbers.add(number);
+    return { from: email, to: keptUser(activeIdentifier, number) };
   });
-  return chosen === undefined || chosen.email === address ? renames : [...renames, { from: chosen.email, to: address }];
+  return activeSet === undefined || activeSet.email === activeIdentifier
+    ? renames
+    : [...renames, { from: activeSet.email, to: activeIdentifier }];
 }
 
 /**
  * Sorts a user's data sets, so that the set to keep active comes first. Each criterion breaks the ties of the previous
  * one.
  */
-function ranked(
+function rankDataSets(
   sets: readonly DataSet[],
   { account, host }: { readonly account: AccountRecord | undefined; readonly host: string },
 ): readonly DataSet[] {
   const newestUid = Math.max(...sets.map(({ assignment }) => assignment.uid));
-  const areComparable = sets.every(({ assignment, activity }) => !isLive(assignment) || activity !== undefined);
+  const hasAllWriteTimes = sets.every(({ assignment, activity }) => !isLive(assignment) || activity !== undefined);
   const criteria: readonly ((set: DataSet) => number | boolean)[] = [
     // If the operator retired (permanently blocked) the user, the user must stay retired.
     ({ assignment }) => assignment.generation === RETIRED_GENERATION && assignment.uid === newestUid,
@@ -133,11 +140,11 @@ function ranked(
     ({ assignment }) => !hasOlderKeys(assignment, account),
     ({ assignment }) => isLive(assignment),
     // Devices have merged their data into the set that they wrote to last.
-    ({ activity }) => (areComparable ? (activity?.writtenAt ?? 0) : 0),
+    ({ activity }) => (hasAllWriteTimes ? (activity?.writtenAt ?? 0) : 0),
     (set) => set.host === host,
     ({ assignment }) => assignment.uid,
   ];
-  return sets.toSorted((a, b) => criteria.map((of) => Number(of(b)) - Number(of(a))).find(Boolean) ?? 0);
+  return sets.toSorted((a, b) => criteria.map((score) => Number(score(b)) - Number(score(a))).find(Boolean) ?? 0);
 }
 
 /** Whether the user is assigned to a node and is not retired, so that the data will not be purged. */

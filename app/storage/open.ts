@@ -69,7 +69,7 @@ export function openStore({ settings, migrate, now, log, ...options }: OpenStore
   const open = async () => {
     switch (settings.STORE) {
       case 'sqlite':
-        return openEmbedded(settings.SQLITE_FILE, { ...options, migrate, now });
+        return openSqliteStore(settings.SQLITE_FILE, { ...options, migrate, now });
       case 'cassandra':
         return createCassandraStore({
           ...(await connectCassandra({ settings, now, log })),
@@ -82,7 +82,7 @@ export function openStore({ settings, migrate, now, log, ...options }: OpenStore
   return createLazyStore(open, { now, log, retryMsMax: MAX_BACKOFF_MS[settings.STORE] });
 }
 
-async function openEmbedded(
+async function openSqliteStore(
   file: string,
   { migrate, ...options }: Pick<OpenStoreOptions, 'region' | 'accountsHost' | 'migrate' | 'now'>,
 ): Promise<Store> {

@@ -157,7 +157,7 @@ export interface AccountStore extends AccountReader, MailStore {
   /** Stores re-encrypted secrets, if the stored ones still equal `seen`. */
   resealSecrets(account: AccountKey, options: { seen: string; sealedSecrets: string }): Promise<void>;
   /** Stores the email spelling with which the password was verified, if the account still has that generation. */
-  rememberSpelling(account: AccountKey, right: { generation: number; spelling: string }): Promise<void>;
+  rememberSpelling(account: AccountKey, verifiedWith: { generation: number; spelling: string }): Promise<void>;
   /**
    * Marks the email address as verified, which is never undone. `events` are emitted only if the account was not
    * verified before. `unlock` also unlocks the account.
@@ -237,7 +237,7 @@ export interface AccountStore extends AccountReader, MailStore {
    */
   acknowledgeDeviceCommands(
     device: Pick<DeviceRecord, 'uid' | 'id'>,
-    settled: { readonly given: readonly number[]; readonly seen: readonly number[]; readonly givenAt: number },
+    indexes: { readonly given: readonly number[]; readonly seen: readonly number[]; readonly givenAt: number },
   ): Promise<void>;
 
   /**

@@ -12,14 +12,14 @@ export type CredentialOperations = Pick<AssignmentStore, 'retireUser' | 'endOlde
  * users for Firefox, for Thunderbird, and for each data set that was retained after a host name change.
  */
 export function forWholeAccount(operations: CredentialOperations): CredentialOperations {
-  const retireWithKeptData = async (user: string) => {
-    let number = 1;
-    while ((await operations.retireUser(keptUser(user, number))) === 'retired') number += 1;
+  const retireWithRetainedSets = async (user: string) => {
+    let setNumber = 1;
+    while ((await operations.retireUser(keptUser(user, setNumber))) === 'retired') setNumber += 1;
     return operations.retireUser(user);
   };
   return {
     retireUser: async (email) => {
-      const outcomes = [await retireWithKeptData(email), await retireWithKeptData(thunderbirdUser(email))];
+      const outcomes = [await retireWithRetainedSets(email), await retireWithRetainedSets(thunderbirdUser(email))];
       return outcomes.includes('retired') ? 'retired' : 'unknown-user';
     },
     endOlderCredentials: async (email, options) => {
@@ -36,8 +36,8 @@ export async function revokeServiceCredentials(
   accountsHost: string,
 ): Promise<void> {
   const email = `${uid}@${accountsHost}`;
-  const account = forWholeAccount(operations);
-  if (kind === 'delete') await account.retireUser(email);
+  const accountOperations = forWholeAccount(operations);
+  if (kind === 'delete') await accountOperations.retireUser(email);
   if (kind === 'reset' || kind === 'passwordChange')
-    await account.endOlderCredentials(email, { generation: Number(details['generation']) });
+    await accountOperations.endOlderCredentials(email, { generation: Number(details['generation']) });
 }

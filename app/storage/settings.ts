@@ -12,7 +12,7 @@ import {
   type ReportIssue,
   regionName,
   secretReference,
-  withRole,
+  withRolePrefix,
 } from '../platform/config.ts';
 import { DAY_MS } from '../platform/durations.ts';
 
@@ -58,7 +58,7 @@ const STORES = {
 
 type Stores = typeof STORES;
 type StoreKind = keyof Stores;
-type EveryStore = Stores['sqlite'] & Stores['cassandra'];
+type AllStoreSettings = Stores['sqlite'] & Stores['cassandra'];
 
 /** A role's store settings, without the role prefix. */
 export type StoreSettings = {
@@ -72,10 +72,10 @@ const storeKind = z.enum(['sqlite', 'cassandra'], { error: 'sqlite or cassandra 
 /** Returns the store settings to spread into a role's schema. The schema's check must call `checkStore`. */
 export function storeSettings<Role extends string>(role: Role) {
   const fields = Object.values(STORES).flatMap((settings) => Object.entries<z.ZodType>(settings));
-  return withRole(role, {
+  return withRolePrefix(role, {
     STORE: storeKind.describe('which store holds the accounts'),
     ...(Object.fromEntries(fields.map(([name, setting]) => [name, setting.optional()])) as {
-      [Name in keyof EveryStore]: z.ZodOptional<EveryStore[Name]>;
+      [Name in keyof AllStoreSettings]: z.ZodOptional<AllStoreSettings[Name]>;
     }),
   });
 }
@@ -84,14 +84,15 @@ export function storeSettings<Role extends string>(role: Role) {
  * Checks that the selected store has all its settings, and that the settings of other stores are unset or at their
  * defaults.
  */
-export function checkStore(role: string, settings: Readonly<Record<string, unknown>>, need: ReportIssue): void {
-  const chosen = settings[`${role}_STORE`];
+export function checkStore(role: string, settings: Readonly<Record<string, unknown>>, reportIssue: ReportIssue): void {
+  const selectedKind = settings[`${role}_STORE`];
   for (const [kind, fields] of Object.entries(STORES)) {
     for (const [field, setting] of Object.entries<z.ZodType>(fields)) {
       const name = `${role}_${field}`;
-      const byDefault = setting instanceof z.ZodDefault ? setting.def.defaultValue : undefined;
-      if (kind === chosen && settings[name] === undefined) need(name, `is needed by the store ${kind}`);
-      if (kind !== chosen && settings[name] !== byDefault) need(name, `none with the store ${chosen}`);
+      const defaultValue = setting instanceof z.ZodDefault ? setting.def.defaultValue : undefined;
+      if (kind === selectedKind && settings[name] === undefined) reportIssue(name, `is needed by the store ${kind}`);
+      if (kind !== selectedKind && settings[name] !== defaultValue)
+        reportIssue(name, `none with the store ${selectedKind}`);
     }
   }
 }
@@ -103,6 +104,6 @@ export function storeOf<Role extends string>(
 ): StoreSettings {
   const values: Readonly<Record<string, unknown>> = settings;
   const kind: StoreKind = settings[`${role}_STORE`];
-  const own = Object.keys(STORES[kind]).map((field) => [field, values[`${role}_${field}`]]);
-  return { STORE: kind, ...Object.fromEntries(own) } as StoreSettings;
+  const entries = Object.keys(STORES[kind]).map((field) => [field, values[`${role}_${field}`]]);
+  return { STORE: kind, ...Object.fromEntries(entries) } as StoreSettings;
 }

@@ -8,11 +8,11 @@ import { SECONDS_PER_MONTH } from './prices.ts';
 /** Average request rate of one webhead (public API instance). Most requests are polls of a few hundred bytes. */
 export const REQUESTS_PER_SECOND_PER_WEBHEAD = 3;
 /** Average request rate of a box (the single-host deployment). */
-export const REQUESTS_PER_SECOND_OF_A_BOX = 0.1;
+export const REQUESTS_PER_SECOND_PER_BOX = 0.1;
 
 const RESPONSE_KB = 2;
 /** Cross-AZ traffic per request: load balancer to webhead, to keysigner or dbwriter, and to two more replicas. */
-const BETWEEN_ZONES_KB = 8;
+const CROSS_AZ_KB = 8;
 /** Log volume per request. Each service that handles the request logs one line. */
 const LOGS_KB = 1.5;
 /** Cross-region replication per request, averaged over reads and writes. */
@@ -29,10 +29,10 @@ const MAILS_PER_REQUEST = 0.001;
 const DNS_QUERIES_PER_REQUEST = 0.1;
 /** Monthly free tier for data transfer to the internet, per account. */
 const FREE_INTERNET_GB = 100;
-const KB_IN_GB = 1_000_000;
+const KB_PER_GB = 1_000_000;
 
 /** Backup size as a fraction of volume size: the used blocks plus a few days of changes. */
-export const BACKED_UP_SHARE = 0.5;
+export const BACKUP_SIZE_RATIO = 0.5;
 /** Snapshot size of one AMI. */
 export const IMAGE_GB = 8;
 /** New connections per second that one load balancer capacity unit (LCU) covers. */
@@ -57,12 +57,12 @@ export interface Traffic {
 /** Estimates a month of traffic from an average request rate. */
 export function estimateTraffic(requestsPerSecond: number): Traffic {
   const requests = requestsPerSecond * SECONDS_PER_MONTH;
-  const gigabytes = (kilobytesEach: number) => (requests * kilobytesEach) / KB_IN_GB;
+  const gigabytes = (kilobytesEach: number) => (requests * kilobytesEach) / KB_PER_GB;
   return {
     requestsPerSecond,
     millionRequests: requests / 1e6,
     internetGb: Math.max(0, gigabytes(RESPONSE_KB) - FREE_INTERNET_GB),
-    betweenZonesGb: gigabytes(BETWEEN_ZONES_KB),
+    betweenZonesGb: gigabytes(CROSS_AZ_KB),
     logsGb: gigabytes(LOGS_KB),
     logArchiveGb: gigabytes(LOGS_KB) * LOG_COMPRESSION_RATIO * LOG_RETENTION_MONTHS,
     replicatedGb: gigabytes(REPLICATED_KB),
@@ -70,6 +70,6 @@ export function estimateTraffic(requestsPerSecond: number): Traffic {
     millionMails: (requests * MAILS_PER_REQUEST) / 1e6,
     millionSignatures: (requests * SIGNATURES_PER_REQUEST) / 1e6,
     millionDnsQueries: (requests * DNS_QUERIES_PER_REQUEST) / 1e6,
-    gbPerHour: (requestsPerSecond * 3600 * RESPONSE_KB) / KB_IN_GB,
+    gbPerHour: (requestsPerSecond * 3600 * RESPONSE_KB) / KB_PER_GB,
   };
 }

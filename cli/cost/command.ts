@@ -11,7 +11,11 @@ export function costCommand(): Command {
   return new Command('cost')
     .description("Estimates an environment's monthly cost from its templates, largest items first. Does not call AWS.")
     .argument('<environment>', 'for example prod')
-    .option('--requests-per-second <number>', 'override the assumed average request rate, across all regions', readRate)
+    .option(
+      '--requests-per-second <number>',
+      'override the assumed average request rate, across all regions',
+      parseRate,
+    )
     .addOption(assemblyOption())
     .addOption(jsonOption())
     .addHelpText('after', '\nExits with code 1 if the templates contain a resource type with no known price.')
@@ -22,7 +26,7 @@ export function costCommand(): Command {
     });
 }
 
-function readRate(text: string): number {
+function parseRate(text: string): number {
   const rate = Number(text);
   if (rate > 0 && rate <= REQUESTS_PER_SECOND_MAX) return rate;
   throw new InvalidArgumentError(`got ${text}, allowed: a number above 0 and up to ${REQUESTS_PER_SECOND_MAX}`);

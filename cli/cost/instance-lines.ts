@@ -10,10 +10,10 @@ import { INSTANCE_PRICES, PRICES, UNKNOWN_PRICE } from './prices.ts';
  * - Log router: rejected log lines, OpenSearch lag and archive lag.
  * Other metrics exist only during failures, so they are not priced.
  */
-const METRICS_OF_ROLE: Readonly<Record<string, number>> = { 'ring-node': 3, 'log-router': 3 };
+const METRIC_COUNT_BY_ROLE: Readonly<Record<string, number>> = { 'ring-node': 3, 'log-router': 3 };
 
 /** These values appear in `--json` output and must not change. `groupTitle` returns their display names. */
-const GROUP_OF_ROLE: Readonly<Record<string, string>> = {
+const COST_CATEGORY_BY_ROLE: Readonly<Record<string, string>> = {
   webhead: 'webheads',
   keysigner: 'keysigners',
   dbwriter: 'dbwriters',
@@ -26,19 +26,19 @@ const GROUP_OF_ROLE: Readonly<Record<string, string>> = {
 };
 
 /** Returns the cost category for a role's instances and volumes. */
-export function groupOfRole(role: string): string {
-  return GROUP_OF_ROLE[role] ?? role;
+export function costCategoryForRole(role: string): string {
+  return COST_CATEGORY_BY_ROLE[role] ?? role;
 }
 
-export function instanceLines(group: InstanceGroup): readonly CostLine[] {
+export function instanceCostLines(group: InstanceGroup): readonly CostLine[] {
   const { role, instanceType, diskGiB, monitored, publicAddress } = group;
   const price = INSTANCE_PRICES[instanceType] ?? UNKNOWN_PRICE;
   const quantity = steadyStateInstances(group);
-  const category = groupOfRole(role);
-  const disks = diskGiB.reduce((sum, gib) => sum + gib, 0);
+  const category = costCategoryForRole(role);
+  const totalDiskGiB = diskGiB.reduce((sum, gib) => sum + gib, 0);
   return [
     { group: category, what: instanceType, quantity, price },
-    { group: category, what: 'root volumes', quantity: quantity * disks, price: PRICES.gp3 },
+    { group: category, what: 'root volumes', quantity: quantity * totalDiskGiB, price: PRICES.gp3 },
     ...(monitored
       ? [{ group: category, what: 'detailed monitoring', quantity, price: PRICES.detailedMonitoring }]
       : []),
@@ -46,7 +46,7 @@ export function instanceLines(group: InstanceGroup): readonly CostLine[] {
     {
       group: 'monitoring',
       what: 'custom metric',
-      quantity: quantity * (METRICS_OF_ROLE[role] ?? 0),
+      quantity: quantity * (METRIC_COUNT_BY_ROLE[role] ?? 0),
       price: PRICES.metric,
     },
   ].filter((line) => line.quantity > 0);

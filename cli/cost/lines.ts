@@ -30,20 +30,20 @@ export function groupTitle(group: string): string {
 }
 
 /** Returns the monthly cost in dollars. */
-export function dollarsOf({ quantity, price }: CostLine): number {
+export function monthlyCost({ quantity, price }: CostLine): number {
   return quantity * price.dollars * (price.per === 'hour' ? HOURS_PER_MONTH : 1);
 }
 
-export function totalOf(lines: readonly CostLine[]): number {
-  return lines.reduce((sum, line) => sum + dollarsOf(line), 0);
+export function totalMonthlyCost(lines: readonly CostLine[]): number {
+  return lines.reduce((sum, line) => sum + monthlyCost(line), 0);
 }
 
 /** Merges cost lines that differ only in their region or zone. */
 export function mergeLines(lines: readonly CostLine[]): readonly CostLine[] {
   return [...Map.groupBy(lines, ({ group, what, price }) => `${group}\0${what}\0${price.dollars}`).values()]
-    .flatMap(([first, ...others]) => (first === undefined ? [] : [{ first, others }]))
-    .map(({ first, others }) => ({
+    .flatMap(([first, ...duplicates]) => (first === undefined ? [] : [{ first, others: duplicates }]))
+    .map(({ first, others: duplicates }) => ({
       ...first,
-      quantity: others.reduce((sum, { quantity }) => sum + quantity, first.quantity),
+      quantity: duplicates.reduce((sum, { quantity }) => sum + quantity, first.quantity),
     }));
 }

@@ -4,12 +4,12 @@ import { type AssembledStack, resourcesOf, type StackResource, tagOf } from '../
 import { type InstanceGroup, instanceGroups } from '../instance-groups.ts';
 import {
   estimateTraffic,
-  REQUESTS_PER_SECOND_OF_A_BOX,
+  REQUESTS_PER_SECOND_PER_BOX,
   REQUESTS_PER_SECOND_PER_WEBHEAD,
   type Traffic,
 } from './assumptions.ts';
-import { instanceLines } from './instance-lines.ts';
-import { type CostLine, dollarsOf, mergeLines, totalOf } from './lines.ts';
+import { instanceCostLines } from './instance-lines.ts';
+import { type CostLine, mergeLines, monthlyCost, totalMonthlyCost } from './lines.ts';
 import { PRICES, UNKNOWN_PRICE } from './prices.ts';
 import { FREE, NOT_PRICED, PRICED } from './resource-lines.ts';
 
@@ -32,8 +32,8 @@ export interface EnvironmentCost {
   readonly unknown: readonly { readonly type: string; readonly count: number }[];
 }
 
-const BALANCER = 'AWS::ElasticLoadBalancingV2::LoadBalancer';
-const TRAFFIC = 'traffic';
+const LOAD_BALANCER_TYPE = 'AWS::ElasticLoadBalancingV2::LoadBalancer';
+const TRAFFIC_CATEGORY = 'traffic';
 /** The tag by which AWS Backup selects volumes. */
 const BACKUP_TAG = 'picl-idp:backup';
 
@@ -47,35 +47,35 @@ export function priceEnvironment(
 ): EnvironmentCost {
   const groups = instanceGroups(stacks);
   const webheads = groups.filter(({ role }) => role === 'webhead');
-  const requestsPerSecond = options.requestsPerSecond ?? assumedRequests(webheads);
+  const requestsPerSecond = options.requestsPerSecond ?? assumedRequestRate(webheads);
   // Each region that serves clients has one Auto Scaling group of webheads (the public API service).
-  const servingRegions = Math.max(1, webheads.length);
-  const regional = estimateTraffic(requestsPerSecond / servingRegions);
+  const servingRegionCount = Math.max(1, webheads.length);
+  const trafficPerRegion = estimateTraffic(requestsPerSecond / servingRegionCount);
   const resources = resourcesOf(stacks);
-  const context = { traffic: regional, backedUpGib: (region: string) => backedUpGib(resources, region) };
-  const all = mergeLines([
-    ...groups.flatMap(instanceLines),
-    ...resources.flatMap((placed) => {
-      const { Type: type, Properties: properties = {} } = placed.resource;
-      return PRICED[type]?.(properties, placed, context) ?? [];
+  const context = { traffic: trafficPerRegion, backedUpGib: (region: string) => backedUpGib(resources, region) };
+  const allLines = mergeLines([
+    ...groups.flatMap(instanceCostLines),
+    ...resources.flatMap((stackResource) => {
+      const { Type: type, Properties: properties = {} } = stackResource.resource;
+      return PRICED[type]?.(properties, stackResource, context) ?? [];
     }),
     ...publicZoneLines(resources),
-    ...trafficLines(resources, estimateTraffic(requestsPerSecond), servingRegions),
+    ...trafficLines(resources, estimateTraffic(requestsPerSecond), servingRegionCount),
   ]).filter(({ quantity }) => quantity > 0);
-  const lines = all.filter(({ price }) => price !== UNKNOWN_PRICE);
-  const machines = all.filter(({ price }) => price === UNKNOWN_PRICE);
+  const lines = allLines.filter(({ price }) => price !== UNKNOWN_PRICE);
+  const unpricedInstances = allLines.filter(({ price }) => price === UNKNOWN_PRICE);
   const { notPriced, unknown } = findUnpricedTypes(resources);
   return {
-    dollarsAMonth: totalOf(lines),
+    dollarsAMonth: totalMonthlyCost(lines),
     groups: groupLines(lines),
     requestsPerSecond,
     notPriced,
-    unknown: [...unknown, ...machines.map(({ what: type, quantity: count }) => ({ type, count }))],
+    unknown: [...unknown, ...unpricedInstances.map(({ what: type, quantity: count }) => ({ type, count }))],
   };
 }
 
-function assumedRequests(webheads: readonly InstanceGroup[]): number {
-  if (webheads.length === 0) return REQUESTS_PER_SECOND_OF_A_BOX;
+function assumedRequestRate(webheads: readonly InstanceGroup[]): number {
+  if (webheads.length === 0) return REQUESTS_PER_SECOND_PER_BOX;
   return webheads.reduce((sum, { machinesMin }) => sum + machinesMin * REQUESTS_PER_SECOND_PER_WEBHEAD, 0);
 }
 
@@ -95,11 +95,11 @@ function publicZoneLines(resources: readonly StackResource[]): readonly CostLine
 function trafficLines(
   resources: readonly StackResource[],
   traffic: Traffic,
-  servingRegions: number,
+  servingRegionCount: number,
 ): readonly CostLine[] {
   const types = new Set(resources.map(({ resource }) => resource.Type));
   const line = (what: string, quantity: number, price: CostLine['price']): CostLine => ({
-    group: TRAFFIC,
+    group: TRAFFIC_CATEGORY,
     what,
     quantity,
     price,
@@ -107,10 +107,10 @@ function trafficLines(
   });
   // Secondary regions send their logs to the primary region, and each write is replicated to every other region.
   const betweenRegionsGb =
-    (traffic.logsGb * (servingRegions - 1)) / servingRegions + traffic.replicatedGb * (servingRegions - 1);
+    (traffic.logsGb * (servingRegionCount - 1)) / servingRegionCount + traffic.replicatedGb * (servingRegionCount - 1);
   return [
     line('to the internet, beyond the free 100 GB', traffic.internetGb, PRICES.toInternet),
-    ...(types.has(BALANCER) ? [line('between zones', traffic.betweenZonesGb, PRICES.betweenZones)] : []),
+    ...(types.has(LOAD_BALANCER_TYPE) ? [line('between zones', traffic.betweenZonesGb, PRICES.betweenZones)] : []),
     line('between regions: writes and logs', betweenRegionsGb, PRICES.betweenRegions),
     ...(types.has('AWS::EC2::NatGateway')
       ? [line('through NAT gateways', traffic.callbacksGb, PRICES.natTraffic)]
@@ -128,8 +128,8 @@ function isSigningKey({ resource }: StackResource): boolean {
 }
 
 function findUnpricedTypes(resources: readonly StackResource[]): Pick<EnvironmentCost, 'notPriced' | 'unknown'> {
-  const counts = Map.groupBy(resources, ({ resource }) => resource.Type);
-  const types = [...counts.entries()].sort(([left], [right]) => left.localeCompare(right));
+  const resourcesByType = Map.groupBy(resources, ({ resource }) => resource.Type);
+  const types = [...resourcesByType.entries()].sort(([left], [right]) => left.localeCompare(right));
   return {
     notPriced: types.flatMap(([type, { length: count }]) => {
       const reason = NOT_PRICED[type];
@@ -143,10 +143,10 @@ function findUnpricedTypes(resources: readonly StackResource[]): Pick<Environmen
 
 function groupLines(lines: readonly CostLine[]): readonly CostGroup[] {
   return [...Map.groupBy(lines, ({ group }) => group).entries()]
-    .map(([group, own]) => ({
+    .map(([group, linesInGroup]) => ({
       group,
-      dollarsAMonth: totalOf(own),
-      lines: own.toSorted((left, right) => dollarsOf(right) - dollarsOf(left)),
+      dollarsAMonth: totalMonthlyCost(linesInGroup),
+      lines: linesInGroup.toSorted((left, right) => monthlyCost(right) - monthlyCost(left)),
     }))
     .sort((left, right) => right.dollarsAMonth - left.dollarsAMonth);
 }

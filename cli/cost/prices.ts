@@ -18,7 +18,7 @@ export const HOURS_PER_MONTH = 730;
 export const SECONDS_PER_MONTH = HOURS_PER_MONTH * 3600;
 
 const hourly = (dollars: number): Price => ({ dollars, per: 'hour' });
-const recalledHourly = (dollars: number): Price => ({ dollars, per: 'hour', recalled: true });
+const unverifiedHourly = (dollars: number): Price => ({ dollars, per: 'hour', recalled: true });
 
 /**
  * Sentinel for a type that is missing from the tables below. Such types are listed separately and excluded from totals.
@@ -33,10 +33,10 @@ export const INSTANCE_PRICES: Readonly<Record<string, Price>> = {
   ...familyPrices('m8g', 0.04488),
   ...familyPrices('r7g', 0.05355),
   ...familyPrices('r8g', 0.05891),
-  't4g.xlarge': recalledHourly(0.1344),
-  't4g.2xlarge': recalledHourly(0.2688),
-  't3.small': recalledHourly(0.0208),
-  't4g.micro': recalledHourly(0.0084),
+  't4g.xlarge': unverifiedHourly(0.1344),
+  't4g.2xlarge': unverifiedHourly(0.2688),
+  't3.small': unverifiedHourly(0.0208),
+  't4g.micro': unverifiedHourly(0.0084),
   't4g.small': hourly(0.0168),
   't4g.medium': hourly(0.0336),
   't4g.large': hourly(0.0672),
@@ -44,7 +44,7 @@ export const INSTANCE_PRICES: Readonly<Record<string, Price>> = {
   'c7g.large': hourly(0.0725),
   'c7g.xlarge': hourly(0.145),
   'c8g.large': hourly(0.0798),
-  'm7i.large': recalledHourly(0.1008),
+  'm7i.large': unverifiedHourly(0.1008),
   'm7g.large': hourly(0.0816),
   'm7g.xlarge': hourly(0.1632),
   'm8g.xlarge': hourly(0.1795),
@@ -54,10 +54,10 @@ export const INSTANCE_PRICES: Readonly<Record<string, Price>> = {
 
 /** OpenSearch Service instance prices by type. */
 export const OPENSEARCH_INSTANCE_PRICES: Readonly<Record<string, Price>> = {
-  't3.small.search': recalledHourly(0.036),
-  't3.medium.search': recalledHourly(0.073),
-  'm6g.large.search': recalledHourly(0.128),
-  'r6g.large.search': recalledHourly(0.167),
+  't3.small.search': unverifiedHourly(0.036),
+  't3.medium.search': unverifiedHourly(0.073),
+  'm6g.large.search': unverifiedHourly(0.128),
+  'r6g.large.search': unverifiedHourly(0.167),
 };
 
 export const PRICES = {
@@ -115,9 +115,9 @@ export const PRICES = {
  */
 function familyPrices(family: string, dollarsPerVcpuHour: number): Readonly<Record<string, Price>> {
   return Object.fromEntries(
-    Object.entries(INSTANCE_TYPES).flatMap(([type, facts]) =>
-      facts !== undefined && type.startsWith(`${family}.`)
-        ? [[type, recalledHourly(Number((facts.vcpus * dollarsPerVcpuHour).toFixed(4)))]]
+    Object.entries(INSTANCE_TYPES).flatMap(([type, spec]) =>
+      spec !== undefined && type.startsWith(`${family}.`)
+        ? [[type, unverifiedHourly(Number((spec.vcpus * dollarsPerVcpuHour).toFixed(4)))]]
         : [],
     ),
   );

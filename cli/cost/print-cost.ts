@@ -3,7 +3,7 @@
 import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/cli/options.ts';
 import { readAssembly, stacksOf } from '../assembly.ts';
 import type { TemplatesOptions } from '../options.ts';
-import { type CostLine, dollarsOf, groupTitle } from './lines.ts';
+import { type CostLine, groupTitle, monthlyCost } from './lines.ts';
 import { type EnvironmentCost, priceEnvironment } from './price-environment.ts';
 import { PRICES_REGION } from './prices.ts';
 
@@ -11,7 +11,7 @@ export interface CostOptions extends TemplatesOptions {
   readonly requestsPerSecond?: number;
 }
 
-const WHAT_WIDTH = 56;
+const LABEL_WIDTH = 56;
 const DOLLARS_WIDTH = 12;
 
 /** @returns the exit code: 1 if a resource type has no known price. */
@@ -26,18 +26,18 @@ export function printCost(environment: string, options: CostOptions, output: Out
 function toJson(cost: EnvironmentCost) {
   const { dollarsAMonth, groups, requestsPerSecond, notPriced, unknown } = cost;
   return {
-    dollarsAMonth: cents(dollarsAMonth),
+    dollarsAMonth: roundToCents(dollarsAMonth),
     pricesRegion: PRICES_REGION,
     requestsPerSecond,
     groups: groups.map(({ group, dollarsAMonth: groupDollars, lines }) => ({
       group,
-      dollarsAMonth: cents(groupDollars),
+      dollarsAMonth: roundToCents(groupDollars),
       lines: lines.map((line) => ({
         what: line.what,
         quantity: line.quantity,
         dollarsEach: line.price.dollars,
         per: line.price.per,
-        dollarsAMonth: cents(dollarsOf(line)),
+        dollarsAMonth: roundToCents(monthlyCost(line)),
         assumed: line.assumed === true,
         recalled: line.price.recalled === true,
       })),
@@ -48,13 +48,13 @@ function toJson(cost: EnvironmentCost) {
 }
 
 function* textLines(environment: string, cost: EnvironmentCost) {
-  yield `${environment}: $${money(cost.dollarsAMonth)} per month on demand, at an average of ${cost.requestsPerSecond} requests per second`;
+  yield `${environment}: $${formatDollars(cost.dollarsAMonth)} per month on demand, at an average of ${cost.requestsPerSecond} requests per second`;
   for (const { group, dollarsAMonth, lines } of cost.groups) {
     yield '';
-    yield `${groupTitle(group).padEnd(WHAT_WIDTH)}${money(dollarsAMonth).padStart(DOLLARS_WIDTH)}`;
+    yield `${groupTitle(group).padEnd(LABEL_WIDTH)}${formatDollars(dollarsAMonth).padStart(DOLLARS_WIDTH)}`;
     for (const line of lines) {
-      const what = `  ${amount(line)} ${line.what}`.padEnd(WHAT_WIDTH);
-      yield `${what}${money(dollarsOf(line)).padStart(DOLLARS_WIDTH)}  ${explanation(line)}`;
+      const label = `  ${formatQuantity(line)} ${line.what}`.padEnd(LABEL_WIDTH);
+      yield `${label}${formatDollars(monthlyCost(line)).padStart(DOLLARS_WIDTH)}  ${formatUnitPrice(line)}`;
     }
   }
   yield '';
@@ -66,22 +66,22 @@ function* textLines(environment: string, cost: EnvironmentCost) {
     yield `  NO PRICE IS KNOWN for ${count} x ${type}: excluded from the total`;
 }
 
-function explanation({ price, assumed }: CostLine): string {
+function formatUnitPrice({ price, assumed }: CostLine): string {
   const notes = [assumed === true ? 'assumed' : '', price.recalled === true ? 'price from memory' : ''];
   const noteText = notes.filter((note) => note !== '').join(', ');
   return `${price.dollars} $/${price.per}${noteText === '' ? '' : `  (${noteText})`}`;
 }
 
-function amount({ quantity, price: { per } }: CostLine): string {
+function formatQuantity({ quantity, price: { per } }: CostLine): string {
   const formatted = quantity.toLocaleString('en-US', { maximumFractionDigits: quantity < 10 ? 2 : 0 });
   if (per === 'hour' || per === 'month') return `${formatted} x`;
   return per === 'million' ? `${formatted} million` : `${formatted} ${per.replace('-month', '')}`;
 }
 
-function money(dollars: number): string {
+function formatDollars(dollars: number): string {
   return dollars.toLocaleString('en-US', { minimumFractionDigits: 2, maximumFractionDigits: 2 });
 }
 
-function cents(dollars: number): number {
+function roundToCents(dollars: number): number {
   return Math.round(dollars * 100) / 100;
 }

@@ -6,8 +6,8 @@
 
 import { NODE_TAG } from '../../lib/names.ts';
 import { asArray, asObject, type Properties, type StackResource, tagOf } from '../assembly.ts';
-import { BACKED_UP_SHARE, CONNECTIONS_PER_CAPACITY_UNIT, IMAGE_GB, type Traffic } from './assumptions.ts';
-import { groupOfRole } from './instance-lines.ts';
+import { BACKUP_SIZE_RATIO, CONNECTIONS_PER_CAPACITY_UNIT, IMAGE_GB, type Traffic } from './assumptions.ts';
+import { costCategoryForRole } from './instance-lines.ts';
 import type { CostLine } from './lines.ts';
 import { OPENSEARCH_INSTANCE_PRICES, PRICES, type Price, UNKNOWN_PRICE } from './prices.ts';
 
@@ -18,22 +18,27 @@ interface PricingContext {
   readonly backedUpGib: (region: string) => number;
 }
 
-type Pricer = (properties: Properties, placed: StackResource, context: PricingContext) => readonly CostLine[];
+type Pricer = (properties: Properties, stackResource: StackResource, context: PricingContext) => readonly CostLine[];
 
-const GP3_IOPS = 3000;
-const GP3_MBPS = 125;
-const SEARCH_COUNT_DEFAULT = 1;
+const GP3_INCLUDED_IOPS = 3000;
+const GP3_INCLUDED_MBPS = 125;
+const DEFAULT_OPENSEARCH_INSTANCES = 1;
 
 const singleItem = (group: string, what: string, price: Price): CostLine => ({ group, what, quantity: 1, price });
 
 export const PRICED: Readonly<Record<string, Pricer>> = {
   'AWS::EC2::Volume': (properties, { stack, resource }) => {
-    const group = groupOfVolume(tagOf(resource, NODE_TAG) ?? '', stack.layer ?? '');
+    const group = costCategoryForVolume(tagOf(resource, NODE_TAG) ?? '', stack.layer ?? '');
     const { Size: size, Iops: iops, Throughput: throughput } = properties;
     return [
       { group, what: 'volumes', quantity: Number(size), price: PRICES.gp3 },
-      { group, what: 'volumes: extra IOPS', quantity: above(iops, GP3_IOPS), price: PRICES.gp3Iops },
-      { group, what: 'volumes: extra throughput', quantity: above(throughput, GP3_MBPS), price: PRICES.gp3Throughput },
+      { group, what: 'volumes: extra IOPS', quantity: excessOver(iops, GP3_INCLUDED_IOPS), price: PRICES.gp3Iops },
+      {
+        group,
+        what: 'volumes: extra throughput',
+        quantity: excessOver(throughput, GP3_INCLUDED_MBPS),
+        price: PRICES.gp3Throughput,
+      },
     ];
   },
   'AWS::EC2::NatGateway': () => [singleItem('ways to the internet', 'NAT gateway', PRICES.natGateway)],
@@ -49,7 +54,7 @@ export const PRICED: Readonly<Record<string, Pricer>> = {
           },
         ]
       : [],
-  'AWS::ElasticLoadBalancingV2::LoadBalancer': (properties, _placed, { traffic }) =>
+  'AWS::ElasticLoadBalancingV2::LoadBalancer': (properties, _stackResource, { traffic }) =>
     loadBalancerLines(properties, traffic),
   'AWS::SecretsManager::Secret': ({ ReplicaRegions: replicas }) => [
     {
@@ -63,7 +68,7 @@ export const PRICED: Readonly<Record<string, Pricer>> = {
   'AWS::KMS::ReplicaKey': () => [singleItem('secrets and keys', 'key', PRICES.key)],
   'AWS::Route53::HostedZone': () => [singleItem('names and health checks', 'hosted zone', PRICES.hostedZone)],
   'AWS::Route53::HealthCheck': ({ HealthCheckConfig: config }) => healthCheckLines(asObject(config)),
-  'AWS::WAFv2::WebACL': ({ Rules: rules }, _placed, { traffic }) => [
+  'AWS::WAFv2::WebACL': ({ Rules: rules }, _stackResource, { traffic }) => [
     singleItem('firewalls', 'web ACL', PRICES.firewall),
     { group: 'firewalls', what: 'rule', quantity: asArray(rules).length, price: PRICES.firewallRule },
     {
@@ -87,7 +92,7 @@ export const PRICED: Readonly<Record<string, Pricer>> = {
   'AWS::Backup::BackupPlan': ({ BackupPlan: plan }, { stack }, { backedUpGib }) => {
     const rules = asArray(asObject(plan)['BackupPlanRule']).map(asObject);
     const copies = Math.max(0, ...rules.map((rule) => asArray(rule['CopyActions']).length));
-    const gib = backedUpGib(stack.region) * BACKED_UP_SHARE;
+    const gib = backedUpGib(stack.region) * BACKUP_SIZE_RATIO;
     return [
       {
         group: 'backups',
@@ -178,12 +183,12 @@ function loadBalancerLines(properties: Properties, traffic: Traffic): readonly C
   const zones = Math.max(asArray(subnets).length, asArray(mappings).length);
   const isPublic = scheme !== 'internal';
   // Services reuse connections; clients on the internet may open one for each request.
-  const byConnections = isPublic ? traffic.requestsPerSecond / CONNECTIONS_PER_CAPACITY_UNIT : 0;
-  const units = Math.max(byConnections, traffic.gbPerHour);
-  const unit = type === 'network' ? PRICES.networkCapacityUnit : PRICES.applicationCapacityUnit;
+  const unitsForConnections = isPublic ? traffic.requestsPerSecond / CONNECTIONS_PER_CAPACITY_UNIT : 0;
+  const capacityUnits = Math.max(unitsForConnections, traffic.gbPerHour);
+  const capacityUnitPrice = type === 'network' ? PRICES.networkCapacityUnit : PRICES.applicationCapacityUnit;
   return [
     singleItem(group, type === 'network' ? 'network load balancer' : 'application load balancer', PRICES.loadBalancer),
-    { group, what: 'capacity unit', quantity: units, price: unit, assumed: true },
+    { group, what: 'capacity unit', quantity: capacityUnits, price: capacityUnitPrice, assumed: true },
     ...(isPublic ? [{ group, what: 'public IP address', quantity: zones, price: PRICES.publicAddress }] : []),
   ];
 }
@@ -212,32 +217,32 @@ function openSearchLines({ ClusterConfig: cluster, EBSOptions: disks }: Properti
   const group = 'search for logs';
   const {
     InstanceType: type,
-    InstanceCount: count = SEARCH_COUNT_DEFAULT,
+    InstanceCount: count = DEFAULT_OPENSEARCH_INSTANCES,
     DedicatedMasterEnabled: hasMasters,
     DedicatedMasterType: masterType,
     DedicatedMasterCount: masters = 0,
   } = asObject(cluster);
-  const machines = [
+  const nodeGroups = [
     { type: String(type), quantity: Number(count) },
     ...(hasMasters === true ? [{ type: String(masterType), quantity: Number(masters) }] : []),
   ];
   const quantity = Number(count) * Number(asObject(disks)['VolumeSize'] ?? 0);
   return [
-    ...machines.map((machine) => ({
+    ...nodeGroups.map((nodeGroup) => ({
       group,
-      what: machine.type,
-      quantity: machine.quantity,
-      price: OPENSEARCH_INSTANCE_PRICES[machine.type] ?? UNKNOWN_PRICE,
+      what: nodeGroup.type,
+      quantity: nodeGroup.quantity,
+      price: OPENSEARCH_INSTANCE_PRICES[nodeGroup.type] ?? UNKNOWN_PRICE,
     })),
     { group, what: 'disks', quantity, price: PRICES.searchVolume },
   ];
 }
 
-function groupOfVolume(ringNode: string, layer: string): string {
-  if (ringNode !== '' || layer === 'data') return groupOfRole('ring-node');
-  return groupOfRole(layer === 'logs' ? 'log-router' : layer);
+function costCategoryForVolume(cassandraNodeName: string, layer: string): string {
+  if (cassandraNodeName !== '' || layer === 'data') return costCategoryForRole('ring-node');
+  return costCategoryForRole(layer === 'logs' ? 'log-router' : layer);
 }
 
-function above(value: Properties[string] | undefined, included: number): number {
+function excessOver(value: Properties[string] | undefined, included: number): number {
   return Math.max(0, Number(value ?? included) - included);
 }

@@ -9,10 +9,10 @@ import {
   DescribeStackEventsCommand,
   DescribeStacksCommand,
 } from '@aws-sdk/client-cloudformation';
-import { bounded } from '../../app/cli/aws.ts';
+import { timeoutOptions } from '../../app/cli/aws.ts';
 import type { AssembledStack } from '../assembly.ts';
 import { isStackNotFound } from '../deployed-stack.ts';
-import { removeGuardDuty } from './guardduty.ts';
+import { removeGuardDutyResources } from './guardduty.ts';
 
 /** Deletions are retried, because a resource that is still in use may be released shortly afterwards. */
 const ATTEMPTS_MAX = 3;
@@ -39,7 +39,7 @@ interface Progress {
   /** Time of the first delete request. */
   askedAt: number;
   /** Time of the latest delete request. */
-  askedAgainAt: number;
+  lastRequestedAt: number;
   /** Set once the stack is found. A deleted stack can be described only by its ARN. */
   arn: string | undefined;
 }
@@ -50,12 +50,12 @@ interface Progress {
  */
 export async function deleteStacks({ stacks, log, sleep, now }: DeleteOptions): Promise<readonly string[]> {
   const clients = new Map(stacks.map(({ region }) => [region, new CloudFormationClient({ region })]));
-  const all: Progress[] = stacks.map((stack) => ({
+  const deletions: Progress[] = stacks.map((stack) => ({
     stack,
     state: 'waiting',
     attempts: 0,
     askedAt: 0,
-    askedAgainAt: 0,
+    lastRequestedAt: 0,
     arn: undefined,
   }));
   const clientOf = ({ stack }: Progress) => {
@@ -65,75 +65,77 @@ export async function deleteStacks({ stacks, log, sleep, now }: DeleteOptions): 
   };
   try {
     for (;;) {
-      const deletedBefore = countDeleted(all);
-      const startable = all.filter((progress) => progress.state === 'waiting' && hasNoDependents(progress, all));
-      await Promise.all(startable.map((progress) => start(progress, clientOf(progress), { log, now, sleep })));
-      const deleting = all.filter(({ state }) => state === 'going');
+      const deletedBefore = countDeleted(deletions);
+      const startable = deletions.filter(
+        (progress) => progress.state === 'waiting' && hasNoDependents(progress, deletions),
+      );
+      await Promise.all(startable.map((progress) => startDeletion(progress, clientOf(progress), { log, now, sleep })));
+      const deleting = deletions.filter(({ state }) => state === 'going');
       if (startable.length === 0 && deleting.length === 0) break;
-      await Promise.all(deleting.map((progress) => poll(progress, clientOf(progress), { log, now })));
+      await Promise.all(deleting.map((progress) => pollDeletion(progress, clientOf(progress), { log, now })));
       // Skip the delay after a deletion, which may have unblocked other stacks.
-      if (countDeleted(all) === deletedBefore) await sleep(POLL_MS);
+      if (countDeleted(deletions) === deletedBefore) await sleep(POLL_MS);
     }
   } finally {
     for (const client of clients.values()) client.destroy();
   }
-  for (const { stack, state } of all)
+  for (const { stack, state } of deletions)
     if (state === 'waiting') log(`${stack.name}: not deleted, another stack depends on it`);
-  return all.filter(({ state }) => state !== 'gone').map(({ stack }) => stack.name);
+  return deletions.filter(({ state }) => state !== 'gone').map(({ stack }) => stack.name);
 }
 
-function hasNoDependents({ stack: { name } }: Progress, all: readonly Progress[]): boolean {
-  return all.every(({ stack, state }) => state === 'gone' || !stack.dependencies.includes(name));
+function hasNoDependents({ stack: { name } }: Progress, deletions: readonly Progress[]): boolean {
+  return deletions.every(({ stack, state }) => state === 'gone' || !stack.dependencies.includes(name));
 }
 
-function countDeleted(all: readonly Progress[]): number {
-  return all.filter(({ state }) => state === 'gone').length;
+function countDeleted(deletions: readonly Progress[]): number {
+  return deletions.filter(({ state }) => state === 'gone').length;
 }
 
 type LogOptions = Pick<DeleteOptions, 'log' | 'now'>;
 
-async function start(
+async function startDeletion(
   progress: Progress,
   client: CloudFormationClient,
   { log, now, sleep }: LogOptions & Pick<DeleteOptions, 'sleep'>,
 ): Promise<void> {
   const { name } = progress.stack;
-  const found = await describe(client, name);
-  if (found === undefined) {
+  const deployed = await describeStack(client, name);
+  if (deployed === undefined) {
     progress.state = 'gone';
     log(`${name}: does not exist`);
     return;
   }
   if (progress.attempts === 0) progress.askedAt = now();
-  await removeGuardDuty(progress.stack, { cloudFormation: client, log, sleep });
-  progress.arn = found.arn;
-  progress.askedAgainAt = now();
+  await removeGuardDutyResources(progress.stack, { cloudFormation: client, log, sleep });
+  progress.arn = deployed.arn;
+  progress.lastRequestedAt = now();
   progress.attempts += 1;
   progress.state = 'going';
   try {
-    await client.send(new DeleteStackCommand({ StackName: found.arn }), bounded());
+    await client.send(new DeleteStackCommand({ StackName: deployed.arn }), timeoutOptions());
     log(`${name}: deleting`);
   } catch (error) {
     recordFailure(progress, log, error instanceof Error ? error.message : String(error));
   }
 }
 
-async function poll(progress: Progress, client: CloudFormationClient, { log, now }: LogOptions): Promise<void> {
+async function pollDeletion(progress: Progress, client: CloudFormationClient, { log, now }: LogOptions): Promise<void> {
   if (progress.state !== 'going') return;
   const { name } = progress.stack;
-  const found = await describe(client, progress.arn ?? name);
+  const deployed = await describeStack(client, progress.arn ?? name);
   const seconds = Math.round((now() - progress.askedAt) / 1000);
-  if (found === undefined || found.status === 'DELETE_COMPLETE') {
+  if (deployed === undefined || deployed.status === 'DELETE_COMPLETE') {
     progress.state = 'gone';
     log(`${name}: deleted after ${seconds} s`);
-  } else if (found.status === 'DELETE_FAILED') {
-    recordFailure(progress, log, await reasonOf(client, found));
-  } else if (!found.status.startsWith('DELETE_') && now() - progress.askedAgainAt > START_TIMEOUT_MS) {
+  } else if (deployed.status === 'DELETE_FAILED') {
+    recordFailure(progress, log, await findFailureReason(client, deployed));
+  } else if (!deployed.status.startsWith('DELETE_') && now() - progress.lastRequestedAt > START_TIMEOUT_MS) {
     // CloudFormation accepts the request, then cancels it if another stack imports one of the exports.
-    recordFailure(progress, log, found.reason || `it is still ${found.status}`);
+    recordFailure(progress, log, deployed.reason || `it is still ${deployed.status}`);
   } else if (now() - progress.askedAt > DELETE_TIMEOUT_MS) {
     progress.state = 'left';
-    log(`${name}: not deleted, still ${found.status} after ${seconds} s`);
+    log(`${name}: not deleted, still ${deployed.status} after ${seconds} s`);
   }
 }
 
@@ -149,9 +151,12 @@ interface StackStatus {
 }
 
 /** @returns undefined when there is no such stack. */
-async function describe(client: CloudFormationClient, name: string): Promise<StackStatus | undefined> {
+async function describeStack(client: CloudFormationClient, name: string): Promise<StackStatus | undefined> {
   try {
-    const { Stacks: [stack] = [] } = await client.send(new DescribeStacksCommand({ StackName: name }), bounded());
+    const { Stacks: [stack] = [] } = await client.send(
+      new DescribeStacksCommand({ StackName: name }),
+      timeoutOptions(),
+    );
     if (stack === undefined) return undefined;
     return {
       arn: stack.StackId ?? name,
@@ -165,15 +170,18 @@ async function describe(client: CloudFormationClient, name: string): Promise<Sta
 }
 
 /** Returns the first failure of the latest attempt. Later failures are consequences of it. */
-async function reasonOf(client: CloudFormationClient, { arn, reason }: StackStatus): Promise<string> {
-  const { StackEvents: events = [] } = await client.send(new DescribeStackEventsCommand({ StackName: arn }), bounded());
+async function findFailureReason(client: CloudFormationClient, { arn, reason }: StackStatus): Promise<string> {
+  const { StackEvents: events = [] } = await client.send(
+    new DescribeStackEventsCommand({ StackName: arn }),
+    timeoutOptions(),
+  );
   // CloudFormation lists the newest event first.
-  const begun = events.findIndex(
+  const attemptStartIndex = events.findIndex(
     ({ ResourceStatus: status, PhysicalResourceId: id }) => status === 'DELETE_IN_PROGRESS' && id === arn,
   );
-  const failed = events
-    .slice(0, begun < 0 ? undefined : begun)
+  const firstFailure = events
+    .slice(0, attemptStartIndex < 0 ? undefined : attemptStartIndex)
     .findLast(({ ResourceStatus: status, PhysicalResourceId: id }) => status === 'DELETE_FAILED' && id !== arn);
-  if (failed === undefined) return reason || 'no reason given';
-  return `${failed.LogicalResourceId}: ${failed.ResourceStatusReason}`;
+  if (firstFailure === undefined) return reason || 'no reason given';
+  return `${firstFailure.LogicalResourceId}: ${firstFailure.ResourceStatusReason}`;
 }

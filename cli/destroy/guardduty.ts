@@ -2,10 +2,10 @@
 
 import type { CloudFormationClient } from '@aws-sdk/client-cloudformation';
 import { DeleteSecurityGroupCommand, DeleteVpcEndpointsCommand, EC2Client } from '@aws-sdk/client-ec2';
-import { awsErrorText, bounded, using } from '../../app/cli/aws.ts';
+import { awsErrorText, timeoutOptions, withClient } from '../../app/cli/aws.ts';
 import { type AssembledStack, resourcesOf } from '../assembly.ts';
 import { physicalIds } from '../deployed-stack.ts';
-import { findGuardDuty } from '../guardduty.ts';
+import { findGuardDutyResources } from '../guardduty.ts';
 
 /**
  * The maximum number of polls for a deleted VPC endpoint. AWS takes a few minutes to release its network interfaces.
@@ -23,19 +23,19 @@ interface CleanupDeps {
  * Deletes GuardDuty's endpoints and security groups from the stack's VPCs. Errors are logged and not thrown, because
  * the stack deletion that follows reports any resource that blocks it.
  */
-export async function removeGuardDuty(
+export async function removeGuardDutyResources(
   stack: AssembledStack,
   { cloudFormation, log, sleep }: CleanupDeps,
 ): Promise<void> {
-  const networks = resourcesOf([stack], 'AWS::EC2::VPC');
-  if (networks.length === 0) return;
+  const vpcs = resourcesOf([stack], 'AWS::EC2::VPC');
+  if (vpcs.length === 0) return;
   try {
     const ids = await physicalIds(cloudFormation, stack.name);
-    await using(new EC2Client({ region: stack.region }), async (client) => {
-      for (const { id } of networks) {
+    await withClient(new EC2Client({ region: stack.region }), async (client) => {
+      for (const { id } of vpcs) {
         const vpcId = ids.get(id);
         if (vpcId !== undefined)
-          await removeFrom(client, vpcId, { log: (line) => log(`${stack.name}: ${line}`), sleep });
+          await removeFromVpc(client, vpcId, { log: (line) => log(`${stack.name}: ${line}`), sleep });
       }
     });
   } catch (error) {
@@ -43,22 +43,22 @@ export async function removeGuardDuty(
   }
 }
 
-async function removeFrom(
+async function removeFromVpc(
   client: EC2Client,
   vpcId: string,
   { log, sleep }: Omit<CleanupDeps, 'cloudFormation'>,
 ): Promise<void> {
-  const { endpointIds, groupIds } = await findGuardDuty(client, vpcId);
+  const { endpointIds, groupIds } = await findGuardDutyResources(client, vpcId);
   if (endpointIds.length > 0) {
-    await client.send(new DeleteVpcEndpointsCommand({ VpcEndpointIds: [...endpointIds] }), bounded());
+    await client.send(new DeleteVpcEndpointsCommand({ VpcEndpointIds: [...endpointIds] }), timeoutOptions());
     log(`deleting GuardDuty endpoint ${endpointIds.join(', ')}`);
     for (let polls = 0; polls < ENDPOINT_POLLS_MAX; polls += 1) {
-      if ((await findGuardDuty(client, vpcId)).endpointIds.length === 0) break;
+      if ((await findGuardDutyResources(client, vpcId)).endpointIds.length === 0) break;
       await sleep(POLL_MS);
     }
   }
   for (const GroupId of groupIds) {
-    await client.send(new DeleteSecurityGroupCommand({ GroupId }), bounded());
+    await client.send(new DeleteSecurityGroupCommand({ GroupId }), timeoutOptions());
     log(`deleted GuardDuty security group ${GroupId}`);
   }
 }

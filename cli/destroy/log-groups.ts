@@ -4,7 +4,7 @@
  */
 
 import { CloudWatchLogsClient, DeleteLogGroupCommand } from '@aws-sdk/client-cloudwatch-logs';
-import { awsErrorText, bounded, using } from '../../app/cli/aws.ts';
+import { awsErrorText, timeoutOptions, withClient } from '../../app/cli/aws.ts';
 import type { AssembledStack } from '../assembly.ts';
 import { existingLogGroups, logGroupNames } from '../log-groups.ts';
 
@@ -14,10 +14,10 @@ import { existingLogGroups, logGroupNames } from '../log-groups.ts';
  */
 export async function removeLogGroups(stacks: readonly AssembledStack[], log: (line: string) => void): Promise<void> {
   for (const region of new Set(stacks.map((stack) => stack.region))) {
-    await using(new CloudWatchLogsClient({ region }), async (client) => {
+    await withClient(new CloudWatchLogsClient({ region }), async (client) => {
       for (const name of logGroupNames(stacks.filter((stack) => stack.region === region))) {
         for (const logGroupName of await existingLogGroups(client, name)) {
-          await client.send(new DeleteLogGroupCommand({ logGroupName }), bounded());
+          await client.send(new DeleteLogGroupCommand({ logGroupName }), timeoutOptions());
           log(`deleted recreated log group ${logGroupName} in ${region}`);
         }
       }

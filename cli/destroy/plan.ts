@@ -15,7 +15,7 @@ import {
 import { dataLostWith } from '../guard/stateful.ts';
 
 /** Returns the reason that the environment cannot be deleted, or undefined if it can. */
-export function protectionText(stacks: readonly AssembledStack[]): string | undefined {
+export function findDeletionBlocker(stacks: readonly AssembledStack[]): string | undefined {
   const protectedStacks = stacks.filter(({ terminationProtection }) => terminationProtection);
   if (protectedStacks.length === 0) return undefined;
   return `${protectedStacks.length} of ${stacks.length} stacks have termination protection because the environment retains its data. No picl-idp command disables it.`;
@@ -23,12 +23,12 @@ export function protectionText(stacks: readonly AssembledStack[]): string | unde
 
 /** Returns one line per stateful resource type that would be deleted, with its count. */
 export function lostResources(stacks: readonly AssembledStack[]): readonly string[] {
-  const gone = resourcesOf(stacks).filter(({ resource }) => !isRetained(resource));
+  const deletedResources = resourcesOf(stacks).filter(({ resource }) => !isRetained(resource));
   return (
-    [...Map.groupBy(gone, ({ resource }) => resource.Type)]
+    [...Map.groupBy(deletedResources, ({ resource }) => resource.Type)]
       .flatMap(([type, entries]) => {
-        const lost = dataLostWith(type);
-        return lost === undefined ? [] : [`${entries.length} x ${type}: ${lost}`];
+        const lostData = dataLostWith(type);
+        return lostData === undefined ? [] : [`${entries.length} x ${type}: ${lostData}`];
       })
       // Sort by resource type, ignoring the leading count.
       .sort((left, right) => (left.replace(/^\d+ x /, '') < right.replace(/^\d+ x /, '') ? -1 : 1))

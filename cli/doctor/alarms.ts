@@ -4,10 +4,10 @@
  */
 
 import type { CloudWatchClient, Metric, MetricAlarm } from '@aws-sdk/client-cloudwatch';
-import { bounded, using } from '../../app/cli/aws.ts';
+import { timeoutOptions, withClient } from '../../app/cli/aws.ts';
 import { type AssembledStack, resourcesOf } from '../assembly.ts';
 import { type Check, checkEach, type Finding } from './finding.ts';
-import { findZoneCounts } from './zone-counts.ts';
+import { checkPerZoneCounts } from './zone-counts.ts';
 
 /**
  * Metrics that are published for as long as their resource exists. Others, such as error counts, are absent in a
@@ -35,12 +35,12 @@ const ALWAYS_PUBLISHED: readonly string[] = [
 export const alarmsCheck: Check = {
   name: 'alarms',
   async run({ environment, stacks }) {
-    const alarmed = stacks.filter((stack) => resourcesOf([stack], 'AWS::CloudWatch::Alarm').length > 0);
+    const stacksWithAlarms = stacks.filter((stack) => resourcesOf([stack], 'AWS::CloudWatch::Alarm').length > 0);
     const { CloudWatchClient } = (await import('@aws-sdk/client-cloudwatch')).default;
-    return checkEach(alarmed, {
-      subject: subjectOf,
+    return checkEach(stacksWithAlarms, {
+      subject: findingSubject,
       find: ({ region }) =>
-        using(new CloudWatchClient({ region }), (client) =>
+        withClient(new CloudWatchClient({ region }), (client) =>
           checkAlarms(client, { region, prefix: `${environment.name} ${region} / ` }),
         ),
     });
@@ -51,24 +51,24 @@ async function checkAlarms(
   client: CloudWatchClient,
   { region, prefix }: { readonly region: string; readonly prefix: string },
 ): Promise<readonly Finding[]> {
-  const subject = subjectOf({ region });
+  const subject = findingSubject({ region });
   const metrics = (await readAlarms(client, prefix)).flatMap(metricsOf);
   if (metrics.length === 0) return [{ subject, verdict: 'ok', detail: 'not deployed yet' }];
-  const watched = metrics.filter(({ MetricName: name = '' }) => ALWAYS_PUBLISHED.includes(name));
+  const expectedMetrics = metrics.filter(({ MetricName: name = '' }) => ALWAYS_PUBLISHED.includes(name));
   const missing: Metric[] = [];
   // Sequential, to avoid API throttling.
-  for (const metric of watched) if (!(await isPublished(client, metric))) missing.push(metric);
-  const sent: Finding =
+  for (const metric of expectedMetrics) if (!(await isPublished(client, metric))) missing.push(metric);
+  const publishedFinding: Finding =
     missing.length === 0
-      ? { subject, verdict: 'ok', detail: `${watched.length} metrics are published` }
+      ? { subject, verdict: 'ok', detail: `${expectedMetrics.length} metrics are published` }
       : { subject, verdict: 'cannot-tell', detail: `no data yet for ${countByName(missing)}` };
-  return [sent, ...(await findZoneCounts(client, { region, metrics: watched }))];
+  return [publishedFinding, ...(await checkPerZoneCounts(client, { region, metrics: expectedMetrics }))];
 }
 
 async function readAlarms(client: CloudWatchClient, prefix: string): Promise<readonly MetricAlarm[]> {
   const { paginateDescribeAlarms } = (await import('@aws-sdk/client-cloudwatch')).default;
   const alarms: MetricAlarm[] = [];
-  for await (const page of paginateDescribeAlarms({ client }, { AlarmNamePrefix: prefix }, bounded())) {
+  for await (const page of paginateDescribeAlarms({ client }, { AlarmNamePrefix: prefix }, timeoutOptions())) {
     alarms.push(...(page.MetricAlarms ?? []));
   }
   return alarms;
@@ -89,16 +89,16 @@ async function isPublished(
     MetricName,
     Dimensions: Dimensions.map(({ Name, Value }) => ({ Name, Value })),
   });
-  const { Metrics: found = [] } = await client.send(list, bounded());
+  const { Metrics: matches = [] } = await client.send(list, timeoutOptions());
   // ListMetrics also returns metrics with additional dimensions, which the alarm does not match.
-  return found.some(({ Dimensions: dimensions = [] }) => dimensions.length === Dimensions.length);
+  return matches.some(({ Dimensions: dimensions = [] }) => dimensions.length === Dimensions.length);
 }
 
 function countByName(metrics: readonly Metric[]): string {
-  const names = Map.groupBy(metrics, ({ Namespace, MetricName }) => `${Namespace} ${MetricName}`);
-  return [...names].map(([name, of]) => `${name} (${of.length} x)`).join(', ');
+  const metricsByName = Map.groupBy(metrics, ({ Namespace, MetricName }) => `${Namespace} ${MetricName}`);
+  return [...metricsByName].map(([name, sameName]) => `${name} (${sameName.length} x)`).join(', ');
 }
 
-function subjectOf({ region }: Pick<AssembledStack, 'region'>): string {
+function findingSubject({ region }: Pick<AssembledStack, 'region'>): string {
   return `alarms ${region}`;
 }

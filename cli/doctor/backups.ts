@@ -3,7 +3,7 @@
  */
 
 import type { BackupClient } from '@aws-sdk/client-backup';
-import { bounded, using } from '../../app/cli/aws.ts';
+import { timeoutOptions, withClient } from '../../app/cli/aws.ts';
 import { asArray, asObject, resourcesOf, type StackResource } from '../assembly.ts';
 import { type Check, checkEach, type Finding } from './finding.ts';
 
@@ -12,56 +12,57 @@ export const backupsCheck: Check = {
   async run({ stacks }) {
     const { BackupClient } = (await import('@aws-sdk/client-backup')).default;
     return checkEach(resourcesOf(stacks, 'AWS::Backup::BackupPlan'), {
-      subject: subjectOf,
-      find: (plan) => using(new BackupClient({ region: plan.stack.region }), (client) => checkBackups(client, plan)),
+      subject: findingSubject,
+      find: (plan) =>
+        withClient(new BackupClient({ region: plan.stack.region }), (client) => checkBackups(client, plan)),
     });
   },
 };
 
 async function checkBackups(client: BackupClient, plan: StackResource): Promise<Finding> {
-  const subject = subjectOf(plan);
+  const subject = findingSubject(plan);
   const { region } = plan.stack;
   const { DescribeRegionSettingsCommand } = (await import('@aws-sdk/client-backup')).default;
-  const settings = await client.send(new DescribeRegionSettingsCommand({}), bounded());
+  const settings = await client.send(new DescribeRegionSettingsCommand({}), timeoutOptions());
   if (settings.ResourceTypeOptInPreference?.['EBS'] !== true) {
     const remedy = `aws backup update-region-settings --region ${region} --resource-type-opt-in-preference EBS=true`;
     return { subject, verdict: 'fault', detail: 'AWS Backup is not enabled for EBS in this account', remedy };
   }
-  const missing = await missingVaults(plan);
-  if (missing.length === 0) return { subject, verdict: 'ok', detail: 'AWS Backup is enabled for EBS' };
-  const remedy = `npx cdk deploy ${missing.map((other) => `${plan.stack.environment}-${other}-data`).join(' ')}`;
-  const detail = `tonight's copies would fail: there is no vault yet in ${missing.join(', ')}`;
+  const regionsWithoutVault = await findRegionsWithoutVault(plan);
+  if (regionsWithoutVault.length === 0) return { subject, verdict: 'ok', detail: 'AWS Backup is enabled for EBS' };
+  const remedy = `npx cdk deploy ${regionsWithoutVault.map((destinationRegion) => `${plan.stack.environment}-${destinationRegion}-data`).join(' ')}`;
+  const detail = `tonight's copies would fail: there is no vault yet in ${regionsWithoutVault.join(', ')}`;
   return { subject, verdict: 'fault', detail, remedy };
 }
 
 /** Returns the regions that lack a destination vault, or none if the backup plan is not deployed yet. */
-async function missingVaults({ stack, resource }: StackResource): Promise<readonly string[]> {
+async function findRegionsWithoutVault({ stack, resource }: StackResource): Promise<readonly string[]> {
   const rules = asArray(asObject(resource.Properties?.['BackupPlan'])['BackupPlanRule']).map(asObject);
-  const targets = rules
+  const destinationArns = rules
     .flatMap((rule) => asArray(rule['CopyActions']))
     .map((copy) => String(asObject(copy)['DestinationBackupVaultArn']));
-  const names = resourcesOf([stack], 'AWS::Backup::BackupVault').map((vault) =>
+  const sourceVaultNames = resourcesOf([stack], 'AWS::Backup::BackupVault').map((vault) =>
     String(vault.resource.Properties?.['BackupVaultName']),
   );
-  const exists = await Promise.all(names.map((name) => hasVault(stack.region, name)));
-  if (!exists.includes(true)) return [];
-  const missing: string[] = [];
-  for (const target of new Set(targets)) {
-    const [, , , region = '', , , name = ''] = target.split(':');
-    if (!(await hasVault(region, name))) missing.push(region);
+  const sourceVaultExists = await Promise.all(sourceVaultNames.map((name) => hasVault(stack.region, name)));
+  if (!sourceVaultExists.includes(true)) return [];
+  const regionsWithoutVault: string[] = [];
+  for (const destinationArn of new Set(destinationArns)) {
+    const [, , , region = '', , , name = ''] = destinationArn.split(':');
+    if (!(await hasVault(region, name))) regionsWithoutVault.push(region);
   }
-  return missing;
+  return regionsWithoutVault;
 }
 
 async function hasVault(region: string, name: string): Promise<boolean> {
   const { BackupClient, ListBackupVaultsCommand } = (await import('@aws-sdk/client-backup')).default;
-  return using(new BackupClient({ region }), async (client) => {
+  return withClient(new BackupClient({ region }), async (client) => {
     // Describing a missing vault fails with "access denied", so list the vaults instead.
-    const { BackupVaultList: vaults = [] } = await client.send(new ListBackupVaultsCommand({}), bounded());
-    return vaults.some(({ BackupVaultName: known }) => known === name);
+    const { BackupVaultList: vaults = [] } = await client.send(new ListBackupVaultsCommand({}), timeoutOptions());
+    return vaults.some(({ BackupVaultName: vaultName }) => vaultName === name);
   });
 }
 
-function subjectOf({ stack }: StackResource): string {
+function findingSubject({ stack }: StackResource): string {
   return `backups ${stack.region}`;
 }

@@ -2,7 +2,7 @@
  * `picl-idp doctor` check that each region has a recent enough CDK bootstrap stack with a restricted execution policy.
  */
 
-import { bounded, using } from '../../app/cli/aws.ts';
+import { timeoutOptions, withClient } from '../../app/cli/aws.ts';
 import type { AssembledStack } from '../assembly.ts';
 import { isStackNotFound } from '../deployed-stack.ts';
 import { type Check, checkEach, type Finding, regionsOf } from './finding.ts';
@@ -14,8 +14,8 @@ const DEFAULT_TOOLKIT_STACK = 'CDKToolkit';
 export const bootstrapCheck: Check = {
   name: 'bootstrap',
   async run({ stacks }) {
-    const regions = regionsOf(stacks).map((region) => stacks.filter((stack) => stack.region === region));
-    return checkEach(regions, { subject: ([stack]) => `bootstrap ${stack?.region}`, find: checkBootstrap });
+    const stacksPerRegion = regionsOf(stacks).map((region) => stacks.filter((stack) => stack.region === region));
+    return checkEach(stacksPerRegion, { subject: ([stack]) => `bootstrap ${stack?.region}`, find: checkBootstrap });
   },
 };
 
@@ -48,12 +48,12 @@ async function checkBootstrap(stacks: readonly AssembledStack[]): Promise<readon
   }
   const policies = await readPolicies(executionRoleArn.slice(executionRoleArn.lastIndexOf('/') + 1));
   if (policies.length === 0 || policies.includes(ADMIN_POLICY)) {
-    const has = policies.length === 0 ? 'no policy' : ADMIN_POLICY;
+    const actualPolicy = policies.length === 0 ? 'no policy' : ADMIN_POLICY;
     return [
       {
         subject,
         verdict: 'fault',
-        detail: `the CloudFormation execution role has ${has}, expected a custom policy`,
+        detail: `the CloudFormation execution role has ${actualPolicy}, expected a custom policy`,
         remedy,
       },
     ];
@@ -69,10 +69,10 @@ async function checkBootstrap(stacks: readonly AssembledStack[]): Promise<readon
  */
 async function isInDefaultStack(region: string, versionParameter: string): Promise<boolean> {
   const { CloudFormationClient, DescribeStacksCommand } = (await import('@aws-sdk/client-cloudformation')).default;
-  return using(new CloudFormationClient({ region }), async (client) => {
+  return withClient(new CloudFormationClient({ region }), async (client) => {
     try {
       const describe = new DescribeStacksCommand({ StackName: DEFAULT_TOOLKIT_STACK });
-      const { Stacks: [stack] = [] } = await client.send(describe, bounded());
+      const { Stacks: [stack] = [] } = await client.send(describe, timeoutOptions());
       const qualifier = stack?.Parameters?.find(({ ParameterKey: key }) => key === 'Qualifier')?.ParameterValue;
       return versionParameter === `/cdk-bootstrap/${qualifier}/version`;
     } catch (error) {
@@ -84,10 +84,13 @@ async function isInDefaultStack(region: string, versionParameter: string): Promi
 
 async function readVersion(region: string, parameter: string): Promise<number | undefined> {
   const { GetParameterCommand, ParameterNotFound, SSMClient } = (await import('@aws-sdk/client-ssm')).default;
-  return using(new SSMClient({ region }), async (client) => {
+  return withClient(new SSMClient({ region }), async (client) => {
     try {
-      const { Parameter: found } = await client.send(new GetParameterCommand({ Name: parameter }), bounded());
-      return Number(found?.Value);
+      const { Parameter: versionParameter } = await client.send(
+        new GetParameterCommand({ Name: parameter }),
+        timeoutOptions(),
+      );
+      return Number(versionParameter?.Value);
     } catch (error) {
       if (error instanceof ParameterNotFound) return undefined;
       throw error;
@@ -98,9 +101,9 @@ async function readVersion(region: string, parameter: string): Promise<number | 
 async function readPolicies(roleName: string): Promise<readonly string[]> {
   const { IAMClient, ListAttachedRolePoliciesCommand } = (await import('@aws-sdk/client-iam')).default;
   // IAM is a global service.
-  return using(new IAMClient({ region: 'us-east-1' }), async (client) => {
+  return withClient(new IAMClient({ region: 'us-east-1' }), async (client) => {
     const list = new ListAttachedRolePoliciesCommand({ RoleName: roleName });
-    const { AttachedPolicies: attached = [] } = await client.send(list, bounded());
+    const { AttachedPolicies: attached = [] } = await client.send(list, timeoutOptions());
     return attached.map(({ PolicyName: name }) => name ?? '');
   });
 }

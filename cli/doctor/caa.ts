@@ -19,26 +19,27 @@ const ACM: Issuer = { name: 'ACM', domains: ['amazon.com', 'amazontrust.com', 'a
 /** Caddy's default CA. */
 const LETS_ENCRYPT: Issuer = { name: "Let's Encrypt", domains: ['letsencrypt.org'] };
 
-const NO_RECORDS: readonly string[] = ['ENOTFOUND', 'ENODATA'];
+const NO_RECORD_CODES: readonly string[] = ['ENOTFOUND', 'ENODATA'];
 const CRITICAL_FLAG = 128;
 const KNOWN_TAGS: readonly string[] = ['issue', 'issuewild', 'issuemail', 'iodef', 'contactemail', 'contactphone'];
 
 /**
  * @returns one finding for each CAA record set that has a problem, or a single `ok` finding if there are no problems.
  */
-export async function findCaa(
+export async function checkCaaRecords(
   { environment, stacks }: Pick<CheckContext, 'environment' | 'stacks'>,
   resolveCaa: ResolveCaa,
 ): Promise<readonly Finding[]> {
   const isBox = 'oneMachine' in environment.shape;
   const issuer = isBox ? LETS_ENCRYPT : ACM;
-  const ofAcm = resourcesOf(stacks, 'AWS::CertificateManager::Certificate').flatMap(({ resource: { Properties } }) =>
-    [Properties?.['DomainName'], ...asArray(Properties?.['SubjectAlternativeNames'])].map(String),
+  const acmDomainNames = resourcesOf(stacks, 'AWS::CertificateManager::Certificate').flatMap(
+    ({ resource: { Properties } }) =>
+      [Properties?.['DomainName'], ...asArray(Properties?.['SubjectAlternativeNames'])].map(String),
   );
-  const names = isBox ? [environment.accountsName, environment.tokensName] : [...new Set(ofAcm)].sort();
+  const names = isBox ? [environment.accountsName, environment.tokensName] : [...new Set(acmDomainNames)].sort();
   const problems = await checkEach(names, {
     subject: (name) => `CAA ${name}`,
-    find: async (name) => problemsOf(await relevantRecords(name, resolveCaa), issuer),
+    find: async (name) => findProblems(await relevantRecords(name, resolveCaa), issuer),
   });
   // Several DNS names can inherit the same CAA records, so report each problem only once.
   if (problems.length > 0) return [...new Map(problems.map((problem) => [problem.subject, problem])).values()];
@@ -66,10 +67,10 @@ async function relevantRecords(name: string, resolveCaa: ResolveCaa): Promise<Re
   const labels = name.split('.');
   for (const owner of labels.map((_, index) => labels.slice(index).join('.'))) {
     const records = await resolveCaa(owner).catch((error: unknown) => {
-      if (NO_RECORDS.includes(String((error as NodeJS.ErrnoException).code))) return [];
+      if (NO_RECORD_CODES.includes(String((error as NodeJS.ErrnoException).code))) return [];
       throw error;
     });
-    if (records.length > 0) return { owner, properties: records.flatMap(propertiesOf) };
+    if (records.length > 0) return { owner, properties: records.flatMap(parseProperties) };
   }
   return { owner: name, properties: [] };
 }
@@ -78,7 +79,7 @@ async function relevantRecords(name: string, resolveCaa: ResolveCaa): Promise<Re
  * Parses a record from Node's resolver, which has the form `{ critical: flags, [tag]: value }`. Newer Node versions add
  * `type: 'CAA'`.
  */
-function propertiesOf({ critical: flags, ...fields }: CaaRecord): readonly CaaProperty[] {
+function parseProperties({ critical: flags, ...fields }: CaaRecord): readonly CaaProperty[] {
   return Object.entries(fields)
     .filter(([tag, value]) => !(tag === 'type' && value === 'CAA'))
     .map(([tag, value]) => ({ tag: tag.toLowerCase(), value: String(value), isCritical: flags >= CRITICAL_FLAG }));
@@ -88,25 +89,27 @@ function propertiesOf({ critical: flags, ...fields }: CaaRecord): readonly CaaPr
  * Reports CAA properties that block the issuer. `issuewild` is ignored, because the environment has no wildcard
  * certificates.
  */
-function problemsOf({ owner, properties }: RecordSet, issuer: Issuer): readonly Finding[] {
+function findProblems({ owner, properties }: RecordSet, issuer: Issuer): readonly Finding[] {
   const subject = `CAA ${owner}`;
-  const unknown = properties.find(({ tag, isCritical }) => isCritical && !KNOWN_TAGS.includes(tag));
-  if (unknown !== undefined) {
-    const detail = `has the critical property "${unknown.tag}", and a CA that does not know it must not issue certificates`;
+  const unknownCritical = properties.find(({ tag, isCritical }) => isCritical && !KNOWN_TAGS.includes(tag));
+  if (unknownCritical !== undefined) {
+    const detail = `has the critical property "${unknownCritical.tag}", and a CA that does not know it must not issue certificates`;
     return [{ subject, verdict: 'fault', detail, remedy: `remove that record from ${owner}, or set its flags to 0` }];
   }
-  const values = properties.filter(({ tag }) => tag === 'issue').map(({ value }) => value);
-  const ours = values
+  const issueValues = properties.filter(({ tag }) => tag === 'issue').map(({ value }) => value);
+  const issuerEntries = issueValues
     .map((value) => value.split(';').map((part) => part.trim().toLowerCase()))
     .filter(([domain = '']) => issuer.domains.includes(domain));
-  const isUnrestricted = ours.some((parts) => !parts.some((part) => /^(accounturi|validationmethods)\s*=/.test(part)));
-  if (values.length === 0 || isUnrestricted) return [];
-  const got = values.map((value) => `"${value}"`).join(', ');
-  if (ours.length > 0) {
-    const detail = `allows ${issuer.name} only for some accounts or validation methods: ${got}`;
+  const isUnrestricted = issuerEntries.some(
+    (parts) => !parts.some((part) => /^(accounturi|validationmethods)\s*=/.test(part)),
+  );
+  if (issueValues.length === 0 || isUnrestricted) return [];
+  const quotedValues = issueValues.map((value) => `"${value}"`).join(', ');
+  if (issuerEntries.length > 0) {
+    const detail = `allows ${issuer.name} only for some accounts or validation methods: ${quotedValues}`;
     return [{ subject, verdict: 'cannot-tell', detail }];
   }
-  const detail = `allows only ${got}, so ${issuer.name} cannot issue our certificates`;
+  const detail = `allows only ${quotedValues}, so ${issuer.name} cannot issue our certificates`;
   return [
     { subject, verdict: 'fault', detail, remedy: `add the CAA record 0 issue "${issuer.domains[0]}" to ${owner}` },
   ];

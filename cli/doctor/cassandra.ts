@@ -12,30 +12,35 @@ import {
 import { LoginRefused, RingAtFault } from '../../app/cassandra/admin/connect-error.ts';
 import { type CqlSession, openCqlSession } from '../../app/cassandra/admin/cql-session.ts';
 import { findLocationErrors } from '../../app/cassandra/admin/locations.ts';
-import { newestOf, type RingLogin, type RingLogins, type ServiceRole } from '../../app/cassandra/admin/logins.ts';
+import {
+  type CassandraLogin,
+  type CassandraLogins,
+  type ServiceRole,
+  withoutPreviousCredentials,
+} from '../../app/cassandra/admin/logins.ts';
 import {
   describeReplication,
-  isReplicated,
+  matchesReplication,
+  readReplicatingRegions,
   readReplication,
-  regionsWithRows,
   replicationText,
 } from '../../app/cassandra/admin/replication.ts';
 import { DEFAULT_SUPERUSER } from '../../app/cassandra/admin/sessions.ts';
 import {
   diffPermissions,
-  otherRoles,
-  roleStateOf,
+  findUnplannedRoles,
+  readRoleState,
   SERVICE_ROLES,
   unplannedRoleFix,
 } from '../../app/cassandra/admin/steps/roles.ts';
 import { SYSTEM_KEYSPACES } from '../../app/cassandra/admin/steps/system-keyspaces.ts';
-import { keepsReplicas, REPLICATION_MISMATCH_FIX } from '../../app/cassandra/admin/steps/verify-topology.ts';
+import { isReplicationFixed, REPLICATION_MISMATCH_FIX } from '../../app/cassandra/admin/steps/verify-topology.ts';
 import { explain } from '../../app/cli/explain.ts';
 import { activeFence } from '../../app/storage/cassandra/fences.ts';
 import { schemaDisagreement } from '../../app/storage/cassandra/schema-agreement.ts';
 import { checkSchema, SchemaRefused } from '../../app/storage/cassandra/schema-version.ts';
 import { rollCommand } from '../cassandra/cluster/one-schema.ts';
-import { type ClusterTarget, initCommand, loginsOf } from '../cassandra/cluster/target.ts';
+import { type ClusterTarget, initCommand, readAllLogins } from '../cassandra/cluster/target.ts';
 import { type Check, checkEach, type Finding } from './finding.ts';
 import { checkNodeHeartbeats } from './ring-nodes.ts';
 import { checkRepairs } from './ring-repairs.ts';
@@ -43,8 +48,8 @@ import { checkRepairs } from './ring-repairs.ts';
 export const cassandraCheck: Check = {
   name: 'ring',
   async run({ environment, contact }) {
-    const { ringTargetOf } = await import('../cassandra/cluster/environment-target.ts');
-    const target = ringTargetOf(environment, { contact });
+    const { createClusterTarget } = await import('../cassandra/cluster/environment-target.ts');
+    const target = createClusterTarget(environment, { contact });
     return target === undefined ? [] : checkCassandra(target);
   },
 };
@@ -84,72 +89,72 @@ function loginFailure(error: unknown, { subject, remedy }: { subject: string; re
 
 async function runChecks(target: ClusterTarget, session: CqlSession): Promise<readonly Finding[]> {
   const { plan, login } = target;
-  const system = systemReplication(plan);
+  const systemKeyspaceReplication = systemReplication(plan);
   const keyspaces: readonly (readonly [string, Replication])[] = [
-    ...SYSTEM_KEYSPACES.map((name) => [name, system] as const),
+    ...SYSTEM_KEYSPACES.map((name) => [name, systemKeyspaceReplication] as const),
     ...KEYSPACES.map((name) => [name, replicationOf(plan, name)] as const),
   ];
   const checks: readonly { readonly subject: string; readonly find: () => Promise<Finding | readonly Finding[]> }[] = [
     { subject: 'ring nodes', find: () => checkNodeHeartbeats(session, target) },
     { subject: 'ring repairs', find: () => checkRepairs(target) },
     { subject: 'ring places', find: () => checkNodeLocations(session, plan) },
-    ...keyspaces.map(([name, wanted]) => ({
+    ...keyspaces.map(([name, expected]) => ({
       subject: `keyspace ${name}`,
-      find: () => checkKeyspace(session, { name, wanted, target }),
+      find: () => checkKeyspace(session, { name, wanted: expected, target }),
     })),
     { subject: 'ring role operator', find: () => checkOperatorRole(target) },
     ...SERVICE_ROLES.map((role) => ({
       subject: `ring role ${role}`,
       find: async () => checkRole(session, { role, target, login: await login(role) }),
     })),
-    { subject: `ring role ${DEFAULT_SUPERUSER}`, find: () => findDefaultSuperuser(session, target) },
-    { subject: 'other ring roles', find: async () => findOtherRoles(session, await loginsOf(target)) },
+    { subject: `ring role ${DEFAULT_SUPERUSER}`, find: () => checkDefaultSuperuser(session, target) },
+    { subject: 'other ring roles', find: async () => checkUnexpectedRoles(session, await readAllLogins(target)) },
     { subject: 'ring schema', find: () => checkSchemaState(session, target) },
-    { subject: 'fences', find: () => findFences(session) },
+    { subject: 'fences', find: () => checkFences(session) },
   ];
   return checkEach(checks, { subject: ({ subject }) => subject, find: ({ find }) => find() });
 }
 
 async function checkNodeLocations(session: CqlSession, plan: ClusterTarget['plan']): Promise<readonly Finding[]> {
   const subject = 'ring places';
-  const faults = await findLocationErrors(session, plan);
-  if (faults.length === 0) return [{ subject, verdict: 'ok', detail: 'data centers and racks match the plan' }];
-  return faults.map(({ what, remedy }) => ({ subject, verdict: 'fault', detail: what, remedy }));
+  const errors = await findLocationErrors(session, plan);
+  if (errors.length === 0) return [{ subject, verdict: 'ok', detail: 'data centers and racks match the plan' }];
+  return errors.map(({ what, remedy }) => ({ subject, verdict: 'fault', detail: what, remedy }));
 }
 
 async function checkKeyspace(
   session: CqlSession,
-  { name, wanted, target }: { name: string; wanted: Replication; target: ClusterTarget },
+  { name, wanted: expected, target }: { name: string; wanted: Replication; target: ClusterTarget },
 ): Promise<Finding> {
   const subject = `keyspace ${name}`;
-  const found = await readReplication(session, name);
-  const text = replicationText(wanted);
-  if (isReplicated(found, wanted)) return { subject, verdict: 'ok', detail: `replicas ${text}` };
-  const remedy = keepsReplicas(name, found) ? REPLICATION_MISMATCH_FIX : initCommand(target);
-  return { subject, verdict: 'fault', detail: `${describeReplication(found)}, expected ${text}`, remedy };
+  const actual = await readReplication(session, name);
+  const expectedText = replicationText(expected);
+  if (matchesReplication(actual, expected)) return { subject, verdict: 'ok', detail: `replicas ${expectedText}` };
+  const remedy = isReplicationFixed(name, actual) ? REPLICATION_MISMATCH_FIX : initCommand(target);
+  return { subject, verdict: 'fault', detail: `${describeReplication(actual)}, expected ${expectedText}`, remedy };
 }
 
 async function checkRole(
   session: CqlSession,
-  { role, target, login }: { role: ServiceRole; target: ClusterTarget; login: RingLogin },
+  { role, target, login }: { role: ServiceRole; target: ClusterTarget; login: CassandraLogin },
 ): Promise<Finding> {
   const subject = `ring role ${role}`;
-  const fault = (detail: string): Finding => ({ subject, verdict: 'fault', detail, remedy: initCommand(target) });
-  const roleState = await roleStateOf(session, login.username);
-  if (roleState === undefined) return fault('does not exist or cannot log in');
-  if (roleState.isSuperuser) return fault('is a superuser');
+  const failure = (detail: string): Finding => ({ subject, verdict: 'fault', detail, remedy: initCommand(target) });
+  const roleState = await readRoleState(session, login.username);
+  if (roleState === undefined) return failure('does not exist or cannot log in');
+  if (roleState.isSuperuser) return failure('is a superuser');
   try {
-    await (await openCqlSession(target.contact, newestOf(login))).close();
+    await (await openCqlSession(target.contact, withoutPreviousCredentials(login))).close();
   } catch (error) {
-    const refused = loginFailure(error, { subject, remedy: initCommand(target) });
-    if (refused === undefined) throw error;
-    return refused;
+    const loginFinding = loginFailure(error, { subject, remedy: initCommand(target) });
+    if (loginFinding === undefined) throw error;
+    return loginFinding;
   }
   const { missing, excess } = await diffPermissions(session, { role, name: login.username });
   const formatPermissions = (permissions: typeof missing) =>
     permissions.map(({ permission, resource }) => `${permission} on ${resource}`).join(', ');
-  if (missing.length > 0) return fault(`lacks ${formatPermissions(missing)}`);
-  if (excess.length > 0) return fault(`has excess permissions: ${formatPermissions(excess)}`);
+  if (missing.length > 0) return failure(`lacks ${formatPermissions(missing)}`);
+  if (excess.length > 0) return failure(`has excess permissions: ${formatPermissions(excess)}`);
   return { subject, verdict: 'ok', detail: 'can log in and has exactly the required permissions' };
 }
 
@@ -159,29 +164,29 @@ async function checkOperatorRole(target: ClusterTarget): Promise<Finding> {
   const login = await target.login('operator');
   if (login.before !== undefined) {
     try {
-      await (await openCqlSession(target.contact, newestOf(login))).close();
+      await (await openCqlSession(target.contact, withoutPreviousCredentials(login))).close();
     } catch (error) {
-      const refused = loginFailure(error, { subject, remedy: initCommand(target) });
-      if (refused === undefined) throw error;
-      return refused;
+      const loginFinding = loginFailure(error, { subject, remedy: initCommand(target) });
+      if (loginFinding === undefined) throw error;
+      return loginFinding;
     }
   }
   return { subject, verdict: 'ok', detail: 'can log in with the newest password in its secret' };
 }
 
-async function findDefaultSuperuser(session: CqlSession, target: ClusterTarget): Promise<Finding> {
+async function checkDefaultSuperuser(session: CqlSession, target: ClusterTarget): Promise<Finding> {
   const subject = `ring role ${DEFAULT_SUPERUSER}`;
-  if ((await roleStateOf(session, DEFAULT_SUPERUSER)) === undefined)
+  if ((await readRoleState(session, DEFAULT_SUPERUSER)) === undefined)
     return { subject, verdict: 'ok', detail: 'has been removed' };
   const remedy = initCommand(target);
   return { subject, verdict: 'fault', detail: 'still exists, and its default password is public', remedy };
 }
 
-async function findOtherRoles(session: CqlSession, logins: RingLogins): Promise<readonly Finding[]> {
+async function checkUnexpectedRoles(session: CqlSession, logins: CassandraLogins): Promise<readonly Finding[]> {
   const subject = 'other ring roles';
-  const others = await otherRoles(session, logins);
-  if (others.length === 0) return [{ subject, verdict: 'ok', detail: 'there are none' }];
-  return others.map((role) => ({
+  const unexpectedRoles = await findUnplannedRoles(session, logins);
+  if (unexpectedRoles.length === 0) return [{ subject, verdict: 'ok', detail: 'there are none' }];
+  return unexpectedRoles.map((role) => ({
     subject,
     verdict: 'fault',
     detail: `unexpected role ${role}`,
@@ -189,23 +194,26 @@ async function findOtherRoles(session: CqlSession, logins: RingLogins): Promise<
   }));
 }
 
-async function checkSchemaState(session: CqlSession, { plan, named }: ClusterTarget): Promise<readonly Finding[]> {
+async function checkSchemaState(
+  session: CqlSession,
+  { plan, named: targetArgs }: ClusterTarget,
+): Promise<readonly Finding[]> {
   const subject = 'ring schema';
   const addresses = plan.nodes.map(({ address }) => address);
   const disagreement = await schemaDisagreement(session, addresses);
-  const remedy = `running nodes agree within seconds: start any that are down, then restart any that still disagree: ${rollCommand({ named })}`;
-  const agreement: readonly Finding[] =
+  const remedy = `running nodes agree within seconds: start any that are down, then restart any that still disagree: ${rollCommand({ named: targetArgs })}`;
+  const disagreementFindings: readonly Finding[] =
     disagreement === undefined
       ? []
       : [{ subject, verdict: 'fault', detail: `schema disagreement: ${disagreement}`, remedy }];
   try {
     await checkSchema(session);
-    return [...agreement, { subject, verdict: 'ok', detail: 'compatible with this release' }];
+    return [...disagreementFindings, { subject, verdict: 'ok', detail: 'compatible with this release' }];
   } catch (error) {
     if (!(error instanceof SchemaRefused)) throw error;
     // The storage layer suggests the command without its target, so append the target.
-    const toRun = error.remedy.replace(/^run (picl-idp cluster \w+)$/, `npx $1 ${named}`);
-    return [...agreement, { subject, verdict: 'fault', detail: error.what, remedy: toRun }];
+    const fixCommand = error.remedy.replace(/^run (picl-idp cluster \w+)$/, `npx $1 ${targetArgs}`);
+    return [...disagreementFindings, { subject, verdict: 'fault', detail: error.what, remedy: fixCommand }];
   }
 }
 
@@ -213,9 +221,9 @@ async function checkSchemaState(session: CqlSession, { plan, named }: ClusterTar
  * Reports whether a region is fenced (declared lost by an operator). A fence is deliberate, so the check always passes.
  * The finding helps to explain rejected requests and 503 responses.
  */
-async function findFences(session: CqlSession): Promise<Finding> {
+async function checkFences(session: CqlSession): Promise<Finding> {
   const rows = await session.read("SELECT region, fenced, at FROM picl.fences WHERE scope = 'all'");
-  const fence = activeFence(rows, await regionsWithRows(session));
+  const fence = activeFence(rows, await readReplicatingRegions(session));
   const detail = fence === undefined ? 'no region is fenced' : `${fence.region} is fenced by an operator`;
   return { subject: 'fences', verdict: 'ok', detail };
 }

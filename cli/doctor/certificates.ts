@@ -26,7 +26,7 @@ export const certificatesCheck: Check = {
     const store = await openSecretStore();
     try {
       return await checkEach(secrets, {
-        subject: subjectOf,
+        subject: findingSubject,
         find: (secret) => checkCertificate(secret, { store, environment: environment.name, now: Date.now() }),
       });
     } finally {
@@ -39,7 +39,7 @@ async function checkCertificate(
   secret: DeclaredSecret,
   { store, environment, now }: { readonly store: SecretStore; readonly environment: string; readonly now: number },
 ): Promise<Finding> {
-  const subject = subjectOf(secret);
+  const subject = findingSubject(secret);
   const state = await store.stateOf(secret);
   // The secret is not expected to exist before the first deploy.
   if (state === undefined) {
@@ -49,11 +49,11 @@ async function checkCertificate(
     return { subject, verdict: 'fault', detail: 'is missing', remedy: `npx picl-idp keys init ${environment}` };
   }
   if (isCaSecret(secret)) return checkCa(secret, { store, environment, now });
-  const { until } = await readCertificateValidity(secret, store);
-  const daysLeft = daysUntil(until, now);
-  if (daysLeft >= DAYS_LEFT_MIN) return { subject, verdict: 'ok', detail: `valid until ${formatDate(until)}` };
+  const { until: expiresAt } = await readCertificateValidity(secret, store);
+  const daysLeft = daysUntil(expiresAt, now);
+  if (daysLeft >= DAYS_LEFT_MIN) return { subject, verdict: 'ok', detail: `valid until ${formatDate(expiresAt)}` };
   const detail =
-    daysLeft < 0 ? `expired on ${formatDate(until)}` : `expires on ${formatDate(until)}, in ${daysLeft} days`;
+    daysLeft < 0 ? `expired on ${formatDate(expiresAt)}` : `expires on ${formatDate(expiresAt)}, in ${daysLeft} days`;
   return { subject, verdict: 'fault', detail, remedy: `npx picl-idp keys renew ${environment}` };
 }
 
@@ -61,12 +61,12 @@ async function checkCa(
   secret: DeclaredSecret,
   { store, environment, now }: { readonly store: SecretStore; readonly environment: string; readonly now: number },
 ): Promise<Finding> {
-  const until = caExpiresAt(await store.read(secret, caSecretSchema));
-  const found = { subject: subjectOf(secret), detail: `valid until ${formatDate(until)}` };
-  if (daysUntil(until, now) >= CA_DAYS_LEFT_MIN) return { ...found, verdict: 'ok' };
-  return { ...found, verdict: 'fault', remedy: `npx picl-idp keys authorities prepare ${environment}` };
+  const expiresAt = caExpiresAt(await store.read(secret, caSecretSchema));
+  const baseFinding = { subject: findingSubject(secret), detail: `valid until ${formatDate(expiresAt)}` };
+  if (daysUntil(expiresAt, now) >= CA_DAYS_LEFT_MIN) return { ...baseFinding, verdict: 'ok' };
+  return { ...baseFinding, verdict: 'fault', remedy: `npx picl-idp keys authorities prepare ${environment}` };
 }
 
-function subjectOf(secret: DeclaredSecret): string {
+function findingSubject(secret: DeclaredSecret): string {
   return `${isCaSecret(secret) ? 'authority' : 'certificate'} ${secret.name}`;
 }

@@ -22,7 +22,7 @@ export function doctorCommand(): Command {
         import('./examine.ts'),
         import('../../regions/environments.ts'),
       ]);
-      const loaded = environment === undefined ? undefined : loadEnvironment(environment);
-      process.exitCode = await examine(loaded, options, { output: console, resolveNs });
+      const environmentConfig = environment === undefined ? undefined : loadEnvironment(environment);
+      process.exitCode = await examine(environmentConfig, options, { output: console, resolveNs });
     });
 }

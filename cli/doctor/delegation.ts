@@ -4,8 +4,8 @@
  */
 
 import { resolveCaa } from 'node:dns/promises';
-import { bounded, using } from '../../app/cli/aws.ts';
-import { findCaa } from './caa.ts';
+import { timeoutOptions, withClient } from '../../app/cli/aws.ts';
+import { checkCaaRecords } from './caa.ts';
 import { type Check, type CheckContext, checkEach, type Finding } from './finding.ts';
 
 /** DNS error codes that mean the record does not exist. */
@@ -13,20 +13,20 @@ const NO_RECORD_CODES: readonly string[] = ['ENOTFOUND', 'ENODATA'];
 
 export const delegationCheck: Check = {
   name: 'public zone',
-  async run(examination) {
+  async run(context) {
     const {
       environment: { publicZone, accountsName, tokensName },
       resolveNs,
-    } = examination;
+    } = context;
     // The zone name represents all internal DNS names here, because they are its subdomains.
     const names = [publicZone.name, accountsName, tokensName];
-    const zone = await checkEach([publicZone.id], {
-      subject: subjectOf,
+    const zoneFindings = await checkEach([publicZone.id], {
+      subject: findingSubject,
       find: (id) => checkZone(id, { names, resolveNs }),
     });
     // Until the zone is delegated, public DNS does not show the CAA records that a CA will see.
-    if (zone.some(({ verdict }) => verdict !== 'ok')) return zone;
-    return [...zone, ...(await findCaa(examination, examination.resolveCaa ?? resolveCaa))];
+    if (zoneFindings.some(({ verdict }) => verdict !== 'ok')) return zoneFindings;
+    return [...zoneFindings, ...(await checkCaaRecords(context, context.resolveCaa ?? resolveCaa))];
   },
 };
 
@@ -34,7 +34,7 @@ async function checkZone(
   id: string,
   { names, resolveNs }: { names: readonly string[]; resolveNs: CheckContext['resolveNs'] },
 ): Promise<Finding> {
-  const subject = subjectOf(id);
+  const subject = findingSubject(id);
   const zone = await readZone(id);
   if (zone === undefined) {
     const remedy =
@@ -42,14 +42,14 @@ async function checkZone(
     return { subject, verdict: 'fault', detail: 'the account has no public hosted zone with this id', remedy };
   }
   const { name, servers } = zone;
-  const outside = names.filter((one) => one !== name && !one.endsWith(`.${name}`));
-  if (outside.length > 0) {
-    const detail = `is ${name}, which does not contain ${outside.join(', ')}`;
+  const namesOutsideZone = names.filter((dnsName) => dnsName !== name && !dnsName.endsWith(`.${name}`));
+  if (namesOutsideZone.length > 0) {
+    const detail = `is ${name}, which does not contain ${namesOutsideZone.join(', ')}`;
     return { subject, verdict: 'fault', detail, remedy: 'correct the hosted zone id in the configuration' };
   }
-  const delegated = (await resolvePublicNameServers(name, resolveNs)).map(normalizeDnsName).sort();
-  if (delegated.join() === servers.join()) return { subject, verdict: 'ok', detail: `${name} is delegated` };
-  const detail = `${name} is delegated to ${delegated.join(', ') || 'no name servers'}, expected ${servers.join(', ')}`;
+  const delegatedServers = (await resolvePublicNameServers(name, resolveNs)).map(normalizeDnsName).sort();
+  if (delegatedServers.join() === servers.join()) return { subject, verdict: 'ok', detail: `${name} is delegated` };
+  const detail = `${name} is delegated to ${delegatedServers.join(', ') || 'no name servers'}, expected ${servers.join(', ')}`;
   const remedy = `at the parent zone or the registrar of ${name}, set NS records to ${servers.join(', ')}`;
   return { subject, verdict: 'fault', detail, remedy };
 }
@@ -69,12 +69,12 @@ async function resolvePublicNameServers(
 async function readZone(id: string): Promise<{ name: string; servers: readonly string[] } | undefined> {
   const { GetHostedZoneCommand, NoSuchHostedZone, Route53Client } = (await import('@aws-sdk/client-route-53')).default;
   // Route 53 is a global service.
-  return using(new Route53Client({ region: 'us-east-1' }), async (client) => {
+  return withClient(new Route53Client({ region: 'us-east-1' }), async (client) => {
     try {
-      const found = await client.send(new GetHostedZoneCommand({ Id: id }), bounded());
-      if (found.HostedZone?.Config?.PrivateZone === true) return undefined;
-      const servers = (found.DelegationSet?.NameServers ?? []).map(normalizeDnsName).sort();
-      return { name: normalizeDnsName(found.HostedZone?.Name ?? ''), servers };
+      const response = await client.send(new GetHostedZoneCommand({ Id: id }), timeoutOptions());
+      if (response.HostedZone?.Config?.PrivateZone === true) return undefined;
+      const servers = (response.DelegationSet?.NameServers ?? []).map(normalizeDnsName).sort();
+      return { name: normalizeDnsName(response.HostedZone?.Name ?? ''), servers };
     } catch (error) {
       if (error instanceof NoSuchHostedZone) return undefined;
       throw error;
@@ -86,6 +86,6 @@ function normalizeDnsName(name: string): string {
   return name.toLowerCase().replace(/\.$/, '');
 }
 
-function subjectOf(zoneId: string): string {
+function findingSubject(zoneId: string): string {
   return `zone ${zoneId}`;
 }

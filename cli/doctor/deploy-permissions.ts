@@ -4,7 +4,7 @@
  */
 
 import type { CloudFormationClient } from '@aws-sdk/client-cloudformation';
-import { bounded, using } from '../../app/cli/aws.ts';
+import { timeoutOptions, withClient } from '../../app/cli/aws.ts';
 import { resourcesOf } from '../assembly.ts';
 import { type Check, checkEach, type Finding } from './finding.ts';
 
@@ -18,13 +18,13 @@ const SUBJECT = 'rights of CloudFormation';
 export const deployPermissionsCheck: Check = {
   name: SUBJECT,
   async run({ stacks }) {
-    const [first] = stacks.filter(({ executionRoleArn }) => executionRoleArn !== undefined);
-    if (first?.executionRoleArn === undefined) return [];
-    const role = first.executionRoleArn.slice(first.executionRoleArn.lastIndexOf('/') + 1);
+    const [firstStack] = stacks.filter(({ executionRoleArn }) => executionRoleArn !== undefined);
+    if (firstStack?.executionRoleArn === undefined) return [];
+    const role = firstStack.executionRoleArn.slice(firstStack.executionRoleArn.lastIndexOf('/') + 1);
     const types = [...new Set(resourcesOf(stacks).map(({ resource }) => resource.Type))].sort();
     return checkEach([role], {
       subject: () => SUBJECT,
-      find: () => checkPermissions(role, { region: first.region, types }),
+      find: () => checkPermissions(role, { region: firstStack.region, types }),
     });
   },
 };
@@ -36,11 +36,11 @@ async function checkPermissions(
 ): Promise<Finding> {
   const statements = await readStatements(role);
   const { CloudFormationClient } = (await import('@aws-sdk/client-cloudformation')).default;
-  return using(new CloudFormationClient({ region }), async (client): Promise<Finding> => {
+  return withClient(new CloudFormationClient({ region }), async (client): Promise<Finding> => {
     const denied: string[] = [];
     // Sequential, to avoid API throttling.
     for (const type of types) {
-      const actions = (await listedActions(client, type)).filter((action) => !isAllowed(statements, action));
+      const actions = (await readHandlerActions(client, type)).filter((action) => !isAllowed(statements, action));
       if (actions.length > 0) denied.push(`${type} (${actions.join(', ')})`);
     }
     if (denied.length === 0)
@@ -55,14 +55,14 @@ async function readStatements(RoleName: string): Promise<readonly Statement[]> {
   const { GetPolicyCommand, GetPolicyVersionCommand, IAMClient, ListAttachedRolePoliciesCommand } = (
     await import('@aws-sdk/client-iam')
   ).default;
-  return using(new IAMClient({ region: 'us-east-1' }), async (client) => {
+  return withClient(new IAMClient({ region: 'us-east-1' }), async (client) => {
     const list = new ListAttachedRolePoliciesCommand({ RoleName });
-    const { AttachedPolicies: attached = [] } = await client.send(list, bounded());
+    const { AttachedPolicies: attached = [] } = await client.send(list, timeoutOptions());
     const documents = await Promise.all(
       attached.map(async ({ PolicyArn }) => {
-        const { Policy: policy } = await client.send(new GetPolicyCommand({ PolicyArn }), bounded());
+        const { Policy: policy } = await client.send(new GetPolicyCommand({ PolicyArn }), timeoutOptions());
         const get = new GetPolicyVersionCommand({ PolicyArn, VersionId: policy?.DefaultVersionId });
-        const { PolicyVersion: version } = await client.send(get, bounded());
+        const { PolicyVersion: version } = await client.send(get, timeoutOptions());
         return JSON.parse(decodeURIComponent(version?.Document ?? '{}')) as { Statement?: Statement | Statement[] };
       }),
     );
@@ -71,11 +71,11 @@ async function readStatements(RoleName: string): Promise<readonly Statement[]> {
 }
 
 /** Returns the IAM actions that the resource type's create, read, update and delete handlers declare. */
-async function listedActions(client: CloudFormationClient, TypeName: string): Promise<readonly string[]> {
+async function readHandlerActions(client: CloudFormationClient, TypeName: string): Promise<readonly string[]> {
   const { DescribeTypeCommand } = (await import('@aws-sdk/client-cloudformation')).default;
   const { Schema: schema = '{}' } = await client.send(
     new DescribeTypeCommand({ Type: 'RESOURCE', TypeName }),
-    bounded(),
+    timeoutOptions(),
   );
   const { handlers = {} }: { handlers?: Record<string, { permissions?: string[] }> } = JSON.parse(schema);
   return [...new Set(Object.values(handlers).flatMap(({ permissions = [] }) => permissions))].sort();
@@ -91,6 +91,6 @@ function isAllowed(statements: readonly Statement[], action: string): boolean {
 
 /** Matches an IAM wildcard pattern, case-insensitively. */
 function matches(pattern: string, action: string): boolean {
-  const parts = pattern.split('*').map((part) => part.replaceAll(/[.+?^${}()|[\]\\]/g, '\\$&'));
-  return new RegExp(`^${parts.join('.*')}$`, 'i').test(action);
+  const escapedLiterals = pattern.split('*').map((part) => part.replaceAll(/[.+?^${}()|[\]\\]/g, '\\$&'));
+  return new RegExp(`^${escapedLiterals.join('.*')}$`, 'i').test(action);
 }

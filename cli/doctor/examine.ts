@@ -59,16 +59,18 @@ const VERDICT_WIDTH = 13;
  */
 export async function examine(
   environment: Environment | undefined,
-  { assembly, fix, json, ring, contact }: DoctorOptions,
+  { assembly, fix, json, ring: clusterFile, contact }: DoctorOptions,
   { output, ...resolvers }: { output: Output } & Pick<CheckContext, 'resolveNs' | 'resolveCaa'>,
 ): Promise<number> {
-  if (environment === undefined || ring !== undefined) {
-    const target = await openTarget({ environment: environment?.name, ring, contact });
+  if (environment === undefined || clusterFile !== undefined) {
+    const target = await openTarget({ environment: environment?.name, ring: clusterFile, contact });
     return printFindings(target.plan.name, await checkCassandra(target), { json, output });
   }
-  const all = readAssembly(assembly);
-  const stacks = stacksOf(all, environment.name);
-  const releaseStacks = all.filter((stack) => stack.environment === undefined && stack.account === environment.account);
+  const allStacks = readAssembly(assembly);
+  const stacks = stacksOf(allStacks, environment.name);
+  const releaseStacks = allStacks.filter(
+    (stack) => stack.environment === undefined && stack.account === environment.account,
+  );
   const findings = await runChecks({ environment, stacks, releaseStacks, fix, contact, ...resolvers });
   return printFindings(environment.name, findings, { json, output });
 }
@@ -78,22 +80,22 @@ function printFindings(
   findings: readonly Finding[],
   { json, output }: { json: boolean; output: Output },
 ): number {
-  const faults = findings.filter(({ verdict }) => verdict === 'fault').length;
-  if (json) output.log(JSON.stringify({ environment, faults, findings }));
+  const failureCount = findings.filter(({ verdict }) => verdict === 'fault').length;
+  if (json) output.log(JSON.stringify({ environment, faults: failureCount, findings }));
   else for (const line of textLines(environment, findings)) output.log(line);
-  return faults === 0 ? EXIT_OK : EXIT_FAILURE;
+  return failureCount === 0 ? EXIT_OK : EXIT_FAILURE;
 }
 
 async function runChecks(context: CheckContext): Promise<readonly Finding[]> {
   const credentials = await checkCredentials(context);
   // Results from the wrong account would be meaningless, and `--fix` must not change that account.
   if (credentials.verdict !== 'ok') return [credentials];
-  const found: Finding[] = [];
+  const findings: Finding[] = [];
   // Sequential, to avoid API throttling.
   for (const check of CHECKS) {
-    found.push(...(await check.run(context).catch((error: unknown) => [inconclusive(check.name, error)])));
+    findings.push(...(await check.run(context).catch((error: unknown) => [inconclusive(check.name, error)])));
   }
-  return [credentials, ...found];
+  return [credentials, ...findings];
 }
 
 async function checkCredentials({ environment }: CheckContext): Promise<Finding> {

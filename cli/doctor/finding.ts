@@ -51,16 +51,13 @@ export function regionsOf(stacks: readonly AssembledStack[]): readonly string[] 
 
 /** Checks each item concurrently. An error becomes a `cannot-tell` finding for that item only. */
 export async function checkEach<Item>(
-  targets: readonly Item[],
-  {
-    subject,
-    find,
-  }: { subject: (target: Item) => string; find: (target: Item) => Promise<Finding | readonly Finding[]> },
+  items: readonly Item[],
+  { subject, find }: { subject: (item: Item) => string; find: (item: Item) => Promise<Finding | readonly Finding[]> },
 ): Promise<readonly Finding[]> {
-  const found = await Promise.all(
-    targets.map((target) => find(target).catch((error: unknown) => inconclusive(subject(target), error))),
+  const findings = await Promise.all(
+    items.map((item) => find(item).catch((error: unknown) => inconclusive(subject(item), error))),
   );
-  return found.flat();
+  return findings.flat();
 }
 
 export function inconclusive(subject: string, error: unknown): Finding {

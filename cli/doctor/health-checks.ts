@@ -4,7 +4,7 @@
  */
 
 import type { Route53Client } from '@aws-sdk/client-route-53';
-import { bounded, using } from '../../app/cli/aws.ts';
+import { timeoutOptions, withClient } from '../../app/cli/aws.ts';
 import { type AssembledStack, resourcesOf } from '../assembly.ts';
 import { physicalIds } from '../deployed-stack.ts';
 import { type Check, checkEach, type Finding } from './finding.ts';
@@ -12,28 +12,28 @@ import { type Check, checkEach, type Finding } from './finding.ts';
 export const healthChecksCheck: Check = {
   name: 'health checks',
   async run({ stacks }) {
-    const edges = stacks.filter((stack) => stack.layer === 'edge');
+    const edgeStacks = stacks.filter((stack) => stack.layer === 'edge');
     const { Route53Client } = (await import('@aws-sdk/client-route-53')).default;
     // Route 53 is a global service.
-    return using(new Route53Client({ region: 'us-east-1' }), (client) =>
-      checkEach(edges, { subject: subjectOf, find: (edge) => findInverted(client, edge) }),
+    return withClient(new Route53Client({ region: 'us-east-1' }), (client) =>
+      checkEach(edgeStacks, { subject: findingSubject, find: (edgeStack) => findInverted(client, edgeStack) }),
     );
   },
 };
 
-async function findInverted(client: Route53Client, edge: AssembledStack): Promise<Finding> {
-  const subject = subjectOf(edge);
+async function findInverted(client: Route53Client, edgeStack: AssembledStack): Promise<Finding> {
+  const subject = findingSubject(edgeStack);
   const { CloudFormationClient } = (await import('@aws-sdk/client-cloudformation')).default;
   const { GetHealthCheckCommand } = (await import('@aws-sdk/client-route-53')).default;
-  const ids = await using(new CloudFormationClient({ region: edge.region }), (stacks) =>
-    physicalIds(stacks, edge.name),
+  const ids = await withClient(new CloudFormationClient({ region: edgeStack.region }), (cloudFormation) =>
+    physicalIds(cloudFormation, edgeStack.name),
   );
-  const checks = resourcesOf([edge], 'AWS::Route53::HealthCheck').flatMap(({ id }) => ids.get(id) ?? []);
-  if (checks.length === 0) return { subject, verdict: 'ok', detail: 'not deployed yet' };
-  const found = await Promise.all(
-    checks.map((HealthCheckId) => client.send(new GetHealthCheckCommand({ HealthCheckId }), bounded())),
+  const healthCheckIds = resourcesOf([edgeStack], 'AWS::Route53::HealthCheck').flatMap(({ id }) => ids.get(id) ?? []);
+  if (healthCheckIds.length === 0) return { subject, verdict: 'ok', detail: 'not deployed yet' };
+  const responses = await Promise.all(
+    healthCheckIds.map((HealthCheckId) => client.send(new GetHealthCheckCommand({ HealthCheckId }), timeoutOptions())),
   );
-  const inverted = found
+  const inverted = responses
     .map(({ HealthCheck: check }) => check?.HealthCheckConfig)
     .filter((config) => config?.Inverted === true)
     .map((config) => config?.FullyQualifiedDomainName);
@@ -41,10 +41,10 @@ async function findInverted(client: Route53Client, edge: AssembledStack): Promis
     return { subject, verdict: 'ok', detail: 'the region receives traffic while it is healthy' };
   const detail = `traffic is routed away because these health checks are inverted: ${inverted.sort().join(', ')}`;
   // `away` is a shell function from the runbook. It updates the health checks of the region in `$R`.
-  const remedy = `once the region is healthy: R=${edge.region}; away --no-inverted (see docs/runbook.md)`;
+  const remedy = `once the region is healthy: R=${edgeStack.region}; away --no-inverted (see docs/runbook.md)`;
   return { subject, verdict: 'fault', detail, remedy };
 }
 
-function subjectOf({ region }: AssembledStack): string {
+function findingSubject({ region }: AssembledStack): string {
   return `health checks ${region}`;
 }

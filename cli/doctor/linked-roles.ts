@@ -3,7 +3,7 @@
  * automatically, and a deploy fails without them.
  */
 
-import { bounded, using } from '../../app/cli/aws.ts';
+import { timeoutOptions, withClient } from '../../app/cli/aws.ts';
 import { resourcesOf } from '../assembly.ts';
 import { type Check, checkEach, type Finding } from './finding.ts';
 
@@ -19,22 +19,22 @@ const SERVICES: Readonly<Record<string, readonly string[]>> = {
 export const linkedRolesCheck: Check = {
   name: 'service-linked roles',
   async run({ environment, stacks, fix }) {
-    const needed = Object.entries(SERVICES).filter(([, types]) => resourcesOf(stacks, ...types).length > 0);
+    const requiredServices = Object.entries(SERVICES).filter(([, types]) => resourcesOf(stacks, ...types).length > 0);
     const { default: iam } = await import('@aws-sdk/client-iam');
-    return using(new iam.IAMClient({ region: 'us-east-1' }), (client) =>
-      checkEach(needed, {
-        subject: ([service]) => subjectOf(service),
+    return withClient(new iam.IAMClient({ region: 'us-east-1' }), (client) =>
+      checkEach(requiredServices, {
+        subject: ([service]) => findingSubject(service),
         find: async ([service]): Promise<Finding> => {
-          const subject = subjectOf(service);
+          const subject = findingSubject(service);
           const list = new iam.ListRolesCommand({ PathPrefix: `/aws-service-role/${service}/` });
-          const { Roles: roles = [] } = await client.send(list, bounded());
+          const { Roles: roles = [] } = await client.send(list, timeoutOptions());
           if (roles.length > 0) return { subject, verdict: 'ok', detail: `${roles[0]?.RoleName}` };
           if (!fix) {
             const remedy = `run picl-idp doctor ${environment.name} --fix to create it`;
             return { subject, verdict: 'fault', detail: 'does not exist', remedy };
           }
           const create = new iam.CreateServiceLinkedRoleCommand({ AWSServiceName: service });
-          const { Role: role } = await client.send(create, bounded());
+          const { Role: role } = await client.send(create, timeoutOptions());
           return { subject, verdict: 'ok', detail: `${role?.RoleName}, just created` };
         },
       }),
@@ -42,6 +42,6 @@ export const linkedRolesCheck: Check = {
   },
 };
 
-function subjectOf(service: string): string {
+function findingSubject(service: string): string {
   return `service-linked role of ${service}`;
 }

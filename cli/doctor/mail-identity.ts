@@ -5,7 +5,7 @@
  */
 
 import type { GetEmailIdentityResponse } from '@aws-sdk/client-sesv2';
-import { bounded, using } from '../../app/cli/aws.ts';
+import { timeoutOptions, withClient } from '../../app/cli/aws.ts';
 import { type AssembledStack, resourcesOf } from '../assembly.ts';
 import { physicalIds } from '../deployed-stack.ts';
 import { type Check, checkEach, type Finding } from './finding.ts';
@@ -13,38 +13,38 @@ import { type Check, checkEach, type Finding } from './finding.ts';
 export const mailIdentityCheck: Check = {
   name: 'SES identity',
   async run({ environment, stacks }) {
-    const sending = stacks.filter((stack) => resourcesOf([stack], 'AWS::SES::ConfigurationSet').length > 0);
-    return checkEach(sending, {
-      subject: subjectOf,
-      find: (stack) => findIdentity(stack, environment.publicZone.name),
+    const mailStacks = stacks.filter((stack) => resourcesOf([stack], 'AWS::SES::ConfigurationSet').length > 0);
+    return checkEach(mailStacks, {
+      subject: findingSubject,
+      find: (stack) => checkIdentity(stack, environment.publicZone.name),
     });
   },
 };
 
-async function findIdentity(stack: AssembledStack, domain: string): Promise<Finding> {
-  const { name, region } = stack;
-  const subject = subjectOf(stack);
+async function checkIdentity(stack: AssembledStack, domain: string): Promise<Finding> {
+  const { name: stackName, region } = stack;
+  const subject = findingSubject(stack);
   const ok = (detail: string): Finding => ({ subject, verdict: 'ok', detail });
-  const fault = (detail: string, remedy: string): Finding => ({ subject, verdict: 'fault', detail, remedy });
-  const isCreated = resourcesOf([stack], 'AWS::SES::EmailIdentity').length > 0;
-  const stopReusing = `remove '${region}' from mail.reuseIdentityIn, then npm run synth`;
+  const failure = (detail: string, remedy: string): Finding => ({ subject, verdict: 'fault', detail, remedy });
+  const isInTemplate = resourcesOf([stack], 'AWS::SES::EmailIdentity').length > 0;
+  const stopReusingRemedy = `remove '${region}' from mail.reuseIdentityIn, then npm run synth`;
   const identity = await readIdentity(region, domain);
   if (identity === undefined) {
-    return isCreated
+    return isInTemplate
       ? ok(`the deploy creates ${domain}`)
-      : fault(`${domain} does not exist, so it cannot be reused`, stopReusing);
+      : failure(`${domain} does not exist, so it cannot be reused`, stopReusingRemedy);
   }
   if (await ownsIdentity(stack, domain)) {
-    return isCreated
-      ? ok(`${domain} belongs to ${name}`)
-      : fault(`${domain} belongs to ${name}, whose next deploy would delete it`, stopReusing);
+    return isInTemplate
+      ? ok(`${domain} belongs to ${stackName}`)
+      : failure(`${domain} belongs to ${stackName}, whose next deploy would delete it`, stopReusingRemedy);
   }
-  if (isCreated) {
+  if (isInTemplate) {
     const remedy = `to send with it as it is, add '${region}' to mail.reuseIdentityIn of the environment, then npm run synth`;
-    return fault(`${domain} exists and does not belong to ${name}, whose deploy would fail`, remedy);
+    return failure(`${domain} exists and does not belong to ${stackName}, whose deploy would fail`, remedy);
   }
   if (identity.VerifiedForSendingStatus === true) return ok(`${domain} is verified, and is reused`);
-  return fault(
+  return failure(
     `${domain} is not verified, so SES rejects all mail`,
     `finish its verification in the SES console in ${region}`,
   );
@@ -54,17 +54,17 @@ async function findIdentity(stack: AssembledStack, domain: string): Promise<Find
  * Whether the deployed stack contains the identity. An identity's physical id is its domain name. A DNS record at the
  * zone apex has the same physical id, so the logical id is checked too.
  */
-async function ownsIdentity({ name, region }: AssembledStack, domain: string): Promise<boolean> {
+async function ownsIdentity({ name: stackName, region }: AssembledStack, domain: string): Promise<boolean> {
   const { CloudFormationClient } = (await import('@aws-sdk/client-cloudformation')).default;
-  const ids = await using(new CloudFormationClient({ region }), (client) => physicalIds(client, name));
+  const ids = await withClient(new CloudFormationClient({ region }), (client) => physicalIds(client, stackName));
   return [...ids].some(([logicalId, physicalId]) => logicalId.startsWith('MailIdentity') && physicalId === domain);
 }
 
 async function readIdentity(region: string, domain: string): Promise<GetEmailIdentityResponse | undefined> {
   const { GetEmailIdentityCommand, NotFoundException, SESv2Client } = (await import('@aws-sdk/client-sesv2')).default;
-  return using(new SESv2Client({ region }), async (client) => {
+  return withClient(new SESv2Client({ region }), async (client) => {
     try {
-      return await client.send(new GetEmailIdentityCommand({ EmailIdentity: domain }), bounded());
+      return await client.send(new GetEmailIdentityCommand({ EmailIdentity: domain }), timeoutOptions());
     } catch (error) {
       if (error instanceof NotFoundException) return undefined;
       throw error;
@@ -72,6 +72,6 @@ async function readIdentity(region: string, domain: string): Promise<GetEmailIde
   });
 }
 
-function subjectOf({ region }: AssembledStack): string {
+function findingSubject({ region }: AssembledStack): string {
   return `SES identity ${region}`;
 }

@@ -4,22 +4,22 @@
  * A foreign resource would make the deploy fail. A foreign stack would be overwritten.
  */
 
-import { using } from '../../app/cli/aws.ts';
+import { withClient } from '../../app/cli/aws.ts';
 import { type AssembledStack, resourcesOf } from '../assembly.ts';
 import { physicalIds } from '../deployed-stack.ts';
 import { type Check, checkEach, type Finding, inconclusive, regionsOf } from './finding.ts';
 import { NAME_LOOKUPS } from './name-lookups.ts';
 
-const RENAME = 'delete it if nothing uses it; otherwise give the environment another name or account';
+const DEFAULT_REMEDY = 'delete it if nothing uses it; otherwise give the environment another name or account';
 
 export const nameConflictsCheck: Check = {
   name: 'name conflicts',
-  async run({ stacks: own, releaseStacks = [] }) {
-    const stacks = [...own, ...releaseStacks];
+  async run({ stacks: environmentStacks, releaseStacks = [] }) {
+    const stacks = [...environmentStacks, ...releaseStacks];
     return checkEach(regionsOf(stacks), {
-      subject: subjectOf,
+      subject: findingSubject,
       find: (region) =>
-        findInRegion(
+        findConflictsInRegion(
           region,
           stacks.filter((stack) => stack.region === region),
         ),
@@ -27,32 +27,34 @@ export const nameConflictsCheck: Check = {
   },
 };
 
-async function findInRegion(region: string, stacks: readonly AssembledStack[]): Promise<readonly Finding[]> {
+async function findConflictsInRegion(region: string, stacks: readonly AssembledStack[]): Promise<readonly Finding[]> {
   const { CloudFormationClient } = (await import('@aws-sdk/client-cloudformation')).default;
   const findings: Finding[] = [];
   // Check one stack at a time to avoid API throttling.
   for (const stack of stacks) {
-    const ids = await using(new CloudFormationClient({ region }), (client) => physicalIds(client, stack.name));
-    findings.push(...findForeignStack(stack, ids), ...(await findForeignResources(stack, ids)));
+    const deployedIds = await withClient(new CloudFormationClient({ region }), (client) =>
+      physicalIds(client, stack.name),
+    );
+    findings.push(...findForeignStack(stack, deployedIds), ...(await findForeignResources(stack, deployedIds)));
   }
-  return findings.length > 0 ? findings : [{ subject: subjectOf(region), verdict: 'ok', detail: 'none found' }];
+  return findings.length > 0 ? findings : [{ subject: findingSubject(region), verdict: 'ok', detail: 'none found' }];
 }
 
-function findForeignStack(stack: AssembledStack, ids: ReadonlyMap<string, string>): readonly Finding[] {
+function findForeignStack(stack: AssembledStack, deployedIds: ReadonlyMap<string, string>): readonly Finding[] {
   // A deployed stack is foreign if it shares no logical id with the template.
-  if (ids.size === 0 || [...ids.keys()].some((id) => id in stack.template.Resources)) return [];
-  const detail = `the stack ${stack.name} exists and has none of our resources: a deploy would delete the ${ids.size} that it has`;
+  if (deployedIds.size === 0 || [...deployedIds.keys()].some((id) => id in stack.template.Resources)) return [];
+  const detail = `the stack ${stack.name} exists and has none of our resources: a deploy would delete the ${deployedIds.size} that it has`;
   const remedy =
-    stack.environment === undefined ? 'delete it if nothing uses it; otherwise use another account' : RENAME;
-  return [{ subject: subjectOf(stack.region), verdict: 'fault', detail, remedy }];
+    stack.environment === undefined ? 'delete it if nothing uses it; otherwise use another account' : DEFAULT_REMEDY;
+  return [{ subject: findingSubject(stack.region), verdict: 'fault', detail, remedy }];
 }
 
 async function findForeignResources(
   stack: AssembledStack,
-  ids: ReadonlyMap<string, string>,
+  deployedIds: ReadonlyMap<string, string>,
 ): Promise<readonly Finding[]> {
   const { region } = stack;
-  const subject = subjectOf(region);
+  const subject = findingSubject(region);
   const findings: Finding[] = [];
   for (const { id, resource } of resourcesOf([stack])) {
     const { Type: type, Properties: properties = {} } = resource;
@@ -60,11 +62,11 @@ async function findForeignResources(
     const name = lookup && properties[lookup.property];
     // Skip a resource that the stack already owns. Its physical id is then the name itself, or an ARN or URL that
     // contains the name.
-    if (lookup === undefined || typeof name !== 'string' || ids.get(id)?.includes(name) === true) continue;
+    if (lookup === undefined || typeof name !== 'string' || deployedIds.get(id)?.includes(name) === true) continue;
     try {
       if (!(await lookup.exists({ region, name, properties }))) continue;
       const detail = `the ${lookup.kind} ${name} exists and does not belong to ${stack.name}, whose deploy would fail`;
-      findings.push({ subject, verdict: 'fault', detail, remedy: lookup.remedy ?? RENAME });
+      findings.push({ subject, verdict: 'fault', detail, remedy: lookup.remedy ?? DEFAULT_REMEDY });
     } catch (error) {
       findings.push(inconclusive(`${subject}: ${lookup.kind} ${name}`, error));
     }
@@ -72,6 +74,6 @@ async function findForeignResources(
   return findings;
 }
 
-function subjectOf(region: string): string {
+function findingSubject(region: string): string {
   return `name conflicts ${region}`;
 }

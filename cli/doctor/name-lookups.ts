@@ -1,6 +1,6 @@
 /** Lookups, by resource type, that `picl-idp doctor` uses to check whether a name is already in use in AWS. */
 
-import { bounded, isAwsError, using } from '../../app/cli/aws.ts';
+import { isAwsError, timeoutOptions, withClient } from '../../app/cli/aws.ts';
 import type { Properties } from '../assembly.ts';
 
 interface NamedResource {
@@ -37,8 +37,8 @@ export const NAME_LOOKUPS: Readonly<Partial<Record<string, NameLookup>>> = {
     async exists({ region, name }) {
       const { DescribeKeyCommand, KMSClient } = (await import('@aws-sdk/client-kms')).default;
       const command = new DescribeKeyCommand({ KeyId: name });
-      return using(new KMSClient({ region }), (client) =>
-        isFound(client.send(command, bounded()), 'NotFoundException'),
+      return withClient(new KMSClient({ region }), (client) =>
+        isFound(client.send(command, timeoutOptions()), 'NotFoundException'),
       );
     },
   },
@@ -48,8 +48,8 @@ export const NAME_LOOKUPS: Readonly<Partial<Record<string, NameLookup>>> = {
     async exists({ region, name }) {
       const { GetConfigurationSetCommand, SESv2Client } = (await import('@aws-sdk/client-sesv2')).default;
       const command = new GetConfigurationSetCommand({ ConfigurationSetName: name });
-      return using(new SESv2Client({ region }), (client) =>
-        isFound(client.send(command, bounded()), 'NotFoundException'),
+      return withClient(new SESv2Client({ region }), (client) =>
+        isFound(client.send(command, timeoutOptions()), 'NotFoundException'),
       );
     },
   },
@@ -59,7 +59,9 @@ export const NAME_LOOKUPS: Readonly<Partial<Record<string, NameLookup>>> = {
     async exists({ region, name }) {
       const { DescribeDocumentCommand, SSMClient } = (await import('@aws-sdk/client-ssm')).default;
       const command = new DescribeDocumentCommand({ Name: name });
-      return using(new SSMClient({ region }), (client) => isFound(client.send(command, bounded()), 'InvalidDocument'));
+      return withClient(new SSMClient({ region }), (client) =>
+        isFound(client.send(command, timeoutOptions()), 'InvalidDocument'),
+      );
     },
   },
   'AWS::SecretsManager::Secret': {
@@ -70,8 +72,8 @@ export const NAME_LOOKUPS: Readonly<Partial<Record<string, NameLookup>>> = {
     async exists({ region, name }) {
       const { DescribeSecretCommand, SecretsManagerClient } = (await import('@aws-sdk/client-secrets-manager')).default;
       const command = new DescribeSecretCommand({ SecretId: name });
-      return using(new SecretsManagerClient({ region }), (client) =>
-        isFound(client.send(command, bounded()), 'ResourceNotFoundException'),
+      return withClient(new SecretsManagerClient({ region }), (client) =>
+        isFound(client.send(command, timeoutOptions()), 'ResourceNotFoundException'),
       );
     },
   },
@@ -81,7 +83,9 @@ export const NAME_LOOKUPS: Readonly<Partial<Record<string, NameLookup>>> = {
     async exists({ region, name }) {
       const { ListQueuesCommand, SQSClient } = (await import('@aws-sdk/client-sqs')).default;
       const list = new ListQueuesCommand({ QueueNamePrefix: name });
-      const { QueueUrls: urls = [] } = await using(new SQSClient({ region }), (client) => client.send(list, bounded()));
+      const { QueueUrls: urls = [] } = await withClient(new SQSClient({ region }), (client) =>
+        client.send(list, timeoutOptions()),
+      );
       return urls.some((url) => url.endsWith(`/${name}`));
     },
   },
@@ -90,8 +94,8 @@ export const NAME_LOOKUPS: Readonly<Partial<Record<string, NameLookup>>> = {
     property: 'TopicName',
     async exists({ region, name }) {
       const { paginateListTopics, SNSClient } = (await import('@aws-sdk/client-sns')).default;
-      return using(new SNSClient({ region }), async (client) => {
-        for await (const { Topics: topics = [] } of paginateListTopics({ client }, {}, bounded())) {
+      return withClient(new SNSClient({ region }), async (client) => {
+        for await (const { Topics: topics = [] } of paginateListTopics({ client }, {}, timeoutOptions())) {
           if (topics.some(({ TopicArn: arn }) => arn?.endsWith(`:${name}`))) return true;
         }
         return false;
@@ -104,8 +108,12 @@ export const NAME_LOOKUPS: Readonly<Partial<Record<string, NameLookup>>> = {
     // Lists the vaults, because DescribeBackupVault reports a missing vault as AccessDenied.
     async exists({ region, name }) {
       const { BackupClient, paginateListBackupVaults } = (await import('@aws-sdk/client-backup')).default;
-      return using(new BackupClient({ region }), async (client) => {
-        for await (const { BackupVaultList: vaults = [] } of paginateListBackupVaults({ client }, {}, bounded())) {
+      return withClient(new BackupClient({ region }), async (client) => {
+        for await (const { BackupVaultList: vaults = [] } of paginateListBackupVaults(
+          { client },
+          {},
+          timeoutOptions(),
+        )) {
           if (vaults.some(({ BackupVaultName }) => BackupVaultName === name)) return true;
         }
         return false;
@@ -131,8 +139,8 @@ async function hasConflictingRecord({ region, name, properties }: NamedResource)
     StartRecordName: name,
     MaxItems: RECORD_SETS_MAX,
   });
-  const { ResourceRecordSets: records = [] } = await using(new Route53Client({ region }), (client) =>
-    client.send(list, bounded()),
+  const { ResourceRecordSets: records = [] } = await withClient(new Route53Client({ region }), (client) =>
+    client.send(list, timeoutOptions()),
   );
   return (
     records

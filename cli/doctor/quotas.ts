@@ -1,18 +1,18 @@
 /** `picl-idp doctor` check that each region's service quotas cover the environment at maximum scale. */
 
 import type { _InstanceType, EC2Client } from '@aws-sdk/client-ec2';
-import { bounded, using } from '../../app/cli/aws.ts';
+import { timeoutOptions, withClient } from '../../app/cli/aws.ts';
 import { type AssembledStack, resourcesOf } from '../assembly.ts';
 import { type InstanceGroup, instanceGroups } from '../instance-groups.ts';
 import { type Check, checkEach, type Finding, regionsOf } from './finding.ts';
 
 interface Quota {
   /** The quota's label in the finding's subject. Scripts select findings by subject, so the label must not change. */
-  readonly what: string;
+  readonly label: string;
   readonly service: string;
   readonly code: string;
   /** A substring of the quota's AWS name, used to detect a wrong quota code. */
-  readonly called: string;
+  readonly expectedName: string;
   needed(context: QuotaContext): Promise<number>;
   /** Returns the usage by resources outside this environment. */
   used(context: QuotaContext): Promise<number>;
@@ -27,41 +27,41 @@ interface QuotaContext {
 
 const ENVIRONMENT_TAG = 'picl-idp:environment';
 const PAGES_MAX = 20;
-const PAGE_ITEMS = 500;
+const PAGE_SIZE = 500;
 /** Instance families that count toward the On-Demand Standard vCPU quota. */
 const STANDARD_INSTANCE_FAMILY = /^[acdhimrtz]\d/;
 
 /** The quota codes were written from memory, so each is verified against the name that AWS returns. */
 const QUOTAS: readonly Quota[] = [
   {
-    what: 'processors of standard machines',
+    label: 'processors of standard machines',
     service: 'ec2',
     code: 'L-1216C47A',
-    called: 'On-Demand Standard',
+    expectedName: 'On-Demand Standard',
     needed: ({ client, stacks }) => vcpusNeeded(client, instanceGroups(stacks)),
     used: vcpusUsedElsewhere,
   },
   {
-    what: 'elastic addresses',
+    label: 'elastic addresses',
     service: 'ec2',
     code: 'L-0263D0A3',
-    called: 'Elastic IP',
+    expectedName: 'Elastic IP',
     needed: async ({ stacks }) => resourcesOf(stacks, 'AWS::EC2::EIP').length,
     async used({ client, environment }) {
       const { DescribeAddressesCommand } = (await import('@aws-sdk/client-ec2')).default;
-      const { Addresses: addresses = [] } = await client.send(new DescribeAddressesCommand(), bounded());
+      const { Addresses: addresses = [] } = await client.send(new DescribeAddressesCommand(), timeoutOptions());
       return addresses.filter((address) => isOutsideEnvironment(address, environment)).length;
     },
   },
   {
-    what: 'VPCs',
+    label: 'VPCs',
     service: 'vpc',
     code: 'L-F678F1CE',
-    called: 'VPCs',
+    expectedName: 'VPCs',
     needed: async ({ stacks }) => resourcesOf(stacks, 'AWS::EC2::VPC').length,
     async used({ client, environment }) {
       const { DescribeVpcsCommand } = (await import('@aws-sdk/client-ec2')).default;
-      const { Vpcs: vpcs = [] } = await client.send(new DescribeVpcsCommand(), bounded());
+      const { Vpcs: vpcs = [] } = await client.send(new DescribeVpcsCommand(), timeoutOptions());
       return vpcs.filter((vpc) => isOutsideEnvironment(vpc, environment)).length;
     },
   },
@@ -72,10 +72,10 @@ export const quotasCheck: Check = {
   async run({ environment, stacks }) {
     const pairs = regionsOf(stacks).flatMap((region) => QUOTAS.map((quota) => ({ region, quota })));
     return checkEach(pairs, {
-      subject: ({ region, quota }) => subjectOf(region, quota),
+      subject: ({ region, quota }) => findingSubject(region, quota),
       find: ({ region, quota }) => {
-        const own = stacks.filter((stack) => stack.region === region);
-        return checkQuota(region, { quota, stacks: own, environment: environment.name });
+        const regionStacks = stacks.filter((stack) => stack.region === region);
+        return checkQuota(region, { quota, stacks: regionStacks, environment: environment.name });
       },
     });
   },
@@ -85,28 +85,28 @@ async function checkQuota(
   region: string,
   { quota, stacks, environment }: { quota: Quota; stacks: readonly AssembledStack[]; environment: string },
 ): Promise<Finding> {
-  const subject = subjectOf(region, quota);
+  const subject = findingSubject(region, quota);
   const { EC2Client } = (await import('@aws-sdk/client-ec2')).default;
-  return using(new EC2Client({ region }), async (client) => {
+  return withClient(new EC2Client({ region }), async (client) => {
     const context = { client, stacks, environment };
     const needed = await quota.needed(context);
     if (needed === 0) return { subject, verdict: 'ok', detail: 'not used by the templates' };
-    const [used, allowed] = await Promise.all([quota.used(context), readQuota(region, quota)]);
-    const detail = `needs up to ${needed}, other resources use ${used}, the quota is ${allowed}`;
-    if (needed + used <= allowed) return { subject, verdict: 'ok', detail };
+    const [used, limit] = await Promise.all([quota.used(context), readQuota(region, quota)]);
+    const detail = `needs up to ${needed}, other resources use ${used}, the quota is ${limit}`;
+    if (needed + used <= limit) return { subject, verdict: 'ok', detail };
     const remedy = `aws service-quotas request-service-quota-increase --region ${region} --service-code ${quota.service} --quota-code ${quota.code} --desired-value ${needed + used}`;
     return { subject, verdict: 'fault', detail, remedy };
   });
 }
 
-async function readQuota(region: string, { service, code, called }: Quota): Promise<number> {
+async function readQuota(region: string, { service, code, expectedName }: Quota): Promise<number> {
   const { default: quotas } = await import('@aws-sdk/client-service-quotas');
-  return using(new quotas.ServiceQuotasClient({ region }), async (client) => {
+  return withClient(new quotas.ServiceQuotasClient({ region }), async (client) => {
     const get = new quotas.GetServiceQuotaCommand({ ServiceCode: service, QuotaCode: code });
-    const { Quota: quota } = await client.send(get, bounded());
+    const { Quota: quota } = await client.send(get, timeoutOptions());
     if (quota?.Value === undefined) throw new Error(`AWS returned no value for quota ${service} ${code}`);
-    if (quota.QuotaName?.includes(called) === false) {
-      throw new Error(`${service} ${code} is "${quota.QuotaName}", expected: ${called}`);
+    if (quota.QuotaName?.includes(expectedName) === false) {
+      throw new Error(`${service} ${code} is "${quota.QuotaName}", expected: ${expectedName}`);
     }
     return quota.Value;
   });
@@ -114,13 +114,15 @@ async function readQuota(region: string, { service, code, called }: Quota): Prom
 
 async function vcpusNeeded(client: EC2Client, groups: readonly InstanceGroup[]): Promise<number> {
   const { DescribeInstanceTypesCommand } = (await import('@aws-sdk/client-ec2')).default;
-  const standard = groups.filter(({ instanceType }) => STANDARD_INSTANCE_FAMILY.test(instanceType));
-  const types = [...new Set(standard.map(({ instanceType }) => instanceType as _InstanceType))];
+  const standardGroups = groups.filter(({ instanceType }) => STANDARD_INSTANCE_FAMILY.test(instanceType));
+  const types = [...new Set(standardGroups.map(({ instanceType }) => instanceType as _InstanceType))];
   if (types.length === 0) return 0;
   const describe = new DescribeInstanceTypesCommand({ InstanceTypes: types });
-  const { InstanceTypes: described = [] } = await client.send(describe, bounded());
-  const vcpus = new Map(described.map((one) => [String(one.InstanceType), one.VCpuInfo?.DefaultVCpus ?? 0]));
-  return standard.reduce((sum, { instanceType, machinesMax }) => {
+  const { InstanceTypes: typeInfos = [] } = await client.send(describe, timeoutOptions());
+  const vcpus = new Map(
+    typeInfos.map((typeInfo) => [String(typeInfo.InstanceType), typeInfo.VCpuInfo?.DefaultVCpus ?? 0]),
+  );
+  return standardGroups.reduce((sum, { instanceType, machinesMax }) => {
     return sum + machinesMax * (vcpus.get(instanceType) ?? 0);
   }, 0);
 }
@@ -132,11 +134,11 @@ async function vcpusUsedElsewhere({ client, environment }: QuotaContext): Promis
   for (let page = 0; page < PAGES_MAX; page += 1) {
     const describe = new DescribeInstancesCommand({
       Filters: [{ Name: 'instance-state-name', Values: ['pending', 'running'] }],
-      MaxResults: PAGE_ITEMS,
+      MaxResults: PAGE_SIZE,
       ...(token === undefined ? {} : { NextToken: token }),
     });
-    const { Reservations: reservations = [], NextToken: next } = await client.send(describe, bounded());
-    const instances = reservations.flatMap(({ Instances: all = [] }) => all);
+    const { Reservations: reservations = [], NextToken: next } = await client.send(describe, timeoutOptions());
+    const instances = reservations.flatMap(({ Instances: reservationInstances = [] }) => reservationInstances);
     for (const instance of instances) {
       if (!isOutsideEnvironment(instance, environment) || !STANDARD_INSTANCE_FAMILY.test(String(instance.InstanceType)))
         continue;
@@ -145,7 +147,7 @@ async function vcpusUsedElsewhere({ client, environment }: QuotaContext): Promis
     if (next === undefined) return vcpus;
     token = next;
   }
-  throw new Error(`the region has more than ${PAGES_MAX * PAGE_ITEMS} instances`);
+  throw new Error(`the region has more than ${PAGES_MAX * PAGE_SIZE} instances`);
 }
 
 function isOutsideEnvironment(
@@ -155,6 +157,6 @@ function isOutsideEnvironment(
   return !tags.some(({ Key: key, Value: value }) => key === ENVIRONMENT_TAG && value === environment);
 }
 
-function subjectOf(region: string, { what }: Quota): string {
-  return `quota ${region}: ${what}`;
+function findingSubject(region: string, { label }: Quota): string {
+  return `quota ${region}: ${label}`;
 }

@@ -4,7 +4,7 @@
  */
 
 import type { _InstanceType, EC2Client } from '@aws-sdk/client-ec2';
-import { bounded, using } from '../../app/cli/aws.ts';
+import { timeoutOptions, withClient } from '../../app/cli/aws.ts';
 import { INSTANCE_TYPES } from '../../regions/aws-facts.ts';
 import { BAKE_COMMAND, isPlaceholderImage } from '../../regions/baked-images.ts';
 import type { Region } from '../../regions/schema.ts';
@@ -12,37 +12,40 @@ import { type AssembledStack, resourcesOf } from '../assembly.ts';
 import { instanceGroups } from '../instance-groups.ts';
 import { type Check, checkEach, type Finding } from './finding.ts';
 
-type Lookup = (
+type RegionCheck = (
   client: EC2Client,
-  place: { readonly region: Region; readonly stacks: readonly AssembledStack[] },
+  target: { readonly region: Region; readonly stacks: readonly AssembledStack[] },
 ) => Promise<Finding>;
 
 const PREFIX_LIST = /"(?:Destination|Source)PrefixListId":"(pl-[0-9a-f]+)"/g;
-const SSM_IMAGE = 'ssm:';
+const SSM_IMAGE_PREFIX = 'ssm:';
 const MIB_PER_GIB = 1024;
 
 /**
  * Checks that each configured AZ name has the configured AZ id, because the mapping differs between accounts. Cassandra
  * racks use the id, but instances are placed by name.
  */
-const zones: Lookup = async (client, { region }) => {
+const checkZones: RegionCheck = async (client, { region }) => {
   const subject = `zones ${region.name}`;
   const { DescribeAvailabilityZonesCommand } = (await import('@aws-sdk/client-ec2')).default;
-  const { AvailabilityZones: known = [] } = await client.send(new DescribeAvailabilityZonesCommand(), bounded());
-  const ids = new Map(known.map(({ ZoneName: name, ZoneId: id }) => [name, id]));
-  const wrong = region.zones.filter(({ name, id }) => ids.get(name) !== id);
-  if (wrong.length === 0) {
+  const { AvailabilityZones: accountZones = [] } = await client.send(
+    new DescribeAvailabilityZonesCommand(),
+    timeoutOptions(),
+  );
+  const ids = new Map(accountZones.map(({ ZoneName: name, ZoneId: id }) => [name, id]));
+  const mismatched = region.zones.filter(({ name, id }) => ids.get(name) !== id);
+  if (mismatched.length === 0) {
     const configured = region.zones.map(({ id }) => id);
     return { subject, verdict: 'ok', detail: configured.sort().join(', ') };
   }
-  const detail = wrong
+  const detail = mismatched
     .map(({ name, id }) => `${name} is ${ids.get(name) ?? 'unknown'}, but the templates use ${id}`)
     .join('; ');
-  const right = [...ids].map(([name, id]) => `${name} ${id}`).join(', ');
-  return { subject, verdict: 'fault', detail, remedy: `configure this account's Availability Zones: ${right}` };
+  const actualZones = [...ids].map(([name, id]) => `${name} ${id}`).join(', ');
+  return { subject, verdict: 'fault', detail, remedy: `configure this account's Availability Zones: ${actualZones}` };
 };
 
-const prefixLists: Lookup = async (client, { region: { name: region }, stacks }) => {
+const checkPrefixLists: RegionCheck = async (client, { region: { name: region }, stacks }) => {
   const subject = `address list of S3 ${region}`;
   const text = JSON.stringify(stacks.map(({ template }) => template.Resources));
   const configured = [...new Set([...text.matchAll(PREFIX_LIST)].map(([, id = '']) => id))];
@@ -50,11 +53,11 @@ const prefixLists: Lookup = async (client, { region: { name: region }, stacks })
   const { DescribeManagedPrefixListsCommand } = (await import('@aws-sdk/client-ec2')).default;
   const name = `com.amazonaws.${region}.s3`;
   const describe = new DescribeManagedPrefixListsCommand({ Filters: [{ Name: 'prefix-list-name', Values: [name] }] });
-  const { PrefixLists: lists = [] } = await client.send(describe, bounded());
-  const real = lists.map(({ PrefixListId: id }) => id ?? '');
-  const wrong = configured.filter((id) => !real.includes(id));
-  if (wrong.length === 0) return { subject, verdict: 'ok', detail: configured.join(', ') };
-  const detail = `the templates use ${wrong.join(', ')}, but ${name} is ${real.join(', ') || 'missing'}`;
+  const { PrefixLists: lists = [] } = await client.send(describe, timeoutOptions());
+  const actualIds = lists.map(({ PrefixListId: id }) => id ?? '');
+  const mismatched = configured.filter((id) => !actualIds.includes(id));
+  if (mismatched.length === 0) return { subject, verdict: 'ok', detail: configured.join(', ') };
+  const detail = `the templates use ${mismatched.join(', ')}, but ${name} is ${actualIds.join(', ') || 'missing'}`;
   return {
     subject,
     verdict: 'fault',
@@ -63,7 +66,7 @@ const prefixLists: Lookup = async (client, { region: { name: region }, stacks })
   };
 };
 
-const images: Lookup = async (client, { region: { name: region }, stacks }) => {
+const checkImages: RegionCheck = async (client, { region: { name: region }, stacks }) => {
   const subject = `machine images ${region}`;
   const configured = [...new Set(instanceGroups(stacks).flatMap(({ imageId }) => imageId ?? []))];
   const ids = configured.filter((id) => id.startsWith('ami-'));
@@ -73,9 +76,9 @@ const images: Lookup = async (client, { region: { name: region }, stacks }) => {
   const { DescribeImagesCommand } = (await import('@aws-sdk/client-ec2')).default;
   // A filter finds the ids that exist; a list of ids would fail at the first unknown one.
   const describe = new DescribeImagesCommand({ Filters: [{ Name: 'image-id', Values: ids }] });
-  const { Images: found = [] } = await client.send(describe, bounded());
+  const { Images: visibleImages = [] } = await client.send(describe, timeoutOptions());
   const missing = ids.filter(
-    (id) => !found.some(({ ImageId: known, State: state }) => known === id && state === 'available'),
+    (id) => !visibleImages.some(({ ImageId: foundId, State: state }) => foundId === id && state === 'available'),
   );
   if (missing.length === 0) return { subject, verdict: 'ok', detail: ids.join(', ') };
   const detail = `the account cannot use ${missing.join(', ')}`;
@@ -83,17 +86,17 @@ const images: Lookup = async (client, { region: { name: region }, stacks }) => {
 };
 
 /** Checks that the SSM parameter for each image recipe's parent AMI exists. */
-const parentImages: Lookup = async (_client, { region: { name: region }, stacks }) => {
+const checkParentImages: RegionCheck = async (_client, { region: { name: region }, stacks }) => {
   const subject = `parent of machine images ${region}`;
   const parents = resourcesOf(stacks, 'AWS::ImageBuilder::ImageRecipe').map(
     ({ resource }) => resource.Properties?.['ParentImage'],
   );
-  const names = [...new Set(parents.map(String))].filter((parent) => parent.startsWith(SSM_IMAGE));
+  const names = [...new Set(parents.map(String))].filter((parent) => parent.startsWith(SSM_IMAGE_PREFIX));
   if (names.length === 0) return { subject, verdict: 'ok', detail: 'the templates bake no images' };
   const { GetParametersCommand, SSMClient } = (await import('@aws-sdk/client-ssm')).default;
-  return using(new SSMClient({ region }), async (client): Promise<Finding> => {
-    const get = new GetParametersCommand({ Names: names.map((name) => name.slice(SSM_IMAGE.length)) });
-    const { InvalidParameters: invalid = [] } = await client.send(get, bounded());
+  return withClient(new SSMClient({ region }), async (client): Promise<Finding> => {
+    const get = new GetParametersCommand({ Names: names.map((name) => name.slice(SSM_IMAGE_PREFIX.length)) });
+    const { InvalidParameters: invalid = [] } = await client.send(get, timeoutOptions());
     if (invalid.length === 0) return { subject, verdict: 'ok', detail: names.join(', ') };
     const detail = `SSM parameter not found: ${invalid.join(', ')}`;
     return {
@@ -106,7 +109,7 @@ const parentImages: Lookup = async (_client, { region: { name: region }, stacks 
 };
 
 /** Checks that each instance type has the expected vCPUs and memory, and is offered in every configured AZ. */
-const instanceTypes: Lookup = async (client, { region, stacks }) => {
+const checkInstanceTypes: RegionCheck = async (client, { region, stacks }) => {
   const subject = `instance types ${region.name}`;
   const types = [...new Set(instanceGroups(stacks).map(({ instanceType }) => instanceType))].sort();
   if (types.length === 0) return { subject, verdict: 'ok', detail: 'the templates have no instances' };
@@ -118,8 +121,8 @@ const instanceTypes: Lookup = async (client, { region, stacks }) => {
     Filters: [{ Name: 'instance-type', Values: types }],
   });
   const [{ InstanceTypes: described = [] }, { InstanceTypeOfferings: offered = [] }] = await Promise.all([
-    client.send(describe, bounded()),
-    client.send(offerings, bounded()),
+    client.send(describe, timeoutOptions()),
+    client.send(offerings, timeoutOptions()),
   ]);
   const mismatches = described.flatMap(({ InstanceType: type = '', VCpuInfo: cpu, MemoryInfo: memory }) => {
     const configured = INSTANCE_TYPES[type];
@@ -131,7 +134,7 @@ const instanceTypes: Lookup = async (client, { region, stacks }) => {
   });
   const unavailable = types.flatMap((type) =>
     region.zones
-      .filter(({ id }) => !offered.some((one) => one.InstanceType === type && one.Location === id))
+      .filter(({ id }) => !offered.some((offering) => offering.InstanceType === type && offering.Location === id))
       .map(({ id }) => `${type} is not offered in ${id}`),
   );
   if (mismatches.length + unavailable.length === 0) return { subject, verdict: 'ok', detail: types.join(', ') };
@@ -139,26 +142,28 @@ const instanceTypes: Lookup = async (client, { region, stacks }) => {
   return { subject, verdict: 'fault', detail: [...mismatches, ...unavailable].join('; '), remedy };
 };
 
-const LOOKUPS: Readonly<Record<string, Lookup>> = {
-  zones,
-  'instance types': instanceTypes,
-  'address list of S3': prefixLists,
-  'machine images': images,
-  'parent of machine images': parentImages,
+const REGION_CHECKS: Readonly<Record<string, RegionCheck>> = {
+  zones: checkZones,
+  'instance types': checkInstanceTypes,
+  'address list of S3': checkPrefixLists,
+  'machine images': checkImages,
+  'parent of machine images': checkParentImages,
 };
 
 export const regionFactsCheck: Check = {
   name: 'facts of the regions',
   async run({ environment, stacks }) {
     const { EC2Client } = (await import('@aws-sdk/client-ec2')).default;
-    const each = environment.regions.flatMap((region) =>
-      Object.entries(LOOKUPS).map(([what, look]) => ({ region, what, look })),
+    const regionChecks = environment.regions.flatMap((region) =>
+      Object.entries(REGION_CHECKS).map(([label, runCheck]) => ({ region, what: label, look: runCheck })),
     );
-    return checkEach(each, {
-      subject: ({ region, what }) => `${what} ${region.name}`,
-      find: ({ region, look }) => {
-        const own = stacks.filter((stack) => stack.region === region.name);
-        return using(new EC2Client({ region: region.name }), (client) => look(client, { region, stacks: own }));
+    return checkEach(regionChecks, {
+      subject: ({ region, what: label }) => `${label} ${region.name}`,
+      find: ({ region, look: runCheck }) => {
+        const regionStacks = stacks.filter((stack) => stack.region === region.name);
+        return withClient(new EC2Client({ region: region.name }), (client) =>
+          runCheck(client, { region, stacks: regionStacks }),
+        );
       },
     });
   },

@@ -4,14 +4,14 @@ import type { PlannedNode } from '../../app/cassandra/admin/cluster-plan.ts';
 import type { CqlSession } from '../../app/cassandra/admin/cql-session.ts';
 import { HINT_WINDOW_MS } from '../../app/cassandra/node/configuration/description.ts';
 import { HOUR_MS } from '../../app/platform/durations.ts';
-import { HINTS_HOURS, silentNodes } from '../cassandra/cluster/alive.ts';
+import { findNodesWithoutHeartbeat, HINT_WINDOW_HOURS } from '../cassandra/cluster/alive.ts';
 import { type ClusterTarget, initCommand } from '../cassandra/cluster/target.ts';
 import { systemClock } from '../this-process.ts';
 import type { Finding } from './finding.ts';
 
 export async function checkNodeHeartbeats(session: CqlSession, target: ClusterTarget): Promise<Finding> {
   const { nodes } = target.plan;
-  const downNodes = await silentNodes(session, { nodes, clock: systemClock });
+  const downNodes = await findNodesWithoutHeartbeat(session, { nodes, clock: systemClock });
   if (downNodes.length > 0) return downNodesFinding(downNodes, target);
   return { subject: 'ring nodes', verdict: 'ok', detail: `${nodes.length} are sending heartbeats` };
 }
@@ -24,24 +24,24 @@ export async function downNodesFinding(
   downNodes: readonly PlannedNode[],
   target: Pick<ClusterTarget, 'named' | 'plan' | 'openHosts'>,
 ): Promise<Finding> {
-  const awayMs = await readDowntimes(
+  const downtimesMs = await readDowntimes(
     target,
     target.plan.nodes.filter((node) => !downNodes.includes(node)),
   );
-  const texts = downNodes.map(({ name, address }) => {
-    const ms = awayMs.get(address);
+  const nodeDescriptions = downNodes.map(({ name, address }) => {
+    const ms = downtimesMs.get(address);
     return `${name} at ${address}${ms === undefined ? '' : ` for ${(ms / HOUR_MS).toFixed(1)} h`}`;
   });
   const pastHintWindow = downNodes
-    .filter(({ address }) => (awayMs.get(address) ?? 0) > HINT_WINDOW_MS)
+    .filter(({ address }) => (downtimesMs.get(address) ?? 0) > HINT_WINDOW_MS)
     .map(({ name }) => name);
   const startHint = `${initCommand(target)} starts nodes that have no instance and diagnoses the others`;
-  const repair = `; hints are kept for only ${HINTS_HOURS} h: repair ${pastHintWindow.join(', ')} before serving clients there again (see docs/ring-operation.md)`;
+  const repairHint = `; hints are kept for only ${HINT_WINDOW_HOURS} h: repair ${pastHintWindow.join(', ')} before serving clients there again (see docs/ring-operation.md)`;
   return {
     subject: 'ring nodes',
     verdict: 'fault',
-    detail: `no heartbeat from ${texts.join(', ')}`,
-    remedy: pastHintWindow.length === 0 ? startHint : startHint + repair,
+    detail: `no heartbeat from ${nodeDescriptions.join(', ')}`,
+    remedy: pastHintWindow.length === 0 ? startHint : startHint + repairHint,
   };
 }
 
@@ -51,10 +51,10 @@ export async function downNodesFinding(
  */
 async function readDowntimes(
   { openHosts }: Pick<ClusterTarget, 'openHosts'>,
-  others: readonly PlannedNode[],
+  liveNodes: readonly PlannedNode[],
 ): Promise<ReadonlyMap<string, number>> {
   const hosts = openHosts();
-  const statuses = await Promise.all(others.map((node) => hosts.ask(node, 'status').catch(() => undefined)));
+  const statuses = await Promise.all(liveNodes.map((node) => hosts.ask(node, 'status').catch(() => undefined)));
   await hosts.close();
   const longest = new Map<string, number>();
   for (const [address, ms] of statuses.flatMap((status) => Object.entries(status?.awayMs ?? {}))) {

@@ -5,7 +5,7 @@ import type { ClusterTarget } from '../cassandra/cluster/target.ts';
 import type { Finding } from './finding.ts';
 
 export async function checkRepairs({
-  named,
+  named: targetArgs,
   plan,
   openHosts,
 }: Pick<ClusterTarget, 'named' | 'plan' | 'openHosts'>): Promise<Finding> {
@@ -21,12 +21,12 @@ export async function checkRepairs({
   const overdue = reports.filter(({ days = 0 }) => days > REPAIR_DAYS_MAX);
   if (overdue.length > 0) {
     const detail = `not repaired: ${overdue.map(({ name, days }) => `${name} for ${days} days`).join(', ')}`;
-    const remedy = `run npx picl-idp ring repair ${named} before tombstones expire (ten days)`;
+    const remedy = `run npx picl-idp ring repair ${targetArgs} before tombstones expire (ten days)`;
     return { subject, verdict: 'fault', detail, remedy };
   }
   const unreported = reports.filter(({ days }) => days === undefined).map(({ name }) => name);
   if (unreported.length > 0)
     return { subject, verdict: 'ok', detail: `no repair recorded yet for ${unreported.join(', ')}; none is overdue` };
-  const days = Math.max(...reports.map((one) => one.days ?? 0));
+  const days = Math.max(...reports.map((report) => report.days ?? 0));
   return { subject, verdict: 'ok', detail: `every Cassandra node was repaired within the last ${days + 1} days` };
 }

@@ -4,37 +4,47 @@
  */
 
 import type { CloudWatchClient, Metric } from '@aws-sdk/client-cloudwatch';
-import { bounded } from '../../app/cli/aws.ts';
+import { timeoutOptions } from '../../app/cli/aws.ts';
 import type { Finding } from './finding.ts';
 
-const ZONE = 'AvailabilityZone';
+const ZONE_DIMENSION = 'AvailabilityZone';
 const LOOKBACK_MINUTES = 15;
 
 /**
  * AWS does not document whether a cross-zone load balancer counts all targets in each AZ's metric. If it does, the
  * alarm for an AZ without healthy instances can never fire.
  */
-export async function findZoneCounts(
+export async function checkPerZoneCounts(
   client: CloudWatchClient,
   { region, metrics }: { readonly region: string; readonly metrics: readonly Metric[] },
 ): Promise<readonly Finding[]> {
-  const byZone = metrics.filter(({ Dimensions: dimensions = [] }) =>
-    dimensions.some(({ Name: name }) => name === ZONE),
+  const zonalMetrics = metrics.filter(({ Dimensions: dimensions = [] }) =>
+    dimensions.some(({ Name: name }) => name === ZONE_DIMENSION),
   );
-  const [first] = byZone;
-  if (first === undefined) return [];
+  const [sampleMetric] = zonalMetrics;
+  if (sampleMetric === undefined) return [];
   const subject = `zones of balancers ${region}`;
-  const regionWide = { ...first, Dimensions: first.Dimensions?.filter(({ Name: name }) => name !== ZONE) };
-  const groupOf = (metric: Metric) => metric.Dimensions?.find(({ Name: name }) => name === 'TargetGroup')?.Value;
-  const zones = byZone.filter((metric) => groupOf(metric) === groupOf(first));
-  const [all, ...each] = await Promise.all([regionWide, ...zones].map((metric) => averageOf(client, metric)));
-  if (all === undefined || each.includes(undefined) || zones.length < 2 || all < zones.length) {
+  const regionWide = {
+    ...sampleMetric,
+    Dimensions: sampleMetric.Dimensions?.filter(({ Name: name }) => name !== ZONE_DIMENSION),
+  };
+  const targetGroupOf = (metric: Metric) => metric.Dimensions?.find(({ Name: name }) => name === 'TargetGroup')?.Value;
+  const sampleZones = zonalMetrics.filter((metric) => targetGroupOf(metric) === targetGroupOf(sampleMetric));
+  const [regionCount, ...zoneCounts] = await Promise.all(
+    [regionWide, ...sampleZones].map((metric) => readRecentAverage(client, metric)),
+  );
+  if (
+    regionCount === undefined ||
+    zoneCounts.includes(undefined) ||
+    sampleZones.length < 2 ||
+    regionCount < sampleZones.length
+  ) {
     return [{ subject, verdict: 'cannot-tell', detail: 'too few instances have been healthy for long enough' }];
   }
-  if (each.some((count) => Number(count) < all)) {
+  if (zoneCounts.some((count) => Number(count) < regionCount)) {
     return [{ subject, verdict: 'ok', detail: 'healthy instances are counted per Availability Zone' }];
   }
-  const detail = `every Availability Zone reports all ${Math.round(all)} instances, so no alarm fires when one zone has none`;
+  const detail = `every Availability Zone reports all ${Math.round(regionCount)} instances, so no alarm fires when one zone has none`;
   return [
     {
       subject,
@@ -46,7 +56,7 @@ export async function findZoneCounts(
 }
 
 /** Returns the metric's recent average, or undefined if there are no data points. */
-async function averageOf(client: CloudWatchClient, metric: Metric): Promise<number | undefined> {
+async function readRecentAverage(client: CloudWatchClient, metric: Metric): Promise<number | undefined> {
   const { GetMetricStatisticsCommand } = (await import('@aws-sdk/client-cloudwatch')).default;
   const now = Date.now();
   const get = new GetMetricStatisticsCommand({
@@ -58,6 +68,6 @@ async function averageOf(client: CloudWatchClient, metric: Metric): Promise<numb
     Period: LOOKBACK_MINUTES * 60,
     Statistics: ['Average'],
   });
-  const { Datapoints: [point] = [] } = await client.send(get, bounded());
+  const { Datapoints: [point] = [] } = await client.send(get, timeoutOptions());
   return point?.Average;
 }

@@ -10,7 +10,7 @@ import { BaseRefused } from './base.ts';
 
 export const ACCEPTED_FILE = 'regions/accepted-changes.txt';
 
-export interface Accepted {
+export interface AcceptedChanges {
   /** The accepted resources and stacks, as the guard prints them: `STACK/LOGICAL-ID` or `STACK`. */
   readonly resources: readonly string[];
   /**
@@ -20,10 +20,10 @@ export interface Accepted {
   readonly neverDeployed: readonly string[];
 }
 
-export const NOTHING_ACCEPTED: Accepted = { resources: [], neverDeployed: [] };
+export const NOTHING_ACCEPTED: AcceptedChanges = { resources: [], neverDeployed: [] };
 
 /** Parses the lines added since the base commit. @throws BaseRefused for a malformed line. */
-export function readAccepted(base: string, folder: string): Accepted {
+export function readAccepted(base: string, folder: string): AcceptedChanges {
   const path = join(folder, ACCEPTED_FILE);
   if (!existsSync(path)) return NOTHING_ACCEPTED;
   return parseAccepted(tryGit(folder, 'show', `${base}:./${ACCEPTED_FILE}`) ?? '', readFileSync(path, 'utf8'));
@@ -35,10 +35,10 @@ export function readAccepted(base: string, folder: string): Accepted {
  * @returns undefined if there is no such commit, if nothing has changed since that commit, or if the working tree adds
  * another `never-deployed` line.
  */
-export function supersededDeclaration(base: string, folder: string): string | undefined {
+export function findNeverDeployedCommit(base: string, folder: string): string | undefined {
   if (readAccepted('HEAD', folder).neverDeployed.length > 0) return undefined;
-  const log = ['log', '-1', '--format=%H', '-Gnever-deployed', `${base}..HEAD`, '--', ACCEPTED_FILE];
-  const commit = tryGit(folder, ...log);
+  const gitLogArgs = ['log', '-1', '--format=%H', '-Gnever-deployed', `${base}..HEAD`, '--', ACCEPTED_FILE];
+  const commit = tryGit(folder, ...gitLogArgs);
   if (commit === undefined || commit === '') return undefined;
   return tryGit(folder, 'diff', '--name-only', commit) === '' ? undefined : commit;
 }
@@ -47,9 +47,9 @@ export function supersededDeclaration(base: string, folder: string): string | un
  * Parses the lines that are in `after` but not in `before`. A line therefore accepts only the change that adds the
  * line.
  */
-export function parseAccepted(before: string, after: string): Accepted {
-  const added = linesOf(after);
-  for (const line of linesOf(before)) if (added.includes(line)) added.splice(added.indexOf(line), 1);
+export function parseAccepted(before: string, after: string): AcceptedChanges {
+  const added = normalizedLines(after);
+  for (const line of normalizedLines(before)) if (added.includes(line)) added.splice(added.indexOf(line), 1);
   const entries = added.map((line) => {
     const [keyword, ...names] = line.split(/\s+/);
     if ((keyword === 'accept' || keyword === 'never-deployed') && names.length > 0) return { keyword, names };
@@ -57,11 +57,12 @@ export function parseAccepted(before: string, after: string): Accepted {
       `${ACCEPTED_FILE}: got "${line}", allowed: "accept NAME...", "never-deployed ENVIRONMENT..." and comments after #`,
     );
   });
-  const namesAfter = (wanted: string) => entries.flatMap(({ keyword, names }) => (keyword === wanted ? names : []));
-  return { resources: namesAfter('accept'), neverDeployed: namesAfter('never-deployed') };
+  const namesForKeyword = (wantedKeyword: string) =>
+    entries.flatMap(({ keyword, names }) => (keyword === wantedKeyword ? names : []));
+  return { resources: namesForKeyword('accept'), neverDeployed: namesForKeyword('never-deployed') };
 }
 
-function linesOf(text: string): string[] {
+function normalizedLines(text: string): string[] {
   return text
     .split('\n')
     .map((line) => line.replace(/#.*/, '').trim().replace(/\s+/g, ' '))

@@ -8,7 +8,7 @@ import { parseSnapshots, SNAPSHOTS, type Snapshots } from './snapshot.ts';
 
 /** Candidates for the main branch, in order of preference. */
 const MAIN_BRANCHES = ['origin/main', 'main'];
-const FETCH_HISTORY = 'Run `git fetch --unshallow`; in GitHub Actions, give actions/checkout `fetch-depth: 0`.';
+const UNSHALLOW_HINT = 'Run `git fetch --unshallow`; in GitHub Actions, give actions/checkout `fetch-depth: 0`.';
 
 /** There is no usable base commit. The message explains the fix. */
 export class BaseRefused extends Error {
@@ -17,29 +17,28 @@ export class BaseRefused extends Error {
 
 /**
  * Resolves the base commit.
- * @param wanted any git revision. Defaults to the merge base with main. On main itself, the default is HEAD if there
+ * @param revision any git revision. Defaults to the merge base with main. On main itself, the default is HEAD if there
  * are uncommitted changes, and otherwise its parent.
  * @returns the commit hash.
  * @throws BaseRefused if the base cannot be determined.
  */
-export function findBase(wanted: string | undefined, folder: string): string {
+export function findBase(revision: string | undefined, folder: string): string {
   const head = requireHead(folder);
   const isShallow = tryGit(folder, 'rev-parse', '--is-shallow-repository') === 'true';
-  if (wanted !== undefined) {
-    const commit = resolveCommit(wanted, folder);
+  if (revision !== undefined) {
+    const commit = resolveCommit(revision, folder);
     if (commit !== undefined) return commit;
-    const hint = isShallow ? `. This clone is shallow. ${FETCH_HISTORY}` : '';
-    throw new BaseRefused(`--base: got ${wanted}, allowed: a commit of this repository${hint}`);
+    const hint = isShallow ? `. This clone is shallow. ${UNSHALLOW_HINT}` : '';
+    throw new BaseRefused(`--base: got ${revision}, allowed: a commit of this repository${hint}`);
   }
-  if (isShallow) throw new BaseRefused(`this clone is shallow, so the base commit is unknown. ${FETCH_HISTORY}`);
-  const branchPoint = MAIN_BRANCHES.map((branch) => tryGit(folder, 'merge-base', 'HEAD', branch)).find(Boolean);
-  if (branchPoint === undefined) {
+  if (isShallow) throw new BaseRefused(`this clone is shallow, so the base commit is unknown. ${UNSHALLOW_HINT}`);
+  const mergeBase = MAIN_BRANCHES.map((branch) => tryGit(folder, 'merge-base', 'HEAD', branch)).find(Boolean);
+  if (mergeBase === undefined) {
     throw new BaseRefused(
       `HEAD shares no history with ${MAIN_BRANCHES.join(' or ')}. Run \`git fetch origin main:refs/remotes/origin/main\`. If the main branch has another name, pass the base commit: \`git merge-base HEAD origin/BRANCH\` prints it.`,
     );
   }
-  if (branchPoint !== head || tryGit(folder, 'status', '--porcelain', '--untracked-files=no') !== '')
-    return branchPoint;
+  if (mergeBase !== head || tryGit(folder, 'status', '--porcelain', '--untracked-files=no') !== '') return mergeBase;
   const parent = resolveCommit('HEAD^', folder);
   if (parent !== undefined) return parent;
   throw new BaseRefused(
@@ -62,7 +61,7 @@ function resolveCommit(name: string, folder: string): string | undefined {
 }
 
 /** @throws BaseRefused if the commit's snapshots are missing or corrupt. */
-export function readBase(commit: string, folder: string): Snapshots {
+export function readBaseSnapshots(commit: string, folder: string): Snapshots {
   const remedy = 'Pass another base commit, or run `npm run snapshots` and commit the result as the next base.';
   let snapshots: Snapshots;
   try {

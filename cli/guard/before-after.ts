@@ -38,51 +38,54 @@ export interface ResourcePair extends StackResource {
  */
 export const RELEASES = 'releases';
 const STACK_NAME = /^([a-z0-9]+)-([a-z]{2}(?:-[a-z]+)+-\d)(?:-(.+))?$/;
-const ACCOUNTS = /\barn:aws[a-z-]*:[a-z0-9-]+:[a-z0-9-]*:(\d{12}):/g;
+const ACCOUNT_IN_ARN = /\barn:aws[a-z-]*:[a-z0-9-]+:[a-z0-9-]*:(\d{12}):/g;
 const NO_ACCOUNT = '000000000000';
 
 /**
  * Reconstructs the base commit's stacks from its snapshots.
  * @param templates keyed by stack name.
  * @param after the working tree's stacks. They supply the values that snapshots do not record, such as dependencies.
- * @param recorded stack settings, keyed by stack name. Older commits did not record settings, so the settings are then
+ * @param recordedSettings stack settings, keyed by stack name. Older commits did not record settings, so the settings are then
  * derived from the templates.
  */
-export function stacksBefore(
+export function reconstructBaseStacks(
   templates: Templates,
   after: readonly AssembledStack[],
-  recorded: ReadonlyMap<string, StackSettings> = new Map(),
+  recordedSettings: ReadonlyMap<string, StackSettings> = new Map(),
 ): readonly AssembledStack[] {
-  const parts = [...templates].map(([name, template]) => {
-    const [, first = name, region = '', layer] = STACK_NAME.exec(name) ?? [];
-    return { name, template, region, layer, environment: layer === undefined ? undefined : first };
+  const parsedStacks = [...templates].map(([name, template]) => {
+    const [, namePrefix = name, region = '', layer] = STACK_NAME.exec(name) ?? [];
+    return { name, template, region, layer, environment: layer === undefined ? undefined : namePrefix };
   });
-  return [...Map.groupBy(parts, environmentOf)].flatMap(([environment, own]) => {
-    const ownTemplates = own.map(({ template }) => template);
+  return [...Map.groupBy(parsedStacks, environmentOf)].flatMap(([environment, environmentStacks]) => {
+    const environmentTemplates = environmentStacks.map(({ template }) => template);
     const account =
-      mostFrequentAccount(ownTemplates) ??
+      mostFrequentAccount(environmentTemplates) ??
       after.find((stack) => environmentOf(stack) === environment)?.account ??
       NO_ACCOUNT;
     // In older commits, termination protection was on for the stacks that build AMIs and for environments that retain
     // data.
     const terminationProtection =
-      environment === RELEASES || ownTemplates.some(({ Resources: all }) => Object.values(all).some(isRetained));
-    return own.map((part) => {
-      const current = after.find(({ name }) => name === part.name);
-      const { layer } = part;
+      environment === RELEASES ||
+      environmentTemplates.some(({ Resources: resources }) => Object.values(resources).some(isRetained));
+    return environmentStacks.map((parsedStack) => {
+      const current = after.find(({ name }) => name === parsedStack.name);
+      const { layer } = parsedStack;
       const tags: StackSettings['tags'] =
         layer === undefined ? {} : { 'picl-idp:environment': environment, 'picl-idp:layer': layer };
       const derived = { account, terminationProtection, tags, executionRoleArn: current?.executionRoleArn };
-      const settings = recorded.get(part.name) ?? derived;
-      return { ...part, ...settings, dependencies: current?.dependencies ?? [], bootstrap: current?.bootstrap };
+      const settings = recordedSettings.get(parsedStack.name) ?? derived;
+      return { ...parsedStack, ...settings, dependencies: current?.dependencies ?? [], bootstrap: current?.bootstrap };
     });
   });
 }
 
 function mostFrequentAccount(templates: readonly Template[]): string | undefined {
-  const named = [...JSON.stringify(templates).matchAll(ACCOUNTS)].map(([, account = NO_ACCOUNT]) => account);
-  const [most] = [...Map.groupBy(named, (account) => account).values()].sort((a, b) => b.length - a.length);
-  return most?.[0];
+  const accountIds = [...JSON.stringify(templates).matchAll(ACCOUNT_IN_ARN)].map(([, account = NO_ACCOUNT]) => account);
+  const [largestGroup] = [...Map.groupBy(accountIds, (account) => account).values()].sort(
+    (a, b) => b.length - a.length,
+  );
+  return largestGroup?.[0];
 }
 
 /** Whether both the templates and the stack settings are equal. */
@@ -98,10 +101,10 @@ export function isSameStack(before: AssembledStack | undefined, after: Assembled
  * Lists the resources that exist before and after, optionally filtered by type. A changed type counts as a different
  * resource.
  */
-export function pairsOf({ before, after }: BeforeAfter, ...types: readonly string[]): readonly ResourcePair[] {
-  const all = resourcesByKey(before, ...types);
+export function pairResources({ before, after }: BeforeAfter, ...types: readonly string[]): readonly ResourcePair[] {
+  const oldResources = resourcesByKey(before, ...types);
   return resourcesOf(after, ...types).flatMap((entry) => {
-    const former = all.get(keyOf(entry))?.resource;
+    const former = oldResources.get(keyOf(entry))?.resource;
     if (former?.Type !== entry.resource.Type) return [];
     return [{ ...entry, former, old: former.Properties ?? {}, now: entry.resource.Properties ?? {} }];
   });
@@ -114,6 +117,6 @@ export function environmentOf({ environment }: Pick<AssembledStack, 'environment
 
 /** Filters both sides to one environment. @param name a result of `environmentOf`. */
 export function filterByEnvironment({ before, after }: BeforeAfter, name: string): BeforeAfter {
-  const own = (stacks: readonly AssembledStack[]) => stacks.filter((stack) => environmentOf(stack) === name);
-  return { before: own(before), after: own(after) };
+  const inEnvironment = (stacks: readonly AssembledStack[]) => stacks.filter((stack) => environmentOf(stack) === name);
+  return { before: inEnvironment(before), after: inEnvironment(after) };
 }

@@ -6,7 +6,7 @@
 import type { VolumeConfig } from '../../app/cassandra/node/configuration/volume.ts';
 import { NODE_TAG, VOLUME_TAG } from '../../lib/names.ts';
 import { type AssembledStack, asObject, keyOf, resourcesOf, type StackResource, tagOf } from '../assembly.ts';
-import { scriptOf } from '../topology/user-data.ts';
+import { extractScript } from '../topology/user-data.ts';
 import { type BeforeAfter, environmentOf } from './before-after.ts';
 import type { Refusal } from './refusal.ts';
 
@@ -38,22 +38,22 @@ export interface TemplateNode {
  * Lists the stacks' Cassandra nodes. Reads templates directly, so it also works for commits that the topology model
  * cannot parse.
  */
-export function cassandraNodesIn(stacks: readonly AssembledStack[]): readonly TemplateNode[] {
+export function listCassandraNodes(stacks: readonly AssembledStack[]): readonly TemplateNode[] {
   return resourcesOf(stacks, 'AWS::EC2::Volume').flatMap((volume) => {
     const { stack, resource } = volume;
     const name = tagOf(resource, NODE_TAG);
     if (name === undefined) return [];
-    const attached = `${VOLUME_TAG}=${tagOf(resource, VOLUME_TAG)}`;
+    const volumeTag = `${VOLUME_TAG}=${tagOf(resource, VOLUME_TAG)}`;
     const launch = resourcesOf([stack], 'AWS::EC2::LaunchTemplate').find(
-      (one) => settingsOf(one)['ATTACH_VOLUME_TAG'] === attached,
+      (launchTemplate) => readUserDataSettings(launchTemplate)['ATTACH_VOLUME_TAG'] === volumeTag,
     );
     const key = [environmentOf(stack), stack.region, name].join(' ');
-    return [{ name, key, volume, launch, settings: launch === undefined ? {} : settingsOf(launch) }];
+    return [{ name, key, volume, launch, settings: launch === undefined ? {} : readUserDataSettings(launch) }];
   });
 }
 
-function settingsOf({ resource }: StackResource): TemplateNode['settings'] {
-  const script = scriptOf(asObject(resource.Properties?.['LaunchTemplateData'])['UserData']) ?? '';
+function readUserDataSettings({ resource }: StackResource): TemplateNode['settings'] {
+  const script = extractScript(asObject(resource.Properties?.['LaunchTemplateData'])['UserData']) ?? '';
   return Object.fromEntries([...script.matchAll(/^([A-Z][A-Z0-9_]*)=(.*)$/gm)].map(([, name, value]) => [name, value]));
 }
 
@@ -64,21 +64,23 @@ export interface NodeChanges {
 }
 
 export function diffCassandraNodes({ before, after }: BeforeAfter): NodeChanges {
-  const old = new Map(cassandraNodesIn(before).map((member) => [member.key, member]));
-  const now = cassandraNodesIn(after);
+  const oldNodes = new Map(listCassandraNodes(before).map((node) => [node.key, node]));
+  const newNodes = listCassandraNodes(after);
   return {
-    added: now.filter(({ key }) => !old.has(key)),
-    removed: [...old.values()].filter(({ key }) => !now.some((member) => member.key === key)),
-    kept: now.flatMap((member) => {
-      const former = old.get(member.key);
-      return former === undefined ? [] : [{ old: former, now: member }];
+    added: newNodes.filter(({ key }) => !oldNodes.has(key)),
+    removed: [...oldNodes.values()].filter(({ key }) => !newNodes.some((node) => node.key === key)),
+    kept: newNodes.flatMap((node) => {
+      const oldNode = oldNodes.get(node.key);
+      return oldNode === undefined ? [] : [{ old: oldNode, now: node }];
     }),
   };
 }
 
 /** Returns the change in the replication factor of the node's data center: positive for an increase. */
-export function replicasAdded({ old, now }: NodeChanges['kept'][number]): number {
-  return Number(now.settings['RING_NODE_REPLICATION_FACTOR']) - Number(old.settings['RING_NODE_REPLICATION_FACTOR']);
+export function replicationFactorDelta({ old: oldNode, now: newNode }: NodeChanges['kept'][number]): number {
+  return (
+    Number(newNode.settings['RING_NODE_REPLICATION_FACTOR']) - Number(oldNode.settings['RING_NODE_REPLICATION_FACTOR'])
+  );
 }
 
 /** @param stackSets the stacks of one environment. @returns no findings if the entire environment is removed. */
@@ -86,23 +88,23 @@ export function refusedCassandraChanges(stackSets: BeforeAfter): readonly Refusa
   if (stackSets.after.length === 0) return [];
   const changes = diffCassandraNodes(stackSets);
   return [
-    ...changes.removed.map((member) => removalRefusal(member, changes)),
-    ...changes.kept.flatMap((pair) => [...identityRefusals(pair), ...replicationRefusals(pair)]),
+    ...changes.removed.map((node) => removalRefusal(node, changes)),
+    ...changes.kept.flatMap((pair) => [...immutableSettingRefusals(pair), ...replicationRefusals(pair)]),
   ];
 }
 
-function removalRefusal(member: TemplateNode, changes: NodeChanges): Refusal {
-  const environment = environmentOf(member.volume.stack);
+function removalRefusal(node: TemplateNode, changes: NodeChanges): Refusal {
+  const environment = environmentOf(node.volume.stack);
   const refusal = {
-    resource: keyOf(member.volume),
+    resource: keyOf(node.volume),
     what: 'loses its Cassandra node',
     why: 'Unless the node leaves the cluster before the deploy, the others count it as down and keep replicas on it.',
     isBreaking: true as const,
   };
-  const obstacle = removalObstacle(member, changes);
+  const obstacle = removalObstacle(node, changes);
   if (obstacle !== undefined) return { ...refusal, way: [obstacle] };
-  const way = [`\`ring remove\` reads the node from \`regions/\`, so run it from the base commit.`];
-  return { ...refusal, way, commands: [`npx picl-idp ring remove ${environment} --node ${member.name}`] };
+  const workaround = [`\`ring remove\` reads the node from \`regions/\`, so run it from the base commit.`];
+  return { ...refusal, way: workaround, commands: [`npx picl-idp ring remove ${environment} --node ${node.name}`] };
 }
 
 /** Explains why `ring remove` would fail and what to do instead. Returns undefined if it would succeed. */
@@ -110,34 +112,36 @@ function removalObstacle({ settings, volume }: TemplateNode, { removed, kept }: 
   if (removed.length > 1) {
     return 'Remove one node per change, since `ring remove` needs all other nodes healthy. For a region that is lost, see `ring remove --region` in docs/ring-operation.md.';
   }
-  const isInRack = ({ old }: NodeChanges['kept'][number]) =>
-    old.volume.stack.region === volume.stack.region && old.settings['RING_NODE_RACK'] === settings['RING_NODE_RACK'];
+  const isInSameRack = ({ old: oldNode }: NodeChanges['kept'][number]) =>
+    oldNode.volume.stack.region === volume.stack.region &&
+    oldNode.settings['RING_NODE_RACK'] === settings['RING_NODE_RACK'];
   // `claims` marks the witness (the tie-breaking node in a third region), which can be removed even as the only
   // node of its rack.
-  if (settings['RING_NODE_HOLDS'] === 'claims' || kept.some(isInRack)) return undefined;
+  if (settings['RING_NODE_HOLDS'] === 'claims' || kept.some(isInSameRack)) return undefined;
   return '`ring remove` cannot remove the only node of a rack. First add another node to its zone in a separate change.';
 }
 
-function identityRefusals({ old, now }: NodeChanges['kept'][number]): readonly Refusal[] {
+function immutableSettingRefusals({ old: oldNode, now: newNode }: NodeChanges['kept'][number]): readonly Refusal[] {
   return Object.entries(IMMUTABLE_SETTINGS)
-    .filter(([setting]) => setting in old.settings && old.settings[setting] !== now.settings[setting])
+    .filter(([setting]) => setting in oldNode.settings && oldNode.settings[setting] !== newNode.settings[setting])
     .map(([setting, label]) => ({
-      resource: keyOf(now.launch ?? now.volume),
-      what: `changes the ${label} of its Cassandra node from ${old.settings[setting]} to ${now.settings[setting] ?? 'none'}`,
+      resource: keyOf(newNode.launch ?? newNode.volume),
+      what: `changes the ${label} of its Cassandra node from ${oldNode.settings[setting]} to ${newNode.settings[setting] ?? 'none'}`,
       why: `The node's volume records its ${label}, so Cassandra would not start on the next instance, even after an unplanned restart.`,
-      way: [`Leave ${setting} at ${old.settings[setting]}.`],
+      way: [`Leave ${setting} at ${oldNode.settings[setting]}.`],
       isBreaking: true as const,
     }));
 }
 
 function replicationRefusals(pair: NodeChanges['kept'][number]): readonly Refusal[] {
-  const { old, now } = pair;
+  const { old: oldNode, now: newNode } = pair;
   // A full replica becomes a witness, which stores only claims (globally unique rows).
-  const losesRows = old.settings['RING_NODE_HOLDS'] === 'everything' && now.settings['RING_NODE_HOLDS'] === 'claims';
-  if (!losesRows && !(replicasAdded(pair) < 0)) return [];
+  const becomesWitness =
+    oldNode.settings['RING_NODE_HOLDS'] === 'everything' && newNode.settings['RING_NODE_HOLDS'] === 'claims';
+  if (!becomesWitness && !(replicationFactorDelta(pair) < 0)) return [];
   return [
     {
-      resource: keyOf(now.launch ?? now.volume),
+      resource: keyOf(newNode.launch ?? newNode.volume),
       what: 'plans fewer replicas in its data center',
       why: 'No command lowers the replication factor of a running cluster, and `cluster init` rejects a cluster that differs from its plan.',
       way: ['Leave `replicationFactor` and the witness region as they are.'],

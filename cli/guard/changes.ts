@@ -49,7 +49,7 @@ export const RETAINED_TEXT =
   'It stays in the account with its data, is billed until you delete it, and its name may conflict with a later deploy.';
 
 const EMPTY_TEMPLATE: Template = { Resources: {} };
-const FATES: Partial<Record<ResourceImpact, Loss['fate']>> = {
+const FATE_BY_IMPACT: Partial<Record<ResourceImpact, Loss['fate']>> = {
   [ResourceImpact.WILL_REPLACE]: 'is replaced',
   [ResourceImpact.MAY_REPLACE]: 'may be replaced',
   [ResourceImpact.WILL_DESTROY]: 'is deleted',
@@ -59,23 +59,25 @@ const FATES: Partial<Record<ResourceImpact, Loss['fate']>> = {
 /** Compares deployed templates with new ones. A removed stack loses all of its resources; a new stack loses none. */
 export function compareTemplates(before: Templates, after: Templates): Changes {
   const names = [...new Set([...before.keys(), ...after.keys()])].sort();
-  const served = new Set(
-    [...after.values()].flatMap((template) => Object.values(template.Resources).flatMap(publicName)),
+  const remainingDnsNames = new Set(
+    [...after.values()].flatMap((template) => Object.values(template.Resources).flatMap(publicDnsName)),
   );
-  const compared = names.map((stack) => compareStack(stack, before.get(stack), after.get(stack), served));
-  const losses = compared.flatMap((one) => one.losses);
+  const stackResults = names.map((stack) =>
+    compareStack(stack, before.get(stack), after.get(stack), remainingDnsNames),
+  );
+  const losses = stackResults.flatMap((stackResult) => stackResult.losses);
   return {
     losses: [...losses.filter(({ lost }) => lost !== undefined), ...losses.filter(({ lost }) => lost === undefined)],
-    stacks: compared.flatMap(({ summary }) => summary ?? []),
+    stacks: stackResults.flatMap(({ summary }) => summary ?? []),
   };
 }
 
-/** @param served the public DNS names that exist after the change. */
+/** @param remainingDnsNames the public DNS names that exist after the change. */
 function compareStack(
   stack: string,
   before: Template | undefined,
   after: Template | undefined,
-  served: ReadonlySet<string>,
+  remainingDnsNames: ReadonlySet<string>,
 ) {
   // Most stacks are unchanged, and a full diff is slow.
   if (isDeepStrictEqual(before, after)) return { losses: [], summary: undefined };
@@ -84,11 +86,13 @@ function compareStack(
   const added = changes.filter(([, { isAddition }]) => isAddition);
   const losses = changes.flatMap(([id, change]) => {
     // DNS records are stateless, but removing the last record for a public name counts as a loss too.
-    const loss = lossOf(stack, id, change, added);
+    const loss = findLoss(stack, id, change, added);
     if (loss === undefined) return [];
-    const [name] = publicName({ Type: loss.type, Properties: change.oldProperties ?? {} });
+    const [name] = publicDnsName({ Type: loss.type, Properties: change.oldProperties ?? {} });
     return [
-      name === undefined || served.has(name) ? loss : { ...loss, lost: 'access for clients that use this DNS name' },
+      name === undefined || remainingDnsNames.has(name)
+        ? loss
+        : { ...loss, lost: 'access for clients that use this DNS name' },
     ];
   });
   const removed = changes.filter(([, { isRemoval }]) => isRemoval).length;
@@ -105,33 +109,33 @@ function compareStack(
 }
 
 /** Returns the name of a public A or AAAA record. Private and domain validation records yield nothing. */
-function publicName({ Type: type, Properties: properties = {} }: Resource): readonly string[] {
-  const { HostedZoneId: zone, Name: name, Type: kind } = properties;
-  const isForClients = type === 'AWS::Route53::RecordSet' && (kind === 'A' || kind === 'AAAA');
+function publicDnsName({ Type: type, Properties: properties = {} }: Resource): readonly string[] {
+  const { HostedZoneId: zone, Name: name, Type: recordType } = properties;
+  const isAddressRecord = type === 'AWS::Route53::RecordSet' && (recordType === 'A' || recordType === 'AAAA');
   // Only the public zone has a literal id, because it is created outside the templates.
-  return isForClients && typeof zone === 'string' && typeof name === 'string' ? [name] : [];
+  return isAddressRecord && typeof zone === 'string' && typeof name === 'string' ? [name] : [];
 }
 
-function lossOf(
+function findLoss(
   stack: string,
   id: string,
   change: ResourceDifference,
   added: readonly (readonly [string, ResourceDifference])[],
 ): Loss | undefined {
   const type = change.oldResourceType ?? '';
-  const replacing = replacingProperties(type, change);
-  const lost = replacing.length > 0 && staysReadable(type, change) ? undefined : dataLostWith(type);
+  const replacementCauses = replacingProperties(type, change);
+  const lost = replacementCauses.length > 0 && staysReadable(type, change) ? undefined : dataLostWith(type);
   const droppedPolicies = lost === undefined ? [] : droppedRetainPolicies(change);
-  const fate = fateOf(change, replacing) ?? (droppedPolicies.length > 0 ? 'is retained no more' : undefined);
+  const fate = fateOf(change, replacementCauses) ?? (droppedPolicies.length > 0 ? 'is retained no more' : undefined);
   if (fate === undefined) return undefined;
-  const because = [...replacing, ...droppedPolicies];
+  const causes = [...replacementCauses, ...droppedPolicies];
   const movedTo = change.isRemoval ? findRenamedResource(change, added) : undefined;
   const isRetained = lost !== undefined && isOrphaned(fate, change);
   return {
     resource: `${stack}/${id}`,
     type,
     fate,
-    because,
+    because: causes,
     ...(movedTo === undefined ? {} : { movedTo }),
     ...(lost === undefined ? {} : { lost }),
     ...(isRetained ? { isRetained } : {}),
@@ -147,10 +151,10 @@ function staysReadable(type: string, { newValue }: ResourceDifference): boolean 
   return type === 'AWS::Logs::LogGroup' && newValue?.['UpdateReplacePolicy'] === 'Retain';
 }
 
-function fateOf(change: ResourceDifference, because: readonly string[]): Loss['fate'] | undefined {
+function fateOf(change: ResourceDifference, causes: readonly string[]): Loss['fate'] | undefined {
   // A resource cannot change type in place, so this counts as a replacement.
   if (change.resourceTypeChanged && change.isUpdate) return 'is replaced';
-  return FATES[change.changeImpact] ?? (because.length > 0 ? 'may be replaced' : undefined);
+  return FATE_BY_IMPACT[change.changeImpact] ?? (causes.length > 0 ? 'may be replaced' : undefined);
 }
 
 function replacingProperties(type: string, { isUpdate, propertyUpdates }: ResourceDifference): readonly string[] {
@@ -158,7 +162,7 @@ function replacingProperties(type: string, { isUpdate, propertyUpdates }: Resour
   return Object.entries(propertyUpdates)
     .filter(([name, { changeImpact, isDifferent }]) => {
       return (
-        (changeImpact !== undefined && changeImpact in FATES) ||
+        (changeImpact !== undefined && changeImpact in FATE_BY_IMPACT) ||
         (isDifferent && immutableProperties(type).includes(name))
       );
     })
@@ -180,6 +184,6 @@ function findRenamedResource(
 ): string | undefined {
   const candidates = added.filter(([, { newResourceType }]) => newResourceType === oldResourceType);
   const serialized = JSON.stringify(oldProperties);
-  const equal = candidates.find(([, { newProperties }]) => JSON.stringify(newProperties) === serialized);
-  return (equal ?? (candidates.length === 1 ? candidates[0] : undefined))?.[0];
+  const identical = candidates.find(([, { newProperties }]) => JSON.stringify(newProperties) === serialized);
+  return (identical ?? (candidates.length === 1 ? candidates[0] : undefined))?.[0];
 }

@@ -4,7 +4,7 @@ import type { AssembledStack } from '../assembly.ts';
 import { type BeforeAfter, isSameStack } from './before-after.ts';
 import { type References, readReferences } from './stack-references.ts';
 
-type ByStack = ReadonlyMap<string, References>;
+type ReferencesByStack = ReadonlyMap<string, References>;
 
 /** A batch of stacks that can be deployed, or deleted, independently of each other. */
 export interface Wave {
@@ -33,8 +33,8 @@ export function deployOrder(stackSets: BeforeAfter): readonly Wave[] | undefined
         !pendingProducers(name, before, after).some(isPending)
       );
     });
-    const deployed = ready.filter(({ name }) => after.has(name));
-    const wave: Wave = deployed.length > 0 ? { act: 'deploy', stacks: deployed } : { act: 'delete', stacks: ready };
+    const toDeploy = ready.filter(({ name }) => after.has(name));
+    const wave: Wave = toDeploy.length > 0 ? { act: 'deploy', stacks: toDeploy } : { act: 'delete', stacks: ready };
     if (wave.stacks.length === 0) return undefined;
     for (const { name } of wave.stacks) pending.delete(name);
     waves.push(wave);
@@ -42,10 +42,10 @@ export function deployOrder(stackSets: BeforeAfter): readonly Wave[] | undefined
   return waves;
 }
 
-/** Returns a wave's shell commands. @param all every stack of the app, to ensure that wildcards match only the wave. */
-export function commandsOf({ act, stacks }: Wave, all: readonly AssembledStack[]): readonly string[] {
+/** Returns a wave's shell commands. @param allStacks every stack of the app, to ensure that wildcards match only the wave. */
+export function waveCommands({ act, stacks }: Wave, allStacks: readonly AssembledStack[]): readonly string[] {
   if (act === 'delete') return stacks.flatMap(deletionCommands);
-  return [`npx cdk deploy --exclusively ${selectors(stacks, all).join(' ')}`];
+  return [`npx cdk deploy --exclusively ${stackSelectors(stacks, allStacks).join(' ')}`];
 }
 
 /** Returns AWS CLI commands that delete a stack, which also work after it is removed from the CDK app. */
@@ -61,48 +61,63 @@ export function deletionCommands({ name, region, terminationProtection }: Assemb
 }
 
 /** Returns stack names, or a wildcard if all stacks of a layer are included. */
-function selectors(stacks: readonly AssembledStack[], all: readonly AssembledStack[]): readonly string[] {
-  return [...Map.groupBy(stacks, ({ environment, layer }) => `${environment}-*-${layer}`)].flatMap(([pattern, own]) => {
-    const [first] = own;
-    const count = all.filter(
-      ({ environment, layer }) => environment === first?.environment && layer === first?.layer,
-    ).length;
-    return own.length > 1 && own.length === count ? [`'${pattern}'`] : own.map(({ name }) => name);
-  });
+function stackSelectors(stacks: readonly AssembledStack[], allStacks: readonly AssembledStack[]): readonly string[] {
+  return [...Map.groupBy(stacks, ({ environment, layer }) => `${environment}-*-${layer}`)].flatMap(
+    ([pattern, layerStacks]) => {
+      const [first] = layerStacks;
+      const stacksInLayer = allStacks.filter(
+        ({ environment, layer }) => environment === first?.environment && layer === first?.layer,
+      ).length;
+      return layerStacks.length > 1 && layerStacks.length === stacksInLayer
+        ? [`'${pattern}'`]
+        : layerStacks.map(({ name }) => name);
+    },
+  );
 }
 
 /** Lists the deployed stacks that import an export which this stack removes. */
-export function importersOfRemovedExports(name: string, before: ByStack, after: ByStack): readonly string[] {
-  const old = before.get(name);
-  if (old === undefined) return [];
-  const kept = after.get(name)?.exports;
-  const removed = [...old.exports.keys()].filter((one) => kept?.has(one) !== true);
-  return importersOf(old, removed, before);
+export function importersOfRemovedExports(
+  name: string,
+  before: ReferencesByStack,
+  after: ReferencesByStack,
+): readonly string[] {
+  const oldReferences = before.get(name);
+  if (oldReferences === undefined) return [];
+  const remainingExports = after.get(name)?.exports;
+  const removed = [...oldReferences.exports.keys()].filter((exportName) => remainingExports?.has(exportName) !== true);
+  return importersOf(oldReferences, removed, before);
 }
 
 /** Lists the stacks that import any of the named exports. Exports are regional. */
-export function importersOf({ stack }: References, names: readonly string[], all: ByStack): readonly string[] {
+export function importersOf(
+  { stack }: References,
+  names: readonly string[],
+  allStacks: ReferencesByStack,
+): readonly string[] {
   if (names.length === 0) return [];
-  return [...all.values()]
+  return [...allStacks.values()]
     .filter((other) => other.stack.region === stack.region && other.stack.name !== stack.name)
-    .filter(({ imports }) => names.some((one) => imports.has(one)))
+    .filter(({ imports }) => names.some((exportName) => imports.has(exportName)))
     .map((other) => other.stack.name);
 }
 
 /** Lists the stacks that must first deploy a new export or output that this stack uses. */
-function pendingProducers(name: string, before: ByStack, after: ByStack): readonly string[] {
-  const next = after.get(name);
-  if (next === undefined) return [];
+function pendingProducers(name: string, before: ReferencesByStack, after: ReferencesByStack): readonly string[] {
+  const consumer = after.get(name);
+  if (consumer === undefined) return [];
   return [...after.values()]
     .filter(({ stack }) => stack.name !== name)
     .filter(({ stack, exports }) => {
-      const old = before.get(stack.name);
-      const isImported = (one: string) => next.imports.has(one) && old?.exports.has(one) !== true;
-      const isRead = (one: string) =>
-        next.reads.has(`${stack.name}/${one}`) && old?.stack.template.Outputs?.[one] === undefined;
-      const isSameRegion = stack.region === next.stack.region;
+      const oldReferences = before.get(stack.name);
+      const importsNewExport = (exportName: string) =>
+        consumer.imports.has(exportName) && oldReferences?.exports.has(exportName) !== true;
+      const readsNewOutput = (outputName: string) =>
+        consumer.reads.has(`${stack.name}/${outputName}`) &&
+        oldReferences?.stack.template.Outputs?.[outputName] === undefined;
+      const isSameRegion = stack.region === consumer.stack.region;
       return (
-        (isSameRegion && [...exports.keys()].some(isImported)) || Object.keys(stack.template.Outputs ?? {}).some(isRead)
+        (isSameRegion && [...exports.keys()].some(importsNewExport)) ||
+        Object.keys(stack.template.Outputs ?? {}).some(readsNewOutput)
       );
     })
     .map(({ stack }) => stack.name);

@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { type AssembledStack, keyOf, referredId, type TemplateValue } from '../assembly.ts';
 import { type BeforeAfter, environmentOf, filterByEnvironment } from './before-after.ts';
 import type { Loss } from './changes.ts';
-import { commandsOf, deletionCommands, deployOrder, importersOf, importersOfRemovedExports } from './deploy-order.ts';
+import { deletionCommands, deployOrder, importersOf, importersOfRemovedExports, waveCommands } from './deploy-order.ts';
 import { isMonitoringOnly } from './monitoring-stacks.ts';
 import type { Refusal } from './refusal.ts';
 import { readReferences } from './stack-references.ts';
@@ -15,26 +15,29 @@ import { readReferences } from './stack-references.ts';
 /**
  * @param losses identifies replaced resources, whose exported values change even though the template's output does not.
  */
-export function refusedExports(stackSets: BeforeAfter, losses: readonly Loss[]): readonly Refusal[] {
+export function findExportRefusals(stackSets: BeforeAfter, losses: readonly Loss[]): readonly Refusal[] {
   const replaced = new Set(losses.filter(({ fate }) => fate === 'is replaced').map(({ resource }) => resource));
   const [before, after] = [readReferences(stackSets.before), readReferences(stackSets.after)];
-  return [...before.values()].flatMap((old): readonly Refusal[] => {
-    const { name } = old.stack;
-    const now = after.get(name)?.exports;
+  return [...before.values()].flatMap((oldReferences): readonly Refusal[] => {
+    const { name } = oldReferences.stack;
+    const newExports = after.get(name)?.exports;
     // A stack that is removed from the app stays deployed, with its exports.
-    if (now === undefined) return [];
-    const kept = [...old.exports.keys()].filter((one) => now.has(one));
-    const isReplaced = (one: string) =>
-      replaced.has(keyOf({ stack: old.stack, id: referredId(old.exports.get(one)) ?? '' }));
-    const isChanged = (one: string) => !isReplaced(one) && isDifferentValue(old.exports.get(one), now.get(one));
-    const stacksOf = (names: readonly string[]) => names.flatMap((one) => before.get(one)?.stack ?? []);
+    if (newExports === undefined) return [];
+    const keptExports = [...oldReferences.exports.keys()].filter((exportName) => newExports.has(exportName));
+    const isReplaced = (exportName: string) =>
+      replaced.has(keyOf({ stack: oldReferences.stack, id: referredId(oldReferences.exports.get(exportName)) ?? '' }));
+    const isChanged = (exportName: string) =>
+      !isReplaced(exportName) && isDifferentValue(oldReferences.exports.get(exportName), newExports.get(exportName));
+    const stacksOf = (names: readonly string[]) => names.flatMap((stackName) => before.get(stackName)?.stack ?? []);
     const importers = stacksOf(importersOfRemovedExports(name, before, after));
-    const importersOfReplaced = stacksOf(importersOf(old, kept.filter(isReplaced), before));
-    const importersOfChanged = stacksOf(importersOf(old, kept.filter(isChanged), before));
+    const importersOfReplaced = stacksOf(importersOf(oldReferences, keptExports.filter(isReplaced), before));
+    const importersOfChanged = stacksOf(importersOf(oldReferences, keptExports.filter(isChanged), before));
     return [
-      ...(importers.length === 0 ? [] : [removedExportRefusal(name, importers, commandsBefore(old.stack, stackSets))]),
-      ...(importersOfReplaced.length === 0 ? [] : [changedRefusal(name, importersOfReplaced, REPLACED)]),
-      ...(importersOfChanged.length === 0 ? [] : [changedRefusal(name, importersOfChanged, OTHER_VALUE)]),
+      ...(importers.length === 0
+        ? []
+        : [removedExportRefusal(name, importers, prerequisiteCommands(oldReferences.stack, stackSets))]),
+      ...(importersOfReplaced.length === 0 ? [] : [changedExportRefusal(name, importersOfReplaced, RESOURCE_REPLACED)]),
+      ...(importersOfChanged.length === 0 ? [] : [changedExportRefusal(name, importersOfChanged, VALUE_CHANGED)]),
     ];
   });
 }
@@ -49,10 +52,10 @@ function isDifferentValue(from: TemplateValue | undefined, to: TemplateValue | u
 }
 
 /** Returns the commands that remove all imports of the stack's dropped exports, or undefined if no order works. */
-function commandsBefore(stack: AssembledStack, stackSets: BeforeAfter): readonly string[] | undefined {
+function prerequisiteCommands(stack: AssembledStack, stackSets: BeforeAfter): readonly string[] | undefined {
   const order = deployOrder(filterByEnvironment(stackSets, environmentOf(stack)));
-  const until = order?.findIndex(({ stacks }) => stacks.some(({ name }) => name === stack.name));
-  return order?.slice(0, until).flatMap((wave) => commandsOf(wave, stackSets.after));
+  const exporterWaveIndex = order?.findIndex(({ stacks }) => stacks.some(({ name }) => name === stack.name));
+  return order?.slice(0, exporterWaveIndex).flatMap((wave) => waveCommands(wave, stackSets.after));
 }
 
 function removedExportRefusal(
@@ -62,7 +65,7 @@ function removedExportRefusal(
 ): Refusal {
   return {
     resource: name,
-    what: `removes an export that ${importing(importers)}`,
+    what: `removes an export that ${describeImporters(importers)}`,
     why: 'CloudFormation cannot delete an export while a deployed stack imports it.',
     ...(commands === undefined
       ? {
@@ -81,29 +84,33 @@ interface ExportChange {
   readonly way: readonly string[];
 }
 
-const REPLACED: ExportChange = {
+const RESOURCE_REPLACED: ExportChange = {
   verb: 'replaces',
   way: [
     'Keep the old resource and add the new one next to it (a zone with a new `slot`, or a resource with a new id). Deploy.',
     'Remove the old resource and deploy again.',
   ],
 };
-const OTHER_VALUE: ExportChange = {
+const VALUE_CHANGED: ExportChange = {
   verb: 'changes the value of',
   way: ['Keep the old value, and export the new one under another name.'],
 };
 
-function changedRefusal(name: string, importers: readonly AssembledStack[], { verb, way }: ExportChange): Refusal {
+function changedExportRefusal(
+  name: string,
+  importers: readonly AssembledStack[],
+  { verb, way }: ExportChange,
+): Refusal {
   return {
     resource: name,
-    what: `${verb} an export that ${importing(importers)}`,
+    what: `${verb} an export that ${describeImporters(importers)}`,
     why: 'CloudFormation cannot update an export while a deployed stack imports it.',
     ...(importers.every(isMonitoringOnly) ? { way: [], commands: importers.flatMap(deletionCommands) } : { way }),
   };
 }
 
 /** Names the importers by layer only, since they are always in the exporter's region. */
-function importing(importers: readonly AssembledStack[]): string {
+function describeImporters(importers: readonly AssembledStack[]): string {
   const layers = importers.map(({ layer, name }) => `\`${layer ?? name}\``);
   return importers.length === 1 ? `stack ${layers[0]} imports` : `stacks ${layers.join(', ')} import`;
 }

@@ -5,7 +5,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { asObject, keyOf, type Properties, type TemplateValue } from '../assembly.ts';
-import { type BeforeAfter, pairsOf, type ResourcePair } from './before-after.ts';
+import { type BeforeAfter, pairResources, type ResourcePair } from './before-after.ts';
 import type { Refusal } from './refusal.ts';
 import { immutableProperties } from './stateful.ts';
 
@@ -26,29 +26,29 @@ const RULES: Readonly<Record<string, (pair: ResourcePair) => readonly Reason[]>>
       why: 'CloudFormation fails instead of replacing the key, which would make all data encrypted with it unreadable.',
       way: 'Keep the old value, and add a new key with a new logical id.',
     }),
-  'AWS::OpenSearchService::Domain': (pair) => [...olderEngine(pair), ...encryptionSwitchedOff(pair)],
+  'AWS::OpenSearchService::Domain': (pair) => [...unsupportedEngineChange(pair), ...encryptionSwitchedOff(pair)],
 };
 
-export function refusedProperties(stackSets: BeforeAfter): readonly Refusal[] {
-  return pairsOf(stackSets, ...Object.keys(RULES))
+export function findPropertyRefusals(stackSets: BeforeAfter): readonly Refusal[] {
+  return pairResources(stackSets, ...Object.keys(RULES))
     .filter(({ former, resource }) => !isDeepStrictEqual(former, resource))
     .flatMap((pair) =>
       (RULES[pair.resource.Type]?.(pair) ?? []).map((reason) => ({ resource: keyOf(pair), ...reason })),
     );
 }
 
-function shrinkingVolume({ former, old, now, stack }: ResourcePair): readonly Reason[] {
-  const [from, to] = [old, now].map(({ Size: size }) => Number(size));
+function shrinkingVolume({ former, old: oldProperties, now: newProperties, stack }: ResourcePair): readonly Reason[] {
+  const [from, to] = [oldProperties, newProperties].map(({ Size: size }) => Number(size));
   if (from === undefined || to === undefined || !(to < from)) return [];
   // Recreating the environment is an option only if the volume is not retained.
-  const isKept = former.DeletionPolicy === 'Retain';
+  const isRetained = former.DeletionPolicy === 'Retain';
   return [
     {
       what: `shrinks from ${from} to ${to} GiB`,
       why: 'An EBS volume can only grow.',
       way: [
         `Leave its size at ${from} GiB or more.`,
-        ...(isKept || stack.environment === undefined
+        ...(isRetained || stack.environment === undefined
           ? []
           : [`Or delete and redeploy the environment: \`npm run destroy -- ${stack.environment}\`.`]),
       ],
@@ -57,19 +57,23 @@ function shrinkingVolume({ former, old, now, stack }: ResourcePair): readonly Re
 }
 
 function immutableChanges(
-  { resource, old, now }: ResourcePair,
+  { resource, old: oldProperties, now: newProperties }: ResourcePair,
   { why, way }: { readonly why: string; readonly way: string },
 ): readonly Reason[] {
   return immutableProperties(resource.Type)
-    .filter((name) => !isDeepStrictEqual(old[name], now[name]))
+    .filter((name) => !isDeepStrictEqual(oldProperties[name], newProperties[name]))
     .map((name) => {
-      const [from, to] = [old, now].map((own) => formatValue(own[name]));
+      const [from, to] = [oldProperties, newProperties].map((properties) => formatValue(properties[name]));
       return { what: `changes its ${name} from ${from} to ${to}`, why, way: [way] };
     });
 }
 
-function olderEngine({ resource, old, now }: ResourcePair): readonly Reason[] {
-  const [from, to] = [old, now].map(({ EngineVersion: version }) => String(version ?? ''));
+function unsupportedEngineChange({
+  resource,
+  old: oldProperties,
+  now: newProperties,
+}: ResourcePair): readonly Reason[] {
+  const [from, to] = [oldProperties, newProperties].map(({ EngineVersion: version }) => String(version ?? ''));
   if (from === undefined || to === undefined || from === to) return [];
   const isOlder = from.localeCompare(to, 'en', { numeric: true }) > 0;
   const isInPlace = resource.UpdatePolicy?.['EnableVersionUpgrade'] === true;
@@ -85,9 +89,9 @@ function olderEngine({ resource, old, now }: ResourcePair): readonly Reason[] {
   ];
 }
 
-function encryptionSwitchedOff({ resource, old, now }: ResourcePair): readonly Reason[] {
+function encryptionSwitchedOff({ resource, old: oldProperties, now: newProperties }: ResourcePair): readonly Reason[] {
   return immutableProperties(resource.Type)
-    .filter((name) => isEnabled(old, name) && !isEnabled(now, name))
+    .filter((name) => isEnabled(oldProperties, name) && !isEnabled(newProperties, name))
     .map((name) => ({
       what: `disables ${name}`,
       why: 'OpenSearch Service cannot disable encryption on a domain.',

@@ -7,6 +7,6 @@ const MONITORING_TYPES = /^AWS::(CloudWatch|SNS|Budgets)::|^AWS::Route53::Health
 
 /** Whether a stack has only monitoring resources and no exports. Deleting it loses only its SNS subscriptions. */
 export function isMonitoringOnly({ template }: AssembledStack): boolean {
-  const isUsed = Object.values(template.Outputs ?? {}).some(({ Export: exported }) => exported !== undefined);
-  return !isUsed && Object.values(template.Resources).every(({ Type: type }) => MONITORING_TYPES.test(type));
+  const hasExports = Object.values(template.Outputs ?? {}).some(({ Export: exported }) => exported !== undefined);
+  return !hasExports && Object.values(template.Resources).every(({ Type: type }) => MONITORING_TYPES.test(type));
 }

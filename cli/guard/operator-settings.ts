@@ -18,8 +18,8 @@ export function operatorSettingsOf(environments: readonly Environment[]): Operat
   return Object.fromEntries(
     environments.flatMap(({ name, shape }) => {
       if (!('twoRegions' in shape)) return [];
-      const { daysKept, machines } = shape.twoRegions.search;
-      return [[name, { 'search.daysKept': daysKept, 'search.machines': machines }]];
+      const { daysKept: retentionDays, machines: nodeCount } = shape.twoRegions.search;
+      return [[name, { 'search.daysKept': retentionDays, 'search.machines': nodeCount }]];
     }),
   );
 }

@@ -4,7 +4,7 @@ import { ACCEPTED_FILE } from './accepted.ts';
 import { type Changes, type Loss, RETAINED_TEXT, type StackSummary } from './changes.ts';
 import type { Refusal } from './refusal.ts';
 
-interface Verdict extends Changes {
+interface GuardResult extends Changes {
   /** The base commit. */
   readonly base: string;
   /** Losses of stateful resources that were not accepted. */
@@ -19,15 +19,15 @@ interface Verdict extends Changes {
 const HOW_TO_ACCEPT = `To accept a change in CI, add a line to ${ACCEPTED_FILE}: "accept NAME", or "never-deployed ENVIRONMENT" before its first deploy (docs/review.md).`;
 
 /** Returns the report's lines, most severe findings first. */
-export function reportLines(verdict: Verdict): readonly string[] {
+export function reportLines(verdict: GuardResult): readonly string[] {
   const { base, losses, stacks, refused, refusedByAws, acceptedRefusals, neverDeployed } = verdict;
-  const accepted = losses.filter((loss) => loss.lost !== undefined && !refused.includes(loss));
-  const others = losses.filter(({ lost }) => lost === undefined);
-  const gone = refused.filter(({ isRetained }) => isRetained !== true);
-  const kept = refused.filter(({ isRetained }) => isRetained === true);
+  const acceptedLosses = losses.filter((loss) => loss.lost !== undefined && !refused.includes(loss));
+  const statelessLosses = losses.filter(({ lost }) => lost === undefined);
+  const destroyed = refused.filter(({ isRetained }) => isRetained !== true);
+  const orphaned = refused.filter(({ isRetained }) => isRetained === true);
   return [
-    ...section('Stateful resources that would be lost', gone.flatMap(statefulLines)),
-    ...section('Stateful resources that would be orphaned', kept.flatMap(statefulLines)),
+    ...section('Stateful resources that would be lost', destroyed.flatMap(statefulLines)),
+    ...section('Stateful resources that would be orphaned', orphaned.flatMap(statefulLines)),
     ...section(
       'Changes that AWS would reject',
       refusedByAws.filter(({ isBreaking }) => isBreaking !== true).flatMap(refusalLines),
@@ -36,13 +36,13 @@ export function reportLines(verdict: Verdict): readonly string[] {
       'Breaking changes that AWS would apply',
       refusedByAws.filter(({ isBreaking }) => isBreaking === true).flatMap(refusalLines),
     ),
-    ...section('Accepted losses of stateful resources', accepted.flatMap(statefulLines)),
+    ...section('Accepted losses of stateful resources', acceptedLosses.flatMap(statefulLines)),
     ...section(
       'Accepted changes',
       acceptedRefusals.map(({ resource, what }) => `${resource} ${what}`),
     ),
     ...section(`Not compared, since ${ACCEPTED_FILE} says that they were never deployed`, neverDeployed),
-    ...section('Other resources that are replaced or removed', others.map(lossLine)),
+    ...section('Other resources that are replaced or removed', statelessLosses.map(lossLine)),
     ...section(`Stacks that differ from ${base.slice(0, 12)}`, stacks.map(summaryLine)),
     ...(stacks.length === 0 ? [`No template differs from ${base.slice(0, 12)}.`] : []),
     ...(refused.length + refusedByAws.length === 0 ? [] : [HOW_TO_ACCEPT]),
@@ -58,18 +58,18 @@ function statefulLines(loss: Loss): readonly string[] {
   return [lossLine(loss), `  ${consequence} If this is intended: --accept ${loss.resource}`];
 }
 
-function refusalLines({ resource, what, why, way, commands }: Refusal): readonly string[] {
-  const steps = [...way, ...(commands ?? []).map((command) => `first: ${command}`)];
+function refusalLines({ resource, what, why, way: workaround, commands }: Refusal): readonly string[] {
+  const steps = [...workaround, ...(commands ?? []).map((command) => `first: ${command}`)];
   return [`${resource} ${what}. ${why}`, ...steps.map((step) => `  ${step}`)];
 }
 
 function lossLine({ resource, type, fate, because, movedTo }: Loss): string {
   const reason = because.length > 0 ? ` because of ${because.join(', ')}` : '';
-  const moved =
+  const renameHint =
     movedTo === undefined
       ? ''
       : `; it appears to be renamed to ${movedTo}, which CloudFormation treats as a new resource`;
-  return `${resource} (${type}) ${fate}${reason}${moved}`;
+  return `${resource} (${type}) ${fate}${reason}${renameHint}`;
 }
 
 function summaryLine({ stack, state, added, changed, replaced, removed }: StackSummary): string {

@@ -29,18 +29,18 @@ export interface Snapshots {
 /** The SHA-256 hashes that identify releases, images and assets. */
 const HASH = /\b[0-9a-f]{64}\b/g;
 /** Image Builder resource names end in a hash prefix. In AMI names, the bake date follows the hash. */
-const NAME_OF_IMAGE_PART = /\b(picl-idp-[a-z]+-(?:service|ring)-(?:[a-z-]+-)?)[0-9a-f]{16}\b/g;
-const NAME_OF_BAKED_IMAGE = /\b(picl-idp-[a-z]+-(?:service|ring)-)[0-9a-f]{12}(?=-\{\{)/g;
+const IMAGE_BUILDER_RESOURCE_NAME = /\b(picl-idp-[a-z]+-(?:service|ring)-(?:[a-z-]+-)?)[0-9a-f]{16}\b/g;
+const AMI_NAME = /\b(picl-idp-[a-z]+-(?:service|ring)-)[0-9a-f]{12}(?=-\{\{)/g;
 
 /** Masks content hashes only. Account ids, AMI ids and logical ids are preserved. */
 export function maskHashes(text: string): string {
-  return text.replace(HASH, '<hash>').replace(NAME_OF_IMAGE_PART, '$1<hash>').replace(NAME_OF_BAKED_IMAGE, '$1<hash>');
+  return text.replace(HASH, '<hash>').replace(IMAGE_BUILDER_RESOURCE_NAME, '$1<hash>').replace(AMI_NAME, '$1<hash>');
 }
 
 /** Returns snapshot contents by path relative to `SNAPSHOTS`: templates in assembly order, then stack settings. */
-export function snapshotsOf(stacks: readonly AssembledStack[]): ReadonlyMap<string, string> {
-  const settings = [...Map.groupBy(stacks, (stack) => dirname(snapshotPath(stack)))].map(([folder, own]) => {
-    const byName = Object.fromEntries(own.map((stack) => [stack.name, stackSettingsOf(stack)]));
+export function createSnapshots(stacks: readonly AssembledStack[]): ReadonlyMap<string, string> {
+  const settings = [...Map.groupBy(stacks, (stack) => dirname(snapshotPath(stack)))].map(([folder, folderStacks]) => {
+    const byName = Object.fromEntries(folderStacks.map((stack) => [stack.name, stackSettingsOf(stack)]));
     return [`${folder}/${STACKS_FILE}`, `${JSON.stringify(byName, null, 1)}\n`] as const;
   });
   return new Map([...stacks.map((stack) => [snapshotPath(stack), snapshotText(stack)] as const), ...settings]);
@@ -97,8 +97,8 @@ function snapshotPath({ name, environment, layer, region }: AssembledStack): str
  * AMI ids.
  */
 function snapshotText({ template: { Rules: rules = {}, ...sections } }: AssembledStack): string {
-  const { [NOT_BAKED_RULE]: _, ...others } = rules;
-  const template = Object.keys(others).length === 0 ? sections : { ...sections, Rules: others };
+  const { [NOT_BAKED_RULE]: _, ...otherRules } = rules;
+  const template = Object.keys(otherRules).length === 0 ? sections : { ...sections, Rules: otherRules };
   return `${maskHashes(JSON.stringify(template, null, 1))}\n`;
 }
 

@@ -23,8 +23,8 @@ function referencesOf(stack: AssembledStack): References {
   visit(stack.template as unknown as TemplateValue, (name, value) => {
     if (name === 'Fn::ImportValue') imports.add(String(value));
     if (name !== 'Fn::GetStackOutput') return;
-    const { StackName: other, OutputName: output } = asObject(value);
-    reads.add(`${other}/${output}`);
+    const { StackName: stackName, OutputName: output } = asObject(value);
+    reads.add(`${stackName}/${output}`);
   });
   return { stack, exports: exportsOf(stack), imports, reads };
 }
@@ -41,8 +41,8 @@ function exportsOf({ template }: AssembledStack): References['exports'] {
 /** Calls the callback for every field of every nested object. */
 function visit(value: TemplateValue, onField: (name: string, value: TemplateValue) => void): void {
   if (typeof value !== 'object' || value === null) return;
-  for (const [name, inner] of Object.entries(value)) {
-    onField(name, inner);
-    visit(inner, onField);
+  for (const [name, child] of Object.entries(value)) {
+    onField(name, child);
+    visit(child, onField);
   }
 }

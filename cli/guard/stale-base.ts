@@ -10,16 +10,16 @@ import { isDeepStrictEqual } from 'node:util';
 import { type AssembledStack, readAssembly } from '../assembly.ts';
 import { git, readFilesAt, tryGit } from '../git.ts';
 import { BaseRefused } from './base.ts';
-import { parseSnapshots, SNAPSHOTS, type Snapshots, snapshotsOf } from './snapshot.ts';
+import { createSnapshots, parseSnapshots, SNAPSHOTS, type Snapshots } from './snapshot.ts';
 
 /** The paths that define the infrastructure. A change under these paths usually changes the templates. */
-const TOPOLOGY = ['regions', 'lib', 'cdk.json'];
+const INFRASTRUCTURE_PATHS = ['regions', 'lib', 'cdk.json'];
 const LOCKFILE = 'package-lock.json';
 /**
  * The paths that are needed to synthesize a commit. In older commits, the code of `cli/` is in `operator/` and
  * `tools/`.
  */
-const SYNTHESIS_INPUTS = [...TOPOLOGY, 'app', 'cli', 'operator', 'tools', 'package.json', LOCKFILE];
+const SYNTHESIS_INPUTS = [...INFRASTRUCTURE_PATHS, 'app', 'cli', 'operator', 'tools', 'package.json', LOCKFILE];
 /** A generous limit, since synthesis normally takes seconds. */
 const SYNTHESIS_TIMEOUT_MS = 300_000;
 
@@ -29,8 +29,8 @@ const SYNTHESIS_TIMEOUT_MS = 300_000;
  * @throws BaseRefused if the snapshots are stale.
  */
 export function requireFreshSnapshots(commit: string, snapshots: Snapshots, folder: string): void {
-  const written = git(folder, 'rev-list', '-1', commit, '--', SNAPSHOTS);
-  if (git(folder, 'diff', '--name-only', written, commit, '--', ...TOPOLOGY) === '') return;
+  const lastSnapshotCommit = git(folder, 'rev-list', '-1', commit, '--', SNAPSHOTS);
+  if (git(folder, 'diff', '--name-only', lastSnapshotCommit, commit, '--', ...INFRASTRUCTURE_PATHS) === '') return;
   const stacks = synthesizeCommit(commit, folder);
   if (stacks === undefined) {
     console.error(
@@ -38,10 +38,10 @@ export function requireFreshSnapshots(commit: string, snapshots: Snapshots, fold
     );
     return;
   }
-  const stale = staleStacks(snapshots, parseSnapshots(snapshotsOf(stacks)));
+  const stale = staleStacks(snapshots, parseSnapshots(createSnapshots(stacks)));
   if (stale.length === 0) return;
   throw new BaseRefused(
-    `the snapshots of ${commit.slice(0, 12)} are stale: its sources synthesize ${stale.join(', ')} differently. Pass ${written.slice(0, 12)} as the base commit, which last updated them. Always commit the result of \`npm run snapshots\` with a change.`,
+    `the snapshots of ${commit.slice(0, 12)} are stale: its sources synthesize ${stale.join(', ')} differently. Pass ${lastSnapshotCommit.slice(0, 12)} as the base commit, which last updated them. Always commit the result of \`npm run snapshots\` with a change.`,
   );
 }
 
@@ -63,21 +63,21 @@ function synthesizeCommit(commit: string, folder: string): readonly AssembledSta
   if (cdkVersion(lockfile) !== cdkVersion(readFileSync(join(folder, LOCKFILE), 'utf8'))) return undefined;
   // The directory is inside the project, so that Node resolves packages from the project's node_modules.
   mkdirSync(join(folder, '.build'), { recursive: true });
-  const root = mkdtempSync(join(folder, '.build', 'base-'));
+  const checkoutDir = mkdtempSync(join(folder, '.build', 'base-'));
   try {
     for (const [path, content] of readFilesAt(folder, commit, SYNTHESIS_INPUTS)) {
-      mkdirSync(dirname(join(root, path)), { recursive: true });
-      writeFileSync(join(root, path), content);
+      mkdirSync(dirname(join(checkoutDir, path)), { recursive: true });
+      writeFileSync(join(checkoutDir, path), content);
     }
-    const program = `${existsSync(join(root, 'cli')) ? 'cli' : 'tools'}/topology/synthesize-command.ts`;
+    const program = `${existsSync(join(checkoutDir, 'cli')) ? 'cli' : 'tools'}/topology/synthesize-command.ts`;
     const { status } = spawnSync(process.execPath, [program, 'assembly'], {
-      cwd: root,
+      cwd: checkoutDir,
       stdio: 'ignore',
       timeout: SYNTHESIS_TIMEOUT_MS,
     });
-    return status === 0 ? readAssembly(join(root, 'assembly')) : undefined;
+    return status === 0 ? readAssembly(join(checkoutDir, 'assembly')) : undefined;
   } finally {
-    rmSync(root, { recursive: true, force: true });
+    rmSync(checkoutDir, { recursive: true, force: true });
   }
 }
 

@@ -11,7 +11,7 @@ interface Stateful {
    * specification does not mark them as immutable, but the AWS documentation does. These lists were written from
    * memory.
    */
-  readonly fixed?: readonly string[];
+  readonly immutable?: readonly string[];
 }
 
 const STATEFUL: Readonly<Record<string, Stateful>> = {
@@ -22,17 +22,17 @@ const STATEFUL: Readonly<Record<string, Stateful>> = {
   },
   'AWS::EC2::Volume': {
     lost: 'the data on the volume',
-    fixed: ['AvailabilityZone', 'AvailabilityZoneId', 'Encrypted', 'KmsKeyId', 'SnapshotId', 'SourceVolumeId'],
+    immutable: ['AvailabilityZone', 'AvailabilityZoneId', 'Encrypted', 'KmsKeyId', 'SnapshotId', 'SourceVolumeId'],
   },
   'AWS::KMS::Key': {
     lost: 'all data encrypted with the key and the ability to sign with it, permanently',
-    fixed: ['KeySpec', 'KeyUsage', 'MultiRegion', 'Origin'],
+    immutable: ['KeySpec', 'KeyUsage', 'MultiRegion', 'Origin'],
   },
   'AWS::KMS::ReplicaKey': { lost: 'the ability to decrypt or sign with the key in its region' },
   'AWS::Logs::LogGroup': { lost: 'its logs' },
   'AWS::OpenSearchService::Domain': {
     lost: 'its logs and any dashboards that users created',
-    fixed: ['EncryptionAtRestOptions', 'NodeToNodeEncryptionOptions'],
+    immutable: ['EncryptionAtRestOptions', 'NodeToNodeEncryptionOptions'],
   },
   'AWS::Route53::HostedZone': {
     lost: 'its name servers and DNS records, including records created outside the templates',
@@ -56,5 +56,5 @@ export function dataLostWith(type: string): string | undefined {
 
 /** Lists the properties that cannot change on an existing resource of this type. */
 export function immutableProperties(type: string): readonly string[] {
-  return STATEFUL[type]?.fixed ?? [];
+  return STATEFUL[type]?.immutable ?? [];
 }

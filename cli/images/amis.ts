@@ -14,7 +14,7 @@ export interface ImageContent {
 /** Returns the account's newest available AMI with the given content hash, if any. */
 export async function findBakedAmi(ec2: EC2Client, content: ImageContent): Promise<string | undefined> {
   const tags = Object.entries(imageTags(RELEASE_OWNER, content));
-  const { Images: found = [] } = await ec2.send(
+  const { Images: images = [] } = await ec2.send(
     new DescribeImagesCommand({
       Owners: ['self'],
       Filters: [
@@ -23,7 +23,7 @@ export async function findBakedAmi(ec2: EC2Client, content: ImageContent): Promi
       ],
     }),
   );
-  const [newest] = found.toSorted((left, right) => (right.CreationDate ?? '').localeCompare(left.CreationDate ?? ''));
+  const [newest] = images.toSorted((left, right) => (right.CreationDate ?? '').localeCompare(left.CreationDate ?? ''));
   return newest?.ImageId;
 }
 
@@ -31,10 +31,10 @@ export async function findBakedAmi(ec2: EC2Client, content: ImageContent): Promi
  * Returns the AMI, or undefined if it does not exist. Uses a filter, because a request by id fails for a missing AMI.
  */
 export async function describeAmi(ec2: EC2Client, id: string): Promise<Image | undefined> {
-  const { Images: found = [] } = await ec2.send(
+  const { Images: images = [] } = await ec2.send(
     new DescribeImagesCommand({ Filters: [{ Name: 'image-id', Values: [id] }] }),
   );
-  return found[0];
+  return images[0];
 }
 
 /** Compares an AMI with its recorded owner and content, and returns one message per mismatch. */
@@ -44,7 +44,7 @@ export function findAmiErrors(
 ): string[] {
   if (image === undefined) return ['there is no such image'];
   const tagOf = (key: string) => image.Tags?.find(({ Key }) => Key === key)?.Value ?? 'none';
-  const wanted = [
+  const checks = [
     ['owner', owner, image.OwnerId ?? 'none'],
     ['state', 'available', image.State ?? 'none'],
     ...Object.entries(imageTags(RELEASE_OWNER, { kind, contentHash })).map(([key, value]) => [
@@ -53,7 +53,7 @@ export function findAmiErrors(
       tagOf(key),
     ]),
   ] as const;
-  return wanted
+  return checks
     .filter(([, expected, actual]) => expected !== actual)
-    .map(([what, expected, actual]) => `${what} must be ${expected}, got ${actual}`);
+    .map(([field, expected, actual]) => `${field} must be ${expected}, got ${actual}`);
 }

@@ -57,18 +57,18 @@ interface BakedAmis {
 }
 
 /** Finds the AMIs with the given content in every region that bakes that kind. */
-export async function bakedAmis(
+export async function findBakedAmis(
   { ec2Of }: Pick<BakeDeps, 'ec2Of'>,
   locations: readonly BakeLocation[],
   content: ImageContent,
 ): Promise<BakedAmis> {
   const regions = locations.filter(({ kinds }) => kinds.includes(content.kind)).map(({ region }) => region);
-  const found = await Promise.all(
+  const regionAmis = await Promise.all(
     regions.map(async (region) => ({ region, ami: await findBakedAmi(ec2Of(region), content) })),
   );
   return {
-    amis: Object.fromEntries(found.flatMap(({ region, ami }) => (ami === undefined ? [] : [[region, ami]]))),
-    missing: found.filter(({ ami }) => ami === undefined).map(({ region }) => region),
+    amis: Object.fromEntries(regionAmis.flatMap(({ region, ami }) => (ami === undefined ? [] : [[region, ami]]))),
+    missing: regionAmis.filter(({ ami }) => ami === undefined).map(({ region }) => region),
   };
 }
 
@@ -88,10 +88,10 @@ async function bakeImage(deps: BakeDeps, job: BakeJob): Promise<void> {
   const imageBuilder = imageBuilderOf(region);
   const imagePipelineArn = releasePipelineArn(job);
   const { imagePipeline } = await imageBuilder.send(new GetImagePipelineCommand({ imagePipelineArn }));
-  const deployed = imagePipeline?.tags?.[CONTENT_HASH_TAG] ?? 'none';
-  if (deployed !== contentHash) {
+  const pipelineContentHash = imagePipeline?.tags?.[CONTENT_HASH_TAG] ?? 'none';
+  if (pipelineContentHash !== contentHash) {
     const remedy = "deploy it first: npm run cdk:release -- deploy 'release-*'";
-    throw new Error(`the pipeline must bake content ${contentHash}, got ${deployed}; ${remedy}`);
+    throw new Error(`the pipeline must bake content ${contentHash}, got ${pipelineContentHash}; ${remedy}`);
   }
   const { imageBuildVersionArn } = await imageBuilder.send(
     new StartImagePipelineExecutionCommand({ imagePipelineArn }),

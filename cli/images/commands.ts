@@ -18,7 +18,7 @@ import {
 import { loadEnvironmentsWithoutImages } from '../../regions/environments.ts';
 import type { RecordedImages } from '../../regions/schema.ts';
 import { describeAmi, findAmiErrors } from './amis.ts';
-import { type BakeDeps, bakedAmis, bakeImages } from './bake.ts';
+import { type BakeDeps, bakeImages, findBakedAmis } from './bake.ts';
 import { currentContentHashes } from './current-images.ts';
 import { type AmisByRegion, recordImages } from './record.ts';
 import { readRecordedImages } from './recorded-file.ts';
@@ -39,9 +39,11 @@ export function addImageCommands(program: Command, root: string): void {
   program
     .command('record')
     .description('Records AMIs that were baked elsewhere from the current sources. `bake` records its own AMIs.')
-    .option('--service <region=ami...>', 'the service AMI for each region', readAmi, {})
-    .option('--ring <region=ami...>', 'the Cassandra AMI for each region', readAmi, {})
-    .action((given: { service: AmisByRegion; ring: AmisByRegion }) => exitOnError(program, record(root, given)));
+    .option('--service <region=ami...>', 'the service AMI for each region', parseAmiOption, {})
+    .option('--ring <region=ami...>', 'the Cassandra AMI for each region', parseAmiOption, {})
+    .action((amisByKind: { service: AmisByRegion; ring: AmisByRegion }) =>
+      exitOnError(program, record(root, amisByKind)),
+    );
 }
 
 /** Prints an error's message without its stack trace. */
@@ -53,9 +55,11 @@ async function bake(root: string, regions: readonly string[] | undefined): Promi
   const environments = loadEnvironmentsWithoutImages();
   const locations = bakeLocations(environments);
   if (locations.length === 0) throw new RangeError("nothing to bake: no environment has images: 'recorded'");
-  const unknown = (regions ?? []).filter((name) => !locations.some(({ region }) => region === name));
-  if (unknown.length > 0)
-    throw new RangeError(`--region must be among ${locations.map(({ region }) => region).join(', ')}; got ${unknown}`);
+  const unknownRegions = (regions ?? []).filter((name) => !locations.some(({ region }) => region === name));
+  if (unknownRegions.length > 0)
+    throw new RangeError(
+      `--region must be among ${locations.map(({ region }) => region).join(', ')}; got ${unknownRegions}`,
+    );
   await checkAccount(locations);
   const contentHashes = currentContentHashes(root, accountsSharingImages(environments));
   const deps: BakeDeps = {
@@ -64,23 +68,23 @@ async function bake(root: string, regions: readonly string[] | undefined): Promi
     pollMs: POLL_MS,
     log: printLine,
   };
-  const chosen = locations.filter(({ region }) => regions?.includes(region) ?? true);
-  const faults = await bakeImages(deps, { locations: chosen, contentHashes });
-  for (const message of faults) printLine(message);
-  if (faults.length > 0) process.exitCode = 1;
+  const selectedLocations = locations.filter(({ region }) => regions?.includes(region) ?? true);
+  const errors = await bakeImages(deps, { locations: selectedLocations, contentHashes });
+  for (const message of errors) printLine(message);
+  if (errors.length > 0) process.exitCode = 1;
 
   // Record an image kind (`service`, or `ring` for Cassandra) once its AMI exists in every region, even if an earlier
   // run baked it.
-  const complete: Record<ImageKind, AmisByRegion> = { service: {}, ring: {} };
+  const amisToRecord: Record<ImageKind, AmisByRegion> = { service: {}, ring: {} };
   const outcomes: string[] = [];
   for (const kind of IMAGE_KINDS) {
-    const { amis, missing } = await bakedAmis(deps, locations, { kind, contentHash: contentHashes[kind] });
-    if (missing.length === 0) complete[kind] = amis;
+    const { amis, missing } = await findBakedAmis(deps, locations, { kind, contentHash: contentHashes[kind] });
+    if (missing.length === 0) amisToRecord[kind] = amis;
     const outcome =
       missing.length === 0 ? 'recorded' : `not recorded, since it is not baked in ${missing.join(', ')} yet`;
     outcomes.push(`${kind}: ${outcome}`);
   }
-  recordImages(root, environments, complete);
+  recordImages(root, environments, amisToRecord);
   for (const outcome of outcomes) printLine(outcome);
 }
 
@@ -91,8 +95,9 @@ async function bake(root: string, regions: readonly string[] | undefined): Promi
 async function checkAccount(locations: readonly BakeLocation[]): Promise<void> {
   const account = locations[0]?.account;
   const sts = new STSClient({ region: locations[0]?.region ?? 'us-east-1' });
-  const { Account: got } = await sts.send(new GetCallerIdentityCommand({}));
-  if (got !== account) throw new Error(`credentials must be for the baking account ${account}, got ${got}`);
+  const { Account: actualAccount } = await sts.send(new GetCallerIdentityCommand({}));
+  if (actualAccount !== account)
+    throw new Error(`credentials must be for the baking account ${account}, got ${actualAccount}`);
 }
 
 async function verify(root: string): Promise<void> {
@@ -104,23 +109,23 @@ async function verify(root: string): Promise<void> {
     process.exitCode = 1;
   }
   const verified = await verifyImages(recorded, (region) => new EC2Client({ region }));
-  for (const { path, ami, faults } of verified) {
-    printLine(`${path} ${ami}: ${faults.length === 0 ? 'as recorded' : faults.join('; ')}`);
-    if (faults.length > 0) process.exitCode = 1;
+  for (const { path, ami, faults: errors } of verified) {
+    printLine(`${path} ${ami}: ${errors.length === 0 ? 'as recorded' : errors.join('; ')}`);
+    if (errors.length > 0) process.exitCode = 1;
   }
 }
 
-async function record(root: string, given: Readonly<Record<ImageKind, AmisByRegion>>): Promise<void> {
-  const isGiven = (kind: ImageKind) => Object.keys(given[kind]).length > 0;
-  if (!IMAGE_KINDS.some(isGiven)) {
+async function record(root: string, amisByKind: Readonly<Record<ImageKind, AmisByRegion>>): Promise<void> {
+  const hasAmis = (kind: ImageKind) => Object.keys(amisByKind[kind]).length > 0;
+  if (!IMAGE_KINDS.some(hasAmis)) {
     printLine('nothing to record: `bake` records its own AMIs; pass other AMI ids with --service and --ring');
     return;
   }
-  recordImages(root, loadEnvironmentsWithoutImages(), given);
-  for (const kind of IMAGE_KINDS) printLine(`${kind}: ${isGiven(kind) ? 'recorded' : 'unchanged'}`);
+  recordImages(root, loadEnvironmentsWithoutImages(), amisByKind);
+  for (const kind of IMAGE_KINDS) printLine(`${kind}: ${hasAmis(kind) ? 'recorded' : 'unchanged'}`);
 }
 
-function readAmi(text: string, previous: AmisByRegion): AmisByRegion {
+function parseAmiOption(text: string, previous: AmisByRegion): AmisByRegion {
   const [, region, ami] = /^([a-z0-9-]+)=(ami-[0-9a-f]{8,17})$/.exec(text) ?? [];
   if (region === undefined || ami === undefined)
     throw new InvalidArgumentError('It must be REGION=AMI, for example us-east-1=ami-0123456789abcdef0.');

@@ -14,7 +14,7 @@ const IMAGE_SOURCE_PATHS = [
 ];
 
 /** Returns HEAD, or undefined if the image sources have uncommitted changes or are not in a git repository. */
-export function committedSources(root: string): string | undefined {
+export function cleanSourceCommit(root: string): string | undefined {
   return tryGit(root, 'status', '--porcelain', '--', ...IMAGE_SOURCE_PATHS) === ''
     ? tryGit(root, 'rev-parse', 'HEAD')
     : undefined;

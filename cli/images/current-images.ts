@@ -5,7 +5,7 @@ import { RELEASE_ID_CHARACTERS } from '../../lib/image/start-image.ts';
 import { RELEASE_OF_SOURCES } from '../../lib/machine/readable-settings.ts';
 import type { ImageKind } from '../../regions/derived.ts';
 import { hashReleaseInputs } from '../release/inputs.ts';
-import { committedSources } from './commits.ts';
+import { cleanSourceCommit } from './commits.ts';
 import type { BakedRelease } from './recorded-file.ts';
 
 /**
@@ -25,9 +25,9 @@ export function currentContentHashes(
 
 /** Describes the release that AMIs built from the working tree would contain. @param root the project root. */
 export function currentRelease(root: string): BakedRelease {
-  const commit = committedSources(root);
+  const commit = cleanSourceCommit(root);
   return {
     id: hashReleaseInputs(root).slice(0, RELEASE_ID_CHARACTERS),
-    reads: { ...(commit === undefined ? {} : { commit }), ...RELEASE_OF_SOURCES },
+    requirements: { ...(commit === undefined ? {} : { commit }), ...RELEASE_OF_SOURCES },
   };
 }

@@ -7,28 +7,28 @@ import { imagesOfNodes } from '../../regions/baked-images.ts';
 import { accountsSharingImages, bakeLocations, IMAGE_KINDS, type ImageKind } from '../../regions/derived.ts';
 import type { Environment, RecordedImages } from '../../regions/schema.ts';
 import { currentContentHashes, currentRelease } from './current-images.ts';
-import { readRecordedImages, withNewest, writeRecordedImages } from './recorded-file.ts';
+import { addRecordedImage, readRecordedImages, writeRecordedImages } from './recorded-file.ts';
 
 export type AmisByRegion = Readonly<Record<string, string>>;
 
 /**
  * Adds AMIs to the file. It does not check that they match the sources; `npm run release -- verify` does.
- * @param given AMI ids by image kind. A kind without ids is left unchanged.
+ * @param amisByKind AMI ids by image kind. A kind without ids is left unchanged.
  * @throws RangeError if the ids of a kind do not cover exactly the regions that need that kind, or if an AMI that a
  * Cassandra node uses would be replaced.
  */
 export function recordImages(
   root: string,
   environments: readonly Environment[],
-  given: Readonly<Record<ImageKind, AmisByRegion>>,
+  amisByKind: Readonly<Record<ImageKind, AmisByRegion>>,
 ): void {
   const recorded: { -readonly [Kind in ImageKind]: RecordedImages[Kind] } = { ...readRecordedImages(root) };
-  const inUse = imagesOfNodes(recorded, environments);
+  const cassandraAmiIds = imagesOfNodes(recorded, environments);
   const sharedWith = [...accountsSharingImages(environments)];
   const contentHashes = currentContentHashes(root, sharedWith);
   const release = currentRelease(root);
   for (const kind of IMAGE_KINDS) {
-    const amis = given[kind];
+    const amis = amisByKind[kind];
     const givenRegions = Object.keys(amis);
     if (givenRegions.length === 0) continue;
     const locations = bakeLocations(environments).filter(({ kinds }) => kinds.includes(kind));
@@ -37,20 +37,20 @@ export function recordImages(
       throw new RangeError(
         `--${kind} must be given once for each of ${regions.join(', ')}; got ${givenRegions.join(', ')}`,
       );
-    const same = recorded[kind].find(({ contentHash }) => contentHash === contentHashes[kind]);
-    const replaced = Object.entries(same?.amis ?? {}).filter(
-      ([region, id]) => inUse.includes(id) && amis[region] !== id,
+    const existingEntry = recorded[kind].find(({ contentHash }) => contentHash === contentHashes[kind]);
+    const replacedAmisInUse = Object.entries(existingEntry?.amis ?? {}).filter(
+      ([region, id]) => cassandraAmiIds.includes(id) && amis[region] !== id,
     );
-    if (replaced.length > 0) {
-      const kept = replaced.map(([region, id]) => `${region}=${id}`).join(', ');
+    if (replacedAmisInUse.length > 0) {
+      const amiList = replacedAmisInUse.map(([region, id]) => `${region}=${id}`).join(', ');
       throw new RangeError(
-        `Cassandra nodes launch ${kept}, recorded for the same sources. To replace them, remove that entry from regions/recorded-images.json first`,
+        `Cassandra nodes launch ${amiList}, recorded for the same sources. To replace them, remove that entry from regions/recorded-images.json first`,
       );
     }
     const owner = locations[0]?.account ?? '';
     const sharing = sharedWith.length === 0 ? {} : { sharedWith };
-    const newest = { contentHash: contentHashes[kind], owner, ...sharing, amis, release: release.id };
-    recorded[kind] = withNewest(recorded[kind], newest, inUse);
+    const newEntry = { contentHash: contentHashes[kind], owner, ...sharing, amis, release: release.id };
+    recorded[kind] = addRecordedImage(recorded[kind], newEntry, cassandraAmiIds);
   }
   writeRecordedImages(root, recorded, release);
 }

@@ -34,26 +34,26 @@ export interface BakedRelease {
   /** The release id, as its instances report it. */
   readonly id: string;
   /** The settings and the database schema that the release expects. */
-  readonly reads: RecordedRelease;
+  readonly requirements: RecordedRelease;
 }
 
 /**
  * Replaces the image record. Writes the new release's file first, and afterwards removes unreferenced release files.
  */
-export function writeRecordedImages(root: string, recorded: RecordedImages, { id, reads }: BakedRelease): void {
+export function writeRecordedImages(root: string, recorded: RecordedImages, { id, requirements }: BakedRelease): void {
   const referenced = [FIRST_RELEASE, ...Object.values(recorded).flatMap((images) => images.map(releaseIn))];
   if (referenced.includes(id)) {
-    recordedReleasesSchema.parse({ [id]: reads });
-    replaceFile(releaseFile(root, id), releaseText(reads));
+    recordedReleasesSchema.parse({ [id]: requirements });
+    replaceFile(releaseFile(root, id), releaseText(requirements));
   }
   replaceFile(join(root, FILE), `${formatJson(recordedImagesSchema.parse(recorded))}\n`);
-  for (const other of Object.keys(readReleaseFiles(root)))
-    if (!referenced.includes(other)) rmSync(releaseFile(root, other));
+  for (const releaseId of Object.keys(readReleaseFiles(root)))
+    if (!referenced.includes(releaseId)) rmSync(releaseFile(root, releaseId));
 }
 
 /** Serializes a release with one setting per line, for readable diffs. */
-export function releaseText(reads: RecordedRelease): string {
-  return `${formatJson(reads).replaceAll(/\{\s+("default": .*)\s+\}/g, '{ $1 }')}\n`;
+export function releaseText(requirements: RecordedRelease): string {
+  return `${formatJson(requirements).replaceAll(/\{\s+("default": .*)\s+\}/g, '{ $1 }')}\n`;
 }
 
 /** Formats JSON like Biome, which keeps a string array on one line if it fits. */
@@ -81,15 +81,16 @@ function replaceFile(file: string, text: string): void {
  * position, because the position determines the AMI of Cassandra nodes that pin no image.
  * @param inUse the AMI ids that Cassandra nodes launch from.
  */
-export function withNewest(
+export function addRecordedImage(
   images: readonly RecordedImage[],
   newest: RecordedImage,
   inUse: readonly string[],
 ): RecordedImage[] {
   const isInUse = ({ amis }: RecordedImage) => Object.values(amis).some((id) => inUse.includes(id));
-  const own = images.filter(({ owner }) => owner === newest.owner);
-  const same = own.find(({ contentHash }) => contentHash === newest.contentHash);
-  if (same !== undefined && isInUse(same)) return own.with(own.indexOf(same), newest);
-  const others = own.filter((image) => image !== same);
-  return [newest, ...others].filter((image, index) => index < IMAGES_KEPT || isInUse(image));
+  const sameOwnerImages = images.filter(({ owner }) => owner === newest.owner);
+  const existingEntry = sameOwnerImages.find(({ contentHash }) => contentHash === newest.contentHash);
+  if (existingEntry !== undefined && isInUse(existingEntry))
+    return sameOwnerImages.with(sameOwnerImages.indexOf(existingEntry), newest);
+  const otherImages = sameOwnerImages.filter((image) => image !== existingEntry);
+  return [newest, ...otherImages].filter((image, index) => index < IMAGES_KEPT || isInUse(image));
 }

@@ -25,9 +25,11 @@ export function releaseLag(
   { recordedImages, releases }: Pick<Environments, 'recordedImages' | 'releases'>,
 ): ReleaseLag | undefined {
   if (environment.images === 'built') return undefined;
-  const [baked] = environment.regions.flatMap(({ name }) => bakedServiceImage(recordedImages, environment, name) ?? []);
-  if (baked === undefined) return undefined;
-  const release = releaseIn(baked.record);
+  const [serviceImage] = environment.regions.flatMap(
+    ({ name }) => bakedServiceImage(recordedImages, environment, name) ?? [],
+  );
+  if (serviceImage === undefined) return undefined;
+  const release = releaseIn(serviceImage.record);
   const commit = releases[release]?.commit;
   return { release, commit, commitsAhead: commit === undefined ? undefined : commitsSince(root, commit) };
 }

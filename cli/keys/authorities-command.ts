@@ -5,7 +5,7 @@ import { type Endpoint, jsonOption } from '../../app/cli/options.ts';
 import { contactOption, ringOption } from '../options.ts';
 import type { CaRotationStep } from './replace-authorities.ts';
 
-const STEPS: Readonly<Record<CaRotationStep, string>> = {
+const STEP_DESCRIPTIONS: Readonly<Record<CaRotationStep, string>> = {
   prepare: 'Creates the next CAs and trusts them alongside the current ones.',
   promote: 'Makes the next CAs current and reissues all certificates.',
   retire: 'Removes trust in the previous CAs.',
@@ -35,7 +35,7 @@ export function authoritiesCommand(): Command {
       ]);
       await showAuthorities(await openKeysTarget({ environment, ring }), { json, output: console });
     });
-  for (const [name, description] of Object.entries(STEPS)) {
+  for (const [name, description] of Object.entries(STEP_DESCRIPTIONS)) {
     command
       .command(name)
       .description(description)
@@ -48,15 +48,19 @@ export function authoritiesCommand(): Command {
         '\nFails with the reason if the step would lock out an instance. Safe to run again after an interruption.',
       )
       .action(async (environment: string | undefined, { json, ring, contact }: AuthoritiesOptions) => {
-        const [{ openKeysTarget }, { openTarget }, { takeStep }] = await Promise.all([
+        const [{ openKeysTarget }, { openTarget }, { runCaRotationStep }] = await Promise.all([
           import('./target.ts'),
           import('../cassandra/cluster/open-target.ts'),
           import('./replace-authorities.ts'),
         ]);
-        const keys = await openKeysTarget({ environment, ring });
-        const target = await openTarget({ environment, ring, contact });
+        const keysTarget = await openKeysTarget({ environment, ring });
+        const clusterTarget = await openTarget({ environment, ring, contact });
         const step = name as CaRotationStep;
-        process.exitCode = await takeStep(step, { keys, ring: target }, { json, output: console });
+        process.exitCode = await runCaRotationStep(
+          step,
+          { keys: keysTarget, ring: clusterTarget },
+          { json, output: console },
+        );
       });
   }
   return command;

@@ -8,8 +8,8 @@
 
 import { X509Certificate } from 'node:crypto';
 import type * as z from 'zod';
-import { ClusterRefused } from '../../app/cassandra/admin/gate.ts';
-import { ringLoginSchema } from '../../app/cassandra/admin/logins.ts';
+import { cassandraLoginSchema } from '../../app/cassandra/admin/logins.ts';
+import { ClusterRefused } from '../../app/cassandra/admin/wait-for-condition.ts';
 import { nodeSecretSchema } from '../../app/cassandra/node/configuration/node-secret.ts';
 import type { UsedCertificates } from '../../app/cassandra/node/health/certificates.ts';
 import { createCa } from '../../app/cli/keys/certificates.ts';
@@ -32,16 +32,16 @@ export interface CaRotationDeps {
    * Returns the certificates that a Cassandra node has loaded, or undefined if it is not in the cluster.
    * @throws Error if the node does not respond.
    */
-  readonly usedBy: (ringNode: string) => Promise<UsedCertificates | undefined>;
+  readonly loadedCertificates: (nodeName: string) => Promise<UsedCertificates | undefined>;
   /**
    * Returns an error message if a password rotation is unfinished. During a rotation, the password that Cassandra
    * accepts may exist only in the secret's previous version. Writing the secret again would discard that version.
    */
   readonly pendingPasswords: () => Promise<string | undefined>;
   /** Lists a role's instances launched before the given time. Instances read the role's secret at startup. */
-  readonly startedBefore: (role: string, moment: number) => Promise<readonly string[]>;
+  readonly startedBefore: (role: string, timeMs: number) => Promise<readonly string[]>;
   /** Called for each secret that was written. */
-  readonly onWritten: (secret: DeclaredSecret, what: string) => void;
+  readonly onWritten: (secret: DeclaredSecret, message: string) => void;
 }
 
 /**
@@ -51,48 +51,48 @@ export interface CaRotationDeps {
 const LOG_CERTIFICATE_RELOAD_MS = 25 * 3_600_000;
 
 /** Reads all CA secrets: Cassandra's `nodes` and `clients`, and `log-authority`. */
-export async function readAuthorities({
+export async function readCaSecrets({
   secrets,
   store,
 }: Pick<CaRotationDeps, 'secrets' | 'store'>): Promise<ReadonlyMap<DeclaredSecret, CaSecret>> {
-  const authorities = new Map<DeclaredSecret, CaSecret>();
-  for (const secret of secrets.filter(isCaSecret)) authorities.set(secret, await store.read(secret, caSecretSchema));
-  return authorities;
+  const caSecrets = new Map<DeclaredSecret, CaSecret>();
+  for (const secret of secrets.filter(isCaSecret)) caSecrets.set(secret, await store.read(secret, caSecretSchema));
+  return caSecrets;
 }
 
 /** Creates the next CAs and adds them to every trust bundle. */
-export async function prepareAuthorities(deps: CaRotationDeps): Promise<void> {
+export async function prepareCas(deps: CaRotationDeps): Promise<void> {
   const { store, environment, now, onWritten } = deps;
-  const authorities = await readAuthorities(deps);
+  const caSecrets = await readCaSecrets(deps);
   ensure(
-    [...authorities.values()].every(({ previousPem }) => previousPem === undefined),
+    [...caSecrets.values()].every(({ previousPem }) => previousPem === undefined),
     'the previous CAs are still trusted: run `keys authorities retire` first',
   );
   await requireNoPendingPasswords(deps);
-  for (const [secret, authority] of authorities) {
-    if (authority.next !== undefined) continue;
+  for (const [secret, ca] of caSecrets) {
+    if (ca.next !== undefined) continue;
     const next =
       secret.kind === 'log-authority'
         ? await createLogCa(environment, now())
         : await createCa(`picl-idp ${environment} ring ${secret.shortName}`, now());
-    await store.replace(secret, { ...authority, next });
+    await store.replace(secret, { ...ca, next });
     onWritten(secret, 'created the next CA');
   }
   await updateTrustBundles(deps);
 }
 
 /** Makes the next CAs current and reissues all certificates from them. */
-export async function promoteAuthorities(deps: CaRotationDeps): Promise<void> {
+export async function promoteCas(deps: CaRotationDeps): Promise<void> {
   const { secrets, store, environment, now, onWritten } = deps;
-  const authorities = await readAuthorities(deps);
+  const caSecrets = await readCaSecrets(deps);
   ensure(
-    [...authorities.values()].every(({ next, previousPem }) => (next ?? previousPem) !== undefined),
+    [...caSecrets.values()].every(({ next, previousPem }) => (next ?? previousPem) !== undefined),
     'there is no next CA: run `keys authorities prepare` first',
   );
-  if ([...authorities.values()].some(({ next }) => next !== undefined)) await requireNextCaTrusted(deps);
-  for (const [secret, authority] of authorities) {
-    if (authority.next === undefined) continue;
-    await store.replace(secret, { ...authority.next, previousPem: authority.certificatePem });
+  if ([...caSecrets.values()].some(({ next }) => next !== undefined)) await requireNextCaTrusted(deps);
+  for (const [secret, ca] of caSecrets) {
+    if (ca.next === undefined) continue;
+    await store.replace(secret, { ...ca.next, previousPem: ca.certificatePem });
     onWritten(secret, 'promoted the next CA');
   }
   for (const secret of secrets.filter(hasCertificates)) {
@@ -103,19 +103,19 @@ export async function promoteAuthorities(deps: CaRotationDeps): Promise<void> {
 }
 
 /** Removes the previous CAs from every secret. */
-export async function retireAuthorities(deps: CaRotationDeps): Promise<void> {
+export async function retireCas(deps: CaRotationDeps): Promise<void> {
   const { store, onWritten } = deps;
-  const authorities = await readAuthorities(deps);
+  const caSecrets = await readCaSecrets(deps);
   ensure(
-    [...authorities.values()].every(({ next }) => next === undefined),
+    [...caSecrets.values()].every(({ next }) => next === undefined),
     'the next CA has not been promoted: run `keys authorities promote` first',
   );
   await requireNoPendingPasswords(deps);
-  if ([...authorities.values()].some(({ previousPem }) => previousPem !== undefined))
+  if ([...caSecrets.values()].some(({ previousPem }) => previousPem !== undefined))
     await requireCertificatesReplaced(deps);
-  for (const [secret, { previousPem, ...authority }] of authorities) {
+  for (const [secret, { previousPem, ...ca }] of caSecrets) {
     if (previousPem === undefined) continue;
-    await store.replace(secret, authority);
+    await store.replace(secret, ca);
     onWritten(secret, 'removed the previous CA');
   }
   await updateTrustBundles(deps);
@@ -136,11 +136,11 @@ async function requireCertificatesReplaced(deps: CaRotationDeps): Promise<void> 
 
 /** Updates the trust bundle in each secret and preserves its other fields. */
 async function updateTrustBundles(deps: CaRotationDeps): Promise<void> {
-  const trusted = await readTrustBundles(deps);
+  const trustBundles = await readTrustBundles(deps);
   for (const secret of deps.secrets) {
-    const change = await trustChange(secret, { store: deps.store, trusted });
-    if (change === undefined) continue;
-    await deps.store.replace(secret, change);
+    const updatedValue = await withUpdatedTrust(secret, { store: deps.store, trusted: trustBundles });
+    if (updatedValue === undefined) continue;
+    await deps.store.replace(secret, updatedValue);
     deps.onWritten(secret, 'updated the trusted CAs');
   }
 }
@@ -148,27 +148,33 @@ async function updateTrustBundles(deps: CaRotationDeps): Promise<void> {
 type TrustBundles = Readonly<Record<'nodes' | 'clients' | 'log-authority', string>>;
 
 async function readTrustBundles(deps: Pick<CaRotationDeps, 'secrets' | 'store'>): Promise<TrustBundles> {
-  const entries = [...(await readAuthorities(deps))].map(([{ shortName }, one]) => [shortName, trustedPem(one)]);
+  const entries = [...(await readCaSecrets(deps))].map(([{ shortName }, ca]) => [shortName, trustedPem(ca)]);
   return Object.fromEntries(entries) as TrustBundles;
 }
 
 /** @returns the secret's value with an updated trust bundle, or undefined if no change is needed. */
-async function trustChange(
+async function withUpdatedTrust(
   secret: DeclaredSecret,
-  { store, trusted }: { readonly store: SecretStore; readonly trusted: TrustBundles },
+  { store, trusted: trustBundles }: { readonly store: SecretStore; readonly trusted: TrustBundles },
 ): Promise<object | undefined> {
-  const changed = async <Schema extends z.ZodType<object>>(schema: Schema, fields: Partial<z.infer<Schema>>) => {
+  const mergeIfDifferent = async <Schema extends z.ZodType<object>>(
+    schema: Schema,
+    fields: Partial<z.infer<Schema>>,
+  ) => {
     const value = await store.read(secret, schema);
     const isSame = Object.entries(fields).every(([name, text]) => (value as Record<string, unknown>)[name] === text);
     return isSame ? undefined : { ...value, ...fields };
   };
   switch (secret.kind) {
     case 'ring-role':
-      return changed(ringLoginSchema, { authorityPem: trusted.clients });
+      return mergeIfDifferent(cassandraLoginSchema, { authorityPem: trustBundles.clients });
     case 'ring-node':
-      return changed(nodeSecretSchema, { nodesAuthorityPem: trusted.nodes, clientsAuthorityPem: trusted.clients });
+      return mergeIfDifferent(nodeSecretSchema, {
+        nodesAuthorityPem: trustBundles.nodes,
+        clientsAuthorityPem: trustBundles.clients,
+      });
     case 'log-certificate':
-      return changed(logCertificateSchema, { authority: trusted['log-authority'] });
+      return mergeIfDifferent(logCertificateSchema, { authority: trustBundles['log-authority'] });
     default:
       return undefined;
   }
@@ -176,10 +182,10 @@ async function trustChange(
 
 /** Whether the current CAs issued the secret's certificates. */
 async function isIssuedByCurrentCa(secret: DeclaredSecret, deps: CaRotationDeps): Promise<boolean> {
-  const authorities = new Map([...(await readAuthorities(deps))].map(([{ shortName }, one]) => [shortName, one]));
-  const isSigned = (certificatePem: string, by: string) =>
+  const caSecrets = new Map([...(await readCaSecrets(deps))].map(([{ shortName }, ca]) => [shortName, ca]));
+  const isSigned = (certificatePem: string, caName: string) =>
     new X509Certificate(certificatePem).verify(
-      new X509Certificate(authorities.get(by)?.certificatePem ?? '').publicKey,
+      new X509Certificate(caSecrets.get(caName)?.certificatePem ?? '').publicKey,
     );
   if (secret.kind === 'log-certificate')
     return isSigned((await deps.store.read(secret, logCertificateSchema)).certificate, 'log-authority');
@@ -190,10 +196,13 @@ async function isIssuedByCurrentCa(secret: DeclaredSecret, deps: CaRotationDeps)
 /** Throws until every TLS peer trusts the next CA. */
 async function requireNextCaTrusted(deps: CaRotationDeps): Promise<void> {
   const { secrets, store, startedBefore } = deps;
-  const trusted = await readTrustBundles(deps);
+  const trustBundles = await readTrustBundles(deps);
   for (const secret of secrets) {
-    const change = await trustChange(secret, { store, trusted });
-    ensure(change === undefined, `${secret.name} does not trust the next CA: run \`keys authorities prepare\` again`);
+    const updatedValue = await withUpdatedTrust(secret, { store, trusted: trustBundles });
+    ensure(
+      updatedValue === undefined,
+      `${secret.name} does not trust the next CA: run \`keys authorities prepare\` again`,
+    );
   }
   await requireNodesReloaded(deps);
   for (const secret of secrets.filter(({ kind }) => kind === 'ring-role')) {
@@ -207,21 +216,21 @@ async function requireNextCaTrusted(deps: CaRotationDeps): Promise<void> {
 }
 
 /** Throws until every Cassandra node has loaded its newest secret. Nodes reload one at a time. */
-async function requireNodesReloaded({ secrets, store, usedBy }: CaRotationDeps): Promise<void> {
-  const late: string[] = [];
+async function requireNodesReloaded({ secrets, store, loadedCertificates }: CaRotationDeps): Promise<void> {
+  const staleNodes: string[] = [];
   for (const secret of secrets.filter(({ kind }) => kind === 'ring-node')) {
     const { internode, clients, nodesAuthorityPem } = await store.read(secret, nodeSecretSchema);
-    const used = await usedBy(secret.shortName);
-    if (used === undefined) continue;
-    const isUsed =
-      used.internode.own.fingerprint === new X509Certificate(internode.certificatePem).fingerprint256 &&
-      used.clients.own.fingerprint === new X509Certificate(clients.certificatePem).fingerprint256 &&
-      used.internode.authorities.length === nodesAuthorityPem.split('-----BEGIN').length - 1;
-    if (!isUsed) late.push(secret.shortName);
+    const loaded = await loadedCertificates(secret.shortName);
+    if (loaded === undefined) continue;
+    const isUpToDate =
+      loaded.internode.own.fingerprint === new X509Certificate(internode.certificatePem).fingerprint256 &&
+      loaded.clients.own.fingerprint === new X509Certificate(clients.certificatePem).fingerprint256 &&
+      loaded.internode.authorities.length === nodesAuthorityPem.split('-----BEGIN').length - 1;
+    if (!isUpToDate) staleNodes.push(secret.shortName);
   }
   ensure(
-    late.length === 0,
-    `the newest secret is not yet loaded on ${late.join(', ')}: this takes up to 30 minutes, so try again later`,
+    staleNodes.length === 0,
+    `the newest secret is not yet loaded on ${staleNodes.join(', ')}: this takes up to 30 minutes, so try again later`,
   );
 }
 

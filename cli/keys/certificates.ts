@@ -27,14 +27,17 @@ export async function readCertificateValidity(
   secret: DeclaredSecret,
   store: Pick<SecretStore, 'read'>,
 ): Promise<CertificateValidity> {
-  const certificates = (await certificatesOf(secret, store)).map((text) => new X509Certificate(text));
+  const certificates = (await readCertificatePems(secret, store)).map((text) => new X509Certificate(text));
   return {
     since: Math.min(...certificates.map(({ validFromDate }) => validFromDate.getTime())),
     until: Math.min(...certificates.map(({ validToDate }) => validToDate.getTime())),
   };
 }
 
-async function certificatesOf(secret: DeclaredSecret, store: Pick<SecretStore, 'read'>): Promise<readonly string[]> {
+async function readCertificatePems(
+  secret: DeclaredSecret,
+  store: Pick<SecretStore, 'read'>,
+): Promise<readonly string[]> {
   if (secret.kind === 'log-certificate') return [(await store.read(secret, logCertificateSchema)).certificate];
   const { internode, clients } = await store.read(secret, nodeSecretSchema);
   return [internode.certificatePem, clients.certificatePem];

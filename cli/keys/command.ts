@@ -62,12 +62,12 @@ Passwords: \`picl-idp cluster init\` applies them to Cassandra. Until then, clie
       const { openKeysTarget } = await import('./target.ts');
       const keys = await openKeysTarget({ environment, ring });
       if (passwords) {
-        const [{ renewAndPrint }, { openTarget }] = await Promise.all([
+        const [{ renewPasswordsAndPrint }, { openTarget }] = await Promise.all([
           import('./passwords.ts'),
           import('../cassandra/cluster/open-target.ts'),
         ]);
-        const target = await openTarget({ environment, ring, contact });
-        process.exitCode = await renewAndPrint({ keys, ring: target }, options, console);
+        const clusterTarget = await openTarget({ environment, ring, contact });
+        process.exitCode = await renewPasswordsAndPrint({ keys, ring: clusterTarget }, options, console);
       } else {
         const { renewCertificates } = await import('./renew.ts');
         process.exitCode = await renewCertificates(keys, options, console);

@@ -24,19 +24,22 @@ export interface DeclaredSecret {
 /** A single-instance environment declares no secrets. */
 export function declaredSecrets(environment: Environment): readonly DeclaredSecret[] {
   const primary = primaryRegion(environment);
-  return secretDeclarations(environment).map(({ name, kind, ringNode, replicaRegions }) => ({
+  return secretDeclarations(environment).map(({ name, kind, ringNode: cassandraNode, replicaRegions }) => ({
     name: secretName(environment, name),
     shortName: name.slice(name.lastIndexOf('/') + 1),
     kind,
     stackName: stackName(environment, primary, 'secrets'),
     region: primary.name,
     replicaRegions,
-    identity: ringNode === undefined ? logIdentityOf(environment, name) : identityOf(environment, ringNode),
+    identity:
+      cassandraNode === undefined
+        ? logCertificateIdentity(environment, name)
+        : nodeCertificateIdentity(environment, cassandraNode),
   }));
 }
 
 /** Log certificates carry only a DNS name: the load balancer's name for routers, and one shared name for all agents. */
-function logIdentityOf(environment: Environment, name: SecretName): CertificateIdentity | undefined {
+function logCertificateIdentity(environment: Environment, name: SecretName): CertificateIdentity | undefined {
   if (name === 'log-router') return { domainNames: [internalName(environment, 'logs')] };
   return name === 'log-agent' ? { domainNames: [logAgentHost(environment)] } : undefined;
 }
@@ -45,6 +48,6 @@ function logIdentityOf(environment: Environment, name: SecretName): CertificateI
  * Returns the subject of a Cassandra node's certificates. It includes the load balancer's DNS name, because operators
  * connect through the load balancer.
  */
-function identityOf(environment: Environment, node: RingNode): CertificateIdentity {
+function nodeCertificateIdentity(environment: Environment, node: RingNode): CertificateIdentity {
   return { address: node.address, domainNames: [ringNodeHost(environment, node), internalName(environment, 'ring')] };
 }

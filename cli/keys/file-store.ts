@@ -19,20 +19,20 @@ export function secretFile(folder: string, name: string): string {
 /** Not safe for concurrent writers. @param folder contains one subdirectory per kind of secret. */
 export function openFileStore(folder: string): SecretStore {
   const fileOf = ({ name }: DeclaredSecret) => secretFile(folder, name);
-  const textOf = (secret: DeclaredSecret) => readFile(fileOf(secret), 'utf8');
+  const readText = (secret: DeclaredSecret) => readFile(fileOf(secret), 'utf8');
   // The hash of the file's content serves as the version id.
-  const versionOf = async (secret: DeclaredSecret) => {
-    const text = await textOf(secret).catch(() => undefined);
+  const readVersion = async (secret: DeclaredSecret) => {
+    const text = await readText(secret).catch(() => undefined);
     return text === undefined ? undefined : createHash('sha256').update(text).digest('hex');
   };
   const replace = async (secret: DeclaredSecret, value: unknown) => {
     const file = fileOf(secret);
     // Save the previous value first, so that a client whose new value is rejected can fall back to it.
-    await writeSecretFile(previousSecretFile(file), await textOf(secret), { replace: true });
+    await writeSecretFile(previousSecretFile(file), await readText(secret), { replace: true });
     await writeSecretFile(file, JSON.stringify(value), { replace: true });
   };
   return {
-    stateOf: async (secret) => ({ arn: secret.name, currentVersion: await versionOf(secret) }),
+    stateOf: async (secret) => ({ arn: secret.name, currentVersion: await readVersion(secret) }),
     putFirst: async (secret, _arn, value) => {
       await writeSecretFile(fileOf(secret), JSON.stringify(value), { replace: false });
       return 'made';
@@ -40,7 +40,7 @@ export function openFileStore(folder: string): SecretStore {
     replace,
     // Returns `made` if the value was stored, or `there` if another write came first.
     replaceVersion: async (secret, version, value) => {
-      if ((await versionOf(secret)) !== version) return 'there';
+      if ((await readVersion(secret)) !== version) return 'there';
       await replace(secret, value);
       return 'made';
     },
@@ -48,7 +48,7 @@ export function openFileStore(folder: string): SecretStore {
     readPrevious: (secret, schema) => readPreviousJsonSecret(`file:${fileOf(secret)}`, schema),
     changedAt: async (secret) => (await stat(fileOf(secret))).mtimeMs,
     replicasOf: async () => [],
-    replicateAgain: async () => undefined,
+    retryReplication: async () => undefined,
     close: () => undefined,
   };
 }

@@ -43,7 +43,7 @@ class SecretsMissing extends Error {
 }
 
 /** Creation order. CAs come first because they sign the certificates. */
-const ORDER: readonly SecretKind[] = [
+const CREATION_ORDER: readonly SecretKind[] = [
   'ring-authority',
   'log-authority',
   'key-set',
@@ -69,7 +69,9 @@ export async function fillSecrets(
   options: FillOptions,
 ): Promise<readonly FilledSecret[]> {
   const secretStates = await readSecretStates(secrets, options.store);
-  const ordered = [...secretStates].sort(([left], [right]) => ORDER.indexOf(left.kind) - ORDER.indexOf(right.kind));
+  const ordered = [...secretStates].sort(
+    ([left], [right]) => CREATION_ORDER.indexOf(left.kind) - CREATION_ORDER.indexOf(right.kind),
+  );
   const filled: FilledSecret[] = [];
   for (const [secret, secretState] of ordered) {
     const state = await fill(secret, secretState, { ...options, secrets });
@@ -108,8 +110,8 @@ async function fill(
   const value = await generateSecretValue(secret, options);
   // Check again, because an operator may have stored a value in the meantime.
   if ((await options.store.stateOf(secret))?.currentVersion !== undefined) return 'kept';
-  const put = await options.store.putFirst(secret, arn, value);
-  if (put === 'made') return 'made';
+  const putResult = await options.store.putFirst(secret, arn, value);
+  if (putResult === 'made') return 'made';
   const secretState = await options.store.stateOf(secret);
   if (secretState?.currentVersion !== undefined) return 'kept';
   throw new Error(`secret ${secret.name} was initialized earlier but has no current version: restore one manually`);
@@ -125,11 +127,11 @@ export async function generateSecretValue(
     secrets,
   }: Pick<FillOptions, 'store' | 'environment' | 'now'> & { readonly secrets: readonly DeclaredSecret[] },
 ): Promise<unknown> {
-  const authority = (name: CaName) => readCa(name, { store, secrets });
-  const declared = (wanted: SecretKind): DeclaredSecret => {
-    const found = secrets.find((secret) => secret.kind === wanted);
-    if (found === undefined) throw new Error(`${wanted}: the environment declares no such secret`);
-    return found;
+  const readCassandraCa = (name: CaName) => readCa(name, { store, secrets });
+  const requireSecret = (wantedKind: SecretKind): DeclaredSecret => {
+    const match = secrets.find((secret) => secret.kind === wantedKind);
+    if (match === undefined) throw new Error(`${wantedKind}: the environment declares no such secret`);
+    return match;
   };
   switch (kind) {
     case 'key-set':
@@ -143,14 +145,14 @@ export async function generateSecretValue(
     case 'loadtest-key':
       return { x: generateDsaPrivateKeyHex() };
     case 'loadtest-public-key':
-      return createAssertionKey((await store.read(declared('loadtest-key'), privateKeySchema)).x).publicKey;
+      return createAssertionKey((await store.read(requireSecret('loadtest-key'), privateKeySchema)).x).publicKey;
     case 'log-authority':
       return createLogCa(environment, now());
     case 'log-certificate': {
       const [domainName] = identity?.domainNames ?? [];
       if (domainName === undefined) throw new TypeError(`${shortName} has no identity`);
-      const logs = await store.read(declared('log-authority'), caSecretSchema);
-      return { ...(await createLogCertificate(logs, domainName, now())), authority: trustedPem(logs) };
+      const logCa = await store.read(requireSecret('log-authority'), caSecretSchema);
+      return { ...(await createLogCertificate(logCa, domainName, now())), authority: trustedPem(logCa) };
     }
     case 'ring-authority':
       return createCa(`picl-idp ${environment} ring ${shortName}`, now());
@@ -158,17 +160,17 @@ export async function generateSecretValue(
       return {
         username: shortName,
         password: randomBytes(PASSWORD_BYTES).toString('hex'),
-        authorityPem: trustedPem(await authority('clients')),
+        authorityPem: trustedPem(await readCassandraCa('clients')),
       };
     }
     case 'ring-node': {
       if (identity === undefined) throw new TypeError(`Cassandra node ${shortName} has no identity`);
-      const [nodes, clients] = await Promise.all([authority('nodes'), authority('clients')]);
+      const [internodeCa, clientCa] = await Promise.all([readCassandraCa('nodes'), readCassandraCa('clients')]);
       return {
-        internode: await createNodeCertificate(nodes, identity, now()),
-        clients: await createNodeCertificate(clients, identity, now()),
-        nodesAuthorityPem: trustedPem(nodes),
-        clientsAuthorityPem: trustedPem(clients),
+        internode: await createNodeCertificate(internodeCa, identity, now()),
+        clients: await createNodeCertificate(clientCa, identity, now()),
+        nodesAuthorityPem: trustedPem(internodeCa),
+        clientsAuthorityPem: trustedPem(clientCa),
       };
     }
   }
@@ -189,8 +191,8 @@ interface WaitOptions {
   readonly sleep: (milliseconds: number) => Promise<void>;
   readonly now: () => number;
   /** The overall timeout. */
-  readonly waitMsMax: number;
-  readonly onProgress: (progress: { readonly inSync: number; readonly of: number }) => void;
+  readonly timeoutMs: number;
+  readonly onProgress: (progress: { readonly inSync: number; readonly total: number }) => void;
 }
 
 export interface ReplicatedSecret {
@@ -203,23 +205,23 @@ const POLL_MS = 2000;
 /** Waits until every replica is in sync or the timeout passes. Retries a failed replication once. */
 export async function waitForReplicas(
   secrets: readonly DeclaredSecret[],
-  { store, sleep, now, waitMsMax, onProgress }: WaitOptions,
+  { store, sleep, now, timeoutMs, onProgress }: WaitOptions,
 ): Promise<readonly ReplicatedSecret[]> {
-  const deadline = now() + waitMsMax;
+  const deadline = now() + timeoutMs;
   const retried = new Set<string>();
   for (;;) {
     const replicated: ReplicatedSecret[] = [];
     for (const secret of secrets) replicated.push({ secret, replicas: await store.replicasOf(secret) });
-    const all = replicated.flatMap(({ secret, replicas }) => replicas.map((replica) => ({ secret, replica })));
-    const failed = all.filter(({ replica }) => replica.state === 'failed');
+    const allReplicas = replicated.flatMap(({ secret, replicas }) => replicas.map((replica) => ({ secret, replica })));
+    const failed = allReplicas.filter(({ replica }) => replica.state === 'failed');
     const toRetry = failed.filter(({ secret, replica }) => !retried.has(`${secret.name} ${replica.region}`));
-    const inSync = all.filter(({ replica }) => replica.state === 'in-sync').length;
-    onProgress({ inSync, of: all.length });
-    const settled = inSync + failed.length - toRetry.length === all.length;
+    const inSync = allReplicas.filter(({ replica }) => replica.state === 'in-sync').length;
+    onProgress({ inSync, total: allReplicas.length });
+    const settled = inSync + failed.length - toRetry.length === allReplicas.length;
     if (settled || now() >= deadline) return replicated;
     for (const { secret, replica } of toRetry) {
       retried.add(`${secret.name} ${replica.region}`);
-      await store.replicateAgain(secret, replica.region);
+      await store.retryReplication(secret, replica.region);
     }
     await sleep(POLL_MS);
   }

@@ -8,7 +8,7 @@ import type { Environment } from '../../regions/schema.ts';
 import { requireAccount } from '../account.ts';
 import { declaredSecrets } from './declared-secrets.ts';
 import { type FilledSecret, fillSecrets, type ReplicatedSecret } from './fill.ts';
-import { areInSync, waitAndPrint } from './replicas.ts';
+import { areInSync, waitForReplicasAndPrint } from './replicas.ts';
 import { openSecretStore } from './secret-store.ts';
 
 const STATE_TEXTS: Readonly<Record<FilledSecret['state'], string>> = {
@@ -42,7 +42,7 @@ export async function initKeys(
       if (!json) output.log(`${secret.name}: ${STATE_TEXTS[state]}`);
     };
     const filled = await fillSecrets(secrets, { store, environment: name, now: Date.now, dryRun, onFilled });
-    const replicated = dryRun ? [] : await waitAndPrint(secrets, { store, json, output });
+    const replicated = dryRun ? [] : await waitForReplicasAndPrint(secrets, { store, json, output });
     if (json) output.log(JSON.stringify({ environment: name, dryRun, secrets: toJson(filled, replicated) }));
     return areInSync(replicated) ? EXIT_OK : EXIT_FAILURE;
   } finally {
@@ -51,12 +51,12 @@ export async function initKeys(
 }
 
 function toJson(filled: readonly FilledSecret[], replicated: readonly ReplicatedSecret[]) {
-  const replicasOf = new Map(replicated.map(({ secret, replicas }) => [secret.name, replicas]));
+  const replicasByName = new Map(replicated.map(({ secret, replicas }) => [secret.name, replicas]));
   return filled.map(({ secret: { name, kind, region }, state }) => ({
     name,
     kind,
     region,
     state,
-    replicas: replicasOf.get(name) ?? [],
+    replicas: replicasByName.get(name) ?? [],
   }));
 }

@@ -1,7 +1,7 @@
 /** Finds instances launched before a given time, which may still use old secret values. */
 
 import type { Instance } from '@aws-sdk/client-ec2';
-import { bounded, failed, using } from '../../app/cli/aws.ts';
+import { timeoutOptions, withClient, wrapAwsError } from '../../app/cli/aws.ts';
 import type { Environment } from '../../regions/schema.ts';
 
 /**
@@ -13,7 +13,7 @@ export async function startedBefore(
   { name, regions }: Environment,
   { role, moment }: { readonly role: string; readonly moment: number },
 ): Promise<readonly string[]> {
-  const found = await Promise.all(
+  const instancesPerRegion = await Promise.all(
     regions.map(async ({ name: region }) => {
       const instances = await listInstances({ environment: name, role, region });
       return instances
@@ -21,7 +21,7 @@ export async function startedBefore(
         .map(({ InstanceId: id }) => `${id} in ${region}`);
     }),
   );
-  return found.flat();
+  return instancesPerRegion.flat();
 }
 
 interface InstanceFilter {
@@ -32,7 +32,7 @@ interface InstanceFilter {
 
 async function listInstances({ environment, role, region }: InstanceFilter): Promise<readonly Instance[]> {
   const { default: sdk } = await import('@aws-sdk/client-ec2');
-  return using(new sdk.EC2Client({ region }), async (client) => {
+  return withClient(new sdk.EC2Client({ region }), async (client) => {
     const Filters = [
       { Name: 'tag:picl-idp:environment', Values: [environment] },
       { Name: 'tag:picl-idp:role', Values: [role] },
@@ -43,11 +43,11 @@ async function listInstances({ environment, role, region }: InstanceFilter): Pro
       for await (const { Reservations: reservations = [] } of sdk.paginateDescribeInstances(
         { client },
         { Filters },
-        bounded(),
+        timeoutOptions(),
       ))
         instances.push(...reservations.flatMap(({ Instances: batch = [] }) => batch));
     } catch (cause) {
-      throw failed(`cannot list ${role} instances in ${region}`, cause);
+      throw wrapAwsError(`cannot list ${role} instances in ${region}`, cause);
     }
     return instances;
   });

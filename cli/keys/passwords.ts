@@ -3,18 +3,18 @@
 import { randomBytes } from 'node:crypto';
 import { LoginRefused } from '../../app/cassandra/admin/connect-error.ts';
 import { type OpenCqlSession, openCqlSession } from '../../app/cassandra/admin/cql-session.ts';
-import { ClusterRefused } from '../../app/cassandra/admin/gate.ts';
 import {
-  newestOf,
-  RING_ROLES,
-  type RingLogin,
-  type RingRole,
-  ringLoginSchema,
+  CASSANDRA_ROLES,
+  type CassandraLogin,
+  type CassandraRole,
+  cassandraLoginSchema,
+  withoutPreviousCredentials,
 } from '../../app/cassandra/admin/logins.ts';
+import { ClusterRefused } from '../../app/cassandra/admin/wait-for-condition.ts';
 import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/cli/options.ts';
 import { type ClusterTarget, initCommand } from '../cassandra/cluster/target.ts';
 import type { DeclaredSecret } from './declared-secrets.ts';
-import { areInSync, waitAndPrint } from './replicas.ts';
+import { areInSync, waitForReplicasAndPrint } from './replicas.ts';
 import type { SecretStore } from './secret-store.ts';
 import type { KeysTarget } from './target.ts';
 
@@ -33,8 +33,8 @@ const STATE_TEXTS: Readonly<Record<PasswordState, string>> = {
 };
 
 /** `picl-idp keys renew --passwords`. @returns the exit code: 0 when the new passwords are in every region. */
-export async function renewAndPrint(
-  { keys, ring }: { readonly keys: KeysTarget; readonly ring: ClusterTarget },
+export async function renewPasswordsAndPrint(
+  { keys, ring: cluster }: { readonly keys: KeysTarget; readonly ring: ClusterTarget },
   { json, dryRun = false }: PasswordsOptions,
   output: Output,
 ): Promise<number> {
@@ -43,12 +43,18 @@ export async function renewAndPrint(
     const onRenewed = ({ secret, state }: RenewedPassword) => {
       if (!json) output.log(`${secret.name}: ${STATE_TEXTS[state]}`);
     };
-    const found = await renewPasswords(keys.secrets, { store, target: ring, open: openCqlSession, dryRun, onRenewed });
-    const renewed = found.filter(({ state }) => state === 'renewed').map(({ secret }) => secret);
-    const replicated = renewed.length === 0 ? [] : await waitAndPrint(renewed, { store, json, output });
-    const rows = found.map(({ secret, state }) => ({ name: secret.name, state }));
-    if (json) output.log(JSON.stringify({ environment: keys.environment, dryRun, secrets: rows }));
-    else if (!dryRun) output.log(`Cassandra keeps the previous passwords until you run: ${initCommand(ring)}`);
+    const results = await renewPasswords(keys.secrets, {
+      store,
+      target: cluster,
+      open: openCqlSession,
+      dryRun,
+      onRenewed,
+    });
+    const renewed = results.filter(({ state }) => state === 'renewed').map(({ secret }) => secret);
+    const replicated = renewed.length === 0 ? [] : await waitForReplicasAndPrint(renewed, { store, json, output });
+    const jsonResults = results.map(({ secret, state }) => ({ name: secret.name, state }));
+    if (json) output.log(JSON.stringify({ environment: keys.environment, dryRun, secrets: jsonResults }));
+    else if (!dryRun) output.log(`Cassandra keeps the previous passwords until you run: ${initCommand(cluster)}`);
     return areInSync(replicated) ? EXIT_OK : EXIT_FAILURE;
   } finally {
     store.close();
@@ -85,18 +91,22 @@ export async function renewPasswords(
   secrets: readonly DeclaredSecret[],
   { store, dryRun, onRenewed, ...deps }: PasswordRotationDeps,
 ): Promise<readonly RenewedPassword[]> {
-  const found: { secret: DeclaredSecret; version: string; isKnown: boolean }[] = [];
+  const roleSecrets: { secret: DeclaredSecret; version: string; isKnown: boolean }[] = [];
   for (const secret of secrets.filter(({ kind }) => kind === 'ring-role')) {
     const version = (await store.stateOf(secret))?.currentVersion;
     if (version === undefined) throw new ClusterRefused(`secret ${secret.name} has no value: run picl-idp keys init`);
-    found.push({ secret, version, isKnown: await acceptsNewestPassword(secret.shortName as RingRole, deps) });
+    roleSecrets.push({
+      secret,
+      version,
+      isKnown: await acceptsNewestPassword(secret.shortName as CassandraRole, deps),
+    });
   }
   const renewed: RenewedPassword[] = [];
-  for (const { secret, version, isKnown } of found) {
-    let state: PasswordState = isKnown ? 'would-renew' : 'waits';
-    if (isKnown && !dryRun) {
+  for (const { secret, version, isKnown: isNewestApplied } of roleSecrets) {
+    let state: PasswordState = isNewestApplied ? 'would-renew' : 'waits';
+    if (isNewestApplied && !dryRun) {
       const value = {
-        ...(await store.read(secret, ringLoginSchema)),
+        ...(await store.read(secret, cassandraLoginSchema)),
         password: randomBytes(PASSWORD_BYTES).toString('hex'),
       };
       // If a concurrent run stored its password first, that password is the one waiting to be applied.
@@ -114,18 +124,18 @@ export async function renewPasswords(
  */
 export async function rolesWithPendingPassword(
   deps: Pick<PasswordRotationDeps, 'target' | 'open'>,
-): Promise<readonly RingRole[]> {
-  const waiting: RingRole[] = [];
-  for (const role of RING_ROLES) if (!(await acceptsNewestPassword(role, deps))) waiting.push(role);
-  return waiting;
+): Promise<readonly CassandraRole[]> {
+  const pendingRoles: CassandraRole[] = [];
+  for (const role of CASSANDRA_ROLES) if (!(await acceptsNewestPassword(role, deps))) pendingRoles.push(role);
+  return pendingRoles;
 }
 
 /** Whether Cassandra accepts the role's newest password. @throws ClusterRefused if it rejects both passwords. */
 async function acceptsNewestPassword(
-  role: RingRole,
+  role: CassandraRole,
   { target, open }: Pick<PasswordRotationDeps, 'target' | 'open'>,
 ): Promise<boolean> {
-  const canLogIn = async (login: RingLogin) => {
+  const canLogIn = async (login: CassandraLogin) => {
     try {
       await (await open(target.contact, login)).close();
       return true;
@@ -135,9 +145,10 @@ async function acceptsNewestPassword(
     }
   };
   const login = await target.login(role);
-  if (await canLogIn(newestOf(login))) return true;
+  if (await canLogIn(withoutPreviousCredentials(login))) return true;
   // `before` holds the credentials from the secret's previous version.
-  if (login.before !== undefined && (await canLogIn({ ...newestOf(login), ...login.before }))) return false;
+  if (login.before !== undefined && (await canLogIn({ ...withoutPreviousCredentials(login), ...login.before })))
+    return false;
   throw new ClusterRefused(
     `Cassandra rejects every password in the secret of role ${role}: run ${initCommand(target)}`,
   );

@@ -12,7 +12,7 @@ import {
 } from './certificates.ts';
 import type { DeclaredSecret } from './declared-secrets.ts';
 import { generateSecretValue } from './fill.ts';
-import { areInSync, waitAndPrint } from './replicas.ts';
+import { areInSync, waitForReplicasAndPrint } from './replicas.ts';
 import type { SecretStore } from './secret-store.ts';
 import type { KeysTarget } from './target.ts';
 
@@ -55,17 +55,22 @@ export async function renewCertificates(
     const onRenewed = (renewed: RenewedSecret) => {
       if (!json) output.log(`${renewed.secret.name}: ${stateText(renewed)}`);
     };
-    const found = await renewSecrets(secrets, { store, environment, now: Date.now, all, dryRun, onRenewed });
-    if (all && !json && found.some(({ state }) => state === 'kept'))
+    const results = await renewSecrets(secrets, { store, environment, now: Date.now, all, dryRun, onRenewed });
+    if (all && !json && results.some(({ state }) => state === 'kept'))
       output.log('certificates issued in the last hour were skipped, so that an interrupted run can resume');
-    const renewed = found.filter(({ state }) => state === 'renewed').map(({ secret }) => secret);
-    const replicated = renewed.length === 0 ? [] : await waitAndPrint(renewed, { store, json, output });
+    const renewed = results.filter(({ state }) => state === 'renewed').map(({ secret }) => secret);
+    const replicated = renewed.length === 0 ? [] : await waitForReplicasAndPrint(renewed, { store, json, output });
     if (json) {
-      const replicasOf = new Map(replicated.map(({ secret, replicas }) => [secret, replicas]));
-      const rows = found.map(({ secret, state, until }) => ({
-        ...{ name: secret.name, state, until: new Date(until).toISOString(), replicas: replicasOf.get(secret) ?? [] },
+      const replicasBySecret = new Map(replicated.map(({ secret, replicas }) => [secret, replicas]));
+      const jsonResults = results.map(({ secret, state, until }) => ({
+        ...{
+          name: secret.name,
+          state,
+          until: new Date(until).toISOString(),
+          replicas: replicasBySecret.get(secret) ?? [],
+        },
       }));
-      output.log(JSON.stringify({ environment, dryRun, secrets: rows }));
+      output.log(JSON.stringify({ environment, dryRun, secrets: jsonResults }));
     }
     return areInSync(replicated) ? EXIT_OK : EXIT_FAILURE;
   } finally {
@@ -95,20 +100,20 @@ export async function renewSecrets(
 ): Promise<readonly RenewedSecret[]> {
   const { store, now } = deps;
   // Renew the earliest-expiring certificate last, so that a renewal is still due after an interruption.
-  const validities = [...(await readValidities(secrets, deps))].sort(([, one], [, other]) => other.until - one.until);
-  const areDue = all || validities.some(([, { until }]) => daysUntil(until, now()) < DAYS_LEFT_MIN);
-  const found: RenewedSecret[] = [];
+  const validities = [...(await readValidities(secrets, deps))].sort(([, left], [, right]) => right.until - left.until);
+  const isRenewalDue = all || validities.some(([, { until }]) => daysUntil(until, now()) < DAYS_LEFT_MIN);
+  const results: RenewedSecret[] = [];
   for (const [secret, { since, until }] of validities) {
-    const isDue = areDue && now() - since > RECENTLY_ISSUED_MS;
-    let renewed: RenewedSecret = { secret, state: isDue ? 'would-renew' : 'kept', until };
-    if (isDue && !dryRun) {
+    const shouldRenew = isRenewalDue && now() - since > RECENTLY_ISSUED_MS;
+    let renewed: RenewedSecret = { secret, state: shouldRenew ? 'would-renew' : 'kept', until };
+    if (shouldRenew && !dryRun) {
       await store.replace(secret, await generateSecretValue(secret, { ...deps, secrets }));
       renewed = { secret, state: 'renewed', until: (await readCertificateValidity(secret, store)).until };
     }
-    found.push(renewed);
+    results.push(renewed);
     onRenewed(renewed);
   }
-  return found;
+  return results;
 }
 
 async function readValidities(

@@ -3,31 +3,25 @@
 import { openCqlSession } from '../../app/cassandra/admin/cql-session.ts';
 import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/cli/options.ts';
 import { type ClusterTarget, initCommand } from '../cassandra/cluster/target.ts';
-import {
-  type CaRotationDeps,
-  prepareAuthorities,
-  promoteAuthorities,
-  readAuthorities,
-  retireAuthorities,
-} from './ca-rotation.ts';
+import { type CaRotationDeps, prepareCas, promoteCas, readCaSecrets, retireCas } from './ca-rotation.ts';
 import { type CaSecret, caExpiresAt } from './ca-secret.ts';
 import { formatDate } from './certificates.ts';
 import type { DeclaredSecret } from './declared-secrets.ts';
 import { rolesWithPendingPassword } from './passwords.ts';
-import { areInSync, waitAndPrint } from './replicas.ts';
+import { areInSync, waitForReplicasAndPrint } from './replicas.ts';
 import type { KeysTarget } from './target.ts';
 
 export type CaRotationStep = 'prepare' | 'promote' | 'retire';
 
 interface Step {
-  readonly run: (parts: CaRotationDeps) => Promise<void>;
+  readonly run: (deps: CaRotationDeps) => Promise<void>;
   /** Instructions printed after the step. */
   readonly next: readonly string[];
 }
 
 const STEPS: Readonly<Record<CaRotationStep, Step>> = {
   prepare: {
-    run: prepareAuthorities,
+    run: prepareCas,
     next: [
       'next: Cassandra nodes load the new CAs within 30 minutes, and log agents within a day.',
       'Run an instance refresh for webheads, dbwriters and token servers, which may have read their secret only at startup.',
@@ -35,10 +29,10 @@ const STEPS: Readonly<Record<CaRotationStep, Step>> = {
     ],
   },
   promote: {
-    run: promoteAuthorities,
+    run: promoteCas,
     next: ['next: instances load their new certificates within a day. Then: keys authorities retire'],
   },
-  retire: { run: retireAuthorities, next: ['done: instances stop trusting the previous CAs within a day'] },
+  retire: { run: retireCas, next: ['done: instances stop trusting the previous CAs within a day'] },
 };
 
 interface PrintOptions {
@@ -50,33 +44,34 @@ interface PrintOptions {
  * @returns the exit code: 0 if all changes have replicated to every region.
  * @throws ClusterRefused if a precondition of the step is not met.
  */
-export async function takeStep(
+export async function runCaRotationStep(
   name: CaRotationStep,
-  { keys, ring }: { readonly keys: KeysTarget; readonly ring: ClusterTarget },
+  { keys, ring: cluster }: { readonly keys: KeysTarget; readonly ring: ClusterTarget },
   { json, output }: PrintOptions,
 ): Promise<number> {
   const { secrets, environment, startedBefore } = keys;
-  const [store, hosts] = [await keys.openStore(), ring.openHosts()];
+  const [store, hosts] = [await keys.openStore(), cluster.openHosts()];
   const written = new Set<DeclaredSecret>();
   try {
     await STEPS[name].run({
       ...{ secrets, store, environment, startedBefore, now: Date.now },
-      usedBy: async (ringNode) => {
-        const node = ring.plan.nodes.find((one) => one.name === ringNode);
+      loadedCertificates: async (nodeName) => {
+        const node = cluster.plan.nodes.find((candidate) => candidate.name === nodeName);
         return node === undefined ? undefined : hosts.ask(node, 'certificates');
       },
       pendingPasswords: async () => {
-        const waiting = await rolesWithPendingPassword({ target: ring, open: openCqlSession });
-        if (waiting.length === 0) return undefined;
-        return `the newest password of ${waiting.join(', ')} is not yet applied to Cassandra: first run ${initCommand(ring)}`;
+        const pendingRoles = await rolesWithPendingPassword({ target: cluster, open: openCqlSession });
+        if (pendingRoles.length === 0) return undefined;
+        return `the newest password of ${pendingRoles.join(', ')} is not yet applied to Cassandra: first run ${initCommand(cluster)}`;
       },
-      onWritten: (secret, what) => {
+      onWritten: (secret, message) => {
         written.add(secret);
-        if (!json) output.log(`${secret.name}: ${what}`);
+        if (!json) output.log(`${secret.name}: ${message}`);
       },
     });
-    const replicated = written.size === 0 ? [] : await waitAndPrint([...written], { store, json, output });
-    if (json) output.log(JSON.stringify({ environment, step: name, written: [...written].map((one) => one.name) }));
+    const replicated = written.size === 0 ? [] : await waitForReplicasAndPrint([...written], { store, json, output });
+    if (json)
+      output.log(JSON.stringify({ environment, step: name, written: [...written].map((secret) => secret.name) }));
     else for (const line of STEPS[name].next) output.log(line);
     return areInSync(replicated) ? EXIT_OK : EXIT_FAILURE;
   } finally {
@@ -91,14 +86,14 @@ export async function showAuthorities(
 ): Promise<void> {
   const store = await openStore();
   try {
-    const rows = [...(await readAuthorities({ secrets, store }))].map(([{ name }, authority]) => ({
-      ...{ name, until: caExpiresAt(authority), next: nextStep(authority) },
+    const summaries = [...(await readCaSecrets({ secrets, store }))].map(([{ name }, ca]) => ({
+      ...{ name, until: caExpiresAt(ca), next: nextStep(ca) },
     }));
     if (json) {
-      const authorities = rows.map((row) => ({ ...row, until: new Date(row.until).toISOString() }));
+      const authorities = summaries.map((summary) => ({ ...summary, until: new Date(summary.until).toISOString() }));
       output.log(JSON.stringify({ environment, authorities }));
     } else
-      for (const { name, until, next } of rows)
+      for (const { name, until, next } of summaries)
         output.log(`${name}: valid until ${formatDate(until)}; next step: ${next}`);
   } finally {
     store.close();

@@ -13,7 +13,7 @@ export function areInSync(replicated: readonly ReplicatedSecret[]): boolean {
   return replicated.every(({ replicas }) => replicas.every(({ state }) => state === 'in-sync'));
 }
 
-export async function waitAndPrint(
+export async function waitForReplicasAndPrint(
   secrets: readonly DeclaredSecret[],
   { store, json, output }: { store: SecretStore; json: boolean; output: Output },
 ): Promise<readonly ReplicatedSecret[]> {
@@ -22,8 +22,8 @@ export async function waitAndPrint(
     store,
     sleep,
     now: Date.now,
-    waitMsMax: REPLICATION_TIMEOUT_MS,
-    onProgress: ({ inSync, of }) => progress.print(`replicas in other regions: ${inSync} of ${of} in sync`),
+    timeoutMs: REPLICATION_TIMEOUT_MS,
+    onProgress: ({ inSync, total }) => progress.print(`replicas in other regions: ${inSync} of ${total} in sync`),
   });
   progress.end();
   const outOfSync = replicated.flatMap(({ secret, replicas }) =>

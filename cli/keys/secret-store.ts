@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import type { DescribeSecretCommandOutput, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import type * as z from 'zod';
-import { bounded, failed } from '../../app/cli/aws.ts';
+import { timeoutOptions, wrapAwsError } from '../../app/cli/aws.ts';
 import { tryParseJson } from '../../app/platform/json-depth.ts';
 import type { DeclaredSecret } from './declared-secrets.ts';
 
@@ -49,7 +49,7 @@ export interface SecretStore {
   changedAt(secret: DeclaredSecret): Promise<number>;
   replicasOf(secret: DeclaredSecret): Promise<readonly ReplicaState[]>;
   /** Retries a failed replication to a region. */
-  replicateAgain(secret: DeclaredSecret, region: string): Promise<void>;
+  retryReplication(secret: DeclaredSecret, region: string): Promise<void>;
   close(): void;
 }
 
@@ -62,25 +62,25 @@ export async function openSecretStore(): Promise<SecretStore> {
   const { default: sdk } = await import('@aws-sdk/client-secrets-manager');
   const clients = new Map<string, SecretsManagerClient>();
   const clientFor = (region: string) => {
-    const known = clients.get(region);
-    if (known !== undefined) return known;
+    const cached = clients.get(region);
+    if (cached !== undefined) return cached;
     const client = new sdk.SecretsManagerClient({ region, maxAttempts: ATTEMPTS_MAX });
     clients.set(region, client);
     return client;
   };
   const describe = async (name: string, region: string) => {
     try {
-      return await clientFor(region).send(new sdk.DescribeSecretCommand({ SecretId: name }), bounded());
+      return await clientFor(region).send(new sdk.DescribeSecretCommand({ SecretId: name }), timeoutOptions());
     } catch (cause) {
       if (cause instanceof sdk.ResourceNotFoundException) return undefined;
-      throw failed(`cannot describe secret ${name} in ${region}`, cause);
+      throw wrapAwsError(`cannot describe secret ${name} in ${region}`, cause);
     }
   };
   const get = ({ name, region }: DeclaredSecret) =>
     clientFor(region)
-      .send(new sdk.GetSecretValueCommand({ SecretId: name }), bounded())
+      .send(new sdk.GetSecretValueCommand({ SecretId: name }), timeoutOptions())
       .catch((cause: unknown) => {
-        throw failed(`secret ${name} in ${region} cannot be read`, cause);
+        throw wrapAwsError(`secret ${name} in ${region} cannot be read`, cause);
       });
   /**
    * Stores a value so that only one of several racing callers succeeds. All callers derive the same version id, and AWS
@@ -96,12 +96,12 @@ export async function openSecretStore(): Promise<SecretStore> {
       ClientRequestToken: version,
     });
     try {
-      await clientFor(region).send(put, bounded());
+      await clientFor(region).send(put, timeoutOptions());
       return 'made' as const;
     } catch (cause) {
       // A concurrent run has already stored a different value under this version id.
       if (cause instanceof sdk.ResourceExistsException) return 'there' as const;
-      throw failed(`cannot write secret ${name} in ${region}`, cause);
+      throw wrapAwsError(`cannot write secret ${name} in ${region}`, cause);
     }
   };
   return {
@@ -118,9 +118,9 @@ export async function openSecretStore(): Promise<SecretStore> {
     async replace({ name, region }, value) {
       const put = new sdk.PutSecretValueCommand({ SecretId: name, SecretString: JSON.stringify(value) });
       await clientFor(region)
-        .send(put, bounded())
+        .send(put, timeoutOptions())
         .catch((cause: unknown) => {
-          throw failed(`cannot write secret ${name} in ${region}`, cause);
+          throw wrapAwsError(`cannot write secret ${name} in ${region}`, cause);
         });
     },
 
@@ -128,43 +128,44 @@ export async function openSecretStore(): Promise<SecretStore> {
     changedAt: async (secret) => (await get(secret)).CreatedDate?.getTime() ?? 0,
 
     async readPrevious({ name, region }, schema, at) {
-      const id = at === undefined ? undefined : await replacedVersion(clientFor(region), { name, at });
+      const id = at === undefined ? undefined : await findReplacedVersion(clientFor(region), { name, at });
       const version = id === undefined ? { VersionStage: PREVIOUS } : { VersionId: id };
-      const before = new sdk.GetSecretValueCommand({ SecretId: name, ...version });
-      const found = await clientFor(region)
-        .send(before, bounded())
+      const getCommand = new sdk.GetSecretValueCommand({ SecretId: name, ...version });
+      const response = await clientFor(region)
+        .send(getCommand, timeoutOptions())
         .catch((cause: unknown) => {
           if (cause instanceof sdk.ResourceNotFoundException) return undefined;
-          throw failed(`cannot read the previous version of secret ${name} in ${region}`, cause);
+          throw wrapAwsError(`cannot read the previous version of secret ${name} in ${region}`, cause);
         });
-      return found === undefined ? undefined : parseValue(name, found.SecretString, schema);
+      return response === undefined ? undefined : parseValue(name, response.SecretString, schema);
     },
 
     async replicasOf(secret) {
       const primary = await describe(secret.name, secret.region);
       return Promise.all(
         secret.replicaRegions.map(async (region): Promise<ReplicaState> => {
-          const status = primary?.ReplicationStatus?.findLast(({ Region: of }) => of === region);
+          const status = primary?.ReplicationStatus?.findLast(({ Region: statusRegion }) => statusRegion === region);
           const detail = status?.StatusMessage ?? status?.Status ?? 'the replica does not exist';
           if (status?.Status === 'Failed') return { region, state: 'failed', detail };
           if (status?.Status !== 'InSync') return { region, state: 'waiting', detail };
           // Confirm against the replica itself, which instances in that region read.
           const replica = await describe(secret.name, region);
-          const same = replica !== undefined && currentVersionOf(replica) === (primary && currentVersionOf(primary));
-          return { region, state: same ? 'in-sync' : 'waiting', detail };
+          const hasSameVersion =
+            replica !== undefined && currentVersionOf(replica) === (primary && currentVersionOf(primary));
+          return { region, state: hasSameVersion ? 'in-sync' : 'waiting', detail };
         }),
       );
     },
 
-    async replicateAgain({ name, region }, replicaRegion) {
-      const again = new sdk.ReplicateSecretToRegionsCommand({
+    async retryReplication({ name, region }, replicaRegion) {
+      const replicateCommand = new sdk.ReplicateSecretToRegionsCommand({
         SecretId: name,
         AddReplicaRegions: [{ Region: replicaRegion }],
       });
       await clientFor(region)
-        .send(again, bounded())
+        .send(replicateCommand, timeoutOptions())
         .catch((cause: unknown) => {
-          throw failed(`cannot replicate secret ${name} to ${replicaRegion}`, cause);
+          throw wrapAwsError(`cannot replicate secret ${name} to ${replicaRegion}`, cause);
         });
     },
 
@@ -175,19 +176,19 @@ export async function openSecretStore(): Promise<SecretStore> {
 }
 
 /** Returns the id of the version that was current at `at` (epoch ms), or undefined if it is still current. */
-async function replacedVersion(
+async function findReplacedVersion(
   client: SecretsManagerClient,
   { name, at }: { readonly name: string; readonly at: number },
 ): Promise<string | undefined> {
   const { ListSecretVersionIdsCommand } = (await import('@aws-sdk/client-secrets-manager')).default;
   const list = new ListSecretVersionIdsCommand({ SecretId: name, IncludeDeprecated: true, MaxResults: 100 });
-  const { Versions: versions = [] } = await client.send(list, bounded()).catch((cause: unknown) => {
-    throw failed(`versions of secret ${name} cannot be listed`, cause);
+  const { Versions: versions = [] } = await client.send(list, timeoutOptions()).catch((cause: unknown) => {
+    throw wrapAwsError(`versions of secret ${name} cannot be listed`, cause);
   });
-  const [then] = versions
-    .filter(({ CreatedDate: madeAt }) => Number(madeAt) <= at)
-    .sort((one, other) => Number(other.CreatedDate) - Number(one.CreatedDate));
-  return then?.VersionStages?.includes(CURRENT) === true ? undefined : then?.VersionId;
+  const [versionAtTime] = versions
+    .filter(({ CreatedDate: createdAt }) => Number(createdAt) <= at)
+    .sort((left, right) => Number(right.CreatedDate) - Number(left.CreatedDate));
+  return versionAtTime?.VersionStages?.includes(CURRENT) === true ? undefined : versionAtTime?.VersionId;
 }
 
 function currentVersionOf({ VersionIdsToStages: versions }: DescribeSecretCommandOutput): string | undefined {

@@ -1,6 +1,6 @@
 /** Resolves the target of a `keys` command: an environment, or a Cassandra cluster given by `--ring FILE`. */
 
-import { RING_ROLES } from '../../app/cassandra/admin/logins.ts';
+import { CASSANDRA_ROLES } from '../../app/cassandra/admin/logins.ts';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { requireAccount } from '../account.ts';
@@ -19,11 +19,11 @@ export interface KeysTarget {
   /** @throws WrongAccount */
   openStore(): Promise<SecretStore>;
   /** Lists a role's instances launched before the given time (epoch ms). */
-  startedBefore(role: string, moment: number): Promise<readonly string[]>;
+  startedBefore(role: string, timeMs: number): Promise<readonly string[]>;
 }
 
 /** @throws RangeError for an environment without secrets. */
-export function environmentKeys(environment: Environment): KeysTarget {
+export function environmentKeysTarget(environment: Environment): KeysTarget {
   const { name, account } = environment;
   const secrets = declaredSecrets(environment);
   if (secrets.length === 0)
@@ -38,16 +38,16 @@ export function environmentKeys(environment: Environment): KeysTarget {
       await requireAccount({ account, region: primaryRegion(environment).name });
       return openSecretStore();
     },
-    startedBefore: async (role, moment) =>
-      (await import('./older-instances.ts')).startedBefore(environment, { role, moment }),
+    startedBefore: async (role, timeMs) =>
+      (await import('./older-instances.ts')).startedBefore(environment, { role, moment: timeMs }),
   };
 }
 
 /** @throws ClusterRefused listing every invalid field of the file. */
-function clusterFileKeys(file: string): KeysTarget {
+function clusterFileKeysTarget(file: string): KeysTarget {
   const { secretsFolder, regions, witness } = readRingFile(file);
   // The witness is the optional tie-breaking Cassandra node in a third region.
-  const nodes = [...regions, ...(witness === undefined ? [] : [witness])].flatMap((one) => one.nodes);
+  const nodes = [...regions, ...(witness === undefined ? [] : [witness])].flatMap((region) => region.nodes);
   return {
     named: `--ring ${file}`,
     environment: CLUSTER_FILE_ENVIRONMENT,
@@ -60,22 +60,22 @@ function clusterFileKeys(file: string): KeysTarget {
 
 /** The environment name in the CAs of a cluster given by `--ring FILE`. */
 export const CLUSTER_FILE_ENVIRONMENT = 'test';
-const ZONE = 'ring.test';
+const DNS_ZONE = 'ring.test';
 
 /** Declares the secrets of a standalone Cassandra cluster. */
 export function clusterSecrets(
   nodes: readonly { readonly name: string; readonly address: string }[],
 ): readonly DeclaredSecret[] {
-  const declared = (kind: DeclaredSecret['kind'], shortName: string): DeclaredSecret => ({
+  const declareSecret = (kind: DeclaredSecret['kind'], shortName: string): DeclaredSecret => ({
     ...{ name: `${kind}/${shortName}`, shortName, kind, identity: undefined },
     ...{ stackName: CLUSTER_FILE_ENVIRONMENT, region: 'us-east-1', replicaRegions: [] },
   });
   return [
-    ...['nodes', 'clients'].map((name) => declared('ring-authority', name)),
-    ...RING_ROLES.map((name) => declared('ring-role', name)),
+    ...['nodes', 'clients'].map((name) => declareSecret('ring-authority', name)),
+    ...CASSANDRA_ROLES.map((name) => declareSecret('ring-role', name)),
     ...nodes.map(({ name, address }) => ({
-      ...declared('ring-node', name),
-      identity: { address, domainNames: [`${name}.${ZONE}`] as const },
+      ...declareSecret('ring-node', name),
+      identity: { address, domainNames: [`${name}.${DNS_ZONE}`] as const },
     })),
   ];
 }
@@ -83,7 +83,7 @@ export function clusterSecrets(
 /** @throws ClusterRefused unless exactly one of `environment` and `ring` is set. */
 export async function openKeysTarget({ environment, ring }: Omit<TargetOptions, 'contact'>): Promise<KeysTarget> {
   requireSingleTarget({ environment, ring });
-  if (ring !== undefined) return clusterFileKeys(ring);
+  if (ring !== undefined) return clusterFileKeysTarget(ring);
   const { loadEnvironment } = await import('../../regions/environments.ts');
-  return environmentKeys(loadEnvironment(environment ?? ''));
+  return environmentKeysTarget(loadEnvironment(environment ?? ''));
 }

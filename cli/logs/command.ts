@@ -15,10 +15,10 @@ import {
 } from '../../app/cli/log-search/command.ts';
 import type { FindOptions, LinesOptions } from '../../app/cli/log-search/options.ts';
 import type { LineSource } from '../../app/cli/log-search/source.ts';
-import { jsonOption, originOf } from '../../app/cli/options.ts';
+import { jsonOption, parseOrigin } from '../../app/cli/options.ts';
 import type { SearchConnection } from './connection.ts';
 import type { InitOptions } from './init.ts';
-import { METHODS, readJson, type SearchRequest, sendAndPrint } from './raw-request.ts';
+import { METHODS, parseJsonOption, type SearchRequest, sendAndPrint } from './raw-request.ts';
 
 interface SourceOptions extends FilesOptions {
   readonly url?: string;
@@ -29,14 +29,14 @@ const INSTANCE_COMMAND =
   'sudo /opt/picl-idp/node/bin/node /opt/picl-idp/release/picl-idp.js logs find --files /var/log/picl-idp';
 const SOURCE_HELP = '\nWithout an environment, it reads the log files of a box on this host.';
 
-export function logsOfEnvironmentsCommand(): Command {
+export function environmentLogsCommand(): Command {
   const find = withSourceOptions(findCommand()).action(
     (environment: string | undefined, options: FindOptions & SourceOptions) =>
-      runFind(options, () => openLines(environment, options)),
+      runFind(options, () => openLogSource(environment, options)),
   );
   const tail = withSourceOptions(tailCommand()).action(
     (environment: string | undefined, options: LinesOptions & SourceOptions) =>
-      runTail(options, () => openLines(environment, options)),
+      runTail(options, () => openLogSource(environment, options)),
   );
   return buildLogsCommand({ find, tail }, initCommand(), searchCommand());
 }
@@ -52,7 +52,7 @@ function urlOption(): Option {
   return new Option(
     '--url <url>',
     'connect directly to this OpenSearch URL, without an SSM session or request signing',
-  ).argParser(originOf);
+  ).argParser(parseOrigin);
 }
 
 function initCommand(): Command {
@@ -82,7 +82,7 @@ function searchCommand(): Command {
     .argument('<environment>', 'for example prod')
     .addArgument(new Argument('<method>', 'HTTP method').choices(METHODS))
     .argument('<path>', 'for example _cat/indices')
-    .option('--body <json>', 'request body', readJson)
+    .option('--body <json>', 'request body', parseJsonOption)
     .addOption(urlOption())
     .action(
       async (
@@ -90,18 +90,18 @@ function searchCommand(): Command {
         method: SearchRequest['method'],
         path: string,
         { url, body }: { readonly url?: string; readonly body?: unknown },
-      ) => sendAndPrint(await openSearch(environment, url), { method, path, body }, console),
+      ) => sendAndPrint(await connectToOpenSearch(environment, url), { method, path, body }, console),
     );
 }
 
-async function openLines(name: string | undefined, options: SourceOptions): Promise<LineSource> {
+async function openLogSource(name: string | undefined, options: SourceOptions): Promise<LineSource> {
   const { url } = options;
   if (name === undefined && url === undefined) return openFiles(options);
-  const { searchLines } = await import('./search-lines.ts');
-  return searchLines(await openSearch(name ?? '', url));
+  const { createOpenSearchLineSource } = await import('./search-lines.ts');
+  return createOpenSearchLineSource(await connectToOpenSearch(name ?? '', url));
 }
 
-async function openSearch(name: string, url: string | undefined): Promise<SearchConnection> {
+async function connectToOpenSearch(name: string, url: string | undefined): Promise<SearchConnection> {
   const [{ connectTo, connectToEnvironment }, { loadEnvironment }] = await Promise.all([
     import('./connection.ts'),
     import('../../regions/environments.ts'),

@@ -48,7 +48,10 @@ interface CallOptions {
 
 /** @param url a directly reachable OpenSearch, for example `http://127.0.0.1:9200` */
 export function connectTo(url: string): SearchConnection {
-  return connection(new URL(url), { client: new Client(new URL(url).origin, LIMITS), close: async () => undefined });
+  return createConnection(new URL(url), {
+    client: new Client(new URL(url).origin, LIMITS),
+    close: async () => undefined,
+  });
 }
 
 /** @throws if the SSM session cannot be opened */
@@ -66,7 +69,7 @@ export async function connectToEnvironment(environment: Environment): Promise<Se
       connect: (options, callback) =>
         connect({ ...options, hostname: '127.0.0.1', host: '127.0.0.1', port: String(session.port) }, callback),
     });
-    return connection(url, { client, sign, close: session.close });
+    return createConnection(url, { client, sign, close: session.close });
   } catch (error) {
     await session.close();
     throw error;
@@ -79,13 +82,13 @@ interface ConnectionDeps {
   readonly close: () => Promise<void>;
 }
 
-function connection(base: URL, { client, sign, close }: ConnectionDeps): SearchConnection {
-  const prefix = base.href.replace(/\/+$/, '');
+function createConnection(baseUrl: URL, { client, sign, close }: ConnectionDeps): SearchConnection {
+  const prefix = baseUrl.href.replace(/\/+$/, '');
   return {
-    call: async (method, path, { body: content, headers: others = {}, allowed = [] } = {}) => {
+    call: async (method, path, { body: content, headers: extraHeaders = {}, allowed = [] } = {}) => {
       const url = new URL(prefix + path);
       const body = content === undefined ? '' : JSON.stringify(content);
-      const headers = { ...(body === '' ? {} : { 'content-type': 'application/json' }), ...others };
+      const headers = { ...(body === '' ? {} : { 'content-type': 'application/json' }), ...extraHeaders };
       const bodyHash = createHash('sha256').update(body).digest('hex');
       const response = await client
         .request({

@@ -8,7 +8,7 @@ import type { Environment } from '../../regions/schema.ts';
 import { connectTo, connectToEnvironment, type SearchConnection, type SearchResponse } from './connection.ts';
 import { retentionPolicy } from './retention.ts';
 import { savedObjects } from './saved-objects.ts';
-import { linesMapping, linesTemplate } from './template.ts';
+import { logIndexMapping, logIndexTemplate } from './template.ts';
 
 export interface InitOptions {
   readonly url?: string;
@@ -36,8 +36,8 @@ interface ManagedResource {
   /** The desired state. The resource is rewritten when its hash changes. */
   readonly definition: unknown;
   readonly path: string;
-  /** @param mark the definition's hash, stored with the resource to detect changes */
-  write(mark: string, before: SearchResponse): Promise<void>;
+  /** @param hashMarker the definition's hash, stored with the resource to detect changes */
+  write(hashMarker: string, existing: SearchResponse): Promise<void>;
 }
 
 /** Idempotent: a resource is written only if it is missing or differs from this release's definition. */
@@ -52,7 +52,11 @@ export async function initializeAndPrint(
   try {
     const states: Record<string, State> = {};
     // The template comes last, because log routers start indexing as soon as it exists.
-    for (const resource of [retention(connection, search), dashboards(connection), template(connection, search)]) {
+    for (const resource of [
+      retentionPolicyResource(connection, search),
+      dashboardResource(connection),
+      indexTemplateResource(connection, search),
+    ]) {
       const state = await reconcile(resource, connection);
       states[resource.name] = state;
       if (!json) output.log(`${resource.name}: ${STATE_LABELS[state]}`);
@@ -64,71 +68,77 @@ export async function initializeAndPrint(
 }
 
 async function reconcile({ definition, path, write }: ManagedResource, { call }: SearchConnection): Promise<State> {
-  const before = await call('GET', path, { allowed: [400, 404] });
-  if (before.statusCode === 400) {
-    if (MISSING_PLUGIN.test(String(Object(before.body).error))) return 'missing';
-    throw new Error(`OpenSearch rejected GET ${path}: ${JSON.stringify(before.body)}`);
+  const existing = await call('GET', path, { allowed: [400, 404] });
+  if (existing.statusCode === 400) {
+    if (MISSING_PLUGIN.test(String(Object(existing.body).error))) return 'missing';
+    throw new Error(`OpenSearch rejected GET ${path}: ${JSON.stringify(existing.body)}`);
   }
-  const mark = `definition ${createHash('sha256').update(JSON.stringify(definition)).digest('hex').slice(0, 12)}`;
-  const exists = before.statusCode !== 404;
-  if (exists && JSON.stringify(before.body).includes(mark)) return 'already';
-  await write(mark, before);
+  const hashMarker = `definition ${createHash('sha256').update(JSON.stringify(definition)).digest('hex').slice(0, 12)}`;
+  const exists = existing.statusCode !== 404;
+  if (exists && JSON.stringify(existing.body).includes(hashMarker)) return 'already';
+  await write(hashMarker, existing);
   return exists ? 'changed' : 'made';
 }
 
-function template({ call }: SearchConnection, size: { readonly machines: number }): ManagedResource {
-  const definition = linesTemplate(size);
+function indexTemplateResource(
+  { call }: SearchConnection,
+  domainConfig: { readonly machines: number },
+): ManagedResource {
+  const definition = logIndexTemplate(domainConfig);
   const path = `/_index_template/${LINES_INDEX}`;
   return {
     name: 'fields of lines',
     definition,
     path,
-    write: async (mark) => {
-      await call('PUT', path, { body: { ...definition, _meta: { mark } } });
+    write: async (hashMarker) => {
+      await call('PUT', path, { body: { ...definition, _meta: { mark: hashMarker } } });
       // Add new fields to existing indices too. If a field's type changed, the request fails with 400 and those indices
       // keep their old mapping.
-      await call('PUT', `/${LINES_INDEX}/_mapping`, { body: linesMapping(), allowed: [400, 404] });
+      await call('PUT', `/${LINES_INDEX}/_mapping`, { body: logIndexMapping(), allowed: [400, 404] });
     },
   };
 }
 
-function retention({ call }: SearchConnection, size: { readonly daysKept: number }): ManagedResource {
-  const definition = retentionPolicy(size);
+function retentionPolicyResource(
+  { call }: SearchConnection,
+  domainConfig: { readonly daysKept: number },
+): ManagedResource {
+  const definition = retentionPolicy(domainConfig);
   const path = `/_plugins/_ism/policies/${LINES_INDEX}`;
   return {
-    name: `lines are kept for ${size.daysKept} days`,
+    name: `lines are kept for ${domainConfig.daysKept} days`,
     definition,
     path,
-    write: async (mark, { statusCode, body: before }) => {
-      const policy = { ...definition, description: `${definition.description} ${mark}` };
+    write: async (hashMarker, { statusCode, body: existing }) => {
+      const policy = { ...definition, description: `${definition.description} ${hashMarker}` };
       const isNew = statusCode === 404;
-      const { _seq_no: number, _primary_term: term } = Object(before);
-      const condition = isNew ? '' : `?if_seq_no=${number}&if_primary_term=${term}`;
+      const { _seq_no: sequenceNumber, _primary_term: primaryTerm } = Object(existing);
+      const condition = isNew ? '' : `?if_seq_no=${sequenceNumber}&if_primary_term=${primaryTerm}`;
       await call('PUT', path + condition, { body: { policy } });
-      const days = await call('GET', `/_alias/${LINES_INDEX}`, { allowed: [404] });
+      const dailyIndices = await call('GET', `/_alias/${LINES_INDEX}`, { allowed: [404] });
       // Existing indices keep the policy that they were created with, so update each one.
-      const act = `/_plugins/_ism/${isNew ? 'add' : 'change_policy'}`;
-      for (const index of days.statusCode === 404 ? [] : Object.keys(Object(days.body))) {
-        await call('POST', `${act}/${index}`, { body: { policy_id: LINES_INDEX } });
+      const applyPolicyPath = `/_plugins/_ism/${isNew ? 'add' : 'change_policy'}`;
+      for (const index of dailyIndices.statusCode === 404 ? [] : Object.keys(Object(dailyIndices.body))) {
+        await call('POST', `${applyPolicyPath}/${index}`, { body: { policy_id: LINES_INDEX } });
       }
     },
   };
 }
 
-function dashboards({ call }: SearchConnection): ManagedResource {
+function dashboardResource({ call }: SearchConnection): ManagedResource {
   const definition = savedObjects();
   const api = '/_dashboards/api/saved_objects';
   return {
     name: 'searches and dashboard',
     definition,
     path: `${api}/dashboard/${LINES_INDEX}`,
-    write: async (mark) => {
+    write: async (hashMarker) => {
       // The dashboard is written last and carries the hash of all saved objects.
       const marked = definition.map((object) =>
         object.type === 'dashboard'
           ? {
               ...object,
-              attributes: { ...object.attributes, description: `${object.attributes['description']} ${mark}` },
+              attributes: { ...object.attributes, description: `${object.attributes['description']} ${hashMarker}` },
             }
           : object,
       );

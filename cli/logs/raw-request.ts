@@ -32,7 +32,7 @@ export async function sendAndPrint(
   }
 }
 
-export function readJson(text: string): unknown {
+export function parseJsonOption(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {

@@ -11,11 +11,11 @@ export interface SavedObject {
 }
 
 /** Maximum rows per table. */
-const VALUES_MAX = 20;
+const TABLE_ROWS_MAX = 20;
 /** A dashboard has 48 columns, so two panels fit side by side. */
-const PANEL = { w: 24, h: 12 };
-const SOURCE = 'kibanaSavedObjectMeta.searchSourceJSON.index';
-const PATTERN = { name: SOURCE, type: 'index-pattern', id: LINES_INDEX } as const;
+const PANEL_SIZE = { w: 24, h: 12 };
+const INDEX_REFERENCE_NAME = 'kibanaSavedObjectMeta.searchSourceJSON.index';
+const INDEX_PATTERN_REFERENCE = { name: INDEX_REFERENCE_NAME, type: 'index-pattern', id: LINES_INDEX } as const;
 
 /** Returns the objects in dependency order. */
 export function savedObjects(): readonly SavedObject[] {
@@ -42,20 +42,26 @@ function savedSearch(view: View): SavedObject {
       version: 1,
       kibanaSavedObjectMeta: searchSource(view),
     },
-    references: [PATTERN],
+    references: [INDEX_PATTERN_REFERENCE],
   };
 }
 
 function table(view: View): SavedObject {
   const title = `${view.runbookEntry}: lines by ${view.countBy.join(' and ')}`;
   const count = { id: '1', enabled: true, type: 'count', schema: 'metric', params: {} };
-  const order = { size: VALUES_MAX, order: 'desc', orderBy: '1', missingBucket: true, missingBucketLabel: '-' };
+  const termsParams = {
+    size: TABLE_ROWS_MAX,
+    order: 'desc',
+    orderBy: '1',
+    missingBucket: true,
+    missingBucketLabel: '-',
+  };
   const buckets = view.countBy.map((field, index) => ({
     id: String(index + 2),
     enabled: true,
     type: 'terms',
     schema: 'bucket',
-    params: { field, ...order },
+    params: { field, ...termsParams },
   }));
   return {
     type: 'visualization',
@@ -68,7 +74,7 @@ function table(view: View): SavedObject {
       visState: JSON.stringify({ title, type: 'table', params: { perPage: 10 }, aggs: [count, ...buckets] }),
       kibanaSavedObjectMeta: searchSource(view),
     },
-    references: [PATTERN],
+    references: [INDEX_PATTERN_REFERENCE],
   };
 }
 
@@ -78,7 +84,12 @@ function dashboard(): SavedObject {
     panelRefName: panelName(index),
     version: '7.10.0',
     embeddableConfig: {},
-    gridData: { ...PANEL, x: (index % 2) * PANEL.w, y: Math.floor(index / 2) * PANEL.h, i: String(index) },
+    gridData: {
+      ...PANEL_SIZE,
+      x: (index % 2) * PANEL_SIZE.w,
+      y: Math.floor(index / 2) * PANEL_SIZE.h,
+      i: String(index),
+    },
   }));
   return {
     type: 'dashboard',
@@ -108,7 +119,7 @@ function idOf({ id }: View): string {
 }
 
 function searchSource({ query }: View) {
-  return { searchSourceJSON: JSON.stringify({ indexRefName: SOURCE, query: lucene(query), filter: [] }) };
+  return { searchSourceJSON: JSON.stringify({ indexRefName: INDEX_REFERENCE_NAME, query: lucene(query), filter: [] }) };
 }
 
 function lucene(query: string) {

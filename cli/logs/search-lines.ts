@@ -14,7 +14,7 @@ const LOOKBACK_MS = 120_000;
 /** OpenSearch's maximum result window. */
 const LINES_MAX = 10_000;
 /** A missing index gives an empty result instead of an error. */
-const SEARCH = `/${LINES_INDEX}/_search?ignore_unavailable=true`;
+const SEARCH_PATH = `/${LINES_INDEX}/_search?ignore_unavailable=true`;
 
 const hitsSchema = z.object({
   hits: z.object({
@@ -41,7 +41,7 @@ const countsSchema = z.object({
     .optional(),
 });
 
-export function searchLines({ call, close }: SearchConnection): LineSource {
+export function createOpenSearchLineSource({ call, close }: SearchConnection): LineSource {
   const find = async (criteria: Criteria, linesMax: number): Promise<FoundLines> => {
     const body = {
       query: toOpenSearchQuery(criteria),
@@ -50,15 +50,15 @@ export function searchLines({ call, close }: SearchConnection): LineSource {
       // The file offset breaks ties between equal timestamps.
       sort: [{ time: 'desc' }, { offset: { order: 'desc', unmapped_type: 'long' } }],
     };
-    const { hits } = hitsSchema.parse((await call('POST', SEARCH, { body })).body);
-    const lines = hits.hits.map(({ _source: members }) => lineOf(members)).reverse();
+    const { hits } = hitsSchema.parse((await call('POST', SEARCH_PATH, { body })).body);
+    const lines = hits.hits.map(({ _source: fields }) => toLogLine(fields)).reverse();
     return { lines, total: hits.total.value };
   };
   return {
     find,
     count: async (criteria, { field, valuesMax }) => {
       const aggs = { values: { terms: { field, size: valuesMax } } };
-      const { body } = await call('POST', SEARCH, { body: { query: toOpenSearchQuery(criteria), size: 0, aggs } });
+      const { body } = await call('POST', SEARCH_PATH, { body: { query: toOpenSearchQuery(criteria), size: 0, aggs } });
       const buckets = countsSchema.parse(body).aggregations?.values.buckets ?? [];
       return buckets.map(({ key, key_as_string: text = String(key), doc_count: lines }) => ({ value: text, lines }));
     },
@@ -68,8 +68,8 @@ export function searchLines({ call, close }: SearchConnection): LineSource {
   };
 }
 
-function lineOf(members: Readonly<Record<string, unknown>> & { readonly time: string }): Line {
-  return { writtenAt: Date.parse(members.time), text: JSON.stringify(members), members };
+function toLogLine(fields: Readonly<Record<string, unknown>> & { readonly time: string }): Line {
+  return { writtenAt: Date.parse(fields.time), text: JSON.stringify(fields), fields };
 }
 
 async function* follow(
@@ -82,9 +82,9 @@ async function* follow(
   let { since } = criteria;
   while (!signal.aborted) {
     const { lines } = await find({ ...criteria, since }, LINES_MAX);
-    const fresh = lines.filter(({ text }) => !yielded.has(text));
-    for (const { text, writtenAt } of fresh) yielded.set(text, writtenAt);
-    if (fresh.length > 0) yield fresh;
+    const newLines = lines.filter(({ text }) => !yielded.has(text));
+    for (const { text, writtenAt } of newLines) yielded.set(text, writtenAt);
+    if (newLines.length > 0) yield newLines;
     since = Math.max(since, Date.now() - LOOKBACK_MS);
     for (const [text, writtenAt] of yielded) if (writtenAt < since) yielded.delete(text);
     await wait(POLL_INTERVAL_MS, undefined, { signal }).catch(() => undefined);

@@ -3,7 +3,7 @@
  * log router (an instance that forwards logs to OpenSearch).
  */
 
-import { bounded, failed, using } from '../../app/cli/aws.ts';
+import { timeoutOptions, withClient, wrapAwsError } from '../../app/cli/aws.ts';
 import { internalName } from '../../lib/names.ts';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
@@ -21,17 +21,17 @@ export async function openSearchSession(environment: Environment): Promise<PortS
 /** Returns any running log router, since all of them can reach the domain. */
 async function findRouter({ name }: Environment, region: string): Promise<string> {
   const { default: sdk } = await import('@aws-sdk/client-ec2');
-  return using(new sdk.EC2Client({ region }), async (client) => {
+  return withClient(new sdk.EC2Client({ region }), async (client) => {
     const Filters = [
       { Name: 'tag:Name', Values: [`${name} log-router-*`] },
       { Name: 'instance-state-name', Values: ['running'] },
     ];
-    const { Reservations: found = [] } = await client
-      .send(new sdk.DescribeInstancesCommand({ Filters }), bounded())
+    const { Reservations: reservations = [] } = await client
+      .send(new sdk.DescribeInstancesCommand({ Filters }), timeoutOptions())
       .catch((cause: unknown) => {
-        throw failed(`cannot list the log routers in ${region}`, cause);
+        throw wrapAwsError(`cannot list the log routers in ${region}`, cause);
       });
-    const [instance] = found.flatMap(({ Instances = [] }) => Instances);
+    const [instance] = reservations.flatMap(({ Instances = [] }) => Instances);
     if (instance?.InstanceId !== undefined) return instance.InstanceId;
     throw new Error(`no log router of ${name} is running in ${region}, and OpenSearch is reachable only through one`);
   });

@@ -19,7 +19,7 @@ export interface ObjectMapping {
  * for an unknown field or for a value of the wrong type.
  * @param machines the OpenSearch domain's node count. With more than one node, each index has a replica.
  */
-export function linesTemplate({ machines }: { readonly machines: number }) {
+export function logIndexTemplate({ machines }: { readonly machines: number }) {
   return {
     index_patterns: [`${LINES_INDEX}-*`],
     template: {
@@ -30,28 +30,31 @@ export function linesTemplate({ machines }: { readonly machines: number }) {
           mapping: { ignore_malformed: true },
         },
       },
-      mappings: linesMapping(),
+      mappings: logIndexMapping(),
       // One alias covers all daily indices.
       aliases: { [LINES_INDEX]: {} },
     },
   };
 }
 
-export function linesMapping(): ObjectMapping {
-  return mappingOf(Object.entries({ ...LINE_FIELDS, ...AGENT_FIELDS, ...LOGGER_FIELDS }));
+export function logIndexMapping(): ObjectMapping {
+  return buildMapping(Object.entries({ ...LINE_FIELDS, ...AGENT_FIELDS, ...LOGGER_FIELDS }));
 }
 
 /** Builds nested mappings from dotted field paths such as `err.message`. */
-function mappingOf(fields: readonly (readonly [string, LogField])[]): ObjectMapping {
-  const byName = Map.groupBy(fields, ([name]) => name.split('.')[0] ?? name);
-  const properties = [...byName].map(([name, group]) => {
-    const [[first, field] = [], ...others] = group;
-    if (first === name && field !== undefined && others.length === 0) return [name, typeOf(field)] as const;
-    return [name, mappingOf(group.map(([path, one]) => [path.slice(name.length + 1), one]))] as const;
+function buildMapping(fields: readonly (readonly [string, LogField])[]): ObjectMapping {
+  const byFirstSegment = Map.groupBy(fields, ([name]) => name.split('.')[0] ?? name);
+  const properties = [...byFirstSegment].map(([name, group]) => {
+    const [[firstPath, field] = [], ...others] = group;
+    if (firstPath === name && field !== undefined && others.length === 0) return [name, fieldMapping(field)] as const;
+    return [
+      name,
+      buildMapping(group.map(([path, nestedField]) => [path.slice(name.length + 1), nestedField])),
+    ] as const;
   });
   return { dynamic: false, properties: Object.fromEntries(properties) };
 }
 
-function typeOf({ type }: LogField): Mapping {
+function fieldMapping({ type }: LogField): Mapping {
   return type === 'keyword' ? { type, ignore_above: KEYWORD_CHARACTERS_MAX } : { type };
 }

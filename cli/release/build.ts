@@ -26,7 +26,7 @@ const RELEASES_KEPT = 3;
 /** No build takes this long, so an older temporary directory was left by a killed process. */
 const STALE_AFTER_MS = 3_600_000;
 /** The file that records the commit. It is not hashed, because many commits produce the same release. */
-const COMMIT_LABEL = 'commit';
+const COMMIT_FILE = 'commit';
 
 export interface Release {
   readonly folder: string;
@@ -48,13 +48,13 @@ export function buildRelease({ root, releases }: { root: string; releases: strin
   const folder = join(releases, `release-${id}`);
   if (!isComplete(folder)) {
     mkdirSync(releases, { recursive: true });
-    const building = mkdtempSync(join(releases, 'building-'));
-    writeReleaseContent({ root, folder: building, release: id, ...readPackage(root) });
+    const buildDir = mkdtempSync(join(releases, 'building-'));
+    writeReleaseContent({ root, folder: buildDir, release: id, ...readPackage(root) });
     // `mkdtemp` creates a private directory, but each role's system user must be able to read the release.
-    chmodSync(building, 0o755);
-    putInPlace(building, folder);
+    chmodSync(buildDir, 0o755);
+    putInPlace(buildDir, folder);
   }
-  labelCommit(folder, commitOf(root));
+  writeCommitFile(folder, currentCommit(root));
   removeOldReleases(releases, folder);
   return { folder, id, contentHash };
 }
@@ -64,44 +64,44 @@ function isComplete(folder: string): boolean {
   return existsSync(join(folder, 'release.json'));
 }
 
-function putInPlace(building: string, folder: string): void {
+function putInPlace(buildDir: string, folder: string): void {
   if (existsSync(folder) && !isComplete(folder)) discard(folder);
   try {
-    renameSync(building, folder);
+    renameSync(buildDir, folder);
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code !== 'ENOTEMPTY' && code !== 'EEXIST') throw error;
     // A concurrent build finished first, with identical output.
-    rmSync(building, { recursive: true });
+    rmSync(buildDir, { recursive: true });
   }
 }
 
 /** Renames the folder first, so that no process finds a half-deleted release. */
 function discard(folder: string): void {
-  const removed = mkdtempSync(join(folder, '..', 'removed-'));
+  const trashDir = mkdtempSync(join(folder, '..', 'removed-'));
   try {
-    renameSync(folder, removed);
+    renameSync(folder, trashDir);
   } catch (error) {
     // Another process is already removing it.
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
   }
-  rmSync(removed, { recursive: true, force: true });
+  rmSync(trashDir, { recursive: true, force: true });
 }
 
-function labelCommit(folder: string, commit: string): void {
-  const label = join(folder, COMMIT_LABEL);
-  if (existsSync(label) && readFileSync(label, 'utf8') === `${commit}\n`) return;
-  const labelling = mkdtempSync(join(folder, '..', 'building-'));
-  writeFileSync(join(labelling, COMMIT_LABEL), `${commit}\n`);
-  renameSync(join(labelling, COMMIT_LABEL), label);
-  rmSync(labelling, { recursive: true });
+function writeCommitFile(folder: string, commit: string): void {
+  const commitFile = join(folder, COMMIT_FILE);
+  if (existsSync(commitFile) && readFileSync(commitFile, 'utf8') === `${commit}\n`) return;
+  const tempDir = mkdtempSync(join(folder, '..', 'building-'));
+  writeFileSync(join(tempDir, COMMIT_FILE), `${commit}\n`);
+  renameSync(join(tempDir, COMMIT_FILE), commitFile);
+  rmSync(tempDir, { recursive: true });
 }
 
 /**
  * Returns the HEAD commit, or `unknown` outside a git repository. An installed npm package also gets `unknown`, because
  * it may be inside an unrelated repository.
  */
-function commitOf(root: string): string {
+function currentCommit(root: string): string {
   return (isInstalled(root) ? undefined : tryGit(root, 'rev-parse', 'HEAD')) ?? 'unknown';
 }
 
@@ -109,20 +109,20 @@ function commitOf(root: string): string {
  * Whether a running process uses the release. Such a release must be kept, because a service restarts its child
  * processes from the release that it started with.
  */
-function isInUse(name: string, commands: readonly string[]): boolean {
-  return commands.some((command) => command.includes(`${name}/`));
+function isInUse(name: string, commandLines: readonly string[]): boolean {
+  return commandLines.some((command) => command.includes(`${name}/`));
 }
 
 function removeOldReleases(releases: string, current: string): void {
-  const found = readdirSync(releases)
+  const entries = readdirSync(releases)
     // Another process may have removed the entry in the meantime.
     .map((name) => ({ name, changedAt: statSync(join(releases, name), { throwIfNoEntry: false })?.mtimeMs ?? 0 }))
     .sort((left, right) => right.changedAt - left.changedAt);
-  const others = found.filter(({ name }) => name.startsWith('release-') && name !== basename(current));
-  const old = others.slice(RELEASES_KEPT - 1);
-  const commands = old.length === 0 ? [] : runningCommands();
-  for (const { name } of old) if (!isInUse(name, commands)) discard(join(releases, name));
-  const tempDirs = found.filter(({ name }) => /^(building|removed)-/.test(name));
+  const otherReleases = entries.filter(({ name }) => name.startsWith('release-') && name !== basename(current));
+  const expiredReleases = otherReleases.slice(RELEASES_KEPT - 1);
+  const commandLines = expiredReleases.length === 0 ? [] : runningCommands();
+  for (const { name } of expiredReleases) if (!isInUse(name, commandLines)) discard(join(releases, name));
+  const tempDirs = entries.filter(({ name }) => /^(building|removed)-/.test(name));
   for (const { name, changedAt } of tempDirs)
     if (Date.now() - changedAt > STALE_AFTER_MS) rmSync(join(releases, name), { recursive: true, force: true });
 }

@@ -61,7 +61,7 @@ export function writeReleaseContent({
   version: string;
   nodeVersion: string;
 }): void {
-  const content = { version, source: 'picl-idp', release };
+  const releaseInfo = { version, source: 'picl-idp', release };
   const { outputFiles } = buildSync({
     absWorkingDir: root,
     entryPoints: { ...ENTRY_POINTS },
@@ -78,7 +78,7 @@ export function writeReleaseContent({
     keepNames: true,
     legalComments: 'none',
     banner: { js: BANNER },
-    define: { RELEASE_CONTENT: JSON.stringify(content) },
+    define: { RELEASE_CONTENT: JSON.stringify(releaseInfo) },
     entryNames: '[name]',
     chunkNames: 'chunk-[hash]',
     // Chunk hashes depend on paths, so a symlinked node_modules must not be resolved.
@@ -96,5 +96,5 @@ export function writeReleaseContent({
   buildPages({ root, folder: join(folder, 'pages') });
   cpSync(join(root, 'app/host/units'), join(folder, 'units'), { recursive: true, filter: isSourceName });
   writeFileSync(join(folder, 'package.json'), '{"type":"module"}\n');
-  writeFileSync(join(folder, 'release.json'), `${JSON.stringify({ ...content, node: nodeVersion }, null, 2)}\n`);
+  writeFileSync(join(folder, 'release.json'), `${JSON.stringify({ ...releaseInfo, node: nodeVersion }, null, 2)}\n`);
 }

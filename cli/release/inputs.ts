@@ -37,13 +37,13 @@ export interface ReleaseInputs {
  */
 export function hashReleaseInputs(root: string): string {
   const { files, manifest, packages } = readReleaseInputs(root);
-  const pinned = isInstalled(root) ? listInstalledPackages(root) : packages;
+  const dependencies = isInstalled(root) ? listInstalledPackages(root) : packages;
   const hash = createHash('sha256');
   const add = (name: string, content: string | Buffer) =>
     hash.update(`${name}\0${Buffer.byteLength(content)}\0`).update(content);
   for (const [file, content] of files) add(file, content);
   add(MANIFEST, JSON.stringify(manifest));
-  add(LOCKFILE, JSON.stringify(pinned));
+  add(LOCKFILE, JSON.stringify(dependencies));
   return hash.digest('hex');
 }
 
@@ -59,18 +59,23 @@ export function readReleaseInputs(root: string): ReleaseInputs {
 
 /** Reads the inputs from a commit. @param root the project root, which must be a git repository. */
 export function readReleaseInputsAt(commit: string, root: string): ReleaseInputs {
-  const listed = git(root, 'ls-tree', '-r', commit, '--', 'app', ...BUILD_SCRIPTS, MANIFEST, LOCKFILE);
-  const found = [...listed.matchAll(/^\d+ blob ([0-9a-f]+)\t(.+)$/gm)].map(([, id = '', path = '']) => ({ id, path }));
+  const treeListing = git(root, 'ls-tree', '-r', commit, '--', 'app', ...BUILD_SCRIPTS, MANIFEST, LOCKFILE);
+  const blobs = [...treeListing.matchAll(/^\d+ blob ([0-9a-f]+)\t(.+)$/gm)].map(([, id = '', path = '']) => ({
+    id,
+    path,
+  }));
   const contents = readBlobs(
     root,
-    found.map(({ id }) => id),
+    blobs.map(({ id }) => id),
   );
-  const all = new Map(found.map(({ path }, index) => [path, contents[index] ?? Buffer.alloc(0)]));
-  const json = (path: string) => JSON.parse(all.get(path)?.toString() ?? '{}');
+  const contentByPath = new Map(blobs.map(({ path }, index) => [path, contents[index] ?? Buffer.alloc(0)]));
+  const parseJsonFile = (path: string) => JSON.parse(contentByPath.get(path)?.toString() ?? '{}');
   return {
-    files: new Map([...all].filter(([path]) => path.split('/').every(isSourceName) && !path.startsWith('package'))),
-    manifest: productionManifest(json(MANIFEST)),
-    packages: productionPackages(json(LOCKFILE)),
+    files: new Map(
+      [...contentByPath].filter(([path]) => path.split('/').every(isSourceName) && !path.startsWith('package')),
+    ),
+    manifest: productionManifest(parseJsonFile(MANIFEST)),
+    packages: productionPackages(parseJsonFile(LOCKFILE)),
   };
 }
 
@@ -98,10 +103,10 @@ function productionPackages({ packages = {} }: Lockfile): readonly PinnedPackage
 type PinnedPackage = readonly [string, string | undefined, string | undefined];
 
 interface Lockfile {
-  readonly packages?: Readonly<Record<string, Pinned>>;
+  readonly packages?: Readonly<Record<string, LockfileEntry>>;
 }
 
-interface Pinned {
+interface LockfileEntry {
   readonly version?: string;
   readonly integrity?: string;
   readonly dev?: boolean;

@@ -15,23 +15,23 @@ interface Manifest {
  * @returns `name@version` entries, sorted so that the result does not depend on the install layout.
  */
 export function listInstalledPackages(root: string): readonly string[] {
-  const found = new Map<string, string>();
+  const versionsByFolder = new Map<string, string>();
   const add = (folder: string) => {
     const { name, version, dependencies = {} } = readManifest(folder);
-    found.set(folder, `${name}@${version}`);
+    versionsByFolder.set(folder, `${name}@${version}`);
     for (const dependency of Object.keys(dependencies)) {
-      const next = findPackage(folder, dependency);
-      if (next !== undefined && !found.has(next)) add(next);
+      const dependencyFolder = findPackage(folder, dependency);
+      if (dependencyFolder !== undefined && !versionsByFolder.has(dependencyFolder)) add(dependencyFolder);
     }
   };
   add(root);
-  return [...found.values()].sort();
+  return [...versionsByFolder.values()].sort();
 }
 
 /** Resolves a package as Node does, by searching `node_modules` in each ancestor directory. */
 function findPackage(from: string, name: string): string | undefined {
-  const found = join(from, 'node_modules', name);
-  if (existsSync(join(found, 'package.json'))) return found;
+  const candidate = join(from, 'node_modules', name);
+  if (existsSync(join(candidate, 'package.json'))) return candidate;
   const parent = dirname(from);
   return parent === from ? undefined : findPackage(parent, name);
 }

@@ -24,7 +24,7 @@ interface StartRelease {
 
 /** @throws NoWritableFolder if every directory fails. The message gives the reason for each directory. */
 export function buildForStart(root: string): StartRelease {
-  const buildBelow = (cache: string, releases = join(cache, 'releases')) => ({
+  const buildIn = (cache: string, releases = join(cache, 'releases')) => ({
     folder: buildRelease({ root, releases }).folder,
     cache,
   });
@@ -32,10 +32,10 @@ export function buildForStart(root: string): StartRelease {
   // fail.
   const usesCheckout = !isInstalled(root) && ownerOfFolder(root) === undefined;
   const attempts = [
-    ...(usesCheckout ? [() => buildBelow(cacheFolder(root), releasesFolder(root))] : []),
-    () => buildBelow(join(userCacheFolder(), 'picl-idp')),
+    ...(usesCheckout ? [() => buildIn(cacheFolder(root), releasesFolder(root))] : []),
+    () => buildIn(join(userCacheFolder(), 'picl-idp')),
     // A system user or a container may have no home folder.
-    () => buildBelow(privateFolder(join(tmpdir(), `picl-idp-${process.geteuid?.()}`))),
+    () => buildIn(ensurePrivateFolder(join(tmpdir(), `picl-idp-${process.geteuid?.()}`))),
   ];
   const reasons: string[] = [];
   for (const attempt of attempts) {
@@ -55,7 +55,7 @@ export function buildForStart(root: string): StartRelease {
  * Creates a directory and verifies that only this user can access it. The system's temporary directory is shared, so
  * another user could otherwise plant code there.
  */
-function privateFolder(folder: string): string {
+function ensurePrivateFolder(folder: string): string {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const stats = lstatSync(folder);
   if (!stats.isDirectory() || stats.uid !== process.geteuid?.() || (stats.mode & 0o077) !== 0)

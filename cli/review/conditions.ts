@@ -5,13 +5,13 @@
 
 import { INSTANCE_TYPES } from '../../regions/aws-facts.ts';
 import { type AssembledStack, asObject, type Properties } from '../assembly.ts';
-import { pairsOf } from '../guard/before-after.ts';
+import { pairResources } from '../guard/before-after.ts';
 import type { Comparison } from '../guard/compare.ts';
 import { instanceGroups } from '../instance-groups.ts';
 import type { ReviewedEnvironment } from './environments.ts';
 import { formatLocations, formatNames, mergeSimilar, nameOfResource } from './labels.ts';
 
-export interface Condition {
+export interface DeployRisk {
   /** The change, and the condition under which it fails. */
   readonly what: string;
   /** The affected environments and regions. */
@@ -21,24 +21,24 @@ export interface Condition {
 /** Volume properties that EC2 modifies in place. */
 const VOLUME_PROPERTIES = ['Size', 'Iops', 'Throughput', 'VolumeType'];
 
-export function conditionsOf(
+export function findDeployRisks(
   comparison: Comparison,
   environments: readonly ReviewedEnvironment[],
-): readonly Condition[] {
-  const all = [...comparison.before, ...comparison.after];
-  const vcpus = environments.filter(({ isEnvironment }) => isEnvironment).flatMap(vcpuIncreases);
+): readonly DeployRisk[] {
+  const allStacks = [...comparison.before, ...comparison.after];
+  const vcpuRisks = environments.filter(({ isEnvironment }) => isEnvironment).flatMap(vcpuIncreases);
   return [
     ...changedVolumes(comparison),
     ...shrinkingOpenSearch(comparison),
-    ...mergeSimilar(vcpus).map(({ text, group }) => ({
+    ...mergeSimilar(vcpuRisks).map(({ text, group }) => ({
       what: text,
-      where: formatLocations(group, all),
+      where: formatLocations(group, allStacks),
     })),
   ];
 }
 
-function changedVolumes(comparison: Comparison): readonly Condition[] {
-  const changed = pairsOf(comparison, 'AWS::EC2::Volume').filter(({ old, now }) =>
+function changedVolumes(comparison: Comparison): readonly DeployRisk[] {
+  const changed = pairResources(comparison, 'AWS::EC2::Volume').filter(({ old, now }) =>
     VOLUME_PROPERTIES.some((name) => old[name] !== now[name]),
   );
   if (changed.length === 0) return [];
@@ -47,9 +47,11 @@ function changedVolumes(comparison: Comparison): readonly Condition[] {
   return [{ what, where: formatLocations(changed, comparison.after) }];
 }
 
-function shrinkingOpenSearch(comparison: Comparison): readonly Condition[] {
+function shrinkingOpenSearch(comparison: Comparison): readonly DeployRisk[] {
   const size = (properties: Properties) => Number(asObject(properties['EBSOptions'])['VolumeSize'] ?? 0);
-  const changed = pairsOf(comparison, 'AWS::OpenSearchService::Domain').filter(({ old, now }) => size(now) < size(old));
+  const changed = pairResources(comparison, 'AWS::OpenSearchService::Domain').filter(
+    ({ old, now }) => size(now) < size(old),
+  );
   if (changed.length === 0) return [];
   const what = "The OpenSearch domain's volumes shrink. OpenSearch Service rejects this if the stored logs do not fit.";
   return [{ what, where: formatLocations(changed, comparison.after) }];
@@ -58,7 +60,7 @@ function shrinkingOpenSearch(comparison: Comparison): readonly Condition[] {
 function vcpuIncreases({ name, before, after }: ReviewedEnvironment) {
   return [...Map.groupBy(after, ({ region }) => region)].flatMap(([region, group]) => {
     const [stack] = group;
-    const [from, to] = [before.filter((one) => one.region === region), group].map(processors);
+    const [from, to] = [before.filter((oldStack) => oldStack.region === region), group].map(maxVcpus);
     if (stack === undefined || from === undefined || to === undefined || from === 0 || to <= from) return [];
     const text = `Instances may need up to ${to} vCPUs per region (previously ${from}). Check the account's EC2 quota with \`npx picl-idp doctor ${name}\`.`;
     return [{ text, stack }];
@@ -66,7 +68,7 @@ function vcpuIncreases({ name, before, after }: ReviewedEnvironment) {
 }
 
 /** Sums the vCPUs of all groups at maximum size. Unknown instance types count as zero. */
-function processors(stacks: readonly AssembledStack[]): number {
+function maxVcpus(stacks: readonly AssembledStack[]): number {
   return instanceGroups(stacks).reduce(
     (sum, { instanceType, machinesMax }) => sum + machinesMax * (INSTANCE_TYPES[instanceType]?.vcpus ?? 0),
     0,

@@ -2,7 +2,7 @@
  * Builds the "Network access" section of `npm run review`: the connections that a change allows or no longer allows.
  */
 
-import { endName, type Flow } from '../topology/flows.ts';
+import { endpointName, type Flow } from '../topology/flows.ts';
 import type { ReviewedEnvironment } from './environments.ts';
 
 export interface ConnectionChange {
@@ -19,7 +19,7 @@ export interface ConnectionChange {
 interface Connection extends Omit<ConnectionChange, 'where' | 'change'> {
   readonly environment: string;
   /** A region, or `SOURCE to DESTINATION` for a cross-region connection. */
-  readonly place: string;
+  readonly regions: string;
 }
 
 export function connectionChanges(environments: readonly ReviewedEnvironment[]): readonly ConnectionChange[] {
@@ -36,17 +36,17 @@ export function connectionChanges(environments: readonly ReviewedEnvironment[]):
 }
 
 function connectionOf({ from, to, fromPort, toPort, rules }: Flow, environment: string): Connection {
-  const [sourceRegion, targetRegion] = [from, to].map((end) =>
-    typeof end === 'string' ? undefined : end.stack.region,
+  const [sourceRegion, targetRegion] = [from, to].map((endpoint) =>
+    typeof endpoint === 'string' ? undefined : endpoint.stack.region,
   );
-  const sender = rules.find(({ way }) => way === 'out') ?? rules[0];
+  const egressRule = rules.find(({ direction }) => direction === 'out') ?? rules[0];
   return {
     environment,
-    from: endName(from),
-    to: endName(to),
+    from: endpointName(from),
+    to: endpointName(to),
     port: fromPort === toPort ? String(fromPort) : `${fromPort}-${toPort}`,
-    why: sender?.why ?? '',
-    place:
+    why: egressRule?.why ?? '',
+    regions:
       sourceRegion === undefined || targetRegion === undefined || sourceRegion === targetRegion
         ? (sourceRegion ?? targetRegion ?? '')
         : `${sourceRegion} to ${targetRegion}`,
@@ -61,14 +61,20 @@ function diffConnections(
   others: readonly Connection[],
   change: ConnectionChange['change'],
 ): readonly ConnectionChange[] {
-  const pair = ({ from, to, port }: Connection) => [from, to, port].join('\0');
-  const key = (one: Connection) => [pair(one), one.place].join('\0');
-  const known = new Set(others.map(key));
-  const found = connections.filter((one) => !known.has(key(one)));
-  return [...Map.groupBy(found, pair).values()].flatMap((own) => {
-    const [first] = own;
+  const endpointsKey = ({ from, to, port }: Connection) => [from, to, port].join('\0');
+  const key = (connection: Connection) => [endpointsKey(connection), connection.regions].join('\0');
+  const otherKeys = new Set(others.map(key));
+  const unmatched = connections.filter((connection) => !otherKeys.has(key(connection)));
+  return [...Map.groupBy(unmatched, endpointsKey).values()].flatMap((sameEndpoints) => {
+    const [first] = sameEndpoints;
     if (first === undefined) return [];
-    const { environment, place: _, ...rest } = first;
-    return [{ change, ...rest, where: `${environment}: ${[...new Set(own.map(({ place }) => place))].join(', ')}` }];
+    const { environment, regions: _, ...rest } = first;
+    return [
+      {
+        change,
+        ...rest,
+        where: `${environment}: ${[...new Set(sameEndpoints.map(({ regions }) => regions))].join(', ')}`,
+      },
+    ];
   });
 }

@@ -5,7 +5,7 @@
 
 import type { AssembledStack } from '../assembly.ts';
 import type { CostLine } from '../cost/lines.ts';
-import { dollarsOf, groupTitle } from '../cost/lines.ts';
+import { groupTitle, monthlyCost } from '../cost/lines.ts';
 import { type EnvironmentCost, priceEnvironment } from '../cost/price-environment.ts';
 import type { ReviewedEnvironment } from './environments.ts';
 
@@ -31,18 +31,26 @@ export interface CostChange {
 const TOLERANCE_DOLLARS = 0.005;
 
 export function costChanges(environments: readonly ReviewedEnvironment[]): readonly CostChange[] {
-  return environments.filter(({ isEnvironment }) => isEnvironment).flatMap((one) => costChange(one) ?? []);
+  return environments
+    .filter(({ isEnvironment }) => isEnvironment)
+    .flatMap((environment) => costChange(environment) ?? []);
 }
 
 function costChange({ name: environment, before, after }: ReviewedEnvironment): CostChange | undefined {
   try {
-    const old = price(before);
+    const oldCost = price(before);
     // Use the same request rate on both sides. By default the rate is derived from the number of webheads (API
     // instances), but adding instances does not add traffic.
-    const now = price(after, old?.requestsPerSecond);
-    const items = costItems(old, now);
+    const newCost = price(after, oldCost?.requestsPerSecond);
+    const items = costItems(oldCost, newCost);
     if (items.length === 0) return undefined;
-    return { environment, before: old?.dollarsAMonth ?? 0, after: now?.dollarsAMonth ?? 0, items, ...missing(now) };
+    return {
+      environment,
+      before: oldCost?.dollarsAMonth ?? 0,
+      after: newCost?.dollarsAMonth ?? 0,
+      items,
+      ...missingPriceNote(newCost),
+    };
   } catch (error) {
     // An old commit's templates may have an unsupported structure.
     if (!(error instanceof Error)) throw error;
@@ -55,34 +63,41 @@ function price(stacks: readonly AssembledStack[], requestsPerSecond?: number): E
   return priceEnvironment(stacks, requestsPerSecond === undefined ? {} : { requestsPerSecond });
 }
 
-function missing(cost: EnvironmentCost | undefined): Pick<CostChange, 'unknown'> {
+function missingPriceNote(cost: EnvironmentCost | undefined): Pick<CostChange, 'unknown'> {
   const types = (cost?.unknown ?? []).map(({ type, count }) => `${count} x ${type}`);
   return types.length === 0 ? {} : { unknown: `no price is known for ${types.join(', ')}` };
 }
 
 function costItems(before: EnvironmentCost | undefined, after: EnvironmentCost | undefined): readonly CostItem[] {
   const linesOf = (cost: EnvironmentCost | undefined, group: string) =>
-    cost?.groups.find((one) => one.group === group)?.lines ?? [];
+    cost?.groups.find((costGroup) => costGroup.group === group)?.lines ?? [];
   const groups = new Set([...(before?.groups ?? []), ...(after?.groups ?? [])].map(({ group }) => group));
   return [...groups]
     .flatMap((group): readonly CostItem[] => {
-      const [old, now] = [linesOf(before, group), linesOf(after, group)];
-      const isSame = (line: CostLine, others: readonly CostLine[]) =>
+      const [oldLines, newLines] = [linesOf(before, group), linesOf(after, group)];
+      const hasEqualLine = (line: CostLine, others: readonly CostLine[]) =>
         others.some(
-          (other) => other.what === line.what && Math.abs(dollarsOf(other) - dollarsOf(line)) < TOLERANCE_DOLLARS,
+          (other) => other.what === line.what && Math.abs(monthlyCost(other) - monthlyCost(line)) < TOLERANCE_DOLLARS,
         );
-      const [removed, added] = [old.filter((line) => !isSame(line, now)), now.filter((line) => !isSame(line, old))];
+      const [removed, added] = [
+        oldLines.filter((line) => !hasEqualLine(line, newLines)),
+        newLines.filter((line) => !hasEqualLine(line, oldLines)),
+      ];
       if (removed.length + added.length === 0) return [];
       // The label shows only the most expensive line. The totals include all lines.
-      const text = (lines: readonly CostLine[]) =>
+      const labelFor = (lines: readonly CostLine[]) =>
         lines
-          .toSorted((left, right) => dollarsOf(right) - dollarsOf(left))
+          .toSorted((left, right) => monthlyCost(right) - monthlyCost(left))
           .slice(0, 1)
           .map(amountText)
           .join('') || 'none';
-      const sum = (lines: readonly CostLine[]) => lines.reduce((total, line) => total + dollarsOf(line), 0);
+      const sum = (lines: readonly CostLine[]) => lines.reduce((total, line) => total + monthlyCost(line), 0);
       return [
-        { what: `${groupTitle(group)}: ${text(removed)} -> ${text(added)}`, before: sum(removed), after: sum(added) },
+        {
+          what: `${groupTitle(group)}: ${labelFor(removed)} -> ${labelFor(added)}`,
+          before: sum(removed),
+          after: sum(added),
+        },
       ];
     })
     .sort((left, right) => Math.abs(right.after - right.before) - Math.abs(left.after - left.before));

@@ -5,21 +5,21 @@
  */
 
 import { type AssembledStack, keyOf, resourcesByKey, resourcesOf } from '../assembly.ts';
-import { type BeforeAfter, environmentOf, filterByEnvironment, pairsOf } from '../guard/before-after.ts';
-import { commandsOf, deletionCommands, deployOrder, type Wave } from '../guard/deploy-order.ts';
+import { type BeforeAfter, environmentOf, filterByEnvironment, pairResources } from '../guard/before-after.ts';
+import { deletionCommands, deployOrder, type Wave, waveCommands } from '../guard/deploy-order.ts';
 import type { Refusal } from '../guard/refusal.ts';
 import { isNeverBaked, needsBake } from './images.ts';
 import type { InstanceChange } from './instances.ts';
 import {
   atCommit,
+  cassandraJoinSteps,
+  cassandraRemoveSteps,
+  cassandraRestartSteps,
   type DeployContext,
-  hasLogSearchChange,
+  hasOpenSearchSetupChange,
   logsInitStep,
   logsSteps,
   migrationSteps,
-  ringJoinSteps,
-  ringRemoveSteps,
-  ringRestartSteps,
   secretSteps,
 } from './operator-steps.ts';
 import type { DeployStep } from './recorded-images.ts';
@@ -32,7 +32,7 @@ import { accountSteps, bakeSteps } from './setup-steps.ts';
  */
 const NAMED_STACKS_MAX = 3;
 const SUBSCRIPTION = 'AWS::SNS::Subscription';
-const NOT_IN_THE_APP = 'cdk deploy does not delete stacks that were removed from the app';
+const REMOVED_STACK_NOTE = 'cdk deploy does not delete stacks that were removed from the app';
 
 /**
  * Plans the steps for one environment. @returns no steps if its stacks, application code and OpenSearch setup are all
@@ -42,14 +42,16 @@ export function deploySteps(name: string, context: DeployContext): readonly Depl
   const { comparison, sources, isBaked, base } = context;
   const stackSets = filterByEnvironment(comparison, name);
   const { before, after } = stackSets;
-  const stacks = comparison.changes.stacks.flatMap(({ stack }) => after.find((one) => one.name === stack) ?? []);
-  const gone = before.filter((stack) => !after.some((one) => one.name === stack.name));
-  if (stacks.length + gone.length === 0 && !isBaked)
-    return hasLogSearchChange(after, sources) ? [logsInitStep(name)] : [];
+  const stacks = comparison.changes.stacks.flatMap(
+    ({ stack }) => after.find((candidate) => candidate.name === stack) ?? [],
+  );
+  const removedStacks = before.filter((stack) => !after.some((candidate) => candidate.name === stack.name));
+  if (stacks.length + removedStacks.length === 0 && !isBaked)
+    return hasOpenSearchSetupChange(after, sources) ? [logsInitStep(name)] : [];
   if (after.length === 0) return removalSteps(name, before, base);
   return [
     ...accountSteps(after, context),
-    ...environmentSteps(name, { ...stackSets, stacks, gone }, context),
+    ...environmentSteps(name, { ...stackSets, stacks, removedStacks }, context),
     ...abandonedSteps(comparison.abandoned.filter((stack) => environmentOf(stack) === name)),
   ];
 }
@@ -58,20 +60,20 @@ interface EnvironmentChange extends BeforeAfter {
   /** The new or changed stacks. */
   readonly stacks: readonly AssembledStack[];
   /** The stacks that were removed from the app. */
-  readonly gone: readonly AssembledStack[];
+  readonly removedStacks: readonly AssembledStack[];
 }
 
 function environmentSteps(name: string, change: EnvironmentChange, context: DeployContext): readonly DeployStep[] {
-  const { before, after, gone } = change;
+  const { before, after, removedStacks } = change;
   if (after.every(({ environment }) => environment === undefined)) {
     const commands = ["npm run cdk:release -- deploy 'release-*'"];
     return [
       { commands, afterwards: 'this changes how images are baked and affects no running instance' },
-      ...removedStackSteps(gone),
+      ...removedStackSteps(removedStacks),
     ];
   }
   if (before.length === 0 || (isNeverBaked(before) && !needsBake(after)))
-    return [...firstDeploySteps(name, after, context), ...removedStackSteps(gone)];
+    return [...firstDeploySteps(name, after, context), ...removedStackSteps(removedStacks)];
   const afterwards = `if ${name} has no instances yet, follow the first deploy in docs/aws.md instead of these steps`;
   return [...(isNeverBaked(before) ? [{ commands: [], afterwards }] : []), ...updateSteps(name, change, context)];
 }
@@ -93,36 +95,36 @@ function firstDeploySteps(
     { commands: [`npx cdk deploy '${name}-*'`] },
     ...subscriptionSteps(stackSets),
     ...logsSteps(name, stackSets, context),
-    ...ringJoinSteps(name, stackSets),
+    ...cassandraJoinSteps(name, stackSets),
   ];
 }
 
 function updateSteps(name: string, change: EnvironmentChange, context: DeployContext): readonly DeployStep[] {
   const { comparison, isBaked, migrations, base } = context;
-  const { after, gone } = change;
+  const { after, removedStacks } = change;
   // The bake changes the AMI id in every stack that still has a placeholder.
   const stacks = after.filter((stack) => change.stacks.includes(stack) || needsBake([stack]));
   const refusals = refusalsIn(name, comparison);
   const recreated = after.filter((stack) => refusals.some((refusal) => isRecreatedFor(refusal, stack)));
   const order = refusals.some(({ isMatterOfOrder }) => isMatterOfOrder) ? deployOrder(change) : undefined;
-  const deployed = after.filter((stack) => stacks.includes(stack) || recreated.includes(stack));
-  const look = postDeployCheck(after);
-  const baking = isBaked ? [bakingStep(name, look)] : [];
-  const joining = ringJoinSteps(name, change);
+  const toDeploy = after.filter((stack) => stacks.includes(stack) || recreated.includes(stack));
+  const checkNote = postDeployCheck(after);
+  const bakingSteps = isBaked ? [bakingStep(name, checkNote)] : [];
+  const joinSteps = cassandraJoinSteps(name, change);
   // New Cassandra nodes must join before the services are deployed in two cases:
   // - Migrations are pending. `cluster migrate` runs before the services are deployed, and needs all planned nodes up.
   // - A region is new. Its services would otherwise read from replicas that are still empty.
-  const joinsFirst = joining.length > 0 && (migrations.length > 0 || hasNewStack(change, 'services'));
+  const joinsFirst = joinSteps.length > 0 && (migrations.length > 0 || hasNewStack(change, 'services'));
   const joinLayers = hasNewStack(change, 'peering') ? ['peering', 'data'] : ['data'];
-  const deployNodes = `npx cdk deploy ${joinLayers.map((layer) => `'${name}-*-${layer}'`).join(' ')}`;
+  const deployNodesCommand = `npx cdk deploy ${joinLayers.map((layer) => `'${name}-*-${layer}'`).join(' ')}`;
   return [
-    ...ringRemoveSteps(name, change, base),
+    ...cassandraRemoveSteps(name, change, base),
     ...bakeSteps(after, context),
     stacks.length === 0
       ? { commands: ['npm run synth'] }
-      : { commands: ['npm run synth', `npx cdk diff ${selector(name, stacks)}`], afterwards: 'review the diff' },
+      : { commands: ['npm run synth', `npx cdk diff ${stackSelector(name, stacks)}`], afterwards: 'review the diff' },
     ...secretSteps(name, change),
-    ...(joinsFirst ? [{ commands: [deployNodes] }, ...joining] : []),
+    ...(joinsFirst ? [{ commands: [deployNodesCommand] }, ...joinSteps] : []),
     ...migrationSteps(name, migrations),
     ...(recreated.length === 0
       ? []
@@ -134,15 +136,15 @@ function updateSteps(name: string, change: EnvironmentChange, context: DeployCon
         ]),
     ...(order === undefined
       ? [
-          ...(isBaked ? baking : regionSteps(name, deployed, { machines: context.machines, look })),
-          ...removedStackSteps(gone),
+          ...(isBaked ? bakingSteps : regionSteps(name, toDeploy, { machines: context.machines, look: checkNote })),
+          ...removedStackSteps(removedStacks),
         ]
-      : [...orderSteps(order, { waiting: deployed, all: after }), ...baking]),
+      : [...orderSteps(order, { waiting: toDeploy, all: after }), ...bakingSteps]),
     ...subscriptionSteps(change),
     ...volumeSteps(change),
     ...logsSteps(name, change, context),
-    ...(joinsFirst ? [] : joining),
-    ...ringRestartSteps(name, change, context),
+    ...(joinsFirst ? [] : joinSteps),
+    ...cassandraRestartSteps(name, change, context),
   ];
 }
 
@@ -151,10 +153,10 @@ function hasNewStack({ before, after }: BeforeAfter, layer: string): boolean {
 }
 
 /** Deploys all stacks, because the templates do not show which ones use the new images. */
-function bakingStep(name: string, look: string): DeployStep {
+function bakingStep(name: string, checkNote: string): DeployStep {
   return {
     commands: [`npx cdk deploy '${name}-*'`],
-    afterwards: `the deploy first bakes images for about 30 minutes; then ${look}`,
+    afterwards: `the deploy first bakes images for about 30 minutes; then ${checkNote}`,
   };
 }
 
@@ -171,7 +173,7 @@ function abandonedSteps([first]: readonly AssembledStack[]): readonly DeployStep
 function removalSteps(name: string, stacks: readonly AssembledStack[], base: string): readonly DeployStep[] {
   if (stacks.some(({ terminationProtection }) => terminationProtection)) return removedStackSteps(stacks);
   const commands = atCommit(base, ['npm run synth', `npm run destroy -- ${name}`]);
-  return [{ commands, afterwards: `${NOT_IN_THE_APP}: until then ${name} runs and costs money` }];
+  return [{ commands, afterwards: `${REMOVED_STACK_NOTE}: until then ${name} runs and costs money` }];
 }
 
 /** Whether the workaround is to delete and redeploy this monitoring-only stack. */
@@ -186,21 +188,26 @@ function isRecreatedFor({ commands = [], isMatterOfOrder }: Refusal, stack: Asse
  */
 function orderSteps(
   order: readonly Wave[],
-  { waiting, all }: { readonly waiting: readonly AssembledStack[]; readonly all: readonly AssembledStack[] },
+  { waiting, all: allStacks }: { readonly waiting: readonly AssembledStack[]; readonly all: readonly AssembledStack[] },
 ): readonly DeployStep[] {
-  const left = waiting.filter((stack) => !order.some(({ stacks }) => stacks.some((one) => one.name === stack.name)));
-  const waves: readonly Wave[] = [...order, ...(left.length === 0 ? [] : [{ act: 'deploy' as const, stacks: left }])];
+  const unscheduled = waiting.filter(
+    (stack) => !order.some(({ stacks }) => stacks.some((candidate) => candidate.name === stack.name)),
+  );
+  const waves: readonly Wave[] = [
+    ...order,
+    ...(unscheduled.length === 0 ? [] : [{ act: 'deploy' as const, stacks: unscheduled }]),
+  ];
   return waves.map((wave) => {
-    const commands = commandsOf(wave, all);
-    if (wave.act === 'delete') return { commands, afterwards: NOT_IN_THE_APP };
+    const commands = waveCommands(wave, allStacks);
+    if (wave.act === 'delete') return { commands, afterwards: REMOVED_STACK_NOTE };
     return wave.stacks.some(({ layer }) => layer === 'services')
-      ? { commands, afterwards: postDeployCheck(all) }
+      ? { commands, afterwards: postDeployCheck(allStacks) }
       : { commands };
   });
 }
 
 /** Formats stacks for the CDK CLI, as names or a wildcard. */
-function selector(environment: string, stacks: readonly AssembledStack[]): string {
+function stackSelector(environment: string, stacks: readonly AssembledStack[]): string {
   const regions = [...new Set(stacks.map(({ region }) => region))];
   const layers = [...new Set(stacks.map(({ layer }) => layer))];
   if (stacks.length === 1) return stacks.map(({ name }) => name).join(' ');
@@ -218,39 +225,44 @@ function selector(environment: string, stacks: readonly AssembledStack[]): strin
 function regionSteps(
   name: string,
   stacks: readonly AssembledStack[],
-  { machines, look }: { readonly machines: readonly InstanceChange[]; readonly look: string },
+  {
+    machines: instanceChanges,
+    look: checkNote,
+  }: { readonly machines: readonly InstanceChange[]; readonly look: string },
 ): readonly DeployStep[] {
   if (stacks.length === 0) return [];
-  const rolled = machines.filter(({ renewal, environments }) => renewal === 'rolled' && environments.includes(name));
+  const rollingReplacements = instanceChanges.filter(
+    ({ renewal, environments }) => renewal === 'rolled' && environments.includes(name),
+  );
   const regions = [...new Set(stacks.filter(({ layer }) => layer === 'services').map(({ region }) => region))];
-  const deploy = (some: readonly AssembledStack[]) => `npx cdk deploy ${selector(name, some)}`;
-  if (rolled.length === 0) return [{ commands: [deploy(stacks)] }];
-  if (regions.length < 2) return [{ commands: [deploy(stacks)], afterwards: look }];
-  const rest = stacks.filter(({ region }) => !regions.includes(region));
+  const deploy = (selected: readonly AssembledStack[]) => `npx cdk deploy ${stackSelector(name, selected)}`;
+  if (rollingReplacements.length === 0) return [{ commands: [deploy(stacks)] }];
+  if (regions.length < 2) return [{ commands: [deploy(stacks)], afterwards: checkNote }];
+  const otherRegionStacks = stacks.filter(({ region }) => !regions.includes(region));
   return [
     ...regions.map((region) => ({
       commands: [deploy(stacks.filter((stack) => stack.region === region))],
-      afterwards: look,
+      afterwards: checkNote,
     })),
-    ...(rest.length === 0 ? [] : [{ commands: [deploy(rest)] }]),
+    ...(otherRegionStacks.length === 0 ? [] : [{ commands: [deploy(otherRegionStacks)] }]),
   ];
 }
 
 /** Reminds the operator to confirm new SNS email subscriptions. Other subscriptions need no confirmation. */
 function subscriptionSteps({ before, after }: BeforeAfter): readonly DeployStep[] {
-  const known = resourcesByKey(before, SUBSCRIPTION);
-  const mailboxes = resourcesOf(after, SUBSCRIPTION).flatMap((entry) => {
+  const oldSubscriptions = resourcesByKey(before, SUBSCRIPTION);
+  const emailAddresses = resourcesOf(after, SUBSCRIPTION).flatMap((entry) => {
     const { Protocol: protocol, Endpoint: endpoint } = entry.resource.Properties ?? {};
-    const isNew = known.get(keyOf(entry))?.resource.Properties?.['Endpoint'] !== endpoint;
+    const isNew = oldSubscriptions.get(keyOf(entry))?.resource.Properties?.['Endpoint'] !== endpoint;
     return protocol === 'email' && isNew ? [String(endpoint)] : [];
   });
-  if (mailboxes.length === 0) return [];
-  const afterwards = `${[...new Set(mailboxes)].join(', ')} gets a confirmation email from AWS for each region, and receives no alarms until it is confirmed`;
+  if (emailAddresses.length === 0) return [];
+  const afterwards = `${[...new Set(emailAddresses)].join(', ')} gets a confirmation email from AWS for each region, and receives no alarms until it is confirmed`;
   return [{ commands: [], afterwards }];
 }
 
 function volumeSteps(stackSets: BeforeAfter): readonly DeployStep[] {
-  const grown = pairsOf(stackSets, 'AWS::EC2::Volume').filter(
+  const grown = pairResources(stackSets, 'AWS::EC2::Volume').filter(
     ({ old, now }) => Number(now['Size']) > Number(old['Size']),
   );
   if (grown.length === 0) return [];
@@ -260,10 +272,12 @@ function volumeSteps(stackSets: BeforeAfter): readonly DeployStep[] {
 }
 
 /** Deletes stacks that were removed from the app, importers first. The CDK would leave them running and billed. */
-function removedStackSteps(gone: readonly AssembledStack[]): readonly DeployStep[] {
-  if (gone.length === 0) return [];
-  const waves = deployOrder({ before: gone, after: [] }) ?? [{ stacks: gone.toReversed() }];
-  return [{ commands: waves.flatMap(({ stacks }) => stacks.flatMap(deletionCommands)), afterwards: NOT_IN_THE_APP }];
+function removedStackSteps(removedStacks: readonly AssembledStack[]): readonly DeployStep[] {
+  if (removedStacks.length === 0) return [];
+  const waves = deployOrder({ before: removedStacks, after: [] }) ?? [{ stacks: removedStacks.toReversed() }];
+  return [
+    { commands: waves.flatMap(({ stacks }) => stacks.flatMap(deletionCommands)), afterwards: REMOVED_STACK_NOTE },
+  ];
 }
 
 /** Returns the check to make after a deploy. @param stacks the stacks of one environment. */

@@ -25,7 +25,7 @@ export function differences(
   if (isDeepStrictEqual(before, after)) return [];
   const nested = nestedDifferences(before, after, path);
   if (nested.length > 0) return nested;
-  const [from, to] = [before, after].map(shown);
+  const [from, to] = [before, after].map(formatShortValue);
   if (from !== undefined && to !== undefined && from !== to) return [{ path, values: `${from} -> ${to}` }];
   return [{ path, values: before === undefined ? 'is new' : after === undefined ? 'is removed' : 'changes' }];
 }
@@ -35,10 +35,10 @@ function nestedDifferences(
   after: TemplateValue | undefined,
   path: string,
 ): readonly Difference[] {
-  const [old, now] = [before, after].map((value) => fieldsOf(value, path));
-  if (old !== undefined && now !== undefined) {
-    return Object.keys({ ...old, ...now }).flatMap((name) =>
-      differences(old[name], now[name], path === '' ? name : `${path}.${name}`),
+  const [oldFields, newFields] = [before, after].map((value) => fieldsOf(value, path));
+  if (oldFields !== undefined && newFields !== undefined) {
+    return Object.keys({ ...oldFields, ...newFields }).flatMap((name) =>
+      differences(oldFields[name], newFields[name], path === '' ? name : `${path}.${name}`),
     );
   }
   if (!Array.isArray(before) || !Array.isArray(after) || before.length !== after.length) return [];
@@ -69,9 +69,9 @@ function isPlainObject(value: TemplateValue | undefined): value is Properties {
  * Formats a scalar or a list of scalars. Returns undefined for other values, and for text that does not fit on a short
  * line.
  */
-function shown(value: TemplateValue | undefined): string | undefined {
+function formatShortValue(value: TemplateValue | undefined): string | undefined {
   if (value === undefined) return 'none';
-  const isPlain = Array.isArray(value) ? value.every((one) => typeof one !== 'object') : typeof value !== 'object';
+  const isPlain = Array.isArray(value) ? value.every((item) => typeof item !== 'object') : typeof value !== 'object';
   const text = String(value);
   return isPlain && text.length <= VALUE_LENGTH_MAX && !text.includes('\n') ? text || '""' : undefined;
 }

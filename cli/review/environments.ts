@@ -16,13 +16,13 @@ export interface ReviewedEnvironment extends BeforeAfter {
   readonly unread: string | undefined;
 }
 
-/** @param changed names of the stacks that differ. */
+/** @param changedStackNames names of the stacks that differ. */
 export function reviewedEnvironments(
   { before, after }: BeforeAfter,
-  changed: readonly string[],
+  changedStackNames: readonly string[],
   releases: ReleasesBeforeAfter,
 ): readonly ReviewedEnvironment[] {
-  const stacks = [...before, ...after].filter(({ name }) => changed.includes(name));
+  const stacks = [...before, ...after].filter(({ name }) => changedStackNames.includes(name));
   return [...new Set(stacks.map(environmentOf))].map((name) => {
     const stackSets = filterByEnvironment({ before, after }, name);
     return {
@@ -39,9 +39,12 @@ function readTopologies(
   releases: ReleasesBeforeAfter,
 ): Pick<ReviewedEnvironment, 'topologies' | 'unread'> {
   try {
-    const old = { topology: readTopology(before), releases: releases.before };
-    const now = { topology: readTopology(after), releases: releases.after };
-    return { topologies: { before: withDefaults(old, now), after: withDefaults(now, old) }, unread: undefined };
+    const oldSide = { topology: readTopology(before), releases: releases.before };
+    const newSide = { topology: readTopology(after), releases: releases.after };
+    return {
+      topologies: { before: withDefaults(oldSide, newSide), after: withDefaults(newSide, oldSide) },
+      unread: undefined,
+    };
   } catch (error) {
     if (!(error instanceof Error)) throw error;
     return { topologies: undefined, unread: error.message };

@@ -6,8 +6,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isPlaceholderImage } from '../../regions/baked-images.ts';
 import { type AssembledStack, asObject } from '../assembly.ts';
-import type { Instances } from '../topology/instances.ts';
-import { scriptOf } from '../topology/user-data.ts';
+import type { ResolvedInstanceGroup } from '../topology/instances.ts';
+import { extractScript } from '../topology/user-data.ts';
 import type { ReviewedEnvironment } from './environments.ts';
 import { isFirstBake } from './images.ts';
 import { formatLocations, formatNames, nameOfResource } from './labels.ts';
@@ -22,7 +22,13 @@ import { diffSettings } from './settings.ts';
  * - `next start`: only future instances get the change.
  * - `none needed`: no instance has to be replaced.
  */
-type Renewal = 'rolled' | 'one ends first' | 'by an operator' | 'raised by an operator' | 'next start' | 'none needed';
+type ReplacementMode =
+  | 'rolled'
+  | 'one ends first'
+  | 'by an operator'
+  | 'raised by an operator'
+  | 'next start'
+  | 'none needed';
 
 export interface InstanceChange {
   /** The names of the instances, for example `webhead` or `ring-1 … ring-6` (Cassandra nodes). */
@@ -31,7 +37,7 @@ export interface InstanceChange {
   readonly environments: readonly string[];
   /** For example `c7g.large -> c7g.xlarge`. */
   readonly changes: readonly string[];
-  readonly renewal: Renewal;
+  readonly renewal: ReplacementMode;
 }
 
 interface GroupChange extends Pick<InstanceChange, 'changes' | 'renewal'> {
@@ -39,83 +45,100 @@ interface GroupChange extends Pick<InstanceChange, 'changes' | 'renewal'> {
   readonly stack: AssembledStack;
 }
 
-const RING_NODE = 'ring-node';
+const CASSANDRA_ROLE = 'ring-node';
 /** Launch template fields that have a dedicated description. */
-const REPORTED = ['ImageId', 'InstanceType', 'UserData'];
+const DESCRIBED_FIELDS = ['ImageId', 'InstanceType', 'UserData'];
 
 export function instanceChanges(
   environments: readonly ReviewedEnvironment[],
-  all: readonly AssembledStack[],
+  allStacks: readonly AssembledStack[],
 ): readonly InstanceChange[] {
-  const found = environments.flatMap(({ topologies }) =>
+  const allChanges = environments.flatMap(({ topologies }) =>
     topologies === undefined ? [] : changesBetween(topologies.before.machines, topologies.after.machines),
   );
-  return [...Map.groupBy(found, ({ changes, renewal }) => JSON.stringify([changes, renewal])).values()].flatMap(
+  return [...Map.groupBy(allChanges, ({ changes, renewal }) => JSON.stringify([changes, renewal])).values()].flatMap(
     (group) => {
       // Cassandra nodes have different names in each region, so numbered names are grouped by layer.
       const byName = Map.groupBy(group, ({ name, stack }) => (/-\d+$/.test(name) ? `in ${stack.layer}` : name));
-      const placed = [...byName.values()].map((sameName) => ({
+      const withLocations = [...byName.values()].map((sameName) => ({
         sameName,
-        where: formatLocations(sameName, all),
+        where: formatLocations(sameName, allStacks),
       }));
-      return [...Map.groupBy(placed, ({ where }) => where)].flatMap(([where, groups]): readonly InstanceChange[] => {
-        const alike = groups.flatMap(({ sameName }) => sameName);
-        const [first] = alike;
-        if (first === undefined) return [];
-        return [
-          {
-            machines: formatNames(alike.map(({ name }) => name)),
-            where,
-            environments: [...new Set(alike.flatMap(({ stack }) => stack.environment ?? []))],
-            changes: first.changes,
-            renewal: first.renewal,
-          },
-        ];
-      });
+      return [...Map.groupBy(withLocations, ({ where }) => where)].flatMap(
+        ([where, groups]): readonly InstanceChange[] => {
+          const mergedChanges = groups.flatMap(({ sameName }) => sameName);
+          const [first] = mergedChanges;
+          if (first === undefined) return [];
+          return [
+            {
+              machines: formatNames(mergedChanges.map(({ name }) => name)),
+              where,
+              environments: [...new Set(mergedChanges.flatMap(({ stack }) => stack.environment ?? []))],
+              changes: first.changes,
+              renewal: first.renewal,
+            },
+          ];
+        },
+      );
     },
   );
 }
 
-function changesBetween(before: readonly Instances[], after: readonly Instances[]): readonly GroupChange[] {
-  const old = new Map(before.map((instanceGroup) => [instanceGroup.key, instanceGroup]));
-  const now = new Set(after.map(({ key }) => key));
+function changesBetween(
+  before: readonly ResolvedInstanceGroup[],
+  after: readonly ResolvedInstanceGroup[],
+): readonly GroupChange[] {
+  const oldGroups = new Map(before.map((instanceGroup) => [instanceGroup.key, instanceGroup]));
+  const newGroupKeys = new Set(after.map(({ key }) => key));
   return [
     ...after.flatMap((instanceGroup): readonly GroupChange[] => {
-      const other = old.get(instanceGroup.key);
-      if (other === undefined) {
-        const renewal = instanceGroup.role === RING_NODE ? 'raised by an operator' : 'none needed';
-        return [{ ...placed(instanceGroup), changes: ['new'], renewal }];
+      const oldGroup = oldGroups.get(instanceGroup.key);
+      if (oldGroup === undefined) {
+        const renewal = instanceGroup.role === CASSANDRA_ROLE ? 'raised by an operator' : 'none needed';
+        return [{ ...nameAndStack(instanceGroup), changes: ['new'], renewal }];
       }
-      const started = launchChanges(other, instanceGroup);
-      const changes = [...started, ...groupChanges(other, instanceGroup)];
+      const launchDifferences = launchChanges(oldGroup, instanceGroup);
+      const changes = [...launchDifferences, ...groupChanges(oldGroup, instanceGroup)];
       if (changes.length === 0) return [];
-      const isRenewed = started.length > 0 && !isFirstBake(other.imageId, instanceGroup.imageId);
-      return [{ ...placed(instanceGroup), changes, renewal: isRenewed ? renewalOf(instanceGroup) : 'none needed' }];
+      const needsReplacement = launchDifferences.length > 0 && !isFirstBake(oldGroup.imageId, instanceGroup.imageId);
+      return [
+        {
+          ...nameAndStack(instanceGroup),
+          changes,
+          renewal: needsReplacement ? replacementModeOf(instanceGroup) : 'none needed',
+        },
+      ];
     }),
     ...before
-      .filter(({ key }) => !now.has(key))
+      .filter(({ key }) => !newGroupKeys.has(key))
       .map(
-        (instanceGroup): GroupChange => ({ ...placed(instanceGroup), changes: ['removed'], renewal: 'none needed' }),
+        (instanceGroup): GroupChange => ({
+          ...nameAndStack(instanceGroup),
+          changes: ['removed'],
+          renewal: 'none needed',
+        }),
       ),
   ];
 }
 
-function placed({ id, resource, stack }: Instances): Pick<GroupChange, 'name' | 'stack'> {
+function nameAndStack({ id, resource, stack }: ResolvedInstanceGroup): Pick<GroupChange, 'name' | 'stack'> {
   return { name: nameOfResource(id, resource, stack), stack };
 }
 
 /** Describes the changes that take effect only on a new instance. */
-function launchChanges(before: Instances, after: Instances): readonly string[] {
-  const settings = diffSettings(before, after).length;
-  const others = Object.keys({ ...before.launchData, ...after.launchData })
-    .filter((name) => !REPORTED.includes(name))
+function launchChanges(before: ResolvedInstanceGroup, after: ResolvedInstanceGroup): readonly string[] {
+  const changedSettingCount = diffSettings(before, after).length;
+  const otherFields = Object.keys({ ...before.launchData, ...after.launchData })
+    .filter((name) => !DESCRIBED_FIELDS.includes(name))
     .filter((name) => !isDeepStrictEqual(before.launchData[name], after.launchData[name]));
   return [
     ...(before.instanceType === after.instanceType ? [] : [`${before.instanceType} -> ${after.instanceType}`]),
     ...(before.imageId === after.imageId ? [] : [imageChange(before.imageId, after.imageId)]),
-    ...(settings > 0 ? [settings === 1 ? '1 setting below' : `the ${settings} settings below`] : []),
-    ...(settings === 0 && scriptIn(before) !== scriptIn(after) ? ['changed user data'] : []),
-    ...(others.length === 0 ? [] : [`${others.join(' and ')} of the launch template`]),
+    ...(changedSettingCount > 0
+      ? [changedSettingCount === 1 ? '1 setting below' : `the ${changedSettingCount} settings below`]
+      : []),
+    ...(changedSettingCount === 0 && userDataScript(before) !== userDataScript(after) ? ['changed user data'] : []),
+    ...(otherFields.length === 0 ? [] : [`${otherFields.join(' and ')} of the launch template`]),
   ];
 }
 
@@ -124,27 +147,27 @@ function imageChange(before: string, after: string): string {
   return isPlaceholderImage(after) ? 'an image that is not baked yet' : 'new AMI';
 }
 
-function scriptIn({ launchData }: Instances): string | undefined {
-  return scriptOf(launchData['UserData']);
+function userDataScript({ launchData }: ResolvedInstanceGroup): string | undefined {
+  return extractScript(launchData['UserData']);
 }
 
 /** Describes the Auto Scaling group changes that do not replace running instances. */
-function groupChanges(before: Instances, after: Instances): readonly string[] {
+function groupChanges(before: ResolvedInstanceGroup, after: ResolvedInstanceGroup): readonly string[] {
   const change = (what: string, from: number, to: number) =>
     from === to ? [] : [`${what} ${from} -> ${to} instances`];
-  const [old, now] = [before, after].map(({ subnets }) => subnets.map(({ zone }) => zone));
-  const added = now?.filter((zone) => !old?.includes(zone)) ?? [];
-  const gone = old?.filter((zone) => !now?.includes(zone)) ?? [];
+  const [oldZones, newZones] = [before, after].map(({ subnets }) => subnets.map(({ zone }) => zone));
+  const added = newZones?.filter((zone) => !oldZones?.includes(zone)) ?? [];
+  const removed = oldZones?.filter((zone) => !newZones?.includes(zone)) ?? [];
   return [
     ...change('at least', before.machinesMin, after.machinesMin),
     ...change('at most', before.machinesMax, after.machinesMax),
     ...(added.length === 0 ? [] : [`also in ${added.join(', ')}`]),
-    ...(gone.length === 0 ? [] : [`no longer in ${gone.join(', ')}`]),
+    ...(removed.length === 0 ? [] : [`no longer in ${removed.join(', ')}`]),
   ];
 }
 
-function renewalOf({ role, resource }: Instances): Renewal {
-  if (role === RING_NODE) return 'by an operator';
+function replacementModeOf({ role, resource }: ResolvedInstanceGroup): ReplacementMode {
+  if (role === CASSANDRA_ROLE) return 'by an operator';
   const refresh = asObject(resource.UpdatePolicy?.['AutoScalingInstanceRefresh']);
   if (Object.keys(refresh).length === 0) return 'next start';
   return asObject(refresh['Preferences'])['MinHealthyPercentage'] === 0 ? 'one ends first' : 'rolled';

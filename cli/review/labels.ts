@@ -15,43 +15,43 @@ const RANGE_LENGTH_MIN = 3;
 /** Longer lists of names are truncated. */
 const NAMES_MAX = 6;
 /** Replaces the region name in texts that differ only by region. */
-const REGION = 'REGION';
+const REGION_PLACEHOLDER = 'REGION';
 
 /**
  * Describes where a change applies, for example `prod, both regions`.
- * @param found the affected items, each with its stack.
- * @param all the stacks of every environment.
+ * @param affected the affected items, each with its stack.
+ * @param allStacks the stacks of every environment.
  */
 export function formatLocations(
-  found: readonly { readonly stack: AssembledStack }[],
-  all: readonly AssembledStack[],
+  affected: readonly { readonly stack: AssembledStack }[],
+  allStacks: readonly AssembledStack[],
 ): string {
   const environments = Map.groupBy(
-    found.map(({ stack }) => stack),
+    affected.map(({ stack }) => stack),
     environmentOf,
   );
-  const alike = Map.groupBy([...environments], ([name, group]) =>
+  const environmentsByRegions = Map.groupBy([...environments], ([name, group]) =>
     regionsText(
       group,
-      all.filter((stack) => environmentOf(stack) === name),
+      allStacks.filter((stack) => environmentOf(stack) === name),
     ),
   );
-  return [...alike]
+  return [...environmentsByRegions]
     .map(([regions, group]) =>
       [group.map(([name]) => name).join(' and '), regions].filter((text) => text !== '').join(', '),
     )
     .join('; ');
 }
 
-function regionsText(found: readonly AssembledStack[], all: readonly AssembledStack[]): string {
-  const regions = regionsOf(found);
-  const every = regionsOf(all);
-  const serving = regionsOf(all.filter(({ layer }) => layer === SERVING_LAYER));
-  const isEqual = (others: readonly string[]) =>
-    others.length === regions.length && others.every((one) => regions.includes(one));
-  if (every.length === 1) return '';
-  if (isEqual(serving) && serving.length === 2) return 'both regions';
-  return isEqual(every) ? 'all regions' : regions.join(', ');
+function regionsText(affected: readonly AssembledStack[], allStacks: readonly AssembledStack[]): string {
+  const regions = regionsOf(affected);
+  const allRegions = regionsOf(allStacks);
+  const serving = regionsOf(allStacks.filter(({ layer }) => layer === SERVING_LAYER));
+  const equalsAffectedRegions = (others: readonly string[]) =>
+    others.length === regions.length && others.every((region) => regions.includes(region));
+  if (allRegions.length === 1) return '';
+  if (equalsAffectedRegions(serving) && serving.length === 2) return 'both regions';
+  return equalsAffectedRegions(allRegions) ? 'all regions' : regions.join(', ');
 }
 
 function regionsOf(stacks: readonly AssembledStack[]): readonly string[] {
@@ -69,18 +69,19 @@ interface StackText {
  * @returns each distinct text with its items.
  */
 export function mergeSimilar<Item extends StackText>(
-  all: readonly Item[],
+  items: readonly Item[],
 ): readonly { text: string; group: readonly Item[] }[] {
-  const byText = [...Map.groupBy(all, ({ text }) => text)].map(([text, group]) => ({ text, group }));
-  const isAlike = ({ group }: { group: readonly Item[] }) => new Set(group.map(({ stack }) => stack.region)).size > 1;
-  const byForm = Map.groupBy(
-    byText.filter((one) => !isAlike(one)),
-    ({ text, group }) => text.replaceAll(group[0]?.stack.region ?? REGION, REGION),
+  const byText = [...Map.groupBy(items, ({ text }) => text)].map(([text, group]) => ({ text, group }));
+  const spansRegions = ({ group }: { group: readonly Item[] }) =>
+    new Set(group.map(({ stack }) => stack.region)).size > 1;
+  const byPattern = Map.groupBy(
+    byText.filter((entry) => !spansRegions(entry)),
+    ({ text, group }) => text.replaceAll(group[0]?.stack.region ?? REGION_PLACEHOLDER, REGION_PLACEHOLDER),
   );
-  const others = [...byForm].flatMap(([form, group]) =>
-    group.length === 1 ? group : [{ text: form, group: group.flatMap(({ group }) => group) }],
+  const regionalTexts = [...byPattern].flatMap(([pattern, group]) =>
+    group.length === 1 ? group : [{ text: pattern, group: group.flatMap(({ group }) => group) }],
   );
-  return [...byText.filter(isAlike), ...others];
+  return [...byText.filter(spansRegions), ...regionalTexts];
 }
 
 /** Sorts and joins names, collapsing consecutive ones into a range such as `ring-1 … ring-6`. */
@@ -89,7 +90,7 @@ export function formatNames(names: readonly string[]): string {
   const runs: string[][] = [];
   for (const name of sorted) {
     const run = runs.at(-1);
-    if (run !== undefined && isNext(run.at(-1) ?? '', name)) run.push(name);
+    if (run !== undefined && isConsecutive(run.at(-1) ?? '', name)) run.push(name);
     else runs.push([name]);
   }
   const texts = runs.flatMap((run) => (run.length < RANGE_LENGTH_MIN ? run : [`${run[0]} … ${run.at(-1)}`]));
@@ -98,20 +99,20 @@ export function formatNames(names: readonly string[]): string {
   return `${shown.join(', ')} and ${texts.length - shown.length} more`;
 }
 
-function isNext(left: string, right: string): boolean {
+function isConsecutive(left: string, right: string): boolean {
   const [before, after] = [left, right].map((name) => /^(.*?-?)(\d+)$/.exec(name));
   return before?.[1] !== undefined && before[1] === after?.[1] && Number(before[2]) + 1 === Number(after?.[2]);
 }
 
 /** Returns a resource's display name: its Name tag, name property or logical id, without environment and region. */
 export function nameOfResource(id: string, resource: Resource, { environment, region }: AssembledStack): string {
-  const name = tagOf(resource, 'Name') ?? ownName(resource) ?? id.replace(ID_HASH, '');
+  const name = tagOf(resource, 'Name') ?? nameProperty(resource) ?? id.replace(ID_HASH, '');
   return name.replace(new RegExp(`^${environment} (${region} )?(/ )?`), '');
 }
 
-function ownName({ Type: type, Properties: properties = {} }: Resource): string | undefined {
+function nameProperty({ Type: type, Properties: properties = {} }: Resource): string | undefined {
   const kind = type.split('::').at(-1) ?? '';
-  return [...['Name', `${kind}Name`, 'DomainName', 'EmailIdentity'].map((one) => properties[one])]
+  return [...['Name', `${kind}Name`, 'DomainName', 'EmailIdentity'].map((property) => properties[property])]
     .concat(asObject(properties[kind])[`${kind}Name`] ?? [])
     .find((value) => typeof value === 'string');
 }
@@ -125,6 +126,6 @@ export function typeText(type: string): string {
 export function formatTypeCounts(types: readonly string[]): string {
   const counted = [...Map.groupBy(types, typeText)].sort(([, left], [, right]) => right.length - left.length);
   const shown = counted.slice(0, NAMES_MAX).map(([type, group]) => `${group.length} ${type}`);
-  const others = counted.slice(NAMES_MAX).reduce((sum, [, group]) => sum + group.length, 0);
-  return [...shown, ...(others === 0 ? [] : [`${others} more`])].join(', ');
+  const omittedCount = counted.slice(NAMES_MAX).reduce((sum, [, group]) => sum + group.length, 0);
+  return [...shown, ...(omittedCount === 0 ? [] : [`${omittedCount} more`])].join(', ');
 }

@@ -25,25 +25,25 @@ export interface LossLine {
 
 export function lossLines(comparison: Comparison): readonly LossLine[] {
   const { before, after, changes } = comparison;
-  const all = [...before, ...after];
-  const old = resourcesByKey(before);
+  const allStacks = [...before, ...after];
+  const oldResources = resourcesByKey(before);
   const stillExists = (name: string) => after.some((stack) => stack.name === name);
-  const found = changes.losses.flatMap((loss) => {
-    const entry = old.get(loss.resource);
+  const namedLosses = changes.losses.flatMap((loss) => {
+    const entry = oldResources.get(loss.resource);
     if (entry === undefined || !stillExists(entry.stack.name)) return [];
     const { id, resource, stack } = entry;
     return [{ ...loss, stack, name: nameOfResource(id, resource, stack) }];
   });
-  const similar = Map.groupBy(found, ({ type, fate, because, lost, isRetained }) =>
+  const similar = Map.groupBy(namedLosses, ({ type, fate, because, lost, isRetained }) =>
     JSON.stringify(lost === undefined ? [fate] : [fate, type, because, isRetained]),
   );
   const lines = [...similar.values()].flatMap((group): readonly LossLine[] => {
     const [first] = group;
     if (first === undefined) return [];
     const { type, fate, because, lost, isRetained } = first;
-    const where = formatLocations(group, all);
+    const where = formatLocations(group, allStacks);
     if (lost === undefined)
-      return [{ what: formatTypeCounts(group.map((one) => one.type)), where, fate, because: [], lost }];
+      return [{ what: formatTypeCounts(group.map((loss) => loss.type)), where, fate, because: [], lost }];
     const line = { what: `${typeText(type)} ${formatNames(group.map(({ name }) => name))}`, where, fate, because };
     return [isRetained === true ? { ...line, lost: undefined, isRetained } : { ...line, lost }];
   });
@@ -51,7 +51,7 @@ export function lossLines(comparison: Comparison): readonly LossLine[] {
     ...lines,
     ...removedStacks(
       before.filter(({ name }) => !stillExists(name)),
-      all,
+      allStacks,
     ),
     ...abandonedStacks(comparison.abandoned),
   ];
@@ -73,8 +73,8 @@ function abandonedStacks(abandoned: readonly AssembledStack[]): readonly LossLin
 }
 
 /** Reports stacks that were removed from the app. A deploy does not delete them. */
-function removedStacks(gone: readonly AssembledStack[], all: readonly AssembledStack[]): readonly LossLine[] {
-  return [...Map.groupBy(gone, (stack) => formatLocations([{ stack }], all))].map(([where, group]) => {
+function removedStacks(removed: readonly AssembledStack[], allStacks: readonly AssembledStack[]): readonly LossLine[] {
+  return [...Map.groupBy(removed, (stack) => formatLocations([{ stack }], allStacks))].map(([where, group]) => {
     const deleted = group
       .flatMap(({ template }) => Object.values(template.Resources))
       .filter((resource) => !isRetained(resource));

@@ -9,7 +9,7 @@ import type { LossLine } from './losses.ts';
 import type { PermissionChange } from './permissions.ts';
 import type { DeployStep } from './recorded-images.ts';
 import type { RefusedLine } from './refused.ts';
-import type { DeployPlan, ProgramChange, Review } from './review.ts';
+import type { CodeRollout, DeployPlan, Review } from './review.ts';
 import type { SettingChange } from './settings.ts';
 import { valueChange } from './value-change.ts';
 
@@ -18,7 +18,7 @@ const LINES_MAX = 20;
 const PACKAGES_MAX = 6;
 
 /** Explains how each kind of change reaches the instances. */
-const RENEWALS: Readonly<Record<InstanceChange['renewal'], string>> = {
+const REPLACEMENT_TEXTS: Readonly<Record<InstanceChange['renewal'], string>> = {
   rolled: 'The deploy replaces them a few at a time without reducing capacity.',
   'one ends first': 'The deploy terminates each instance before it launches the replacement.',
   'by an operator':
@@ -29,16 +29,16 @@ const RENEWALS: Readonly<Record<InstanceChange['renewal'], string>> = {
 };
 
 /** Smaller changes (dollars per month) appear only in the total. */
-const SHOWN_MIN = 1;
+const SHOWN_DOLLARS_MIN = 1;
 
 export function reviewMarkdown(review: Review): string {
   const { conditions, others, settings, costs, deploy } = review;
   const sections: readonly (readonly [string, readonly string[]])[] = [
-    ['Rejected by AWS', review.refused.filter((one) => !isBreaking(one)).flatMap(refusedTexts)],
+    ['Rejected by AWS', review.refused.filter((refusal) => !isBreaking(refusal)).flatMap(refusedTexts)],
     ['Breaking changes', review.refused.filter(isBreaking).flatMap(refusedTexts)],
     ['May fail', conditions.map(({ what, where }) => `- ${where}: ${what}`)],
     ['Lost or replaced', review.losses.map(lossText)],
-    ['Instances', [...programTexts(review.programs), ...review.machines.map(instanceText)]],
+    ['Instances', [...codeChangeTexts(review.programs), ...review.machines.map(instanceText)]],
     ['Instance settings', collapseOverflow(settings.map(settingText))],
     ['Network access', diffBlock(review.connections.map(connectionText))],
     ['IAM permissions', diffBlock(review.permissions.map(permissionText))],
@@ -49,7 +49,7 @@ export function reviewMarkdown(review: Review): string {
   return [
     '# What this change does',
     '',
-    verdict(review),
+    summaryLine(review),
     ...(review.neverDeployed.length === 0
       ? []
       : [
@@ -66,23 +66,30 @@ export function reviewMarkdown(review: Review): string {
 }
 
 /** Returns the one-line summary at the top of the review. */
-function verdict({ isOfTemplates, base, refused, losses, deploy, programs }: Review): string {
+function summaryLine({
+  isOfTemplates: hasTemplateChanges,
+  base,
+  refused,
+  losses,
+  deploy,
+  programs: codeChange,
+}: Review): string {
   const compared = `Compared with \`${base.slice(0, 12)}\`.`;
-  if (!isOfTemplates && programs !== undefined)
+  if (!hasTemplateChanges && codeChange !== undefined)
     return `The application code changes, but no template does. ${compared}`;
-  if (!isOfTemplates)
+  if (!hasTemplateChanges)
     return `No template changes${deploy.length === 0 ? '' : ', but an operator command is needed'}. ${compared}`;
-  const stopped = deploy.filter(({ isRefused }) => isRefused).map(({ environment }) => environment);
+  const blockedEnvironments = deploy.filter(({ isRefused }) => isRefused).map(({ environment }) => environment);
   const isLossless = losses.every(({ lost }) => lost === undefined);
   const onlyBreaks = refused.filter(isBlocking).every(isBreaking);
-  const where = `be deployed to ${stopped.join(' and ')}`;
+  const where = `be deployed to ${blockedEnvironments.join(' and ')}`;
   const blockedText = onlyBreaks
     ? `**This must not ${where}: it is a breaking change.**`
     : `**This cannot ${where}: AWS will reject it.**`;
-  const ordered = refused.filter(({ commands }) => commands !== undefined);
-  const unless = `**${ordered.every(isBreaking) ? 'This is a breaking change' : 'AWS will reject this change'} unless you follow the steps below.**`;
+  const avoidableRefusals = refused.filter(({ commands }) => commands !== undefined);
+  const avoidableText = `**${avoidableRefusals.every(isBreaking) ? 'This is a breaking change' : 'AWS will reject this change'} unless you follow the steps below.**`;
   return [
-    ...(stopped.length > 0 ? [blockedText] : ordered.length > 0 ? [unless] : []),
+    ...(blockedEnvironments.length > 0 ? [blockedText] : avoidableRefusals.length > 0 ? [avoidableText] : []),
     ...(refused.some(({ isAccepted }) => isAccepted)
       ? [`**\`${ACCEPTED_FILE}\` accepts changes that the guard would reject.**`]
       : []),
@@ -96,12 +103,22 @@ function isBreaking({ isBreaking: breaks }: RefusedLine): boolean {
   return breaks === true;
 }
 
-function refusedTexts({ subject, where, what, why, way, commands, isAccepted }: RefusedLine): readonly string[] {
-  const remedy = isAccepted === true ? ['Accepted.'] : way;
+function refusedTexts({
+  subject,
+  where,
+  what,
+  why,
+  way: workaround,
+  commands,
+  isAccepted,
+}: RefusedLine): readonly string[] {
+  const remedy = isAccepted === true ? ['Accepted.'] : workaround;
   const steps = commands === undefined ? remedy : ['The steps below avoid this.'];
-  const [only = ''] = steps;
+  const [onlyStep = ''] = steps;
   const line = `- **${subject}** (${where}): ${what}. ${why}`;
-  return steps.length === 1 ? [`${line} ${only}`] : [line, ...steps.map((step, index) => `  ${index + 1}. ${step}`)];
+  return steps.length === 1
+    ? [`${line} ${onlyStep}`]
+    : [line, ...steps.map((step, index) => `  ${index + 1}. ${step}`)];
 }
 
 function lossText({ what, where, fate: sentence, because, lost, isRetained }: LossLine): string {
@@ -112,29 +129,29 @@ function lossText({ what, where, fate: sentence, because, lost, isRetained }: Lo
   return `- **${what}** (${where}): ${fate}${reason}. Lost: ${lost}.`;
 }
 
-function programTexts(programs: ProgramChange | undefined): readonly string[] {
-  if (programs === undefined) return [];
-  const { baked, unbaked, recorded } = programs;
-  const names = (all: readonly string[]) => all.join(' and ');
+function codeChangeTexts(codeChange: CodeRollout | undefined): readonly string[] {
+  if (codeChange === undefined) return [];
+  const { baked, unbaked, recorded } = codeChange;
+  const names = (environments: readonly string[]) => environments.join(' and ');
   return [
-    changedPrograms(programs),
+    codeChangeSummary(codeChange),
     ...(baked.length === 0 ? [] : [`  - ${names(baked)}: the deploy bakes new images and replaces the instances.`]),
     ...unbaked.map((name) => `  - ${name}: images are not baked yet; the bake will include this change.`),
     ...recorded.map(recordedText),
   ];
 }
 
-function changedPrograms({ files, packages }: ProgramChange): string {
+function codeChangeSummary({ files, packages }: CodeRollout): string {
   const count = (amount: number, what: string) =>
     amount === 0 ? [] : [`${amount} ${amount === 1 ? what : `${what}s`}`];
   const changed = [...count(files, 'file'), ...count(packages.length, 'package')];
   if (changed.length === 0) return '- The image build steps changed.';
   const shown = packages.slice(0, PACKAGES_MAX).join(', ');
-  const named = packages.length === 0 ? '' : `: ${shown}${packages.length > PACKAGES_MAX ? ' and others' : ''}`;
-  return `- ${changed.join(' and ')} of the application changed${named}.`;
+  const packageList = packages.length === 0 ? '' : `: ${shown}${packages.length > PACKAGES_MAX ? ' and others' : ''}`;
+  return `- ${changed.join(' and ')} of the application changed${packageList}.`;
 }
 
-function recordedText({ environment, needsBake, release, commitsAhead }: ProgramChange['recorded'][number]): string {
+function recordedText({ environment, needsBake, release, commitsAhead }: CodeRollout['recorded'][number]): string {
   if (!needsBake) return `  - ${environment}: the newest recorded images have this change.`;
   const ahead =
     commitsAhead === undefined || commitsAhead === 0
@@ -144,13 +161,21 @@ function recordedText({ environment, needsBake, release, commitsAhead }: Program
   return `  - ${environment} ${runs}: the next bake includes the changes.`;
 }
 
-function instanceText({ machines, where, changes, renewal }: InstanceChange): string {
-  return `- **${machines}** (${where}): ${changes.join(', ')}. ${RENEWALS[renewal]}`.trimEnd();
+function instanceText({ machines: instanceNames, where, changes, renewal }: InstanceChange): string {
+  return `- **${instanceNames}** (${where}): ${changes.join(', ')}. ${REPLACEMENT_TEXTS[renewal]}`.trimEnd();
 }
 
-function settingText({ of, setting, from, to, machines, where, warning }: SettingChange): string {
-  const place = machines === undefined ? where : `${machines}; ${where}`;
-  return `- ${of}: ${setting} ${valueChange(from, to)} (${place})${warning === undefined ? '' : `: **${warning}**`}`;
+function settingText({
+  of: settingsFile,
+  setting,
+  from,
+  to,
+  machines: instanceNames,
+  where,
+  warning,
+}: SettingChange): string {
+  const location = instanceNames === undefined ? where : `${instanceNames}; ${where}`;
+  return `- ${settingsFile}: ${setting} ${valueChange(from, to)} (${location})${warning === undefined ? '' : `: **${warning}**`}`;
 }
 
 function connectionText({ change, from, to, port, why, where }: Review['connections'][number]): string {
@@ -168,10 +193,13 @@ function sign(change: 'added' | 'removed'): string {
 
 /** Wraps lines that start with + or - in a `diff` block, which GitHub highlights. */
 function diffBlock(lines: readonly string[]): readonly string[] {
-  return lines.length === 0 ? [] : collapseOverflow(lines, (some) => ['```diff', ...some, '```']);
+  return lines.length === 0 ? [] : collapseOverflow(lines, (blockLines) => ['```diff', ...blockLines, '```']);
 }
 
-function collapseOverflow(lines: readonly string[], block = (some: readonly string[]) => some): readonly string[] {
+function collapseOverflow(
+  lines: readonly string[],
+  block = (blockLines: readonly string[]) => blockLines,
+): readonly string[] {
   if (lines.length <= LINES_MAX) return block(lines);
   const rest = lines.slice(LINES_MAX);
   const summary = `<details><summary>${rest.length} more</summary>`;
@@ -182,13 +210,13 @@ function deployTexts(plans: readonly DeployPlan[]): readonly string[] {
   return plans.flatMap((plan, index) => [...(index === 0 ? [] : ['']), ...planTexts(plan, plans.length > 1)]);
 }
 
-function planTexts({ environment, isRefused, steps }: DeployPlan, isOneOfMany: boolean): readonly string[] {
-  const isDone = steps.length === 0;
-  const refused = `Fix the changes that cannot be deployed, then run \`npm run review\` again.${isDone ? '' : ' The remaining changes deploy as follows:'}`;
+function planTexts({ environment, isRefused, steps }: DeployPlan, needsHeading: boolean): readonly string[] {
+  const hasNoSteps = steps.length === 0;
+  const refused = `Fix the changes that cannot be deployed, then run \`npm run review\` again.${hasNoSteps ? '' : ' The remaining changes deploy as follows:'}`;
   const paragraphs = [
-    ...(isOneOfMany ? [[`### ${environment}`]] : []),
+    ...(needsHeading ? [[`### ${environment}`]] : []),
     ...(isRefused ? [[refused]] : []),
-    ...(isDone ? [] : [['```sh', ...withContactHint(steps.flatMap(stepLines)), '```']]),
+    ...(hasNoSteps ? [] : [['```sh', ...withContactHint(steps.flatMap(stepLines)), '```']]),
   ];
   return paragraphs.flatMap((lines, index) => (index === 0 ? lines : ['', ...lines]));
 }
@@ -215,7 +243,7 @@ function environmentRows({ environment, before, after, items, unknown }: CostCha
   return [
     ...(items.length === 0 ? [] : [row(`**${environment}**`, before, after)]),
     ...items
-      .filter((item) => Math.abs(item.after - item.before) >= SHOWN_MIN)
+      .filter((item) => Math.abs(item.after - item.before) >= SHOWN_DOLLARS_MIN)
       .map((item) => row(item.what, item.before, item.after)),
     ...(unknown === undefined ? [] : [`| ${environment}: ${unknown} | | | |`]),
   ];

@@ -6,9 +6,14 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { type AssembledStack, keyOf, resourcesByKey, resourcesOf } from '../assembly.ts';
-import { majorsOf } from '../cassandra/cluster/major-version.ts';
+import { distinctMajorVersions } from '../cassandra/cluster/major-version.ts';
 import { type BeforeAfter, environmentOf } from '../guard/before-after.ts';
-import { cassandraNodesIn, diffCassandraNodes, replicasAdded, type TemplateNode } from '../guard/cassandra-nodes.ts';
+import {
+  diffCassandraNodes,
+  listCassandraNodes,
+  replicationFactorDelta,
+  type TemplateNode,
+} from '../guard/cassandra-nodes.ts';
 import type { Comparison } from '../guard/compare.ts';
 import { imageOf, isFirstBake } from './images.ts';
 import type { InstanceChange } from './instances.ts';
@@ -34,9 +39,9 @@ export interface DeployContext {
 
 /** Plans the deploy of new secrets and the generation of their values. */
 export function secretSteps(name: string, { before, after }: BeforeAfter): readonly DeployStep[] {
-  const known = resourcesByKey(before, SECRET);
-  const declaring = after.filter(({ layer }) => layer === 'secrets');
-  if (resourcesOf(declaring, SECRET).every((place) => known.has(keyOf(place)))) return [];
+  const oldSecrets = resourcesByKey(before, SECRET);
+  const secretsStacks = after.filter(({ layer }) => layer === 'secrets');
+  if (resourcesOf(secretsStacks, SECRET).every((secret) => oldSecrets.has(keyOf(secret)))) return [];
   const commands = [`npx cdk deploy '${name}-*-secrets'`, `npx picl-idp keys init ${name}`];
   return [{ commands, afterwards: 'new secrets have values now, which instances need when they start' }];
 }
@@ -48,16 +53,16 @@ export function migrationSteps(name: string, migrations: readonly string[]): rea
 }
 
 /** Plans the removal of Cassandra nodes. It must happen before the deploy, which terminates their instances. */
-export function ringRemoveSteps(name: string, stackSets: BeforeAfter, base: string): readonly DeployStep[] {
+export function cassandraRemoveSteps(name: string, stackSets: BeforeAfter, base: string): readonly DeployStep[] {
   const { removed } = diffCassandraNodes(stackSets);
-  const [only] = removed;
-  if (only === undefined) return [];
+  const [removedNode] = removed;
+  if (removedNode === undefined) return [];
   if (removed.length > 1) {
     const afterwards = `${namesOf(removed)} must have left the cluster by now: docs/ring-operation.md, "ring remove"`;
     return [{ commands: [], afterwards }];
   }
-  const commands = atCommit(base, [`npx picl-idp ring remove ${name} --node ${only.name}`]);
-  return [{ commands, afterwards: `${only.name} has left the cluster; only the base commit still plans it` }];
+  const commands = atCommit(base, [`npx picl-idp ring remove ${name} --node ${removedNode.name}`]);
+  return [{ commands, afterwards: `${removedNode.name} has left the cluster; only the base commit still plans it` }];
 }
 
 /** Wraps commands in `git switch`, so that they run with the sources of an older commit. */
@@ -69,13 +74,15 @@ export function atCommit(commit: string, commands: readonly string[]): readonly 
  * Plans how new Cassandra nodes and replicas join. A new cluster uses `cluster init`. An existing cluster uses
  * `ring add`, because `cluster init` rejects empty nodes once the cluster has accounts.
  */
-export function ringJoinSteps(name: string, stackSets: BeforeAfter): readonly DeployStep[] {
+export function cassandraJoinSteps(name: string, stackSets: BeforeAfter): readonly DeployStep[] {
   const { added, kept } = diffCassandraNodes(stackSets);
-  const firstBaked = kept.filter(({ old, now }) => isFirstBake(imageOf(old.launch), imageOf(now.launch)));
-  const joining = [...added, ...firstBaked.map(({ now }) => now)];
-  if (joining.length > 0 && joining.length === cassandraNodesIn(stackSets.after).length)
+  const firstBaked = kept.filter(({ old: oldNode, now: newNode }) =>
+    isFirstBake(imageOf(oldNode.launch), imageOf(newNode.launch)),
+  );
+  const joining = [...added, ...firstBaked.map(({ now: newNode }) => newNode)];
+  if (joining.length > 0 && joining.length === listCassandraNodes(stackSets.after).length)
     return [{ commands: [`npx picl-idp cluster init ${name}`], afterwards: `this starts ${namesOf(joining)}` }];
-  if (joining.length === 0 && !kept.some((pair) => replicasAdded(pair) > 0)) return [];
+  if (joining.length === 0 && !kept.some((pair) => replicationFactorDelta(pair) > 0)) return [];
   const afterwards =
     joining.length === 0 ? 'this adds the planned replicas' : `this streams data to ${namesOf(joining)}, one at a time`;
   return [{ commands: [`npx picl-idp ring add ${name}`], afterwards }];
@@ -85,17 +92,26 @@ export function ringJoinSteps(name: string, stackSets: BeforeAfter): readonly De
  * Plans the rolling replacement of changed Cassandra nodes, since a deploy never restarts them. This step comes after
  * `ring add`, because it needs all planned nodes to be healthy.
  */
-export function ringRestartSteps(name: string, stackSets: BeforeAfter, parts: DeployContext): readonly DeployStep[] {
-  const { isBaked, sources } = parts;
-  const waiting = diffCassandraNodes(stackSets)
-    .kept.filter(({ old, now }) => !isFirstBake(imageOf(old.launch), imageOf(now.launch)))
-    .filter(({ old, now }) => isBaked || !isDeepStrictEqual(launchDataOf(old), launchDataOf(now)));
-  if (waiting.length === 0) return [];
-  const isUpgrade = waiting.some(({ old, now }) => {
-    const releases = [sources.releases.before(imageOf(old.launch)), sources.releases.after(imageOf(now.launch))];
-    return majorsOf(releases.flatMap(({ cassandraVersion }) => cassandraVersion ?? [])).length > 1;
+export function cassandraRestartSteps(
+  name: string,
+  stackSets: BeforeAfter,
+  context: DeployContext,
+): readonly DeployStep[] {
+  const { isBaked, sources } = context;
+  const nodesToReplace = diffCassandraNodes(stackSets)
+    .kept.filter(({ old: oldNode, now: newNode }) => !isFirstBake(imageOf(oldNode.launch), imageOf(newNode.launch)))
+    .filter(
+      ({ old: oldNode, now: newNode }) => isBaked || !isDeepStrictEqual(launchDataOf(oldNode), launchDataOf(newNode)),
+    );
+  if (nodesToReplace.length === 0) return [];
+  const isUpgrade = nodesToReplace.some(({ old: oldNode, now: newNode }) => {
+    const releases = [
+      sources.releases.before(imageOf(oldNode.launch)),
+      sources.releases.after(imageOf(newNode.launch)),
+    ];
+    return distinctMajorVersions(releases.flatMap(({ cassandraVersion }) => cassandraVersion ?? [])).length > 1;
   });
-  const names = namesOf(waiting.map(({ now }) => now));
+  const names = namesOf(nodesToReplace.map(({ now: newNode }) => newNode));
   const commands = [`npx picl-idp ring ${isUpgrade ? 'upgrade' : 'roll'} ${name}`];
   return [{ commands, afterwards: `this replaces the instances of ${names}, one at a time` }];
 }
@@ -109,12 +125,12 @@ function namesOf(nodes: readonly TemplateNode[]): string {
 }
 
 /** Whether `logs init` must apply a change that the templates do not show. */
-export function hasLogSearchChange(after: readonly AssembledStack[], sources: DeployContext['sources']): boolean {
+export function hasOpenSearchSetupChange(after: readonly AssembledStack[], sources: DeployContext['sources']): boolean {
   const [domain] = resourcesOf(after, SEARCH_DOMAIN);
   if (domain === undefined) return false;
   const name = environmentOf(domain.stack);
-  const { before, after: now } = sources.operatorSettings;
-  return sources.isLogSchemaChanged || (before !== undefined && !isDeepStrictEqual(before[name], now[name]));
+  const { before, after: newSettings } = sources.operatorSettings;
+  return sources.isLogSchemaChanged || (before !== undefined && !isDeepStrictEqual(before[name], newSettings[name]));
 }
 
 /**
@@ -128,10 +144,13 @@ export function logsSteps(
 ): readonly DeployStep[] {
   const domains = resourcesOf(stackSets.after, SEARCH_DOMAIN).map(keyOf);
   if (domains.length === 0) return [];
-  const known = resourcesByKey(stackSets.before, SEARCH_DOMAIN);
-  const isNew = (key: string) => !known.has(key) || comparison.changes.losses.some(({ resource }) => resource === key);
-  const isUnknown = sources.operatorSettings.before === undefined;
-  return domains.some(isNew) || isUnknown || hasLogSearchChange(stackSets.after, sources) ? [logsInitStep(name)] : [];
+  const oldDomains = resourcesByKey(stackSets.before, SEARCH_DOMAIN);
+  const isNew = (key: string) =>
+    !oldDomains.has(key) || comparison.changes.losses.some(({ resource }) => resource === key);
+  const areBaseSettingsUnknown = sources.operatorSettings.before === undefined;
+  return domains.some(isNew) || areBaseSettingsUnknown || hasOpenSearchSetupChange(stackSets.after, sources)
+    ? [logsInitStep(name)]
+    : [];
 }
 
 export function logsInitStep(name: string): DeployStep {

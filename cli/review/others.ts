@@ -13,11 +13,11 @@ import {
   resourcesOf,
   type TemplateValue,
 } from '../assembly.ts';
-import { pairsOf } from '../guard/before-after.ts';
+import { pairResources } from '../guard/before-after.ts';
 import type { Comparison } from '../guard/compare.ts';
 import { type Difference, differences } from './differences.ts';
 import type { ReviewedEnvironment } from './environments.ts';
-import { unexplainedProperties } from './explained.ts';
+import { createUnreportedPropertiesFilter } from './explained.ts';
 import { formatLocations, formatNames, formatTypeCounts, mergeSimilar, nameOfResource, typeText } from './labels.ts';
 
 export interface OtherChange {
@@ -44,47 +44,54 @@ export function otherChanges(
   comparison: Comparison,
   environments: readonly ReviewedEnvironment[],
 ): readonly OtherChange[] {
-  const all = [...comparison.before, ...comparison.after];
-  const found = changedProperties(comparison, environments);
+  const allStacks = [...comparison.before, ...comparison.after];
+  const changes = changedProperties(comparison, environments);
   const byTag = Map.groupBy(
-    found.filter(({ path }) => path.startsWith('Tags.')),
+    changes.filter(({ path }) => path.startsWith('Tags.')),
     ({ path, values }) => `${path} ${values}`,
   );
   // A tag change that affects many resource types is reported in a single line.
-  const widespread = [...byTag].filter(([, group]) => new Set(group.map(({ type }) => type)).size > MERGE_THRESHOLD);
-  const merged = new Set(widespread.flatMap(([, group]) => group));
+  const widespreadTagChanges = [...byTag].filter(
+    ([, group]) => new Set(group.map(({ type }) => type)).size > MERGE_THRESHOLD,
+  );
+  const merged = new Set(widespreadTagChanges.flatMap(([, group]) => group));
   return [
-    ...linesOf(changedStacks(comparison), all),
-    ...widespread.map(([change, group]) => ({
+    ...toReportLines(changedStacks(comparison), allStacks),
+    ...widespreadTagChanges.map(([change, group]) => ({
       what: `${group.length} resources`,
       change,
-      where: formatLocations(group, all),
+      where: formatLocations(group, allStacks),
     })),
     ...newResources(comparison),
-    ...linesOf(
-      found.filter((one) => !merged.has(one)),
-      all,
+    ...toReportLines(
+      changes.filter((difference) => !merged.has(difference)),
+      allStacks,
     ),
   ];
 }
 
-function linesOf(found: readonly LocatedDifference[], all: readonly AssembledStack[]): readonly OtherChange[] {
-  return [...Map.groupBy(found, ({ type, path }) => `${type} ${path}`).values()].flatMap((own) => {
-    const [first] = own;
+function toReportLines(
+  changes: readonly LocatedDifference[],
+  allStacks: readonly AssembledStack[],
+): readonly OtherChange[] {
+  return [...Map.groupBy(changes, ({ type, path }) => `${type} ${path}`).values()].flatMap((samePath) => {
+    const [first] = samePath;
     if (first === undefined) return [];
-    const similar = mergeSimilar(own.map((one) => ({ ...one, text: one.values })));
-    return (similar.length > MERGE_THRESHOLD ? [{ text: 'changes', group: own }] : similar).map(({ text, group }) => ({
-      what: `${first.type} ${formatNames(group.map(({ name }) => name))}`,
-      change: `${first.path} ${text}`.trim(),
-      where: formatLocations(group, all),
-    }));
+    const similar = mergeSimilar(samePath.map((difference) => ({ ...difference, text: difference.values })));
+    return (similar.length > MERGE_THRESHOLD ? [{ text: 'changes', group: samePath }] : similar).map(
+      ({ text, group }) => ({
+        what: `${first.type} ${formatNames(group.map(({ name }) => name))}`,
+        change: `${first.path} ${text}`.trim(),
+        where: formatLocations(group, allStacks),
+      }),
+    );
   });
 }
 
 function newResources({ before, after }: Comparison): readonly OtherChange[] {
-  const old = resourcesByKey(before);
-  const found = resourcesOf(after).filter((entry) => !old.has(keyOf(entry)));
-  const byRegion = Map.groupBy(found, ({ stack }) => `${stack.environment} ${stack.region}`);
+  const oldResources = resourcesByKey(before);
+  const addedResources = resourcesOf(after).filter((entry) => !oldResources.has(keyOf(entry)));
+  const byRegion = Map.groupBy(addedResources, ({ stack }) => `${stack.environment} ${stack.region}`);
   const counted = [...byRegion.values()].map((group) => ({
     text: formatTypeCounts(group.map(({ resource }) => resource.Type)),
     group,
@@ -102,16 +109,21 @@ function newResources({ before, after }: Comparison): readonly OtherChange[] {
 /** Compares stack settings and all template sections except `Resources`. */
 function changedStacks({ before, after }: Comparison): readonly LocatedDifference[] {
   return after.flatMap((stack) => {
-    const former = before.find(({ name }) => name === stack.name);
-    if (former === undefined) return [];
-    const [old, now] = [stackFields(former), stackFields(stack)];
+    const oldStack = before.find(({ name }) => name === stack.name);
+    if (oldStack === undefined) return [];
+    const [oldFields, newFields] = [stackFields(oldStack), stackFields(stack)];
     const name = `\`${stack.layer ?? stack.name}\``;
-    return Object.keys({ ...old, ...now }).flatMap((section): readonly LocatedDifference[] => {
+    return Object.keys({ ...oldFields, ...newFields }).flatMap((section): readonly LocatedDifference[] => {
       if (!NAMED_SECTIONS.includes(section))
-        return differences(old[section], now[section], section).map((one) => ({ ...one, type: 'stack', name, stack }));
-      const [from, to] = [asObject(old[section]), asObject(now[section])];
+        return differences(oldFields[section], newFields[section], section).map((difference) => ({
+          ...difference,
+          type: 'stack',
+          name,
+          stack,
+        }));
+      const [from, to] = [asObject(oldFields[section]), asObject(newFields[section])];
       return Object.keys({ ...from, ...to }).flatMap((entry) =>
-        differences(from[entry], to[entry]).map((one) => ({ ...one, type: section, name: entry, stack })),
+        differences(from[entry], to[entry]).map((difference) => ({ ...difference, type: section, name: entry, stack })),
       );
     });
   });
@@ -131,12 +143,15 @@ function changedProperties(
   comparison: Comparison,
   environments: readonly ReviewedEnvironment[],
 ): readonly LocatedDifference[] {
-  const unexplained = unexplainedProperties(environments);
-  return pairsOf(comparison).flatMap((pair) => {
+  const unreportedProperties = createUnreportedPropertiesFilter(environments);
+  return pairResources(comparison).flatMap((pair) => {
     const { id, former, resource, stack } = pair;
-    const [old, now] = unexplained(pair);
-    return [...differences(old, now), ...differences(attributesOf(former), attributesOf(resource))].map((one) => ({
-      ...one,
+    const [oldProperties, newProperties] = unreportedProperties(pair);
+    return [
+      ...differences(oldProperties, newProperties),
+      ...differences(attributesOf(former), attributesOf(resource)),
+    ].map((difference) => ({
+      ...difference,
       type: typeText(resource.Type),
       name: nameOfResource(id, resource, stack).replaceAll(stack.region, 'REGION'),
       stack,

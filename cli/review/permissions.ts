@@ -44,18 +44,21 @@ interface Grant {
 
 const BOUNDARY = 'is limited by the permissions boundary';
 const MANAGED_POLICY = 'has the managed policy';
-const ATTACHED = [BOUNDARY, MANAGED_POLICY];
+const ATTACHMENT_PREFIXES = [BOUNDARY, MANAGED_POLICY];
 
 export function permissionChanges(
   environments: readonly ReviewedEnvironment[],
-  all: readonly AssembledStack[],
+  allStacks: readonly AssembledStack[],
 ): readonly PermissionChange[] {
   const { before, after } = grantsBeforeAndAfter(environments);
-  const changes = [...diffGrants(before, after, 'removed', all), ...diffGrants(after, before, 'added', all)];
+  const changes = [
+    ...diffGrants(before, after, 'removed', allStacks),
+    ...diffGrants(after, before, 'added', allStacks),
+  ];
   // A permissions boundary or managed policy often applies to many roles, so those roles are merged into one line.
   // These lines come first, because a boundary limits every other permission.
-  const isAttached = ({ rule }: PermissionChange) => ATTACHED.some((start) => rule.startsWith(start));
-  const attached = grouped(changes.filter(isAttached), ({ who: _, ...rest }) => rest).map(([rest, group]) => ({
+  const isAttached = ({ rule }: PermissionChange) => ATTACHMENT_PREFIXES.some((prefix) => rule.startsWith(prefix));
+  const attached = groupByFields(changes.filter(isAttached), ({ who: _, ...rest }) => rest).map(([rest, group]) => ({
     ...rest,
     who: formatNames(group.map(({ who }) => who)),
     actions: [],
@@ -73,14 +76,14 @@ export function resourcesWithPermissionChanges(environments: readonly ReviewedEn
 function grantsBeforeAndAfter(
   environments: readonly ReviewedEnvironment[],
 ): Record<'before' | 'after', readonly Grant[]> {
-  const read = environments.flatMap(({ topologies }) => topologies ?? []);
+  const topologyPairs = environments.flatMap(({ topologies }) => topologies ?? []);
   return {
-    before: read.flatMap(({ before }) => grantsIn(before)),
-    after: read.flatMap(({ after }) => grantsIn(after)),
+    before: topologyPairs.flatMap(({ before }) => listGrants(before)),
+    after: topologyPairs.flatMap(({ after }) => listGrants(after)),
   };
 }
 
-function grantsIn({ stacks, values }: Topology): readonly Grant[] {
+function listGrants({ stacks, values }: Topology): readonly Grant[] {
   const roleGrants = readRoles(stacks, values, referenceName).flatMap((role) => {
     const { stack, resource, managedPolicies, key: source } = role;
     const who = roleTitle(role);
@@ -94,9 +97,9 @@ function grantsIn({ stacks, values }: Topology): readonly Grant[] {
       ...role.statements.flatMap((statement) => expandStatement(statement, who, role)),
     ];
   });
-  const resourceGrants = readResourcePolicies(stacks, values, referenceName).flatMap(({ statements, ...place }) =>
+  const resourceGrants = readResourcePolicies(stacks, values, referenceName).flatMap(({ statements, ...policyOwner }) =>
     statements.flatMap((statement) =>
-      expandStatement(statement, resourceTitle(statements, { ...place, attribute: 'Ref' }), place),
+      expandStatement(statement, resourceTitle(statements, { ...policyOwner, attribute: 'Ref' }), policyOwner),
     ),
   );
   return [...roleGrants, ...resourceGrants];
@@ -104,13 +107,13 @@ function grantsIn({ stacks, values }: Topology): readonly Grant[] {
 
 function missingIn(grants: readonly Grant[], others: readonly Grant[]): readonly Grant[] {
   const key = ({ right, stack }: Grant) => JSON.stringify([stack.environment, stack.region, right]);
-  const known = new Set(others.map(key));
-  return grants.filter((one) => !known.has(key(one)));
+  const otherKeys = new Set(others.map(key));
+  return grants.filter((grant) => !otherKeys.has(key(grant)));
 }
 
-function expandStatement(statement: Statement, who: string, place: StackResource): readonly Grant[] {
-  const { stack } = place;
-  const texts = (all: readonly string[]) => [...new Set(all.map((text) => readableText(text, stack)))];
+function expandStatement(statement: Statement, who: string, policyOwner: StackResource): readonly Grant[] {
+  const { stack } = policyOwner;
+  const texts = (rawTexts: readonly string[]) => [...new Set(rawTexts.map((text) => readableText(text, stack)))];
   const verb = statement.effect === 'Deny' ? 'must not' : 'may';
   const principals = texts(statement.principals);
   const rule = principals.length === 0 ? verb : `lets ${principals.join(', ')}: ${verb}`;
@@ -121,7 +124,7 @@ function expandStatement(statement: Statement, who: string, place: StackResource
     texts(statement.resources.length === 0 ? ['*'] : statement.resources).map((resource) => ({
       right: { who, rule, action, resource, conditions },
       stack,
-      source: keyOf(place),
+      source: keyOf(policyOwner),
     })),
   );
 }
@@ -130,53 +133,58 @@ function diffGrants(
   grants: readonly Grant[],
   others: readonly Grant[],
   change: PermissionChange['change'],
-  all: readonly AssembledStack[],
+  allStacks: readonly AssembledStack[],
 ): readonly PermissionChange[] {
-  const holder = ({ right: { who }, stack }: Grant) => JSON.stringify([stack.environment, stack.region, who]);
-  const holders = new Set(others.map(holder));
-  const found = missingIn(grants, others);
+  const ownerKey = ({ right: { who }, stack }: Grant) => JSON.stringify([stack.environment, stack.region, who]);
+  const otherOwners = new Set(others.map(ownerKey));
+  const changedGrants = missingIn(grants, others);
   // A removed role or resource gets one line instead of a list of its permissions.
-  const isGone = (one: Grant) => change === 'removed' && !holders.has(holder(one));
-  const placed = distinct(
-    found.filter((one) => !isGone(one)),
-    all,
+  const isOwnerRemoved = (grant: Grant) => change === 'removed' && !otherOwners.has(ownerKey(grant));
+  const locatedPermissions = distinctPermissions(
+    changedGrants.filter((grant) => !isOwnerRemoved(grant)),
+    allStacks,
   );
-  const gone = [...Map.groupBy(found.filter(isGone), ({ right: { who } }) => who)].map(([who, group]) => ({
-    change,
-    who,
-    rule: 'is gone',
-    actions: [],
-    resources: [],
-    conditions: '',
-    where: formatLocations(group, all),
-  }));
+  const removedOwners = [...Map.groupBy(changedGrants.filter(isOwnerRemoved), ({ right: { who } }) => who)].map(
+    ([who, group]) => ({
+      change,
+      who,
+      rule: 'is gone',
+      actions: [],
+      resources: [],
+      conditions: '',
+      where: formatLocations(group, allStacks),
+    }),
+  );
   // Group the actions by resource, then merge resources that have the same actions.
-  const byResource = grouped(placed, ({ action, ...rest }) => rest).map(([rest, group]) => ({
+  const byResource = groupByFields(locatedPermissions, ({ action, ...rest }) => rest).map(([rest, group]) => ({
     ...rest,
     actions: group.map(({ action }) => action),
   }));
-  const lines = grouped(byResource, ({ resource, ...rest }) => rest).map(([rest, group]) => ({
+  const lines = groupByFields(byResource, ({ resource, ...rest }) => rest).map(([rest, group]) => ({
     change,
     ...rest,
     resources: group.map(({ resource }) => resource),
   }));
-  return [...gone, ...lines];
+  return [...removedOwners, ...lines];
 }
 
 /** Deduplicates permissions and lists the environments and regions of each. */
-function distinct(
-  found: readonly Grant[],
-  all: readonly AssembledStack[],
+function distinctPermissions(
+  changedGrants: readonly Grant[],
+  allStacks: readonly AssembledStack[],
 ): readonly (Permission & { readonly where: string })[] {
-  return [...Map.groupBy(found, ({ right }) => JSON.stringify(right)).values()].flatMap((alike) => {
-    const [first] = alike;
-    return first === undefined ? [] : [{ ...first.right, where: formatLocations(alike, all) }];
+  return [...Map.groupBy(changedGrants, ({ right }) => JSON.stringify(right)).values()].flatMap((duplicates) => {
+    const [first] = duplicates;
+    return first === undefined ? [] : [{ ...first.right, where: formatLocations(duplicates, allStacks) }];
   });
 }
 
-function grouped<Item, Rest extends object>(all: readonly Item[], restOf: (item: Item) => Rest): [Rest, Item[]][] {
-  return [...Map.groupBy(all, (item) => JSON.stringify(restOf(item)))].flatMap(([, group]) => {
+function groupByFields<Item, Rest extends object>(
+  items: readonly Item[],
+  pickFields: (item: Item) => Rest,
+): [Rest, Item[]][] {
+  return [...Map.groupBy(items, (item) => JSON.stringify(pickFields(item)))].flatMap(([, group]) => {
     const [first] = group;
-    return first === undefined ? [] : [[restOf(first), group] as [Rest, Item[]]];
+    return first === undefined ? [] : [[pickFields(first), group] as [Rest, Item[]]];
   });
 }

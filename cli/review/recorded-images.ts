@@ -34,10 +34,10 @@ export function readRecordedStates(
   folder: string,
 ): ReadonlyMap<string, RecordedState> {
   const hashes = currentContentHashes(folder, accountsSharingImages(environments));
-  const hasNodes = environments.some(({ images, shape }) => images === 'recorded' && 'twoRegions' in shape);
+  const needsCassandraImage = environments.some(({ images, shape }) => images === 'recorded' && 'twoRegions' in shape);
   const isCurrent =
     recordedImages.service[0]?.contentHash === hashes.service &&
-    (!hasNodes || recordedImages.ring.some(({ contentHash }) => contentHash === hashes.ring));
+    (!needsCassandraImage || recordedImages.ring.some(({ contentHash }) => contentHash === hashes.ring));
   const states = environments
     .filter(({ images }) => images === 'recorded')
     .map((environment) => {

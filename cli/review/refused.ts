@@ -16,7 +16,7 @@ export interface RefusedLine extends Omit<Refusal, 'resource'> {
 
 export function refusedLines({ before, after, abandoned, refusals }: Comparison): readonly RefusedLine[] {
   const entries = new Map([...resourcesByKey(before), ...resourcesByKey(after)]);
-  const found = refusals.flatMap((refusal) => {
+  const namedRefusals = refusals.flatMap((refusal) => {
     const entry = entries.get(refusal.resource);
     if (entry !== undefined) {
       const { id, resource, stack } = entry;
@@ -25,8 +25,8 @@ export function refusedLines({ before, after, abandoned, refusals }: Comparison)
     const stack = [...after, ...abandoned].find(({ name }) => name === refusal.resource);
     return stack === undefined ? [] : [{ refusal, stack, kind: 'stack', name: `\`${stack.layer ?? stack.name}\`` }];
   });
-  const similar = Map.groupBy(found, ({ kind, refusal: { what, why, way, isAccepted } }) =>
-    JSON.stringify([kind, what, why, way, isAccepted]),
+  const similar = Map.groupBy(namedRefusals, ({ kind, refusal: { what, why, way: workaround, isAccepted } }) =>
+    JSON.stringify([kind, what, why, workaround, isAccepted]),
   );
   return [...similar.values()].flatMap((group) => {
     const [first] = group;
@@ -47,6 +47,12 @@ export function refusedLines({ before, after, abandoned, refusals }: Comparison)
 /** Returns the findings for one environment's stacks. */
 export function refusalsIn(name: string, comparison: Comparison): readonly Refusal[] {
   const { before, after } = filterByEnvironment(comparison, name);
-  const own = [...before, ...after, ...comparison.abandoned.filter((stack) => environmentOf(stack) === name)];
-  return comparison.refusals.filter(({ resource }) => own.some((stack) => stack.name === resource.split('/')[0]));
+  const environmentStacks = [
+    ...before,
+    ...after,
+    ...comparison.abandoned.filter((stack) => environmentOf(stack) === name),
+  ];
+  return comparison.refusals.filter(({ resource }) =>
+    environmentStacks.some((stack) => stack.name === resource.split('/')[0]),
+  );
 }

@@ -2,11 +2,17 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { keyOf } from '../assembly.ts';
-import { type BeforeAfter, environmentOf, filterByEnvironment, pairsOf, RELEASES } from '../guard/before-after.ts';
+import {
+  type BeforeAfter,
+  environmentOf,
+  filterByEnvironment,
+  pairResources,
+  RELEASES,
+} from '../guard/before-after.ts';
 import { type Comparison, compareStacks } from '../guard/compare.ts';
 import { isBlocking } from '../guard/refusal.ts';
 import type { ReleaseLag } from '../images/release-lag.ts';
-import { type Condition, conditionsOf } from './conditions.ts';
+import { type DeployRisk, findDeployRisks } from './conditions.ts';
 import { type ConnectionChange, connectionChanges } from './connections.ts';
 import { type CostChange, costChanges } from './costs.ts';
 import { deploySteps } from './deploy-steps.ts';
@@ -15,7 +21,7 @@ import { type ReviewedEnvironment, reviewedEnvironments } from './environments.t
 import { imagesIn, needsBake } from './images.ts';
 import { type InstanceChange, instanceChanges } from './instances.ts';
 import { type LossLine, lossLines } from './losses.ts';
-import { hasLogSearchChange } from './operator-steps.ts';
+import { hasOpenSearchSetupChange } from './operator-steps.ts';
 import { type OtherChange, otherChanges } from './others.ts';
 import { type PermissionChange, permissionChanges } from './permissions.ts';
 import { type DeployStep, pinSteps, REBAKE_STEP } from './recorded-images.ts';
@@ -23,10 +29,10 @@ import { type RefusedLine, refusalsIn, refusedLines } from './refused.ts';
 import { newMigrations } from './releases.ts';
 import { type SettingChange, settingChanges } from './settings.ts';
 import { withoutRepeatedSetup } from './setup-steps.ts';
-import type { ProgramChanges, SourceChanges } from './sources.ts';
+import type { CodeChanges, SourceChanges } from './sources.ts';
 
 /** How changed application code reaches each environment. */
-export interface ProgramChange extends ProgramChanges {
+export interface CodeRollout extends CodeChanges {
   /** Environments whose deploy bakes (builds) new AMIs. */
   readonly baked: readonly string[];
   /** Environments without images. Their first bake includes the changes. */
@@ -55,11 +61,11 @@ export interface Review {
   readonly neverDeployed: readonly string[];
   readonly refused: readonly RefusedLine[];
   /** Changes that may fail, depending on timing or account state. */
-  readonly conditions: readonly Condition[];
+  readonly conditions: readonly DeployRisk[];
   readonly losses: readonly LossLine[];
   readonly machines: readonly InstanceChange[];
   /** Undefined if neither the application code nor the image build steps changed. */
-  readonly programs: ProgramChange | undefined;
+  readonly programs: CodeRollout | undefined;
   readonly settings: readonly SettingChange[];
   readonly connections: readonly ConnectionChange[];
   readonly permissions: readonly PermissionChange[];
@@ -73,51 +79,60 @@ export interface Review {
 /** @param comparison the comparison against the commit `base`. */
 export function reviewChange(base: string, comparison: Comparison, sources: SourceChanges): Review {
   // Except for `refused`, every section describes the change without its rejected parts.
-  const rest = withoutRefused(comparison);
-  const deployable = rest ?? comparison;
-  const all = [...deployable.before, ...deployable.after];
-  const programs = programChange(comparison, sources);
-  const changed = comparison.changes.stacks.map(({ stack }) => stack);
+  const withoutRejected = withoutRefused(comparison);
+  const deployable = withoutRejected ?? comparison;
+  const allStacks = [...deployable.before, ...deployable.after];
+  const programs = describeCodeChange(comparison, sources);
+  const changedStackNames = comparison.changes.stacks.map(({ stack }) => stack);
   // If the code changed, review every stack: default settings may differ even though no template does.
-  const seen = programs === undefined ? changed : all.map(({ name }) => name);
-  const environments = reviewedEnvironments(deployable, seen, sources.releases);
-  const baked = programs?.baked ?? [];
-  const deployed = all.filter(({ name }) => changed.includes(name)).map(environmentOf);
-  const machines = instanceChanges(environments, all);
+  const reviewedStackNames = programs === undefined ? changedStackNames : allStacks.map(({ name }) => name);
+  const environments = reviewedEnvironments(deployable, reviewedStackNames, sources.releases);
+  const bakingEnvironments = programs?.baked ?? [];
+  const changedEnvironments = allStacks.filter(({ name }) => changedStackNames.includes(name)).map(environmentOf);
+  const machines = instanceChanges(environments, allStacks);
   const withOpenSearchChanges = environmentNames(deployable).filter((name) =>
-    hasLogSearchChange(filterByEnvironment(deployable, name).after, sources),
+    hasOpenSearchSetupChange(filterByEnvironment(deployable, name).after, sources),
   );
-  const waiting = (programs?.recorded ?? []).filter(({ needsBake }) => needsBake).map(({ environment }) => environment);
+  const awaitingBake = (programs?.recorded ?? [])
+    .filter(({ needsBake }) => needsBake)
+    .map(({ environment }) => environment);
   // Release stacks come first, because environments may need the images that they bake.
   const names = new Set([
-    ...deployed.filter((name) => name === RELEASES),
-    ...deployed,
-    ...baked,
-    ...waiting,
+    ...changedEnvironments.filter((name) => name === RELEASES),
+    ...changedEnvironments,
+    ...bakingEnvironments,
+    ...awaitingBake,
     ...withOpenSearchChanges,
   ]);
   const plans = [...names].map((name): DeployPlan => {
     const isRefused = refusalsIn(name, comparison).some(isBlocking);
-    const isKnown = !isRefused || rest !== undefined;
+    const canPlanSteps = !isRefused || withoutRejected !== undefined;
     const migrations = newMigrations(filterByEnvironment(deployable, name), sources.releases);
-    const context = { comparison: deployable, machines, sources, isBaked: baked.includes(name), migrations, base };
-    const steps = waiting.includes(name)
+    const context = {
+      comparison: deployable,
+      machines,
+      sources,
+      isBaked: bakingEnvironments.includes(name),
+      migrations,
+      base,
+    };
+    const steps = awaitingBake.includes(name)
       ? [REBAKE_STEP, ...deploySteps(name, context)]
       : [...deploySteps(name, context), ...pinSteps(sources.recorded.get(name))];
-    return { environment: name, isRefused, steps: isKnown ? steps : [] };
+    return { environment: name, isRefused, steps: canPlanSteps ? steps : [] };
   });
   return {
-    isOfTemplates: changed.length > 0,
+    isOfTemplates: changedStackNames.length > 0,
     base,
     neverDeployed: comparison.accepted.neverDeployed,
     refused: refusedLines(comparison),
-    conditions: conditionsOf(deployable, environments),
+    conditions: findDeployRisks(deployable, environments),
     losses: lossLines(deployable),
     machines,
     programs,
-    settings: settingChanges(environments, all),
+    settings: settingChanges(environments, allStacks),
     connections: connectionChanges(environments),
-    permissions: permissionChanges(environments, all),
+    permissions: permissionChanges(environments, allStacks),
     others: [...operatorSettingChanges(sources), ...otherChanges(deployable, environments)],
     costs: costChanges(environments),
     deploy: withoutRepeatedSetup(plans),
@@ -148,12 +163,18 @@ function parseFailures({ name, unread }: ReviewedEnvironment): Review['unread'] 
  * names.
  */
 function hasRecipeChanges(stackSets: BeforeAfter): boolean {
-  return pairsOf(stackSets, 'AWS::ImageBuilder::Component', 'AWS::ImageBuilder::ImageRecipe').some(({ old, now }) =>
-    ['Data', 'ParentImage', 'Components', 'BlockDeviceMappings'].some((one) => !isDeepStrictEqual(old[one], now[one])),
+  return pairResources(stackSets, 'AWS::ImageBuilder::Component', 'AWS::ImageBuilder::ImageRecipe').some(
+    ({ old, now }) =>
+      ['Data', 'ParentImage', 'Components', 'BlockDeviceMappings'].some(
+        (property) => !isDeepStrictEqual(old[property], now[property]),
+      ),
   );
 }
 
-function programChange(comparison: Comparison, { programs, lags, recorded }: SourceChanges): ProgramChange | undefined {
+function describeCodeChange(
+  comparison: Comparison,
+  { programs, lags, recorded }: SourceChanges,
+): CodeRollout | undefined {
   const stacksOf = (name: string) => filterByEnvironment(comparison, name).after;
   const isRecorded = (name: string) => imagesIn(stacksOf(name)).some((image) => image.startsWith('ami-'));
   const hasChangedRecipes = (name: string) =>
@@ -184,7 +205,7 @@ function withoutRefused(comparison: Comparison): Comparison | undefined {
   const { before, after, refusals, abandoned, accepted } = comparison;
   const refused = new Set(refusals.filter(isBlocking).map(({ resource }) => resource));
   if (refused.size === 0) return comparison;
-  const restored = pairsOf(comparison).filter((pair) => refused.has(keyOf(pair)));
+  const restored = pairResources(comparison).filter((pair) => refused.has(keyOf(pair)));
   if (restored.length < refused.size) return undefined;
   const revertedStacks = after.map((stack) => {
     const baseResources = restored

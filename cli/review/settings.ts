@@ -4,7 +4,7 @@
  */
 
 import type { AssembledStack } from '../assembly.ts';
-import type { Instances } from '../topology/instances.ts';
+import type { ResolvedInstanceGroup } from '../topology/instances.ts';
 import type { ReviewedEnvironment } from './environments.ts';
 import { formatLocations, formatNames, mergeSimilar, nameOfResource } from './labels.ts';
 
@@ -33,12 +33,12 @@ const CERTIFICATES_INVALID = 'this invalidates every certificate, since the new 
 const BACKEND_DEFAULT = 'memory';
 
 /** Compares an instance group's settings before and after. */
-export function diffSettings(before: Instances, after: Instances): readonly Setting[] {
-  const [old, now] = [before.userData.files, after.userData.files];
-  return [...new Set([...Object.keys(old), ...Object.keys(now)])].flatMap((of) => {
-    const names = new Set([...Object.keys(old[of] ?? {}), ...Object.keys(now[of] ?? {})]);
+export function diffSettings(before: ResolvedInstanceGroup, after: ResolvedInstanceGroup): readonly Setting[] {
+  const [oldFiles, newFiles] = [before.userData.files, after.userData.files];
+  return [...new Set([...Object.keys(oldFiles), ...Object.keys(newFiles)])].flatMap((file) => {
+    const names = new Set([...Object.keys(oldFiles[file] ?? {}), ...Object.keys(newFiles[file] ?? {})]);
     return [...names]
-      .map((setting) => ({ of, setting, from: old[of]?.[setting], to: now[of]?.[setting] }))
+      .map((setting) => ({ of: file, setting, from: oldFiles[file]?.[setting], to: newFiles[file]?.[setting] }))
       .filter(({ from, to }) => from !== to);
   });
 }
@@ -46,31 +46,35 @@ export function diffSettings(before: Instances, after: Instances): readonly Sett
 /** Skips added and removed instance groups, where every setting would count as changed. */
 export function settingChanges(
   environments: readonly ReviewedEnvironment[],
-  all: readonly AssembledStack[],
+  allStacks: readonly AssembledStack[],
 ): readonly SettingChange[] {
-  const machines = environments.flatMap(({ topologies }) => topologies?.after.machines ?? []);
-  const old = new Map(
-    environments.flatMap(({ topologies }) => topologies?.before.machines ?? []).map((one) => [one.key, one]),
+  const newGroups = environments.flatMap(({ topologies }) => topologies?.after.machines ?? []);
+  const oldGroups = new Map(
+    environments
+      .flatMap(({ topologies }) => topologies?.before.machines ?? [])
+      .map((oldGroup) => [oldGroup.key, oldGroup]),
   );
-  const found = machines.flatMap((machine) => {
-    const before = old.get(machine.key);
+  const groupChanges = newGroups.flatMap((instanceGroup) => {
+    const before = oldGroups.get(instanceGroup.key);
     if (before === undefined) return [];
-    return diffSettings(before, machine).map((change) => ({
+    return diffSettings(before, instanceGroup).map((change) => ({
       text: JSON.stringify(change),
-      stack: machine.stack,
-      machine,
+      stack: instanceGroup.stack,
+      machine: instanceGroup,
     }));
   });
-  const changes = mergeSimilar(found).map(({ text, group }): SettingChange => {
+  const changes = mergeSimilar(groupChanges).map(({ text, group }): SettingChange => {
     const change = JSON.parse(text) as Setting;
     const stacks = group.map(({ stack }) => stack);
-    const others = machines.filter(({ userData, stack }) => change.of in userData.files && stacks.includes(stack));
+    const groupsWithFile = newGroups.filter(
+      ({ userData, stack }) => change.of in userData.files && stacks.includes(stack),
+    );
     const names = group.map(({ machine: { id, resource, stack } }) => nameOfResource(id, resource, stack));
-    const where = formatLocations(group, all);
+    const where = formatLocations(group, allStacks);
     const warning = warningOf(change);
     return {
       ...change,
-      ...(others.length === group.length ? {} : { machines: formatNames(names) }),
+      ...(groupsWithFile.length === group.length ? {} : { machines: formatNames(names) }),
       where,
       ...(warning === undefined ? {} : { warning }),
     };
@@ -83,6 +87,6 @@ function warningOf({ setting, from, to }: Setting): string | undefined {
   if (setting === 'KEYSIGNER_BACKEND')
     return (from ?? BACKEND_DEFAULT) === (to ?? BACKEND_DEFAULT) ? undefined : CERTIFICATES_INVALID;
   if (setting !== 'KEYSIGNER_KMS_KEY_IDS' || from === undefined || to === undefined) return undefined;
-  const [signing = ''] = to.split(',');
-  return from.split(',').includes(signing) ? undefined : CERTIFICATES_INVALID;
+  const [signingKeyId = ''] = to.split(',');
+  return from.split(',').includes(signingKeyId) ? undefined : CERTIFICATES_INVALID;
 }

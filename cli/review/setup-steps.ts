@@ -14,20 +14,24 @@ const POLICY = 'picl-idp-deploy';
 const POLICY_DOCUMENT = '--policy-document file://docs/deploy-policy.json';
 
 /** Plans the deploy policy and bootstrap commands. @param stacks one environment's stacks after the change. */
-export function accountSteps(stacks: readonly AssembledStack[], parts: DeployContext): readonly DeployStep[] {
+export function accountSteps(stacks: readonly AssembledStack[], context: DeployContext): readonly DeployStep[] {
   const [first] = stacks;
   if (first === undefined) return [];
   const { account } = first;
   const arn = `arn:aws:iam::${account}:policy/${POLICY}`;
-  const used = new Set(parts.comparison.before.flatMap((stack) => (stack.account === account ? stack.region : [])));
-  const regions = [...new Set(stacks.map(({ region }) => region))].filter((region) => !used.has(region));
-  const update = `aws iam create-policy-version --policy-arn ${arn} --set-as-default ${POLICY_DOCUMENT}`;
+  const deployedRegions = new Set(
+    context.comparison.before.flatMap((stack) => (stack.account === account ? stack.region : [])),
+  );
+  const newRegions = [...new Set(stacks.map(({ region }) => region))].filter((region) => !deployedRegions.has(region));
+  const updatePolicyCommand = `aws iam create-policy-version --policy-arn ${arn} --set-as-default ${POLICY_DOCUMENT}`;
   const commands = [
     // The policy lists the regions that it allows, so `npm run docs` must regenerate it for a new region.
-    ...(regions.length > 0 ? ['npm run docs'] : []),
-    ...(used.size === 0 ? [`aws iam create-policy --policy-name ${POLICY} ${POLICY_DOCUMENT}`] : []),
-    ...(used.size > 0 && (regions.length > 0 || parts.sources.isDeployPolicyChanged) ? [update] : []),
-    ...regions.map((region) => bootstrapCommand(account, region)),
+    ...(newRegions.length > 0 ? ['npm run docs'] : []),
+    ...(deployedRegions.size === 0 ? [`aws iam create-policy --policy-name ${POLICY} ${POLICY_DOCUMENT}`] : []),
+    ...(deployedRegions.size > 0 && (newRegions.length > 0 || context.sources.isDeployPolicyChanged)
+      ? [updatePolicyCommand]
+      : []),
+    ...newRegions.map((region) => bootstrapCommand(account, region)),
   ];
   return commands.map((command) => ({ commands: [command], account }));
 }
@@ -36,15 +40,15 @@ export function accountSteps(stacks: readonly AssembledStack[], parts: DeployCon
 export function bakeSteps(stacks: readonly AssembledStack[], { comparison }: DeployContext): readonly DeployStep[] {
   if (!needsBake(stacks)) return [];
   // The stacks that bake AMIs belong to no environment.
-  const bakers = new Set(
+  const bakingAccounts = new Set(
     comparison.after.flatMap(({ environment, account }) => (environment === undefined ? account : [])),
   );
-  const isElsewhere = !stacks.some(({ account }) => bakers.has(account)) && bakers.size > 0;
-  const credentials = isElsewhere ? ` (with credentials of account ${[...bakers].join(', ')})` : '';
+  const bakesInOtherAccount = !stacks.some(({ account }) => bakingAccounts.has(account)) && bakingAccounts.size > 0;
+  const credentialsHint = bakesInOtherAccount ? ` (with credentials of account ${[...bakingAccounts].join(', ')})` : '';
   return [
     {
       commands: [BAKE_COMMAND, 'npm run snapshots'],
-      afterwards: `images are not baked yet, and the deploy fails without this bake${credentials}; commit the recorded image ids`,
+      afterwards: `images are not baked yet, and the deploy fails without this bake${credentialsHint}; commit the recorded image ids`,
     },
   ];
 }

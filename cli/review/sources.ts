@@ -11,7 +11,7 @@ import { type ReleasesBeforeAfter, releasesAt, releasesNow } from './releases.ts
 
 export interface SourceChanges {
   /** Changes to the files and packages that are bundled into a release. */
-  readonly programs: ProgramChanges;
+  readonly programs: CodeChanges;
   /** The settings and migrations that each release expects. */
   readonly releases: ReleasesBeforeAfter;
   /** Whether the CloudFormation execution policy changed. */
@@ -29,7 +29,7 @@ export interface SourceChanges {
   readonly recorded: ReadonlyMap<string, RecordedState>;
 }
 
-export interface ProgramChanges {
+export interface CodeChanges {
   /** How many files differ. */
   readonly files: number;
   /** For example `fastify 5.6.1 -> 5.6.2`. */
@@ -41,22 +41,26 @@ const LOG_SCHEMA_FILES = [
   ...['retention', 'saved-objects', 'template', 'views'].map((name) => `cli/logs/${name}.ts`),
 ];
 
-/** @param base the base commit. @param recorded the operator settings in that commit's snapshots. */
-export function readSourceChanges(base: string, recorded: OperatorSettings | undefined, folder: string): SourceChanges {
+/** @param base the base commit. @param baseOperatorSettings the operator settings in that commit's snapshots. */
+export function readSourceChanges(
+  base: string,
+  baseOperatorSettings: OperatorSettings | undefined,
+  folder: string,
+): SourceChanges {
   const environments = loadEnvironments();
   return {
-    programs: programChanges(readReleaseInputsAt(base, folder), readReleaseInputs(folder)),
+    programs: diffReleaseInputs(readReleaseInputsAt(base, folder), readReleaseInputs(folder)),
     releases: { before: releasesAt(base, folder), after: releasesNow(folder) },
     isDeployPolicyChanged: changedFiles(folder, base, ['docs/deploy-policy.json']).length > 0,
     isLogSchemaChanged: changedFiles(folder, base, LOG_SCHEMA_FILES).length > 0,
-    operatorSettings: { before: recorded, after: operatorSettingsOf(environments.environments) },
+    operatorSettings: { before: baseOperatorSettings, after: operatorSettingsOf(environments.environments) },
     lags: readLags(environments, folder),
     recorded: readRecordedStates(environments, folder),
   };
 }
 
 /** Compares release inputs. Development-only files and packages do not count. */
-export function programChanges(before: ReleaseInputs, after: ReleaseInputs): ProgramChanges {
+export function diffReleaseInputs(before: ReleaseInputs, after: ReleaseInputs): CodeChanges {
   const paths = new Set([...before.files.keys(), ...after.files.keys()]);
   const changed = [...paths].filter((path) => !isDeepStrictEqual(before.files.get(path), after.files.get(path)));
   const packages = packageChanges(before.packages, after.packages);
@@ -66,21 +70,21 @@ export function programChanges(before: ReleaseInputs, after: ReleaseInputs): Pro
 }
 
 function packageChanges(before: ReleaseInputs['packages'], after: ReleaseInputs['packages']): readonly string[] {
-  const [old = new Map(), now = new Map()] = [before, after].map(
-    (all) => new Map(all.map(([path, ...pinned]) => [path, pinned] as const)),
+  const [oldPackages = new Map(), newPackages = new Map()] = [before, after].map(
+    (packages) => new Map(packages.map(([path, ...pinned]) => [path, pinned] as const)),
   );
-  return [...new Set([...old.keys(), ...now.keys()])]
-    .filter((path) => !isDeepStrictEqual(old.get(path), now.get(path)))
+  return [...new Set([...oldPackages.keys(), ...newPackages.keys()])]
+    .filter((path) => !isDeepStrictEqual(oldPackages.get(path), newPackages.get(path)))
     .map((path) => {
-      const [from = 'none', to = 'none'] = [old, now].map((all) => all.get(path)?.[0]);
+      const [from = 'none', to = 'none'] = [oldPackages, newPackages].map((packages) => packages.get(path)?.[0]);
       return `${path.replace(/^.*node_modules\//, '')} ${from} -> ${to}`;
     });
 }
 
-function readLags(read: Environments, folder: string): SourceChanges['lags'] {
+function readLags(config: Environments, folder: string): SourceChanges['lags'] {
   return new Map(
-    read.environments.flatMap((environment) => {
-      const lag = releaseLag(folder, environment, read);
+    config.environments.flatMap((environment) => {
+      const lag = releaseLag(folder, environment, config);
       return lag === undefined ? [] : [[environment.name, lag] as const];
     }),
   );

@@ -9,19 +9,22 @@ const LIST_ITEMS_MIN = 3;
 export function valueChange(from: string | undefined, to: string | undefined): string {
   if (from === undefined) return `is new: ${formatValue(to ?? '')}`;
   if (to === undefined) return `${formatValue(from)} is removed`;
-  const [old, now] = [from, to].map(listOf);
-  if (old === undefined || now === undefined) return `${formatValue(from)} -> ${formatValue(to)}`;
-  const [added, removed] = [now.filter((one) => !old.includes(one)), old.filter((one) => !now.includes(one))];
+  const [oldItems, newItems] = [from, to].map(parseList);
+  if (oldItems === undefined || newItems === undefined) return `${formatValue(from)} -> ${formatValue(to)}`;
+  const [added, removed] = [
+    newItems.filter((item) => !oldItems.includes(item)),
+    oldItems.filter((item) => !newItems.includes(item)),
+  ];
   if (added.length + removed.length === 0) return 'is reordered';
-  const parts = [
+  const phrases = [
     ...(removed.length === 0 ? [] : [`removes ${removed.map(formatValue).join(', ')}`]),
     ...(added.length === 0 ? [] : [`adds ${added.map(formatValue).join(', ')}`]),
   ];
-  return parts.join(' and ');
+  return phrases.join(' and ');
 }
 
 /** Parses a JSON array or a long comma-separated list. Returns undefined for any other value. */
-function listOf(value: string): readonly string[] | undefined {
+function parseList(value: string): readonly string[] | undefined {
   if (value.startsWith('[')) {
     try {
       return (JSON.parse(value) as unknown[]).map((item) => JSON.stringify(item));

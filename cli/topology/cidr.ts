@@ -9,8 +9,8 @@ export const ANY_IPV4 = '0.0.0.0/0';
 
 /** Whether `outer` contains all of `inner`. A bare address counts as a /32. */
 export function covers(outer: string, inner: string): boolean {
-  const [around, within] = [rangeOf(outer), rangeOf(inner)];
-  return around.first <= within.first && within.last <= around.last;
+  const [outerRange, innerRange] = [rangeOf(outer), rangeOf(inner)];
+  return outerRange.first <= innerRange.first && innerRange.last <= outerRange.last;
 }
 
 /** Returns the prefix length, which route tables use for longest-prefix matching. */
@@ -21,9 +21,9 @@ export function prefixLength(cidr: string): number {
 function rangeOf(cidr: string): Range {
   const [address = ''] = cidr.split('/');
   const size = 2 ** (32 - prefixLength(cidr));
-  const number = address.split('.').reduce((sum, octet) => sum * 256 + Number(octet), 0);
-  if (!Number.isInteger(number) || !Number.isInteger(size))
+  const numericAddress = address.split('.').reduce((sum, octet) => sum * 256 + Number(octet), 0);
+  if (!Number.isInteger(numericAddress) || !Number.isInteger(size))
     throw new RangeError(`got ${cidr}, allowed: an IPv4 CIDR block`);
-  const first = Math.floor(number / size) * size;
+  const first = Math.floor(numericAddress / size) * size;
   return { first, last: first + size - 1 };
 }

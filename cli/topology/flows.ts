@@ -24,17 +24,17 @@ export interface Flow {
 
 /** Lists all flows between security groups, to and from the internet, and to S3. */
 export function readFlows(groups: readonly SecurityGroup[], networks: Networks): readonly Flow[] {
-  const within = groups.flatMap((from) => groups.flatMap((to) => flowsBetween(from, to, networks)));
+  const internalFlows = groups.flatMap((from) => groups.flatMap((to) => flowsBetween(from, to, networks)));
   return mergeFlows([
-    ...within,
+    ...internalFlows,
     ...groups.flatMap(flowsWithInternet),
     ...groups.flatMap((group) => flowsToS3(group, networks)),
   ]);
 }
 
 /** Returns a flow endpoint's name. For a security group, this is its description. */
-export function endName(end: Flow['from'] | Flow['to']): string {
-  return typeof end === 'string' ? end : end.name;
+export function endpointName(endpoint: Flow['from'] | Flow['to']): string {
+  return typeof endpoint === 'string' ? endpoint : endpoint.name;
 }
 
 /** Whether the flow's port range includes the port. */
@@ -52,35 +52,35 @@ export function unusedRules(groups: readonly SecurityGroup[], flows: readonly Fl
 }
 
 function flowsBetween(from: SecurityGroup, to: SecurityGroup, networks: Networks): readonly Flow[] {
-  const egressRules = from.rules.filter((rule) => rule.way === 'out' && matchesPeer(rule, to));
+  const egressRules = from.rules.filter((rule) => rule.direction === 'out' && matchesPeer(rule, to));
   if (egressRules.length === 0) return [];
-  const ingressRules = to.rules.filter((rule) => rule.way === 'in' && matchesPeer(rule, from));
+  const ingressRules = to.rules.filter((rule) => rule.direction === 'in' && matchesPeer(rule, from));
   if (ingressRules.length === 0 || !hasRoutesBothWays(from, to, networks)) return [];
   return egressRules.flatMap((egress) =>
     ingressRules.flatMap((ingress) => {
       const fromPort = Math.max(egress.fromPort, ingress.fromPort);
       const toPort = Math.min(egress.toPort, ingress.toPort);
       // If both rules are open to 0.0.0.0/0, the traffic uses public addresses and is counted as internet traffic.
-      const isDirect = !isOpen(egress) || !isOpen(ingress);
-      const fits = fromPort <= toPort && protocolsMatch(egress, ingress);
-      return fits && isDirect ? [{ from, to, fromPort, toPort, rules: [egress, ingress] }] : [];
+      const isDirect = !isOpenToAll(egress) || !isOpenToAll(ingress);
+      const rulesOverlap = fromPort <= toPort && protocolsMatch(egress, ingress);
+      return rulesOverlap && isDirect ? [{ from, to, fromPort, toPort, rules: [egress, ingress] }] : [];
     }),
   );
 }
 
 /** Merges flows that have the same endpoints and ports. */
 function mergeFlows(flows: readonly Flow[]): readonly Flow[] {
-  const keyOfEnd = (end: Flow['from'] | Flow['to']) => (typeof end === 'string' ? end : end.key);
-  const byEnds = Map.groupBy(flows, ({ from, to, fromPort, toPort }) =>
-    [keyOfEnd(from), keyOfEnd(to), fromPort, toPort].join(' '),
+  const endpointKey = (endpoint: Flow['from'] | Flow['to']) => (typeof endpoint === 'string' ? endpoint : endpoint.key);
+  const byEndpoints = Map.groupBy(flows, ({ from, to, fromPort, toPort }) =>
+    [endpointKey(from), endpointKey(to), fromPort, toPort].join(' '),
   );
-  return [...byEnds.values()].flatMap((same) => {
-    const [first] = same;
-    return first === undefined ? [] : [{ ...first, rules: [...new Set(same.flatMap(({ rules }) => rules))] }];
+  return [...byEndpoints.values()].flatMap((duplicates) => {
+    const [first] = duplicates;
+    return first === undefined ? [] : [{ ...first, rules: [...new Set(duplicates.flatMap(({ rules }) => rules))] }];
   });
 }
 
-function isOpen({ peer }: Rule): boolean {
+function isOpenToAll({ peer }: Rule): boolean {
   return 'cidr' in peer && peer.cidr === ANY_IPV4;
 }
 
@@ -91,8 +91,10 @@ function matchesPeer({ peer }: Rule, group: SecurityGroup): boolean {
 }
 
 function hasRoutesBothWays(from: SecurityGroup, to: SecurityGroup, networks: Networks): boolean {
-  return from.subnets.some((here) =>
-    to.subnets.some((there) => hasRoute(networks, here, there) && hasRoute(networks, there, here)),
+  return from.subnets.some((source) =>
+    to.subnets.some(
+      (destination) => hasRoute(networks, source, destination) && hasRoute(networks, destination, source),
+    ),
   );
 }
 
@@ -101,13 +103,14 @@ function protocolsMatch(egress: Rule, ingress: Rule): boolean {
 }
 
 function flowsWithInternet(group: SecurityGroup): readonly Flow[] {
-  const callsOut = group.subnets.some((subnet) => internetAccessOf(subnet) !== 'none');
-  const isReached = group.subnets.some((subnet) => internetAccessOf(subnet) === 'internet');
+  const canReachInternet = group.subnets.some((subnet) => internetAccessOf(subnet) !== 'none');
+  const isPublic = group.subnets.some((subnet) => internetAccessOf(subnet) === 'internet');
   const flows: Flow[] = [];
-  for (const rule of group.rules.filter(isOpen)) {
-    const { way, fromPort, toPort } = rule;
-    if (way === 'out' && callsOut) flows.push({ from: group, to: INTERNET, fromPort, toPort, rules: [rule] });
-    if (way === 'in' && isReached) flows.push({ from: INTERNET, to: group, fromPort, toPort, rules: [rule] });
+  for (const rule of group.rules.filter(isOpenToAll)) {
+    const { direction, fromPort, toPort } = rule;
+    if (direction === 'out' && canReachInternet)
+      flows.push({ from: group, to: INTERNET, fromPort, toPort, rules: [rule] });
+    if (direction === 'in' && isPublic) flows.push({ from: INTERNET, to: group, fromPort, toPort, rules: [rule] });
   }
   return flows;
 }
@@ -118,6 +121,6 @@ function flowsToS3(group: SecurityGroup, { endpoints }: Networks): readonly Flow
   const isRouted = group.subnets.every((subnet) => gateways.some(({ subnets }) => subnets.includes(subnet)));
   if (!isRouted || group.subnets.length === 0) return [];
   return group.rules
-    .filter(({ way, peer }) => way === 'out' && 'prefixList' in peer)
+    .filter(({ direction, peer }) => direction === 'out' && 'prefixList' in peer)
     .map((rule) => ({ from: group, to: S3, fromPort: rule.fromPort, toPort: rule.toPort, rules: [rule] }));
 }

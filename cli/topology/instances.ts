@@ -3,11 +3,11 @@
 import { type AssembledStack, asArray, asObject, keyOf, type Properties, type StackResource } from '../assembly.ts';
 import { type InstanceGroup, instanceGroups } from '../instance-groups.ts';
 import type { Networks, Subnet } from './network.ts';
-import { readUserData, scriptOf, type UserData } from './user-data.ts';
+import { extractScript, readUserData, type UserData } from './user-data.ts';
 import type { Target, ValueResolver } from './values.ts';
 
 /** An Auto Scaling group whose template references are resolved. */
-export interface Instances extends InstanceGroup {
+export interface ResolvedInstanceGroup extends InstanceGroup {
   readonly userData: UserData;
   readonly key: string;
   readonly imageId: string;
@@ -24,13 +24,13 @@ export function readInstances(
   stacks: readonly AssembledStack[],
   values: ValueResolver,
   networks: Pick<Networks, 'subnet'>,
-): readonly Instances[] {
+): readonly ResolvedInstanceGroup[] {
   return instanceGroups(stacks).map((group) => {
     const { stack, resource, launch, launchData } = group;
     const properties = resource.Properties ?? {};
-    const targetsOf = (value: Properties[string] | undefined, from: AssembledStack) =>
-      asArray(value).flatMap((one) => values.target(one, from) ?? []);
-    const script = scriptOf(launchData['UserData']);
+    const resolveAll = (value: Properties[string] | undefined, from: AssembledStack) =>
+      asArray(value).flatMap((reference) => values.target(reference, from) ?? []);
+    const script = extractScript(launchData['UserData']);
     if (script === undefined) throw new Error(`${keyOf(group)}: its launch template has no literal user data`);
     const userData = readUserData(script);
     const profile = values.target(asObject(launchData['IamInstanceProfile'])['Arn'], launch.stack);
@@ -41,13 +41,15 @@ export function readInstances(
       role: userData.role ?? group.role,
       key: keyOf(group),
       imageId: values.text(launchData['ImageId'], launch.stack),
-      subnets: asArray(properties['VPCZoneIdentifier']).map((one) => networks.subnet(one, stack)),
+      subnets: asArray(properties['VPCZoneIdentifier']).map((reference) => networks.subnet(reference, stack)),
       groups: [
-        ...targetsOf(launchData['SecurityGroupIds'], launch.stack),
-        ...asArray(launchData['NetworkInterfaces']).flatMap((one) => targetsOf(asObject(one)['Groups'], launch.stack)),
+        ...resolveAll(launchData['SecurityGroupIds'], launch.stack),
+        ...asArray(launchData['NetworkInterfaces']).flatMap((networkInterface) =>
+          resolveAll(asObject(networkInterface)['Groups'], launch.stack),
+        ),
       ],
       iamRole: profile === undefined ? undefined : roleOfProfile(profile, values),
-      targetGroups: targetsOf(properties['TargetGroupARNs'], stack),
+      targetGroups: resolveAll(properties['TargetGroupARNs'], stack),
       healthCheckType: String(properties['HealthCheckType']),
     };
   });

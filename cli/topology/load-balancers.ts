@@ -9,7 +9,7 @@ import {
   resourcesOf,
   type StackResource,
 } from '../assembly.ts';
-import type { Instances } from './instances.ts';
+import type { ResolvedInstanceGroup } from './instances.ts';
 import type { Networks, Subnet } from './network.ts';
 import type { Target, ValueResolver } from './values.ts';
 
@@ -17,7 +17,7 @@ interface TargetGroup extends StackResource {
   readonly key: string;
   readonly port: number;
   /** The Auto Scaling groups that register their instances with this target group. */
-  readonly machines: readonly Instances[];
+  readonly machines: readonly ResolvedInstanceGroup[];
   /** Static IP targets, for target groups without an Auto Scaling group. */
   readonly addresses: readonly string[];
   /** The HTTP health check path, or undefined for a TCP check. */
@@ -48,7 +48,10 @@ export interface LoadBalancers {
 export function readLoadBalancers(
   stacks: readonly AssembledStack[],
   values: ValueResolver,
-  { networks, machines }: { readonly networks: Networks; readonly machines: readonly Instances[] },
+  {
+    networks,
+    machines: instanceGroups,
+  }: { readonly networks: Networks; readonly machines: readonly ResolvedInstanceGroup[] },
 ): LoadBalancers {
   const targetGroups = resourcesOf(stacks, 'AWS::ElasticLoadBalancingV2::TargetGroup').map((entry): TargetGroup => {
     const { Port: port, Targets: targets, HealthCheckPath: path }: Properties = entry.resource.Properties ?? {};
@@ -57,19 +60,21 @@ export function readLoadBalancers(
       ...entry,
       key,
       port: Number(port),
-      machines: machines.filter((one) => one.targetGroups.some((target) => keyOf(target) === key)),
-      addresses: asArray(targets).map((one) => values.text(asObject(one)['Id'], entry.stack)),
+      machines: instanceGroups.filter((instanceGroup) =>
+        instanceGroup.targetGroups.some((target) => keyOf(target) === key),
+      ),
+      addresses: asArray(targets).map((ipTarget) => values.text(asObject(ipTarget)['Id'], entry.stack)),
       healthPath: typeof path === 'string' ? path : undefined,
     };
   });
   const listeners = resourcesOf(stacks, 'AWS::ElasticLoadBalancingV2::Listener').map(({ stack, resource }) => {
     const { LoadBalancerArn: arn, Port: port, DefaultActions: actions } = resource.Properties ?? {};
     const balancer = values.target(arn, stack);
-    const forwarded = values.target(asObject(asArray(actions)[0])['TargetGroupArn'], stack);
+    const forwardTarget = values.target(asObject(asArray(actions)[0])['TargetGroupArn'], stack);
     return {
       balancer: balancer === undefined ? '' : keyOf(balancer),
       port: Number(port),
-      targets: targetGroups.find(({ key }) => forwarded !== undefined && key === keyOf(forwarded)),
+      targets: targetGroups.find(({ key }) => forwardTarget !== undefined && key === keyOf(forwardTarget)),
     };
   });
   const balancers = resourcesOf(stacks, 'AWS::ElasticLoadBalancingV2::LoadBalancer').map((entry): LoadBalancer => {
@@ -83,8 +88,8 @@ export function readLoadBalancers(
       key: keyOf(entry),
       isPublic: properties['Scheme'] === 'internet-facing',
       kind: properties['Type'] === 'network' ? 'network' : 'application',
-      subnets: subnetIds.map((one) => networks.subnet(one, entry.stack)),
-      groups: asArray(properties['SecurityGroups']).flatMap((one) => values.target(one, entry.stack) ?? []),
+      subnets: subnetIds.map((subnetId) => networks.subnet(subnetId, entry.stack)),
+      groups: asArray(properties['SecurityGroups']).flatMap((groupId) => values.target(groupId, entry.stack) ?? []),
       listeners: listeners.filter(({ balancer }) => balancer === keyOf(entry)),
     };
   });

@@ -2,7 +2,7 @@
 
 import type { AssembledStack } from '../assembly.ts';
 import { type Flow, readFlows } from './flows.ts';
-import { type Instances, readInstances } from './instances.ts';
+import { type ResolvedInstanceGroup, readInstances } from './instances.ts';
 import { type LoadBalancers, readLoadBalancers } from './load-balancers.ts';
 import { type Networks, readNetworks } from './network.ts';
 import { type IamRole, readRoles } from './roles.ts';
@@ -14,7 +14,7 @@ export interface Topology extends LoadBalancers {
   readonly values: ValueResolver;
   readonly networks: Networks;
   /** The Auto Scaling groups. */
-  readonly machines: readonly Instances[];
+  readonly machines: readonly ResolvedInstanceGroup[];
   readonly groups: readonly SecurityGroup[];
   readonly flows: readonly Flow[];
   readonly roles: readonly IamRole[];
@@ -27,16 +27,16 @@ export interface Topology extends LoadBalancers {
 export function readTopology(stacks: readonly AssembledStack[]): Topology {
   const values = createValueResolver(stacks);
   const networks = readNetworks(stacks, values);
-  const machines = readInstances(stacks, values, networks);
-  const groups = readSecurityGroups(stacks, values, { networks, machines });
+  const instanceGroups = readInstances(stacks, values, networks);
+  const securityGroups = readSecurityGroups(stacks, values, { networks, machines: instanceGroups });
   return {
     stacks,
     values,
     networks,
-    machines,
-    groups,
-    flows: readFlows(groups, networks),
+    machines: instanceGroups,
+    groups: securityGroups,
+    flows: readFlows(securityGroups, networks),
     roles: readRoles(stacks, values),
-    ...readLoadBalancers(stacks, values, { networks, machines }),
+    ...readLoadBalancers(stacks, values, { networks, machines: instanceGroups }),
   };
 }

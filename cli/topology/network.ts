@@ -63,7 +63,7 @@ export interface Networks {
   subnet(value: TemplateValue | undefined, stack: AssembledStack): Subnet;
 }
 
-const TARGETS: readonly (readonly [string, RouteKind])[] = [
+const ROUTE_TARGET_PROPERTIES: readonly (readonly [string, RouteKind])[] = [
   ['GatewayId', 'internet'],
   ['NatGatewayId', 'nat'],
   ['VpcPeeringConnectionId', 'peering'],
@@ -76,10 +76,10 @@ export function readNetworks(stacks: readonly AssembledStack[], values: ValueRes
     key: keyOf(entry),
     cidr: String(entry.resource.Properties?.['CidrBlock']),
   }));
-  const network = (value: TemplateValue | undefined, stack: AssembledStack) =>
+  const resolveVpc = (value: TemplateValue | undefined, stack: AssembledStack) =>
     findByTarget(networks, values.target(value, stack), `a VPC in ${stack.name}`);
   const routes = resourcesOf(stacks, 'AWS::EC2::Route').map((entry) => readRoute(entry, values));
-  const tables = tablesOfSubnets(stacks, values);
+  const tables = routeTablesBySubnet(stacks, values);
   const subnets = resourcesOf(stacks, 'AWS::EC2::Subnet').map((entry) => {
     const properties = entry.resource.Properties ?? {};
     const table = tables.get(keyOf(entry));
@@ -90,30 +90,32 @@ export function readNetworks(stacks: readonly AssembledStack[], values: ValueRes
       kind: tagOf(entry.resource, 'Name')?.split(' ')[0] ?? 'unnamed',
       cidr: String(properties['CidrBlock']),
       zone: String(properties['AvailabilityZone'] ?? 'any'),
-      network: network(properties['VpcId'], entry.stack),
+      network: resolveVpc(properties['VpcId'], entry.stack),
       routes: routes.filter((route) => tableOf(route, values) === table),
     };
   });
   const subnet = (value: TemplateValue | undefined, stack: AssembledStack) =>
     findByTarget(subnets, values.target(value, stack), `a subnet in ${stack.name}`);
   const peerings = resourcesOf(stacks, 'AWS::EC2::VPCPeeringConnection').map((entry) => {
-    const { VpcId: here, PeerVpcId: there } = entry.resource.Properties ?? {};
-    const sides = [network(here, entry.stack), network(there, entry.stack)] as const;
+    const { VpcId: vpcId, PeerVpcId: peerVpcId } = entry.resource.Properties ?? {};
+    const sides = [resolveVpc(vpcId, entry.stack), resolveVpc(peerVpcId, entry.stack)] as const;
     return { ...entry, key: keyOf(entry), sides };
   });
   const endpoints = resourcesOf(stacks, 'AWS::EC2::VPCEndpoint').map((entry) => {
     const properties = entry.resource.Properties ?? {};
     const kind = properties['VpcEndpointType'] === 'Gateway' ? ('Gateway' as const) : ('Interface' as const);
-    const tableKeys = asArray(properties['RouteTableIds']).map((one) => targetKey(one, entry.stack, values));
+    const tableKeys = asArray(properties['RouteTableIds']).map((reference) =>
+      targetKey(reference, entry.stack, values),
+    );
     return {
       ...entry,
       service: String(properties['ServiceName']).split('.').slice(3).join('.'),
       kind,
-      network: network(properties['VpcId'], entry.stack),
+      network: resolveVpc(properties['VpcId'], entry.stack),
       subnets:
         kind === 'Gateway'
           ? subnets.filter(({ key }) => tableKeys.includes(tables.get(key) ?? ''))
-          : asArray(properties['SubnetIds']).map((one) => subnet(one, entry.stack)),
+          : asArray(properties['SubnetIds']).map((reference) => subnet(reference, entry.stack)),
     };
   });
   return { networks, subnets, routes, peerings, endpoints, subnet };
@@ -121,8 +123,8 @@ export function readNetworks(stacks: readonly AssembledStack[], values: ValueRes
 
 /** Classifies a subnet's internet access: `internet` (public), `nat` (outbound only) or `none` (isolated). */
 export function internetAccessOf({ routes }: Subnet): 'internet' | 'nat' | 'none' {
-  const out = routes.find(({ destination }) => destination === ANY_IPV4);
-  return out === undefined || out.kind === 'peering' ? 'none' : out.kind;
+  const defaultRoute = routes.find(({ destination }) => destination === ANY_IPV4);
+  return defaultRoute === undefined || defaultRoute.kind === 'peering' ? 'none' : defaultRoute.kind;
 }
 
 /**
@@ -141,7 +143,7 @@ export function hasRoute({ peerings }: Networks, from: Subnet, to: Subnet): bool
 
 function readRoute(entry: StackResource, values: ValueResolver): Route {
   const properties = entry.resource.Properties ?? {};
-  for (const [property, kind] of TARGETS) {
+  for (const [property, kind] of ROUTE_TARGET_PROPERTIES) {
     const through = values.target(properties[property], entry.stack);
     if (through !== undefined)
       return { ...entry, destination: String(properties['DestinationCidrBlock']), kind, through };
@@ -149,7 +151,7 @@ function readRoute(entry: StackResource, values: ValueResolver): Route {
   throw new RangeError(`${keyOf(entry)} has no supported route target: ${Object.keys(properties).join(', ')}`);
 }
 
-function tablesOfSubnets(stacks: readonly AssembledStack[], values: ValueResolver): ReadonlyMap<string, string> {
+function routeTablesBySubnet(stacks: readonly AssembledStack[], values: ValueResolver): ReadonlyMap<string, string> {
   return new Map(
     resourcesOf(stacks, 'AWS::EC2::SubnetRouteTableAssociation').map(({ stack, resource }) => {
       const { SubnetId: subnetId, RouteTableId: tableId }: Properties = resource.Properties ?? {};
@@ -168,12 +170,12 @@ function targetKey(value: TemplateValue | undefined, stack: AssembledStack, valu
 }
 
 function findByTarget<Kind extends { readonly key: string }>(
-  all: readonly Kind[],
+  candidates: readonly Kind[],
   target: Target | undefined,
-  what: string,
+  expectedDescription: string,
 ): Kind {
-  const found = target === undefined ? undefined : all.find(({ key }) => key === keyOf(target));
-  if (found === undefined)
-    throw new RangeError(`expected ${what}, got ${target === undefined ? 'a literal' : keyOf(target)}`);
-  return found;
+  const match = target === undefined ? undefined : candidates.find(({ key }) => key === keyOf(target));
+  if (match === undefined)
+    throw new RangeError(`expected ${expectedDescription}, got ${target === undefined ? 'a literal' : keyOf(target)}`);
+  return match;
 }

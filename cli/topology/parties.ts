@@ -30,7 +30,7 @@ export const PARTIES = Object.keys(PATTERNS) as readonly Party[];
  * @throws RangeError if no party matches.
  */
 export function partyOf(name: string): Party {
-  const party = PARTIES.find((one) => PATTERNS[one].test(name));
+  const party = PARTIES.find((candidate) => PATTERNS[candidate].test(name));
   if (party === undefined) throw new RangeError(`${name} belongs to no party of the topology`);
   return party;
 }

@@ -8,7 +8,7 @@ import type { Target } from './values.ts';
 
 const ARN = /^arn:aws:([a-z0-9-]*):([a-z0-9-]*):(\d*|aws):(.+)$/;
 /** Rewrite rules from `SERVICE RESOURCE` to a label. */
-const FORMS: readonly (readonly [RegExp, string])[] = [
+const REWRITE_RULES: readonly (readonly [RegExp, string])[] = [
   [/^secretsmanager secret:(.*)-\?{6}$/, 'secret $1'],
   [/^logs log-group:/, 'log group '],
   [/^cloudformation stack\/(.*)\/\*$/, 'stack $1'],
@@ -34,13 +34,13 @@ const ID_HASH = /[0-9A-F]{8}$/;
  * resource, with a note if it is in another region.
  */
 export function readableText(text: string, stack: AssembledStack): string {
-  const [, service, region, , rest] = ARN.exec(text) ?? [];
-  if (service === undefined || rest === undefined) return withPlaceholders(text, stack);
-  const isElsewhere = region !== '' && region !== stack.region && !SINGLE_REGION_SERVICES.includes(service);
-  const place = isElsewhere ? ' in other regions' : '';
-  const named = `${service} ${withPlaceholders(rest, stack)}`;
-  const form = FORMS.find(([pattern]) => pattern.test(named));
-  return `${form === undefined ? named : named.replace(...form)}${place}`;
+  const [, service, region, , resourcePart] = ARN.exec(text) ?? [];
+  if (service === undefined || resourcePart === undefined) return withPlaceholders(text, stack);
+  const isInOtherRegion = region !== '' && region !== stack.region && !SINGLE_REGION_SERVICES.includes(service);
+  const regionNote = isInOtherRegion ? ' in other regions' : '';
+  const label = `${service} ${withPlaceholders(resourcePart, stack)}`;
+  const rewriteRule = REWRITE_RULES.find(([pattern]) => pattern.test(label));
+  return `${rewriteRule === undefined ? label : label.replace(...rewriteRule)}${regionNote}`;
 }
 
 /** Labels a referenced resource by its Name tag, name property, description or logical id. */
@@ -50,16 +50,16 @@ export function referenceName({
   resource,
 }: Target | (StackResource & { readonly attribute: string })): string {
   const { Type: type, Properties: properties = {} } = resource;
-  const kind = KINDS[type] ?? type.split('::').slice(1).join(' ');
-  const own = ['Name', 'BucketName', 'QueueName', 'DomainName', 'BackupVaultName', 'PolicyName', 'Description']
+  const kind = LABEL_PREFIXES[type] ?? type.split('::').slice(1).join(' ');
+  const nameProperty = ['Name', 'BucketName', 'QueueName', 'DomainName', 'BackupVaultName', 'PolicyName', 'Description']
     .map((property) => properties[property])
     .find((value) => typeof value === 'string');
-  const name = tagOf(resource, 'Name') ?? own ?? id.replace(ID_HASH, '');
+  const name = tagOf(resource, 'Name') ?? nameProperty ?? id.replace(ID_HASH, '');
   return `${kind} ${withPlaceholders(String(name), stack).replace(/ of ENV in REGION$/, '')}`;
 }
 
 /** The label prefix for each resource type. `referenceName` appends the resource's name. */
-const KINDS: Readonly<Record<string, string>> = {
+const LABEL_PREFIXES: Readonly<Record<string, string>> = {
   'AWS::EC2::EIP': 'address of',
   'AWS::EC2::NetworkInterface': 'interface of',
   'AWS::EC2::Volume': 'volume of',

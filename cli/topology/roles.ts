@@ -37,16 +37,17 @@ export interface IamRole extends StackResource {
 }
 
 /** Formats a reference that appears inside an ARN. */
-type Naming = (target: Target) => string;
+type ReferenceFormatter = (target: Target) => string;
 
 export function readRoles(
   stacks: readonly AssembledStack[],
   values: ValueResolver,
-  naming?: Naming,
+  formatReference?: ReferenceFormatter,
 ): readonly IamRole[] {
   return resourcesOf(stacks, 'AWS::IAM::Role').map((entry) => {
     const properties = entry.resource.Properties ?? {};
-    const read = (document: TemplateValue | undefined) => readStatements(document, entry.stack, values, naming);
+    const read = (document: TemplateValue | undefined) =>
+      readStatements(document, entry.stack, values, formatReference);
     return {
       ...entry,
       key: keyOf(entry),
@@ -80,13 +81,13 @@ const POLICY_PROPERTIES: Readonly<Record<string, string>> = {
 export function readResourcePolicies(
   stacks: readonly AssembledStack[],
   values: ValueResolver,
-  naming?: Naming,
+  formatReference?: ReferenceFormatter,
 ): readonly ResourcePolicy[] {
   return resourcesOf(stacks, ...Object.keys(POLICY_PROPERTIES)).flatMap((entry) => {
     const document = entry.resource.Properties?.[POLICY_PROPERTIES[entry.resource.Type] ?? ''];
     if (document === undefined) return [];
     const parsed = typeof document === 'string' ? (JSON.parse(document) as TemplateValue) : document;
-    return [{ ...entry, statements: readStatements(parsed, entry.stack, values, naming) }];
+    return [{ ...entry, statements: readStatements(parsed, entry.stack, values, formatReference) }];
   });
 }
 
@@ -94,9 +95,10 @@ function readStatements(
   document: TemplateValue | undefined,
   stack: AssembledStack,
   values: ValueResolver,
-  naming?: Naming,
+  formatReference?: ReferenceFormatter,
 ): readonly Statement[] {
-  const texts = (value: TemplateValue | undefined) => listOf(value).map((one) => values.text(one, stack, naming));
+  const resolveTexts = (value: TemplateValue | undefined) =>
+    listOf(value).map((item) => values.text(item, stack, formatReference));
   return asArray(asObject(document)['Statement']).map((statement) => {
     const {
       Effect: effect,
@@ -107,10 +109,10 @@ function readStatements(
     } = asObject(statement);
     return {
       effect: String(effect),
-      principals: principalsOf(principal).flatMap(texts),
-      actions: texts(action),
-      resources: texts(resource),
-      conditions: conditionsOf(asObject(condition), texts),
+      principals: principalsOf(principal).flatMap(resolveTexts),
+      actions: resolveTexts(action),
+      resources: resolveTexts(resource),
+      conditions: conditionsOf(asObject(condition), resolveTexts),
     };
   });
 }
@@ -122,10 +124,10 @@ function principalsOf(principal: TemplateValue | undefined): readonly TemplateVa
 
 function conditionsOf(
   condition: Properties,
-  texts: (value: TemplateValue | undefined) => readonly string[],
+  resolveTexts: (value: TemplateValue | undefined) => readonly string[],
 ): Statement['conditions'] {
-  return Object.entries(condition).flatMap(([operator, tests]) =>
-    Object.entries(asObject(tests)).map(([key, value]) => ({ operator, key, values: texts(value) })),
+  return Object.entries(condition).flatMap(([operator, valuesByKey]) =>
+    Object.entries(asObject(valuesByKey)).map(([key, value]) => ({ operator, key, values: resolveTexts(value) })),
   );
 }
 

@@ -10,7 +10,7 @@ import {
   type StackResource,
   type TemplateValue,
 } from '../assembly.ts';
-import type { Instances } from './instances.ts';
+import type { ResolvedInstanceGroup } from './instances.ts';
 import type { Networks, Subnet } from './network.ts';
 import type { ValueResolver } from './values.ts';
 
@@ -24,7 +24,7 @@ export interface SecurityGroup extends StackResource {
   /** The group's description, for example `keysigner machines`. */
   readonly name: string;
   /** The resources that the group is attached to. */
-  readonly bearers: readonly GroupMember[];
+  readonly attachedTo: readonly GroupMember[];
   /** Subnets of its members. */
   readonly subnets: readonly Subnet[];
   readonly rules: readonly Rule[];
@@ -34,7 +34,7 @@ export interface SecurityGroup extends StackResource {
 type Peer = { readonly group: string } | { readonly cidr: string } | { readonly prefixList: string };
 
 export interface Rule extends StackResource {
-  readonly way: 'in' | 'out';
+  readonly direction: 'in' | 'out';
   readonly group: string;
   readonly peer: Peer;
   readonly protocol: string;
@@ -44,7 +44,7 @@ export interface Rule extends StackResource {
   readonly why: string;
 }
 
-const RULES: Readonly<Record<string, Rule['way']>> = {
+const DIRECTION_BY_TYPE: Readonly<Record<string, Rule['direction']>> = {
   'AWS::EC2::SecurityGroupIngress': 'in',
   'AWS::EC2::SecurityGroupEgress': 'out',
 };
@@ -52,19 +52,22 @@ const RULES: Readonly<Record<string, Rule['way']>> = {
 export function readSecurityGroups(
   stacks: readonly AssembledStack[],
   values: ValueResolver,
-  { networks, machines }: { readonly networks: Networks; readonly machines: readonly Instances[] },
+  {
+    networks,
+    machines: instanceGroups,
+  }: { readonly networks: Networks; readonly machines: readonly ResolvedInstanceGroup[] },
 ): readonly SecurityGroup[] {
-  const attachments = [...instanceAttachments(machines), ...otherAttachments(stacks, values, networks)];
+  const attachments = [...instanceAttachments(instanceGroups), ...otherAttachments(stacks, values, networks)];
   const rules = [...standaloneRules(stacks, values), ...inlineRules(stacks, values)];
-  return resourcesOf(stacks, 'AWS::EC2::SecurityGroup').map((place) => {
-    const key = keyOf(place);
-    const own = attachments.filter(({ groups }) => groups.includes(key));
+  return resourcesOf(stacks, 'AWS::EC2::SecurityGroup').map((entry) => {
+    const key = keyOf(entry);
+    const groupMembers = attachments.filter(({ groups }) => groups.includes(key));
     return {
-      ...place,
+      ...entry,
       key,
-      name: String(place.resource.Properties?.['GroupDescription']),
-      bearers: own,
-      subnets: [...new Set(own.flatMap(({ subnets }) => subnets))],
+      name: String(entry.resource.Properties?.['GroupDescription']),
+      attachedTo: groupMembers,
+      subnets: [...new Set(groupMembers.flatMap(({ subnets }) => subnets))],
       rules: rules.filter(({ group }) => group === key),
     };
   });
@@ -72,8 +75,8 @@ export function readSecurityGroups(
 
 type MemberOfGroups = GroupMember & { readonly groups: readonly string[] };
 
-function instanceAttachments(machines: readonly Instances[]): readonly MemberOfGroups[] {
-  return machines.map((machine) => ({ ...machine, groups: machine.groups.map(keyOf) }));
+function instanceAttachments(instanceGroups: readonly ResolvedInstanceGroup[]): readonly MemberOfGroups[] {
+  return instanceGroups.map((instanceGroup) => ({ ...instanceGroup, groups: instanceGroup.groups.map(keyOf) }));
 }
 
 /** Extracts the subnets and security groups of each resource type. */
@@ -83,7 +86,7 @@ const ATTACHMENT_READERS: Readonly<
   'AWS::ElasticLoadBalancingV2::LoadBalancer': (balancer) => [
     [
       ...asArray(balancer['Subnets']),
-      ...asArray(balancer['SubnetMappings']).map((one) => asObject(one)['SubnetId'] ?? ''),
+      ...asArray(balancer['SubnetMappings']).map((mapping) => asObject(mapping)['SubnetId'] ?? ''),
     ],
     [...asArray(balancer['SecurityGroups'])],
   ],
@@ -107,13 +110,13 @@ function otherAttachments(
   values: ValueResolver,
   networks: Networks,
 ): readonly MemberOfGroups[] {
-  return resourcesOf(stacks, ...Object.keys(ATTACHMENT_READERS)).map((place) => {
-    const [subnets, groups] = ATTACHMENT_READERS[place.resource.Type]?.(place.resource.Properties ?? {}) ?? [[], []];
+  return resourcesOf(stacks, ...Object.keys(ATTACHMENT_READERS)).map((entry) => {
+    const [subnets, groups] = ATTACHMENT_READERS[entry.resource.Type]?.(entry.resource.Properties ?? {}) ?? [[], []];
     return {
-      ...place,
-      subnets: subnets.map((one) => networks.subnet(one, place.stack)),
-      groups: groups.flatMap((one) => {
-        const target = values.target(one, place.stack);
+      ...entry,
+      subnets: subnets.map((reference) => networks.subnet(reference, entry.stack)),
+      groups: groups.flatMap((reference) => {
+        const target = values.target(reference, entry.stack);
         return target === undefined ? [] : [keyOf(target)];
       }),
     };
@@ -122,24 +125,27 @@ function otherAttachments(
 
 /** Reads standalone ingress and egress resources. */
 function standaloneRules(stacks: readonly AssembledStack[], values: ValueResolver): readonly Rule[] {
-  return resourcesOf(stacks, ...Object.keys(RULES)).map((place) => {
-    const properties = place.resource.Properties ?? {};
-    const way = RULES[place.resource.Type] ?? 'in';
-    return readRule({ place, way, properties, group: groupKey(properties['GroupId'], place.stack, values) }, values);
+  return resourcesOf(stacks, ...Object.keys(DIRECTION_BY_TYPE)).map((entry) => {
+    const properties = entry.resource.Properties ?? {};
+    const direction = DIRECTION_BY_TYPE[entry.resource.Type] ?? 'in';
+    return readRule(
+      { entry, direction, properties, group: groupKey(properties['GroupId'], entry.stack, values) },
+      values,
+    );
   });
 }
 
 /** Reads inline rules, except the dummy egress rule that blocks all outbound traffic. */
 function inlineRules(stacks: readonly AssembledStack[], values: ValueResolver): readonly Rule[] {
-  return resourcesOf(stacks, 'AWS::EC2::SecurityGroup').flatMap((place) => {
-    const { SecurityGroupIngress: ingress, SecurityGroupEgress: egress } = place.resource.Properties ?? {};
-    const read = (way: Rule['way']) => (rule: TemplateValue) =>
-      readRule({ place, way, properties: asObject(rule), group: keyOf(place) }, values);
+  return resourcesOf(stacks, 'AWS::EC2::SecurityGroup').flatMap((entry) => {
+    const { SecurityGroupIngress: ingress, SecurityGroupEgress: egress } = entry.resource.Properties ?? {};
+    const read = (direction: Rule['direction']) => (rule: TemplateValue) =>
+      readRule({ entry, direction, properties: asObject(rule), group: keyOf(entry) }, values);
     // A group without egress rules allows all outbound traffic.
     const defaultEgress: Properties = { IpProtocol: '-1', CidrIp: '0.0.0.0/0', Description: 'default egress rule' };
-    const out =
+    const egressRules =
       egress === undefined ? [defaultEgress] : asArray(egress).filter((rule) => !isDenyAllEgress(asObject(rule)));
-    return [...asArray(ingress).map(read('in')), ...out.map(read('out'))];
+    return [...asArray(ingress).map(read('in')), ...egressRules.map(read('out'))];
   });
 }
 
@@ -148,19 +154,19 @@ function isDenyAllEgress({ CidrIp: cidr, IpProtocol: protocol }: Properties): bo
 }
 
 interface RuleSource {
-  readonly place: StackResource;
-  readonly way: Rule['way'];
+  readonly entry: StackResource;
+  readonly direction: Rule['direction'];
   readonly properties: Properties;
   readonly group: string;
 }
 
-function readRule({ place, way, properties, group }: RuleSource, values: ValueResolver): Rule {
+function readRule({ entry, direction, properties, group }: RuleSource, values: ValueResolver): Rule {
   const protocol = String(properties['IpProtocol']);
   return {
-    ...place,
-    way,
+    ...entry,
+    direction,
     group,
-    peer: peerOf(way, properties, place.stack, values),
+    peer: peerOf(direction, properties, entry.stack, values),
     protocol,
     fromPort: protocol === '-1' ? 0 : Number(properties['FromPort']),
     toPort: protocol === '-1' ? 65_535 : Number(properties['ToPort']),
@@ -168,8 +174,13 @@ function readRule({ place, way, properties, group }: RuleSource, values: ValueRe
   };
 }
 
-function peerOf(way: Rule['way'], properties: Properties, stack: AssembledStack, values: ValueResolver): Peer {
-  const side = way === 'in' ? 'Source' : 'Destination';
+function peerOf(
+  direction: Rule['direction'],
+  properties: Properties,
+  stack: AssembledStack,
+  values: ValueResolver,
+): Peer {
+  const side = direction === 'in' ? 'Source' : 'Destination';
   const group = properties[`${side}SecurityGroupId`];
   if (group !== undefined) return { group: groupKey(group, stack, values) };
   const prefixList = properties[`${side}PrefixListId`];

@@ -7,12 +7,12 @@ import { buildSync } from 'esbuild';
 import { type AssembledStack, readAssembly } from '../assembly.ts';
 import { SynthesisFailed } from '../report-errors.ts';
 
-const BUILD = '.build';
+const BUILD_FOLDER = '.build';
 
 /** @throws SynthesisFailed */
-export function synthesizeNow(): readonly AssembledStack[] {
-  mkdirSync(BUILD, { recursive: true });
-  const folder = mkdtempSync(join(BUILD, 'synth-'));
+export function synthesizeWorkingTree(): readonly AssembledStack[] {
+  mkdirSync(BUILD_FOLDER, { recursive: true });
+  const folder = mkdtempSync(join(BUILD_FOLDER, 'synth-'));
   try {
     const program = join(folder, 'synthesize.cjs');
     // Bundle the app as CommonJS, which loads CDK modules lazily and so halves the synthesis time.
@@ -28,7 +28,7 @@ export function synthesizeNow(): readonly AssembledStack[] {
     });
     const assembly = join(folder, 'assembly');
     const { status } = spawnSync(process.execPath, [program, assembly], {
-      env: { ...process.env, NODE_COMPILE_CACHE: resolve(BUILD, 'compile-cache') },
+      env: { ...process.env, NODE_COMPILE_CACHE: resolve(BUILD_FOLDER, 'compile-cache') },
       stdio: ['ignore', 'ignore', 'inherit'],
     });
     if (status !== 0) throw new SynthesisFailed('the templates could not be synthesized');

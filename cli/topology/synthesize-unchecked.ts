@@ -7,13 +7,13 @@ import { createTopology } from '../../lib/stacks/topology.ts';
 import type { Environments } from '../../regions/environments.ts';
 
 /** A placeholder release hash. No consumer of this assembly depends on the real one. */
-const CONTENT_HASH = '0'.repeat(64);
+const PLACEHOLDER_HASH = '0'.repeat(64);
 
 /**
  * @param folder the output directory, which is created if necessary.
  * @param contentHash the release hash to use in the templates: 64 hexadecimal digits.
  */
-export function synthesizeUnchecked(environments: Environments, folder: string, contentHash = CONTENT_HASH): void {
+export function synthesizeUnchecked(environments: Environments, folder: string, contentHash = PLACEHOLDER_HASH): void {
   const release = join(folder, 'release');
   mkdirSync(release, { recursive: true });
   writeFileSync(join(release, 'release.json'), JSON.stringify({ contentHash }));

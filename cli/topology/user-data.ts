@@ -16,8 +16,8 @@ export interface UserData {
   readonly files: Readonly<Record<string, Readonly<Record<string, string>>>>;
 }
 
-const FILE = /^cat > \/etc\/picl-idp\/([a-z-]+)\.env <<'END'$/;
-const START = /^systemctl enable --now (picl-idp-([a-z-]+)\.service)$/;
+const HEREDOC_START = /^cat > \/etc\/picl-idp\/([a-z-]+)\.env <<'END'$/;
+const START_SERVICE = /^systemctl enable --now (picl-idp-([a-z-]+)\.service)$/;
 const START_SIDECARS = /^systemctl enable --now --no-block ((?: ?picl-idp-[a-z-]+\.(?:service|timer))+)$/;
 const NOT_STARTED = /^# picl-idp-[a-z-]+\.service is not started: /;
 const PREAMBLE = ['#!/bin/sh', 'set -eu'];
@@ -27,7 +27,7 @@ const PREAMBLE = ['#!/bin/sh', 'set -eu'];
  * Cross-stack values are written as `<STACK:OUTPUT>`.
  * @returns undefined if the script contains any other intrinsic function.
  */
-export function scriptOf(userData: TemplateValue | undefined): string | undefined {
+export function extractScript(userData: TemplateValue | undefined): string | undefined {
   const { 'Fn::Base64': encoded } = asObject(userData);
   return textOf(encoded);
 }
@@ -37,8 +37,8 @@ function textOf(value: TemplateValue | undefined): string | undefined {
   const { 'Fn::Join': join, 'Fn::ImportValue': imported, 'Fn::GetStackOutput': output } = asObject(value);
   if (typeof imported === 'string') return `<${imported}>`;
   if (output !== undefined) return `<${asObject(output)['StackName']}:${asObject(output)['OutputName']}>`;
-  const [separator, parts] = asArray(join);
-  const texts = asArray(parts).map(textOf);
+  const [separator, joinedValues] = asArray(join);
+  const texts = asArray(joinedValues).map(textOf);
   return typeof separator === 'string' && texts.length > 0 && !texts.includes(undefined)
     ? texts.join(separator)
     : undefined;
@@ -48,26 +48,26 @@ function textOf(value: TemplateValue | undefined): string | undefined {
 export function readUserData(text: string): UserData {
   const files: Record<string, Record<string, string>> = {};
   const commands: string[] = [];
-  let open: Record<string, string> | undefined;
+  let currentFile: Record<string, string> | undefined;
   for (const line of text.trimEnd().split('\n')) {
-    const file = FILE.exec(line)?.[1];
-    if (open !== undefined) {
-      if (line === 'END') open = undefined;
-      else readSetting(line, open);
+    const file = HEREDOC_START.exec(line)?.[1];
+    if (currentFile !== undefined) {
+      if (line === 'END') currentFile = undefined;
+      else readSetting(line, currentFile);
     } else if (file !== undefined) {
-      open = {};
-      files[file] = open;
+      currentFile = {};
+      files[file] = currentFile;
     } else if (!PREAMBLE.includes(line)) commands.push(line);
   }
-  if (open !== undefined) throw new RangeError('user data has an unterminated heredoc');
-  return { ...readStarts(commands), files };
+  if (currentFile !== undefined) throw new RangeError('user data has an unterminated heredoc');
+  return { ...parseStartCommands(commands), files };
 }
 
-function readStarts(lines: readonly string[]): Pick<UserData, 'role' | 'units'> {
+function parseStartCommands(lines: readonly string[]): Pick<UserData, 'role' | 'units'> {
   const units: string[] = [];
   const roles: (string | undefined)[] = [];
   for (const line of lines) {
-    const [, unit, role] = START.exec(line) ?? [];
+    const [, unit, role] = START_SERVICE.exec(line) ?? [];
     const [, sidecars] = START_SIDECARS.exec(line) ?? [];
     if (unit !== undefined) {
       units.push(unit);

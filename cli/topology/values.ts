@@ -20,29 +20,31 @@ export function createValueResolver(stacks: readonly AssembledStack[]): ValueRes
   const exports = indexExports(stacks);
 
   /** Follows cross-stack references to the original value and the stack that defines it. */
-  function origin(value: TemplateValue | undefined, stack: AssembledStack): ValueInStack {
+  function resolveOrigin(value: TemplateValue | undefined, stack: AssembledStack): ValueInStack {
     const object = asObject(value);
     if ('Fn::ImportValue' in object) {
       const name = text(object['Fn::ImportValue'], stack);
-      const found = exports.get(exportKey(stack, name));
-      if (found === undefined)
+      const exported = exports.get(exportKey(stack, name));
+      if (exported === undefined)
         throw new RangeError(`${stack.name} imports ${name}, which no stack in its region exports`);
-      return origin(found.value, found.stack);
+      return resolveOrigin(exported.value, exported.stack);
     }
     if ('Fn::GetStackOutput' in object) {
       const { StackName: name, Region: region, OutputName: output } = asObject(object['Fn::GetStackOutput']);
-      const other = stacks.find((one) => one.name === name && one.region === (region ?? stack.region));
-      const found = other?.template.Outputs?.[String(output)];
-      if (other === undefined || found === undefined) {
+      const producer = stacks.find(
+        (candidate) => candidate.name === name && candidate.region === (region ?? stack.region),
+      );
+      const stackOutput = producer?.template.Outputs?.[String(output)];
+      if (producer === undefined || stackOutput === undefined) {
         throw new RangeError(`${stack.name} reads ${output} of ${name} in ${region}, which does not exist`);
       }
-      return origin(found.Value, other);
+      return resolveOrigin(stackOutput.Value, producer);
     }
     return { value: value ?? '', stack };
   }
 
-  function target(given: TemplateValue | undefined, from: AssembledStack): Target | undefined {
-    const { value, stack } = origin(given, from);
+  function target(input: TemplateValue | undefined, inputStack: AssembledStack): Target | undefined {
+    const { value, stack } = resolveOrigin(input, inputStack);
     const { Ref: ref, 'Fn::GetAtt': attribute } = asObject(value);
     if (ref === undefined && attribute === undefined) return undefined;
     const [id, name] = ref === undefined ? attributeParts(attribute) : [String(ref), 'Ref'];
@@ -53,15 +55,15 @@ export function createValueResolver(stacks: readonly AssembledStack[]): ValueRes
   }
 
   function text(
-    given: TemplateValue | undefined,
-    from: AssembledStack,
-    name: (target: Target) => string = (one) => `<${keyOf(one)}.${one.attribute}>`,
+    input: TemplateValue | undefined,
+    inputStack: AssembledStack,
+    name: (target: Target) => string = (reference) => `<${keyOf(reference)}.${reference.attribute}>`,
   ): string {
-    const found = target(given, from);
-    if (found !== undefined) return name(found);
-    const { value, stack } = origin(given, from);
+    const referenced = target(input, inputStack);
+    if (referenced !== undefined) return name(referenced);
+    const { value, stack } = resolveOrigin(input, inputStack);
     if (typeof value !== 'object' || value === null) return String(value);
-    if (Array.isArray(value)) return value.map((one) => text(one, stack, name)).join(',');
+    if (Array.isArray(value)) return value.map((item) => text(item, stack, name)).join(',');
     const { Ref: pseudo, 'Fn::Join': join, 'Fn::Base64': encoded } = asObject(value);
     if (pseudo !== undefined) return pseudoParameter(String(pseudo), stack);
     if (encoded !== undefined) return text(encoded, stack, name);
@@ -69,7 +71,7 @@ export function createValueResolver(stacks: readonly AssembledStack[]): ValueRes
       throw new RangeError(`${stack.name}: got ${JSON.stringify(value)}, allowed: references and Fn::Join`);
     const [separator, parts] = asArray(join);
     return asArray(parts)
-      .map((one) => text(one, stack, name))
+      .map((item) => text(item, stack, name))
       .join(String(separator));
   }
 
@@ -104,11 +106,11 @@ function attributeParts(attribute: TemplateValue | undefined): readonly [string,
 }
 
 function pseudoParameter(name: string, { account, region }: AssembledStack): string {
-  const known: Readonly<Record<string, string>> = {
+  const valuesByName: Readonly<Record<string, string>> = {
     'AWS::AccountId': account,
     'AWS::Region': region,
     'AWS::Partition': 'aws',
     'AWS::URLSuffix': 'amazonaws.com',
   };
-  return known[name] ?? `<${name}>`;
+  return valuesByName[name] ?? `<${name}>`;
 }

@@ -14,7 +14,7 @@ export async function makeBrowserIdKeyPair() {
     const parameters = { ...ALGORITHM, modulusLength: MODULUS_BITS, publicExponent: PUBLIC_EXPONENT };
     const { publicKey, privateKey } = await subtle.generateKey(parameters, false, ['sign', 'verify']);
     const { n = '', e = '' } = await subtle.exportKey('jwk', publicKey);
-    return { publicKey: { algorithm: 'RS', n: decimal(n), e: decimal(e) }, privateKey };
+    return { publicKey: { algorithm: 'RS', n: toDecimalString(n), e: toDecimalString(e) }, privateKey };
 }
 /**
  * Signs an assertion for a relying service.
@@ -26,9 +26,9 @@ export async function makeBrowserIdKeyPair() {
  */
 export async function makeBackedAssertion({ privateKey }, { certificate, audience, expiresAt }) {
     const header = { alg: 'RS256' };
-    const text = `${base64url(utf8ToBytes(JSON.stringify(header)))}.${base64url(utf8ToBytes(JSON.stringify({ exp: expiresAt, aud: audience })))}`;
-    const signature = await globalThis.crypto.subtle.sign(ALGORITHM, privateKey, new Uint8Array(utf8ToBytes(text)));
-    return `${certificate}~${text}.${base64url(new Uint8Array(signature))}`;
+    const signingInput = `${base64url(utf8ToBytes(JSON.stringify(header)))}.${base64url(utf8ToBytes(JSON.stringify({ exp: expiresAt, aud: audience })))}`;
+    const signature = await globalThis.crypto.subtle.sign(ALGORITHM, privateKey, new Uint8Array(utf8ToBytes(signingInput)));
+    return `${certificate}~${signingInput}.${base64url(new Uint8Array(signature))}`;
 }
 function base64url(bytes) {
     return btoa(String.fromCharCode(...bytes))
@@ -36,7 +36,7 @@ function base64url(bytes) {
         .replaceAll('/', '_')
         .replaceAll('=', '');
 }
-function decimal(base64urlNumber) {
+function toDecimalString(base64urlNumber) {
     const bytes = atob(base64urlNumber.replaceAll('-', '+').replaceAll('_', '/'));
     return BigInt(`0x${[...bytes].map((byte) => byte.charCodeAt(0).toString(16).padStart(2, '0')).join('')}`).toString();
 }

@@ -74,7 +74,8 @@ export declare function createAccountsClient({ deriveCredentials, ...options }: 
     }) => Promise<Session | undefined>;
     sendForgotCode: (email: string, mail?: MailOptions) => Promise<ForgotCodeSent>;
     /**
-     * Resends the same code. This service gets the address from the token, but the original server requires `email`.
+     * Resends the same code. This service gets the email address from the token, but Mozilla's original server requires
+     * `email`.
      */
     resendForgotCode: (passwordForgotToken: string, email: string, mail?: MailOptions) => Promise<ForgotCodeSent>;
     forgotStatus: (passwordForgotToken: string) => Promise<{

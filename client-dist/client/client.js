@@ -6,7 +6,10 @@ import { createTransport } from './transport.js';
 const ERRNO_EMAIL_CASE = 120;
 const TIMEOUT_MS = 30_000;
 const RETRIES_MAX = 3;
-/** Matches the retry delay that the service returns during a partial outage. */
+/**
+ * The longest `retryAfter` that the client waits for. It matches the delay that the service returns during a partial
+ * outage.
+ */
 const RETRY_AFTER_MS_MAX = 30_000;
 /** Creates a client. Its methods throw AccountsError for an API error and NetworkError for a transport failure. */
 export function createAccountsClient({ deriveCredentials = stretchCredentials, ...options }) {
@@ -23,20 +26,20 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
     });
     const get = (path, token) => transport.send({ method: 'GET', path, ...(token === undefined ? {} : { token }) });
     const post = (path, body, token) => transport.send({ method: 'POST', path, body, ...(token === undefined ? {} : { token }) });
-    const session = (token) => deriveTokenKeys('sessionToken', token);
+    const sessionKeys = (token) => deriveTokenKeys('sessionToken', token);
     /**
-     * Sends a password-authenticated request. If the service returns a different spelling of the email address, retries
-     * once with that spelling.
+     * Sends a password-authenticated request. The email address salts the password hash, so its letter case matters. If
+     * the service returns a different spelling of the address, the request is retried once with that spelling.
      */
     const withStoredSpelling = async ({ email, password }, send) => {
         try {
             return await send(await deriveCredentials(email, password), false);
         }
         catch (error) {
-            const stored = error instanceof AccountsError && error.errno === ERRNO_EMAIL_CASE ? error.extras['email'] : undefined;
-            if (typeof stored !== 'string')
+            const storedEmail = error instanceof AccountsError && error.errno === ERRNO_EMAIL_CASE ? error.extras['email'] : undefined;
+            if (typeof storedEmail !== 'string')
                 throw error;
-            return send(await deriveCredentials(stored, password), true);
+            return send(await deriveCredentials(storedEmail, password), true);
         }
     };
     const fetchKeys = async ({ keyFetchToken, unwrapBkey, }) => {
@@ -57,29 +60,28 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
             });
             return { verified: preVerified === true, ...created, unwrapBkey };
         },
-        login: ({ email, password, keys = false, service, reason, }) => withStoredSpelling({ email, password }, async ({ email: salted, authPW, unwrapBkey }, retried) => {
+        login: ({ email, password, keys = false, service, reason, }) => withStoredSpelling({ email, password }, async ({ email: saltEmail, authPW, unwrapBkey }, retried) => {
             const original = retried ? { originalLoginEmail: email } : {};
-            const body = { email: salted, authPW, service, reason, ...original };
-            const opened = await post(`/v1/account/login${keysQuery(keys)}`, body);
-            return { verified: false, ...opened, unwrapBkey };
+            const body = { email: saltEmail, authPW, service, reason, ...original };
+            const response = await post(`/v1/account/login${keysQuery(keys)}`, body);
+            return { verified: false, ...response, unwrapBkey };
         }),
         /** Fetches the account's keys; each key fetch token works once. */
         fetchKeys,
         accountExists: async (email) => (await post('/v1/account/status', { email })).exists,
         accountStatus: (uid) => get(`/v1/account/status?uid=${encodeURIComponent(uid)}`),
-        profile: (sessionToken) => get('/v1/account/profile', session(sessionToken)),
-        destroyAccount: ({ email, password }) => withStoredSpelling({ email, password }, ({ email: salted, authPW }) => post('/v1/account/destroy', { email: salted, authPW })),
-        sessionStatus: (sessionToken) => get('/v1/session/status', session(sessionToken)),
+        profile: (sessionToken) => get('/v1/account/profile', sessionKeys(sessionToken)),
+        destroyAccount: ({ email, password }) => withStoredSpelling({ email, password }, ({ email: saltEmail, authPW }) => post('/v1/account/destroy', { email: saltEmail, authPW })),
+        sessionStatus: (sessionToken) => get('/v1/session/status', sessionKeys(sessionToken)),
         /** Revokes this session, or the same account's session with the given token id. */
-        destroySession: (sessionToken, otherTokenId) => post('/v1/session/destroy', { customSessionToken: otherTokenId }, session(sessionToken)),
-        emailStatus: (sessionToken) => get('/v1/recovery_email/status', session(sessionToken)),
+        destroySession: (sessionToken, otherTokenId) => post('/v1/session/destroy', { customSessionToken: otherTokenId }, sessionKeys(sessionToken)),
+        emailStatus: (sessionToken) => get('/v1/recovery_email/status', sessionKeys(sessionToken)),
         /** @returns the delivery status of the previous email */
-        resendVerifyCode: (sessionToken, mail = {}) => post('/v1/recovery_email/resend_code', { ...mail }, session(sessionToken)),
+        resendVerifyCode: (sessionToken, mail = {}) => post('/v1/recovery_email/resend_code', { ...mail }, sessionKeys(sessionToken)),
         /** `sessionToken` is needed only after an error with `extras.sessionRequired`. */
-        verifyEmail: ({ uid, code, sessionToken }) => post('/v1/recovery_email/verify_code', { uid, code }, sessionToken === undefined ? undefined : session(sessionToken)),
+        verifyEmail: ({ uid, code, sessionToken }) => post('/v1/recovery_email/verify_code', { uid, code }, sessionToken === undefined ? undefined : sessionKeys(sessionToken)),
         /** @param durationMs at most 24 hours */
-        signCertificate: async (sessionToken, { publicKey, durationMs }) => (await post('/v1/certificate/sign', { publicKey, duration: durationMs }, session(sessionToken)))
-            .cert,
+        signCertificate: async (sessionToken, { publicKey, durationMs }) => (await post('/v1/certificate/sign', { publicKey, duration: durationMs }, sessionKeys(sessionToken))).cert,
         /** Changes the password and preserves the keys. @returns a replacement session if `sessionToken` was passed. */
         changePassword: async ({ email, oldPassword, newPassword, sessionToken, keys = false, }) => {
             const started = await withStoredSpelling({ email, password: oldPassword }, async (credentials) => ({
@@ -98,7 +100,7 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
                 authPW,
                 wrapKb: bytesToHex(xor(hexToBytes(kB), unwrapBkey)),
                 email: started.credentials.email,
-                sessionToken: sessionToken === undefined ? undefined : session(sessionToken).id,
+                sessionToken: sessionToken === undefined ? undefined : sessionKeys(sessionToken).id,
             };
             const token = deriveTokenKeys('passwordChangeToken', started.passwordChangeToken);
             const changed = await post(`/v1/password/change/finish${keysQuery(keys)}`, body, token);
@@ -106,7 +108,8 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
         },
         sendForgotCode: (email, mail = {}) => post('/v1/password/forgot/send_code', { email, ...mail }),
         /**
-         * Resends the same code. This service gets the address from the token, but the original server requires `email`.
+         * Resends the same code. This service gets the email address from the token, but Mozilla's original server requires
+         * `email`.
          */
         resendForgotCode: (passwordForgotToken, email, mail = {}) => post('/v1/password/forgot/resend_code', { email, ...mail }, deriveTokenKeys('passwordForgotToken', passwordForgotToken)),
         forgotStatus: (passwordForgotToken) => get('/v1/password/forgot/status', deriveTokenKeys('passwordForgotToken', passwordForgotToken)),
@@ -123,27 +126,27 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
             const reset = await post(`/v1/account/reset${keysQuery(keys)}`, { authPW, email, sessionToken: wantsSession || undefined }, token);
             return wantsSession ? { verified: true, ...reset, unwrapBkey } : undefined;
         },
-        putDevice: (sessionToken, device) => post('/v1/account/device', { ...device }, session(sessionToken)),
-        devices: async (sessionToken) => (await get('/v1/account/devices', session(sessionToken))).list,
-        destroyDevice: (sessionToken, id) => post('/v1/account/device/destroy', { id }, session(sessionToken)),
-        attachedClients: async (sessionToken) => (await get('/v1/account/attached_clients', session(sessionToken))).list,
+        putDevice: (sessionToken, device) => post('/v1/account/device', { ...device }, sessionKeys(sessionToken)),
+        devices: async (sessionToken) => (await get('/v1/account/devices', sessionKeys(sessionToken))).list,
+        destroyDevice: (sessionToken, id) => post('/v1/account/device/destroy', { id }, sessionKeys(sessionToken)),
+        attachedClients: async (sessionToken) => (await get('/v1/account/attached_clients', sessionKeys(sessionToken))).list,
         /** Signs out one of the attached clients. */
-        endAttachedClient: (sessionToken, { sessionTokenId, refreshTokenId }) => post('/v1/account/attached_client/destroy', { sessionTokenId, refreshTokenId }, session(sessionToken)),
+        endAttachedClient: (sessionToken, { sessionTokenId, refreshTokenId }) => post('/v1/account/attached_client/destroy', { sessionTokenId, refreshTokenId }, sessionKeys(sessionToken)),
         /** Signs out every attached client except the current one. */
-        endOtherClients: (sessionToken) => post('/v1/account/attached_client/destroy_others', {}, session(sessionToken)),
+        endOtherClients: (sessionToken) => post('/v1/account/attached_client/destroy_others', {}, sessionKeys(sessionToken)),
         /** Returns the account's Firefox Sync storage usage. */
-        syncData: (sessionToken) => get('/v1/account/sync_data', session(sessionToken)),
+        syncData: (sessionToken) => get('/v1/account/sync_data', sessionKeys(sessionToken)),
         /** Deletes the account's Firefox Sync data. Signed-in devices will upload their data again. */
-        deleteSyncData: ({ email, password }) => withStoredSpelling({ email, password }, ({ email: salted, authPW }) => post('/v1/account/sync_data/destroy', { email: salted, authPW })),
+        deleteSyncData: ({ email, password }) => withStoredSpelling({ email, password }, ({ email: saltEmail, authPW }) => post('/v1/account/sync_data/destroy', { email: saltEmail, authPW })),
         /** Creates an authorization code, which an OAuth client exchanges for tokens. */
-        authorize: (sessionToken, parameters) => post('/v1/oauth/authorization', { ...parameters }, session(sessionToken)),
+        authorize: (sessionToken, parameters) => post('/v1/oauth/authorization', { ...parameters }, sessionKeys(sessionToken)),
         /** Exchanges the session for an access token, as Firefox does. */
-        accessToken: (sessionToken, { clientId, scope }) => post('/v1/oauth/token', { grant_type: 'fxa-credentials', client_id: clientId, scope }, session(sessionToken)),
+        accessToken: (sessionToken, { clientId, scope }) => post('/v1/oauth/token', { grant_type: 'fxa-credentials', client_id: clientId, scope }, sessionKeys(sessionToken)),
         /** Returns the key rotation timestamp for each scope. Scopes without keys are omitted. */
-        scopedKeyData: (sessionToken, { clientId, scope }) => post('/v1/account/scoped-key-data', { client_id: clientId, scope }, session(sessionToken)),
-        notifyDevices: (sessionToken, message) => post('/v1/account/devices/notify', message, session(sessionToken)),
+        scopedKeyData: (sessionToken, { clientId, scope }) => post('/v1/account/scoped-key-data', { client_id: clientId, scope }, sessionKeys(sessionToken)),
+        notifyDevices: (sessionToken, message) => post('/v1/account/devices/notify', message, sessionKeys(sessionToken)),
         /** For test suites. */
-        lockAccount: ({ email, password }) => withStoredSpelling({ email, password }, ({ email: salted, authPW }) => post('/v1/account/lock', { email: salted, authPW })),
+        lockAccount: ({ email, password }) => withStoredSpelling({ email, password }, ({ email: saltEmail, authPW }) => post('/v1/account/lock', { email: saltEmail, authPW })),
         /** @returns the delivery status of the previous email */
         sendUnlockCode: (email, mail = {}) => post('/v1/account/unlock/resend_code', { email, ...mail }),
         unlockAccount: ({ uid, code }) => post('/v1/account/unlock/verify_code', { uid, code }),

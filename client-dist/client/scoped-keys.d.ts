@@ -1,4 +1,7 @@
-/** Derives the Sync encryption key from kB on the client, and encrypts it to the browser's public key. */
+/**
+ * Derives the Sync encryption key on the client from kB, the account's password-protected master key, and encrypts it
+ * to the browser's public key.
+ */
 /** A scoped key in the JWK format that browsers expect. */
 export interface ScopedKey {
     readonly kty: 'oct';

@@ -1,4 +1,7 @@
-/** Derives the Sync encryption key from kB on the client, and encrypts it to the browser's public key. */
+/**
+ * Derives the Sync encryption key on the client from kB, the account's password-protected master key, and encrypts it
+ * to the browser's public key.
+ */
 import { hkdf } from '@noble/hashes/hkdf.js';
 import { sha256 } from '@noble/hashes/sha2.js';
 import { hexToBytes, utf8ToBytes } from '@noble/hashes/utils.js';

@@ -17,7 +17,7 @@ export function createTransport(options) {
     const port = portText === '' ? (protocol === 'https:' ? '443' : '80') : portText;
     const prefix = pathname === '/' ? '' : pathname.replace(/\/$/, '');
     let clockOffsetMs = 0;
-    const authorization = ({ method, path, token }, body) => {
+    const buildAuthorization = ({ method, path, token }, body) => {
         if (token === undefined)
             return undefined;
         const ts = Math.floor((now() + clockOffsetMs) / 1000);
@@ -26,29 +26,29 @@ export function createTransport(options) {
         const resource = prefix + path;
         const text = hawkNormalizedString({ ts, nonce, method, resource, host: hostname, port, hash });
         const mac = base64(hmac(sha256, token.hawkKey, utf8ToBytes(text)));
-        const hashed = hash === undefined ? '' : `hash="${hash}", `;
-        return `Hawk id="${token.id}", ts="${ts}", nonce="${nonce}", ${hashed}mac="${mac}"`;
+        const hashAttribute = hash === undefined ? '' : `hash="${hash}", `;
+        return `Hawk id="${token.id}", ts="${ts}", nonce="${nonce}", ${hashAttribute}mac="${mac}"`;
     };
     const attempt = async (request) => {
         const { method, path, body: value } = request;
         const body = value === undefined ? undefined : JSON.stringify(value);
-        const signed = authorization(request, body);
+        const authorizationHeader = buildAuthorization(request, body);
         const headers = {};
-        if (signed !== undefined)
-            headers['authorization'] = signed;
+        if (authorizationHeader !== undefined)
+            headers['authorization'] = authorizationHeader;
         if (body !== undefined)
             headers['content-type'] = CONTENT_TYPE;
         if (language !== undefined)
             headers['accept-language'] = language;
-        const { status, answer } = await exchange(options, new URL(url).origin + prefix + path, {
+        const { status, answer: responseBody } = await fetchJson(options, new URL(url).origin + prefix + path, {
             method,
             headers,
             body: body ?? null,
             signal: AbortSignal.timeout(timeoutMs),
         });
         if (status === 200)
-            return answer;
-        const { errno, message, code: _code, error: _error, info: _info, ...extras } = answer;
+            return responseBody;
+        const { errno, message, code: _code, error: _error, info: _info, ...extras } = responseBody;
         if (typeof errno !== 'number')
             throw new NetworkError(`the response had status ${status} but no errno`);
         throw new AccountsError(String(message), { errno, statusCode: status, extras });
@@ -56,7 +56,7 @@ export function createTransport(options) {
     /**
      * Corrects for clock skew using the server time in a timestamp error. @returns whether the error included that time
      */
-    const setClock = ({ errno, extras: { serverTime } }) => {
+    const syncClock = ({ errno, extras: { serverTime } }) => {
         if (errno !== ERRNO_TIMESTAMP || typeof serverTime !== 'number')
             return false;
         clockOffsetMs = 1000 * serverTime - now();
@@ -67,7 +67,7 @@ export function createTransport(options) {
             return await attempt(request);
         }
         catch (error) {
-            if (!(error instanceof AccountsError && setClock(error)))
+            if (!(error instanceof AccountsError && syncClock(error)))
                 throw error;
         }
         return attempt(request);
@@ -106,7 +106,7 @@ function isRetryable({ method, path }, { errno }) {
     if (errno !== ERRNO_UNAVAILABLE)
         return false;
     return ((method === 'GET' && !path.startsWith('/v1/account/keys')) ||
-        RETRYABLE_PATHS.some((start) => path.startsWith(start)));
+        RETRYABLE_PATHS.some((pathPrefix) => path.startsWith(pathPrefix)));
 }
 const RETRYABLE_PATHS = [
     '/v1/account/login',
@@ -116,7 +116,7 @@ const RETRYABLE_PATHS = [
     '/v1/account/attached_client/destroy',
     '/v1/get_random_bytes',
 ];
-async function exchange({ fetch }, url, init) {
+async function fetchJson({ fetch }, url, init) {
     try {
         const response = await fetch(url, {
             ...init,
@@ -124,12 +124,12 @@ async function exchange({ fetch }, url, init) {
             redirect: 'error',
             referrerPolicy: 'no-referrer',
         });
-        const answer = await response.json();
-        if (typeof answer !== 'object' || answer === null)
+        const responseBody = await response.json();
+        if (typeof responseBody !== 'object' || responseBody === null)
             throw new NetworkError('the response was not a JSON object');
         return {
             status: response.status,
-            answer: Array.isArray(answer) ? { list: answer } : answer,
+            answer: Array.isArray(responseBody) ? { list: responseBody } : responseBody,
         };
     }
     catch (cause) {

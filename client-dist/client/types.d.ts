@@ -8,7 +8,7 @@ export interface MailOptions {
 export interface Session {
     readonly uid: string;
     readonly sessionToken: string;
-    /** Seconds. */
+    /** The time of authentication, in seconds since the epoch. */
     readonly authAt: number;
     readonly verified: boolean;
     readonly keyFetchToken?: string;
@@ -29,14 +29,14 @@ export interface MailStatus {
     /** When sending last failed, in ms. The service keeps retrying. */
     readonly mailFailedAt?: number;
 }
-/** `mailFailedAt` refers to the previous email. */
+/** The response to a request for a password reset code. Its `mailFailedAt` refers to the previous email. */
 export interface ForgotCodeSent extends MailStatus {
     readonly passwordForgotToken: string;
     readonly ttl: number;
     readonly codeLength: number;
     readonly tries: number;
 }
-/** A client that is signed in to an account: a device, a session without one, or an OAuth client. */
+/** A client that is signed in to an account: a device, a session without a device, or an OAuth client. */
 export interface AttachedClient {
     readonly clientId: string | null;
     readonly deviceId: string | null;
@@ -45,7 +45,7 @@ export interface AttachedClient {
     readonly isCurrentSession: boolean;
     readonly deviceType: string | null;
     readonly name: string | null;
-    /** ms */
+    /** ms since the epoch */
     readonly lastAccessTime: number;
     /** When the client last got a Firefox Sync token, in ms. Older servers omit this. */
     readonly lastSyncTime?: number | null;
@@ -68,7 +68,7 @@ export interface AuthorizationParameters {
     readonly redirect_uri?: string;
     /** Accepted authentication levels, separated by spaces. The service supports only `AAL1`. */
     readonly acr_values?: string;
-    /** Keys that only the client can read. */
+    /** The scoped keys, encrypted as a JWE that only the OAuth client can decrypt. */
     readonly keys_jwe?: string;
 }
 export type DeviceChange = Partial<Pick<Device, 'id' | 'name' | 'type'>> & {

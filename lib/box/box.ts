@@ -45,20 +45,25 @@ export class Box extends Construct {
   constructor(scope: Construct, id: string, props: BoxProps) {
     super(scope, id);
     const { environment, region, zone, network, image, size } = props;
-    const machine = new SecurityGroup(this, 'MachineGroup', { vpcId: network.vpcId, name: 'the box' });
+    const securityGroup = new SecurityGroup(this, 'MachineGroup', { vpcId: network.vpcId, name: 'the box' });
     allow(this, 'HttpsFromInternet', {
       from: INTERNET,
-      to: machine,
+      to: securityGroup,
       port: HTTPS_PORT,
       why: 'clients call the service',
     });
     allow(this, 'HttpFromInternet', {
       from: INTERNET,
-      to: machine,
+      to: securityGroup,
       port: HTTP_PORT,
       why: 'clients that forgot TLS, and the authority that proves the name',
     });
-    allow(this, 'ToInternet', { from: machine, to: INTERNET, port: HTTPS_PORT, why: 'AWS, pushes and the authority' });
+    allow(this, 'ToInternet', {
+      from: securityGroup,
+      to: INTERNET,
+      port: HTTPS_PORT,
+      why: 'AWS, pushes and the authority',
+    });
     const { elasticAddress } = new StatefulMachine(this, 'Machine', {
       environment,
       region,
@@ -68,7 +73,7 @@ export class Box extends Construct {
       subnetId: network.subnetId('box', zone),
       image,
       instanceType: size.instanceType,
-      securityGroups: [machine],
+      securityGroups: [securityGroup],
       settings: boxSettings(environment, region),
       otherFiles: [{ name: 'caddy', settings: caddySettings(environment) }],
       statements: sendsMail(environment, region),

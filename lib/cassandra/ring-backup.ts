@@ -22,9 +22,9 @@ const RETENTION_DAYS_MIN = 7;
 const RETENTION_DAYS_MAX = 90;
 /** 09:00 UTC is at night in both sample regions. */
 const EVERY_DAY = 'cron(0 9 * * ? *)';
-const START_MINUTES = 60;
+const START_WINDOW_MINUTES = 60;
 /** AWS Backup cancels a job that takes longer, and an alarm fires. */
-const COMPLETION_MINUTES = 480;
+const COMPLETION_WINDOW_MINUTES = 480;
 
 /** Whether a region's Cassandra nodes are backed up. `RingBackup` explains the exceptions. */
 export function isBackedUp(environment: Environment, region: Region): boolean {
@@ -83,8 +83,8 @@ export class RingBackup extends Construct {
             ruleName: 'daily',
             targetBackupVault: vault.ref,
             scheduleExpression: EVERY_DAY,
-            startWindowMinutes: START_MINUTES,
-            completionWindowMinutes: COMPLETION_MINUTES,
+            startWindowMinutes: START_WINDOW_MINUTES,
+            completionWindowMinutes: COMPLETION_WINDOW_MINUTES,
             lifecycle: { deleteAfterDays: RETENTION_DAYS },
             ...(copyActions.length === 0 ? {} : { copyActions }),
           },
@@ -111,7 +111,7 @@ export class RingBackup extends Construct {
         ],
       },
     });
-    acknowledge(role, acceptedFindings(environment, { region, others }));
+    acknowledge(role, nagSuppressions(environment, { region, others }));
   }
 }
 
@@ -140,7 +140,7 @@ function snapshotStatements(
   const { snapshots, volumes, keysElsewhere } = wildcardResources(environment, regions);
   const hasBackupTag = { StringEquals: { [`aws:ResourceTag/${BACKUP_TAG}`]: backupTagValue(environment) } };
   const hasKeyAlias = { 'ForAnyValue:StringEquals': { 'kms:ResourceAliases': ringKeyAlias(environment) } };
-  const forAws = { Bool: { 'kms:GrantIsForAWSResource': 'true' } };
+  const grantIsForAwsResource = { Bool: { 'kms:GrantIsForAWSResource': 'true' } };
   const throughEc2 = { StringEquals: { 'kms:ViaService': allRegions.map(({ name }) => `ec2.${name}.amazonaws.com`) } };
   const reEncrypt = ['kms:GenerateDataKeyWithoutPlaintext', 'kms:ReEncryptFrom', 'kms:ReEncryptTo'];
   return [
@@ -150,19 +150,19 @@ function snapshotStatements(
     allowed(['ec2:CreateSnapshot', 'ec2:CopySnapshot', 'ec2:CreateTags', 'ec2:DeleteSnapshot'], snapshots),
     allowed(
       ['backup:DescribeBackupVault', 'backup:CopyIntoBackupVault'],
-      allRegions.map((one) => vaultArn(environment, one)),
+      allRegions.map((vaultRegion) => vaultArn(environment, vaultRegion)),
     ),
     // Recovery point ARNs are not known in advance.
     allowed(['backup:CopyFromBackupVault'], ['*']),
     allowed(['kms:DescribeKey'], [keyArn]),
-    allowed(['kms:CreateGrant'], [keyArn], forAws),
+    allowed(['kms:CreateGrant'], [keyArn], grantIsForAwsResource),
     allowed(reEncrypt, [keyArn], throughEc2),
     // IAM rejects a statement without resources.
     ...(others.length === 0
       ? []
       : [
           allowed(['kms:DescribeKey'], keysElsewhere, hasKeyAlias),
-          allowed(['kms:CreateGrant'], keysElsewhere, { ...hasKeyAlias, ...forAws }),
+          allowed(['kms:CreateGrant'], keysElsewhere, { ...hasKeyAlias, ...grantIsForAwsResource }),
           allowed(reEncrypt, keysElsewhere, { ...hasKeyAlias, ...throughEc2 }),
         ]),
   ];
@@ -177,17 +177,20 @@ function wildcardResources(environment: Environment, { region, others }: BackupR
   };
 }
 
-function acceptedFindings(environment: Environment, regions: BackupRegions): Readonly<Record<string, string>> {
+function nagSuppressions(environment: Environment, regions: BackupRegions): Readonly<Record<string, string>> {
   const { volumes, snapshots, keysElsewhere } = wildcardResources(environment, regions);
-  const reasons = (resources: readonly string[], reason: string) =>
+  const suppressWildcards = (resources: readonly string[], reason: string) =>
     Object.fromEntries(resources.map((resource) => [`AwsSolutions-IAM5[Resource::${resource}]`, reason]));
   return {
-    ...reasons(
+    ...suppressWildcards(
       ['*'],
       'The describe and tag actions have no resource-level permissions, and recovery point ARNs are generated.',
     ),
-    ...reasons(volumes, 'A condition restricts access to volumes with the backup tag.'),
-    ...reasons(snapshots, 'Snapshot IDs are not known in advance.'),
-    ...reasons(keysElsewhere, "The other region's key ID is unknown here, so a condition restricts access by alias."),
+    ...suppressWildcards(volumes, 'A condition restricts access to volumes with the backup tag.'),
+    ...suppressWildcards(snapshots, 'Snapshot IDs are not known in advance.'),
+    ...suppressWildcards(
+      keysElsewhere,
+      "The other region's key ID is unknown here, so a condition restricts access by alias.",
+    ),
   };
 }

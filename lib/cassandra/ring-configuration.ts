@@ -7,7 +7,7 @@ import { allowed, type PolicyStatement } from '../machine/policy.ts';
 import { ec2Arn } from '../names.ts';
 
 /** The command that reverts the drift. It reads the settings that the instance's user data wrote at first boot. */
-const CORRECT_COMMAND =
+const REVERT_DRIFT_COMMAND =
   '/opt/picl-idp/node/bin/node --env-file=/etc/picl-idp/ring-node.env /opt/picl-idp/release/cassandra-node.js configuration correct';
 const TIMEOUT_SECONDS = 300;
 /**
@@ -48,7 +48,7 @@ export class RingConfiguration extends Construct {
           {
             action: 'aws:runShellScript',
             name: 'correct',
-            inputs: { timeoutSeconds: String(TIMEOUT_SECONDS), runCommand: [CORRECT_COMMAND] },
+            inputs: { timeoutSeconds: String(TIMEOUT_SECONDS), runCommand: [REVERT_DRIFT_COMMAND] },
           },
         ],
       },
@@ -74,14 +74,14 @@ export class RingConfiguration extends Construct {
  * suppressions from `configurationFindings`.
  */
 export function configurationStatements({ environment, region }: RingConfigurationProps): readonly PolicyStatement[] {
-  const document = `arn:aws:ssm:${region.name}:${environment.account}:document/${documentName(environment)}`;
+  const documentArn = `arn:aws:ssm:${region.name}:${environment.account}:document/${documentName(environment)}`;
   return [
     // These actions cannot be limited to resources, or only to IDs that are unknown until the instance launches.
     allowed(['ssm:ListAssociations', 'ssm:ListInstanceAssociations', 'ssm:PutComplianceItems'], ['*']),
-    allowed(['ssm:DescribeDocument', 'ssm:GetDocument'], [document]),
+    allowed(['ssm:DescribeDocument', 'ssm:GetDocument'], [documentArn]),
     allowed(
       ['ssm:DescribeAssociation', 'ssm:UpdateAssociationStatus', 'ssm:UpdateInstanceAssociationStatus'],
-      [document, associations({ environment, region }), ec2Arn(environment, region, 'instance/*')],
+      [documentArn, anyAssociationArn({ environment, region }), ec2Arn(environment, region, 'instance/*')],
     ),
   ];
 }
@@ -89,10 +89,10 @@ export function configurationStatements({ environment, region }: RingConfigurati
 /** The accepted cdk-nag findings for `configurationStatements`. */
 export function configurationFindings(props: RingConfigurationProps): Readonly<Record<string, string>> {
   return {
-    [`AwsSolutions-IAM5[Resource::${associations(props)}]`]: 'AWS generates the association ID.',
+    [`AwsSolutions-IAM5[Resource::${anyAssociationArn(props)}]`]: 'AWS generates the association ID.',
   };
 }
 
-function associations({ environment, region }: RingConfigurationProps): string {
+function anyAssociationArn({ environment, region }: RingConfigurationProps): string {
   return `arn:aws:ssm:${region.name}:${environment.account}:association/*`;
 }

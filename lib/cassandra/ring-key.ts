@@ -40,7 +40,7 @@ export class RingKey extends Construct {
 function keyPolicy(environment: Environment): readonly PolicyStatement[] {
   const autoScaling = { AWS: autoScalingRoleArn(environment.account) };
   // In a key policy, `*` means this key.
-  const theKey = '*';
+  const thisKey = '*';
   return [
     // Delegates access control to the account's IAM policies.
     accountDecides(environment),
@@ -49,14 +49,14 @@ function keyPolicy(environment: Environment): readonly PolicyStatement[] {
       Effect: 'Allow',
       Principal: autoScaling,
       Action: ['kms:Encrypt', 'kms:Decrypt', 'kms:ReEncrypt*', 'kms:GenerateDataKey*', 'kms:DescribeKey'],
-      Resource: theKey,
+      Resource: thisKey,
     },
     {
       Sid: 'AutoScalingLetsMachinesUseThem',
       Effect: 'Allow',
       Principal: autoScaling,
       Action: 'kms:CreateGrant',
-      Resource: theKey,
+      Resource: thisKey,
       Condition: { Bool: { 'kms:GrantIsForAWSResource': 'true' } },
     },
   ];

@@ -54,17 +54,17 @@ export class RingMember extends Construct {
   constructor(scope: Construct, id: string, props: RingMemberProps) {
     super(scope, id);
     const { environment, region, network, node, nodes } = props;
-    const ownName = `${environment.name}/${node.name}`;
+    const qualifiedName = `${environment.name}/${node.name}`;
     const zone = zoneOf(region, node);
     const subnetId = network.subnetId('ring', zone);
-    const ownInterface = new CfnNetworkInterface(this, 'Interface', {
+    const networkInterface = new CfnNetworkInterface(this, 'Interface', {
       description: `address of ${node.name} of ${environment.name}`,
       subnetId,
       privateIpAddress: node.address,
       groupSet: [nodes.groupId],
-      tags: keyValues({ Name: `${environment.name} ${node.name}`, [INTERFACE_TAG]: ownName }),
+      tags: keyValues({ Name: `${environment.name} ${node.name}`, [INTERFACE_TAG]: qualifiedName }),
     });
-    retainWith(environment, ownInterface);
+    retainWith(environment, networkInterface);
     addRecord(this, 'Name', {
       zoneId: network.privateZoneId,
       name: ringNodeHost(environment, node),
@@ -72,9 +72,9 @@ export class RingMember extends Construct {
       // The IP address never changes, so use the long TTL.
       holdsFor: 'life',
     });
-    const interfaceTag = `${INTERFACE_TAG}=${ownName}`;
-    const interfaceArn = ec2Arn(environment, region, `network-interface/${ownInterface.ref}`);
-    const machine = new StatefulMachine(this, 'Node', {
+    const interfaceTag = `${INTERFACE_TAG}=${qualifiedName}`;
+    const interfaceArn = ec2Arn(environment, region, `network-interface/${networkInterface.ref}`);
+    const instance = new StatefulMachine(this, 'Node', {
       ...ringNodeSize(environment, region),
       environment,
       region,
@@ -93,13 +93,13 @@ export class RingMember extends Construct {
         ...props.statements,
       ],
       mountPoint: DATA_FOLDER,
-      after: [ownInterface],
+      after: [networkInterface],
       keyArn: props.keyArn,
       volumeTags: { [NODE_TAG]: node.name, ...props.volumeTags },
       replacedBy: 'operators',
     });
     this.name = node.name;
-    this.groupName = machine.groupName;
-    this.volumeId = machine.volumeId;
+    this.groupName = instance.groupName;
+    this.volumeId = instance.volumeId;
   }
 }

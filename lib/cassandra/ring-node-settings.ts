@@ -1,6 +1,6 @@
 /** Builds the environment variables (RING_NODE_*) that configure a Cassandra node. */
 
-import { readRingNodeConfig } from '../../app/cassandra/node/config.ts';
+import { readCassandraNodeConfig } from '../../app/cassandra/node/config.ts';
 import type { Environment, Region, RingNode } from '../../regions/schema.ts';
 import { checkedSettings, type Settings } from '../machine/user-data.ts';
 import { secretReference } from '../names.ts';
@@ -26,7 +26,7 @@ export function ringNodeSettings({ environment, region, node, interfaceTag }: Ri
   const { name: dataCentre, holds, replicationFactor } = dataCentreOf(environment, region);
   // All nodes in all regions use the same seeds. Disjoint lists would form two clusters.
   const seeds = ringPlan(environment).nodes.filter(({ seed }) => seed);
-  return checkedSettings(readRingNodeConfig, {
+  return checkedSettings(readCassandraNodeConfig, {
     RING_NODE_NAME: node.name,
     RING_NODE_ADDRESS: node.address,
     RING_NODE_INTERFACE_TAG: interfaceTag,

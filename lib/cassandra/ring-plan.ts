@@ -23,7 +23,7 @@ export function ringNodeSize(environment: Environment, region: Region): RingNode
 
 /** Returns a node's zone. @throws RangeError if the region has no such zone, which validation rules out. */
 export function zoneOf(region: Region, { name, zone: zoneName }: RingNode): Zone {
-  const zone = region.zones.find((one) => one.name === zoneName);
+  const zone = region.zones.find((candidate) => candidate.name === zoneName);
   if (zone === undefined)
     throw new RangeError(`${name} is placed in ${zoneName}, which is not a zone of ${region.name}`);
   return zone;

@@ -109,10 +109,10 @@ export class Ring extends Construct {
   private allowReplication({ environment, region }: RingProps): void {
     const { nodes } = this;
     allow(this, 'NodesToNodes', { from: nodes, to: nodes, port: STORAGE_PORT, why: 'replication within the region' });
-    for (const other of environment.regions.filter(({ name }) => name !== region.name)) {
-      const peers = { cidr: kindCidr(other, 'ring') };
-      const name = pascal(other.name);
-      const why = `replication with ${other.name}`;
+    for (const otherRegion of environment.regions.filter(({ name }) => name !== region.name)) {
+      const peers = { cidr: kindCidr(otherRegion, 'ring') };
+      const name = pascal(otherRegion.name);
+      const why = `replication with ${otherRegion.name}`;
       allow(this, `NodesTo${name}`, { from: nodes, to: peers, port: STORAGE_PORT, why });
       allow(this, `${name}ToNodes`, { from: peers, to: nodes, port: STORAGE_PORT, why });
     }

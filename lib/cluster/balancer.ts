@@ -12,7 +12,7 @@ import { HTTP_PORT, HTTPS_PORT } from '../ports.ts';
 const TLS_POLICY = 'ELBSecurityPolicy-TLS13-1-2-Res-PQ-2025-09';
 
 /** The idle timeout. It is longer than the slowest response, and shorter than the services' 75 s keep-alive timeout. */
-const IDLE_SECONDS = 60;
+const IDLE_TIMEOUT_SECONDS = 60;
 /**
  * The path for Route 53 health checks. The response is computed at most once a second and is exempt from rate limits.
  */
@@ -21,10 +21,10 @@ export const HEARTBEAT_PATH = '/__heartbeat__';
  * The health check interval. After a zone fails, its targets still get requests for up to two intervals plus one
  * timeout (13 s). The interval and the unhealthy threshold are the lowest that AWS allows.
  */
-const PROBE_SECONDS = 5;
-const PROBE_TIMEOUT_SECONDS = 3;
-const PROBES_TO_HEALTHY = 2;
-const PROBES_TO_UNHEALTHY = 2;
+const HEALTH_CHECK_INTERVAL_SECONDS = 5;
+const HEALTH_CHECK_TIMEOUT_SECONDS = 3;
+const HEALTHY_THRESHOLD = 2;
+const UNHEALTHY_THRESHOLD = 2;
 
 export interface BalancerProps {
   /** A `public` load balancer is internet-facing. */
@@ -65,7 +65,7 @@ export class Balancer extends Construct {
   constructor(scope: Construct, id: string, props: BalancerProps) {
     super(scope, id);
     const { exposure, subnetIds, securityGroup, deletionProtection } = props;
-    const balancer = new CfnLoadBalancer(this, 'Balancer', {
+    const loadBalancer = new CfnLoadBalancer(this, 'Balancer', {
       type: 'application',
       scheme: exposure === 'public' ? 'internet-facing' : 'internal',
       ipAddressType: 'ipv4',
@@ -73,25 +73,25 @@ export class Balancer extends Construct {
       securityGroups: [securityGroup.groupId],
       loadBalancerAttributes: keyValues({
         'deletion_protection.enabled': String(deletionProtection),
-        'idle_timeout.timeout_seconds': String(IDLE_SECONDS),
+        'idle_timeout.timeout_seconds': String(IDLE_TIMEOUT_SECONDS),
         'routing.http.drop_invalid_header_fields.enabled': 'true',
         // Append the peer's IP address to X-Forwarded-For, so that clients cannot spoof their IP address.
         'routing.http.xff_header_processing.mode': 'append',
       }),
     });
-    acknowledge(balancer, {
+    acknowledge(loadBalancer, {
       'AwsSolutions-ELB2':
         'Access logs contain full URLs, including the codes in email links. Services log requests without those codes.',
     });
     const targetGroup = this.addTargets('Targets', props);
     this.certificateArn = this.addCertificate(props);
-    const listenerArn = this.addListeners(balancer.attrLoadBalancerArn, targetGroup.attrTargetGroupArn, exposure);
-    const heartbeats = exposure === 'public' ? [this.addHeartbeats(listenerArn, props)] : [];
-    this.arn = balancer.attrLoadBalancerArn;
-    this.dnsName = balancer.attrDnsName;
-    this.hostedZoneId = balancer.attrCanonicalHostedZoneId;
-    this.fullName = balancer.attrLoadBalancerFullName;
-    this.targetGroupArns = [targetGroup.attrTargetGroupArn, ...heartbeats];
+    const listenerArn = this.addListeners(loadBalancer.attrLoadBalancerArn, targetGroup.attrTargetGroupArn, exposure);
+    const heartbeatTargetGroupArns = exposure === 'public' ? [this.addHeartbeats(listenerArn, props)] : [];
+    this.arn = loadBalancer.attrLoadBalancerArn;
+    this.dnsName = loadBalancer.attrDnsName;
+    this.hostedZoneId = loadBalancer.attrCanonicalHostedZoneId;
+    this.fullName = loadBalancer.attrLoadBalancerFullName;
+    this.targetGroupArns = [targetGroup.attrTargetGroupArn, ...heartbeatTargetGroupArns];
     this.targetGroupFullName = targetGroup.attrTargetGroupFullName;
   }
 
@@ -103,10 +103,10 @@ export class Balancer extends Construct {
       port: machinesPort,
       healthCheckProtocol: 'HTTPS',
       healthCheckPath: '/__lbheartbeat__',
-      healthCheckIntervalSeconds: PROBE_SECONDS,
-      healthCheckTimeoutSeconds: PROBE_TIMEOUT_SECONDS,
-      healthyThresholdCount: PROBES_TO_HEALTHY,
-      unhealthyThresholdCount: PROBES_TO_UNHEALTHY,
+      healthCheckIntervalSeconds: HEALTH_CHECK_INTERVAL_SECONDS,
+      healthCheckTimeoutSeconds: HEALTH_CHECK_TIMEOUT_SECONDS,
+      healthyThresholdCount: HEALTHY_THRESHOLD,
+      unhealthyThresholdCount: UNHEALTHY_THRESHOLD,
       matcher: { httpCode: '200' },
       targetGroupAttributes: keyValues({
         'deregistration_delay.timeout_seconds': String(drainSeconds),

@@ -11,9 +11,9 @@ import { addBalancerRecord } from '../network/records.ts';
 import type { RegionNetwork } from '../network/region-network.ts';
 import { SecurityGroup } from '../network/security-group.ts';
 
-const PROBE_SECONDS = 10;
-const PROBES_TO_HEALTHY = 2;
-const PROBES_TO_UNHEALTHY = 3;
+const HEALTH_CHECK_INTERVAL_SECONDS = 10;
+const HEALTHY_THRESHOLD = 2;
+const UNHEALTHY_THRESHOLD = 3;
 /** How long connections to a deregistered target may drain. After that they are closed, and clients reconnect. */
 const DRAIN_SECONDS = 30;
 
@@ -58,7 +58,7 @@ export class TcpBalancer extends Construct {
     const { environment, region, network, subnets, host, ports } = props;
     const { vpcId } = network;
     this.group = new SecurityGroup(this, 'SecurityGroup', { vpcId, name: `${host} balancer` });
-    const balancer = new CfnLoadBalancer(this, 'Balancer', {
+    const loadBalancer = new CfnLoadBalancer(this, 'Balancer', {
       type: 'network',
       scheme: 'internal',
       ipAddressType: 'ipv4',
@@ -73,16 +73,16 @@ export class TcpBalancer extends Construct {
         'load_balancing.cross_zone.enabled': 'true',
       }),
     });
-    acknowledge(balancer, {
+    acknowledge(loadBalancer, {
       'AwsSolutions-ELB2':
         'A Network Load Balancer writes access logs only for TLS listeners, and this one has only TCP listeners.',
     });
-    this.fullName = balancer.attrLoadBalancerFullName;
-    for (const one of ports) this.addPort(balancer, one, props);
+    this.fullName = loadBalancer.attrLoadBalancerFullName;
+    for (const port of ports) this.addPort(loadBalancer, port, props);
     addBalancerRecord(this, 'Name', {
       zoneId: network.privateZoneId,
       name: internalName(environment, host),
-      balancer: { dnsName: balancer.attrDnsName, hostedZoneId: balancer.attrCanonicalHostedZoneId },
+      balancer: { dnsName: loadBalancer.attrDnsName, hostedZoneId: loadBalancer.attrCanonicalHostedZoneId },
     });
   }
 
@@ -116,9 +116,9 @@ export class TcpBalancer extends Construct {
             healthCheckPath: health.path,
             matcher: { httpCode: '200' },
           }),
-      healthCheckIntervalSeconds: PROBE_SECONDS,
-      healthyThresholdCount: PROBES_TO_HEALTHY,
-      unhealthyThresholdCount: PROBES_TO_UNHEALTHY,
+      healthCheckIntervalSeconds: HEALTH_CHECK_INTERVAL_SECONDS,
+      healthyThresholdCount: HEALTHY_THRESHOLD,
+      unhealthyThresholdCount: UNHEALTHY_THRESHOLD,
       targetGroupAttributes: keyValues({
         'deregistration_delay.timeout_seconds': String(DRAIN_SECONDS),
         'deregistration_delay.connection_termination.enabled': 'true',

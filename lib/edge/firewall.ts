@@ -38,9 +38,9 @@ export class Firewall extends Construct {
 
   constructor(scope: Construct, id: string, props: FirewallProps) {
     super(scope, id);
-    const { environment, region, balancerArns, requestsPerAddressMax, spared } = props;
+    const { environment, region, balancerArns, requestsPerAddressMax, spared: exemptIps } = props;
     this.aclName = `${environment.name}-accounts`;
-    const generators = spared.length === 0 ? [] : [this.addGenerators(spared)];
+    const generatorMatches = exemptIps.length === 0 ? [] : [this.addGenerators(exemptIps)];
     const acl = new CfnWebACL(this, 'Acl', {
       name: this.aclName,
       scope: 'REGIONAL',
@@ -67,7 +67,7 @@ export class Firewall extends Construct {
               aggregateKeyType: 'IP',
               evaluationWindowSec: WINDOW_SECONDS,
               limit: requestsPerAddressMax,
-              scopeDownStatement: noneOf([isHeartbeat(), ...generators]),
+              scopeDownStatement: noneOf([matchHealthCheckPath(), ...generatorMatches]),
             },
           },
           visibilityConfig: metricsOnly('requests-per-address'),
@@ -89,13 +89,13 @@ export class Firewall extends Construct {
   }
 
   private addGenerators(addresses: readonly string[]): CfnWebACL.StatementProperty {
-    const set = new CfnIPSet(this, 'Generators', {
+    const ipSet = new CfnIPSet(this, 'Generators', {
       scope: 'REGIONAL',
       ipAddressVersion: 'IPV4',
       addresses: addresses.map((address) => `${address}/32`),
       description: 'Addresses of the load generators',
     });
-    return { ipSetReferenceStatement: { arn: set.attrArn } };
+    return { ipSetReferenceStatement: { arn: ipSet.attrArn } };
   }
 
   private addLog(environment: Environment, region: Region, resourceArn: string): void {
@@ -137,7 +137,7 @@ export class Firewall extends Construct {
   }
 }
 
-function isHeartbeat(): CfnWebACL.StatementProperty {
+function matchHealthCheckPath(): CfnWebACL.StatementProperty {
   return {
     byteMatchStatement: {
       fieldToMatch: { uriPath: {} },

@@ -15,8 +15,8 @@ import { reusesIdentity } from '../services/sends-mail.ts';
 
 const DKIM_TTL_SECONDS = '1800';
 /** A dbwriter processes a message in seconds. If it crashes, SQS redelivers the message after this timeout. */
-const VISIBILITY_SECONDS = 60;
-const RECEIVES_MAX = 5;
+const VISIBILITY_TIMEOUT_SECONDS = 60;
+const MAX_RECEIVE_COUNT = 5;
 
 export interface MailProps {
   readonly environment: Environment;
@@ -53,8 +53,8 @@ export class Mail extends Construct {
         deadPolicy: 'DeadBouncesPolicy',
         subscription: 'BouncesToQueue',
       },
-      visibilitySeconds: VISIBILITY_SECONDS,
-      receivesMax: RECEIVES_MAX,
+      visibilitySeconds: VISIBILITY_TIMEOUT_SECONDS,
+      receivesMax: MAX_RECEIVE_COUNT,
     });
   }
 
@@ -65,12 +65,12 @@ export class Mail extends Construct {
       dkimSigningAttributes: { nextSigningKeyLength: 'RSA_2048_BIT' },
       configurationSetAttributes: { configurationSetName },
     });
-    const tokens = [
+    const dkimRecords = [
       [identity.attrDkimDnsTokenName1, identity.attrDkimDnsTokenValue1],
       [identity.attrDkimDnsTokenName2, identity.attrDkimDnsTokenValue2],
       [identity.attrDkimDnsTokenName3, identity.attrDkimDnsTokenValue3],
     ] as const;
-    tokens.forEach(([recordName, value], index) => {
+    dkimRecords.forEach(([recordName, value], index) => {
       new CfnRecordSet(this, `Dkim${index + 1}`, {
         hostedZoneId: publicZone.id,
         name: recordName,

@@ -8,7 +8,7 @@ import { regionalName } from '../names.ts';
 import { addBalancerRecord } from '../network/records.ts';
 import { HTTPS_PORT } from '../ports.ts';
 
-const CHECK_SECONDS = 10;
+const HEALTH_CHECK_INTERVAL_SECONDS = 10;
 /** A region is marked unhealthy 30 seconds after it stops responding. */
 const FAILURE_THRESHOLD = 3;
 
@@ -34,7 +34,7 @@ export class PublicNames extends Construct {
     super(scope, id);
     const zoneId = environment.publicZone.id;
     addBalancerRecord(this, 'Regional', { zoneId, name: regionalName(name, region), balancer });
-    this.healthCheckId = checkRegion(this, 'Check', { name, region, everySeconds: CHECK_SECONDS });
+    this.healthCheckId = checkRegion(this, 'Check', { name, region, everySeconds: HEALTH_CHECK_INTERVAL_SECONDS });
     new CfnRecordSet(this, 'Nearest', {
       hostedZoneId: zoneId,
       name,
@@ -56,8 +56,12 @@ interface RegionCheck {
 }
 
 /** Adds a Route 53 health check for the service's regional domain name. @returns the health check ID. */
-export function checkRegion(scope: Construct, id: string, { name: common, region, everySeconds }: RegionCheck): string {
-  const name = regionalName(common, region);
+export function checkRegion(
+  scope: Construct,
+  id: string,
+  { name: sharedName, region, everySeconds }: RegionCheck,
+): string {
+  const name = regionalName(sharedName, region);
   return new CfnHealthCheck(scope, id, {
     healthCheckConfig: {
       type: 'HTTPS',

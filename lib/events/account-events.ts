@@ -14,14 +14,14 @@ import { addQueueBehindTopic } from './queue-behind-topic.ts';
  * The queue's visibility timeout. Events revoke old credentials, so SQS must redeliver them quickly if a token server
  * crashes. Processing takes only seconds.
  */
-const VISIBILITY_SECONDS = 15;
+const VISIBILITY_TIMEOUT_SECONDS = 15;
 /**
  * Allows about four hours of retries. Processing may need a global Cassandra quorum, and then fails for as long as the
  * regions are partitioned.
  */
-const RECEIVES_MAX = 1000;
+const MAX_RECEIVE_COUNT = 1000;
 /** The key that AWS manages for SNS. */
-const KEY = 'alias/aws/sns';
+const SNS_MANAGED_KEY = 'alias/aws/sns';
 
 export interface AccountEventsProps {
   readonly environment: Environment;
@@ -37,7 +37,10 @@ export interface AccountEventsProps {
 export class AccountEvents extends Construct {
   constructor(scope: Construct, id: string, { environment, region }: AccountEventsProps) {
     super(scope, id);
-    const topic = new CfnTopic(this, 'Topic', { topicName: eventTopicName(environment), kmsMasterKeyId: KEY });
+    const topic = new CfnTopic(this, 'Topic', {
+      topicName: eventTopicName(environment),
+      kmsMasterKeyId: SNS_MANAGED_KEY,
+    });
     new CfnTopicPolicy(this, 'TopicPolicy', {
       topics: [topic.ref],
       policyDocument: policy([onlyOverTls('sns:Publish', topic.ref)]),
@@ -54,8 +57,8 @@ export class AccountEvents extends Construct {
         deadPolicy: 'DeadPolicy',
         subscription: 'ToQueue',
       },
-      visibilitySeconds: VISIBILITY_SECONDS,
-      receivesMax: RECEIVES_MAX,
+      visibilitySeconds: VISIBILITY_TIMEOUT_SECONDS,
+      receivesMax: MAX_RECEIVE_COUNT,
     });
   }
 }

@@ -28,17 +28,17 @@ interface QueueBehindTopicProps {
 /** Creates both queues with a retention of two weeks, and subscribes the main queue to the topic. */
 export function addQueueBehindTopic(scope: Construct, props: QueueBehindTopicProps): void {
   const { environment, region, topicArn, names, ids, visibilitySeconds, receivesMax } = props;
-  const retention = { messageRetentionPeriod: RETENTION_DAYS * DAY_SECONDS, sqsManagedSseEnabled: true };
-  const dead = new CfnQueue(scope, ids.dead, { queueName: names.dead, ...retention });
+  const commonProps = { messageRetentionPeriod: RETENTION_DAYS * DAY_SECONDS, sqsManagedSseEnabled: true };
+  const deadLetterQueue = new CfnQueue(scope, ids.dead, { queueName: names.dead, ...commonProps });
   const deadLetterTargetArn = queueArn(environment, region, names.dead);
   const queue = new CfnQueue(scope, ids.queue, {
     queueName: names.queue,
-    ...retention,
+    ...commonProps,
     visibilityTimeout: visibilitySeconds,
     receiveMessageWaitTimeSeconds: LONG_POLL_SECONDS,
     redrivePolicy: { deadLetterTargetArn, maxReceiveCount: receivesMax },
   });
-  queue.addResourceDependency(dead);
+  queue.addResourceDependency(deadLetterQueue);
   const arn = queueArn(environment, region, names.queue);
   const queuePolicy = new CfnQueuePolicy(scope, ids.queuePolicy, {
     queues: [queue.ref],
@@ -50,7 +50,7 @@ export function addQueueBehindTopic(scope: Construct, props: QueueBehindTopicPro
     ]),
   });
   new CfnQueuePolicy(scope, ids.deadPolicy, {
-    queues: [dead.ref],
+    queues: [deadLetterQueue.ref],
     policyDocument: policy([onlyOverTls('sqs:*', deadLetterTargetArn)]),
   });
   const subscription = new CfnSubscription(scope, ids.subscription, { topicArn, protocol: 'sqs', endpoint: arn });

@@ -22,18 +22,28 @@ export class BakeAccess extends Construct {
 
   constructor(scope: Construct, id: string, { vpcId, endpoints }: BakeAccessProps) {
     super(scope, id);
-    const baking = new SecurityGroup(this, 'BakingGroup', { vpcId, name: 'machines that bake images' });
+    const buildGroup = new SecurityGroup(this, 'BakingGroup', { vpcId, name: 'machines that bake images' });
     // Build instances call AWS APIs and download OS packages, Node and Cassandra. `why` is the rule's description.
-    allow(this, 'Https', { from: baking, to: INTERNET, port: HTTPS_PORT, why: 'AWS, packages, Node and Cassandra' });
+    allow(this, 'Https', {
+      from: buildGroup,
+      to: INTERNET,
+      port: HTTPS_PORT,
+      why: 'AWS, packages, Node and Cassandra',
+    });
     allow(this, 'Http', {
-      from: baking,
+      from: buildGroup,
       to: INTERNET,
       port: HTTP_PORT,
       why: 'packages of the distribution, which are signed',
     });
     if (endpoints !== undefined) {
-      allow(this, 'Endpoints', { from: baking, to: endpoints, port: HTTPS_PORT, why: 'Image Builder runs its steps' });
+      allow(this, 'Endpoints', {
+        from: buildGroup,
+        to: endpoints,
+        port: HTTPS_PORT,
+        why: 'Image Builder runs its steps',
+      });
     }
-    this.securityGroupId = baking.groupId;
+    this.securityGroupId = buildGroup.groupId;
   }
 }

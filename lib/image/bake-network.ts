@@ -44,13 +44,13 @@ export class BakeNetwork extends Construct {
       mapPublicIpOnLaunch: true,
     });
     this.subnetId = subnet.attrSubnetId;
-    const routes = new CfnRouteTable(this, 'Routes', { vpcId: this.vpcId });
+    const routeTable = new CfnRouteTable(this, 'Routes', { vpcId: this.vpcId });
     new CfnSubnetRouteTableAssociation(this, 'RoutesOfSubnet', {
       subnetId: this.subnetId,
-      routeTableId: routes.attrRouteTableId,
+      routeTableId: routeTable.attrRouteTableId,
     });
     const route = new CfnRoute(this, 'Internet', {
-      routeTableId: routes.attrRouteTableId,
+      routeTableId: routeTable.attrRouteTableId,
       destinationCidrBlock: '0.0.0.0/0',
       gatewayId: gateway.attrInternetGatewayId,
     });

@@ -29,21 +29,21 @@ export interface Step {
  * shell characters.
  */
 export function componentDocument({ name, script, variables, phase, takesRelease }: Step): string {
-  const text = `${renderExports(variables)}${script}`;
+  const command = `${renderExports(variables)}${script}`;
   // Image Builder expands `{{ name }}` before the shell sees the command.
-  if (text.includes('{{')) throw new RangeError(`step ${name} must not contain "{{"`);
-  const run = {
+  if (command.includes('{{')) throw new RangeError(`step ${name} must not contain "{{"`);
+  const runStep = {
     name: 'Run',
     action: 'ExecuteBash',
     onFailure: 'Abort',
     timeoutSeconds: STEP_TIMEOUT_SECONDS,
-    inputs: { commands: [text] },
+    inputs: { commands: [command] },
   };
   const document = {
     name: `picl-idp-${name}`,
     schemaVersion: '1.0',
     ...(takesRelease ? { parameters: DECLARED_PARAMETERS } : {}),
-    phases: [{ name: phase, steps: takesRelease ? [DOWNLOAD, run] : [run] }],
+    phases: [{ name: phase, steps: takesRelease ? [DOWNLOAD_STEP, runStep] : [runStep] }],
   };
   const data = `${JSON.stringify(document, null, 1)}\n`;
   if (data.length > DOCUMENT_CHARACTERS_MAX)
@@ -56,7 +56,7 @@ const DECLARED_PARAMETERS = [
   { [RELEASE_PARAMETERS.owner]: { type: 'string', description: 'The account whose bucket that must be' } },
 ];
 
-const DOWNLOAD = {
+const DOWNLOAD_STEP = {
   name: 'Download',
   action: 'S3Download',
   onFailure: 'Abort',

@@ -23,10 +23,10 @@ const TEST_TIMEOUT_MINUTES = 60;
  * Enhanced metadata lists an image's packages through SSM Inventory. That conflicts with an account-wide inventory
  * association and makes the bake time out. This project does not use the list.
  */
-const COLLECTS_METADATA = false;
-const IMAGES_KEPT = 3;
+const ENHANCED_METADATA_ENABLED = false;
+const RETAINED_IMAGE_COUNT = 3;
 /** Recently launched images are kept, because replacement instances may still need them. */
-const LAUNCHED_WEEKS_KEPT = 4;
+const RETAIN_WEEKS_AFTER_LAUNCH = 4;
 const LIFECYCLE_POLICY = 'arn:aws:iam::aws:policy/service-role/EC2ImageBuilderLifecycleExecutionPolicy';
 
 export interface BakedImageProps extends Omit<ImageRecipeProps, 'owner'> {
@@ -52,19 +52,19 @@ export class BakedImage extends Construct {
     const owner = environment.name;
     const recipe = new ImageRecipe(this, 'Recipe', { ...props, owner, logSuffix: stackUuid(Stack.of(this)) });
     const lifecycleRole = addLifecycle(this, owner, image);
-    const baked = new CfnImage(this, 'Image', {
+    const imageResource = new CfnImage(this, 'Image', {
       imageRecipeArn: recipe.recipeArn,
       infrastructureConfigurationArn: recipe.infrastructureArn,
       distributionConfigurationArn: addDistribution(this, owner, image, imageParameterName(environment, image)),
       imageTestsConfiguration: { imageTestsEnabled: true, timeoutMinutes: TEST_TIMEOUT_MINUTES },
       loggingConfiguration: { logGroupName: recipe.logGroupName },
-      enhancedImageMetadataEnabled: COLLECTS_METADATA,
+      enhancedImageMetadataEnabled: ENHANCED_METADATA_ENABLED,
       tags: imageTags(owner, image),
       // Without this setting, deleting the resource leaves the AMI and its snapshot behind.
       ...(environment.keepsData ? {} : { deletionSettings: { executionRole: lifecycleRole.attrArn } }),
     });
-    baked.node.addDependency(...after);
-    retainWith(environment, baked);
+    imageResource.node.addDependency(...after);
+    retainWith(environment, imageResource);
   }
 }
 
@@ -90,7 +90,7 @@ export class ImagePipeline extends Construct {
       distributionConfigurationArn: addDistribution(this, owner, image),
       imageTestsConfiguration: { imageTestsEnabled: true, timeoutMinutes: TEST_TIMEOUT_MINUTES },
       loggingConfiguration: { imageLogGroupName: recipe.logGroupName },
-      enhancedImageMetadataEnabled: COLLECTS_METADATA,
+      enhancedImageMetadataEnabled: ENHANCED_METADATA_ENABLED,
       status: 'ENABLED',
       imageTags: tags,
       tags,
@@ -147,8 +147,8 @@ function addLifecycle(scope: Construct, owner: string, image: MachineImage): Cfn
     policyDetails: [
       {
         action: { type: 'DELETE', includeResources: { amis: true, snapshots: true } },
-        filter: { type: 'COUNT', value: IMAGES_KEPT },
-        exclusionRules: { amis: { lastLaunched: { unit: 'WEEKS', value: LAUNCHED_WEEKS_KEPT } } },
+        filter: { type: 'COUNT', value: RETAINED_IMAGE_COUNT },
+        exclusionRules: { amis: { lastLaunched: { unit: 'WEEKS', value: RETAIN_WEEKS_AFTER_LAUNCH } } },
       },
     ],
     resourceSelection: { tagMap: { [IMAGE_TAG]: `${owner}-${image.kind}` } },

@@ -16,9 +16,9 @@ import type { MachineImage } from './machine-image.ts';
 /** Image Builder uses the first available type. Both are arm64, like the image. */
 const BAKING_INSTANCE_TYPES = ['c7g.large', 'm7g.large'];
 const ROOT_DEVICE = '/dev/sda1';
-const LOG_DAYS = 30;
+const LOG_RETENTION_DAYS = 30;
 /** The length of the hash prefix in resource names, which are limited to 128 characters. */
-const HASH_CHARACTERS = 16;
+const HASH_PREFIX_LENGTH = 16;
 
 export interface ImageRecipeProps {
   readonly image: MachineImage;
@@ -72,7 +72,7 @@ export class ImageRecipe extends Construct {
     ];
     const components = image.components.map((component) => {
       const { attrArn } = new CfnComponent(this, `Component-${component.name}`, {
-        name: `${name}-${component.name}-${component.contentHash.slice(0, HASH_CHARACTERS)}`,
+        name: `${name}-${component.name}-${component.contentHash.slice(0, HASH_PREFIX_LENGTH)}`,
         version: '1.0.0',
         platform: 'Linux',
         data: component.document,
@@ -80,7 +80,7 @@ export class ImageRecipe extends Construct {
       return { componentArn: attrArn, ...(component.takesRelease ? { parameters: releaseParameters } : {}) };
     });
     this.recipeArn = new CfnImageRecipe(this, 'Recipe', {
-      name: `${name}-${image.contentHash.slice(0, HASH_CHARACTERS)}`,
+      name: `${name}-${image.contentHash.slice(0, HASH_PREFIX_LENGTH)}`,
       version: '1.0.x',
       parentImage: image.baseImage,
       components,
@@ -103,7 +103,7 @@ export class ImageRecipe extends Construct {
     // Image Builder can write under this prefix without an extra role. The group is created here to set its retention.
     const logGroup = new CfnLogGroup(this, 'Logs', {
       logGroupName: [`/aws/imagebuilder/${name}`, ...(logSuffix === undefined ? [] : [logSuffix])].join('/'),
-      retentionInDays: LOG_DAYS,
+      retentionInDays: LOG_RETENTION_DAYS,
     });
     logGroup.cfnOptions.deletionPolicy = CfnDeletionPolicy.DELETE;
     // Retain a replaced log group, so that its events stay readable until they expire.
@@ -146,11 +146,13 @@ export class ImageRecipe extends Construct {
     });
     acknowledge(
       role,
-      Object.fromEntries(INSTANCE_PROFILE_POLICIES.map((arn) => [`AwsSolutions-IAM4[Policy::${arn}]`, MANAGED_REASON])),
+      Object.fromEntries(
+        INSTANCE_PROFILE_POLICIES.map((arn) => [`AwsSolutions-IAM4[Policy::${arn}]`, MANAGED_POLICY_REASON]),
+      ),
     );
     return new CfnInstanceProfile(this, 'Profile', { roles: [role.ref] }).ref;
   }
 }
 
-const MANAGED_REASON =
+const MANAGED_POLICY_REASON =
   'Image Builder requires this managed policy and updates it with its agent. Builds time out without it.';

@@ -57,12 +57,12 @@ export function imagesOf(release: Release, sharedWith: readonly string[] = []): 
 const DISK_GIB = 8;
 
 function machineImage(kind: ImageKind, release: Release, sharedWith: readonly string[]): MachineImage {
-  const components = stepsOf(kind).map((step) => {
+  const components = listBuildSteps(kind).map((step) => {
     const document = componentDocument(step);
     return { name: step.name, document, takesRelease: step.takesRelease, contentHash: sha256(document) };
   });
   const sharing = sharedWith.length === 0 ? {} : { sharedWith };
-  const content = {
+  const hashInput = {
     kind,
     baseImage: BASE_IMAGE,
     diskGiB: DISK_GIB,
@@ -70,33 +70,33 @@ function machineImage(kind: ImageKind, release: Release, sharedWith: readonly st
     release: release.contentHash,
     ...sharing,
   };
-  const { baseImage, diskGiB } = content;
-  return { kind, baseImage, diskGiB, components, release, ...sharing, contentHash: sha256(JSON.stringify(content)) };
+  const { baseImage, diskGiB } = hashInput;
+  return { kind, baseImage, diskGiB, components, release, ...sharing, contentHash: sha256(JSON.stringify(hashInput)) };
 }
 
 /** Returns an image's steps in execution order. */
-function stepsOf(kind: ImageKind): readonly Step[] {
+function listBuildSteps(kind: ImageKind): readonly Step[] {
   const { version, integrities } = readNodePins(process.cwd());
-  const node = {
+  const nodeVariables = {
     NODE_VERSION: version,
     NODE_INTEGRITY_ARM64: integrities.arm64,
     NODE_INTEGRITY_X64: integrities.x64,
   };
-  const cassandra = {
+  const cassandraVariables = {
     CASSANDRA_VERSION: CASSANDRA.version,
     JOLOKIA_VERSION: CASSANDRA.jolokiaVersion,
     CASSANDRA_JARS_SHA256: CASSANDRA.jarsSha256,
   };
-  const checked = { IMAGE_KIND: kind, NODE_VERSION: version };
+  const checkVariables = { IMAGE_KIND: kind, NODE_VERSION: version };
   return [
     step('base'),
-    step('node', { variables: node }),
+    step('node', { variables: nodeVariables }),
     step('release', { takesRelease: true }),
-    kind === 'ring' ? step('ring', { variables: cassandra }) : step('service'),
+    kind === 'ring' ? step('ring', { variables: cassandraVariables }) : step('service'),
     step('clean-up'),
     step('check', {
       phase: 'test',
-      variables: kind === 'ring' ? { ...checked, CASSANDRA_VERSION: CASSANDRA.version } : checked,
+      variables: kind === 'ring' ? { ...checkVariables, CASSANDRA_VERSION: CASSANDRA.version } : checkVariables,
     }),
   ];
 }

@@ -14,7 +14,7 @@ export interface SharedImageKeyProps {
   readonly sharedWith: readonly string[];
 }
 
-const USE = [
+const KEY_USAGE_ACTIONS = [
   'kms:CreateGrant',
   'kms:Decrypt',
   'kms:DescribeKey',
@@ -47,25 +47,30 @@ export class SharedImageKey extends Construct {
   }
 }
 
-function keyPolicy(owner: string, region: string, sharedWith: readonly string[]): readonly PolicyStatement[] {
-  const rootOf = (account: string) => `arn:aws:iam::${account}:root`;
-  const others = { AWS: sharedWith.map(rootOf) };
+function keyPolicy(ownerAccount: string, region: string, sharedWith: readonly string[]): readonly PolicyStatement[] {
+  const rootArn = (account: string) => `arn:aws:iam::${account}:root`;
+  const otherAccounts = { AWS: sharedWith.map(rootArn) };
   const viaEc2 = { 'kms:ViaService': `ec2.${region}.amazonaws.com` };
   const statements: Omit<PolicyStatement, 'Effect' | 'Resource'>[] = [
-    { Sid: 'OwnerAdministers', Principal: { AWS: rootOf(owner) }, Action: 'kms:*' },
+    { Sid: 'OwnerAdministers', Principal: { AWS: rootArn(ownerAccount) }, Action: 'kms:*' },
     // This statement mirrors the policy of the AWS managed key for EBS. It covers the service-linked roles of Image
     // Builder and Auto Scaling without naming them, because they may not exist yet.
     {
       Sid: 'OwnerUsesThroughEc2',
       Principal: { AWS: '*' },
-      Action: USE,
-      Condition: { StringEquals: { ...viaEc2, 'kms:CallerAccount': owner } },
+      Action: KEY_USAGE_ACTIONS,
+      Condition: { StringEquals: { ...viaEc2, 'kms:CallerAccount': ownerAccount } },
     },
-    { Sid: 'OthersUseThroughEc2', Principal: others, Action: USE, Condition: { StringEquals: viaEc2 } },
-    { Sid: 'OthersInspect', Principal: others, Action: ['kms:DescribeKey', 'kms:ListGrants'] },
+    {
+      Sid: 'OthersUseThroughEc2',
+      Principal: otherAccounts,
+      Action: KEY_USAGE_ACTIONS,
+      Condition: { StringEquals: viaEc2 },
+    },
+    { Sid: 'OthersInspect', Principal: otherAccounts, Action: ['kms:DescribeKey', 'kms:ListGrants'] },
     {
       Sid: 'OthersGrantToAutoScaling',
-      Principal: others,
+      Principal: otherAccounts,
       Action: 'kms:CreateGrant',
       Condition: { StringEquals: { 'kms:GranteePrincipal': sharedWith.map(autoScalingRoleArn) } },
     },

@@ -37,8 +37,11 @@ const LEVELS_MAX = MINUTES_BETWEEN_PASSES / MINUTES_BETWEEN_LEVELS - 1;
  * @throws RangeError if the dependencies have a cycle or are too deep for one pass.
  */
 export function deletionPasses(stacks: readonly DeletableStack[], deletedAtHour: number): readonly DeletionPass[] {
-  const levels = levelsOf(stacks);
-  const hours = Array.from({ length: WINDOW_HOURS }, (_, pass) => (deletedAtHour + pass) % HOURS_A_DAY).join(',');
+  const levels = computeLevels(stacks);
+  const hours = Array.from(
+    { length: WINDOW_HOURS },
+    (_, hourOffset) => (deletedAtHour + hourOffset) % HOURS_A_DAY,
+  ).join(',');
   return stacks.map(({ name }) => {
     const level = levels.get(name) ?? 0;
     if (level > LEVELS_MAX)
@@ -52,14 +55,17 @@ export function deletionPasses(stacks: readonly DeletableStack[], deletedAtHour:
 }
 
 /** Returns each stack's level, which is the length of its longest chain of dependents. Level 0 is deleted first. */
-function levelsOf(stacks: readonly DeletableStack[]): ReadonlyMap<string, number> {
+function computeLevels(stacks: readonly DeletableStack[]): ReadonlyMap<string, number> {
   const dependents = new Map(stacks.map(({ name }) => [name, stacks.filter(({ needs }) => needs.includes(name))]));
   const levels = new Map<string, number>();
-  const levelOf = (name: string, above: readonly string[]): number => {
-    const known = levels.get(name);
-    if (known !== undefined) return known;
-    if (above.includes(name)) throw new RangeError(`stacks have a dependency cycle: ${[...above, name].join(' > ')}`);
-    const level = Math.max(0, ...(dependents.get(name) ?? []).map((one) => levelOf(one.name, [...above, name]) + 1));
+  const levelOf = (name: string, path: readonly string[]): number => {
+    const cached = levels.get(name);
+    if (cached !== undefined) return cached;
+    if (path.includes(name)) throw new RangeError(`stacks have a dependency cycle: ${[...path, name].join(' > ')}`);
+    const level = Math.max(
+      0,
+      ...(dependents.get(name) ?? []).map((dependent) => levelOf(dependent.name, [...path, name]) + 1),
+    );
     levels.set(name, level);
     return level;
   };

@@ -7,8 +7,8 @@ import { acknowledge } from '../acknowledge.ts';
 import { allowed, assumedBy, policy } from '../machine/policy.ts';
 import type { DeletionPass } from './deletion-passes.ts';
 
-const ATTEMPTS_MAX = 3;
-const ATTEMPT_SECONDS_MAX = 600;
+const MAX_RETRY_ATTEMPTS = 3;
+const MAX_EVENT_AGE_SECONDS = 600;
 
 export interface NightlyDeletionProps {
   readonly environmentName: string;
@@ -58,7 +58,7 @@ export class NightlyDeletion extends Construct {
           arn: 'arn:aws:scheduler:::aws-sdk:cloudformation:deleteStack',
           roleArn: role.attrArn,
           input: JSON.stringify({ StackName: stack }),
-          retryPolicy: { maximumRetryAttempts: ATTEMPTS_MAX, maximumEventAgeInSeconds: ATTEMPT_SECONDS_MAX },
+          retryPolicy: { maximumRetryAttempts: MAX_RETRY_ATTEMPTS, maximumEventAgeInSeconds: MAX_EVENT_AGE_SECONDS },
         },
       });
       schedule.addResourceDependency(group);

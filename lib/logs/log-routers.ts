@@ -139,12 +139,12 @@ export class LogRouters extends Construct {
     {
       number,
       zone,
-      before,
+      before: previousRouter,
     }: { readonly number: number; readonly zone: Zone; readonly before: StatefulMachine | undefined },
   ): StatefulMachine {
     const { environment, region, network, image, size, archiveName } = props;
     const name = `log-router-${number}`;
-    const machine = new StatefulMachine(this, `Router${number}`, {
+    const router = new StatefulMachine(this, `Router${number}`, {
       environment,
       region,
       zone,
@@ -158,15 +158,15 @@ export class LogRouters extends Construct {
       statements: routerStatements(props, name),
       volumeGiB: VOLUME_GIB,
       mountPoint: MOUNT_POINT,
-      after: before === undefined ? [] : [before],
+      after: previousRouter === undefined ? [] : [previousRouter],
       replacedBy: 'deploy',
       targetGroupArns: this.balancer.targetGroupArns,
     });
     if (archiveName !== undefined) {
-      const finding = `AwsSolutions-IAM5[Resource::${archiveFolder(archiveName, name)}]`;
-      acknowledge(machine, { [finding]: 'A router generates its object keys at run time.' });
+      const finding = `AwsSolutions-IAM5[Resource::${archivePrefixArn(archiveName, name)}]`;
+      acknowledge(router, { [finding]: 'A router generates its object keys at run time.' });
     }
-    return machine;
+    return router;
   }
 }
 
@@ -193,19 +193,19 @@ function routerSettings({ environment, region, daysKept, archiveName }: LogRoute
  */
 function routerStatements(props: LogRoutersProps, name: string): readonly PolicyStatement[] {
   const { environment, region, archiveName } = props;
-  const domain = searchDomainArn(environment);
+  const domainArn = searchDomainArn(environment);
   return [
     readsSecrets(environment, region, ['log-router']),
-    allowed(['es:ESHttpPost'], [`${domain}/_bulk`]),
-    allowed(['es:ESHttpGet'], [`${domain}/_index_template/${LINES_INDEX}`]),
+    allowed(['es:ESHttpPost'], [`${domainArn}/_bulk`]),
+    allowed(['es:ESHttpGet'], [`${domainArn}/_index_template/${LINES_INDEX}`]),
     // PutMetricData can be limited only by namespace, not by resource.
     allowed(['cloudwatch:PutMetricData'], ['*'], {
       StringEquals: { 'cloudwatch:namespace': metricsNamespace(environment) },
     }),
-    ...(archiveName === undefined ? [] : [allowed(['s3:PutObject'], [archiveFolder(archiveName, name)])]),
+    ...(archiveName === undefined ? [] : [allowed(['s3:PutObject'], [archivePrefixArn(archiveName, name)])]),
   ];
 }
 
-function archiveFolder(bucket: string, router: string): string {
+function archivePrefixArn(bucket: string, router: string): string {
   return `arn:aws:s3:::${bucket}/${router}/*`;
 }

@@ -51,17 +51,22 @@ export class SearchDomain extends Construct {
   constructor(scope: Construct, id: string, props: SearchDomainProps) {
     super(scope, id);
     const { environment, region, network } = props;
-    const group = new SecurityGroup(this, 'SecurityGroup', { vpcId: network.vpcId, name: 'search domain' });
+    const securityGroup = new SecurityGroup(this, 'SecurityGroup', { vpcId: network.vpcId, name: 'search domain' });
     this.certificateArn = this.addCertificate(environment);
-    const domain = this.addDomain(props, group);
+    const domain = this.addDomain(props, securityGroup);
     this.endpoint = domain.attrDomainEndpoint;
     addSearchName(this, { environment, network, endpoint: this.endpoint });
     const why = 'log routers write lines, and operators search through them';
-    allow(this, 'FromRouters', { from: props.routers, to: group, port: HTTPS_PORT, why });
-    for (const other of servingRegions(environment)) {
-      if (other === region) continue;
-      const from = { cidr: kindCidr(other, 'logRouter') };
-      allow(this, `FromRoutersOf${other.name}`, { from, to: group, port: HTTPS_PORT, why: `${why}: ${other.name}` });
+    allow(this, 'FromRouters', { from: props.routers, to: securityGroup, port: HTTPS_PORT, why });
+    for (const otherRegion of servingRegions(environment)) {
+      if (otherRegion === region) continue;
+      const from = { cidr: kindCidr(otherRegion, 'logRouter') };
+      allow(this, `FromRoutersOf${otherRegion.name}`, {
+        from,
+        to: securityGroup,
+        port: HTTPS_PORT,
+        why: `${why}: ${otherRegion.name}`,
+      });
     }
   }
 
@@ -74,9 +79,12 @@ export class SearchDomain extends Construct {
     }).ref;
   }
 
-  private addDomain({ environment, region, network, size }: SearchDomainProps, group: SecurityGroup): CfnDomain {
-    const zones = zonesFor(size.machines, region.zones.length);
-    const errors = this.addErrorLog(environment, region);
+  private addDomain(
+    { environment, region, network, size }: SearchDomainProps,
+    securityGroup: SecurityGroup,
+  ): CfnDomain {
+    const zoneCount = chooseZoneCount(size.machines, region.zones.length);
+    const errorLog = this.addErrorLog(environment, region);
     const domain = new CfnDomain(this, 'Domain', {
       domainName: searchDomainName(environment),
       engineVersion: ENGINE_VERSION,
@@ -85,13 +93,13 @@ export class SearchDomain extends Construct {
         instanceCount: size.machines,
         dedicatedMasterEnabled: false,
         multiAzWithStandbyEnabled: false,
-        zoneAwarenessEnabled: zones > 1,
-        ...(zones > 1 ? { zoneAwarenessConfig: { availabilityZoneCount: zones } } : {}),
+        zoneAwarenessEnabled: zoneCount > 1,
+        ...(zoneCount > 1 ? { zoneAwarenessConfig: { availabilityZoneCount: zoneCount } } : {}),
       },
       ebsOptions: { ebsEnabled: true, volumeType: 'gp3', volumeSize: size.volumeGiB },
       vpcOptions: {
-        subnetIds: network.subnetIds('search').slice(0, zones),
-        securityGroupIds: [group.groupId],
+        subnetIds: network.subnetIds('search').slice(0, zoneCount),
+        securityGroupIds: [securityGroup.groupId],
       },
       encryptionAtRestOptions: { enabled: true },
       nodeToNodeEncryptionOptions: { enabled: true },
@@ -107,10 +115,10 @@ export class SearchDomain extends Construct {
       accessPolicies: policy([
         allowedTo(accountItself(environment), ['es:ESHttp*'], [`${searchDomainArn(environment)}/*`]),
       ]),
-      logPublishingOptions: { ES_APPLICATION_LOGS: { enabled: true, cloudWatchLogsLogGroupArn: errors.arn } },
+      logPublishingOptions: { ES_APPLICATION_LOGS: { enabled: true, cloudWatchLogsLogGroupArn: errorLog.arn } },
       softwareUpdateOptions: { autoSoftwareUpdateEnabled: true },
     });
-    domain.addResourceDependency(errors.policy);
+    domain.addResourceDependency(errorLog.policy);
     // An engine upgrade happens in place: the domain and its indexes stay.
     domain.cfnOptions.updatePolicy = { enableVersionUpgrade: true };
     retainWith(environment, domain);
@@ -141,14 +149,14 @@ export class SearchDomain extends Construct {
 }
 
 /** Returns the largest number of zones over which the instances can be spread evenly. */
-function zonesFor(machines: number, zonesOfRegion: number): number {
-  for (let zones = Math.min(ZONES_MAX, zonesOfRegion); zones > 1; zones -= 1) {
-    if (machines % zones === 0) return zones;
+function chooseZoneCount(instanceCount: number, availableZones: number): number {
+  for (let zoneCount = Math.min(ZONES_MAX, availableZones); zoneCount > 1; zoneCount -= 1) {
+    if (instanceCount % zoneCount === 0) return zoneCount;
   }
   return 1;
 }
 
-const SLOW_LOGS = 'Slow logs would copy indexed or searched log lines to a place with a different retention.';
+const NO_SLOW_LOGS_REASON = 'Slow logs would copy indexed or searched log lines to a place with a different retention.';
 
 function acknowledgeFindings(domain: CfnDomain): void {
   acknowledge(domain, {
@@ -157,7 +165,7 @@ function acknowledgeFindings(domain: CfnDomain): void {
       'The domain is small and no service depends on it. Environments that keep data also archive logs in S3.',
     'AwsSolutions-OS7':
       'Load tests use a single node. Validation requires at least two zones in environments that keep data.',
-    'AwsSolutions-OS9[LogExport::SEARCH_SLOW_LOGS]': SLOW_LOGS,
-    'AwsSolutions-OS9[LogExport::INDEX_SLOW_LOGS]': SLOW_LOGS,
+    'AwsSolutions-OS9[LogExport::SEARCH_SLOW_LOGS]': NO_SLOW_LOGS_REASON,
+    'AwsSolutions-OS9[LogExport::INDEX_SLOW_LOGS]': NO_SLOW_LOGS_REASON,
   });
 }

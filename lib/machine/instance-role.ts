@@ -34,11 +34,13 @@ export class InstanceRole extends Construct {
 
   constructor(scope: Construct, id: string, { name, statements, sessions }: InstanceRoleProps) {
     super(scope, id);
-    const all = [...statements, ...(sessions ? SESSION_MANAGER_STATEMENTS : [])];
+    const allStatements = [...statements, ...(sessions ? SESSION_MANAGER_STATEMENTS : [])];
     const role = new CfnRole(this, 'Role', {
       description: name,
       assumeRolePolicyDocument: assumedBy('ec2.amazonaws.com'),
-      ...(all.length === 0 ? {} : { policies: [{ policyName: 'machine', policyDocument: policy(all) }] }),
+      ...(allStatements.length === 0
+        ? {}
+        : { policies: [{ policyName: 'machine', policyDocument: policy(allStatements) }] }),
     });
     if (sessions)
       acknowledge(role, {

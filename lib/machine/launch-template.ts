@@ -13,7 +13,7 @@ import { selectEach, selectFiles } from './select-settings.ts';
 import { encodedUserData, type UserDataOptions } from './user-data.ts';
 
 const ROOT_DEVICE = '/dev/sda1';
-const ROOT_GIB = 12;
+const ROOT_VOLUME_GIB = 12;
 
 interface LaunchTemplateProps {
   readonly environment: Environment;
@@ -56,7 +56,7 @@ export function createLaunchTemplate(scope: Construct, id: string, props: Launch
   const roleFiles = selectFiles(props.userData, image.release);
   const agentFiles = selectEach(logAgentFiles({ environment, regionName, role, units }), image.release);
   const files = [...roleFiles.selected, ...agentFiles.selected];
-  const refusals = [...roleFiles.refusals, ...agentFiles.refusals];
+  const incompatibilities = [...roleFiles.refusals, ...agentFiles.refusals];
   const template = new CfnLaunchTemplate(scope, id, {
     launchTemplateData: {
       imageId: image.id,
@@ -69,7 +69,7 @@ export function createLaunchTemplate(scope: Construct, id: string, props: Launch
         {
           deviceName: ROOT_DEVICE,
           ebs: {
-            volumeSize: ROOT_GIB,
+            volumeSize: ROOT_VOLUME_GIB,
             volumeType: 'gp3',
             encrypted: true,
             deleteOnTermination: true,
@@ -91,8 +91,8 @@ export function createLaunchTemplate(scope: Construct, id: string, props: Launch
     },
   });
   if (isPlaceholderImage(image.id)) rejectDeployUntilBaked(scope);
-  const machine = `${environment.name} ${role}, release ${image.releaseId}`;
-  template.node.addValidation({ validate: () => refusals.map((refusal) => `${machine}: ${refusal}`) });
+  const errorPrefix = `${environment.name} ${role}, release ${image.releaseId}`;
+  template.node.addValidation({ validate: () => incompatibilities.map((message) => `${errorPrefix}: ${message}`) });
   return template;
 }
 
@@ -101,7 +101,7 @@ export function createLaunchTemplate(scope: Construct, id: string, props: Launch
  * @throws NotBaked if new AMIs must be built. The error lists all incompatibilities.
  */
 export function checkMachinesCanRead(scope: Construct): void {
-  const templates = scope.node.findAll().filter((one) => CfnLaunchTemplate.isCfnLaunchTemplate(one));
-  const refusals = new Set(templates.flatMap(({ node }) => node.validate()));
-  if (refusals.size > 0) throw new NotBaked([...refusals]);
+  const templates = scope.node.findAll().filter((construct) => CfnLaunchTemplate.isCfnLaunchTemplate(construct));
+  const incompatibilities = new Set(templates.flatMap(({ node }) => node.validate()));
+  if (incompatibilities.size > 0) throw new NotBaked([...incompatibilities]);
 }

@@ -25,11 +25,11 @@ export function rejectDeployUntilBaked(scope: Construct): void {
  */
 export class NotBaked extends Error {
   override readonly name = 'NotBaked';
-  constructor(refusals: readonly string[]) {
+  constructor(incompatibilities: readonly string[]) {
     super(
       [
         'the recorded images do not support the settings in these templates:',
-        ...refusals.map((refusal) => `  ${refusal}`),
+        ...incompatibilities.map((message) => `  ${message}`),
         `bake new images first: ${BAKE_COMMAND}`,
       ].join('\n'),
     );

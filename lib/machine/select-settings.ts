@@ -36,10 +36,10 @@ export function selectEach(
   files: readonly SettingsFile[],
   release: RecordedRelease,
 ): Selection<readonly SettingsFile[]> {
-  const each = files.map((file) => ({ name: file.name, ...selectSettings(file, release) }));
+  const selections = files.map((file) => ({ name: file.name, ...selectSettings(file, release) }));
   return {
-    selected: each.map(({ name, selected: settings }) => ({ name, settings })),
-    refusals: each.flatMap(({ refusals }) => refusals),
+    selected: selections.map(({ name, selected: settings }) => ({ name, settings })),
+    refusals: selections.flatMap(({ refusals }) => refusals),
   };
 }
 
@@ -51,41 +51,46 @@ function selectSettings(
   { name, settings, forOlderReleases = {}, onlyWhereKnown = [] }: SettingsFile,
   release: RecordedRelease,
 ): Selection<Settings> {
-  const current = RELEASE_OF_SOURCES.settings[name];
+  const currentSchema = RELEASE_OF_SOURCES.settings[name];
   // The file is for a third-party program, whose settings are not recorded.
-  if (current === undefined) return { selected: settings, refusals: [] };
-  const known = release.settings[name];
-  if (known === undefined) return { selected: {}, refusals: [`no program in the release reads ${name}.env`] };
-  const [defaults, knownDefaults] = [defaultsOf(current), defaultsOf(known)];
-  const isRequired = (setting: string) => known[setting] === 'required';
+  if (currentSchema === undefined) return { selected: settings, refusals: [] };
+  const releaseSchema = release.settings[name];
+  if (releaseSchema === undefined) return { selected: {}, refusals: [`no program in the release reads ${name}.env`] };
+  const [currentDefaults, releaseDefaults] = [defaultsOf(currentSchema), defaultsOf(releaseSchema)];
+  const isRequired = (setting: string) => releaseSchema[setting] === 'required';
   // Add the obsolete settings that the release requires, and drop the `onlyWhereKnown` settings that it lacks.
   const desired = new Map([
     ...Object.entries(forOlderReleases).filter(([setting]) => isRequired(setting)),
-    ...Object.entries({ ...defaults, ...settings }).filter(
-      ([setting]) => setting in known || !onlyWhereKnown.includes(setting),
+    ...Object.entries({ ...currentDefaults, ...settings }).filter(
+      ([setting]) => setting in releaseSchema || !onlyWhereKnown.includes(setting),
     ),
   ]);
-  const inOrder = [...new Set([current, known, settings].flatMap(Object.keys))];
-  const selected = inOrder.flatMap((setting) => {
+  const settingNames = [...new Set([currentSchema, releaseSchema, settings].flatMap(Object.keys))];
+  const selected = settingNames.flatMap((setting) => {
     const value = desired.get(setting);
-    return value === undefined || !(setting in known) || knownDefaults[setting] === value ? [] : [[setting, value]];
+    return value === undefined || !(setting in releaseSchema) || releaseDefaults[setting] === value
+      ? []
+      : [[setting, value]];
   });
-  const unknown = inOrder.filter(
-    (setting) => !(setting in known) && desired.has(setting) && desired.get(setting) !== defaults[setting],
+  const unsupported = settingNames.filter(
+    (setting) =>
+      !(setting in releaseSchema) && desired.has(setting) && desired.get(setting) !== currentDefaults[setting],
   );
-  const missing = inOrder.filter((setting) => isRequired(setting) && !desired.has(setting));
+  const missing = settingNames.filter((setting) => isRequired(setting) && !desired.has(setting));
   return {
     selected: Object.fromEntries(selected),
     refusals: [
-      ...unknown.map((setting) => `${setting} is not supported by the release`),
+      ...unsupported.map((setting) => `${setting} is not supported by the release`),
       ...missing.map((setting) => `${setting} is required by the release, but this checkout does not set it`),
     ],
   };
 }
 
 /** Returns the default value of each setting that has one. */
-export function defaultsOf(known: KnownSettings): Settings {
+export function defaultsOf(releaseSchema: KnownSettings): Settings {
   return Object.fromEntries(
-    Object.entries(known).flatMap(([setting, unset]) => (typeof unset === 'object' ? [[setting, unset.default]] : [])),
+    Object.entries(releaseSchema).flatMap(([setting, requirement]) =>
+      typeof requirement === 'object' ? [[setting, requirement.default]] : [],
+    ),
   );
 }

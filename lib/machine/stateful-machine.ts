@@ -19,7 +19,7 @@ import type { MachineRole } from './machine-role.ts';
 import { allowed, type Condition, type PolicyStatement } from './policy.ts';
 import { checkedSettings, type Settings, type SettingsFile } from './user-data.ts';
 
-const GRACE_SECONDS = 300;
+const HEALTH_CHECK_GRACE_SECONDS = 300;
 /** How long a new instance waits to attach the volume, which the previous instance may hold while it shuts down. */
 const ATTACH_WAIT_MS_MAX = 600_000;
 
@@ -78,7 +78,7 @@ export class StatefulMachine extends Construct {
     super(scope, id);
     const volume = this.addVolume(props);
     this.address = props.elasticAddress === true ? this.addElasticAddress(props) : undefined;
-    const retained = this.address === undefined ? [volume] : [volume, this.address];
+    const persistentResources = this.address === undefined ? [volume] : [volume, this.address];
     const role = new InstanceRole(this, 'Role', {
       name: `${props.name} of ${props.environment.name} in ${props.region.name}`,
       statements: [
@@ -90,10 +90,10 @@ export class StatefulMachine extends Construct {
     });
     const group = this.addMachine(props, role.profileArn);
     // The instance needs these resources at boot.
-    group.node.addDependency(role, ...retained, ...(props.after ?? []));
+    group.node.addDependency(role, ...persistentResources, ...(props.after ?? []));
     this.groupName = group.ref;
     this.volumeId = volume.ref;
-    acknowledge(this, acceptedFindings(props));
+    acknowledge(this, nagSuppressions(props));
   }
 
   /** The public IP address. @throws RangeError unless the `elasticAddress` prop was set. */
@@ -110,14 +110,14 @@ export class StatefulMachine extends Construct {
       volumeType: 'gp3',
       encrypted: true,
       ...(keyArn === undefined ? {} : { kmsKeyId: keyArn }),
-      tags: keyValues({ Name: fullName(props), [VOLUME_TAG]: statefulName(props), ...volumeTags }),
+      tags: keyValues({ Name: nameTagValue(props), [VOLUME_TAG]: lookupTagValue(props), ...volumeTags }),
     });
     retainWith(environment, volume);
     return volume;
   }
 
   private addElasticAddress(props: StatefulMachineProps): CfnEIP {
-    const tags = keyValues({ Name: fullName(props), [ELASTIC_ADDRESS_TAG]: statefulName(props) });
+    const tags = keyValues({ Name: nameTagValue(props), [ELASTIC_ADDRESS_TAG]: lookupTagValue(props) });
     const address = new CfnEIP(this, 'Address', { domain: 'vpc', tags });
     retainWith(props.environment, address);
     return address;
@@ -140,7 +140,7 @@ export class StatefulMachine extends Construct {
           ...(props.otherFiles ?? []),
         ],
       },
-      tags: { [MACHINE_TAG]: statefulName(props) },
+      tags: { [MACHINE_TAG]: lookupTagValue(props) },
       detailedMonitoring: environment.keepsData,
       ...(keyArn === undefined ? {} : { kmsKeyId: keyArn }),
       // The instance needs a temporary public address to call EC2 until it has associated its Elastic IP.
@@ -155,13 +155,13 @@ export class StatefulMachine extends Construct {
       launchTemplate: { launchTemplateId: template.attrLaunchTemplateId, version: template.attrLatestVersionNumber },
       // A failed load balancer health check must not replace the instance, because its data exists nowhere else.
       healthCheckType: 'EC2',
-      healthCheckGracePeriod: GRACE_SECONDS,
+      healthCheckGracePeriod: HEALTH_CHECK_GRACE_SECONDS,
       metricsCollection: [{ granularity: '1Minute', metrics: ['GroupInServiceInstances', 'GroupDesiredCapacity'] }],
       // Protect operator-managed groups from deletion. A stack update can turn the protection off.
       ...(environment.keepsData && replacedBy === 'operators' ? { deletionProtection: 'prevent-all-deletion' } : {}),
       ...(targetGroupArns === undefined ? {} : { targetGroupArns: [...targetGroupArns] }),
       tags: [
-        { key: 'Name', value: fullName(props), propagateAtLaunch: false },
+        { key: 'Name', value: nameTagValue(props), propagateAtLaunch: false },
         { key: 'picl-idp:zone', value: zone.id, propagateAtLaunch: false },
       ],
     });
@@ -172,7 +172,7 @@ export class StatefulMachine extends Construct {
 }
 
 /** The value of the Name tag. */
-function fullName({ environment, name }: StatefulMachineProps): string {
+function nameTagValue({ environment, name }: StatefulMachineProps): string {
   return `${environment.name} ${name}`;
 }
 
@@ -180,17 +180,17 @@ function fullName({ environment, name }: StatefulMachineProps): string {
  * The tag value by which an instance finds its volume and interface. It includes the environment, because several may
  * share an account and zone.
  */
-function statefulName({ environment, name }: StatefulMachineProps): string {
+function lookupTagValue({ environment, name }: StatefulMachineProps): string {
   return `${environment.name}/${name}`;
 }
 
 function attachSettings(props: StatefulMachineProps): Settings {
   return checkedSettings(readAttachConfig, {
     ATTACH_REGION: props.region.name,
-    ATTACH_VOLUME_TAG: `${VOLUME_TAG}=${statefulName(props)}`,
+    ATTACH_VOLUME_TAG: `${VOLUME_TAG}=${lookupTagValue(props)}`,
     ATTACH_MOUNT_POINT: props.mountPoint,
     ...(props.elasticAddress === true
-      ? { ATTACH_ADDRESS_ALLOCATION_TAG: `${ELASTIC_ADDRESS_TAG}=${statefulName(props)}` }
+      ? { ATTACH_ADDRESS_ALLOCATION_TAG: `${ELASTIC_ADDRESS_TAG}=${lookupTagValue(props)}` }
       : {}),
     ATTACH_WAIT_MS_MAX,
   });
@@ -200,7 +200,7 @@ function attachSettings(props: StatefulMachineProps): Settings {
 function attachStatements(props: StatefulMachineProps, elasticAddress: CfnEIP | undefined) {
   const { environment, region, keyArn } = props;
   // Match by tag, because a lost volume can be replaced outside CloudFormation.
-  const hasVolumeTag = { StringEquals: { [`aws:ResourceTag/${VOLUME_TAG}`]: statefulName(props) } };
+  const hasVolumeTag = { StringEquals: { [`aws:ResourceTag/${VOLUME_TAG}`]: lookupTagValue(props) } };
   const volumeStatements = attachesToItself(
     props,
     'ec2:AttachVolume',
@@ -245,7 +245,7 @@ export function attachesToItself(
   ];
 }
 
-function acceptedFindings({
+function nagSuppressions({
   environment,
   region,
   elasticAddress,

@@ -48,15 +48,15 @@ const LIST_VALUE = /^\[[ -&(-[\]-~]*\]$/;
  * Returns the script that an instance runs at first boot.
  * @throws RangeError if a setting's value cannot be written safely to a settings file.
  */
-export function userData({ role, files, units, beside = [], regionName }: ResolvedUserDataOptions): string {
+export function userData({ role, files, units, beside: extraUnits = [], regionName }: ResolvedUserDataOptions): string {
   const lines = files.flatMap(({ name, settings }) => [
     `cat > /etc/picl-idp/${name}.env <<'END'`,
     ...(name === role ? [settingLine('AWS_REGION', regionName)] : []),
     ...Object.entries(settings).map(([setting, value]) => settingLine(setting, value)),
     'END',
   ]);
-  const startBeside = beside.length === 0 ? [] : [`systemctl enable --now --no-block ${beside.join(' ')}`];
-  return ['#!/bin/sh', 'set -eu', ...lines, ...startBeside, startLine(unitOf(role), units), ''].join('\n');
+  const startExtraUnits = extraUnits.length === 0 ? [] : [`systemctl enable --now --no-block ${extraUnits.join(' ')}`];
+  return ['#!/bin/sh', 'set -eu', ...lines, ...startExtraUnits, startLine(unitOf(role), units), ''].join('\n');
 }
 
 function startLine(unit: string, units: readonly string[]): string {
@@ -72,13 +72,13 @@ export function encodedUserData(options: ResolvedUserDataOptions): string {
 }
 
 function settingLine(setting: string, value: string): string {
-  if (value.split(',').every((item) => PLAIN_VALUE.test(item) || isOneToken(item))) return `${setting}=${value}`;
+  if (value.split(',').every((item) => PLAIN_VALUE.test(item) || isSingleCdkToken(item))) return `${setting}=${value}`;
   if (LIST_VALUE.test(value)) return `${setting}='${value}'`;
   throw new RangeError(`${setting}: got "${value}", allowed: letters, digits and _@%+=:,./?*~-, or a list as JSON`);
 }
 
 /** Whether the whole value is a single deploy-time token, such as an Elastic IP address. */
-function isOneToken(value: string): boolean {
+function isSingleCdkToken(value: string): boolean {
   const fragments = Tokenization.reverseString(value);
   return fragments.length === 1 && fragments.tokens.length === 1;
 }
@@ -90,14 +90,14 @@ export function textSettings(settings: Readonly<Record<string, string | number |
 
 /**
  * Converts a program's settings to strings and validates them.
- * @param read the program's configuration parser.
+ * @param parseConfig the program's configuration parser.
  * @throws ConfigError that lists every invalid setting.
  */
 export function checkedSettings(
-  read: (settings: Settings) => unknown,
-  given: Readonly<Record<string, string | number | boolean>>,
+  parseConfig: (settings: Settings) => unknown,
+  values: Readonly<Record<string, string | number | boolean>>,
 ): Settings {
-  const settings = textSettings(given);
-  read(settings);
+  const settings = textSettings(values);
+  parseConfig(settings);
   return settings;
 }

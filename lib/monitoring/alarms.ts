@@ -66,16 +66,19 @@ export class Alarms extends Construct {
    * @param id must never change, because the alarm's logical ID is derived from it.
    * @throws RangeError if the name contains a deploy-time token. Operators need predictable names to search for.
    */
-  add(id: string, { article, which, metric, when, threshold, periods, ...options }: AlarmProps): void {
+  add(
+    id: string,
+    { article: title, which: nameSuffix, metric, when, threshold, periods, ...options }: AlarmProps,
+  ): void {
     const { periodSeconds = MINUTE_SECONDS, missing = 'notBreaching', wallClock = false } = options;
-    const { topicArn, place } = this.props;
-    const alarmName = [place, article, which].filter((part) => part !== undefined).join(' / ');
+    const { topicArn, place: namePrefix } = this.props;
+    const alarmName = [namePrefix, title, nameSuffix].filter((part) => part !== undefined).join(' / ');
     if (Token.isUnresolved(alarmName)) {
       throw new RangeError(`the name of alarm ${id} must be a literal, got "${alarmName}"`);
     }
     new CfnAlarm(this, id, {
       alarmName,
-      alarmDescription: `${article}. ${runbookLink(article)}`,
+      alarmDescription: `${title}. ${runbookLink(title)}`,
       comparisonOperator: when === 'above' ? 'GreaterThanThreshold' : 'LessThanThreshold',
       threshold,
       evaluationPeriods: periods,
@@ -98,11 +101,11 @@ function singleMetricProps({ namespace, name, statistic, dimensions }: Metric, p
   };
 }
 
-function metricMathProps({ expression, label, of }: MetricMath, period: number) {
+function metricMathProps({ expression, label, of: inputs }: MetricMath, period: number) {
   return {
     metrics: [
       { id: 'value', expression, label, returnData: true },
-      ...Object.entries(of).map(([id, { namespace, name, statistic, dimensions }]) => ({
+      ...Object.entries(inputs).map(([id, { namespace, name, statistic, dimensions }]) => ({
         id,
         returnData: false,
         metricStat: {

@@ -11,7 +11,7 @@ const BOUNCE_RATE_MAX = 0.05;
 /** AWS reviews the account above this rate, and may pause sending at 0.5%. */
 const COMPLAINT_RATE_MAX = 0.001;
 const FIVE_MINUTES_SECONDS = 300;
-const BLOCKED_MAX = 5000;
+const BLOCKED_REQUESTS_MAX = 5000;
 /** The threshold for redeliveries per five minutes. One event that keeps failing is redelivered twice this often. */
 const REDELIVERIES_MAX = 10;
 
@@ -117,7 +117,7 @@ export function addFirewallAlarm(alarms: Alarms, { aclName, region }: { aclName:
       dimensions: { WebACL: aclName, Region: region, Rule: 'ALL' },
     },
     when: 'above',
-    threshold: BLOCKED_MAX,
+    threshold: BLOCKED_REQUESTS_MAX,
     periods: 3,
     periodSeconds: FIVE_MINUTES_SECONDS,
   });
@@ -126,9 +126,9 @@ export function addFirewallAlarm(alarms: Alarms, { aclName, region }: { aclName:
 /** Alarms for NAT gateways that have no ports left for new connections. */
 export function addNatAlarms(
   alarms: Alarms,
-  natGatewayIds: readonly { slot: number; gatewayId: string; zoneId: string }[],
+  natGateways: readonly { slot: number; gatewayId: string; zoneId: string }[],
 ): void {
-  for (const { slot, gatewayId, zoneId } of natGatewayIds) {
+  for (const { slot, gatewayId, zoneId } of natGateways) {
     alarms.add(`NatFullInSlot${slot}`, {
       article: 'NAT gateway ports are exhausted',
       which: zoneId,

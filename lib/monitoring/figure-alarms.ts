@@ -112,17 +112,17 @@ interface QueueAlarmsOptions {
 
 function addQueueAlarms(alarms: Alarms, { namespace, router, hasArchive }: QueueAlarmsOptions): void {
   const id = pascal(router);
-  const waiting = (reader: string): Metric => ({
+  const oldestLineAge = (destination: string): Metric => ({
     namespace,
     name: 'OldestWait',
     statistic: 'Minimum',
-    dimensions: { Router: router, Reader: reader },
+    dimensions: { Router: router, Reader: destination },
   });
   const sustained = { when: 'above', periods: 3, periodSeconds: FIVE_MINUTES_SECONDS } as const;
   alarms.add(`${id}Waits`, {
     article: 'Log delivery is delayed',
     which: router,
-    metric: waiting('search'),
+    metric: oldestLineAge('search'),
     threshold: SEARCH_WAIT_SECONDS_MAX,
     ...sustained,
     // Routers publish this metric every minute. If it is missing, the other alarms in this file have no data either.
@@ -133,7 +133,7 @@ function addQueueAlarms(alarms: Alarms, { namespace, router, hasArchive }: Queue
     alarms.add(`${id}ArchiveWaits`, {
       article: 'Log delivery is delayed',
       which: `${router}, archive`,
-      metric: waiting('archive'),
+      metric: oldestLineAge('archive'),
       threshold: ARCHIVE_WAIT_SECONDS_MAX,
       ...sustained,
     });
@@ -151,18 +151,23 @@ function addQueueAlarms(alarms: Alarms, { namespace, router, hasArchive }: Queue
 
 /** Alarms on error counters. These are published only when nonzero, so missing data is healthy. */
 function addCountAlarms(alarms: Alarms, namespace: string): void {
-  const counted = (name: string) =>
+  const counterAlarmProps = (name: string) =>
     ({ metric: { namespace, name, statistic: 'Sum' }, when: 'above', periodSeconds: FIVE_MINUTES_SECONDS }) as const;
-  alarms.add('LinesLost', { article: 'Log lines were lost', ...counted('LinesLost'), threshold: 0, periods: 1 });
+  alarms.add('LinesLost', {
+    article: 'Log lines were lost',
+    ...counterAlarmProps('LinesLost'),
+    threshold: 0,
+    periods: 1,
+  });
   alarms.add('HintsNotKept', {
     article: 'Cassandra hint window is exceeded',
-    ...counted('HintsNotKept'),
+    ...counterAlarmProps('HintsNotKept'),
     threshold: 0,
     periods: 1,
   });
   alarms.add('ProcessesEnd', {
     article: 'Service processes are crash-looping',
-    ...counted('ProcessesRestarted'),
+    ...counterAlarmProps('ProcessesRestarted'),
     threshold: RESTARTS_MAX,
     periods: 3,
   });

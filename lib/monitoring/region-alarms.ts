@@ -12,7 +12,7 @@ import type { Alarms } from './alarms.ts';
 /** Route 53 publishes health check metrics only in this region (not verified on AWS). */
 export const ROUTE_53_METRICS_REGION = 'us-east-1';
 /** The slower, cheaper interval is enough, because this check does not affect routing. */
-const CHECK_SECONDS = 30;
+const HEALTH_CHECK_INTERVAL_SECONDS = 30;
 
 interface RegionAlarmsOptions {
   readonly environment: Environment;
@@ -41,7 +41,7 @@ export function addRegionAlarms(
         : checkRegion(scope, `CheckOf${monitored.name}`, {
             name: environment.accountsName,
             region: monitored,
-            everySeconds: CHECK_SECONDS,
+            everySeconds: HEALTH_CHECK_INTERVAL_SECONDS,
           });
     alarms.add(`Silent${monitored.name}`, {
       article: 'Region health check is failing',

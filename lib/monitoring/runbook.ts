@@ -2,9 +2,9 @@
 
 const RUNBOOK = 'docs/runbook.md';
 
-/** Returns the link for an alarm's description. @param article the title of the runbook entry. */
-export function runbookLink(article: string): string {
-  return `Runbook: ${RUNBOOK}#${anchorOf(article)}`;
+/** Returns the link for an alarm's description. @param title the title of the runbook entry. */
+export function runbookLink(title: string): string {
+  return `Runbook: ${RUNBOOK}#${anchorOf(title)}`;
 }
 
 /** Returns the anchor that GitHub generates for a Markdown heading. */

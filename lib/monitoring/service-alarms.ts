@@ -10,16 +10,21 @@ import type { Alarms, Metric } from './alarms.ts';
 /** The threshold for the share of 5xx responses. */
 const ERROR_PERCENT_MAX = 1;
 /** The p99 latency threshold for each role. */
-const SLOW_SECONDS: Readonly<Record<string, number>> = { webhead: 1, keysigner: 0.25, dbwriter: 0.75, tokenserver: 1 };
+const P99_SECONDS_MAX: Readonly<Record<string, number>> = {
+  webhead: 1,
+  keysigner: 0.25,
+  dbwriter: 0.75,
+  tokenserver: 1,
+};
 /** The services' display names. They must not change, because logical IDs are derived from them. */
-const NAMES: Readonly<Record<string, string>> = {
+const DISPLAY_NAMES: Readonly<Record<string, string>> = {
   webhead: 'Webhead',
   keysigner: 'Keysigner',
   dbwriter: 'Dbwriter',
   tokenserver: 'Token server',
 };
 /** Above this CPU utilization, the remaining zones could not absorb a zone outage. */
-const BUSY_PERCENT = 65;
+const CPU_PERCENT_MAX = 65;
 const CERTIFICATE_DAYS_MIN = 21;
 const DAY_SECONDS = 86_400;
 
@@ -34,7 +39,7 @@ export function addClusterAlarms(alarms: Alarms, cluster: Cluster, options: Clus
   addZoneAlarms(alarms, cluster, options);
   addCapacityAlarms(alarms, cluster, options.size);
   const { role } = cluster.plan;
-  addCertificateAlarm(alarms, `${idOf(cluster)}CertificateOld`, {
+  addCertificateAlarm(alarms, `${idPrefix(cluster)}CertificateOld`, {
     which: role,
     certificateArn: cluster.balancer.certificateArn,
   });
@@ -65,14 +70,14 @@ export function addCertificateAlarm(
 }
 
 function addResponseAlarms(alarms: Alarms, cluster: Cluster): void {
-  const name = nameOf(cluster);
+  const name = displayName(cluster);
   const { role } = cluster.plan;
   const metric = (metricName: string, statistic: string) => balancerMetric(cluster, metricName, statistic);
   // Exclude Route 53 health checks, which use a separate target group. In a quiet region they outnumber client
   // requests.
   const clientMetric = (metricName: string) =>
     balancerMetric(cluster, metricName, 'Sum', { TargetGroup: cluster.balancer.targetGroupFullName });
-  alarms.add(`${idOf(cluster)}Fail`, {
+  alarms.add(`${idPrefix(cluster)}Fail`, {
     article: `${name} 5xx rate is high`,
     metric: {
       expression: '100 * (FILL(target, 0) + FILL(balancer, 0)) / requests',
@@ -87,14 +92,14 @@ function addResponseAlarms(alarms: Alarms, cluster: Cluster): void {
     threshold: ERROR_PERCENT_MAX,
     periods: 3,
   });
-  alarms.add(`${idOf(cluster)}Slow`, {
+  alarms.add(`${idPrefix(cluster)}Slow`, {
     article: `${name} latency is high`,
     metric: metric('TargetResponseTime', 'p99'),
     when: 'above',
-    threshold: SLOW_SECONDS[role] ?? 1,
+    threshold: P99_SECONDS_MAX[role] ?? 1,
     periods: 5,
   });
-  alarms.add(`${idOf(cluster)}TurnedAway`, {
+  alarms.add(`${idPrefix(cluster)}TurnedAway`, {
     article: 'Load balancer is rejecting connections',
     which: role,
     metric: metric('RejectedConnectionCount', 'Sum'),
@@ -110,9 +115,9 @@ function addResponseAlarms(alarms: Alarms, cluster: Cluster): void {
  */
 function addZoneAlarms(alarms: Alarms, cluster: Cluster, { zones, size }: ClusterAlarmsOptions): void {
   if (size.machinesMin < zones.length) return;
-  const name = nameOf(cluster);
+  const name = displayName(cluster);
   for (const { id: zoneId, name: zoneName, slot } of zones) {
-    alarms.add(`${idOf(cluster)}GoneInSlot${slot}`, {
+    alarms.add(`${idPrefix(cluster)}GoneInSlot${slot}`, {
       article: `No healthy ${name.toLowerCase()} in a zone`,
       which: zoneId,
       metric: balancerMetric(cluster, 'HealthyHostCount', 'Minimum', {
@@ -130,19 +135,19 @@ function addZoneAlarms(alarms: Alarms, cluster: Cluster, { zones, size }: Cluste
 function addCapacityAlarms(alarms: Alarms, cluster: Cluster, { machinesMax }: ClusterSize): void {
   const { role, scalesWithLoad } = cluster.plan;
   const dimensions = { AutoScalingGroupName: cluster.groupName };
-  const group = (metricName: string): Metric => ({
+  const groupMetric = (metricName: string): Metric => ({
     namespace: 'AWS/AutoScaling',
     name: metricName,
     statistic: 'Minimum',
     dimensions,
   });
-  alarms.add(`${idOf(cluster)}TooFew`, {
+  alarms.add(`${idPrefix(cluster)}TooFew`, {
     article: 'Auto Scaling group is below minimum size',
     which: role,
     metric: {
       expression: 'least - running',
       label: 'missing instances',
-      of: { least: group('GroupMinSize'), running: group('GroupInServiceInstances') },
+      of: { least: groupMetric('GroupMinSize'), running: groupMetric('GroupInServiceInstances') },
     },
     when: 'above',
     threshold: 0,
@@ -150,22 +155,22 @@ function addCapacityAlarms(alarms: Alarms, cluster: Cluster, { machinesMax }: Cl
     missing: 'breaching',
   });
   if (scalesWithLoad) {
-    alarms.add(`${idOf(cluster)}AtLargest`, {
+    alarms.add(`${idPrefix(cluster)}AtLargest`, {
       article: 'Auto Scaling group is at maximum size',
       which: role,
-      metric: group('GroupInServiceInstances'),
+      metric: groupMetric('GroupInServiceInstances'),
       when: 'above',
       threshold: machinesMax - 1,
       periods: 15,
     });
     return;
   }
-  alarms.add(`${idOf(cluster)}Busy`, {
+  alarms.add(`${idPrefix(cluster)}Busy`, {
     article: 'Service CPU is high',
     which: role,
     metric: { namespace: 'AWS/EC2', name: 'CPUUtilization', statistic: 'Average', dimensions },
     when: 'above',
-    threshold: BUSY_PERCENT,
+    threshold: CPU_PERCENT_MAX,
     periods: 10,
   });
 }
@@ -185,12 +190,12 @@ function balancerMetric(
 }
 
 /** The service's name in alarm titles. */
-function nameOf({ plan: { role } }: Cluster): string {
-  return NAMES[role] ?? role;
+function displayName({ plan: { role } }: Cluster): string {
+  return DISPLAY_NAMES[role] ?? role;
 }
 
 /** The prefix of the alarms' construct IDs, for example `Tokenservers`. */
-function idOf({ plan: { role } }: Cluster): string {
-  const name = NAMES[role];
+function idPrefix({ plan: { role } }: Cluster): string {
+  const name = DISPLAY_NAMES[role];
   return name === undefined ? role : `${name.replaceAll(' ', '')}s`;
 }

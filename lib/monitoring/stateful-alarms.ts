@@ -14,7 +14,7 @@ const HOUR_SECONDS = 3600;
 const FIVE_MINUTES_SECONDS = 300;
 const SEARCH_MIB_FREE_MIN = 10_240;
 /** Above this CPU utilization, two nodes could not carry the load of three. */
-const BUSY_PERCENT = 65;
+const CPU_PERCENT_MAX = 65;
 
 /** Adds alarms for Cassandra nodes that are down, overloaded, stalled or unhealthy. */
 export function addRingAlarms(alarms: Alarms, ring: Ring): void {
@@ -31,7 +31,7 @@ export function addRingAlarms(alarms: Alarms, ring: Ring): void {
         dimensions: { AutoScalingGroupName: groupName },
       },
       when: 'above',
-      threshold: BUSY_PERCENT,
+      threshold: CPU_PERCENT_MAX,
       // Without detailed monitoring, as in loadtest, EC2 publishes CPU only every five minutes. Shorter periods would
       // mostly have no data.
       periods: 3,
@@ -45,13 +45,16 @@ export function addRingAlarms(alarms: Alarms, ring: Ring): void {
 }
 
 /** Adds alarms for log routers that are down and, if their image has the service, for failed health checks. */
-export function addLogRouterAlarms(alarms: Alarms, { groupNames, balancer, areAtWork }: LogRouters): void {
+export function addLogRouterAlarms(
+  alarms: Alarms,
+  { groupNames, balancer, areAtWork: hasRouterService }: LogRouters,
+): void {
   for (const [index, groupName] of groupNames.entries()) {
     const number = index + 1;
     const which = `log-router-${number}`;
     addStatefulMachineAlarms(alarms, `LogRouter${number}`, { article: 'Log router is down', which, groupName });
   }
-  if (!areAtWork) return;
+  if (!hasRouterService) return;
   addTcpBalancerAlarm(alarms, 'LogRouterUnwell', { article: 'Log router is unhealthy', balancer });
 }
 
@@ -62,14 +65,14 @@ function addStatefulMachineAlarms(
   { article, which, groupName }: { readonly article: string; readonly which: string; readonly groupName: string },
 ): void {
   const dimensions = { AutoScalingGroupName: groupName };
-  const group = (name: string) => ({ namespace: 'AWS/AutoScaling', name, statistic: 'Minimum', dimensions });
+  const groupMetric = (name: string) => ({ namespace: 'AWS/AutoScaling', name, statistic: 'Minimum', dimensions });
   alarms.add(`${id}Down`, {
     article,
     which,
     metric: {
       expression: 'wanted - running',
       label: 'missing instances',
-      of: { wanted: group('GroupDesiredCapacity'), running: group('GroupInServiceInstances') },
+      of: { wanted: groupMetric('GroupDesiredCapacity'), running: groupMetric('GroupInServiceInstances') },
     },
     when: 'above',
     threshold: 0,

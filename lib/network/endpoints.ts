@@ -44,7 +44,7 @@ export const ENDPOINTS: readonly EndpointRow[] = [
   { service: 's3', kind: 'Gateway', roles: ['log-router'], why: 'log routers write the log archive' },
 ];
 
-const KMS_ROW: EndpointRow = {
+const KMS_ENDPOINT: EndpointRow = {
   service: 'kms',
   kind: 'Interface',
   roles: ['keysigner'],
@@ -53,7 +53,7 @@ const KMS_ROW: EndpointRow = {
 
 /** Returns an environment's endpoints, including KMS if its certificate signing keys are there. */
 export function endpointsOf(environment: Environment): readonly EndpointRow[] {
-  return idpKeysInKms(environment).length > 0 ? [...ENDPOINTS, KMS_ROW] : ENDPOINTS;
+  return idpKeysInKms(environment).length > 0 ? [...ENDPOINTS, KMS_ENDPOINT] : ENDPOINTS;
 }
 
 /** Whether a role reaches AWS by interface endpoints. */

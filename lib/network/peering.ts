@@ -15,7 +15,7 @@ import { kindCidr } from './subnets.ts';
  * Other clients call the primary region only for services that their region lacks. Each pair needs routes in both
  * directions.
  */
-const PAIRS: readonly (readonly [SubnetKind, SubnetKind])[] = [
+const CROSS_REGION_FLOWS: readonly (readonly [SubnetKind, SubnetKind])[] = [
   /** Cassandra replication. */
   ['ring', 'ring'],
   /** Log routers write to OpenSearch in the primary region. */
@@ -61,12 +61,12 @@ export interface PeerRoutesProps {
 export class PeerRoutes extends Construct {
   constructor(scope: Construct, id: string, { here, there, connectionId }: PeerRoutesProps) {
     super(scope, id);
-    for (const [from, to] of routedPairs(here, there)) {
-      const routeScope = new Construct(this, `${from}To${to}`);
-      for (const { suffix, routeTableId } of here.network.routeTablesOf(from)) {
+    for (const [localKind, remoteKind] of routedPairs(here, there)) {
+      const routeScope = new Construct(this, `${localKind}To${remoteKind}`);
+      for (const { suffix, routeTableId } of here.network.routeTablesOf(localKind)) {
         new CfnRoute(routeScope, `Route${suffix}`, {
           routeTableId,
-          destinationCidrBlock: kindCidr(there.region, to),
+          destinationCidrBlock: kindCidr(there.region, remoteKind),
           vpcPeeringConnectionId: connectionId,
         });
       }
@@ -75,12 +75,12 @@ export class PeerRoutes extends Construct {
 }
 
 /** Returns the [local, remote] subnet kinds that need a route, for outgoing requests and for return traffic. */
-function routedPairs(here: Side, there: Side): (readonly [SubnetKind, SubnetKind])[] {
-  return PAIRS.flatMap(([client, server]): (readonly [SubnetKind, SubnetKind])[] => {
+function routedPairs(local: Side, remote: Side): (readonly [SubnetKind, SubnetKind])[] {
+  return CROSS_REGION_FLOWS.flatMap(([client, server]): (readonly [SubnetKind, SubnetKind])[] => {
     if (client === server)
-      return here.network.hasSubnets(client) && there.network.hasSubnets(client) ? [[client, server]] : [];
-    const outgoing = isServedBy(here, there, client, server) ? [[client, server] as const] : [];
-    const returning = isServedBy(there, here, client, server) ? [[server, client] as const] : [];
+      return local.network.hasSubnets(client) && remote.network.hasSubnets(client) ? [[client, server]] : [];
+    const outgoing = isServedBy(local, remote, client, server) ? [[client, server] as const] : [];
+    const returning = isServedBy(remote, local, client, server) ? [[server, client] as const] : [];
     return [...outgoing, ...returning];
   });
 }

@@ -11,7 +11,7 @@ import type { RegionNetwork } from './region-network.ts';
  * The subnets whose load balancers have fixed IP addresses: those for Cassandra (`ring`), log routers and load
  * generators.
  */
-const WITH_BALANCERS: readonly SubnetKind[] = ['ring', 'logRouter', 'generator'];
+const KINDS_WITH_LOAD_BALANCERS: readonly SubnetKind[] = ['ring', 'logRouter', 'generator'];
 
 export interface PoolReservationsProps {
   readonly network: RegionNetwork;
@@ -29,17 +29,17 @@ export class PoolReservations extends Construct {
       'CloudFormation-Validate::F3006':
         "The CDK's list of resource types is outdated for some regions. CloudFormation's schemas have this type in all of them.",
     });
-    for (const kind of WITH_BALANCERS.filter((one) => network.hasSubnets(one))) {
+    for (const kind of KINDS_WITH_LOAD_BALANCERS.filter((candidate) => network.hasSubnets(candidate))) {
       const kindScope = new Construct(this, kind);
       for (const zone of region.zones) {
         const subnetId = network.subnetId(kind, zone);
         const subnet = subnetCidr(region.cidr, { kind, slot: zone.slot });
-        const reserve = (what: string, cidr: string) =>
-          new CfnSubnetCidrReservation(kindScope, `${what}OfSlot${zone.slot}`, {
+        const reserve = (purpose: string, cidr: string) =>
+          new CfnSubnetCidrReservation(kindScope, `${purpose}OfSlot${zone.slot}`, {
             subnetId,
             cidr,
             reservationType: 'explicit',
-            description: `literal addresses: ${what}`,
+            description: `literal addresses: ${purpose}`,
           });
         reserve('Balancers', balancersCidr(subnet));
         if (kind === 'ring') reserve('RingNodes', ringNodesCidr(subnet));

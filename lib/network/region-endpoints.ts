@@ -33,10 +33,10 @@ export class RegionEndpoints extends Construct {
     super(scope, id);
     this.securityGroup = new SecurityGroup(this, 'SecurityGroup', { vpcId: network.vpcId, name: 'endpoints of AWS' });
     const subnetIds = network.subnetIds('endpoint').slice(0, zones === 'one' ? 1 : undefined);
-    const witness = isWitness(environment, region);
+    const isWitnessRegion = isWitness(environment, region);
     for (const { service, kind, roles } of endpointsOf(environment)) {
       // The witness region runs only one tie-breaking Cassandra node (`ring-node`), so it needs fewer endpoints.
-      if (witness && !roles.includes('ring-node')) continue;
+      if (isWitnessRegion && !roles.includes('ring-node')) continue;
       // Only environments that keep data have a log archive.
       if (kind === 'Gateway' && !environment.keepsData) continue;
       new CfnVPCEndpoint(this, service, {
@@ -45,8 +45,8 @@ export class RegionEndpoints extends Construct {
         vpcEndpointType: kind,
         ...(kind === 'Gateway'
           ? {
-              routeTableIds: S3_KINDS.flatMap((one) =>
-                network.routeTablesOf(one).map(({ routeTableId }) => routeTableId),
+              routeTableIds: S3_KINDS.flatMap((subnetKind) =>
+                network.routeTablesOf(subnetKind).map(({ routeTableId }) => routeTableId),
               ),
             }
           : { subnetIds, securityGroupIds: [this.securityGroup.groupId], privateDnsEnabled: true }),

@@ -81,9 +81,9 @@ export class RegionNetwork extends Construct {
       'CloudFormation-Validate::W3010':
         'Volumes, Cassandra nodes and racks cannot change zones, so zones are fixed in the configuration.',
     });
-    const attachment = this.addInternet(kindsWith(this.kinds, 'internet'));
+    const attachment = this.addInternet(kindsWithAccess(this.kinds, 'internet'));
     this.natGateways =
-      attachment === undefined ? [] : this.addNat(kindsWith(this.kinds, 'nat'), { natGateways, attachment });
+      attachment === undefined ? [] : this.addNat(kindsWithAccess(this.kinds, 'nat'), { natGateways, attachment });
     this.zoneId = 'twoRegions' in environment.shape ? this.addPrivateZone(environment) : undefined;
   }
 
@@ -213,8 +213,8 @@ export class RegionNetwork extends Construct {
         address: address.attrPublicIp,
       };
     });
-    for (const { kind, suffix, routeTableId, zones: served } of this.routeTablesOfAll(kinds)) {
-      const gateway = gateways.find(({ zone }) => served.includes(zone)) ?? gateways[0];
+    for (const { kind, suffix, routeTableId, zones: tableZones } of this.routeTablesOfAll(kinds)) {
+      const gateway = gateways.find(({ zone }) => tableZones.includes(zone)) ?? gateways[0];
       new CfnRoute(this.node.findChild(kind), `Nat${suffix}`, {
         routeTableId,
         destinationCidrBlock: ANY_IPV4,
@@ -233,6 +233,6 @@ function subnetKey(kind: SubnetKind, { name }: Zone): string {
   return `${kind} ${name}`;
 }
 
-function kindsWith(kinds: ReadonlyMap<SubnetKind, Reach>, reach: Reach): SubnetKind[] {
-  return [...kinds].filter(([, one]) => one === reach).map(([kind]) => kind);
+function kindsWithAccess(kinds: ReadonlyMap<SubnetKind, Reach>, access: Reach): SubnetKind[] {
+  return [...kinds].filter(([, kindAccess]) => kindAccess === access).map(([kind]) => kind);
 }

@@ -25,7 +25,7 @@ const INTERNET_ACCESS: Readonly<Record<SubnetKind, Reach>> = {
   box: 'internet',
 };
 
-const SERVING: readonly SubnetKind[] = [
+const SERVING_REGION_KINDS: readonly SubnetKind[] = [
   'public',
   'webhead',
   'keysigner',
@@ -39,7 +39,7 @@ const SERVING: readonly SubnetKind[] = [
 /** Maps each of a region's subnet kinds to its internet access. */
 export function subnetKinds(environment: Environment, region: Region): ReadonlyMap<SubnetKind, Reach> {
   const kinds: readonly SubnetKind[] = [
-    ...('oneMachine' in environment.shape ? (['box'] as const) : kindsOfTwoRegions(environment, region)),
+    ...('oneMachine' in environment.shape ? (['box'] as const) : clusteredKinds(environment, region)),
     ...(environment.images === 'built' ? (['imageBuilder'] as const) : []),
   ];
   return new Map(kinds.map((kind) => [kind, INTERNET_ACCESS[kind]]));
@@ -49,10 +49,10 @@ export function subnetKinds(environment: Environment, region: Region): ReadonlyM
  * The subnet kinds in a clustered environment. The witness region has only a tie-breaking Cassandra node and VPC
  * endpoints.
  */
-function kindsOfTwoRegions(environment: Environment, region: Region): readonly SubnetKind[] {
+function clusteredKinds(environment: Environment, region: Region): readonly SubnetKind[] {
   if (isWitness(environment, region)) return ['ring', 'endpoint'];
-  if (!isPrimary(environment, region)) return SERVING;
-  return [...SERVING, 'search', ...(hasGenerators(environment) ? (['generator'] as const) : [])];
+  if (!isPrimary(environment, region)) return SERVING_REGION_KINDS;
+  return [...SERVING_REGION_KINDS, 'search', ...(hasGenerators(environment) ? (['generator'] as const) : [])];
 }
 
 /** The CIDR range that covers all subnets of a kind, for cross-region routes and rules. */

@@ -146,7 +146,12 @@ const CASSANDRA_CA_SECRETS: readonly Declaration[] = [
   },
 ];
 
-const ROLES = { Operator: 'operator', Dbwriter: 'dbwriter', Webhead: 'webhead', Tokenserver: 'tokenserver' } as const;
+const CASSANDRA_ROLES = {
+  Operator: 'operator',
+  Dbwriter: 'dbwriter',
+  Webhead: 'webhead',
+  Tokenserver: 'tokenserver',
+} as const;
 
 /**
  * Returns an environment's secrets in declaration order. A single-instance environment has none: it generates them
@@ -154,17 +159,20 @@ const ROLES = { Operator: 'operator', Dbwriter: 'dbwriter', Webhead: 'webhead', 
  */
 export function secretDeclarations(environment: Environment): readonly SecretDeclaration[] {
   if ('oneMachine' in environment.shape) return [];
-  const [, ...replicas] = environment.regions.map(({ name }) => name);
-  const [, ...servingReplicas] = servingRegions(environment).map(({ name }) => name);
+  const [, ...secondaryRegions] = environment.regions.map(({ name }) => name);
+  const [, ...secondaryServingRegions] = servingRegions(environment).map(({ name }) => name);
   // The witness region, which has only a tie-breaking Cassandra node, gets only the node and log agent secrets.
   return [
     ...[...serviceSecrets(environment), ...LOG_ROUTER_SECRETS, ...CASSANDRA_CA_SECRETS, ...cassandraRoleSecrets()].map(
-      (one) => ({
-        ...one,
-        replicaRegions: servingReplicas,
+      (declaration) => ({
+        ...declaration,
+        replicaRegions: secondaryServingRegions,
       }),
     ),
-    ...[LOG_AGENT_SECRET, ...cassandraNodeSecrets(environment)].map((one) => ({ ...one, replicaRegions: replicas })),
+    ...[LOG_AGENT_SECRET, ...cassandraNodeSecrets(environment)].map((declaration) => ({
+      ...declaration,
+      replicaRegions: secondaryRegions,
+    })),
   ];
 }
 
@@ -176,7 +184,7 @@ function serviceSecrets(environment: Environment): readonly Declaration[] {
 }
 
 function cassandraRoleSecrets(): readonly Declaration[] {
-  return Object.entries(ROLES).map(([id, role]) => ({
+  return Object.entries(CASSANDRA_ROLES).map(([id, role]) => ({
     id: `RingRole${id}`,
     name: `ring-role/${role}`,
     kind: 'ring-role',

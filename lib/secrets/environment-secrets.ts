@@ -30,11 +30,11 @@ export class EnvironmentSecrets extends Construct {
 
   private declareSecret(
     environment: Environment,
-    { id, name, kind, holds, ringNode, replicaRegions }: SecretDeclaration,
+    { id, name, kind, holds: description, ringNode, replicaRegions }: SecretDeclaration,
   ): void {
     const secret = new CfnSecret(this, id, {
       name: secretName(environment, name),
-      description: holds,
+      description,
       ...(replicaRegions.length === 0 ? {} : { replicaRegions: replicaRegions.map((region) => ({ region })) }),
       tags: keyValues({
         'picl-idp:secret': kind,

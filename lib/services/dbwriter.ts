@@ -35,30 +35,30 @@ export function dbwriterPlan(
   region: Region,
   generatorAddresses: readonly string[] = [],
 ): ClusterPlan {
-  const name = internalName(environment, 'dbwriter');
-  const url = accountsUrl(environment);
+  const hostName = internalName(environment, 'dbwriter');
+  const publicUrl = accountsUrl(environment);
   const settings = checkedSettings(readDbwriterConfig, {
     ...listenSettings('DBWRITER'),
-    DBWRITER_URL: `https://${name}`,
+    DBWRITER_URL: `https://${hostName}`,
     DBWRITER_REGION: region.name,
     ...ringSettings('DBWRITER', environment, region),
     ...exemptSettings('DBWRITER_RATE_LIMIT_EXEMPT', environment),
-    DBWRITER_PUBLIC_URL: url,
+    DBWRITER_PUBLIC_URL: publicUrl,
     DBWRITER_SEALING_KEYRING_SECRET: secretReference(environment, 'sealing-keyring'),
     DBWRITER_WEBHEAD_SECRET: secretReference(environment, 'webhead-dbwriter'),
     DBWRITER_TOKENSERVER_SECRET: secretReference(environment, 'tokenserver-dbwriter'),
     DBWRITER_OPERATOR_SECRET: secretReference(environment, 'operator-dbwriter'),
     ...mailSettings(environment, region),
-    DBWRITER_MAIL_CONTENT_URL: `${url}/pages`,
-    DBWRITER_MAIL_SYNC_URL: `${url}/pages/connect`,
+    DBWRITER_MAIL_CONTENT_URL: `${publicUrl}/pages`,
+    DBWRITER_MAIL_SYNC_URL: `${publicUrl}/pages/connect`,
     DBWRITER_EVENT_TOPIC_ARN: eventTopicArn(environment, region),
     DBWRITER_JOURNAL: journalArn(environment, region),
   });
   const { machinesMin, machinesMax } = twoRegionsOf(environment).clusters.dbwriter;
-  const pairs = ['webhead-dbwriter', 'tokenserver-dbwriter', 'operator-dbwriter'] as const;
+  const requestSigningSecrets = ['webhead-dbwriter', 'tokenserver-dbwriter', 'operator-dbwriter'] as const;
   // A load test inserts its accounts from a dbwriter instance, and derives their credentials from this secret.
-  const seeding = hasGenerators(environment) ? (['loadtest-key/private'] as const) : [];
-  const secrets = ['sealing-keyring', ...pairs, 'ring-role/dbwriter', ...seeding] as const;
+  const loadTestSecrets = hasGenerators(environment) ? (['loadtest-key/private'] as const) : [];
+  const secrets = ['sealing-keyring', ...requestSigningSecrets, 'ring-role/dbwriter', ...loadTestSecrets] as const;
   return {
     role: 'dbwriter',
     subnets: 'dbwriter',
@@ -74,7 +74,7 @@ export function dbwriterPlan(
     ],
     sessions: true,
     exposure: 'internal',
-    domainNames: [name],
+    domainNames: [hostName],
     // Disable scaling for a fixed-size group. Otherwise, its "at maximum size" alarm would always fire.
     scalesWithLoad: machinesMax > machinesMin,
   };

@@ -15,10 +15,10 @@ import { signsInKms } from './signs-in-kms.ts';
 
 /** @throws ConfigError that lists every invalid keysigner setting. */
 export function keysignerPlan(environment: Environment, region: Region): ClusterPlan {
-  const name = internalName(environment, 'keysigner');
+  const hostName = internalName(environment, 'keysigner');
   const settings = checkedSettings(readKeysignerConfig, {
     ...listenSettings('KEYSIGNER'),
-    KEYSIGNER_URL: `https://${name}`,
+    KEYSIGNER_URL: `https://${hostName}`,
     KEYSIGNER_DOMAIN: environment.accountsName,
     KEYSIGNER_ISSUER: accountsUrl(environment),
     ...keySettings(environment, region),
@@ -39,7 +39,7 @@ export function keysignerPlan(environment: Environment, region: Region): Cluster
     // An SSM session would expose the signing key.
     sessions: false,
     exposure: 'internal',
-    domainNames: [name],
+    domainNames: [hostName],
     scalesWithLoad: false,
   };
 }

@@ -43,7 +43,7 @@ export function withExemptGenerators(settings: Settings, setting: string, addres
  */
 const LOAD_TEST_CONFIRMATIONS_PER_ADDRESS = 10_000;
 
-const LOGINS = {
+const CASSANDRA_ROLE_SECRETS = {
   WEBHEAD: 'ring-role/webhead',
   DBWRITER: 'ring-role/dbwriter',
   TOKENSERVER: 'ring-role/tokenserver',
@@ -61,7 +61,7 @@ export function ringSettings(
     [`${role}_CASSANDRA_CONTACT_POINTS`]: region.ringNodes.map(({ address }) => address).join(','),
     [`${role}_CASSANDRA_PORT`]: CQL_PORT,
     [`${role}_CASSANDRA_DATA_CENTRE`]: region.name,
-    [`${role}_CASSANDRA_ROLE_SECRET`]: secretReference(environment, LOGINS[role]),
+    [`${role}_CASSANDRA_ROLE_SECRET`]: secretReference(environment, CASSANDRA_ROLE_SECRETS[role]),
     ...(hasGenerators(environment)
       ? { [`${role}_CASSANDRA_CONFIRMATIONS_PER_ADDRESS_MAX`]: LOAD_TEST_CONFIRMATIONS_PER_ADDRESS }
       : {}),

@@ -9,11 +9,11 @@ import { bounceQueueName, queueArn } from '../names.ts';
 export function sendsMail(environment: Environment, region: Region): readonly PolicyStatement[] {
   const { name, account, publicZone, mail } = environment;
   if (mail.via === 'sink') return [];
-  const ses = `arn:aws:ses:${region.name}:${account}`;
+  const sesArnPrefix = `arn:aws:ses:${region.name}:${account}`;
   return [
     allowed(
       ['ses:SendEmail', 'ses:SendRawEmail'],
-      [`${ses}:identity/${publicZone.name}`, `${ses}:configuration-set/${name}`],
+      [`${sesArnPrefix}:identity/${publicZone.name}`, `${sesArnPrefix}:configuration-set/${name}`],
       {
         StringEquals: { 'ses:FromAddress': mail.sender },
       },

@@ -26,7 +26,7 @@ import { readsSecrets } from './reads-secrets.ts';
 
 /** @throws ConfigError that lists every invalid token server setting. */
 export function tokenserverPlan(environment: Environment, region: Region): ClusterPlan {
-  const { vcpus: processors } = instanceTypeFacts(twoRegionsOf(environment).clusters.tokenserver.instanceType);
+  const { vcpus } = instanceTypeFacts(twoRegionsOf(environment).clusters.tokenserver.instanceType);
   const isLoadTest = hasGenerators(environment);
   const queue = eventQueueName(environment);
   const settings = checkedSettings(readTokenserverConfig, {
@@ -56,7 +56,7 @@ export function tokenserverPlan(environment: Environment, region: Region): Clust
     role: 'tokenserver',
     subnets: 'tokenserver',
     settings,
-    forOlderReleases: textSettings({ TOKENSERVER_CRYPTO_THREADS: processors }),
+    forOlderReleases: textSettings({ TOKENSERVER_CRYPTO_THREADS: vcpus }),
     statements: [
       readsSecrets(environment, region, secrets),
       allowed(['sqs:ReceiveMessage', 'sqs:DeleteMessage'], [queueArn(environment, region, queue)]),

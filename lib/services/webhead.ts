@@ -29,10 +29,10 @@ export function webheadPlan(
   generatorAddresses: readonly string[] = [],
 ): ClusterPlan {
   const url = accountsUrl(environment);
-  const { vcpus: processors } = instanceTypeFacts(twoRegionsOf(environment).clusters.webhead.instanceType);
+  const { vcpus } = instanceTypeFacts(twoRegionsOf(environment).clusters.webhead.instanceType);
   const settings = checkedSettings(readWebheadConfig, {
     ...listenSettings('WEBHEAD'),
-    WEBHEAD_PROCESSES: processors,
+    WEBHEAD_PROCESSES: vcpus,
     WEBHEAD_PUBLIC_URL: url,
     WEBHEAD_CONTENT_URL: `${url}/pages`,
     WEBHEAD_TOKENS_URL: tokensUrl(environment),
@@ -45,7 +45,7 @@ export function webheadPlan(
     WEBHEAD_KEYSIGNER_URL: `https://${internalName(environment, 'keysigner')}`,
     WEBHEAD_KEYSIGNER_SECRET: secretReference(environment, 'webhead-keysigner'),
     // One password hashing thread per vCPU.
-    WEBHEAD_STRETCHER_THREADS: processors,
+    WEBHEAD_STRETCHER_THREADS: vcpus,
     // The load balancer appends one address to X-Forwarded-For.
     WEBHEAD_CLIENT_ADDRESS_DEPTH: 1,
     WEBHEAD_REDIRECT_DOMAIN: environment.publicZone.name,

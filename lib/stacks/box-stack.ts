@@ -28,7 +28,7 @@ export class BoxStack extends RegionStack {
     if (environment.mail.via === 'ses') new Mail(this, 'Mail', { environment, region });
     const access = new BakeAccess(this, 'BakeAccess', { vpcId: network.vpcId });
     const [subnetId = ''] = network.subnetIds('imageBuilder');
-    const baked = new BakedImage(this, 'Image', {
+    const bakedImage = new BakedImage(this, 'Image', {
       environment,
       image: images.built.service,
       subnetId,
@@ -42,7 +42,7 @@ export class BoxStack extends RegionStack {
       network,
       size,
       image: serviceImage(images, { environment, region }),
-      after: [baked],
+      after: [bakedImage],
     });
     new Budget(this, 'Budget', {
       environmentName: environment.name,

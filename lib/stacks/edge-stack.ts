@@ -22,15 +22,20 @@ export class EdgeStack extends RegionStack {
   constructor(scope: Construct, props: EdgeStackProps) {
     const { environment, region, servicesStack, generatorAddresses } = props;
     super(scope, 'edge', props, `What faces the internet for ${environment.name} in ${region.name}.`);
-    const { balancer } = servicesStack.webhead;
-    const tokens = servicesStack.tokenserver.balancer;
+    const { balancer: accountsLoadBalancer } = servicesStack.webhead;
+    const tokenLoadBalancer = servicesStack.tokenserver.balancer;
     const { accountsName, tokensName } = environment;
-    this.names = new PublicNames(this, 'Names', { environment, region, balancer, name: accountsName });
-    new PublicNames(this, 'TokenNames', { environment, region, balancer: tokens, name: tokensName });
+    this.names = new PublicNames(this, 'Names', {
+      environment,
+      region,
+      balancer: accountsLoadBalancer,
+      name: accountsName,
+    });
+    new PublicNames(this, 'TokenNames', { environment, region, balancer: tokenLoadBalancer, name: tokensName });
     this.firewall = new Firewall(this, 'Firewall', {
       environment,
       region,
-      balancerArns: { OfBalancer: balancer.arn, OfTokenBalancer: tokens.arn },
+      balancerArns: { OfBalancer: accountsLoadBalancer.arn, OfTokenBalancer: tokenLoadBalancer.arn },
       requestsPerAddressMax: twoRegionsOf(environment).requestsPerAddressMax,
       spared: generatorAddresses,
     });

@@ -26,15 +26,15 @@ export class GeneratorsStack extends RegionStack {
     super(scope, 'generators', props, `What makes the load of ${environment.name}, and where its mails end.`);
     const { generators: size } = twoRegionsOf(environment);
     if (size === undefined) throw new RangeError(`${environment.name} has no generators`);
-    const shared = {
+    const commonProps = {
       environment,
       region,
       network: networkStack.network,
       endpoints: networkStack.endpoints.securityGroup,
       image,
     };
-    const generators = new Generators(this, 'Generators', { ...shared, size });
-    const sink = new MailSink(this, 'MailSink', shared);
+    const generators = new Generators(this, 'Generators', { ...commonProps, size });
+    const sink = new MailSink(this, 'MailSink', commonProps);
     allow(this, 'GeneratorsToInbox', {
       from: generators.machines,
       to: sink.balancerGroup,

@@ -13,7 +13,7 @@ import { RegionStack, type StackPlacement } from './region-stack.ts';
  * Other stacks import this value only to block this stack's deletion. CloudFormation cannot change an export that is in
  * use, so the text must stay the same even if the scheduled hour differs.
  */
-const EXPORTED = 'every night from 3:00 UTC on';
+const EXPORT_VALUE = 'every night from 3:00 UTC on';
 
 export interface LifetimeStackProps extends StackPlacement {
   readonly deletedAtHour: number;
@@ -31,7 +31,7 @@ export class LifetimeStack extends RegionStack {
       `Deletes ${environment.name} in ${region.name} every night from ${deletedAtHour}:00 UTC on, itself last.`,
     );
     this.deletedAtHour = deletedAtHour;
-    new CfnOutput(this, 'DeletedAt', { value: EXPORTED, exportName: this.exportName() });
+    new CfnOutput(this, 'DeletedAt', { value: EXPORT_VALUE, exportName: this.exportName() });
   }
 
   /** Makes `stack` import an output of this stack, so that this stack cannot be deleted before `stack`. */
@@ -42,23 +42,25 @@ export class LifetimeStack extends RegionStack {
 
   /**
    * Schedules the deletion of this region's stacks.
-   * @param all every stack of the environment, in all regions.
+   * @param allStacks every stack of the environment, in all regions.
    */
-  schedule(all: readonly RegionStack[]): void {
+  schedule(allStacks: readonly RegionStack[]): void {
     const { account, region } = this;
     const passes = deletionPasses(
-      all.map((stack) => ({
+      allStacks.map((stack) => ({
         name: stack.stackName,
-        needs: all.filter((other) => stack.isAbove(other)).map(({ stackName }) => stackName),
+        needs: allStacks.filter((other) => stack.isAbove(other)).map(({ stackName }) => stackName),
       })),
       this.deletedAtHour,
     );
-    const here = new Set(all.filter((stack) => stack.region === region).map(({ stackName }) => stackName));
+    const localStackNames = new Set(
+      allStacks.filter((stack) => stack.region === region).map(({ stackName }) => stackName),
+    );
     new NightlyDeletion(this, 'Nightly', {
       environmentName: this.environmentName,
       account,
       regionName: region,
-      passes: passes.filter(({ stack }) => here.has(stack)),
+      passes: passes.filter(({ stack }) => localStackNames.has(stack)),
     });
   }
 

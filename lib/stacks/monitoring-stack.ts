@@ -46,9 +46,9 @@ export class MonitoringStack extends RegionStack {
     const topic = new OperatorsTopic(this, 'Topic', { account, mailbox });
     const alarms = new Alarms(this, 'Alarms', { topicArn: topic.arn, place: `${name} ${region.name}` });
     addRingAlarms(alarms, dataStack.ring);
-    const { vaultName, members } = dataStack.ring;
+    const { vaultName, members: cassandraNodes } = dataStack.ring;
     const isCopied = servingRegions(environment).length > 1;
-    if (vaultName !== undefined) addBackupAlarms(alarms, { vaultName, volumes: members.length, isCopied });
+    if (vaultName !== undefined) addBackupAlarms(alarms, { vaultName, volumes: cassandraNodes.length, isCopied });
     if (serving !== undefined) this.addServingAlarms(alarms, { ...props, serving });
     addNatAlarms(alarms, networkStack.network.natGateways);
     addRegionAlarms(this, alarms, { environment, region, ownCheckId: serving?.edgeStack.names.healthCheckId });
@@ -57,7 +57,7 @@ export class MonitoringStack extends RegionStack {
     new Budget(this, 'Budget', { environmentName: name, dollarsAMonth: environment.budgetDollarsAMonth, mailbox });
     new Dashboard(this, 'Dashboard', {
       environmentName: name,
-      regionNames: environment.regions.map((one) => one.name),
+      regionNames: environment.regions.map((dashboardRegion) => dashboardRegion.name),
     });
   }
 

@@ -19,18 +19,22 @@ export class PeeringStack extends RegionStack {
   private readonly connectionIds = new Map<string, string>();
 
   constructor(scope: Construct, props: PeeringStackProps) {
-    const { environment, region, here, asking, asked } = props;
+    const { environment, region, here, asking: requesterStacks, asked: accepters } = props;
     super(scope, 'peering', props, `The ways from ${region.name} to the other regions of ${environment.name}.`);
     this.here = here;
-    for (const there of asked) {
+    for (const there of accepters) {
       const connectionId = connectRegions(this, `To${pascal(there.region.name)}`, { here, there });
       this.connectionIds.set(there.region.name, connectionId);
       new PeerRoutes(this, `RoutesTo${pascal(there.region.name)}`, { here, there, connectionId });
     }
-    for (const other of asking) {
-      this.addStackDependency(other);
-      const connectionId = Stack.consumeReference(other.connectionTo(region.name), ReferenceStrength.WEAK);
-      new PeerRoutes(this, `RoutesTo${pascal(other.here.region.name)}`, { here, there: other.here, connectionId });
+    for (const requester of requesterStacks) {
+      this.addStackDependency(requester);
+      const connectionId = Stack.consumeReference(requester.connectionTo(region.name), ReferenceStrength.WEAK);
+      new PeerRoutes(this, `RoutesTo${pascal(requester.here.region.name)}`, {
+        here,
+        there: requester.here,
+        connectionId,
+      });
     }
   }
 

@@ -26,14 +26,16 @@ export function createReleases(
   environments: readonly Environment[] = loadEnvironmentsWithoutImages(),
 ): void {
   const images = imagesOf(release, accountsSharingImages(environments));
-  for (const place of bakeLocations(environments))
-    applyTags(new ReleaseStack(scope, { place, images }), bakeTags(environments, place));
+  for (const location of bakeLocations(environments))
+    applyTags(new ReleaseStack(scope, { place: location, images }), bakeTags(environments, location));
 }
 
 /** Merges the tags of the account's environments that use recorded AMIs. For a duplicate key, the first value wins. */
 function bakeTags(environments: readonly Environment[], { account }: BakeLocation): Readonly<Record<string, string>> {
-  const owners = environments.filter((one) => one.images === 'recorded' && one.account === account);
-  const tags = owners.flatMap((one) => Object.entries(one.tags ?? {}));
+  const accountEnvironments = environments.filter(
+    (environment) => environment.images === 'recorded' && environment.account === account,
+  );
+  const tags = accountEnvironments.flatMap((environment) => Object.entries(environment.tags ?? {}));
   // Compare keys case-insensitively, because IAM rejects keys that differ only in case.
   return Object.fromEntries(
     tags.filter((tag) => tag === tags.find(([key]) => key.toLowerCase() === tag[0].toLowerCase())),
@@ -54,9 +56,9 @@ class ReleaseStack extends Stack {
     const { vpcId, subnetId } = new BakeNetwork(this, 'Network');
     const { securityGroupId } = new BakeAccess(this, 'Access', { vpcId });
     const { sharedWith } = images.service;
-    const key =
+    const encryptionProps =
       sharedWith === undefined ? {} : { kmsKeyId: new SharedImageKey(this, 'ImageKey', { sharedWith }).keyArn };
     for (const kind of kinds)
-      new ImagePipeline(this, IMAGE_IDS[kind], { image: images[kind], subnetId, securityGroupId, ...key });
+      new ImagePipeline(this, IMAGE_IDS[kind], { image: images[kind], subnetId, securityGroupId, ...encryptionProps });
   }
 }

@@ -43,27 +43,27 @@ export class ServicesStack extends RegionStack {
     super(scope, 'services', props, `The accounts service of ${environment.name} in ${region.name}.`);
     const { clusters } = twoRegionsOf(environment);
     new AccountEvents(this, 'AccountEvents', { environment, region });
-    const shared = {
+    const commonProps = {
       environment,
       region,
       network: networkStack.network,
       endpoints: networkStack.endpoints.securityGroup,
       image,
     };
-    const cluster = (id: string, plan: ClusterPlan, size: keyof typeof clusters) => {
-      const created = new Cluster(this, id, { ...shared, plan, size: clusters[size] });
-      this.allowFrom(created, 'Logs', {
+    const addCluster = (id: string, plan: ClusterPlan, role: keyof typeof clusters) => {
+      const newCluster = new Cluster(this, id, { ...commonProps, plan, size: clusters[role] });
+      this.allowFrom(newCluster, 'Logs', {
         to: logsStack.routers.balancerGroup,
         port: LOG_PORT,
         why: 'lines go to the log routers',
       });
-      return created;
+      return newCluster;
     };
-    this.keysigner = cluster('Keysigner', keysignerPlan(environment, region), 'keysigner');
+    this.keysigner = addCluster('Keysigner', keysignerPlan(environment, region), 'keysigner');
     acknowledge(this.keysigner, findingsOfSigning(environment, region));
-    this.dbwriter = cluster('Dbwriter', dbwriterPlan(environment, region, generatorAddresses), 'dbwriter');
-    this.webhead = cluster('Webhead', webheadPlan(environment, region, generatorAddresses), 'webhead');
-    this.tokenserver = cluster('Tokenserver', tokenserverPlan(environment, region), 'tokenserver');
+    this.dbwriter = addCluster('Dbwriter', dbwriterPlan(environment, region, generatorAddresses), 'dbwriter');
+    this.webhead = addCluster('Webhead', webheadPlan(environment, region, generatorAddresses), 'webhead');
+    this.tokenserver = addCluster('Tokenserver', tokenserverPlan(environment, region), 'tokenserver');
 
     const { webhead, keysigner, dbwriter, tokenserver } = this;
     this.allowFrom(webhead, 'Keysigners', {
@@ -121,7 +121,7 @@ export class ServicesStack extends RegionStack {
     }
   }
 
-  private allowFrom(cluster: Cluster, to: string, flow: Omit<Parameters<typeof allow>[2], 'from'>): void {
-    allow(cluster, `MachinesTo${to}`, { from: cluster.machines, ...flow });
+  private allowFrom(cluster: Cluster, destinationId: string, flow: Omit<Parameters<typeof allow>[2], 'from'>): void {
+    allow(cluster, `MachinesTo${destinationId}`, { from: cluster.machines, ...flow });
   }
 }

@@ -35,15 +35,15 @@ export function createTwoRegions(scope: Construct, options: TwoRegionsOptions): 
     environment.regions.map((region) => [region, new NetworkStack(scope, { environment, region })]),
   );
   const peerings = createPeerings(scope, environment, networks);
-  const base = { ...options, secrets, networks };
+  const commonOptions = { ...options, secrets, networks };
   const serving: ServingStacks[] = [];
   for (const region of servingRegions(environment)) {
-    serving.push(createServing(scope, { ...base, region, primaryLogs: serving[0]?.logsStack }));
+    serving.push(createServingStacks(scope, { ...commonOptions, region, primaryLogs: serving[0]?.logsStack }));
   }
   const witness = witnessRegion(environment);
   const regionalStacks = [
     ...serving.flatMap(({ stacks }) => stacks),
-    ...(witness === undefined ? [] : createWitness(scope, { ...base, region: witness })),
+    ...(witness === undefined ? [] : createWitnessStacks(scope, { ...commonOptions, region: witness })),
   ];
   const alarmsStacks = createRegionAlarmsStacks(scope, environment);
   scheduleNightlyDeletion(scope, environment, {
@@ -66,31 +66,31 @@ interface ServingStacks {
 }
 
 /** Creates a serving region's stacks. @param options.primaryLogs undefined for the primary region. */
-function createServing(
+function createServingStacks(
   scope: Construct,
   options: RegionOptions & { readonly primaryLogs: LogsStack | undefined },
 ): ServingStacks {
   const { environment, region, images, secrets, networks, primaryLogs } = options;
-  const shared = {
+  const commonProps = {
     environment,
     region,
     networkStack: networkOf(networks, region),
     image: serviceImage(images, options),
   };
   const imagesStacks = createImages(scope, options);
-  const logsStack = new LogsStack(scope, { ...shared, primaryLogs });
+  const logsStack = new LogsStack(scope, { ...commonProps, primaryLogs });
   const idpKeys = isPrimary(environment, region) ? {} : { idpKeys: secrets.idpKeys };
-  const dataStack = new DataStack(scope, { ...shared, logsStack, images, ...idpKeys });
+  const dataStack = new DataStack(scope, { ...commonProps, logsStack, images, ...idpKeys });
   const generatorAddresses = generatorAddressesSeenBy(region, environment, networks);
-  const servicesStack = new ServicesStack(scope, { ...shared, dataStack, logsStack, generatorAddresses });
+  const servicesStack = new ServicesStack(scope, { ...commonProps, dataStack, logsStack, generatorAddresses });
   const edgeStack = new EdgeStack(scope, { environment, region, servicesStack, generatorAddresses });
   const generatorsStacks =
     isPrimary(environment, region) && hasGenerators(environment)
-      ? [new GeneratorsStack(scope, { ...shared, logsStack })]
+      ? [new GeneratorsStack(scope, { ...commonProps, logsStack })]
       : [];
   addDependencies([secrets, ...imagesStacks], [logsStack, dataStack, servicesStack, ...generatorsStacks]);
   const serving = { logsStack, servicesStack, edgeStack };
-  const monitoringStack = new MonitoringStack(scope, { ...shared, dataStack, images, serving });
+  const monitoringStack = new MonitoringStack(scope, { ...commonProps, dataStack, images, serving });
   return {
     logsStack,
     stacks: [...imagesStacks, logsStack, dataStack, servicesStack, edgeStack, ...generatorsStacks, monitoringStack],
@@ -98,13 +98,13 @@ function createServing(
 }
 
 /** Creates the witness region's stacks, except for network and peering. */
-function createWitness(scope: Construct, options: RegionOptions): readonly RegionStack[] {
+function createWitnessStacks(scope: Construct, options: RegionOptions): readonly RegionStack[] {
   const { environment, region, images, secrets, networks } = options;
-  const shared = { environment, region, networkStack: networkOf(networks, region) };
+  const commonProps = { environment, region, networkStack: networkOf(networks, region) };
   const imagesStacks = createImages(scope, options);
-  const dataStack = new DataStack(scope, { ...shared, logsStack: undefined, images });
+  const dataStack = new DataStack(scope, { ...commonProps, logsStack: undefined, images });
   addDependencies([secrets, ...imagesStacks], [dataStack]);
-  const monitoringStack = new MonitoringStack(scope, { ...shared, dataStack, images, serving: undefined });
+  const monitoringStack = new MonitoringStack(scope, { ...commonProps, dataStack, images, serving: undefined });
   return [...imagesStacks, dataStack, monitoringStack];
 }
 
@@ -121,7 +121,7 @@ function createImages(
 
 /** Adds stack dependencies, so that images and secrets exist before instances launch. */
 function addDependencies(dependencies: readonly RegionStack[], dependents: readonly RegionStack[]): void {
-  for (const stack of dependents) for (const one of dependencies) stack.addStackDependency(one);
+  for (const stack of dependents) for (const dependency of dependencies) stack.addStackDependency(dependency);
 }
 
 function networkOf(networks: ReadonlyMap<Region, NetworkStack>, region: Region): NetworkStack {
@@ -144,8 +144,10 @@ function createPeerings(
   }));
   const peerings: PeeringStack[] = [];
   for (const [index, here] of sides.entries()) {
-    const asked = sides.slice(index + 1);
-    peerings.push(new PeeringStack(scope, { environment, region: here.region, here, asking: [...peerings], asked }));
+    const accepters = sides.slice(index + 1);
+    peerings.push(
+      new PeeringStack(scope, { environment, region: here.region, here, asking: [...peerings], asked: accepters }),
+    );
   }
   return peerings;
 }
@@ -175,11 +177,11 @@ function scheduleNightlyDeletion(
   const { lifetime } = environment;
   if (lifetime === undefined || !('deletedAtHour' in lifetime)) return;
   const { deletedAtHour } = lifetime;
-  const lifetimes = bases.map((base) => {
-    const stack = new LifetimeStack(scope, { environment, region: { name: base.region }, deletedAtHour });
-    stack.outlive(base);
+  const lifetimeStacks = bases.map((baseStack) => {
+    const stack = new LifetimeStack(scope, { environment, region: { name: baseStack.region }, deletedAtHour });
+    stack.outlive(baseStack);
     return stack;
   });
-  lifetimes[0]?.outlive(secrets);
-  for (const stack of lifetimes) stack.schedule([...stacks, ...lifetimes]);
+  lifetimeStacks[0]?.outlive(secrets);
+  for (const stack of lifetimeStacks) stack.schedule([...stacks, ...lifetimeStacks]);
 }

@@ -63,7 +63,7 @@ export const ENVIRONMENT_RULES: readonly Rule[] = [
     rule: 'public service names must be in the public hosted zone',
     check: ({ locations }) =>
       publicNames(locations)
-        .filter(({ got, zone }) => !isWithin(got, zone))
+        .filter(({ got, zone }) => !isInDnsZone(got, zone))
         .map(({ path, got, zone }) => ({ path, got, allowed: zone })),
   },
   {
@@ -71,7 +71,7 @@ export const ENVIRONMENT_RULES: readonly Rule[] = [
     rule: 'public service names must be outside the private hosted zone',
     check: ({ locations }) =>
       publicNames(locations)
-        .filter(({ got, zone }) => isWithin(got, `internal.${zone}`))
+        .filter(({ got, zone }) => isInDnsZone(got, `internal.${zone}`))
         .map(({ path, got, zone }) => ({ path, got, allowed: `not internal.${zone}` })),
   },
   {
@@ -99,7 +99,7 @@ export const ENVIRONMENT_RULES: readonly Rule[] = [
     rule: 'the sender domain must be in the public hosted zone, which has the DKIM records',
     check: ({ locations }) =>
       locations.flatMap(({ at, environment: { mail, publicZone } }) =>
-        mail.via === 'ses' && !isWithin(mail.sender.split('@')[1] ?? '', publicZone.name)
+        mail.via === 'ses' && !isInDnsZone(mail.sender.split('@')[1] ?? '', publicZone.name)
           ? [{ path: `${at}.mail.sender`, got: mail.sender, allowed: publicZone.name }]
           : [],
       ),
@@ -109,12 +109,12 @@ export const ENVIRONMENT_RULES: readonly Rule[] = [
     rule: 'an SES identity can be reused only in a serving region',
     check: ({ locations }) =>
       locations.flatMap(({ at, environment }) => {
-        const sending = servingRegions(environment).map(({ name }) => name);
-        const reusing = environment.mail.via === 'ses' ? (environment.mail.reuseIdentityIn ?? []) : [];
-        return reusing.flatMap((region, index) =>
-          sending.includes(region)
+        const sendingRegions = servingRegions(environment).map(({ name }) => name);
+        const reuseRegions = environment.mail.via === 'ses' ? (environment.mail.reuseIdentityIn ?? []) : [];
+        return reuseRegions.flatMap((region, index) =>
+          sendingRegions.includes(region)
             ? []
-            : [{ path: `${at}.mail.reuseIdentityIn[${index}]`, got: region, allowed: sending.join(', ') }],
+            : [{ path: `${at}.mail.reuseIdentityIn[${index}]`, got: region, allowed: sendingRegions.join(', ') }],
         );
       }),
   },
@@ -191,6 +191,6 @@ function publicNames(locations: readonly EnvironmentLocation[]) {
   ]);
 }
 
-function isWithin(name: string, zone: string): boolean {
+function isInDnsZone(name: string, zone: string): boolean {
   return name === zone || name.endsWith(`.${zone}`);
 }

@@ -60,7 +60,8 @@ export const RECORDED_IMAGE_RULES: readonly Rule<CandidatesWithImages>[] = [
   {
     id: 'image-id-once',
     rule: 'recorded image ids must be unique',
-    check: (candidates) => repeated(records(candidates), ({ ami }) => ami).map(({ path, ami }) => ({ path, got: ami })),
+    check: (candidates) =>
+      repeated(listRecordedAmis(candidates), ({ ami }) => ami).map(({ path, ami }) => ({ path, got: ami })),
   },
   {
     id: 'image-content-once',
@@ -98,7 +99,9 @@ export const RECORDED_IMAGE_RULES: readonly Rule<CandidatesWithImages>[] = [
 ];
 
 /** Lists all recorded AMI IDs, oldest first, so that the newer of two duplicates is reported. */
-function records({ recordedImages }: CandidatesWithImages): readonly { readonly path: string; readonly ami: string }[] {
+function listRecordedAmis({
+  recordedImages,
+}: CandidatesWithImages): readonly { readonly path: string; readonly ami: string }[] {
   return IMAGE_KINDS.flatMap((kind) =>
     [...recordedImages[kind].entries()].reverse().flatMap(([index, { amis }]) =>
       Object.entries(amis).map(([region, ami]) => ({

@@ -10,7 +10,7 @@ export const KEY_RULES: readonly Rule[] = [
     id: 'idp-keys-once',
     rule: 'a signing key must not be listed twice',
     check: (candidates) =>
-      locationsInKms(candidates).flatMap(({ at, keys, published }) => [
+      kmsKeyLocations(candidates).flatMap(({ at, keys, published }) => [
         ...repeated(keys, (key) => key).map((got) => ({ path: `${at}.keys`, got })),
         ...repeated(published, (key) => key).map((got) => ({ path: `${at}.published`, got })),
       ]),
@@ -19,7 +19,7 @@ export const KEY_RULES: readonly Rule[] = [
     id: 'idp-keys-published',
     rule: 'a published key must also be listed in keys',
     check: (candidates) =>
-      locationsInKms(candidates).flatMap(({ at, keys, published }) =>
+      kmsKeyLocations(candidates).flatMap(({ at, keys, published }) =>
         published
           .filter((key) => !keys.includes(key))
           .map((got) => ({ path: `${at}.published`, got, allowed: keys.join(', ') })),
@@ -30,7 +30,7 @@ export const KEY_RULES: readonly Rule[] = [
 type KeysLocation = { readonly at: string } & NonNullable<TwoRegionsLocation['twoRegions']['idpKeysInKms']>;
 
 /** Returns every `idpKeysInKms` value, with a path such as `prod.shape.twoRegions.idpKeysInKms`. */
-function locationsInKms(candidates: Candidates): readonly KeysLocation[] {
+function kmsKeyLocations(candidates: Candidates): readonly KeysLocation[] {
   return twoRegionsLocations(candidates).flatMap(({ at, twoRegions: { idpKeysInKms } }) =>
     idpKeysInKms === undefined ? [] : [{ at: `${at}.idpKeysInKms`, ...idpKeysInKms }],
   );

@@ -35,10 +35,12 @@ export const NETWORK_RULES: readonly Rule[] = [
         ({
           at,
           environment: {
-            regions: [first],
+            regions: [primary],
           },
         }) =>
-          REGIONS[first?.name ?? '']?.hasBudgets === false ? [{ path: `${at}.regions[0].name`, got: first?.name }] : [],
+          REGIONS[primary?.name ?? '']?.hasBudgets === false
+            ? [{ path: `${at}.regions[0].name`, got: primary?.name }]
+            : [],
       ),
   },
   {
@@ -58,7 +60,7 @@ export const NETWORK_RULES: readonly Rule[] = [
         ({ at, environment, region }) => ({
           path: `${at}.cidr`,
           got: region.cidr,
-          allowed: `${ownerOf(candidates, environment.account, region.cidr)} uses this range`,
+          allowed: `${findRegionUsingCidr(candidates, environment.account, region.cidr)} uses this range`,
         }),
       ),
   },
@@ -75,10 +77,10 @@ export const NETWORK_RULES: readonly Rule[] = [
     rule: 'the zone id must belong to its region',
     check: (candidates) =>
       zoneLocations(candidates).flatMap(({ at, region, zone }) => {
-        const known = REGIONS[region.name]?.zoneIds;
-        return known === undefined || known.includes(zone.id)
+        const validZoneIds = REGIONS[region.name]?.zoneIds;
+        return validZoneIds === undefined || validZoneIds.includes(zone.id)
           ? []
-          : [{ path: `${at}.id`, got: zone.id, allowed: known.join(', ') }];
+          : [{ path: `${at}.id`, got: zone.id, allowed: validZoneIds.join(', ') }];
       }),
   },
   uniqueZoneFieldRule({ id: 'zone-name-once', rule: 'zone names must be unique in a region', key: 'name' }),
@@ -132,8 +134,10 @@ function uniqueZoneFieldRule({ id, rule, key }: { id: string; rule: string; key:
 }
 
 /** Returns the path of the account's first region that uses this CIDR range. */
-function ownerOf(candidates: Candidates, account: string, cidr: string): string {
+function findRegionUsingCidr(candidates: Candidates, account: string, cidr: string): string {
   return (
-    regionLocations(candidates).find((one) => one.environment.account === account && one.region.cidr === cidr)?.at ?? ''
+    regionLocations(candidates).find(
+      (location) => location.environment.account === account && location.region.cidr === cidr,
+    )?.at ?? ''
   );
 }

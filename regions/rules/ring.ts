@@ -47,9 +47,11 @@ export const RING_RULES: readonly Rule[] = [
       twoRegionsLocations(candidates).flatMap(({ at, twoRegions: { clusters } }) => {
         const { webhead, dbwriter, tokenserver } = clusters;
         const vcpus = INSTANCE_TYPES[webhead.instanceType]?.vcpus ?? 1;
-        const max = Math.floor((SERVICE_CONNECTIONS_MAX - dbwriter.machinesMax - tokenserver.machinesMax) / vcpus);
-        const allowed = `at most ${max} of ${webhead.instanceType}`;
-        return webhead.machinesMax > max
+        const maxWebheads = Math.floor(
+          (SERVICE_CONNECTIONS_MAX - dbwriter.machinesMax - tokenserver.machinesMax) / vcpus,
+        );
+        const allowed = `at most ${maxWebheads} of ${webhead.instanceType}`;
+        return webhead.machinesMax > maxWebheads
           ? [{ path: `${at}.clusters.webhead.machinesMax`, got: webhead.machinesMax, allowed }]
           : [];
       }),
@@ -88,7 +90,7 @@ export const RING_RULES: readonly Rule[] = [
     id: 'ring-node-address-subnet',
     rule: 'the address must be in the Cassandra subnet of its zone',
     check: (candidates) =>
-      addresses(candidates)
+      nodeAddresses(candidates)
         .filter(({ address, subnet }) => !isInSubnet(address, subnet))
         .map(({ path, address, subnet }) => ({ path, got: address, allowed: subnet })),
   },
@@ -96,7 +98,7 @@ export const RING_RULES: readonly Rule[] = [
     id: 'ring-node-address-reserved',
     rule: 'the address must not be one of the five that AWS reserves in each subnet',
     check: (candidates) =>
-      addresses(candidates)
+      nodeAddresses(candidates)
         .filter(({ address, subnet }) => isInSubnet(address, subnet) && isReserved(address))
         .map(({ path, address }) => ({ path, got: address })),
   },
@@ -104,7 +106,7 @@ export const RING_RULES: readonly Rule[] = [
     id: 'ring-node-address-balancer',
     rule: 'this address is reserved for the load balancer',
     check: (candidates) =>
-      addresses(candidates)
+      nodeAddresses(candidates)
         .filter(({ address, subnet }) => address === balancerAddress(subnet))
         .map(({ path, address }) => ({ path, got: address })),
   },
@@ -112,7 +114,7 @@ export const RING_RULES: readonly Rule[] = [
     id: 'ring-node-address-range',
     rule: 'the address must be in the range reserved for Cassandra nodes',
     check: (candidates) =>
-      addresses(candidates)
+      nodeAddresses(candidates)
         .filter(({ address, subnet }) => isInSubnet(address, subnet) && !isReserved(address))
         .filter(({ address, subnet }) => address !== balancerAddress(subnet) && !isRingNodeAddress(address))
         .map(({ path, address, subnet }) => ({ path, got: address, allowed: ringNodesCidr(subnet) })),
@@ -196,9 +198,9 @@ export const RING_RULES: readonly Rule[] = [
     rule: 'the witness must be in the last region, after the two serving regions',
     check: (candidates) =>
       twoRegionsLocations(candidates).flatMap(({ at, environment, twoRegions: { witness } }): readonly Breach[] => {
-        const last = witnessRegion(environment)?.name;
-        return 'region' in witness && last !== undefined && last !== witness.region
-          ? [{ path: `${at}.witness.region`, got: witness.region, allowed: last }]
+        const lastRegion = witnessRegion(environment)?.name;
+        return 'region' in witness && lastRegion !== undefined && lastRegion !== witness.region
+          ? [{ path: `${at}.witness.region`, got: witness.region, allowed: lastRegion }]
           : [];
       }),
   },
@@ -220,7 +222,7 @@ interface AddressLocation {
 }
 
 /** Returns the address of each node that has a valid zone and slot. Other checks report the remaining nodes. */
-function addresses(candidates: Candidates): readonly AddressLocation[] {
+function nodeAddresses(candidates: Candidates): readonly AddressLocation[] {
   return ringNodeLocations(candidates).flatMap(({ at, region, node }) => {
     const slot = region.zones.find(({ name }) => name === node.zone)?.slot;
     if (slot === undefined || !isZoneSlot(slot)) return [];

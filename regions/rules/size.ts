@@ -50,7 +50,7 @@ export const SIZE_RULES: readonly Rule[] = [
     id: 'machines-bounds',
     rule: 'machinesMin must not exceed machinesMax',
     check: (candidates) =>
-      clusters(candidates)
+      clusterLocations(candidates)
         .filter(({ size }) => size.machinesMin > size.machinesMax)
         .map(({ at, size }) => ({
           path: `${at}.machinesMin`,
@@ -62,7 +62,7 @@ export const SIZE_RULES: readonly Rule[] = [
     id: 'machines-two',
     rule: `a cluster needs at least ${INSTANCES_MIN} instances`,
     check: (candidates) =>
-      clusters(candidates)
+      clusterLocations(candidates)
         .filter(({ size }) => size.machinesMin < INSTANCES_MIN)
         .map(({ at, size }) => ({ path: `${at}.machinesMin`, got: size.machinesMin })),
   },
@@ -70,10 +70,10 @@ export const SIZE_RULES: readonly Rule[] = [
     id: 'machines-each-zone',
     rule: 'keepsData requires an instance of each service in every zone',
     check: (candidates) =>
-      clusters(candidates).flatMap(({ at, environment, size }) => {
-        const zones = Math.max(...servingRegions(environment).map((region) => region.zones.length));
-        return environment.keepsData && size.machinesMin >= INSTANCES_MIN && size.machinesMin < zones
-          ? [{ path: `${at}.machinesMin`, got: size.machinesMin, allowed: `at least ${zones}` }]
+      clusterLocations(candidates).flatMap(({ at, environment, size }) => {
+        const zoneCount = Math.max(...servingRegions(environment).map((region) => region.zones.length));
+        return environment.keepsData && size.machinesMin >= INSTANCES_MIN && size.machinesMin < zoneCount
+          ? [{ path: `${at}.machinesMin`, got: size.machinesMin, allowed: `at least ${zoneCount}` }]
           : [];
       }),
   },
@@ -174,7 +174,7 @@ interface ClusterLocation {
   readonly size: ClusterSize;
 }
 
-function clusters(candidates: Candidates): readonly ClusterLocation[] {
+function clusterLocations(candidates: Candidates): readonly ClusterLocation[] {
   return twoRegionsLocations(candidates).flatMap(({ at, environment, twoRegions }) =>
     Object.entries(twoRegions.clusters).map(([name, size]) => ({
       at: `${at}.clusters.${name}`,
@@ -192,11 +192,13 @@ interface InstanceTypeLocation {
 }
 
 function instanceTypeLocations(candidates: Candidates): readonly InstanceTypeLocation[] {
-  const onOneMachine = candidates.locations.flatMap(({ at, environment: { shape } }) =>
+  const singleInstanceTypes = candidates.locations.flatMap(({ at, environment: { shape } }) =>
     'oneMachine' in shape ? [instanceTypeLocation(`${at}.shape.oneMachine`, shape.oneMachine, MEMORY_MIN_GIB)] : [],
   );
-  const inClusters = clusters(candidates).map(({ at, size }) => instanceTypeLocation(at, size, MEMORY_MIN_GIB));
-  const others = twoRegionsLocations(candidates).flatMap(
+  const clusterTypes = clusterLocations(candidates).map(({ at, size }) =>
+    instanceTypeLocation(at, size, MEMORY_MIN_GIB),
+  );
+  const otherTypes = twoRegionsLocations(candidates).flatMap(
     ({ at, twoRegions: { logRouters, ring, witness, generators } }) => [
       instanceTypeLocation(`${at}.logRouters`, logRouters, MEMORY_MIN_GIB),
       instanceTypeLocation(`${at}.ring`, ring, CASSANDRA_MEMORY_MIN_GIB),
@@ -204,7 +206,7 @@ function instanceTypeLocations(candidates: Candidates): readonly InstanceTypeLoc
       ...(generators ? [instanceTypeLocation(`${at}.generators`, generators, MEMORY_MIN_GIB)] : []),
     ],
   );
-  return [...onOneMachine, ...inClusters, ...others];
+  return [...singleInstanceTypes, ...clusterTypes, ...otherTypes];
 }
 
 function instanceTypeLocation(

@@ -10,7 +10,7 @@ import { CfnDomain } from 'aws-cdk-lib/aws-opensearchservice';
 import { CfnHealthCheck } from 'aws-cdk-lib/aws-route53';
 import { CfnSecret } from 'aws-cdk-lib/aws-secretsmanager';
 import { readAssembly, resourcesOf, stacksOf } from '../../cli/assembly.ts';
-import { dollarsOf } from '../../cli/cost/lines.ts';
+import { monthlyCost } from '../../cli/cost/lines.ts';
 import { type EnvironmentCost, priceEnvironment } from '../../cli/cost/price-environment.ts';
 import { INSTANCE_PRICES, OPENSEARCH_INSTANCE_PRICES } from '../../cli/cost/prices.ts';
 import { FREE, NOT_PRICED, PRICED } from '../../cli/cost/resource-lines.ts';
@@ -36,7 +36,7 @@ const costOf = (...builds: readonly Build[]) =>
 /** Maps each line of a cost group to its monthly cost, rounded to cents. */
 function linesOf({ groups }: EnvironmentCost, name: string): Readonly<Record<string, number>> {
   const lines = groups.find(({ group }) => group === name)?.lines ?? [];
-  return Object.fromEntries(lines.map((line) => [line.what, Math.round(dollarsOf(line) * 100) / 100]));
+  return Object.fromEntries(lines.map((line) => [line.what, Math.round(monthlyCost(line) * 100) / 100]));
 }
 
 /** Adds an Auto Scaling group whose instances have a role tag, like the real launch templates. */
@@ -188,7 +188,7 @@ describe('resources', () => {
     });
     expect(linesOf(cost, 'search for logs')).toEqual({ 't3.medium.search': 106.58, disks: 24.4 });
     expect(cost.dollarsAMonth).toBeCloseTo(
-      cost.groups.flatMap(({ lines }) => lines).reduce((sum, line) => sum + dollarsOf(line), 0),
+      cost.groups.flatMap(({ lines }) => lines).reduce((sum, line) => sum + monthlyCost(line), 0),
     );
   });
 
@@ -201,7 +201,7 @@ describe('resources', () => {
     const dollars = cost.groups.map(({ dollarsAMonth }) => dollarsAMonth);
     expect(dollars).toEqual(dollars.toSorted((left, right) => right - left));
     for (const { lines } of cost.groups) {
-      const ofLines = lines.map(dollarsOf);
+      const ofLines = lines.map(monthlyCost);
       expect(ofLines).toEqual(ofLines.toSorted((left, right) => right - left));
     }
   });
@@ -223,7 +223,7 @@ describe('the assumed traffic', () => {
     const [assumed, actual] = [priceEnvironment(stacks), priceEnvironment(stacks, { requestsPerSecond: 90 })];
     expect(assumed.requestsPerSecond).toBe(9);
     const fixed = ({ groups }: EnvironmentCost) =>
-      groups.flatMap(({ lines }) => lines.filter((line) => line.assumed !== true).map(dollarsOf));
+      groups.flatMap(({ lines }) => lines.filter((line) => line.assumed !== true).map(monthlyCost));
     expect(fixed(actual)).toEqual(fixed(assumed));
     // 90 requests per second is 236.52 million per month. At 2 kB each that is 473.04 GB, of which 100 are free.
     expect(linesOf(assumed, 'traffic')['to the internet, beyond the free 100 GB']).toBeUndefined();

@@ -8,22 +8,22 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import * as z from 'zod';
 import { AGENT_FIELDS, LINE_FIELDS, LOGGER_FIELDS } from '../../app/platform/log-fields.ts';
-import { logsOfEnvironmentsCommand } from '../../cli/logs/command.ts';
+import { environmentLogsCommand } from '../../cli/logs/command.ts';
 import { retentionPolicy } from '../../cli/logs/retention.ts';
 import { savedObjects } from '../../cli/logs/saved-objects.ts';
-import { linesTemplate } from '../../cli/logs/template.ts';
+import { logIndexTemplate } from '../../cli/logs/template.ts';
 import { VIEWS } from '../../cli/logs/views.ts';
 import { runInProcess } from '../support/cli/picl-idp.ts';
 
 const FIELDS = Object.keys({ ...LINE_FIELDS, ...AGENT_FIELDS, ...LOGGER_FIELDS });
 
 test('indices have one replica if the domain has several nodes', () => {
-  const copies = (machines: number) => linesTemplate({ machines }).template.settings.index.number_of_replicas;
+  const copies = (machines: number) => logIndexTemplate({ machines }).template.settings.index.number_of_replicas;
   expect([1, 2, 3].map(copies)).toEqual([0, 1, 1]);
 });
 
 test('the err field is mapped as an object', () =>
-  expect(linesTemplate({ machines: 1 }).template.mappings.properties['err']).toEqual({
+  expect(logIndexTemplate({ machines: 1 }).template.mappings.properties['err']).toEqual({
     dynamic: false,
     properties: {
       type: { type: 'keyword', ignore_above: 8191 },
@@ -35,7 +35,7 @@ test('the err field is mapped as an object', () =>
   }));
 
 test('for a single-instance environment, prints the command to run on the instance', async () => {
-  const { code, stderr } = await runInProcess([logsOfEnvironmentsCommand()], ['logs', 'find', 'dev']);
+  const { code, stderr } = await runInProcess([environmentLogsCommand()], ['logs', 'find', 'dev']);
   expect(code).toBe(1);
   const [, program = ''] = / (\/opt\S+) logs find --files \/var\/log\/picl-idp$/m.exec(stderr) ?? [];
   // The path must match the release directory in the systemd units.

@@ -2,7 +2,7 @@
 
 import { expect, test } from '@jest/globals';
 import { environmentFaults } from '../../regions/environments.ts';
-import { publicAddressOf } from '../../tools/rehearse/world.ts';
+import { publicAddressOf } from '../../tools/rehearse/types.ts';
 import { europeanEnvironment, regionAt, synthesized } from '../support/stacks/european-environment.ts';
 
 const inNetworks = (first: string, second: string) =>

@@ -5,7 +5,7 @@ import { expect } from '@jest/globals';
 import { makeBackedAssertion, makeBrowserIdKeyPair } from '../../app/client/browserid.ts';
 import { type AccountsClient, createAccountsClient } from '../../app/client/client.ts';
 import { HOUR_MS } from '../../app/platform/durations.ts';
-import { lastMailOf } from '../../tools/prove/services/mailbox.ts';
+import { waitForLastEmail } from '../../tools/prove/services/mailbox.ts';
 import type { Services } from './services.ts';
 import {
   findAccess,
@@ -25,7 +25,7 @@ export async function runAccountLifecycle(services: Services, fetch: typeof glob
   const client = createAccountsClient({ url: accountsUrl, fetch });
   const email = `${randomBytes(6).toString('hex')}@example.org`;
   const codeOf = async (header: string, mails: number) =>
-    (await lastMailOf(mailUrl, email, mails)).headers[header] ?? '';
+    (await waitForLastEmail(mailUrl, email, mails)).headers[header] ?? '';
 
   const { uid, sessionToken, ...created } = await client.createAccount({ email, password: 'first', keys: true });
   await client.verifyEmail({ uid, code: await codeOf('x-verify-code', 1) });

@@ -5,7 +5,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createAccountsClient } from '../../app/client/client.ts';
-import { lastMailOf } from '../../tools/prove/services/mailbox.ts';
+import { waitForLastEmail } from '../../tools/prove/services/mailbox.ts';
 import { startBox, type TestBox } from '../support/box.ts';
 import { type FixtureUser, obtainRefreshToken, readUserState } from './users.ts';
 
@@ -44,7 +44,7 @@ async function createUser(box: TestBox, number: number): Promise<FixtureUser> {
   const user = { email: `Kept.${number}@example.org`, password: `pässword ${number}` };
   const { uid, sessionToken: session } = await client.createAccount(user);
   if (number % 4 === 3) return { ...user, uid, verified: false };
-  const { headers } = await lastMailOf(box.mailUrl, user.email);
+  const { headers } = await waitForLastEmail(box.mailUrl, user.email);
   await client.verifyEmail({ uid, code: headers['x-verify-code'] ?? '' });
   await client.putDevice(session, { name: `Laptop ${number} – ünïcode`, type: 'desktop' });
   const refresh = await obtainRefreshToken(client, session, box);

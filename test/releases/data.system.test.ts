@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
 import { createAccountsClient } from '../../app/client/client.ts';
-import { lastMailOf } from '../../tools/prove/services/mailbox.ts';
+import { waitForLastEmail } from '../../tools/prove/services/mailbox.ts';
 import type { TestBox } from '../support/box.ts';
 import { piclIdp } from '../support/cli/picl-idp.ts';
 import { fileOf, RELEASES, usersOf } from './released.ts';
@@ -59,7 +59,7 @@ describe.each(RELEASES)('the data of %s', (release) => {
 
       const { sessionToken } = await client().login(confirming);
       await client().resendVerifyCode(sessionToken);
-      const { headers } = await lastMailOf(box.mailUrl, confirming.email);
+      const { headers } = await waitForLastEmail(box.mailUrl, confirming.email);
       await client().verifyEmail({ uid: confirming.uid, code: headers['x-verify-code'] ?? '' });
 
       await box.stop({ keepData: true });

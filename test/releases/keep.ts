@@ -5,7 +5,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { digestOf, MIGRATIONS } from '../../app/storage/cassandra/migrations/list.ts';
+import { MIGRATIONS, migrationChecksum } from '../../app/storage/cassandra/migrations/list.ts';
 import { openSqlite } from '../../app/storage/sql/dialect/sqlite.ts';
 import { pendingMigrations } from '../../app/storage/sql/migrate.ts';
 import { buildRelease } from '../../cli/release/build.ts';
@@ -45,7 +45,7 @@ writeJson('schema.json', {
   ring: MIGRATIONS.map((step) => ({
     number: step.number,
     name: step.name,
-    digest: digestOf(step),
+    digest: migrationChecksum(step),
     compatibleWith: step.compatibleWith,
   })),
 });

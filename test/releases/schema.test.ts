@@ -4,7 +4,7 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, test } from '@jest/globals';
-import { digestOf, MIGRATIONS, titleOf } from '../../app/storage/cassandra/migrations/list.ts';
+import { MIGRATIONS, migrationChecksum, migrationTitle } from '../../app/storage/cassandra/migrations/list.ts';
 import { checkSchema, type SchemaReader } from '../../app/storage/cassandra/schema-version.ts';
 import { openSqlite } from '../../app/storage/sql/dialect/sqlite.ts';
 import { migrateToLatest } from '../../app/storage/sql/migrate.ts';
@@ -30,14 +30,14 @@ describe.each(RELEASES)('the schema of %s', (release) => {
 
   test('Cassandra: released migrations are unchanged (add a new migration instead)', () => {
     const own = MIGRATIONS.slice(0, released.ring.length);
-    const today = own.map((step) => [titleOf(step), digestOf(step), step.compatibleWith]);
-    expect(today).toEqual(released.ring.map((step) => [titleOf(step), step.digest, step.compatibleWith]));
+    const today = own.map((step) => [migrationTitle(step), migrationChecksum(step), step.compatibleWith]);
+    expect(today).toEqual(released.ring.map((step) => [migrationTitle(step), step.digest, step.compatibleWith]));
   });
 
   test('Cassandra: the released services accept later migrations, which a deploy runs first', async () => {
     const rows = MIGRATIONS.map((step) => ({
       ...step,
-      digest: digestOf(step),
+      digest: migrationChecksum(step),
       compatible_with: step.compatibleWith,
       state: 'done',
     }));

@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { storageNodeOf } from '../../app/box/built-in-storage.ts';
+import { resolveStorageNode } from '../../app/box/built-in-storage.ts';
 import { readBoxConfig } from '../../app/box/config.ts';
 import { ensureStorageNodeSecret, openDataFolder } from '../../app/box/data-folder.ts';
 import type { BoxPorts } from '../../app/box/ports.ts';
@@ -37,7 +37,7 @@ export async function currentRoles({ ports, publicPorts, dataFolder, program }: 
     BOX_PROCESSES: '1',
   });
   const data = await openDataFolder(dataFolder);
-  await ensureStorageNodeSecret(data, storageNodeOf(config, ports.syncstorage));
+  await ensureStorageNodeSecret(data, resolveStorageNode(config, ports.syncstorage));
   data.release();
   return planBox(config, { ports, data, release: program, ring: undefined }).roles;
 }

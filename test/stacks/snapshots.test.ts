@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import { OPERATOR_SETTINGS_FILE, operatorSettingsText } from '../../cli/guard/operator-settings.ts';
-import { filesBelow, maskHashes, SNAPSHOTS, snapshotsOf } from '../../cli/guard/snapshot.ts';
+import { createSnapshots, filesBelow, maskHashes, SNAPSHOTS } from '../../cli/guard/snapshot.ts';
 import { releaseText, SETTINGS_SNAPSHOT } from '../../cli/images/recorded-file.ts';
 import { RELEASE_OF_SOURCES } from '../../lib/machine/readable-settings.ts';
 import { loadEnvironments } from '../../regions/environments.ts';
@@ -13,7 +13,7 @@ import { OTHER_RELEASE, projectStacks, sharedStacks } from '../support/topology/
 const HASH = 'c0ffee'.repeat(11).slice(0, 64);
 
 describe('test/stacks/snapshots', () => {
-  const wanted = snapshotsOf(projectStacks());
+  const wanted = createSnapshots(projectStacks());
 
   test('has exactly one file per stack: npm run snapshots updates them', () => {
     expect(filesBelow(SNAPSHOTS)).toEqual([...wanted.keys(), OPERATOR_SETTINGS_FILE].sort());
@@ -26,7 +26,7 @@ describe('test/stacks/snapshots', () => {
   });
 
   test('every file is small enough to review', () => {
-    const long = [...snapshotsOf(sharedStacks())].filter(
+    const long = [...createSnapshots(sharedStacks())].filter(
       ([, text]) => text.split('\n').length > 5000 || text.length > 150_000,
     );
     expect(long.map(([path]) => path)).toEqual([]);
@@ -37,7 +37,7 @@ describe('test/stacks/snapshots', () => {
     expect(JSON.stringify(released.map(({ template }) => template))).not.toBe(
       JSON.stringify(sharedStacks().map(({ template }) => template)),
     );
-    expect(snapshotsOf(released)).toEqual(snapshotsOf(sharedStacks()));
+    expect(createSnapshots(released)).toEqual(createSnapshots(sharedStacks()));
   });
 });
 

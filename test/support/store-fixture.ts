@@ -20,7 +20,7 @@ import type { SyncData } from '../../app/services/dbwriter/assignments/sync-data
 import { createCommands } from '../../app/services/dbwriter/commands/create-commands.ts';
 import { createLimits } from '../../app/services/dbwriter/limits/limits.ts';
 import { createMailQueue, type MailQueue, MailUnavailable } from '../../app/services/dbwriter/mails/queue.ts';
-import { callerOf, createDbwriterServer } from '../../app/services/dbwriter/server.ts';
+import { createDbwriterServer, defineCaller } from '../../app/services/dbwriter/server.ts';
 import { type AccountWriter, COMMANDS } from '../../app/storage/commands/table.ts';
 import type { HawkProof, StretchedPassword } from '../../app/storage/commands/values.ts';
 import { openReader, openStore } from '../../app/storage/open.ts';
@@ -139,7 +139,7 @@ export async function openStoreFixture({
 async function serve(commands: AccountWriter, store: AccountStore, log: typeof SILENT) {
   const url = 'http://127.0.0.1:1';
   const secrets = { current: { id: 'webhead-1', key: 'ab'.repeat(32) } };
-  const callers = { webhead: callerOf(COMMANDS, { commands, secrets }) };
+  const callers = { webhead: defineCaller(COMMANDS, { commands, secrets }) };
   // The Hawk signature covers the port, so find a free port before creating the server.
   const probe = createDbwriterServer({
     log: SILENT,

@@ -2,7 +2,7 @@
 
 import { createAccountsClient } from '../../app/client/client.ts';
 import { SYNC_SCOPE } from '../../app/domain/oauth/scopes.ts';
-import { mailsOf } from '../../tools/prove/services/mailbox.ts';
+import { waitForEmails } from '../../tools/prove/services/mailbox.ts';
 import type { TestBox } from './box.ts';
 import { startFirefox, type TestFirefox } from './firefox.ts';
 import { until as waitUntil } from './until.ts';
@@ -18,7 +18,7 @@ interface User {
 export async function signUp({ accountsUrl, mailUrl }: TestBox, { email, password }: User): Promise<void> {
   const client = createAccountsClient({ url: accountsUrl });
   const { uid } = await client.createAccount({ email, password });
-  const [mail] = await mailsOf(mailUrl, email, 1);
+  const [mail] = await waitForEmails(mailUrl, email, 1);
   const [, code = ''] = /[?&]code=([0-9a-f]{32})/.exec(JSON.stringify(mail)) ?? [];
   await client.verifyEmail({ uid, code });
 }

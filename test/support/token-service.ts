@@ -50,7 +50,7 @@ export interface TokenServiceOptions extends Partial<TokenServerOptions> {
   readonly newUsers?: boolean;
   /** The storage node that users are assigned to. @default NODE */
   readonly node?: string;
-  readonly oauth?: TokenServerOptions['provers']['oauth'];
+  readonly oauth?: TokenServerOptions['authenticators']['oauth'];
 }
 
 export async function startTokenService(options: TokenServiceOptions = {}): Promise<TokenService> {
@@ -77,7 +77,7 @@ export async function startTokenService(options: TokenServiceOptions = {}): Prom
   };
   const app = createTokenServer({
     log: SILENT,
-    provers: {
+    authenticators: {
       oauth,
       browserid: createBrowserIdAuthenticator({
         audience: ORIGIN,

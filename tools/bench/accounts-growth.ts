@@ -3,48 +3,50 @@
  */
 
 import { join } from 'node:path';
-import { type BenchRow, compareWithBaseline } from './bench-row.ts';
+import { type Benchmark, compareWithBaseline } from './benchmark.ts';
 import { type CpuMeter, createCpuMeter } from './cpu-time.ts';
-import { filledEmail, fillStore } from './fill-store.ts';
+import { fillStore, seededEmail } from './fill-store.ts';
 import { createDataFolder, startServices } from './services.ts';
 import type { Workbench } from './workbench.ts';
-import { expectOk, startGenerator } from './workers.ts';
+import { checkedRate, startGenerator } from './workers.ts';
 
-const FEW = 1000;
-const MANY = 1_000_000;
+const SMALL_STORE_ACCOUNTS = 1000;
+const LARGE_STORE_ACCOUNTS = 1_000_000;
 /** The number of sessions that the load signs requests with. They are spread evenly across the accounts. */
-const SIGNERS = 1000;
+const USABLE_SESSIONS = 1000;
 const ROUNDS = 9;
-const SLICE_MS = 1000;
+const SAMPLE_MS = 1000;
 const CONNECTIONS = 10;
 
-export const accountsGrowth: BenchRow = {
+export const accountsGrowth: Benchmark = {
   name: 'accounts.growth',
   targetRatio: 0.9,
   run: async (bench) => {
-    const few = await startSeeded(bench, 'few', bench.count(FEW));
-    const many = await startSeeded(bench, 'many', bench.count(MANY));
+    const smallStore = await startSeededService(bench, 'few', bench.count(SMALL_STORE_ACCOUNTS));
+    const largeStore = await startSeededService(bench, 'many', bench.count(LARGE_STORE_ACCOUNTS));
     const generator = bench.shared(startGenerator);
     const measureRate = async ({ url, signers, meter }: SeededService) => {
-      const load = { url, connections: bench.count(CONNECTIONS), ms: bench.ms(SLICE_MS) };
+      const load = { url, connections: bench.count(CONNECTIONS), ms: bench.ms(SAMPLE_MS) };
       const poll = { ...load, method: 'GET', path: '/v1/recovery_email/status', signers } as const;
       // Does the same email lookup as a login, without the password hash.
-      const body = JSON.stringify({ email: filledEmail(Math.floor(Math.random() * bench.count(FEW))) });
-      const lookUp = { ...load, method: 'POST', path: '/v1/account/status', body, signers: [] } as const;
-      const polls = expectOk(await meter.during(() => generator.run(poll)));
-      const lookUps = expectOk(await meter.during(() => generator.run(lookUp)));
+      const body = JSON.stringify({
+        email: seededEmail(Math.floor(Math.random() * bench.count(SMALL_STORE_ACCOUNTS))),
+      });
+      const lookup = { ...load, method: 'POST', path: '/v1/account/status', body, signers: [] } as const;
+      const pollsPerSecond = checkedRate(await meter.during(() => generator.run(poll)));
+      const lookupsPerSecond = checkedRate(await meter.during(() => generator.run(lookup)));
       // The harmonic mean is the rate of an even mix of the two requests.
-      return 2 / (1 / polls + 1 / lookUps);
+      return 2 / (1 / pollsPerSecond + 1 / lookupsPerSecond);
     };
     // Warm up both services.
-    await measureRate(few);
-    await measureRate(many);
+    await measureRate(smallStore);
+    await measureRate(largeStore);
     const result = await compareWithBaseline(bench, {
       rounds: ROUNDS,
-      measureBaseline: () => measureRate(few),
-      measure: () => measureRate(many),
+      measureBaseline: () => measureRate(smallStore),
+      measure: () => measureRate(largeStore),
     });
-    return { ...result, unit: 'look-ups/s', cpuMsPerRequest: many.meter.perRequest() };
+    return { ...result, unit: 'look-ups/s', cpuMsPerRequest: largeStore.meter.perRequest() };
   },
 };
 
@@ -54,12 +56,12 @@ interface SeededService {
   readonly meter: CpuMeter;
 }
 
-async function startSeeded(bench: Workbench, name: string, accounts: number): Promise<SeededService> {
+async function startSeededService(bench: Workbench, name: string, accounts: number): Promise<SeededService> {
   const folder = join(bench.folder, name);
   await createDataFolder(folder);
   const file = join(folder, 'accounts.sqlite');
   const { progress } = bench;
-  const signers = await fillStore({ file, accounts, sessionsUsable: Math.min(SIGNERS, accounts), progress });
+  const signers = await fillStore({ file, accounts, sessionsUsable: Math.min(USABLE_SESSIONS, accounts), progress });
   const services = await startServices(bench, { folder });
   return { url: services.url('webhead'), signers, meter: createCpuMeter(services) };
 }

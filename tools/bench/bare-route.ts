@@ -10,17 +10,19 @@ import fastify from 'fastify';
 import { handleParentRequests } from './parent-requests.ts';
 import { COLLECTION_NAMES } from './storage/records.ts';
 
-export interface BareRouteOptions {
+export interface BaselineServerOptions {
   /** The number of server processes. @default one per core */
   readonly processes?: number;
 }
 
 const STATUS_RESPONSE = { email: 'somebody@example.org', verified: true, emailVerified: true, sessionVerified: true };
 /** Same shape as the storage service's `info/collections` response. */
-const COLLECTIONS = Object.fromEntries(COLLECTION_NAMES.map((name, index) => [name, 1_700_000_000.12 + index]));
+const COLLECTIONS_RESPONSE = Object.fromEntries(
+  COLLECTION_NAMES.map((name, index) => [name, 1_700_000_000.12 + index]),
+);
 
 if (cluster.isPrimary) {
-  handleParentRequests(async ({ processes = availableParallelism() }: BareRouteOptions) => {
+  handleParentRequests(async ({ processes = availableParallelism() }: BaselineServerOptions) => {
     for (let count = 0; count < processes; count += 1) cluster.fork();
     const [, { port }] = await once(cluster, 'listening');
     return { url: `http://127.0.0.1:${port}` };
@@ -28,6 +30,6 @@ if (cluster.isPrimary) {
 } else {
   const app = fastify();
   app.get('/v1/recovery_email/status', async () => STATUS_RESPONSE);
-  app.get('/1.5/:uid/info/collections', async () => COLLECTIONS);
+  app.get('/1.5/:uid/info/collections', async () => COLLECTIONS_RESPONSE);
   await app.listen({ host: '127.0.0.1', port: 0 });
 }

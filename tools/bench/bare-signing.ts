@@ -17,9 +17,9 @@ const signAsync = promisify(sign);
 
 if (cluster.isPrimary) {
   handleParentRequests(async () => {
-    const signer = await start({});
-    for (let count = 1; count < availableParallelism(); count += 1) cluster.fork({ SIGNER: signer });
-    return { url: await start({ SIGNER: signer }) };
+    const signerUrl = await forkServer({});
+    for (let count = 1; count < availableParallelism(); count += 1) cluster.fork({ SIGNER: signerUrl });
+    return { url: await forkServer({ SIGNER: signerUrl }) };
   });
 } else {
   // A proxy receives the signer's URL in this variable. The process without the variable is the signer.
@@ -31,7 +31,7 @@ if (cluster.isPrimary) {
   process.send?.(url);
 }
 
-async function start(environment: Readonly<Record<string, string>>): Promise<string> {
+async function forkServer(environment: Readonly<Record<string, string>>): Promise<string> {
   const [url] = await once(cluster.fork(environment), 'message');
   return url;
 }
@@ -44,11 +44,16 @@ function createSignHandler() {
   };
 }
 
-function createProxyHandler(signer: string) {
+function createProxyHandler(signerUrl: string) {
   const dispatcher = new Agent();
   const headers = { 'content-type': 'application/json' };
   return async ({ body }: { readonly body: unknown }) => {
-    const response = await request(signer + PATH, { dispatcher, method: 'POST', headers, body: JSON.stringify(body) });
+    const response = await request(signerUrl + PATH, {
+      dispatcher,
+      method: 'POST',
+      headers,
+      body: JSON.stringify(body),
+    });
     return response.body.json();
   };
 }

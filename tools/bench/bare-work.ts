@@ -3,7 +3,7 @@
 import { generateKeyPairSync, randomBytes, scrypt, sign } from 'node:crypto';
 import { handleParentRequests } from './parent-requests.ts';
 
-export interface BareWork {
+export interface CryptoWork {
   readonly kind: 'rsa' | 'scrypt';
   /** How long to run. */
   readonly ms: number;
@@ -13,23 +13,23 @@ export interface BareWork {
 
 const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
 const MESSAGE = randomBytes(700);
-const COST = { N: 65_536, r: 8, p: 1, maxmem: 128 * 65_536 * 8 + 1_048_576 };
+const SCRYPT_PARAMETERS = { N: 65_536, r: 8, p: 1, maxmem: 128 * 65_536 * 8 + 1_048_576 };
 
-export interface BareWorkReport {
+export interface CryptoReport {
   readonly perSecond: number;
   /** CPU time of one signature or hash. */
   readonly cpuMs: number;
 }
 
-handleParentRequests(async (work: BareWork): Promise<BareWorkReport> => {
+handleParentRequests(async (work: CryptoWork): Promise<CryptoReport> => {
   const startedAt = performance.now();
-  const before = process.cpuUsage();
-  const count = work.kind === 'rsa' ? signFor(work.ms) : await hashFor(work);
-  const { user, system } = process.cpuUsage(before);
+  const cpuBefore = process.cpuUsage();
+  const count = work.kind === 'rsa' ? signRepeatedly(work.ms) : await hashRepeatedly(work);
+  const { user, system } = process.cpuUsage(cpuBefore);
   return { perSecond: (1000 * count) / (performance.now() - startedAt), cpuMs: (user + system) / 1000 / count };
 });
 
-function signFor(ms: number): number {
+function signRepeatedly(ms: number): number {
   const startedAt = performance.now();
   let count = 0;
   while (performance.now() - startedAt < ms) {
@@ -39,12 +39,12 @@ function signFor(ms: number): number {
   return count;
 }
 
-async function hashFor({ ms, inFlight = 1 }: BareWork): Promise<number> {
+async function hashRepeatedly({ ms, inFlight = 1 }: CryptoWork): Promise<number> {
   const startedAt = performance.now();
   let count = 0;
   const hash = () =>
     new Promise<void>((resolve, reject) =>
-      scrypt(randomBytes(32), randomBytes(32), 32, COST, (error) => (error ? reject(error) : resolve())),
+      scrypt(randomBytes(32), randomBytes(32), 32, SCRYPT_PARAMETERS, (error) => (error ? reject(error) : resolve())),
     );
   const worker = async () => {
     while (performance.now() - startedAt < ms) {

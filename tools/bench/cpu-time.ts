@@ -5,10 +5,10 @@
 
 import { readFile } from 'node:fs/promises';
 import { descendantProcesses } from '../../test/support/processes.ts';
-import { cpuMsOf } from '../loadtest/targets/cpu.ts';
+import { parseCpuMs } from '../loadtest/targets/cpu.ts';
 import type { Services } from './services.ts';
 
-const STRETCHER = /\bstretcher\.js\b/;
+const HASHING_PROCESS = /\bstretcher\.js\b/;
 
 export interface CpuMeter {
   /** Runs a load, and adds its CPU time and its response count (`answered`) to the totals. */
@@ -19,34 +19,34 @@ export interface CpuMeter {
 
 export function createCpuMeter(services: Services): CpuMeter {
   const cpuMsByRole = new Map<string, number>();
-  let answered = 0;
+  let responseCount = 0;
   return {
     during: async (load) => {
-      const before = await timesOf(services);
+      const cpuMsBefore = await readCpuMsByRole(services);
       const report = await load();
-      for (const [name, ms] of await timesOf(services))
-        cpuMsByRole.set(name, (cpuMsByRole.get(name) ?? 0) + ms - (before.get(name) ?? 0));
-      answered += report.answered;
+      for (const [name, ms] of await readCpuMsByRole(services))
+        cpuMsByRole.set(name, (cpuMsByRole.get(name) ?? 0) + ms - (cpuMsBefore.get(name) ?? 0));
+      responseCount += report.answered;
       return report;
     },
-    perRequest: () => Object.fromEntries([...cpuMsByRole].map(([name, ms]) => [name, ms / answered])),
+    perRequest: () => Object.fromEntries([...cpuMsByRole].map(([name, ms]) => [name, ms / responseCount])),
   };
 }
 
 /** Returns each role's total CPU time in ms, including its child processes. */
-async function timesOf({ roles, process }: Services): Promise<ReadonlyMap<string, number>> {
+async function readCpuMsByRole({ roles, process }: Services): Promise<ReadonlyMap<string, number>> {
   const times = new Map<string, number>();
   for (const role of roles) {
     const { pid } = process(role);
-    for (const one of [{ pid, command: '' }, ...(await descendantProcesses(pid))]) {
-      const name = STRETCHER.test(one.command) ? 'stretcher' : role;
-      times.set(name, (times.get(name) ?? 0) + (await cpuTimeOf(one.pid)));
+    for (const processInfo of [{ pid, command: '' }, ...(await descendantProcesses(pid))]) {
+      const name = HASHING_PROCESS.test(processInfo.command) ? 'stretcher' : role;
+      times.set(name, (times.get(name) ?? 0) + (await readCpuMs(processInfo.pid)));
     }
   }
   return times;
 }
 
 /** Returns the total CPU time of a process in ms. */
-export async function cpuTimeOf(pid: number): Promise<number> {
-  return cpuMsOf(await readFile(`/proc/${pid}/stat`, 'utf8'));
+export async function readCpuMs(pid: number): Promise<number> {
+  return parseCpuMs(await readFile(`/proc/${pid}/stat`, 'utf8'));
 }

@@ -7,7 +7,7 @@ import type { AccountRow, Tables } from '../../app/storage/sql/schema.ts';
 import { insertInBulk } from './insert-in-bulk.ts';
 
 /** The Hawk credentials of a seeded session. */
-interface FilledSession {
+interface SeededSession {
   /** 64 hex characters; the Hawk id. */
   readonly id: string;
   /** 64 hex characters; the Hawk key. */
@@ -24,45 +24,45 @@ interface FillOptions {
 }
 
 /** Fills a new store, at about a million accounts in 20 s. The data is not durable until it returns. */
-export async function fillStore(options: FillOptions): Promise<readonly FilledSession[]> {
+export async function fillStore(options: FillOptions): Promise<readonly SeededSession[]> {
   const { file, accounts, sessionsUsable, progress } = options;
   const now = Date.now();
   const usableEvery = Math.max(1, Math.floor(accounts / sessionsUsable));
-  const usable: FilledSession[] = [];
-  await insertInBulk({ file, count: accounts, progress }, (number, insert) => {
-    const session = number % usableEvery === 0 ? usableSession() : undefined;
-    insert('accounts', accountRow(number, now));
-    insert('sessions', sessionRow(number, { now, session }));
-    if (session !== undefined) usable.push(session.hawk);
+  const credentials: SeededSession[] = [];
+  await insertInBulk({ file, count: accounts, progress }, (index, insert) => {
+    const session = index % usableEvery === 0 ? createUsableSession() : undefined;
+    insert('accounts', accountRow(index, now));
+    insert('sessions', sessionRow(index, { now, session }));
+    if (session !== undefined) credentials.push(session.hawk);
   });
-  return usable;
+  return credentials;
 }
 
 /** Returns the email address of the seeded account with this zero-based index. */
-export function filledEmail(number: number): string {
-  return `filled${number}@example.org`;
+export function seededEmail(index: number): string {
+  return `filled${index}@example.org`;
 }
 
 /** Returns a deterministic hash. Keys derived from it are spread over the database indexes like real, random keys. */
-function digest(kind: string, number: number): string {
-  return createHash('sha256').update(`${kind} ${number}`).digest('hex');
+function digest(kind: string, index: number): string {
+  return createHash('sha256').update(`${kind} ${index}`).digest('hex');
 }
 
-function accountRow(number: number, now: number): AccountRow {
-  const bytes = digest('account', number);
+function accountRow(index: number, now: number): AccountRow {
+  const fillerHex = digest('account', index);
   return {
-    uid: bytes.slice(0, 32),
-    normalizedEmail: filledEmail(number),
-    email: filledEmail(number),
+    uid: fillerHex.slice(0, 32),
+    normalizedEmail: seededEmail(index),
+    email: seededEmail(index),
     verified: 1,
     generation: now,
     keysChangedAt: now,
     createdAt: now,
     verifierVersion: 2,
-    authSalt: bytes,
+    authSalt: fillerHex,
     // Realistic length, but not decryptable.
-    sealedSecrets: `none.${bytes.repeat(4).slice(0, 248)}`,
-    sealedEmailCode: `none.${bytes.repeat(2).slice(0, 88)}`,
+    sealedSecrets: `none.${fillerHex.repeat(4).slice(0, 248)}`,
+    sealedEmailCode: `none.${fillerHex.repeat(2).slice(0, 88)}`,
     sealedUnlockCode: null,
     lockedAt: null,
     locale: 'en',
@@ -73,15 +73,15 @@ function accountRow(number: number, now: number): AccountRow {
 }
 
 function sessionRow(
-  number: number,
-  { now, session }: { now: number; session?: ReturnType<typeof usableSession> | undefined },
+  index: number,
+  { now, session }: { now: number; session?: ReturnType<typeof createUsableSession> | undefined },
 ): Tables['sessions'] {
-  const filler = digest('session', number);
+  const filler = digest('session', index);
   return {
     storedId: filler,
     sealedHawkKey: filler.repeat(2).slice(0, 96),
     ...session?.stored,
-    uid: digest('account', number).slice(0, 32),
+    uid: digest('account', index).slice(0, 32),
     generation: now,
     createdAt: now,
     lastAccessAt: now,
@@ -97,7 +97,7 @@ function sessionRow(
 }
 
 /** Returns the columns to store for a working session, and the credentials that its client would hold. */
-function usableSession() {
+function createUsableSession() {
   const { tokenId, hawkKey } = deriveToken('sessionToken', randomBytes(32));
   const id = tokenId.toString('hex');
   const stored = { storedId: storedTokenId(id), sealedHawkKey: sealHawkKey(hawkKey, id) };

@@ -57,12 +57,12 @@ async function runLoad(load: Load): Promise<LoadReport> {
     const signer = signers[requestCount % signers.length];
     requestCount += 1;
     const { headers = '', path = load.path, body = load.body } = load.ready?.[requestCount % load.ready.length] ?? {};
-    const signature = signer === undefined ? headers : authorization(signer);
-    const content =
+    const authHeaders = signer === undefined ? headers : hawkHeader(signer);
+    const contentHeaders =
       body === undefined ? '' : `content-type: ${CONTENT_TYPE}\r\ncontent-length: ${Buffer.byteLength(body)}\r\n`;
-    return `${load.method} ${path} HTTP/1.1\r\nhost: ${hostname}:${port}\r\n${signature}${content}\r\n${body ?? ''}`;
+    return `${load.method} ${path} HTTP/1.1\r\nhost: ${hostname}:${port}\r\n${authHeaders}${contentHeaders}\r\n${body ?? ''}`;
   };
-  const authorization = ({ id, key }: (typeof signers)[number]) => {
+  const hawkHeader = ({ id, key }: (typeof signers)[number]) => {
     const ts = Math.floor(Date.now() / 1000);
     const nonce = randomBytes(6).toString('base64url');
     const mac = hawkMac(key, { ts, nonce, method: load.method, resource: load.path, host: hostname, port, hash });
@@ -72,45 +72,45 @@ async function runLoad(load: Load): Promise<LoadReport> {
   // Latencies are recorded in microseconds.
   const histogram = build({ lowestDiscernibleValue: 1, highestTrackableValue: 120_000_000 });
   const statuses: Record<string, number> = {};
-  let answered = 0;
-  const sockets = await Promise.all(Array.from({ length: load.connections }, () => open(hostname, Number(port))));
+  let responseCount = 0;
+  const sockets = await Promise.all(Array.from({ length: load.connections }, () => openSocket(hostname, Number(port))));
   const startedAt = performance.now();
   const endsAt = startedAt + load.ms;
-  let due = startedAt;
-  const nextDue = () => {
+  let scheduledAt = startedAt;
+  const nextSendTime = () => {
     if (load.rate === undefined) return performance.now();
-    due += 1000 / load.rate;
-    return due;
+    scheduledAt += 1000 / load.rate;
+    return scheduledAt;
   };
 
   const connections = sockets.map(async (socket) => {
     const readResponse = createResponseReader(socket);
     for (let sent = 0; !(load.once === true && sent > 0); sent += 1) {
-      const dueAt = nextDue();
+      const sendAt = nextSendTime();
       // Always send at least one request, even in a short run on a busy host.
-      if (sent > 0 && dueAt >= endsAt) break;
-      const wait = dueAt - performance.now();
-      if (wait > 0) await new Promise((resolve) => setTimeout(resolve, wait));
+      if (sent > 0 && sendAt >= endsAt) break;
+      const delayMs = sendAt - performance.now();
+      if (delayMs > 0) await new Promise((resolve) => setTimeout(resolve, delayMs));
       socket.write(nextRequest());
       const status = await readResponse();
-      histogram.recordValue(Math.max(1, Math.round(1000 * (performance.now() - dueAt))));
+      histogram.recordValue(Math.max(1, Math.round(1000 * (performance.now() - sendAt))));
       statuses[status] = (statuses[status] ?? 0) + 1;
-      answered += 1;
+      responseCount += 1;
     }
     socket.destroy();
   });
   await Promise.all(connections);
   const seconds = (performance.now() - startedAt) / 1000;
   return {
-    perSecond: answered / seconds,
-    answered,
+    perSecond: responseCount / seconds,
+    answered: responseCount,
     statuses,
     p50: histogram.getValueAtPercentile(50) / 1000,
     p99: histogram.getValueAtPercentile(99) / 1000,
   };
 }
 
-function open(host: string, port: number): Promise<Socket> {
+function openSocket(host: string, port: number): Promise<Socket> {
   return new Promise((resolve, reject) => {
     const socket = connect({ host, port, noDelay: true }, () => resolve(socket));
     socket.once('error', reject);
@@ -120,17 +120,17 @@ function open(host: string, port: number): Promise<Socket> {
 /** Returns a function that reads the next response, framed by Content-Length, and resolves to its status code. */
 function createResponseReader(socket: Socket): () => Promise<string> {
   let buffered = '';
-  let waiting: { resolve: (status: string) => void; reject: (error: Error) => void } | undefined;
-  const take = () => {
+  let pendingRead: { resolve: (status: string) => void; reject: (error: Error) => void } | undefined;
+  const resolveIfComplete = () => {
     const headersEnd = buffered.indexOf('\r\n\r\n');
-    if (headersEnd < 0 || waiting === undefined) return;
+    if (headersEnd < 0 || pendingRead === undefined) return;
     const head = buffered.slice(0, headersEnd);
     const length = Number(/content-length: (\d+)/i.exec(head)?.[1] ?? 0);
     const end = headersEnd + 4 + length;
     if (buffered.length < end) return;
     buffered = buffered.slice(end);
-    const { resolve } = waiting;
-    waiting = undefined;
+    const { resolve } = pendingRead;
+    pendingRead = undefined;
     // The status code follows "HTTP/1.1 ".
     const status = head.slice(9, 12);
     resolve(status === '503' && !/^retry-after: \d+$/im.test(head) ? '503 without retry-after' : status);
@@ -138,12 +138,12 @@ function createResponseReader(socket: Socket): () => Promise<string> {
   // With latin1, string lengths equal byte counts.
   socket.setEncoding('latin1').on('data', (text: string) => {
     buffered += text;
-    take();
+    resolveIfComplete();
   });
-  socket.on('close', () => waiting?.reject(new Error('the connection was closed')));
+  socket.on('close', () => pendingRead?.reject(new Error('the connection was closed')));
   return () =>
     new Promise((resolve, reject) => {
-      waiting = { resolve, reject };
-      take();
+      pendingRead = { resolve, reject };
+      resolveIfComplete();
     });
 }

@@ -19,10 +19,10 @@ interface BulkOptions {
 /** Inserts a row, using its field names as column names. */
 type Insert = (table: keyof Tables, row: object) => void;
 
-/** Creates the tables and calls `rowsOf` for each index below `count`. The data is not durable until it returns. */
+/** Creates the tables and calls `insertRows` for each index below `count`. The data is not durable until it returns. */
 export async function insertInBulk(
   { file, count, progress }: BulkOptions,
-  rowsOf: (number: number, insert: Insert) => void,
+  insertRows: (index: number, insert: Insert) => void,
 ): Promise<void> {
   const { database, close } = openSqlite({ file, readOnly: false });
   await migrateToLatest(database).finally(close);
@@ -39,12 +39,12 @@ export async function insertInBulk(
     }
     statement.run(...Object.values(row));
   };
-  for (let number = 0; number < count; number += 1) {
-    if (number % ITEMS_PER_TRANSACTION === 0) {
-      sqlite.exec(number === 0 ? 'BEGIN' : 'COMMIT; BEGIN');
-      progress(`filling: ${number} of ${count}`);
+  for (let index = 0; index < count; index += 1) {
+    if (index % ITEMS_PER_TRANSACTION === 0) {
+      sqlite.exec(index === 0 ? 'BEGIN' : 'COMMIT; BEGIN');
+      progress(`filling: ${index} of ${count}`);
     }
-    rowsOf(number, insert);
+    insertRows(index, insert);
   }
   sqlite.exec('COMMIT; PRAGMA wal_checkpoint(TRUNCATE)');
   sqlite.close();

@@ -6,15 +6,15 @@
 import { availableParallelism } from 'node:os';
 import { readPairSecrets } from '../../app/platform/secrets.ts';
 import { MAX_SIGNATURE_BATCH, SIGNATURE_BATCH_PATH } from '../../app/services/keysigner/signature-batch.ts';
-import { type BenchRow, compareWithBaseline } from './bench-row.ts';
+import { type Benchmark, compareWithBaseline } from './benchmark.ts';
 import { createCpuMeter } from './cpu-time.ts';
 import { startServices } from './services.ts';
-import { expectOk, startBareWork, startGenerator } from './workers.ts';
+import { checkedRate, startCryptoBaseline, startGenerator } from './workers.ts';
 
-const CORE = 0;
+const KEYSIGNER_CORE = 0;
 const GENERATOR_CORE = availableParallelism() - 1;
-const SLICE_MS = 700;
-const LOAD_MS = 1000;
+const BASELINE_SAMPLE_MS = 700;
+const SAMPLE_MS = 1000;
 const WARM_UP_MS = 2500;
 const CONNECTIONS = 8;
 const ROUNDS = 9;
@@ -23,7 +23,7 @@ const ROUNDS = 9;
  * A full batch of signature requests, as sent under heavy load. If the keysigner rejected requests within the batch,
  * the measured rate would exceed the raw RSA rate.
  */
-const GROUP = JSON.stringify({
+const BATCH_BODY = JSON.stringify({
   requests: Array.from({ length: MAX_SIGNATURE_BATCH }, () => ({
     path: '/v1/certificates',
     body: {
@@ -39,21 +39,21 @@ const GROUP = JSON.stringify({
   })),
 });
 
-export const keysignerSign: BenchRow = {
+export const keysignerSign: Benchmark = {
   name: 'keysigner.sign',
   targetRatio: 0.75,
   run: async (bench) => {
-    const services = await startServices(bench, { roles: ['keysigner'], core: CORE });
-    const { current } = await readPairSecrets(services.secrets.webheadToKeysigner);
+    const services = await startServices(bench, { roles: ['keysigner'], core: KEYSIGNER_CORE });
+    const { current: callerSecret } = await readPairSecrets(services.secrets.webheadToKeysigner);
     const generator = startGenerator(bench, GENERATOR_CORE);
-    const bareWork = startBareWork(bench, { core: CORE });
-    const load = async (ms: number) => {
+    const cryptoWorker = startCryptoBaseline(bench, { core: KEYSIGNER_CORE });
+    const runLoad = async (ms: number) => {
       const report = await generator.run({
         url: services.url('keysigner'),
         method: 'POST',
         path: SIGNATURE_BATCH_PATH,
-        body: GROUP,
-        signers: [current],
+        body: BATCH_BODY,
+        signers: [callerSecret],
         connections: bench.count(CONNECTIONS),
         ms: bench.ms(ms),
       });
@@ -61,12 +61,13 @@ export const keysignerSign: BenchRow = {
       const { answered, perSecond } = report;
       return { ...report, answered: MAX_SIGNATURE_BATCH * answered, perSecond: MAX_SIGNATURE_BATCH * perSecond };
     };
-    await load(WARM_UP_MS);
+    await runLoad(WARM_UP_MS);
     const meter = createCpuMeter(services);
     const result = await compareWithBaseline(bench, {
       rounds: ROUNDS,
-      measureBaseline: async () => (await bareWork.run({ kind: 'rsa', ms: bench.ms(SLICE_MS) })).perSecond,
-      measure: async () => expectOk(await meter.during(() => load(LOAD_MS))),
+      measureBaseline: async () =>
+        (await cryptoWorker.run({ kind: 'rsa', ms: bench.ms(BASELINE_SAMPLE_MS) })).perSecond,
+      measure: async () => checkedRate(await meter.during(() => runLoad(SAMPLE_MS))),
     });
     return { ...result, unit: 'signatures/s', cpuMsPerRequest: meter.perRequest() };
   },

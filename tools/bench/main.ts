@@ -3,13 +3,13 @@
 import { writeFile } from 'node:fs/promises';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { explain } from '../../app/cli/explain.ts';
-import { layerLines, measureLayers } from './layers/measure.ts';
+import { BENCHMARKS } from './all-benchmarks.ts';
+import { formatLayerCosts, measureLayers } from './layers/measure.ts';
 import { type LayeredRoute, ROUTE_LAYERS } from './layers/routes.ts';
-import { formatResult, type MeasuredRow, measureRow } from './measured-row.ts';
-import { ROWS } from './rows.ts';
-import { onWorkbench, openWorkbench } from './workbench.ts';
+import { type BenchmarkReport, formatResult, runBenchmark } from './run-benchmark.ts';
+import { openWorkbench, withWorkbench } from './workbench.ts';
 
-const NAMES = ROWS.map(({ name }) => name);
+const NAMES = BENCHMARKS.map(({ name }) => name);
 const NAME_WIDTH = Math.max(...NAMES.map(({ length }) => length));
 
 interface Options {
@@ -21,13 +21,13 @@ interface Options {
 
 const {
   json,
-  row: wanted = NAMES,
+  row: selectedNames = NAMES,
   layers,
   brief: isBrief,
 } = new Command('npm run bench --')
   .description('Runs each benchmark (row) and compares it with a baseline on this host. Close other programs first.')
   .option('--json <file>', 'also write the results to this file')
-  .option('--row <names...>', `run only these rows: ${NAMES.join(', ')}`, parseRowName)
+  .option('--row <names...>', `run only these rows: ${NAMES.join(', ')}`, parseBenchmarkName)
   .addOption(
     new Option('--layers <routes...>', 'measure the CPU time of each layer of these routes instead')
       .choices(Object.keys(ROUTE_LAYERS))
@@ -50,45 +50,45 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
 const { signal } = interruption;
 if (layers !== undefined) {
   for (const route of layers) {
-    const costs = await onWorkbench({ isBrief, progress, signal }, (bench) => measureLayers(bench, route)).catch(
+    const costs = await withWorkbench({ isBrief, progress, signal }, (bench) => measureLayers(bench, route)).catch(
       (error: unknown) => {
         console.error(`${route} FAILED: ${explain(error)}`);
         process.exit(1);
       },
     );
     progress('');
-    console.log([route, ...layerLines(costs)].join('\n'));
+    console.log([route, ...formatLayerCosts(costs)].join('\n'));
   }
   process.exit(0);
 }
 /** A smoke test shares services between benchmarks to save startup time. */
 const common = isBrief ? await openWorkbench({ isBrief, progress, signal }) : undefined;
-const measured: MeasuredRow[] = [];
-for (const row of ROWS.filter(({ name }) => wanted.includes(name))) {
-  const lacks = row.missing?.() ?? [];
-  if (lacks.length > 0) {
-    console.log(`${row.name.padEnd(NAME_WIDTH)} NOT MEASURED: this host lacks ${lacks.join('; ')}`);
+const results: BenchmarkReport[] = [];
+for (const benchmark of BENCHMARKS.filter(({ name }) => selectedNames.includes(name))) {
+  const missing = benchmark.missing?.() ?? [];
+  if (missing.length > 0) {
+    console.log(`${benchmark.name.padEnd(NAME_WIDTH)} NOT MEASURED: this host lacks ${missing.join('; ')}`);
     continue;
   }
-  progress(`${row.name}: starting`);
-  const options = { isBrief, progress: (text: string) => progress(`${row.name}: ${text}`) };
-  const result = await measureRow(row, { ...options, signal, common });
+  progress(`${benchmark.name}: starting`);
+  const options = { isBrief, progress: (text: string) => progress(`${benchmark.name}: ${text}`) };
+  const result = await runBenchmark(benchmark, { ...options, signal, common });
   progress('');
   if (interruption.signal.aborted) break;
-  for (const line of formatResult(row, result, NAME_WIDTH)) console.log(line);
-  measured.push(result);
-  if (json !== undefined) await writeFile(json, `${JSON.stringify(measured, null, 2)}\n`);
+  for (const line of formatResult(benchmark, result, NAME_WIDTH)) console.log(line);
+  results.push(result);
+  if (json !== undefined) await writeFile(json, `${JSON.stringify(results, null, 2)}\n`);
 }
 await common?.close();
-const failed = measured.filter(({ error }) => error !== undefined).map(({ name }) => name);
+const failed = results.filter(({ error }) => error !== undefined).map(({ name }) => name);
 if (failed.length > 0) console.error(`failed: ${failed.join(', ')}`);
 if (interruption.signal.aborted) console.error('interrupted');
 // Exit explicitly, because an aborted benchmark may still have open handles.
 process.exit(failed.length > 0 || interruption.signal.aborted ? 1 : 0);
 
-function parseRowName(name: string, before: readonly string[] = []): readonly string[] {
+function parseBenchmarkName(name: string, previous: readonly string[] = []): readonly string[] {
   if (!NAMES.includes(name)) throw new InvalidArgumentError(`one of ${NAMES.join(', ')}.`);
-  return [...before, name];
+  return [...previous, name];
 }
 
 function progress(text: string): void {

@@ -20,7 +20,7 @@ export interface ManagedProcess {
   /** The last output of the process, formatted for appending to an error message. */
   outputTail(): string;
   /** Kills the process early, without failing the benchmark. */
-  end(): Promise<void>;
+  kill(): Promise<void>;
 }
 
 /**
@@ -34,9 +34,9 @@ export function manageProcess(bench: Workbench, name: string, start: (output: nu
   managed.child.once('exit', fail);
   const end = async () => {
     managed.child.off('exit', fail);
-    await managed.end();
+    await managed.kill();
   };
-  return { ...managed, end };
+  return { ...managed, kill: end };
 }
 
 /**
@@ -46,21 +46,21 @@ export function manageProcess(bench: Workbench, name: string, start: (output: nu
  */
 export async function timeCommand(
   bench: Workbench,
-  [command = '', ...parameters]: readonly string[],
+  [command = '', ...args]: readonly string[],
   environment: Readonly<Record<string, string>>,
 ): Promise<number> {
   const startedAt = performance.now();
   const { child, outputTail } = startProcess(bench, (output) =>
-    spawn(command, parameters, { env: { ...process.env, ...environment }, stdio: ['ignore', 'ignore', output] }),
+    spawn(command, args, { env: { ...process.env, ...environment }, stdio: ['ignore', 'ignore', output] }),
   );
   const [code, signal] = await once(child, 'exit');
   const ms = performance.now() - startedAt;
-  if (code !== 0) throw new Error(`${[command, ...parameters].join(' ')} exited with ${signal ?? code}${outputTail()}`);
+  if (code !== 0) throw new Error(`${[command, ...args].join(' ')} exited with ${signal ?? code}${outputTail()}`);
   return ms;
 }
 
 /** Pins all threads of a process to one core. */
-export function bindToCore({ pid }: ManagedProcess, core: number): void {
+export function pinToCore({ pid }: ManagedProcess, core: number): void {
   const { status, stderr, error } = spawnSync('taskset', ['-a', '-c', '-p', String(core), String(pid)]);
   if (status !== 0) throw new Error(`taskset (Debian: util-linux) failed: ${error?.message ?? stderr}`);
 }
@@ -70,22 +70,22 @@ function startProcess(bench: Workbench, start: (output: number) => ChildProcess)
   const child = start(output);
   child.once('error', bench.fail);
   const end = () => killTree(child);
-  bench.atEnd(async () => {
+  bench.addCleanup(async () => {
     await end();
     closeSync(output);
   });
-  return { child, pid: child.pid ?? 0, outputTail: () => tailOf(output), end };
+  return { child, pid: child.pid ?? 0, outputTail: () => readTail(output), kill: end };
 }
 
 /** Kills a process and its descendants with SIGKILL. */
 async function killTree(child: ChildProcess): Promise<void> {
   if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
   // Listen first: a signal to the process group may kill the child while its descendants are being listed.
-  const ended = once(child, 'exit');
-  const below = await descendantProcesses(child.pid);
+  const exited = once(child, 'exit');
+  const descendants = await descendantProcesses(child.pid);
   child.kill('SIGKILL');
-  for (const { pid } of below) killIfRunning(pid);
-  await ended;
+  for (const { pid } of descendants) killIfRunning(pid);
+  await exited;
 }
 
 function killIfRunning(pid: number): void {
@@ -96,10 +96,10 @@ function killIfRunning(pid: number): void {
   }
 }
 
-function tailOf(file: number): string {
-  const { size } = fstatSync(file);
+function readTail(fd: number): string {
+  const { size } = fstatSync(fd);
   const bytes = Buffer.alloc(Math.min(size, OUTPUT_TAIL_BYTES_MAX));
-  readSync(file, bytes, { position: size - bytes.length });
+  readSync(fd, bytes, { position: size - bytes.length });
   const text = bytes.toString().trim();
   return text === '' ? '' : `:\n${text}`;
 }

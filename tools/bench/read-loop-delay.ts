@@ -3,7 +3,7 @@
 import type { ManagedProcess } from './processes.ts';
 
 /** The module that a service must preload to report its delay, relative to the project root. */
-export const LOOP_DELAY = './tools/bench/loop-delay.ts';
+export const LOOP_DELAY_MODULE = './tools/bench/loop-delay.ts';
 
 /** All values are in ms. */
 export interface LoopDelay {

@@ -3,15 +3,15 @@
 import { get } from 'node:http';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
-import { storageNodeOf } from '../../app/box/built-in-storage.ts';
+import { resolveStorageNode } from '../../app/box/built-in-storage.ts';
 import type { CassandraConnection } from '../../app/box/cassandra/cluster.ts';
 import { type DataFolder, ensureStorageNodeSecret, openDataFolder } from '../../app/box/data-folder.ts';
-import { readBox } from '../../app/box/options.ts';
+import { loadBoxConfig } from '../../app/box/options.ts';
 import { findPorts } from '../../app/box/ports.ts';
 import { forkRole } from '../../app/box/role-process.ts';
 import { planBox, type Role } from '../../app/box/roles.ts';
 import { buildRelease } from '../../cli/release/build.ts';
-import { bindToCore, COMPILE_CACHE, type ManagedProcess, manageProcess } from './processes.ts';
+import { COMPILE_CACHE, type ManagedProcess, manageProcess, pinToCore } from './processes.ts';
 import type { Workbench } from './workbench.ts';
 
 const ROOT = process.cwd();
@@ -59,10 +59,10 @@ export async function createDataFolder(folder: string): Promise<void> {
 export async function startServices(bench: Workbench, options: ServicesOptions = {}): Promise<Services> {
   const { roles = ACCOUNT_ROLES, folder = bench.folder, parameters = [], changes, ring, core, preload } = options;
   // A smoke test starts one HTTP process instead of one per core, to save startup time.
-  const brief = bench.isBrief ? ['--processes', '1'] : [];
-  const config = readBox({ parameters: ['--data', folder, ...brief, ...parameters], environment: {} });
-  const data = await openDataFolder(folder);
-  bench.atEnd(data.release);
+  const briefArgs = bench.isBrief ? ['--processes', '1'] : [];
+  const config = loadBoxConfig({ parameters: ['--data', folder, ...briefArgs, ...parameters], environment: {} });
+  const dataFolder = await openDataFolder(folder);
+  bench.addCleanup(dataFolder.release);
   const ports = await findPorts({
     webhead: 0,
     mailHttp: 0,
@@ -72,34 +72,34 @@ export async function startServices(bench: Workbench, options: ServicesOptions =
     tokenserver: 0,
     syncstorage: roles.includes('syncstorage') ? 0 : undefined,
   });
-  await ensureStorageNodeSecret(data, storageNodeOf(config, ports.syncstorage));
+  await ensureStorageNodeSecret(dataFolder, resolveStorageNode(config, ports.syncstorage));
   const release = buildRelease({ root: ROOT, releases: join(ROOT, 'dist') }).folder;
-  const plan = planBox(config, { ports, data, release, ring });
+  const plan = planBox(config, { ports, data: dataFolder, release, ring });
   // The services' temporary files are deleted with the benchmark's directory.
-  const own = { TMPDIR: bench.folder, ...COMPILE_CACHE };
+  const commonSettings = { TMPDIR: bench.folder, ...COMPILE_CACHE };
   const started = plan.roles
     .filter(({ name }) => roles.includes(name))
     .map((role) => {
       const program = join(release, `${role.name}.js`);
-      const settings = { ...own, ...role.settings, ...changes };
+      const settings = { ...commonSettings, ...role.settings, ...changes };
       const nodeFlags = preload === undefined ? role.nodeFlags : [...role.nodeFlags, `--import=${preload}`];
       const start = (output: number) => forkRole({ program, settings, nodeFlags, output });
       return { ...role, managed: manageProcess(bench, role.name, start) };
     });
   for (const role of started) {
     await waitUntilHealthy(role);
-    if (core !== undefined) bindToCore(role.managed, core);
+    if (core !== undefined) pinToCore(role.managed, core);
   }
-  const roleOf = (name: Role['name']) => {
-    const role = started.find((one) => one.name === name);
+  const findRole = (name: Role['name']) => {
+    const role = started.find((candidate) => candidate.name === name);
     if (role === undefined) throw new RangeError(`${name} was not started`);
     return role;
   };
   return {
     roles,
-    secrets: data.secrets,
-    url: (name) => new URL(roleOf(name).heartbeatUrl).origin,
-    process: (name) => roleOf(name).managed,
+    secrets: dataFolder.secrets,
+    url: (name) => new URL(findRole(name).heartbeatUrl).origin,
+    process: (name) => findRole(name).managed,
   };
 }
 

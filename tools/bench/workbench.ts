@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 /** The time limit for one benchmark. It allows for downloading and starting Cassandra. */
-const ROW_TIMEOUT_MS = 1_200_000;
+const BENCHMARK_TIMEOUT_MS = 1_200_000;
 /** The measurement time in a brief run: just enough to compute a rate. */
 const BRIEF_MS = 50;
 const BRIEF_COUNT = 4;
@@ -32,7 +32,7 @@ export interface Workbench {
    */
   shared<Resource>(make: (bench: Workbench) => Resource): Resource;
   /** Registers a cleanup. Cleanups run in reverse order, or immediately if the benchmark has already finished. */
-  atEnd(close: () => unknown): void;
+  addCleanup(close: () => unknown): void;
   /** Fails the benchmark immediately. */
   fail(error: Error): void;
 }
@@ -54,14 +54,14 @@ interface OpenWorkbench {
 }
 
 /** Runs a benchmark, and settles after its resources are released. */
-export async function onWorkbench<Result>(
+export async function withWorkbench<Result>(
   options: WorkbenchOptions,
   run: (bench: Workbench) => Promise<Result>,
 ): Promise<Result> {
   const { bench, failed, close } = await openWorkbench(options);
   const timer = setTimeout(
-    () => bench.fail(new Error(`timed out after ${ROW_TIMEOUT_MS / 60_000} minutes`)),
-    ROW_TIMEOUT_MS,
+    () => bench.fail(new Error(`timed out after ${BENCHMARK_TIMEOUT_MS / 60_000} minutes`)),
+    BENCHMARK_TIMEOUT_MS,
   );
   try {
     return await Promise.race([run(bench), failed, ...(options.common === undefined ? [] : [options.common.failed])]);
@@ -74,7 +74,7 @@ export async function onWorkbench<Result>(
 /** Opens a workbench that the caller must close. */
 export async function openWorkbench({ isBrief, progress, signal, common }: WorkbenchOptions): Promise<OpenWorkbench> {
   const folder = await mkdtemp(join(tmpdir(), 'picl-idp-bench-'));
-  const closers: (() => unknown)[] = [];
+  const cleanups: (() => unknown)[] = [];
   const resources = new Map<unknown, unknown>();
   let isClosed = false;
   const { promise: failed, reject: fail } = Promise.withResolvers<never>();
@@ -94,13 +94,13 @@ export async function openWorkbench({ isBrief, progress, signal, common }: Workb
       if (!resources.has(make)) resources.set(make, make(bench));
       return resources.get(make) as Resource;
     },
-    atEnd: (close) => void (isClosed ? close() : closers.push(close)),
+    addCleanup: (close) => void (isClosed ? close() : cleanups.push(close)),
     fail,
   };
   const close = async () => {
     isClosed = true;
     signal.removeEventListener('abort', interrupt);
-    for (const closeOne of closers.reverse()) await closeOne();
+    for (const cleanup of cleanups.reverse()) await cleanup();
     await rm(folder, { recursive: true, force: true, maxRetries: 3 });
   };
   return { bench, failed, close };

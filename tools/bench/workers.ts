@@ -2,16 +2,16 @@
 
 import { fork } from 'node:child_process';
 import { join } from 'node:path';
-import type { BareRouteOptions } from './bare-route.ts';
-import type { BareWork, BareWorkReport } from './bare-work.ts';
-import type { BareCassandraWork } from './cassandra/bare-ring.ts';
+import type { BaselineServerOptions } from './bare-route.ts';
+import type { CryptoReport, CryptoWork } from './bare-work.ts';
+import type { CassandraBaselineWork } from './cassandra/bare-ring.ts';
 import type { CreateLoad } from './cassandra/create.ts';
 import type { Load, LoadReport } from './generator.ts';
-import type { LayeredServer } from './layers/server.ts';
-import type { BareLines } from './logs/bare-lines.ts';
+import type { LayeredServerOptions } from './layers/server.ts';
+import type { LogBaselineWork } from './logs/bare-lines.ts';
 import type { LogLoad, LogLoadReport } from './logs/log-load.ts';
-import { bindToCore, COMPILE_CACHE, manageProcess } from './processes.ts';
-import type { BareStorageWork } from './storage/bare-sqlite.ts';
+import { COMPILE_CACHE, manageProcess, pinToCore } from './processes.ts';
+import type { SqliteBaselineWork } from './storage/bare-sqlite.ts';
 import type { Verification } from './token/bare-verification.ts';
 import type { Workbench } from './workbench.ts';
 
@@ -43,7 +43,7 @@ function startWorker<Request extends object, Report>(
       execArgv: ['--disable-warning=ExperimentalWarning'],
     }),
   );
-  if (core !== undefined) bindToCore(worker, core);
+  if (core !== undefined) pinToCore(worker, core);
   return {
     pid: worker.pid,
     // Never settles if the worker exits, but that exit fails the benchmark.
@@ -57,38 +57,42 @@ function startWorker<Request extends object, Report>(
 
 export const startGenerator = (bench: Workbench, core?: number) =>
   startWorker<Load, LoadReport>(bench, 'generator.ts', { core });
-export const startBareWork = (bench: Workbench, options?: WorkerOptions) =>
-  startWorker<BareWork, BareWorkReport>(bench, 'bare-work.ts', options);
+export const startCryptoBaseline = (bench: Workbench, options?: WorkerOptions) =>
+  startWorker<CryptoWork, CryptoReport>(bench, 'bare-work.ts', options);
 /** The first `run` call starts the server and returns its URL. */
-export const startBareRoute = (bench: Workbench) =>
-  startWorker<BareRouteOptions, { url: string }>(bench, 'bare-route.ts');
+export const startBaselineServer = (bench: Workbench) =>
+  startWorker<BaselineServerOptions, { url: string }>(bench, 'bare-route.ts');
 /** The first `run` call starts the services and returns their URL. */
-export const startBareSigning = (bench: Workbench) => startWorker<object, { url: string }>(bench, 'bare-signing.ts');
+export const startSigningBaseline = (bench: Workbench) =>
+  startWorker<object, { url: string }>(bench, 'bare-signing.ts');
 /** The first `run` call starts the server and returns its URL. */
 export const startLayeredServer = (bench: Workbench) =>
-  startWorker<LayeredServer, { url: string }>(bench, 'layers/server.ts');
-export const startBareVerification = (bench: Workbench, core?: number) =>
+  startWorker<LayeredServerOptions, { url: string }>(bench, 'layers/server.ts');
+export const startVerificationBaseline = (bench: Workbench, core?: number) =>
   startWorker<Verification, Rate>(bench, 'token/bare-verification.ts', { core });
-export const startBareStorage = (bench: Workbench) =>
-  startWorker<BareStorageWork, Rate>(bench, 'storage/bare-sqlite.ts');
-export const startBareLines = (bench: Workbench, core: number) =>
-  startWorker<BareLines, Rate>(bench, 'logs/bare-lines.ts', { core });
+export const startSqliteBaseline = (bench: Workbench) =>
+  startWorker<SqliteBaselineWork, Rate>(bench, 'storage/bare-sqlite.ts');
+export const startLogBaseline = (bench: Workbench, core: number) =>
+  startWorker<LogBaselineWork, Rate>(bench, 'logs/bare-lines.ts', { core });
 export const startLogLoad = (bench: Workbench, core: number) =>
   startWorker<LogLoad, LogLoadReport>(bench, 'logs/log-load.ts', { core });
-export const startBareCassandra = (bench: Workbench) =>
-  startWorker<BareCassandraWork, Rate>(bench, 'cassandra/bare-ring.ts');
+export const startCassandraBaseline = (bench: Workbench) =>
+  startWorker<CassandraBaselineWork, Rate>(bench, 'cassandra/bare-ring.ts');
 export const startCreateLoad = (bench: Workbench) =>
   startWorker<CreateLoad, Rate & { readonly answered: number }>(bench, 'cassandra/create-load.ts');
 
 /** Runs the request on all workers concurrently and sums their rates. */
-export async function rateOfAll<Request>(workers: readonly Worker<Request, Rate>[], request: Request): Promise<number> {
+export async function measureTotalRate<Request>(
+  workers: readonly Worker<Request, Rate>[],
+  request: Request,
+): Promise<number> {
   const reports = await Promise.all(workers.map((worker) => worker.run(request)));
   return reports.reduce((sum, { perSecond }) => sum + perSecond, 0);
 }
 
 /** Returns a load's throughput. @throws unless every response was 200, because fast errors would inflate the rate. */
-export function expectOk({ perSecond, statuses }: LoadReport): number {
-  const others = Object.keys(statuses).filter((status) => status !== '200');
-  if (others.length > 0) throw new Error(`not all responses were 200: ${JSON.stringify(statuses)}`);
+export function checkedRate({ perSecond, statuses }: LoadReport): number {
+  const errorStatuses = Object.keys(statuses).filter((status) => status !== '200');
+  if (errorStatuses.length > 0) throw new Error(`not all responses were 200: ${JSON.stringify(statuses)}`);
   return perSecond;
 }

@@ -39,7 +39,7 @@ const SERVICES: Readonly<Record<string, Service>> = {
 };
 
 /** `Fn::GetStackOutput` reads a stack in another region with the deploying stack's permissions. */
-const READS_OTHER_STACKS = 'cloudformation:DescribeStacks';
+const STACK_OUTPUT_ACTION = 'cloudformation:DescribeStacks';
 
 /**
  * Denied data-plane actions, which a deploy never needs. This also stops a template from resolving a secret's value.
@@ -153,13 +153,13 @@ export const DEPLOY_POLICY_CHARACTERS_MAX = 6144;
  * @throws RangeError if a resource type's service is missing from `SERVICES`.
  */
 export function deployPolicy(stacks: readonly AssembledStack[]) {
-  const services = servicesOf(stacks);
-  const regions = { StringEquals: { 'aws:RequestedRegion': unique(stacks.map(({ region }) => region)) } };
+  const services = findUsedServices(stacks);
+  const regionCondition = { StringEquals: { 'aws:RequestedRegion': unique(stacks.map(({ region }) => region)) } };
   const actionsOf = (isGlobal: boolean) =>
     services.filter((service) => (service.isGlobal ?? false) === isGlobal).flatMap(({ actions }) => actions);
-  const regional = [...actionsOf(false), ...(readOtherStacks(stacks) ? [READS_OTHER_STACKS] : [])];
+  const regional = [...actionsOf(false), ...(usesGetStackOutput(stacks) ? [STACK_OUTPUT_ACTION] : [])];
   return policy([
-    { Sid: 'BuildInOurRegions', ...allowed(regional.sort(), ['*'], regions) },
+    { Sid: 'BuildInOurRegions', ...allowed(regional.sort(), ['*'], regionCondition) },
     { Sid: 'BuildWhereRegionsAreOne', ...allowed(actionsOf(true), ['*']) },
     { Sid: 'Buckets', ...allowed(BUCKET_ACTIONS, [BUCKETS]) },
     ...roleStatements(stacks),
@@ -183,7 +183,7 @@ export function deployPolicyText(stacks: readonly AssembledStack[]): string {
 /** Limits IAM actions to roles named after these stacks, and `PassRole` to the services that the templates trust. */
 function roleStatements(stacks: readonly AssembledStack[]): readonly PolicyStatement[] {
   // To keep the policy within IAM's size limit, list only the stacks that contain a resource of this type.
-  const prefixes = (type: string) => unique(resourcesOf(stacks, type).map(({ stack }) => prefixOf(stack)));
+  const prefixes = (type: string) => unique(resourcesOf(stacks, type).map(({ stack }) => roleNamePrefix(stack)));
   const roles = prefixes('AWS::IAM::Role').map((prefix) => `arn:aws:iam::*:role/${prefix}*`);
   const profiles = prefixes('AWS::IAM::InstanceProfile').map((prefix) => `arn:aws:iam::*:instance-profile/${prefix}*`);
   const managed = managedPolicies(stacks);
@@ -201,7 +201,7 @@ function roleStatements(stacks: readonly AssembledStack[]): readonly PolicyState
   ];
 }
 
-function servicesOf(stacks: readonly AssembledStack[]): readonly Service[] {
+function findUsedServices(stacks: readonly AssembledStack[]): readonly Service[] {
   const types = unique(resourcesOf(stacks).map(({ resource }) => resource.Type));
   const used = new Set(types.map((type) => type.split('::')[1] ?? type));
   const missing = types.filter((type) => !(String(type.split('::')[1]) in SERVICES));
@@ -210,7 +210,7 @@ function servicesOf(stacks: readonly AssembledStack[]): readonly Service[] {
 }
 
 /** Returns the name prefix of a stack's roles. CloudFormation truncates the stack name in long generated names. */
-function prefixOf({ name, region, environment }: AssembledStack): string {
+function roleNamePrefix({ name, region, environment }: AssembledStack): string {
   return `${environment === undefined ? name : `${environment}-${region}`}-`.slice(0, ROLE_PREFIX_LENGTH);
 }
 
@@ -229,7 +229,7 @@ function managedPolicies(stacks: readonly AssembledStack[]): readonly string[] {
   return unique(roles.flatMap(({ resource }) => asArray(resource.Properties?.['ManagedPolicyArns']).map(String)));
 }
 
-function readOtherStacks(stacks: readonly AssembledStack[]): boolean {
+function usesGetStackOutput(stacks: readonly AssembledStack[]): boolean {
   return stacks.some(({ template }) => JSON.stringify(template).includes('"Fn::GetStackOutput"'));
 }
 

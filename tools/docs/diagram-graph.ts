@@ -2,8 +2,8 @@
 
 import { keyOf, resourcesOf } from '../../cli/assembly.ts';
 import { readCassandraNodes } from '../../cli/topology/cassandra.ts';
-import { endName, INTERNET } from '../../cli/topology/flows.ts';
-import type { Instances } from '../../cli/topology/instances.ts';
+import { endpointName, INTERNET } from '../../cli/topology/flows.ts';
+import type { ResolvedInstanceGroup } from '../../cli/topology/instances.ts';
 import type { Topology } from '../../cli/topology/model.ts';
 import { internetAccessOf, type Subnet } from '../../cli/topology/network.ts';
 import { type Party, partyOf } from '../../cli/topology/parties.ts';
@@ -12,14 +12,14 @@ import { type Party, partyOf } from '../../cli/topology/parties.ts';
  * The services that the diagram shows, in addition to Cassandra and OpenSearch. Other resources, such as VPC endpoints,
  * are omitted.
  */
-const CLUSTERS = ['webhead', 'keysigner', 'dbwriter', 'tokenserver', 'log routers'] as const satisfies readonly Party[];
-const PARTS = [...CLUSTERS, 'Cassandra', 'OpenSearch'] as const satisfies readonly Party[];
+const SERVICES = ['webhead', 'keysigner', 'dbwriter', 'tokenserver', 'log routers'] as const satisfies readonly Party[];
+const COMPONENTS = [...SERVICES, 'Cassandra', 'OpenSearch'] as const satisfies readonly Party[];
 
-type PartName = (typeof PARTS)[number];
+type ComponentName = (typeof COMPONENTS)[number];
 
 /** A component in one region: a service, the Cassandra nodes or the OpenSearch domain. */
-export interface Part {
-  readonly name: PartName;
+export interface Component {
+  readonly name: ComponentName;
   /** Caption lines, such as the load balancer type and instance count. */
   readonly lines: readonly string[];
   /** The component's Availability Zones, with labels for each. */
@@ -31,14 +31,14 @@ export interface Part {
 export interface DiagramRegion {
   readonly name: string;
   readonly cidr: string;
-  readonly parts: readonly Part[];
+  readonly parts: readonly Component[];
 }
 
 export interface Arrow {
   readonly fromRegion: string;
-  readonly from: PartName | typeof INTERNET;
+  readonly from: ComponentName | typeof INTERNET;
   readonly toRegion: string;
-  readonly to: PartName;
+  readonly to: ComponentName;
   readonly ports: readonly number[];
 }
 
@@ -55,19 +55,21 @@ export function diagramGraph(topology: Topology): DiagramGraph {
     regions: networks.networks.map(({ stack, cidr }) => ({
       name: stack.region,
       cidr,
-      parts: partsOf(topology, stack.region),
+      parts: findComponents(topology, stack.region),
     })),
     arrows: arrowsOf(topology),
   };
 }
 
-function partsOf(topology: Topology, region: string): readonly Part[] {
-  const clusters = CLUSTERS.flatMap((name) => {
-    const own = topology.machines.filter(({ role, stack }) => partyOf(role) === name && stack.region === region);
-    return own.length === 0 ? [] : [clusterPart(name, own, topology)];
+function findComponents(topology: Topology, region: string): readonly Component[] {
+  const clusters = SERVICES.flatMap((name) => {
+    const scalingGroups = topology.machines.filter(
+      ({ role, stack }) => partyOf(role) === name && stack.region === region,
+    );
+    return scalingGroups.length === 0 ? [] : [serviceComponent(name, scalingGroups, topology)];
   });
-  const ring = readCassandraNodes(topology).filter(({ dataCentre }) => dataCentre === region);
-  const search = resourcesOf(topology.stacks, 'AWS::OpenSearchService::Domain').filter(
+  const cassandraNodes = readCassandraNodes(topology).filter(({ dataCentre }) => dataCentre === region);
+  const searchDomains = resourcesOf(topology.stacks, 'AWS::OpenSearchService::Domain').filter(
     ({ stack }) => stack.region === region,
   );
   const searchGroup = topology.groups.find(
@@ -75,21 +77,21 @@ function partsOf(topology: Topology, region: string): readonly Part[] {
   );
   return [
     ...clusters,
-    ...(ring.length === 0
+    ...(cassandraNodes.length === 0
       ? []
       : [
           {
             name: 'Cassandra' as const,
             lines: [
-              ring.every(({ holdsClaimsOnly }) => holdsClaimsOnly)
+              cassandraNodes.every(({ holdsClaimsOnly }) => holdsClaimsOnly)
                 ? 'witness: claims only'
                 : 'each node has a permanent volume and IP address',
             ],
-            zones: ring.map(({ zone, name, address }) => ({ zone, things: [name, address] })),
-            isClosed: isClosed(ring.flatMap(({ group }) => group.subnets)),
+            zones: cassandraNodes.map(({ zone, name, address }) => ({ zone, things: [name, address] })),
+            isClosed: isClosed(cassandraNodes.flatMap(({ group }) => group.subnets)),
           },
         ]),
-    ...search.map(() => ({
+    ...searchDomains.map(() => ({
       name: 'OpenSearch' as const,
       lines: ['with Dashboards, in this region only'],
       zones: zonesOf(searchGroup?.subnets ?? []),
@@ -98,22 +100,31 @@ function partsOf(topology: Topology, region: string): readonly Part[] {
   ];
 }
 
-function clusterPart(name: PartName, machines: readonly Instances[], { balancers }: Topology): Part {
-  const targets = machines.flatMap(({ targetGroups }) => targetGroups.map(keyOf));
-  const balancer = balancers.find(({ listeners }) => listeners.some((one) => targets.includes(one.targets?.key ?? '')));
-  const count = (bound: 'machinesMin' | 'machinesMax') => machines.reduce((sum, machine) => sum + machine[bound], 0);
-  const [least, most] = [count('machinesMin'), count('machinesMax')];
+function serviceComponent(
+  name: ComponentName,
+  scalingGroups: readonly ResolvedInstanceGroup[],
+  { balancers }: Topology,
+): Component {
+  const targets = scalingGroups.flatMap(({ targetGroups }) => targetGroups.map(keyOf));
+  const balancer = balancers.find(({ listeners }) =>
+    listeners.some((listener) => targets.includes(listener.targets?.key ?? '')),
+  );
+  const count = (bound: 'machinesMin' | 'machinesMax') =>
+    scalingGroups.reduce((sum, scalingGroup) => sum + scalingGroup[bound], 0);
+  const [minInstances, maxInstances] = [count('machinesMin'), count('machinesMax')];
   const kind = balancer?.isPublic === true ? 'public load balancer' : 'internal load balancer';
-  const subnets = machines.flatMap((machine) => machine.subnets);
+  const subnets = scalingGroups.flatMap((scalingGroup) => scalingGroup.subnets);
   return {
     name,
-    lines: [`${kind}, ${least === most ? least : `${least} to ${most}`} instances`],
+    lines: [
+      `${kind}, ${minInstances === maxInstances ? minInstances : `${minInstances} to ${maxInstances}`} instances`,
+    ],
     zones: zonesOf(subnets),
     isClosed: isClosed(subnets),
   };
 }
 
-function zonesOf(subnets: readonly Subnet[]): Part['zones'] {
+function zonesOf(subnets: readonly Subnet[]): Component['zones'] {
   return [...new Set(subnets.map(({ zone }) => zone))].sort().map((zone) => ({ zone, things: [] }));
 }
 
@@ -123,26 +134,28 @@ function isClosed(subnets: readonly Subnet[]): boolean {
 
 /** Lists the flows between components. Flows within one, such as from a load balancer to its targets, are omitted. */
 function arrowsOf({ flows }: Topology): readonly Arrow[] {
-  const between = flows.flatMap((flow) => {
+  const connections = flows.flatMap((flow) => {
     const { from, to, fromPort } = flow;
-    const [source, destination] = [partOf(endName(from)), partOf(endName(to))];
+    const [source, destination] = [findComponentName(endpointName(from)), findComponentName(endpointName(to))];
     if (typeof to === 'string' || destination === undefined || (from !== INTERNET && source === undefined)) return [];
     const toRegion = to.stack.region;
     const fromRegion = typeof from === 'string' ? toRegion : from.stack.region;
     if (source === destination && fromRegion === toRegion) return [];
     return [{ fromRegion, from: source ?? (INTERNET as typeof INTERNET), toRegion, to: destination, port: fromPort }];
   });
-  const alike = Map.groupBy(between, ({ fromRegion, from, toRegion, to }) => [fromRegion, from, toRegion, to].join());
-  return [...alike.values()].flatMap((own) => {
-    const [first] = own;
+  const byEndpoints = Map.groupBy(connections, ({ fromRegion, from, toRegion, to }) =>
+    [fromRegion, from, toRegion, to].join(),
+  );
+  return [...byEndpoints.values()].flatMap((group) => {
+    const [first] = group;
     if (first === undefined) return [];
     const { fromRegion, from, toRegion, to } = first;
-    const ports = [...new Set(own.map(({ port }) => port))].sort((left, right) => left - right);
+    const ports = [...new Set(group.map(({ port }) => port))].sort((left, right) => left - right);
     return [{ fromRegion, from, toRegion, to, ports }];
   });
 }
 
-function partOf(name: string): PartName | undefined {
+function findComponentName(name: string): ComponentName | undefined {
   const party = partyOf(name);
-  return PARTS.find((part) => part === party);
+  return COMPONENTS.find((part) => part === party);
 }

@@ -5,7 +5,7 @@
 
 import elk from 'elkjs/lib/elk.bundled.js';
 import type { ElkExtendedEdge, ElkNode } from 'elkjs/lib/elk-api.js';
-import type { Arrow, DiagramGraph, DiagramRegion, Part } from './diagram-graph.ts';
+import type { Arrow, Component, DiagramGraph, DiagramRegion } from './diagram-graph.ts';
 
 export interface Box {
   readonly x: number;
@@ -26,13 +26,13 @@ export interface Line {
   readonly bothWays: boolean;
 }
 
-export interface PlacedPart extends Box {
-  readonly part: Part;
+export interface PlacedComponent extends Box {
+  readonly part: Component;
 }
 
 export interface PlacedRegion extends Box {
   readonly region: DiagramRegion;
-  readonly parts: readonly PlacedPart[];
+  readonly parts: readonly PlacedComponent[];
   readonly lines: readonly Line[];
 }
 
@@ -46,9 +46,9 @@ interface Layout {
 
 const PART_WIDTH = 258;
 const PART_HEIGHT = 88;
-const RING_NODE_WIDTH = 104;
-const RING_HEIGHT = 112;
-const REGION_HEAD = 44;
+const CASSANDRA_NODE_WIDTH = 104;
+const CASSANDRA_HEIGHT = 112;
+const REGION_HEADER_HEIGHT = 44;
 const REGION_PADDING = 18;
 const LABEL_HEIGHT = 16;
 const LETTER_WIDTH = 6.3;
@@ -77,25 +77,25 @@ const SHARED_OPTIONS = {
 
 export async function layOut({ regions, arrows }: DiagramGraph): Promise<Layout> {
   const engine = new elk.default();
-  const inner = await Promise.all(regions.map((region) => layOutRegion(engine, region, arrows)));
-  const [primary, second, witness] = [...inner].sort(
+  const placedRegions = await Promise.all(regions.map((region) => layOutRegion(engine, region, arrows)));
+  const [primary, second, witness] = [...placedRegions].sort(
     (left, right) =>
       right.region.parts.length - left.region.parts.length || (left.region.name < right.region.name ? -1 : 1),
   );
   // Serving regions get the same height, with the witness region between them.
-  const height = Math.max(...inner.map((placed) => placed.height));
-  const order = [
+  const height = Math.max(...placedRegions.map((placed) => placed.height));
+  const orderedRegions = [
     ...(primary === undefined ? [] : [{ ...primary, height }]),
     ...(witness === undefined ? [] : [witness]),
     ...(second === undefined ? [] : [{ ...mirrored(second), height }]),
   ];
-  return layOutRegions(engine, order, arrows);
+  return layOutRegions(engine, orderedRegions, arrows);
 }
 
 type Engine = InstanceType<typeof elk.default>;
 
 async function layOutRegion(engine: Engine, region: DiagramRegion, arrows: readonly Arrow[]): Promise<PlacedRegion> {
-  const within = arrows.filter(
+  const localArrows = arrows.filter(
     ({ fromRegion, toRegion, from, to }) =>
       fromRegion === region.name &&
       toRegion === region.name &&
@@ -109,31 +109,31 @@ async function layOutRegion(engine: Engine, region: DiagramRegion, arrows: reado
       'elk.direction': 'DOWN',
       'elk.spacing.nodeNode': '26',
       'elk.layered.spacing.nodeNodeBetweenLayers': '30',
-      'elk.padding': `[top=${REGION_HEAD},left=${REGION_PADDING},bottom=${REGION_PADDING},right=${REGION_PADDING}]`,
+      'elk.padding': `[top=${REGION_HEADER_HEIGHT},left=${REGION_PADDING},bottom=${REGION_PADDING},right=${REGION_PADDING}]`,
     },
     children: region.parts.map((part) => ({ id: part.name, ...sizeOf(part) })),
-    edges: within.map((arrow, index) => edge(String(index), { from: arrow.from, to: arrow.to }, labelOf(arrow))),
+    edges: localArrows.map((arrow, index) => edge(String(index), { from: arrow.from, to: arrow.to }, labelOf(arrow))),
   });
   return {
     region,
     ...boxOf(laidOut),
     parts: (laidOut.children ?? []).map((child, index) => ({ part: part(region, index), ...boxOf(child) })),
-    lines: (laidOut.edges ?? []).map((one, index) => lineOf(one, within[index], false)),
+    lines: (laidOut.edges ?? []).map((elkEdge, index) => lineOf(elkEdge, localArrows[index], false)),
   };
 }
 
 async function layOutRegions(
   engine: Engine,
-  order: readonly PlacedRegion[],
+  orderedRegions: readonly PlacedRegion[],
   arrows: readonly Arrow[],
 ): Promise<Layout> {
-  const place = (name: string) => order.findIndex(({ region }) => region.name === name);
+  const regionIndex = (name: string) => orderedRegions.findIndex(({ region }) => region.name === name);
   // Two opposite arrows are drawn as one line, from left to right.
-  const between = arrows.filter(
+  const crossRegionArrows = arrows.filter(
     ({ fromRegion, from, toRegion, to }) =>
-      fromRegion !== toRegion && (from !== to || place(fromRegion) < place(toRegion)),
+      fromRegion !== toRegion && (from !== to || regionIndex(fromRegion) < regionIndex(toRegion)),
   );
-  const isForward = ({ fromRegion, toRegion }: Arrow) => place(fromRegion) < place(toRegion);
+  const isForward = ({ fromRegion, toRegion }: Arrow) => regionIndex(fromRegion) < regionIndex(toRegion);
   const laidOut: ElkNode = await engine.layout({
     id: 'regions',
     layoutOptions: {
@@ -144,14 +144,14 @@ async function layOutRegions(
       'elk.layered.spacing.nodeNodeBetweenLayers': '40',
       'elk.padding': '[top=0,left=0,bottom=0,right=0]',
     },
-    children: order.map((placed) => ({
+    children: orderedRegions.map((placed) => ({
       id: placed.region.name,
       width: placed.width,
       height: placed.height,
       layoutOptions: { 'elk.portConstraints': 'FIXED_POS' },
-      ports: portsOf(placed, between, isForward),
+      ports: portsOf(placed, crossRegionArrows, isForward),
     })),
-    edges: between.map((arrow, index) => {
+    edges: crossRegionArrows.map((arrow, index) => {
       const ends = { from: `${index} from`, to: `${index} to` };
       const drawn = edge(String(index), isForward(arrow) ? ends : { from: ends.to, to: ends.from }, labelOf(arrow));
       // Keep the replication arrows straight, which aligns the serving regions.
@@ -159,10 +159,10 @@ async function layOutRegions(
     }),
   });
   const boxes = (laidOut.children ?? []).map(boxOf);
-  const regions = order.map((placed, index) => moved(placed, boxes[index]));
-  const lines = (laidOut.edges ?? []).map((one, index) => {
-    const arrow = between[index];
-    const line = lineOf(one, arrow, arrow?.from === arrow?.to);
+  const regions = orderedRegions.map((placed, index) => moved(placed, boxes[index]));
+  const lines = (laidOut.edges ?? []).map((elkEdge, index) => {
+    const arrow = crossRegionArrows[index];
+    const line = lineOf(elkEdge, arrow, arrow?.from === arrow?.to);
     const isDrawnForward = arrow !== undefined && isForward(arrow);
     return extendToParts(isDrawnForward ? line : { ...line, points: line.points.toReversed() }, regions);
   });
@@ -175,22 +175,22 @@ async function layOutRegions(
  */
 function portsOf(
   { region, parts, width }: PlacedRegion,
-  between: readonly Arrow[],
+  crossRegionArrows: readonly Arrow[],
   isForward: (arrow: Arrow) => boolean,
 ) {
-  const ends = between.flatMap((arrow, index) => [
+  const ends = crossRegionArrows.flatMap((arrow, index) => [
     { id: `${index} from`, region: arrow.fromRegion, part: arrow.from, isRight: isForward(arrow) },
     { id: `${index} to`, region: arrow.toRegion, part: arrow.to, isRight: !isForward(arrow) },
   ]);
-  const own = ends.filter((end) => end.region === region.name);
-  return own.map(({ id, part: name, isRight }) => {
-    const beside = own.filter((end) => end.part === name && end.isRight === isRight);
+  const regionEnds = ends.filter((end) => end.region === region.name);
+  return regionEnds.map(({ id, part: name, isRight }) => {
+    const endsOnSameSide = regionEnds.filter((end) => end.part === name && end.isRight === isRight);
     const box = parts.find((placed) => placed.part.name === name);
-    const share = (beside.findIndex((end) => end.id === id) + 1) / (beside.length + 1);
+    const heightFraction = (endsOnSameSide.findIndex((end) => end.id === id) + 1) / (endsOnSameSide.length + 1);
     return {
       id,
       x: isRight ? width : 0,
-      y: (box?.y ?? 0) + (box?.height ?? 0) * share,
+      y: (box?.y ?? 0) + (box?.height ?? 0) * heightFraction,
       width: 0,
       height: 0,
       layoutOptions: { 'elk.port.side': isRight ? 'EAST' : 'WEST' },
@@ -249,15 +249,15 @@ function labelOf({ from, to, ports, fromRegion, toRegion }: Arrow): string {
   return [ports.join(', '), to === 'log routers' ? lines : (EDGE_LABELS[`${from} ${to}`] ?? '')].join(' ').trim();
 }
 
-function sizeOf({ name, zones }: Part) {
+function sizeOf({ name, zones }: Component) {
   if (name !== 'Cassandra') return { width: PART_WIDTH, height: PART_HEIGHT };
-  return { width: Math.max(zones.length * (RING_NODE_WIDTH + 10) + 14, 150), height: RING_HEIGHT };
+  return { width: Math.max(zones.length * (CASSANDRA_NODE_WIDTH + 10) + 14, 150), height: CASSANDRA_HEIGHT };
 }
 
-function part({ parts }: DiagramRegion, index: number): Part {
-  const found = parts[index];
-  if (found === undefined) throw new RangeError(`the layout contains unknown component ${index}`);
-  return found;
+function part({ parts }: DiagramRegion, index: number): Component {
+  const component = parts[index];
+  if (component === undefined) throw new RangeError(`the layout contains unknown component ${index}`);
+  return component;
 }
 
 function moved(placed: PlacedRegion, box: Box | undefined): PlacedRegion {

@@ -2,16 +2,16 @@
 
 import type { Topology } from '../../cli/topology/model.ts';
 import { diagramGraph } from './diagram-graph.ts';
-import { type Box, type Line, layOut, type PlacedPart, type PlacedRegion, type Point } from './diagram-layout.ts';
+import { type Box, type Line, layOut, type PlacedComponent, type PlacedRegion, type Point } from './diagram-layout.ts';
 
 const MARGIN = 24;
 const TITLE_HEIGHT = 40;
 const INTERNET_HEIGHT = 34;
 /** The vertical gap between the internet bar and the regions. */
 const INTERNET_GAP = 46;
-const FOOT_HEIGHT = 30;
+const FOOTER_HEIGHT = 30;
 const LEGEND_ROW = 26;
-const CORNER = 8;
+const CORNER_RADIUS = 8;
 
 const LEGEND = [
   'a service: instances across zones, behind a load balancer',
@@ -27,7 +27,7 @@ const NOTES = [
   'Each region can run without the other. Cassandra replicates the data.',
   'The witness breaks ties over which account owns an email address.',
 ];
-const FOOT = 'Generated from the templates by npm run docs. docs/flow-matrix.md lists every allowed connection.';
+const FOOTER = 'Generated from the templates by npm run docs. docs/flow-matrix.md lists every allowed connection.';
 
 const STYLE = `
   svg { color-scheme: light dark; --paper: #ffffff; --ink: #1d2733; --soft: #5b6876; --region: #f4f6f9; --edge: #c9d2dc;
@@ -48,17 +48,17 @@ export async function topologyDiagram(topology: Topology): Promise<string> {
   const graph = diagramGraph(topology);
   const { width, height, regions, lines } = await layOut(graph);
   const top = MARGIN + TITLE_HEIGHT + INTERNET_HEIGHT + INTERNET_GAP;
-  const all = { width: round(width + 2 * MARGIN), height: round(top + height + FOOT_HEIGHT + MARGIN / 2) };
+  const canvas = { width: round(width + 2 * MARGIN), height: round(top + height + FOOTER_HEIGHT + MARGIN / 2) };
   const names = graph.regions.map(({ name }) => name).join(', ');
   return [
-    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${all.width} ${all.height}" width="${all.width}" height="${all.height}" role="img" aria-labelledby="title description">`,
+    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${canvas.width} ${canvas.height}" width="${canvas.width}" height="${canvas.height}" role="img" aria-labelledby="title description">`,
     `<title id="title">The topology of ${graph.title}</title>`,
     `<desc id="description">Regions ${names}: services behind load balancers, Cassandra nodes by zone, log routers and OpenSearch, with the ports between them.</desc>`,
     `<style>${STYLE}\n</style>`,
     '<defs><marker id="end" viewBox="0 0 8 8" refX="7" refY="4" markerWidth="7" markerHeight="7" orient="auto-start-reverse"><path d="M0 0 8 4 0 8z"/></marker></defs>',
-    `<rect class="paper" width="${all.width}" height="${all.height}"/>`,
+    `<rect class="paper" width="${canvas.width}" height="${canvas.height}"/>`,
     text({ x: MARGIN, y: MARGIN + 18 }, `${graph.title}: network topology`, 'title'),
-    `<rect class="internet" x="${MARGIN}" y="${MARGIN + TITLE_HEIGHT}" width="${round(width)}" height="${INTERNET_HEIGHT}" rx="${CORNER}"/>`,
+    `<rect class="internet" x="${MARGIN}" y="${MARGIN + TITLE_HEIGHT}" width="${round(width)}" height="${INTERNET_HEIGHT}" rx="${CORNER_RADIUS}"/>`,
     text(
       { x: MARGIN + width / 2, y: MARGIN + TITLE_HEIGHT + 22 },
       'internet clients, routed to the nearest healthy region',
@@ -69,9 +69,9 @@ export async function topologyDiagram(topology: Topology): Promise<string> {
     ...regions.flatMap(drawRegion),
     ...regions.flatMap(drawIngress),
     ...lines.flatMap((line) => drawLine(line, 'behind')),
-    ...drawLegend(legendPlace(regions)),
+    ...drawLegend(legendPosition(regions)),
     '</g>',
-    text({ x: MARGIN, y: top + height + FOOT_HEIGHT - 6 }, FOOT, 'soft'),
+    text({ x: MARGIN, y: top + height + FOOTER_HEIGHT - 6 }, FOOTER, 'soft'),
     '</svg>',
     '',
   ].join('\n');
@@ -81,22 +81,22 @@ function drawRegion({ region, parts, lines, ...box }: PlacedRegion): readonly st
   const isWitness = parts.length === 1;
   return [
     `<g transform="translate(${round(box.x)} ${round(box.y)})">`,
-    `<rect class="region" width="${round(box.width)}" height="${round(box.height)}" rx="${CORNER + 2}"/>`,
+    `<rect class="region" width="${round(box.width)}" height="${round(box.height)}" rx="${CORNER_RADIUS + 2}"/>`,
     text({ x: 18, y: 27 }, region.name, 'head'),
     text({ x: 18 + region.name.length * 8.2 + 10, y: 27 }, isWitness ? '' : region.cidr, 'soft'),
     ...lines.flatMap((line) => drawLine(line, 'behindregion')),
-    ...parts.flatMap(drawPart),
+    ...parts.flatMap(drawComponent),
     '</g>',
   ];
 }
 
-function drawPart({ part, ...box }: PlacedPart): readonly string[] {
+function drawComponent({ part, ...box }: PlacedComponent): readonly string[] {
   const { x, y, width, height } = box;
   const chips = part.zones.map(({ zone, things }, index) =>
     drawZone(chipBox(box, index, part.zones.length), zone, things),
   );
   return [
-    `<rect class="${part.isClosed ? 'closed' : 'part'}" x="${round(x)}" y="${round(y)}" width="${round(width)}" height="${round(height)}" rx="${CORNER}"/>`,
+    `<rect class="${part.isClosed ? 'closed' : 'part'}" x="${round(x)}" y="${round(y)}" width="${round(width)}" height="${round(height)}" rx="${CORNER_RADIUS}"/>`,
     text({ x: x + 12, y: y + 20 }, part.name, 'head'),
     ...(part.isClosed && part.zones.length > 1
       ? [text({ x: x + width - 12, y: y + 20 }, 'no route to the internet', 'lock', 'end')]
@@ -119,18 +119,18 @@ function drawZone(box: Box, zone: string, things: readonly string[]): readonly s
   return [
     `<rect class="chip" x="${round(box.x)}" y="${round(box.y)}" width="${round(box.width)}" height="${round(box.height)}" rx="4"/>`,
     text({ x: middle, y: first }, zone, things.length > 0 ? 'soft' : 'small', 'middle'),
-    ...things.map((thing, index) =>
-      text({ x: middle, y: first + 15 * (index + 1) }, thing, index === 0 ? '' : 'small', 'middle'),
+    ...things.map((label, index) =>
+      text({ x: middle, y: first + 15 * (index + 1) }, label, index === 0 ? '' : 'small', 'middle'),
     ),
   ];
 }
 
-function drawLine({ points, label, bothWays, arrow }: Line, behind: string): readonly string[] {
+function drawLine({ points, label, bothWays, arrow }: Line, labelBackgroundClass: string): readonly string[] {
   const path = points.map(({ x, y }, index) => `${index === 0 ? 'M' : 'L'}${round(x)} ${round(y)}`).join(' ');
   const kind = arrow.to === 'log routers' ? 'line lines' : 'line';
   return [
     `<path class="${kind}" d="${path}" marker-end="url(#end)"${bothWays ? ' marker-start="url(#end)"' : ''}/>`,
-    `<rect class="${behind}" x="${round(label.x)}" y="${round(label.y)}" width="${round(label.width)}" height="${round(label.height)}" rx="3"/>`,
+    `<rect class="${labelBackgroundClass}" x="${round(label.x)}" y="${round(label.y)}" width="${round(label.width)}" height="${round(label.height)}" rx="3"/>`,
     text({ x: label.x + label.width / 2, y: label.y + 12 }, label.text, 'label', 'middle'),
   ];
 }
@@ -142,10 +142,10 @@ const PUBLIC_SERVICES: readonly string[] = ['webhead', 'tokenserver'];
 function drawIngress({ parts, x, y }: PlacedRegion): readonly string[] {
   return parts
     .filter(({ part }) => PUBLIC_SERVICES.includes(part.name))
-    .flatMap((reached) => {
-      const middle = x + reached.x + reached.width / 2;
+    .flatMap((service) => {
+      const middle = x + service.x + service.width / 2;
       const from = -INTERNET_GAP;
-      const to = y + reached.y;
+      const to = y + service.y;
       return [
         `<path class="line" d="M${round(middle)} ${from} L${round(middle)} ${round(to)}" marker-end="url(#end)"/>`,
         text({ x: middle + 8, y: from + 24 }, '443 (80 redirects)', 'label'),
@@ -154,7 +154,7 @@ function drawIngress({ parts, x, y }: PlacedRegion): readonly string[] {
 }
 
 /** Positions the legend between the regions, above the cross-region arrows. */
-function legendPlace([first]: readonly PlacedRegion[]): Point {
+function legendPosition([first]: readonly PlacedRegion[]): Point {
   return { x: (first?.x ?? 0) + (first?.width ?? 0) + 40, y: first?.y ?? 0 };
 }
 

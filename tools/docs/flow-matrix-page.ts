@@ -1,6 +1,6 @@
 /** Generates docs/flow-matrix.md: every allowed network connection, with its port and purpose. */
 
-import { endName, type Flow } from '../../cli/topology/flows.ts';
+import { endpointName, type Flow } from '../../cli/topology/flows.ts';
 import type { Topology } from '../../cli/topology/model.ts';
 import { PARTIES, type Party, partyOf } from '../../cli/topology/parties.ts';
 import { displayEndpoint, displayPurpose } from './display-names.ts';
@@ -18,15 +18,18 @@ interface MatrixRow {
 /** Lists an environment's flows, merged across regions. */
 export function matrixRows({ flows, networks }: Topology): readonly MatrixRow[] {
   const regions = [...new Set(networks.networks.map(({ stack }) => stack.region))];
-  const byEndpoints = Map.groupBy(flows, (flow) => `${endName(flow.from)}\0${endName(flow.to)}\0${portOf(flow)}`);
+  const byEndpoints = Map.groupBy(
+    flows,
+    (flow) => `${endpointName(flow.from)}\0${endpointName(flow.to)}\0${portOf(flow)}`,
+  );
   return [...byEndpoints.values()]
     .flatMap((regionalFlows): readonly MatrixRow[] => {
       const [flow] = regionalFlows;
       if (flow === undefined) return [];
       return [
         {
-          from: endName(flow.from),
-          to: endName(flow.to),
+          from: endpointName(flow.from),
+          to: endpointName(flow.to),
           port: portOf(flow),
           why: purposeOf(regionalFlows),
           where: regionsText(regionalFlows, regions),
@@ -166,8 +169,8 @@ function portOf({ fromPort, toPort }: Flow): string {
 /** Returns the egress rules' descriptions without region names. Rules that target a security group take precedence. */
 function purposeOf(flows: readonly Flow[]): string {
   const descriptions = flows.flatMap(({ rules }) => {
-    const egressToGroups = rules.filter(({ way, peer }) => way === 'out' && 'group' in peer);
-    const out = egressToGroups.length > 0 ? egressToGroups : rules.filter(({ way }) => way === 'out');
+    const egressToGroups = rules.filter(({ direction, peer }) => direction === 'out' && 'group' in peer);
+    const out = egressToGroups.length > 0 ? egressToGroups : rules.filter(({ direction }) => direction === 'out');
     return (out.length > 0 ? out : rules).map(({ why }) => why);
   });
   const reasons = descriptions.map((why) => why.replace(/ (with|of) [a-z]{2}-[a-z]+-\d$/, ''));

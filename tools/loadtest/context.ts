@@ -7,35 +7,35 @@ import { escapeForTerminal } from '../../app/platform/terminal-text.ts';
 import type { RunContext } from './targets/target.ts';
 
 /** The minimum interval between progress lines when stderr is not a terminal. */
-const PROGRESS_LINE_MS = 15_000;
+const PROGRESS_INTERVAL_MS = 15_000;
 
 /**
- * Calls `use`, then runs every registered cleanup. If `interrupted` is aborted, the cleanups start immediately.
- * @returns the result of `use`. A failed cleanup does not throw: it is logged, and `isClean` is false.
+ * Calls `run`, then runs every registered cleanup. If `interrupted` is aborted, the cleanups start immediately.
+ * @returns the result of `run`. A failed cleanup does not throw: it is logged, and `isClean` is false.
  */
 export async function withRunContext<Result>(
   interrupted: AbortSignal,
-  use: (context: RunContext) => Promise<Result>,
+  run: (context: RunContext) => Promise<Result>,
 ): Promise<{ result: Result; isClean: boolean }> {
-  const ended = new AbortController();
+  const runController = new AbortController();
   const cleanups: (() => Promise<unknown>)[] = [];
   const clearLine = process.stderr.isTTY ? '\r\u001b[K' : '';
-  const say = (line: string) => void process.stderr.write(`${clearLine}${escapeForTerminal(line)}\n`);
-  let shownAt = 0;
+  const log = (line: string) => void process.stderr.write(`${clearLine}${escapeForTerminal(line)}\n`);
+  let lastProgressAt = 0;
   const progress = (line: string) => {
     if (process.stderr.isTTY) process.stderr.write(clearLine + line);
-    else if (Date.now() - shownAt >= PROGRESS_LINE_MS) {
-      shownAt = Date.now();
-      say(line);
+    else if (Date.now() - lastProgressAt >= PROGRESS_INTERVAL_MS) {
+      lastProgressAt = Date.now();
+      log(line);
     }
   };
-  const cleanUp = async () => {
-    ended.abort();
+  const runCleanups = async () => {
+    runController.abort();
     let isClean = true;
     for (let cleanup = cleanups.pop(); cleanup !== undefined; cleanup = cleanups.pop()) {
       await cleanup().catch((error: unknown) => {
         isClean = false;
-        say(`cleanup failed: ${explain(error)}`);
+        log(`cleanup failed: ${explain(error)}`);
       });
     }
     return isClean;
@@ -46,15 +46,15 @@ export async function withRunContext<Result>(
   try {
     interrupted.throwIfAborted();
     const context = {
-      signal: ended.signal,
-      say,
+      signal: runController.signal,
+      say: log,
       progress,
       defer: (cleanup) => void cleanups.push(cleanup),
     } satisfies RunContext;
-    const result = await Promise.race([use(context), interruption]);
-    return { result, isClean: await cleanUp() };
+    const result = await Promise.race([run(context), interruption]);
+    return { result, isClean: await runCleanups() };
   } catch (error) {
-    await cleanUp();
+    await runCleanups();
     throw error;
   }
 }

@@ -35,16 +35,17 @@ export async function injectFaults(
   startsAt: number,
   { inject, say, signal }: FaultDeps,
 ): Promise<readonly InjectedFault[]> {
-  const now = () => (Date.now() - startsAt) / 1000;
+  const elapsedSeconds = () => (Date.now() - startsAt) / 1000;
   const faults: { name: FaultName; startsAt: number; endsAt: number | null }[] = [];
   const injectOne = async ({ name, atSeconds }: PlannedFault) => {
-    await sleep(Math.max(0, 1000 * (atSeconds - now())), undefined, { signal });
+    await sleep(Math.max(0, 1000 * (atSeconds - elapsedSeconds())), undefined, { signal });
     say(`injecting ${name}`);
-    const fault = { name, startsAt: now(), endsAt: null };
+    const fault = { name, startsAt: elapsedSeconds(), endsAt: null };
     if (name !== 'heal') faults.push(fault);
     await inject(name);
-    const ended = name === 'heal' ? faults.filter((one) => one.name !== 'deploy') : name === 'deploy' ? [fault] : [];
-    for (const one of ended as typeof faults) one.endsAt ??= now();
+    const endedFaults =
+      name === 'heal' ? faults.filter((injected) => injected.name !== 'deploy') : name === 'deploy' ? [fault] : [];
+    for (const endedFault of endedFaults as typeof faults) endedFault.endsAt ??= elapsedSeconds();
   };
   await Promise.all(
     planned.map((fault) =>

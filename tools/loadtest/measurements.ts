@@ -3,7 +3,7 @@
  * during which neither the load nor the injected faults change.
  */
 
-import { addEncoded, createHistogram, type Histogram, percentileMs } from '../../app/loadtest/histograms.ts';
+import { createHistogram, type Histogram, mergeEncodedHistogram, percentileMs } from '../../app/loadtest/histograms.ts';
 import { AUDIT_REQUEST, type SliceLine, type Step } from '../../app/loadtest/plan.ts';
 import { getOrAdd } from '../../app/loadtest/recorder.ts';
 import type { InjectedFault } from './faults.ts';
@@ -55,12 +55,15 @@ export function createMeasurements(sliceSeconds: number) {
     sliceSeconds,
     add: (line: SliceLine): void => void getOrAdd(lines, line.index, () => []).push(line),
     /** Sums the given slices. The default is all slices, including those after the last step. */
-    totals: (slices: Iterable<number> = lines.keys()): Totals => sum([...slices].flatMap((at) => lines.get(at) ?? [])),
+    totals: (slices: Iterable<number> = lines.keys()): Totals =>
+      sumSlices([...slices].flatMap((slice) => lines.get(slice) ?? [])),
     errors: (): LoadTestResult['errors'] => {
-      const all = [...lines.values()].flat().flatMap(({ errors }) => errors);
-      return [...Map.groupBy(all, ({ request, error }) => `${request} ${error}`).values()]
-        .flatMap((same) =>
-          same.slice(0, 1).map((one) => ({ ...one, count: same.reduce((sum, { count }) => sum + count, 0) })),
+      const allErrors = [...lines.values()].flat().flatMap(({ errors }) => errors);
+      return [...Map.groupBy(allErrors, ({ request, error }) => `${request} ${error}`).values()]
+        .flatMap((duplicates) =>
+          duplicates
+            .slice(0, 1)
+            .map((entry) => ({ ...entry, count: duplicates.reduce((sum, { count }) => sum + count, 0) })),
         )
         .sort((left, right) => right.count - left.count)
         .slice(0, ERRORS_MAX);
@@ -68,22 +71,22 @@ export function createMeasurements(sliceSeconds: number) {
   };
 }
 
-function sum(lines: readonly SliceLine[]): Totals {
+function sumSlices(lines: readonly SliceLine[]): Totals {
   const histograms = { lateness: createHistogram(), hop: createHistogram() };
   const totals: Totals = { due: 0, completed: 0, dropped: 0, ...histograms, requests: new Map() };
   for (const line of lines) {
     for (const count of ['due', 'completed', 'dropped'] as const) totals[count] += line[count];
-    addEncoded(totals.lateness, line.lateness);
-    addEncoded(totals.hop, line.hop);
-    for (const { name, ...one } of line.requests) {
+    mergeEncodedHistogram(totals.lateness, line.lateness);
+    mergeEncodedHistogram(totals.hop, line.hop);
+    for (const { name, ...reported } of line.requests) {
       const request = getOrAdd(totals.requests, name, () => ({
         ok: 0,
         failed: 0,
         wrong: 0,
         latency: createHistogram(),
       }));
-      for (const count of ['ok', 'failed', 'wrong'] as const) request[count] += one[count];
-      addEncoded(request.latency, one.latency);
+      for (const count of ['ok', 'failed', 'wrong'] as const) request[count] += reported[count];
+      mergeEncodedHistogram(request.latency, reported.latency);
     }
   }
   return totals;
@@ -91,13 +94,14 @@ function sum(lines: readonly SliceLine[]): Totals {
 
 /** Sums the counts of the named requests. The default is all requests except the account audit that follows the run. */
 export function countRequests({ requests }: Totals, names?: readonly string[]) {
-  const chosen = [...requests].filter(([name]) => names?.includes(name) ?? name !== AUDIT_REQUEST);
-  const add = (count: 'ok' | 'failed' | 'wrong') => chosen.reduce((total, [, one]) => total + one[count], 0);
-  const [ok, errors] = [add('ok'), add('failed') + add('wrong')];
+  const selected = [...requests].filter(([name]) => names?.includes(name) ?? name !== AUDIT_REQUEST);
+  const sumOutcome = (count: 'ok' | 'failed' | 'wrong') =>
+    selected.reduce((total, [, stats]) => total + stats[count], 0);
+  const [ok, errors] = [sumOutcome('ok'), sumOutcome('failed') + sumOutcome('wrong')];
   return {
     ok,
     errors,
-    wrong: add('wrong'),
+    wrong: sumOutcome('wrong'),
     count: ok + errors,
     errorPercent: errors && (100 * errors) / (ok + errors),
   };
@@ -105,11 +109,11 @@ export function countRequests({ requests }: Totals, names?: readonly string[]) {
 
 export function percentilesOf(histogram: Histogram): Percentiles | null {
   if (histogram.totalCount === 0) return null;
-  const at = (percentile: number) => percentileMs(histogram, percentile);
-  return { p50: at(50), p95: at(95), p99: at(99), max: at(100) };
+  const valueAt = (percentile: number) => percentileMs(histogram, percentile);
+  return { p50: valueAt(50), p95: valueAt(95), p99: valueAt(99), max: valueAt(100) };
 }
 
-export function periodsOf(
+export function splitIntoPeriods(
   measurements: Measurements,
   steps: readonly Step[],
   faults: readonly InjectedFault[],
@@ -128,19 +132,21 @@ export function periodsOf(
     ...period,
     // Warm-up periods are not evaluated unless they contain a fault, so only then can they be invalid.
     invalidReason:
-      period.step.kind === 'warm-up' && period.isFaultFree ? null : generatorLimit(measurements.totals(period.slices)),
+      period.step.kind === 'warm-up' && period.isFaultFree
+        ? null
+        : describeGeneratorOverload(measurements.totals(period.slices)),
   }));
 }
 
 /** Labels a slice as "during" or "after" a fault. Returns undefined if the fault cannot have affected the slice. */
 export function faultState({ name, startsAt, endsAt }: InjectedFault, slice: number, sliceSeconds: number) {
-  const from = slice * sliceSeconds;
-  if (from + sliceSeconds <= startsAt - BEFORE_FAULT_SECONDS) return undefined;
-  if (endsAt === null || from < endsAt) return `during ${name}`;
-  return from < endsAt + RECOVERY_SECONDS ? `after ${name}` : undefined;
+  const sliceStart = slice * sliceSeconds;
+  if (sliceStart + sliceSeconds <= startsAt - BEFORE_FAULT_SECONDS) return undefined;
+  if (endsAt === null || sliceStart < endsAt) return `during ${name}`;
+  return sliceStart < endsAt + RECOVERY_SECONDS ? `after ${name}` : undefined;
 }
 
-function generatorLimit({ due, dropped, lateness }: Totals): string | null {
+function describeGeneratorOverload({ due, dropped, lateness }: Totals): string | null {
   if (dropped > 0) return `the generator could not start ${dropped} of ${due} scenarios`;
   const ms = Math.round(percentileMs(lateness, 99));
   if (ms <= LATENESS_P99_MS_MAX) return null;
@@ -158,7 +164,7 @@ export function summarizePeriod(measurements: Measurements, { name, slices, inva
   return { name, startsAt: (slices[0] ?? 0) * sliceSeconds, seconds, invalidReason, requests };
 }
 
-export function timelineOf(measurements: Measurements, periods: readonly Period[]): Timeline {
+export function buildTimeline(measurements: Measurements, periods: readonly Period[]): Timeline {
   const { sliceSeconds } = measurements;
   const points = periods.flatMap(({ slices }) =>
     slices.map((slice) => {
@@ -177,12 +183,12 @@ export function timelineOf(measurements: Measurements, periods: readonly Period[
     completedPerSecond: points.map(({ completed }) => completed / sliceSeconds),
     latenessP99: points.map(({ lateness }) => lateness?.p99 ?? null),
     requests: [...names].map((name) => {
-      const own = points.map(({ requests }) => requests.get(name));
-      const latency = (percentile: 'p50' | 'p95' | 'p99') => own.map((point) => point?.[percentile] ?? null);
+      const requestPoints = points.map(({ requests }) => requests.get(name));
+      const latency = (percentile: 'p50' | 'p95' | 'p99') => requestPoints.map((point) => point?.[percentile] ?? null);
       return {
         name,
-        perSecond: own.map((point) => (point?.count ?? 0) / sliceSeconds),
-        errorsPerSecond: own.map((point) => (point?.errors ?? 0) / sliceSeconds),
+        perSecond: requestPoints.map((point) => (point?.count ?? 0) / sliceSeconds),
+        errorsPerSecond: requestPoints.map((point) => (point?.errors ?? 0) / sliceSeconds),
         p50: latency('p50'),
         p95: latency('p95'),
         p99: latency('p99'),

@@ -10,15 +10,15 @@ const SCALE_MIN = 0.0001;
 const SCALE_MAX = 10;
 
 /** Converts a duration such as 90s, 5m, 1.5h or 2m30s to seconds. Returns NaN for any other format. */
-function secondsOf(text: string): number {
-  const compact = text.toLowerCase().replaceAll(/\s/g, '').replace('min', 'm');
-  if (!/^(\d+(\.\d+)?[hms])+$/.test(compact)) return Number.NaN;
-  const parts = [...compact.matchAll(/([\d.]+)([hms])/g)];
+function parseSeconds(text: string): number {
+  const normalized = text.toLowerCase().replaceAll(/\s/g, '').replace('min', 'm');
+  if (!/^(\d+(\.\d+)?[hms])+$/.test(normalized)) return Number.NaN;
+  const parts = [...normalized.matchAll(/([\d.]+)([hms])/g)];
   return parts.reduce((sum, [, amount, unit]) => sum + Number(amount) * UNIT_SECONDS[unit as 'h' | 'm' | 's'], 0);
 }
 
 export function parseDuration(text: string): number {
-  const seconds = secondsOf(text);
+  const seconds = parseSeconds(text);
   if (seconds >= RUN_SECONDS_MIN && seconds <= RUN_SECONDS_MAX) return seconds;
   throw new InvalidArgumentError('allowed: 5s to 72h, with the unit, for example 30s, 5m or 1h30m.');
 }
@@ -32,9 +32,9 @@ export function parseScale(text: string): number {
 /** Parses a list such as `2m:lose-zone,6m:heal`, and merges it with the faults from earlier uses of the option. */
 export function parseFaults(text: string, earlier: readonly PlannedFault[] = []): readonly PlannedFault[] {
   const faults = text.split(',').map((entry) => {
-    const [time = '', given = '', ...rest] = entry.split(':');
-    const name = FAULTS.find((known) => known === given.trim().toLowerCase());
-    const atSeconds = secondsOf(time);
+    const [time = '', faultText = '', ...rest] = entry.split(':');
+    const name = FAULTS.find((fault) => fault === faultText.trim().toLowerCase());
+    const atSeconds = parseSeconds(time);
     if (name !== undefined && atSeconds >= 0 && rest.length === 0) return { name, atSeconds };
     throw new InvalidArgumentError(
       `got "${entry}", allowed: TIME:FAULT, for example 2m:lose-zone, with one of ${FAULTS.join(', ')}.`,

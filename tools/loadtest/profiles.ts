@@ -5,7 +5,7 @@
 
 import { readFile } from 'node:fs/promises';
 import { type Rates, SCENARIOS, type Step } from '../../app/loadtest/plan.ts';
-import { decodeText, parseTypedJson } from '../../app/platform/typed-json.ts';
+import { decodeText, parseUserJson } from '../../app/platform/user-json.ts';
 import { criteriaOf, type Traffic } from '../../regions/criteria.ts';
 
 /** Selects one of the sets of required rates in regions/criteria.ts. */
@@ -47,7 +47,7 @@ export const PROFILES = {
 export type ProfileName = keyof typeof PROFILES;
 
 /** The length of a reporting interval (slice), by run duration. Longer runs use longer slices: a day has 1,440. */
-const SLICES = [
+const SLICE_LENGTHS = [
   { upToSeconds: 60, seconds: 1 },
   { upToSeconds: 900, seconds: 5 },
   { upToSeconds: 14_400, seconds: 10 },
@@ -55,7 +55,7 @@ const SLICES = [
 const LONGEST_SLICE_SECONDS = 60;
 const RATE_MAX = 100_000;
 
-export interface Load {
+export interface LoadOptions {
   readonly profile: ProfileName;
   readonly scale: number;
   /** The total duration. All steps scale proportionally. @default - the profile's own duration */
@@ -64,20 +64,24 @@ export interface Load {
   readonly mix?: Rates | undefined;
 }
 
-export function planSteps({ profile, scale, seconds, mix }: Load): { sliceSeconds: number; steps: readonly Step[] } {
-  const shape: readonly ProfileStep[] = PROFILES[profile];
-  const minutes = shape.reduce((sum, step) => sum + step.minutes, 0);
-  const total = seconds ?? 60 * minutes;
-  const sliceSeconds = SLICES.find(({ upToSeconds }) => total <= upToSeconds)?.seconds ?? LONGEST_SLICE_SECONDS;
+export function planSteps({ profile, scale, seconds, mix }: LoadOptions): {
+  sliceSeconds: number;
+  steps: readonly Step[];
+} {
+  const profileSteps: readonly ProfileStep[] = PROFILES[profile];
+  const profileMinutes = profileSteps.reduce((sum, step) => sum + step.minutes, 0);
+  const totalSeconds = seconds ?? 60 * profileMinutes;
+  const sliceSeconds =
+    SLICE_LENGTHS.find(({ upToSeconds }) => totalSeconds <= upToSeconds)?.seconds ?? LONGEST_SLICE_SECONDS;
   let [minutesSoFar, slicesSoFar] = [0, 0];
-  const steps = shape.map(({ name, kind, share = 1, level = 'sustained', ...step }) => {
+  const steps = profileSteps.map(({ name, kind, share = 1, level = 'sustained', ...step }) => {
     minutesSoFar += step.minutes;
-    const slices = Math.max(1, Math.round((total * minutesSoFar) / minutes / sliceSeconds) - slicesSoFar);
+    const slices = Math.max(1, Math.round((totalSeconds * minutesSoFar) / profileMinutes / sliceSeconds) - slicesSoFar);
     slicesSoFar += slices;
-    const [base, atLevel] = [trafficModel('sustained'), trafficModel(level)];
+    const [sustainedRates, levelRates] = [trafficModel('sustained'), trafficModel(level)];
     const rates = SCENARIOS.map((scenario) => {
-      const rate = (mix ?? base)[scenario] ?? 0;
-      return [scenario, (rate * scale * share * atLevel[scenario]) / base[scenario]] as const;
+      const rate = (mix ?? sustainedRates)[scenario] ?? 0;
+      return [scenario, (rate * scale * share * levelRates[scenario]) / sustainedRates[scenario]] as const;
     });
     return { name, kind, seconds: slices * sliceSeconds, rates: Object.fromEntries(rates) };
   });
@@ -86,22 +90,22 @@ export function planSteps({ profile, scale, seconds, mix }: Load): { sliceSecond
 
 /** Returns the default mix, in scenarios per second at scale 1. */
 function trafficModel(level: Level): Required<Rates> {
-  const rateOf = (traffic: Traffic, at = level) => {
-    const criterion = criteriaOf('rate').find((one) => one.traffic === traffic);
+  const requiredRate = (traffic: Traffic, rateLevel = level) => {
+    const criterion = criteriaOf('rate').find((candidate) => candidate.traffic === traffic);
     if (criterion === undefined) throw new Error(`regions/criteria.ts has no rate for ${traffic}`);
-    return (at === 'sustained' ? undefined : criterion[at]?.perSecond) ?? criterion.perSecond;
+    return (rateLevel === 'sustained' ? undefined : criterion[rateLevel]?.perSecond) ?? criterion.perSecond;
   };
-  const [logins, tokens] = [rateOf('login', 'sustained'), rateOf('sync-token')];
+  const [logins, tokens] = [requiredRate('login', 'sustained'), requiredRate('sync-token')];
   return {
-    poll: rateOf('poll'),
-    certificate: rateOf('certificate'),
-    login: rateOf('login'),
-    'sign-up': rateOf('sign-up'),
+    poll: requiredRate('poll'),
+    certificate: requiredRate('certificate'),
+    login: requiredRate('login'),
+    'sign-up': requiredRate('sign-up'),
     // These ratios to logins come from Mozilla's production traffic.
     'password-change': 0.01 * logins,
     'password-reset': 0.03 * logins,
     // Subtract sign-ups, because each sign-up also requests a Sync token.
-    'sync-returning': tokens - rateOf('sign-up'),
+    'sync-returning': tokens - requiredRate('sign-up'),
     // regions/criteria.ts has no rates for the remaining scenarios, so these ratios are assumptions.
     'oauth-token': 0.1 * tokens,
     'sync-new': 0.02 * tokens,
@@ -120,11 +124,11 @@ export function totalRate(rates: Rates): number {
 /** Reads a JSON object of scenarios per second. @throws Error that names the file and the field */
 export async function readMix(file: string): Promise<Rates> {
   try {
-    const mix = parseTypedJson(decodeText(await readFile(file)));
+    const mix = parseUserJson(decodeText(await readFile(file)));
     if (typeof mix !== 'object' || mix === null || Array.isArray(mix))
       throw new Error('allowed: an object such as {"poll": 500}');
     for (const [name, rate] of Object.entries(mix)) {
-      if (!SCENARIOS.some((known) => known === name))
+      if (!SCENARIOS.some((scenario) => scenario === name))
         throw new Error(`got scenario "${name}", allowed: ${SCENARIOS.join(', ')}`);
       if (typeof rate !== 'number' || rate < 0 || rate > RATE_MAX)
         throw new Error(`${name}: got ${JSON.stringify(rate)}, allowed: a number from 0 to ${RATE_MAX}`);

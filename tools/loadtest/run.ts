@@ -9,12 +9,12 @@ import type { GeneratorLine, Plan, ReadyLine, SliceLine } from '../../app/loadte
 import { tryGit } from '../../cli/git.ts';
 import { criteriaOf } from '../../regions/criteria.ts';
 import { injectFaults, type PlannedFault } from './faults.ts';
-import { createMeasurements, percentilesOf, periodsOf, summarizePeriod, timelineOf } from './measurements.ts';
+import { buildTimeline, createMeasurements, percentilesOf, splitIntoPeriods, summarizePeriod } from './measurements.ts';
 import { formatDuration } from './options.ts';
-import { type Load, planSteps, totalRate } from './profiles.ts';
+import { type LoadOptions, planSteps, totalRate } from './profiles.ts';
 import type { LoadTestResult } from './result.ts';
 import { cpuByRole, priceProduction } from './sizing.ts';
-import type { OpenTarget, RunContext, Target } from './targets/target.ts';
+import type { RunContext, RunningTarget, Target } from './targets/target.ts';
 import { type Evidence, type LagSample, slicesOf } from './verdict/evidence.ts';
 import { judgeRun } from './verdict/judge.ts';
 import { lagByDirection } from './verdict/load.ts';
@@ -25,7 +25,7 @@ const RATE_PER_PROCESS = 600;
 const ACCOUNTS_MIN = 1000;
 const SMOKE_SCALE_MAX = 0.05;
 
-export interface RunOptions extends Omit<Load, 'scale'> {
+export interface RunOptions extends Omit<LoadOptions, 'scale'> {
   readonly scale?: number | undefined;
   readonly accounts?: number | undefined;
   readonly faults: readonly PlannedFault[];
@@ -36,54 +36,54 @@ type Schedule = ReturnType<typeof planSteps> & { readonly seconds: number; reado
 export async function runLoadTest(target: Target, options: RunOptions, context: RunContext): Promise<LoadTestResult> {
   const { profile, mix, faults } = options;
   // The scale is the fraction of the full load to send. Rates from a `--mix` file are not scaled by default.
-  const largest = profile === 'smoke' && target.topology !== undefined ? SMOKE_SCALE_MAX : 1;
-  const scale = options.scale ?? (mix === undefined ? Math.min(largest, await target.defaultScale()) : 1);
+  const maxDefaultScale = profile === 'smoke' && target.topology !== undefined ? SMOKE_SCALE_MAX : 1;
+  const scale = options.scale ?? (mix === undefined ? Math.min(maxDefaultScale, await target.defaultScale()) : 1);
   const { steps, sliceSeconds } = planSteps({ ...options, scale });
   const seconds = steps.reduce((sum, step) => sum + step.seconds, 0);
   checkFaults(target, faults, seconds);
   if (options.accounts !== undefined && target.accountsMax === 0) throw new Error('--accounts: a URL cannot be seeded');
-  const atScale = Math.round((criteriaOf('accounts')[0]?.count ?? 0) * Math.min(1, scale));
-  const accounts = options.accounts ?? Math.min(target.accountsMax, Math.max(ACCOUNTS_MIN, atScale));
+  const scaledAccountCount = Math.round((criteriaOf('accounts')[0]?.count ?? 0) * Math.min(1, scale));
+  const accounts = options.accounts ?? Math.min(target.accountsMax, Math.max(ACCOUNTS_MIN, scaledAccountCount));
   const processes = Math.ceil(Math.max(...steps.map(({ rates }) => totalRate(rates))) / RATE_PER_PROCESS);
 
   context.say(`${target.name}: profile ${profile} for ${formatDuration(seconds)} at scale ${scale}`);
   const cost = await priceProduction();
-  const open = await target.open({ accounts, processes, seconds }, context);
-  const run = await applyLoad(open, { steps, sliceSeconds, seconds, faults }, context);
-  const { measurements } = run;
-  const periods = periodsOf(measurements, steps, run.faults);
+  const runningTarget = await target.open({ accounts, processes, seconds }, context);
+  const observed = await applyLoad(runningTarget, { steps, sliceSeconds, seconds, faults }, context);
+  const { measurements } = observed;
+  const periods = splitIntoPeriods(measurements, steps, observed.faults);
   const evidence: Evidence = {
-    ...run,
+    ...observed,
     scale,
     periods,
     isSoak: profile === 'soak',
-    skipped: [...run.ready.values()].flatMap(({ skipped }) => skipped),
+    skipped: [...observed.ready.values()].flatMap(({ skipped }) => skipped),
     seededAccounts: accounts,
     topology: target.topology,
     cost,
   };
-  const faultFree = measurements.totals(
+  const faultFreeTotals = measurements.totals(
     slicesOf(periods.filter(({ isFaultFree, step }) => isFaultFree && step.kind !== 'warm-up')),
   );
-  const hop = percentilesOf(faultFree.hop);
+  const hopLatency = percentilesOf(faultFreeTotals.hop);
   return {
     format: 1,
     scale,
     ...judgeRun(evidence),
     target: target.name,
     profile,
-    startedAt: new Date(run.startsAt).toISOString(),
+    startedAt: new Date(observed.startsAt).toISOString(),
     commit: tryGit(import.meta.dirname, 'describe', '--always', '--dirty') ?? null,
     seededAccounts: accounts,
-    instances: open.instances,
-    generators: [...run.ready].map(([name, { type: _, skipped: __, ...speed }]) => ({ name, ...speed })),
+    instances: runningTarget.instances,
+    generators: [...observed.ready].map(([name, { type: _, skipped: __, ...cpuSpeed }]) => ({ name, ...cpuSpeed })),
     steps: periods.map((period) => summarizePeriod(measurements, period)),
-    timeline: timelineOf(measurements, periods),
+    timeline: buildTimeline(measurements, periods),
     errors: measurements.errors(),
-    faults: run.faults,
-    cpu: cpuByRole(run.cpu, mix === undefined && profile !== 'soak' ? scale : undefined),
+    faults: observed.faults,
+    cpu: cpuByRole(observed.cpu, mix === undefined && profile !== 'soak' ? scale : undefined),
     replicationLag: lagByDirection(evidence),
-    hop: hop && { ...hop, via: target.hopVia, samples: faultFree.hop.totalCount },
+    hop: hopLatency && { ...hopLatency, via: target.hopVia, samples: faultFreeTotals.hop.totalCount },
     cost: typeof cost === 'string' ? null : cost,
   };
 }
@@ -99,10 +99,10 @@ function checkFaults(target: Target, faults: readonly PlannedFault[], seconds: n
   }
 }
 
-async function applyLoad(open: OpenTarget, schedule: Schedule, context: RunContext) {
+async function applyLoad(runningTarget: RunningTarget, schedule: Schedule, context: RunContext) {
   const { steps, sliceSeconds, seconds } = schedule;
   const { say, progress } = context;
-  const startsAt = Date.now() + 1000 * open.leadSeconds;
+  const startsAt = Date.now() + 1000 * runningTarget.startupSeconds;
   const measurements = createMeasurements(sliceSeconds);
   const ready = new Map<string, ReadyLine>();
   const lag: LagSample[] = [];
@@ -113,9 +113,9 @@ async function applyLoad(open: OpenTarget, schedule: Schedule, context: RunConte
    * and the other results remain valid.
    */
   const warnAndReturn =
-    <Fallback>(what: string, fallback: Fallback) =>
+    <Fallback>(activity: string, fallback: Fallback) =>
     (error: unknown) => {
-      if (!context.signal.aborted) say(`${what} failed: ${explain(error)}`);
+      if (!context.signal.aborted) say(`${activity} failed: ${explain(error)}`);
       return fallback;
     };
   const onLine = (name: string, line: ReadyLine | SliceLine) => {
@@ -138,8 +138,8 @@ async function applyLoad(open: OpenTarget, schedule: Schedule, context: RunConte
       `${formatDuration(elapsed)} of ${formatDuration(seconds)}: ${sent.requests} requests, ${sent.errors} errors`,
     );
   };
-  const generators = open.generators.map(async ({ name, run }, process, { length: processes }) => {
-    const plan: Plan = { format: 1, ...open.plan, startsAt, sliceSeconds, steps, process, processes };
+  const generators = runningTarget.generators.map(async ({ name, run }, process, { length: processes }) => {
+    const plan: Plan = { format: 1, ...runningTarget.plan, startsAt, sliceSeconds, steps, process, processes };
     let isDone = false;
     await run([Buffer.from(JSON.stringify(plan)).toString('base64url')], (text) => {
       const line = JSON.parse(text) as GeneratorLine;
@@ -148,17 +148,20 @@ async function applyLoad(open: OpenTarget, schedule: Schedule, context: RunConte
     });
     if (!isDone) throw new Error(`generator ${name} was stopped before it had sent its share of the load; run again`);
   });
-  const probes = open.probes.map((probe) =>
-    probe(['--seconds', String(open.leadSeconds + seconds)], (line) => {
+  const probes = runningTarget.probes.map((probe) =>
+    probe(['--seconds', String(runningTarget.startupSeconds + seconds)], (line) => {
       const sample = JSON.parse(line) as LagSample;
       lag.push({ ...sample, at: (sample.at - startsAt) / 1000 });
     }).catch(warnAndReturn('a replication lag probe', undefined)),
   );
-  const signal = AbortSignal.any([context.signal, AbortSignal.timeout(1000 * (open.leadSeconds + seconds))]);
-  const inject = async (fault: PlannedFault['name']) => open.inject?.(fault, signal);
+  const signal = AbortSignal.any([
+    context.signal,
+    AbortSignal.timeout(1000 * (runningTarget.startupSeconds + seconds)),
+  ]);
+  const inject = async (fault: PlannedFault['name']) => runningTarget.inject?.(fault, signal);
   const [faults, cpu] = await Promise.all([
     injectFaults(schedule.faults, startsAt, { inject, say, signal }),
-    measureCpu(open, schedule, startsAt, context.signal).catch(warnAndReturn('measuring CPU time', [])),
+    measureCpu(runningTarget, schedule, startsAt, context.signal).catch(warnAndReturn('measuring CPU time', [])),
     ...generators,
     ...probes,
   ]);
@@ -166,11 +169,19 @@ async function applyLoad(open: OpenTarget, schedule: Schedule, context: RunConte
 }
 
 /** Measures CPU use from the start of the sustained step until the step ends or the first fault is injected. */
-async function measureCpu(open: OpenTarget, { steps, faults }: Schedule, startsAt: number, signal: AbortSignal) {
-  const index = steps.findIndex(({ kind }) => kind === 'sustained');
-  const from = steps.slice(0, index).reduce((sum, { seconds }) => sum + seconds, 0);
-  const to = Math.min(from + (steps[index]?.seconds ?? 0), ...faults.map(({ atSeconds }) => atSeconds));
-  if (to <= from) return [];
-  await sleep(Math.max(0, startsAt + 1000 * from - Date.now()), undefined, { signal });
-  return open.measureCpu(to - from, signal);
+async function measureCpu(
+  runningTarget: RunningTarget,
+  { steps, faults }: Schedule,
+  startsAt: number,
+  signal: AbortSignal,
+) {
+  const sustainedIndex = steps.findIndex(({ kind }) => kind === 'sustained');
+  const startSeconds = steps.slice(0, sustainedIndex).reduce((sum, { seconds }) => sum + seconds, 0);
+  const endSeconds = Math.min(
+    startSeconds + (steps[sustainedIndex]?.seconds ?? 0),
+    ...faults.map(({ atSeconds }) => atSeconds),
+  );
+  if (endSeconds <= startSeconds) return [];
+  await sleep(Math.max(0, startsAt + 1000 * startSeconds - Date.now()), undefined, { signal });
+  return runningTarget.measureCpu(endSeconds - startSeconds, signal);
 }

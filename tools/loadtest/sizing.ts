@@ -21,33 +21,36 @@ import type { BusyCores } from './targets/target.ts';
 import type { Evidence } from './verdict/evidence.ts';
 
 /** The target CPU utilization of the services' Auto Scaling policies. */
-const UTILIZATION = 0.5;
+const TARGET_UTILIZATION = 0.5;
 /**
  * The smallest fraction of the full load that can be extrapolated. Below it, health checks and JIT warm-up use more CPU
  * time than the load does.
  */
 const SCALE_MIN = 0.02;
-const [COST] = criteriaOf('cost');
+const [COST_CRITERION] = criteriaOf('cost');
 
 /**
  * Sums the busy cores of each role (service), and extrapolates them to the full load.
  * @param scale the fraction of the full load that was sent. Pass undefined for a custom mix, to skip extrapolation.
  */
-export function cpuByRole(busy: readonly BusyCores[], scale: number | undefined): readonly RoleCpu[] {
+export function cpuByRole(samples: readonly BusyCores[], scale: number | undefined): readonly RoleCpu[] {
   const clusters = scale !== undefined && scale >= SCALE_MIN ? productionClusters() : {};
-  return [...Map.groupBy(busy, ({ role }) => role)].map(([role, own]) => {
-    const cores = own.reduce((sum, one) => sum + one.cores, 0);
+  return [...Map.groupBy(samples, ({ role }) => role)].map(([role, roleSamples]) => {
+    const cores = roleSamples.reduce((sum, sample) => sum + sample.cores, 0);
     const size = clusters[role];
     if (size === undefined || scale === undefined) return { role, cores, needed: null };
     const { instanceType, machinesMin: configuredMin, machinesMax: configuredMax } = size;
-    const instances = Math.max(1, Math.ceil(cores / scale / UTILIZATION / instanceTypeFacts(instanceType).vcpus));
+    const instances = Math.max(
+      1,
+      Math.ceil(cores / scale / TARGET_UTILIZATION / instanceTypeFacts(instanceType).vcpus),
+    );
     return { role, cores, needed: { cores: cores / scale, instanceType, instances, configuredMin, configuredMax } };
   });
 }
 
 function productionClusters(): Partial<Record<string, ClusterSize>> {
   try {
-    return twoRegionsOf(loadEnvironment(COST?.environment ?? '')).clusters;
+    return twoRegionsOf(loadEnvironment(COST_CRITERION?.environment ?? '')).clusters;
   } catch {
     // Ignore the error here: `priceProduction` reports why the environment cannot be loaded.
     return {};
@@ -59,14 +62,14 @@ function productionClusters(): Partial<Record<string, ClusterSize>> {
  * instead of throwing, so that the load test can continue.
  */
 export async function priceProduction(): Promise<Evidence['cost']> {
-  if (COST === undefined) return 'regions/criteria.ts has no cost criterion';
-  const { environment, averageRequestsPerSecond: requestsPerSecond } = COST;
+  if (COST_CRITERION === undefined) return 'regions/criteria.ts has no cost criterion';
+  const { environment, averageRequestsPerSecond: requestsPerSecond } = COST_CRITERION;
   const folder = await mkdtemp(join(tmpdir(), 'picl-idp-price-'));
   try {
     const { budgetDollarsAMonth } = loadEnvironment(environment);
     const assembly = join(folder, 'assembly');
-    const synth = [...process.execArgv, join(import.meta.dirname, '../../cli/synth.ts'), '--output', assembly];
-    await promisify(execFile)(process.execPath, synth);
+    const synthArgs = [...process.execArgv, join(import.meta.dirname, '../../cli/synth.ts'), '--output', assembly];
+    await promisify(execFile)(process.execPath, synthArgs);
     const price = priceEnvironment(stacksOf(readAssembly(assembly), environment), { requestsPerSecond });
     if (price.unknown.length > 0) return `no price is known for ${price.unknown.map(({ type }) => type).join(', ')}`;
     const groups = price.groups.map(({ group, dollarsAMonth }) => ({ group, dollarsAMonth }));

@@ -7,8 +7,8 @@ import { formatNumber } from './verdict/evidence.ts';
 const ERRORS_SHOWN = 10;
 
 export function resultLines({ steps, errors, criteria, summary }: LoadTestResult): readonly string[] {
-  const judged = criteria.filter(({ verdict }) => verdict !== 'not-measurable');
-  const others = criteria.filter((criterion) => !judged.includes(criterion));
+  const evaluated = criteria.filter(({ verdict }) => verdict !== 'not-measurable');
+  const unmeasurable = criteria.filter((criterion) => !evaluated.includes(criterion));
   return [
     ...steps
       .filter(({ name, invalidReason }) => !name.startsWith('warm-up') || invalidReason !== null)
@@ -16,9 +16,9 @@ export function resultLines({ steps, errors, criteria, summary }: LoadTestResult
     ...errors.slice(0, ERRORS_SHOWN).map(({ request, error, count }) => `${count} x ${request}: ${error}`),
     ...(errors.length > 0 ? [''] : []),
     'not measurable here:',
-    ...others.map(({ id, name, reason }) => `${String(id).padStart(4)} ${name}: ${reason}`),
+    ...unmeasurable.map(({ id, name, reason }) => `${String(id).padStart(4)} ${name}: ${reason}`),
     '',
-    ...judged.flatMap(({ id, name, measured, target, verdict, reason }) => [
+    ...evaluated.flatMap(({ id, name, measured, target, verdict, reason }) => [
       `${String(id).padStart(4)} ${name}: ${verdict}${verdict === 'pass' && reason.startsWith('at scale') ? ' ' : reason && ': '}${reason}`,
       `       measured ${measured}`,
       `       target   ${target}`,
@@ -29,14 +29,14 @@ export function resultLines({ steps, errors, criteria, summary }: LoadTestResult
 }
 
 function stepLines({ name, seconds, invalidReason, requests }: StepSummary): readonly string[] {
-  const row = (first: string, cells: readonly string[]) =>
-    `  ${first.padEnd(24)}${cells.map((cell) => cell.padStart(9)).join('')}`;
+  const formatRow = (label: string, cells: readonly string[]) =>
+    `  ${label.padEnd(24)}${cells.map((cell) => cell.padStart(9)).join('')}`;
   return [
     `${name} (${seconds} s)${invalidReason === null ? '' : ` is INVALID: ${invalidReason}`}`,
-    row('request', ['count', 'per s', 'failed', 'wrong', 'p50 ms', 'p95 ms', 'p99 ms']),
+    formatRow('request', ['count', 'per s', 'failed', 'wrong', 'p50 ms', 'p95 ms', 'p99 ms']),
     ...requests.map(({ name: request, count, perSecond, failed, wrong, latency }) => {
       const latencies = latency === null ? [] : [latency.p50, latency.p95, latency.p99];
-      return row(request, [count, perSecond, failed, wrong, ...latencies].map(formatNumber));
+      return formatRow(request, [count, perSecond, failed, wrong, ...latencies].map(formatNumber));
     }),
     '',
   ];

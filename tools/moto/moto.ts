@@ -73,8 +73,8 @@ export async function installMoto(): Promise<void> {
  * @throws Error with moto's output if python3 is missing or cannot create a virtual environment.
  */
 export async function startMoto({ accountId, managedPolicies = false }: MotoOptions = {}): Promise<Moto> {
-  const folder = join(process.cwd(), '.cache', `moto-${MOTO_VERSION}`);
-  const child = spawn('python3', [join(process.cwd(), 'tools/moto/server.py'), folder, MOTO_VERSION], {
+  const venvDirectory = join(process.cwd(), '.cache', `moto-${MOTO_VERSION}`);
+  const child = spawn('python3', [join(process.cwd(), 'tools/moto/server.py'), venvDirectory, MOTO_VERSION], {
     env: {
       ...withoutAwsSettings(process.env),
       MOTO_ACCOUNT_ID: accountId ?? process.env['MOTO_ACCOUNT_ID'] ?? ACCOUNT_ID,
@@ -83,11 +83,11 @@ export async function startMoto({ accountId, managedPolicies = false }: MotoOpti
     stdio: ['pipe', 'pipe', 'pipe'],
   });
   if (child.stdout === null) throw new TypeError('moto needs a pipe for its standard output');
-  const lines = createInterface({ input: child.stdout });
-  const url = `http://127.0.0.1:${await waitForPort(child, lines)}`;
+  const stdoutLines = createInterface({ input: child.stdout });
+  const url = `http://127.0.0.1:${await waitForPort(child, stdoutLines)}`;
   return {
     url,
-    call: createCaller(child, lines),
+    call: createCaller(child, stdoutLines),
     environment: {
       AWS_ENDPOINT_URL: url,
       AWS_ACCESS_KEY_ID: 'moto',
@@ -109,8 +109,8 @@ export async function startMoto({ accountId, managedPolicies = false }: MotoOpti
  * would redirect.
  */
 export function withoutAwsSettings(environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
-  const others = Object.entries(environment).filter(([name]) => !name.startsWith('AWS_'));
-  return { ...Object.fromEntries(others), AWS_CONFIG_FILE: devNull, AWS_SHARED_CREDENTIALS_FILE: devNull };
+  const nonAwsVariables = Object.entries(environment).filter(([name]) => !name.startsWith('AWS_'));
+  return { ...Object.fromEntries(nonAwsVariables), AWS_CONFIG_FILE: devNull, AWS_SHARED_CREDENTIALS_FILE: devNull };
 }
 
 /** One line from `serve.py`: the call's ID, and either the API result (`answer`) or an AWS error (`fault`). */
@@ -121,26 +121,26 @@ const responseSchema = z.object({
 });
 
 /** Returns the `call` function. Calls may be concurrent, but moto processes them sequentially. */
-function createCaller(child: ChildProcess, lines: Interface): Moto['call'] {
-  const waiting = new Map<number, PromiseWithResolvers<unknown>>();
-  let calls = 0;
-  lines.on('line', (line) => {
-    const { id, answer, fault } = responseSchema.parse(JSON.parse(line));
-    const caller = waiting.get(id);
-    waiting.delete(id);
-    if (fault === undefined) caller?.resolve(answer);
-    else caller?.reject(Object.assign(new MotoRefused(fault.message), { name: fault.code }));
+function createCaller(child: ChildProcess, stdoutLines: Interface): Moto['call'] {
+  const pendingCalls = new Map<number, PromiseWithResolvers<unknown>>();
+  let lastCallId = 0;
+  stdoutLines.on('line', (line) => {
+    const { id, answer: result, fault: error } = responseSchema.parse(JSON.parse(line));
+    const pendingCall = pendingCalls.get(id);
+    pendingCalls.delete(id);
+    if (error === undefined) pendingCall?.resolve(result);
+    else pendingCall?.reject(Object.assign(new MotoRefused(error.message), { name: error.code }));
   });
   child.once('close', () => {
-    for (const caller of waiting.values()) caller.reject(new Error('moto exited before responding'));
+    for (const pendingCall of pendingCalls.values()) pendingCall.reject(new Error('moto exited before responding'));
   });
   return (call) => {
     if (hasExited(child)) return Promise.reject(new Error('moto has exited'));
-    const caller = Promise.withResolvers<unknown>();
-    calls += 1;
-    waiting.set(calls, caller);
-    child.stdin?.write(`${JSON.stringify({ id: calls, ...call })}\n`);
-    return caller.promise;
+    const pendingCall = Promise.withResolvers<unknown>();
+    lastCallId += 1;
+    pendingCalls.set(lastCallId, pendingCall);
+    child.stdin?.write(`${JSON.stringify({ id: lastCallId, ...call })}\n`);
+    return pendingCall.promise;
   };
 }
 
@@ -148,26 +148,27 @@ function hasExited({ exitCode, signalCode }: ChildProcess): boolean {
   return exitCode !== null || signalCode !== null;
 }
 
-async function waitForPort(child: ChildProcess, lines: Interface): Promise<number> {
-  let printed = '';
+async function waitForPort(child: ChildProcess, stdoutLines: Interface): Promise<number> {
+  let stderrTail = '';
   child.stderr?.on('data', (chunk: Buffer) => {
-    printed = (printed + chunk).slice(-OUTPUT_CHARACTERS_MAX);
+    stderrTail = (stderrTail + chunk).slice(-OUTPUT_CHARACTERS_MAX);
     // Forward installation progress only.
     if (/^moto-.*: making/.test(String(chunk))) process.stderr.write(chunk);
   });
   const timer = setTimeout(() => child.kill('SIGKILL'), MOTO_START_TIMEOUT_MS);
   try {
     return await new Promise<number>((resolve, reject) => {
-      lines.once('line', (line) => resolve(Number(line)));
+      stdoutLines.once('line', (line) => resolve(Number(line)));
       child.once('error', (error) => reject(new Error(startErrorMessage(error.message), { cause: error })));
-      child.once('close', () => reject(new Error(startErrorMessage(printed))));
+      child.once('close', () => reject(new Error(startErrorMessage(stderrTail))));
     });
   } finally {
     clearTimeout(timer);
   }
 }
 
-function startErrorMessage(printed: string): string {
-  const remedy = 'it needs python3 >= 3.10 with venv (tools/install-test-packages.sh) and PyPI on its first start';
-  return `moto ${MOTO_VERSION} did not start: ${remedy}. Output:\n${printed}`;
+function startErrorMessage(stderrTail: string): string {
+  const requirements =
+    'it needs python3 >= 3.10 with venv (tools/install-test-packages.sh) and PyPI on its first start';
+  return `moto ${MOTO_VERSION} did not start: ${requirements}. Output:\n${stderrTail}`;
 }

@@ -11,7 +11,7 @@ import { startOpenSearch } from './server.ts';
 
 const POLL_INTERVAL_MS = 1000;
 
-const [, , folder = '', run = ''] = process.argv;
+const [, , folder = '', testRunPid = ''] = process.argv;
 const shutdown = new AbortController();
 process.on('SIGTERM', () => shutdown.abort()).on('SIGINT', () => shutdown.abort());
 await writeFile(join(folder, 'supervisor.pid'), String(process.pid));
@@ -21,14 +21,14 @@ const server = await startOpenSearch(join(folder, 'data')).catch(async (error: u
   await publishResult(`${error}`);
 });
 if (server !== undefined) await publishResult(server.url);
-while (!shutdown.signal.aborted && isAlive(Number(run))) {
+while (!shutdown.signal.aborted && isAlive(Number(testRunPid))) {
   await wait(POLL_INTERVAL_MS, undefined, { signal: shutdown.signal }).catch(() => undefined);
 }
 await server?.stop();
 rmSync(folder, { recursive: true, force: true });
 
-async function publishResult(answer: string): Promise<void> {
-  await writeFile(join(folder, 'answer.new'), answer);
+async function publishResult(urlOrError: string): Promise<void> {
+  await writeFile(join(folder, 'answer.new'), urlOrError);
   await rename(join(folder, 'answer.new'), join(folder, 'answer'));
 }
 

@@ -1,8 +1,15 @@
 /** Generates docs/region-failures.md from the failure matrix that the fault-injection tests verify. */
 
-import { CASES, type Case, expectedResult, OPERATIONS, type OperationName, type RequiredQuorum } from './cases.ts';
+import {
+  CASES,
+  expectedResult,
+  type FailureCase,
+  OPERATIONS,
+  type OperationName,
+  type RequiredQuorum,
+} from './cases.ts';
 
-const NEEDS: Readonly<Record<RequiredQuorum, string>> = {
+const QUORUM_DESCRIPTIONS: Readonly<Record<RequiredQuorum, string>> = {
   region: 'A local quorum, two of three Cassandra nodes (`LOCAL_QUORUM`, `LOCAL_SERIAL`)',
   majority: 'A global quorum (`SERIAL`), four of six replicas or four of seven with a witness',
   'claim-confirmed': 'A global quorum, to confirm a rejection that is based on the account row',
@@ -18,9 +25,9 @@ const LABELS: Readonly<Partial<Record<OperationName, string>>> = {
   'be refused: an e-mail that nobody has': 'reject an unknown email',
 };
 
-const MARKS = { served: 'yes', refused: 'rejected', unavailable: '**503**' } as const;
+const CELL_TEXT = { served: 'yes', refused: 'rejected', unavailable: '**503**' } as const;
 
-export function regionFailuresPage(): string {
+export function renderRegionFailuresPage(): string {
   return [
     '# Behavior when a region is partitioned or lost',
     '',
@@ -32,7 +39,7 @@ export function regionFailuresPage(): string {
     'the other region lost (`picl-idp region fence`), so this region treats its local data as authoritative. That is the only manual step, and nothing is',
     'deployed.',
     '',
-    ...table(CASES.filter(({ fenced }) => fenced !== 'this')),
+    ...renderTable(CASES.filter(({ fenced }) => fenced !== 'this')),
     '',
     'A region that is *itself* fenced responds with 503 to everything once its services have read the fence. If each region was fenced in the other',
     'during a partition, the older fence wins. Within seconds after the partition heals, the region that was fenced first responds with 503,',
@@ -40,8 +47,8 @@ export function regionFailuresPage(): string {
     '',
     '## What each operation needs',
     '',
-    ...Object.entries(NEEDS).flatMap(([quorum, text]) => [
-      `- ${text}: ${OPERATIONS.filter((one) => one.quorum === quorum)
+    ...Object.entries(QUORUM_DESCRIPTIONS).flatMap(([quorum, text]) => [
+      `- ${text}: ${OPERATIONS.filter((operation) => operation.quorum === quorum)
         .map(({ name }) => labelOf(name))
         .join('; ')}.`,
     ]),
@@ -62,11 +69,11 @@ export function regionFailuresPage(): string {
 }
 
 /** Renders the matrix, with one row per operation. */
-function table(cases: readonly Case[]): readonly string[] {
+function renderTable(cases: readonly FailureCase[]): readonly string[] {
   const header = ['operation', ...cases.map(({ title }) => title)];
   const rows = OPERATIONS.map((operation) => [
     labelOf(operation.name),
-    ...cases.map((one) => MARKS[expectedResult(operation, one)]),
+    ...cases.map((failureCase) => CELL_TEXT[expectedResult(operation, failureCase)]),
   ]);
   return [header, header.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`);
 }

@@ -12,7 +12,7 @@
 export type CellResult = 'served' | 'refused' | 'unavailable';
 
 /** A failure state, as seen from the region that receives the request. */
-export interface Case {
+export interface FailureCase {
   readonly name: string;
   readonly title: string;
   /**
@@ -26,23 +26,23 @@ export interface Case {
   readonly fenced: 'other' | 'this' | undefined;
 }
 
-export const CASES: readonly Case[] = [
-  caseOf('cut', { other: 'cut', witness: false, fenced: undefined }),
-  caseOf('cut, fenced', { other: 'cut', witness: false, fenced: 'other' }),
-  caseOf('cut, witness', { other: 'cut', witness: true, fenced: undefined }),
-  caseOf('cut, witness, fenced', { other: 'cut', witness: true, fenced: 'other' }),
-  caseOf('lost', { other: 'lost', witness: false, fenced: undefined }),
-  caseOf('lost, fenced', { other: 'lost', witness: false, fenced: 'other' }),
-  caseOf('lost, witness', { other: 'lost', witness: true, fenced: undefined }),
-  caseOf('lost, witness, fenced', { other: 'lost', witness: true, fenced: 'other' }),
-  caseOf('itself fenced', { other: undefined, witness: true, fenced: 'this' }),
+export const CASES: readonly FailureCase[] = [
+  defineCase('cut', { other: 'cut', witness: false, fenced: undefined }),
+  defineCase('cut, fenced', { other: 'cut', witness: false, fenced: 'other' }),
+  defineCase('cut, witness', { other: 'cut', witness: true, fenced: undefined }),
+  defineCase('cut, witness, fenced', { other: 'cut', witness: true, fenced: 'other' }),
+  defineCase('lost', { other: 'lost', witness: false, fenced: undefined }),
+  defineCase('lost, fenced', { other: 'lost', witness: false, fenced: 'other' }),
+  defineCase('lost, witness', { other: 'lost', witness: true, fenced: undefined }),
+  defineCase('lost, witness, fenced', { other: 'lost', witness: true, fenced: 'other' }),
+  defineCase('itself fenced', { other: undefined, witness: true, fenced: 'this' }),
 ];
 
-function caseOf(name: string, rest: Omit<Case, 'name' | 'title'>): Case {
-  return { name, title: titleOf(rest), ...rest };
+function defineCase(name: string, state: Omit<FailureCase, 'name' | 'title'>): FailureCase {
+  return { name, title: formatTitle(state), ...state };
 }
 
-function titleOf({ other, witness, fenced }: Omit<Case, 'name' | 'title'>): string {
+function formatTitle({ other, witness, fenced }: Omit<FailureCase, 'name' | 'title'>): string {
   if (fenced === 'this') return 'this region is fenced';
   const failure = other === 'cut' ? 'partition' : 'other region lost';
   return `${failure}, ${witness ? 'witness' : 'no witness'}, ${fenced === undefined ? 'not fenced' : 'fenced'}`;
@@ -104,7 +104,7 @@ export type OperationName = (typeof OPERATIONS)[number]['name'];
 /** Returns the expected result for one cell of the matrix. */
 export function expectedResult(
   { quorum, normalResult }: Pick<CaseOperation, 'quorum' | 'normalResult'>,
-  { witness, fenced }: Case,
+  { witness, fenced }: FailureCase,
 ): CellResult {
   if (fenced === 'this') return 'unavailable';
   const hasQuorum = {

@@ -8,7 +8,7 @@ import { writeFile } from 'node:fs/promises';
 import { Command, InvalidArgumentError } from 'commander';
 import { explain } from '../../app/cli/explain.ts';
 import { startTestCluster, useTestCluster } from './cluster/use-cluster.ts';
-import { COMMAND_MARK } from './environment/commands.ts';
+import { COMMAND_OUTPUT_PREFIX } from './environment/commands.ts';
 import { openEnvironment } from './environment/environment.ts';
 import { formatScenarioReport, runScenario, type ScenarioReport } from './run-scenario.ts';
 import { SCENARIOS } from './scenarios/all.ts';
@@ -30,7 +30,7 @@ const { json, only, safetyOnly, scale, seed } = new Command('npm run prove --')
   .option('--json <file>', 'also write the results to this file')
   .option('--only <names...>', `run only these scenarios: ${NAMES.join(', ')}`, parseScenarioName)
   .option('--safety-only', 'print missed latency and availability thresholds, but do not fail on them', false)
-  .option('--scale <number>', 'workload size, where 1 is full scale', positive, 1)
+  .option('--scale <number>', 'workload size, where 1 is full scale', parseScale, 1)
   .option('--seed <number>', 'random seed, to reproduce an earlier run', Number, randomInt(2 ** 31))
   .parse()
   .opts<Options>();
@@ -38,12 +38,12 @@ const { json, only, safetyOnly, scale, seed } = new Command('npm run prove --')
 const progress = (text: string) => {
   if (process.stderr.isTTY) process.stderr.write(`\r\u001b[K${text}`);
   // Without a TTY, print only the output of operator commands and skip the rapidly changing counters.
-  else if (text.includes(COMMAND_MARK)) process.stderr.write(`${text}\n`);
+  else if (text.includes(COMMAND_OUTPUT_PREFIX)) process.stderr.write(`${text}\n`);
 };
 progress('starting the cluster');
 /** PICL_IDP_RING names the directory of a test cluster that is already running. */
-const starting = process.env['PICL_IDP_RING'] === undefined ? startTestCluster() : useTestCluster();
-const cluster = await starting.catch((error: unknown) => {
+const clusterPromise = process.env['PICL_IDP_RING'] === undefined ? startTestCluster() : useTestCluster();
+const cluster = await clusterPromise.catch((error: unknown) => {
   console.error(explain(error));
   process.exit(1);
 });
@@ -64,12 +64,12 @@ try {
 }
 process.exitCode = reports.every(({ pass, isSafe }) => (safetyOnly ? isSafe : pass)) ? 0 : 1;
 
-function parseScenarioName(name: string, before: readonly string[] = []): readonly string[] {
+function parseScenarioName(name: string, previous: readonly string[] = []): readonly string[] {
   if (!NAMES.includes(name)) throw new InvalidArgumentError(`Must be one of ${NAMES.join(', ')}.`);
-  return [...before, name];
+  return [...previous, name];
 }
 
-function positive(text: string): number {
+function parseScale(text: string): number {
   const value = Number(text);
   if (!(value > 0 && value <= 1)) throw new InvalidArgumentError('Must be greater than 0 and at most 1.');
   return value;

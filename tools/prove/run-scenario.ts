@@ -31,55 +31,64 @@ export async function runScenario(
   scenario: Scenario,
   { environment, seed, scale, progress }: RunOptions,
 ): Promise<ScenarioReport> {
-  const { name, maxRatio: bar, thresholdKind = 'safety', run } = scenario;
+  const { name, maxRatio, thresholdKind = 'safety', run } = scenario;
   const startedAt = performance.now();
-  let proven: ScenarioReport;
+  let scenarioReport: ScenarioReport;
   try {
     const runName = `${name.replace('.', '-')}-${randomBytes(4).toString('hex')}`;
-    const report = (text: string) => progress(`${name}: ${text}`);
+    const reportProgress = (text: string) => progress(`${name}: ${text}`);
     // Scenarios share a cluster, so each needs a different seed to avoid id collisions.
-    const result = await run({ environment, seed: crc32(`${name} ${seed}`) >>> 1, runName, scale, progress: report });
+    const result = await run({
+      environment,
+      seed: crc32(`${name} ${seed}`) >>> 1,
+      runName,
+      scale,
+      progress: reportProgress,
+    });
     const ratio = result.value / result.limit;
-    const pass = ratio <= bar && result.findings.every(({ holds }) => holds);
+    const pass = ratio <= maxRatio && result.findings.every(({ holds: passed }) => passed);
     const isSafe =
-      (thresholdKind === 'performance' || ratio <= bar) &&
-      result.findings.every(({ kind, holds }) => holds || kind === 'performance');
+      (thresholdKind === 'performance' || ratio <= maxRatio) &&
+      result.findings.every(({ kind, holds: passed }) => passed || kind === 'performance');
     const seconds = Math.round((performance.now() - startedAt) / 1000);
-    proven = { name, ...result, ratio, bar, pass, isSafe, seed, seconds };
+    scenarioReport = { name, ...result, ratio, bar: maxRatio, pass, isSafe, seed, seconds };
   } catch (error) {
     // Do not let a failed cleanup hide the scenario's error.
     await environment.recover(progress).catch(() => undefined);
     throw error;
   }
   await environment.recover(progress);
-  return proven;
+  return scenarioReport;
 }
 
 /** Formats a result for the terminal. */
 export function formatScenarioReport({
   name,
-  tried,
+  tried: description,
   findings,
   seconds,
   ...scenario
 }: ScenarioReport): readonly string[] {
-  const { value, unit, limit, ratio, bar, pass } = scenario;
+  const { value, unit, limit, ratio, bar: maxRatio, pass } = scenario;
   const columns = [
     name.padEnd(19),
-    `${tidy(value)} ${unit}`.padEnd(34),
-    `limit ${tidy(limit)}`.padEnd(14),
+    `${formatNumber(value)} ${unit}`.padEnd(34),
+    `limit ${formatNumber(limit)}`.padEnd(14),
     `ratio ${ratio.toFixed(2)}`,
-    `bar <= ${bar}`,
+    `bar <= ${maxRatio}`,
     pass ? 'pass' : 'MISSED',
     `in ${seconds} s`,
   ];
   return [
     columns.join('  '),
-    `  tried  ${tried}`,
-    ...findings.map(({ kind, what, found, holds }) => `  ${holds ? 'held ' : 'BROKE'}  ${what}: ${found} (${kind})`),
+    `  tried  ${description}`,
+    ...findings.map(
+      ({ kind, what: label, found: observed, holds: passed }) =>
+        `  ${passed ? 'held ' : 'BROKE'}  ${label}: ${observed} (${kind})`,
+    ),
   ];
 }
 
-function tidy(value: number): string {
+function formatNumber(value: number): string {
   return Number.isInteger(value) ? String(value) : value.toPrecision(3);
 }

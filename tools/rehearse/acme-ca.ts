@@ -10,7 +10,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
-import { INTERNET, type RehearsalCa } from './world.ts';
+import { INTERNET, type RehearsalCa } from './types.ts';
 
 /**
  * The host names that this CA impersonates. Caddy requests certificates from Let's Encrypt, and retries on its staging
@@ -27,23 +27,20 @@ const FOLDER = '/run/public-authority';
  * requester from the internet.
  * @param images the root directories of the images.
  */
-export async function startAcmeCa(
-  authority: RehearsalCa,
-  images: Iterable<string>,
-): Promise<{ close(): Promise<void> }> {
-  const program = [...images].map((root) => join(root, CADDY)).find((path) => existsSync(path));
-  if (program === undefined) return { close: () => Promise.resolve() };
+export async function startAcmeCa(ca: RehearsalCa, images: Iterable<string>): Promise<{ close(): Promise<void> }> {
+  const caddyPath = [...images].map((root) => join(root, CADDY)).find((path) => existsSync(path));
+  if (caddyPath === undefined) return { close: () => Promise.resolve() };
   await mkdir(FOLDER, { recursive: true, mode: 0o700 });
-  const own = await authority.issue(ACME_HOST_NAMES);
+  const serverCertificate = await ca.issue(ACME_HOST_NAMES);
   const files = {
-    'root.pem': authority.certificate,
-    'root.key': authority.privateKey,
-    'own.pem': own.certificate,
-    'own.key': own.privateKey,
-    caddyfile: configuration(),
+    'root.pem': ca.certificate,
+    'root.key': ca.privateKey,
+    'own.pem': serverCertificate.certificate,
+    'own.key': serverCertificate.privateKey,
+    caddyfile: renderCaddyfile(),
   };
   for (const [name, text] of Object.entries(files)) await writeFile(join(FOLDER, name), text, { mode: 0o600 });
-  const child = spawn(program, ['run', '--adapter', 'caddyfile', '--config', join(FOLDER, 'caddyfile')], {
+  const child = spawn(caddyPath, ['run', '--adapter', 'caddyfile', '--config', join(FOLDER, 'caddyfile')], {
     env: { XDG_DATA_HOME: FOLDER, XDG_CONFIG_HOME: FOLDER, HOME: FOLDER },
     stdio: ['ignore', 'ignore', 'pipe'],
   });
@@ -58,8 +55,8 @@ export async function startAcmeCa(
 }
 
 /** The rehearsal's CA cannot sign an intermediate, so it is both root and intermediate in Caddy's chain. */
-function configuration(): string {
-  const pair = (name: string) => `${name} {
+function renderCaddyfile(): string {
+  const keyPairBlock = (name: string) => `${name} {
         cert ${FOLDER}/root.pem
         key ${FOLDER}/root.key
       }`;
@@ -70,8 +67,8 @@ function configuration(): string {
   default_bind ${INTERNET.authority}
   pki {
     ca local {
-      ${pair('root')}
-      ${pair('intermediate')}
+      ${keyPairBlock('root')}
+      ${keyPairBlock('intermediate')}
     }
   }
 }
@@ -84,8 +81,8 @@ ${ACME_HOST_NAMES.map((name) => `https://${name}`).join(', ')} {
 }
 
 /** Forwards errors only. Caddy logs every issued certificate regardless of its log settings. */
-function forwardErrors(lines: Readable): void {
-  createInterface({ input: lines }).on('line', (line) => {
+function forwardErrors(stderr: Readable): void {
+  createInterface({ input: stderr }).on('line', (line) => {
     if (!/^\{"level":"(info|warn)"/.test(line)) process.stderr.write(`ACME CA: ${line}\n`);
   });
 }

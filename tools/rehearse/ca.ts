@@ -4,20 +4,20 @@
  */
 
 import { createNodeCertificate, createCa as createSigner } from '../../app/cli/keys/certificates.ts';
-import type { RehearsalCa } from './world.ts';
+import type { RehearsalCa } from './types.ts';
 
-type Issued = Awaited<ReturnType<RehearsalCa['issue']>>;
+type IssuedCertificate = Awaited<ReturnType<RehearsalCa['issue']>>;
 
 /** The CA's lifetime, which outlasts even a rehearsal that was left running by mistake. */
 const CA_VALIDITY_DAYS = 365;
 
 export async function createRehearsalCa(): Promise<RehearsalCa> {
   const signer = await createSigner('rehearsal CA', Date.now(), CA_VALIDITY_DAYS);
-  const issued = new Map<string, Promise<Issued>>();
-  const issueCertificate = async (domainNames: readonly string[]): Promise<Issued> => {
-    const [first, ...others] = domainNames;
-    if (first === undefined) throw new RangeError('a certificate needs at least one domain name, got none');
-    const leaf = await createNodeCertificate(signer, { domainNames: [first, ...others] }, Date.now());
+  const cache = new Map<string, Promise<IssuedCertificate>>();
+  const issueCertificate = async (domainNames: readonly string[]): Promise<IssuedCertificate> => {
+    const [firstName, ...otherNames] = domainNames;
+    if (firstName === undefined) throw new RangeError('a certificate needs at least one domain name, got none');
+    const leaf = await createNodeCertificate(signer, { domainNames: [firstName, ...otherNames] }, Date.now());
     return { certificate: `${leaf.certificatePem}\n${signer.certificatePem}`, privateKey: leaf.privateKeyPem };
   };
   return {
@@ -25,9 +25,9 @@ export async function createRehearsalCa(): Promise<RehearsalCa> {
     privateKey: signer.privateKeyPem,
     issue: (names) => {
       const key = names.join(' ');
-      const known = issued.get(key) ?? issueCertificate(names);
-      issued.set(key, known);
-      return known;
+      const certificate = cache.get(key) ?? issueCertificate(names);
+      cache.set(key, certificate);
+      return certificate;
     },
   };
 }

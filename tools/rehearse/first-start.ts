@@ -10,23 +10,23 @@ import { CQL_PORT } from '../../lib/ports.ts';
 import type { Environment } from '../../regions/schema.ts';
 import type { Rehearsal } from './rehearsal.ts';
 import { restoreSecrets, startCassandraNodes } from './saved-state.ts';
-import type { EmulatedAccount } from './world.ts';
+import type { EmulatedAccount } from './types.ts';
 
 /** How many Cassandra nodes start concurrently after the first. Five covers all remaining nodes of two regions. */
-const AT_ONCE = '5';
+const CONCURRENT_NODE_STARTS = '5';
 const HEALTHY_TIMEOUT_MS = 180_000;
 const RESPONSE_TIMEOUT_MS = 5000;
-const POLL_MS = 1000;
+const POLL_INTERVAL_MS = 1000;
 
 export interface Step {
   /** The command as an operator would type it. */
   readonly name: string;
-  readonly run: (say: (line: string) => void) => Promise<unknown>;
+  readonly run: (report: (line: string) => void) => Promise<unknown>;
 }
 
 interface StartOptions {
   readonly environment: Environment;
-  readonly wanted: readonly AssembledStack[];
+  readonly stacksToDeploy: readonly AssembledStack[];
   /** The cloud assembly directory that the stacks were read from. */
   readonly assembly: string;
   /** The directory with the volumes and secrets of a previous rehearsal, if any. */
@@ -35,71 +35,77 @@ interface StartOptions {
   readonly only: string | undefined;
 }
 
-export function firstStart(
-  { world, stacks, operator, searchStarted }: Rehearsal,
-  { environment, wanted, assembly, folder, only }: StartOptions,
+export function createStartupSteps(
+  { emulator, stacks, operator, waitForOpenSearch }: Rehearsal,
+  { environment, stacksToDeploy, assembly, folder, only: onlyRegion }: StartOptions,
 ): readonly Step[] {
   const { name } = environment;
-  const secrets = wanted.filter(({ layer }) => layer === 'secrets');
-  const needed = new Set(secrets.flatMap((stack) => [stack.name, ...stack.dependencies]));
-  const [first, others] = [true, false].map((isNeeded) =>
-    wanted.filter((stack) => needed.has(stack.name) === isNeeded),
+  const secretsStacks = stacksToDeploy.filter(({ layer }) => layer === 'secrets');
+  const earlyStackNames = new Set(secretsStacks.flatMap((stack) => [stack.name, ...stack.dependencies]));
+  const [earlyStacks, remainingStacks] = [true, false].map((isEarly) =>
+    stacksToDeploy.filter((stack) => earlyStackNames.has(stack.name) === isEarly),
   );
-  let hasData = false;
-  const deploy = (pattern: string, chosen: readonly AssembledStack[] = []): Step => ({
+  let hasSavedState = false;
+  const deployStep = (pattern: string, chosen: readonly AssembledStack[] = []): Step => ({
     name: `npx cdk deploy "${name}-${pattern}"`,
-    run: (say) => stacks.deploy(chosen, say),
+    run: (report) => stacks.deploy(chosen, report),
   });
-  const doctor: Step = {
+  const doctorStep: Step = {
     name: `npx picl-idp doctor ${name} --fix`,
-    run: (say) => operator.picl(['doctor', name, '--fix', '--assembly', assembly], say),
+    run: (report) => operator.runCli(['doctor', name, '--fix', '--assembly', assembly], report),
   };
   // A single-instance environment has no secrets stacks, and needs no initialization commands.
-  if (secrets.length === 0) {
+  if (secretsStacks.length === 0) {
     const heartbeat = `https://${environment.accountsName}/__heartbeat__`;
     return [
-      doctor,
-      deploy('*', wanted),
+      doctorStep,
+      deployStep('*', stacksToDeploy),
       { name: 'wait for the instance to respond', run: () => waitUntilHealthy([heartbeat]) },
     ];
   }
   return [
-    doctor,
-    deploy('*-secrets', first),
+    doctorStep,
+    deployStep('*-secrets', earlyStacks),
     {
       name: `npx picl-idp keys init ${name}`,
-      run: async (say) => {
-        hasData = await restoreSecrets(world, folder);
-        await operator.picl(['keys', 'init', name], say);
+      run: async (report) => {
+        hasSavedState = await restoreSecrets(emulator, folder);
+        await operator.runCli(['keys', 'init', name], report);
       },
     },
-    deploy('*', others),
+    deployStep('*', remainingStacks),
     {
       name: `npx picl-idp logs init ${name}`,
-      run: async (say) => {
+      run: async (report) => {
         // On AWS, the deploy itself waits for the OpenSearch domain.
-        await searchStarted();
-        await operator.picl(['logs', 'init', name], say);
+        await waitForOpenSearch();
+        await operator.runCli(['logs', 'init', name], report);
       },
     },
     {
-      name: `npx picl-idp cluster init ${name} --at-once ${AT_ONCE}`,
-      run: async (say) => {
-        if (hasData) await startCassandraNodes(world);
+      name: `npx picl-idp cluster init ${name} --at-once ${CONCURRENT_NODE_STARTS}`,
+      run: async (report) => {
+        if (hasSavedState) await startCassandraNodes(emulator);
         const target = { role: 'dbwriter', host: internalName(environment, 'ring'), port: CQL_PORT };
         const contact = await operator.session(target);
-        await operator.picl(['cluster', 'init', name, '--contact', contact, '--at-once', AT_ONCE], say);
+        await operator.runCli(
+          ['cluster', 'init', name, '--contact', contact, '--at-once', CONCURRENT_NODE_STARTS],
+          report,
+        );
       },
     },
-    { name: 'wait for the services to connect to Cassandra', run: () => waitUntilHealthy(checkedUrls(world, only)) },
+    {
+      name: 'wait for the services to connect to Cassandra',
+      run: () => waitUntilHealthy(healthCheckUrls(emulator, onlyRegion)),
+    },
   ];
 }
 
 /** Returns the URLs of the Route 53 health checks. */
-function checkedUrls({ registry }: EmulatedAccount, only = ''): readonly string[] {
+function healthCheckUrls({ registry }: EmulatedAccount, onlyRegion = ''): readonly string[] {
   return registry.ofType('AWS::Route53::HealthCheck').flatMap(({ declared }) => {
     const { FullyQualifiedDomainName: host, ResourcePath: path } = asObject(declared['HealthCheckConfig']);
-    return typeof host === 'string' && host.startsWith(only) ? `https://${host}${path}` : [];
+    return typeof host === 'string' && host.startsWith(onlyRegion) ? `https://${host}${path}` : [];
   });
 }
 
@@ -108,7 +114,7 @@ async function waitUntilHealthy(urls: readonly string[]): Promise<void> {
   for (const url of new Set(urls)) {
     while (!(await isHealthy(url))) {
       if (Date.now() > deadline) throw new Error(`timed out waiting for ${url} to return 200`);
-      await sleep(POLL_MS);
+      await sleep(POLL_INTERVAL_MS);
     }
   }
 }

@@ -25,8 +25,8 @@ export const PACKAGES = {
  * The package that lets Debian's Python create the virtual environment for moto (the AWS API mock).
  * `tools/install-test-packages.sh` has the same check.
  */
-const VENV = 'python3-venv';
-const HAS_VENV = 'import sys, ensurepip, fcntl, venv; sys.exit(sys.version_info < (3, 10))';
+const VENV_PACKAGE = 'python3-venv';
+const VENV_CHECK_SCRIPT = 'import sys, ensurepip, fcntl, venv; sys.exit(sys.version_info < (3, 10))';
 
 const GIB = 2 ** 30;
 /** The requirement is 12 GiB, but a host of that size reports slightly less. */
@@ -59,7 +59,7 @@ export function readHost(folder: string): Host {
     freeDiskBytes: bavail * bsize,
     missingPackages: [
       ...Object.entries(PACKAGES).flatMap(([name, fileOrProgram]) => (isInstalled(fileOrProgram) ? [] : [name])),
-      ...(spawnSync('python3', ['-c', HAS_VENV]).status === 0 ? [] : [VENV]),
+      ...(spawnSync('python3', ['-c', VENV_CHECK_SCRIPT]).status === 0 ? [] : [VENV_PACKAGE]),
     ],
   };
 }
@@ -76,7 +76,7 @@ export function unmetRequirements({
   if (platform !== 'linux') return [`a rehearsal requires Linux, but this is ${platform}`];
   return [
     ...(isRoot ? [] : ['a rehearsal requires root to create containers and networks: sudo npm run rehearse']),
-    ...(missingPackages.length === 0 ? [] : [`packages are missing: ${installLine(missingPackages)}`]),
+    ...(missingPackages.length === 0 ? [] : [`packages are missing: ${installCommand(missingPackages)}`]),
     ...(memoryBytes >= MEMORY_BYTES_MIN ? [] : [`12 GiB of memory are required, found ${inGiB(memoryBytes)}`]),
     ...(freeDiskBytes >= DISK_BYTES_MIN
       ? []
@@ -84,7 +84,7 @@ export function unmetRequirements({
   ];
 }
 
-function installLine(packages: readonly string[]): string {
+function installCommand(packages: readonly string[]): string {
   return `apt-get update && apt-get install --yes --no-install-recommends ${packages.join(' ')}`;
 }
 

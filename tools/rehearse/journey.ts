@@ -11,11 +11,11 @@ import { type AccountsClient, createAccountsClient } from '../../app/client/clie
 import { deriveSyncKey } from '../../app/client/scoped-keys.ts';
 import { SYNC_SCOPE } from '../../app/domain/oauth/scopes.ts';
 import { HOUR_MS, MINUTE_MS } from '../../app/platform/durations.ts';
-import { lastMailOf } from '../prove/services/mailbox.ts';
+import { waitForLastEmail } from '../prove/services/mailbox.ts';
 
-const FIREFOX = '5882386c6d801776';
-const TOKEN_TRIES_MAX = 4;
-const TOKEN_PAUSE_MS = 3000;
+const FIREFOX_CLIENT_ID = '5882386c6d801776';
+const TOKEN_MAX_ATTEMPTS = 4;
+const TOKEN_RETRY_DELAY_MS = 3000;
 
 export interface JourneyOptions {
   readonly accountsUrl: string;
@@ -33,7 +33,7 @@ export interface Credentials {
 }
 
 /** Runs a step and reports its duration. */
-type RunStep = <Answer>(name: string, step: () => Promise<Answer>) => Promise<Answer>;
+type RunStep = <Result>(name: string, step: () => Promise<Result>) => Promise<Result>;
 
 /**
  * Signs up a user and obtains everything that Firefox needs to sync.
@@ -46,9 +46,9 @@ export async function signUpAndSync(
   onStep: (step: string, milliseconds: number) => void,
 ): Promise<Credentials> {
   const step: RunStep = async (name, action) => {
-    const begunAt = performance.now();
+    const startedAt = performance.now();
     const response = await action();
-    onStep(name, Math.round(performance.now() - begunAt));
+    onStep(name, Math.round(performance.now() - startedAt));
     return response;
   };
   // Use new connections, because a pooled one may lead to a region that is now down.
@@ -59,7 +59,9 @@ export async function signUpAndSync(
   const email = `${randomBytes(6).toString('hex')}@example.org`;
   const credentials = { email, password: randomBytes(12).toString('base64url') };
   const { uid } = await step('created an account', () => client.createAccount({ ...credentials, service: 'sync' }));
-  const { headers } = await step('received the verification email', async () => lastMailOf(await openInbox(), email));
+  const { headers } = await step('received the verification email', async () =>
+    waitForLastEmail(await openInbox(), email),
+  );
   await step('opened the verification link', async () => {
     const { status } = await fetch(headers['x-link'] ?? '');
     if (status !== 200) throw new Error(`the verification link returned ${status}`);
@@ -88,7 +90,7 @@ async function syncByCertificate(
   const keyPair: BrowserIdKeyPair = await makeBrowserIdKeyPair();
   const request = { publicKey: keyPair.publicKey, durationMs: HOUR_MS };
   const certificate = await step('got a certificate', () => client.signCertificate(sessionToken, request));
-  const headers = await syncHeaders(keyPair, { certificate, kB, tokensUrl, lastsMs: MINUTE_MS });
+  const headers = await syncHeaders(keyPair, { certificate, kB, tokensUrl, lifetimeMs: MINUTE_MS });
   await step('got a Sync token for an assertion', () => requestSyncToken(tokensUrl, headers, step));
 }
 
@@ -99,10 +101,10 @@ export async function syncHeaders(
     certificate,
     kB,
     tokensUrl,
-    lastsMs,
-  }: Pick<SyncContext, 'kB' | 'tokensUrl'> & { certificate: string; lastsMs: number },
+    lifetimeMs,
+  }: Pick<SyncContext, 'kB' | 'tokensUrl'> & { certificate: string; lifetimeMs: number },
 ): Promise<Readonly<Record<string, string>>> {
-  const claims = { certificate, audience: new URL(tokensUrl).origin, expiresAt: Date.now() + lastsMs };
+  const claims = { certificate, audience: new URL(tokensUrl).origin, expiresAt: Date.now() + lifetimeMs };
   const assertion = await makeBackedAssertion(keyPair, claims);
   // The client state identifies the encryption key. Each key has separate Sync data.
   const clientState = createHash('sha256').update(kB, 'hex').digest('hex').slice(0, 32);
@@ -113,7 +115,7 @@ async function syncByAccessToken(
   client: AccountsClient,
   { sessionToken, kB, tokensUrl, step }: SyncContext,
 ): Promise<void> {
-  const request = { clientId: FIREFOX, scope: SYNC_SCOPE };
+  const request = { clientId: FIREFOX_CLIENT_ID, scope: SYNC_SCOPE };
   const { access_token: accessToken } = await step('got an OAuth token', () =>
     client.accessToken(sessionToken, request),
   );
@@ -128,12 +130,12 @@ async function syncByAccessToken(
  * with few cores.
  */
 async function requestSyncToken(url: string, headers: Readonly<Record<string, string>>, step: RunStep): Promise<void> {
-  for (let tries = 1; ; tries += 1) {
+  for (let attempt = 1; ; attempt += 1) {
     const response = await fetch(url, { headers });
     const body = await response.text();
     if (response.status === 200) return;
-    if (response.status !== 503 || tries === TOKEN_TRIES_MAX)
+    if (response.status !== 503 || attempt === TOKEN_MAX_ATTEMPTS)
       throw new Error(`the Sync token request failed: ${response.status} ${body}`);
-    await step('waited to retry after a 503 from the token server', () => sleep(TOKEN_PAUSE_MS));
+    await step('waited to retry after a 503 from the token server', () => sleep(TOKEN_RETRY_DELAY_MS));
   }
 }

@@ -10,13 +10,13 @@ import { delimiter, dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { sandboxEnvironment } from './sandbox-environment.ts';
 import { type Destination, forwardThroughInstance } from './session/port-forwarding.ts';
-import type { EmulatedAccount, Machines } from './world.ts';
+import type { EmulatedAccount, InstanceManager } from './types.ts';
 
-const COMMAND = join(import.meta.dirname, '../../bin/picl-idp.cjs');
+const CLI_PATH = join(import.meta.dirname, '../../bin/picl-idp.cjs');
 /** Contains the fake Session Manager plugin, which the AWS CLI and `picl-idp` invoke. */
 const PLUGIN_FOLDER = join(import.meta.dirname, 'session');
 /** The number of trailing output lines to include in an error. */
-const LINES_KEPT = 20;
+const ERROR_TAIL_LINES = 20;
 
 /** A port forwarding destination, and the role of the instance to forward through. */
 interface TunnelTarget extends Destination {
@@ -37,40 +37,40 @@ export interface OperatorWorkstation {
    * @param region sets AWS_REGION, for commands that read secrets by name.
    * @throws Error with the last lines of output if the command fails.
    */
-  picl(parameters: readonly string[], onLine: (line: string) => void, region?: string): Promise<void>;
+  runCli(parameters: readonly string[], onLine: (line: string) => void, region?: string): Promise<void>;
   close(): Promise<void>;
 }
 
-/** @param authorityFile the CA bundle that programs in the sandbox trust. */
+/** @param caBundleFile the CA bundle that programs in the sandbox trust. */
 export function openOperatorWorkstation(
   { account }: Pick<EmulatedAccount, 'account'>,
-  { machines, authorityFile }: { readonly machines: Pick<Machines, 'running'>; readonly authorityFile: string },
+  { instances, caBundleFile }: { readonly instances: Pick<InstanceManager, 'running'>; readonly caBundleFile: string },
 ): OperatorWorkstation {
   const environment = {
     PATH: [PLUGIN_FOLDER, dirname(process.execPath), process.env['PATH']].join(delimiter),
     AWS_ACCESS_KEY_ID: 'operator',
     AWS_SECRET_ACCESS_KEY: account,
     AWS_EC2_METADATA_DISABLED: 'true',
-    NODE_EXTRA_CA_CERTS: authorityFile,
-    SSL_CERT_FILE: authorityFile,
-    CURL_CA_BUNDLE: authorityFile,
-    AWS_CA_BUNDLE: authorityFile,
+    NODE_EXTRA_CA_CERTS: caBundleFile,
+    SSL_CERT_FILE: caBundleFile,
+    CURL_CA_BUNDLE: caBundleFile,
+    AWS_CA_BUNDLE: caBundleFile,
   };
   const tunnels: ChildProcess[] = [];
   return {
     environment,
     session: async ({ role, ...destination }) => {
-      const machine = machines.running.find((one) => one.role === role && one.pid !== undefined);
-      if (machine === undefined) throw new Error(`no ${role} instance is running to forward the session through`);
+      const instance = instances.running.find((candidate) => candidate.role === role && candidate.pid !== undefined);
+      if (instance === undefined) throw new Error(`no ${role} instance is running to forward the session through`);
       const server = createServer().listen(0, '127.0.0.1');
       await once(server, 'listening');
       const { port: localPort } = server.address() as AddressInfo;
-      tunnels.push(forwardThroughInstance(machine.name, server, destination));
+      tunnels.push(forwardThroughInstance(instance.name, server, destination));
       return `127.0.0.1:${localPort}`;
     },
-    picl: (parameters, onLine, region) => {
-      const ofRegion = region === undefined ? {} : { AWS_REGION: region };
-      return run(parameters, { ...sandboxEnvironment(process.env), ...environment, ...ofRegion }, onLine);
+    runCli: (parameters, onLine, region) => {
+      const regionVariable = region === undefined ? {} : { AWS_REGION: region };
+      return run(parameters, { ...sandboxEnvironment(process.env), ...environment, ...regionVariable }, onLine);
     },
     close: async () => {
       for (const tunnel of tunnels) tunnel.kill();
@@ -83,20 +83,20 @@ async function run(
   environment: NodeJS.ProcessEnv,
   onLine: (line: string) => void,
 ): Promise<void> {
-  const child = spawn(process.execPath, [COMMAND, ...parameters], {
+  const child = spawn(process.execPath, [CLI_PATH, ...parameters], {
     env: environment,
     stdio: ['ignore', 'pipe', 'pipe'],
   });
-  const last: string[] = [];
+  const lastLines: string[] = [];
   for (const stream of [child.stdout, child.stderr]) {
     createInterface({ input: stream }).on('line', (line) => {
-      last.push(line);
-      if (last.length > LINES_KEPT) last.shift();
+      lastLines.push(line);
+      if (lastLines.length > ERROR_TAIL_LINES) lastLines.shift();
       onLine(line);
     });
   }
   const code = await waitForExit(child);
-  if (code !== 0) throw new Error(`picl-idp ${parameters.join(' ')} exited with ${code}:\n${last.join('\n')}`);
+  if (code !== 0) throw new Error(`picl-idp ${parameters.join(' ')} exited with ${code}:\n${lastLines.join('\n')}`);
 }
 
 async function waitForExit(child: ChildProcess): Promise<number> {

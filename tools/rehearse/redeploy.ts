@@ -14,7 +14,7 @@ import { IMAGE_CACHE } from './start.ts';
 /**
  * The directory into which the working tree is synthesized. Using `cdk.out` would leave that directory owned by root.
  */
-const WORKING_TREE = '.cache/rehearsal/cdk.out';
+const SYNTH_OUTPUT_DIRECTORY = '.cache/rehearsal/cdk.out';
 
 export interface DeployOptions {
   /** A cloud assembly directory. @default - the working tree is synthesized */
@@ -29,22 +29,27 @@ export interface DeployOptions {
  */
 export async function redeploy(
   { assembly: folder, region }: DeployOptions,
-  say: (line: string) => void,
+  report: (line: string) => void,
 ): Promise<void> {
-  const { environment } = (await sendConsoleRequest({ command: 'status' }, say)) as Status;
+  const { environment } = (await sendConsoleRequest({ command: 'status' }, report)) as Status;
   const assembly = resolve(folder ?? synthesize());
   const stacks = stacksOf(readAssembly(assembly), environment);
   const regions = [...new Set(stacks.map((stack) => stack.region))];
   if (region !== undefined && !regions.includes(region)) {
     throw new RangeError(`--region: got "${region}", allowed: ${regions.join(', ')}`);
   }
-  const images = await prepareImages(stacks, { assembly, folder: IMAGE_CACHE, onProgress: say });
-  await sendConsoleRequest({ command: 'deploy', assembly, region, images: Object.fromEntries(images) }, say);
+  const images = await prepareImages(stacks, { assembly, folder: IMAGE_CACHE, onProgress: report });
+  await sendConsoleRequest({ command: 'deploy', assembly, region, images: Object.fromEntries(images) }, report);
 }
 
 function synthesize(): string {
-  const command = [...process.execArgv, resolve(import.meta.dirname, '../../cli/synth.ts'), '--output', WORKING_TREE];
+  const command = [
+    ...process.execArgv,
+    resolve(import.meta.dirname, '../../cli/synth.ts'),
+    '--output',
+    SYNTH_OUTPUT_DIRECTORY,
+  ];
   const { status } = spawnSync(process.execPath, command, { stdio: ['ignore', 'ignore', 'inherit'] });
   if (status !== 0) throw new Error('synthesizing the working tree failed: nothing was deployed');
-  return WORKING_TREE;
+  return SYNTH_OUTPUT_DIRECTORY;
 }

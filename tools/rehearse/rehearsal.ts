@@ -10,20 +10,20 @@ import { startMoto } from '../moto/moto.ts';
 import { createDeployment } from '../trial/deploy.ts';
 import { prepareAccount } from '../trial/try-deploy.ts';
 import { startAcmeCa } from './acme-ca.ts';
-import { type Aws, openAws } from './aws/aws.ts';
+import { type AwsEndpoints, startAwsEndpoints } from './aws/aws.ts';
 import { withInstanceCache } from './aws/instance-cache.ts';
 import { createRehearsalCa } from './ca.ts';
 import { type Dns, startDns } from './dns/dns.ts';
-import { openMachines } from './instances/machines.ts';
+import { startInstanceManager } from './instances/instance-manager.ts';
 import { startLoadBalancers } from './load-balancers/load-balancers.ts';
 import { openNetwork } from './network/network.ts';
-import { startOpenSearchDomain } from './opensearch/search.ts';
+import { startOpenSearchDomain } from './opensearch/domain.ts';
 import { type OperatorWorkstation, openOperatorWorkstation } from './operator-workstation.ts';
 import { createRefreshes, type Refreshes } from './refresh/refresh.ts';
 import { configureSandbox } from './sandbox.ts';
 import { saveSecrets } from './saved-state.ts';
 import { createStacks, type RehearsedStacks } from './stacks.ts';
-import type { EmulatedAccount, LoadBalancers, Machines, Network } from './world.ts';
+import type { EmulatedAccount, InstanceManager, LoadBalancers, Network } from './types.ts';
 
 export interface RehearsalOptions {
   readonly environment: Environment;
@@ -37,19 +37,19 @@ export interface RehearsalOptions {
 }
 
 export interface Rehearsal {
-  readonly world: EmulatedAccount;
+  readonly emulator: EmulatedAccount;
   readonly network: Network;
-  readonly machines: Machines;
+  readonly machines: InstanceManager;
   readonly balancers: LoadBalancers;
-  readonly names: Dns;
-  readonly aws: Aws;
+  readonly dns: Dns;
+  readonly aws: AwsEndpoints;
   readonly operator: OperatorWorkstation;
   readonly stacks: RehearsedStacks;
   /**
    * Resolves when OpenSearch has started, or immediately if no stack declares it.
    * @throws Error if OpenSearch failed to start.
    */
-  searchStarted(): Promise<void>;
+  waitForOpenSearch(): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -59,45 +59,51 @@ export interface Rehearsal {
  */
 export async function openRehearsal({
   environment,
-  stacks: wanted,
+  stacks: stacksToDeploy,
   images,
   folder,
-  only,
+  only: onlyRegion,
 }: RehearsalOptions): Promise<Rehearsal> {
-  const { account } = accountAndRegionOf(wanted);
+  const { account } = accountAndRegionOf(stacksToDeploy);
   const moto = withInstanceCache(await startMoto({ accountId: account, managedPolicies: true }));
-  await prepareAccount(moto, wanted, [environment.publicZone]);
+  await prepareAccount(moto, stacksToDeploy, [environment.publicZone]);
   const deployment = createDeployment(moto, (changed) => refreshes.follow(changed));
-  const authority = await createRehearsalCa();
-  const authorityFile = configureSandbox(authority);
-  const world: EmulatedAccount = { account, moto, registry: deployment.registry, authority };
-  const network = await openNetwork(world);
-  const balancers = await startLoadBalancers(world, { network });
-  const names = await startDns(world, { balancers });
-  const acmeCa = await startAcmeCa(authority, images.values());
-  const search = manageOpenSearch(world, network);
+  const ca = await createRehearsalCa();
+  const caBundleFile = configureSandbox(ca);
+  const emulator: EmulatedAccount = { account, moto, registry: deployment.registry, authority: ca };
+  const network = await openNetwork(emulator);
+  const balancers = await startLoadBalancers(emulator, { network });
+  const dns = await startDns(emulator, { balancers });
+  const acmeCa = await startAcmeCa(ca, images.values());
+  const openSearch = manageOpenSearch(emulator, network);
   const refreshRouting = coalesce(async () => {
     await balancers.refresh();
-    await names.refresh();
+    await dns.refresh();
   });
-  const machines = await openMachines(world, {
+  const instances = await startInstanceManager(emulator, {
     network,
     balancers,
     images,
-    only,
+    only: onlyRegion,
     folder,
     onChange: () => void refreshRouting().catch(logError),
   });
-  const settle = async () => {
+  const syncNetwork = async () => {
     await network.refresh();
-    search.follow();
+    openSearch.follow();
     await refreshRouting();
   };
-  const stacks = createStacks(deployment, settle);
-  const refreshes: Refreshes = createRefreshes(world, { balancers, network, settle, say: stacks.say, only });
-  const persistSecrets = coalesce(() => saveSecrets(world, folder));
-  const aws = await openAws(world, {
-    machines,
+  const stacks = createStacks(deployment, syncNetwork);
+  const refreshes: Refreshes = createRefreshes(emulator, {
+    balancers,
+    network,
+    syncNetwork,
+    report: stacks.report,
+    only: onlyRegion,
+  });
+  const persistSecrets = coalesce(() => saveSecrets(emulator, folder));
+  const aws = await startAwsEndpoints(emulator, {
+    machines: instances,
     balancers,
     deployment: stacks,
     refreshes,
@@ -106,12 +112,13 @@ export async function openRehearsal({
       if (call.operation === 'PutSecretValue') persistSecrets().catch(logError);
     },
   });
-  const operator = openOperatorWorkstation(world, { machines, authorityFile });
+  const operator = openOperatorWorkstation(emulator, { instances, caBundleFile });
   return {
-    ...{ world, network, machines, balancers, names, aws, operator, stacks },
-    searchStarted: search.started,
+    ...{ emulator, network, machines: instances, balancers, dns, aws, operator, stacks },
+    waitForOpenSearch: openSearch.started,
     close: async () => {
-      for (const part of [operator, machines, aws, search, acmeCa, names, balancers, network]) await part.close();
+      for (const component of [operator, instances, aws, openSearch, acmeCa, dns, balancers, network])
+        await component.close();
       await moto.stop();
     },
   };
@@ -120,7 +127,7 @@ export async function openRehearsal({
 /**
  * Starts and stops OpenSearch with its stack. Deploys do not wait for it, because log routers retry until it responds.
  */
-function manageOpenSearch(world: EmulatedAccount, network: Network) {
+function manageOpenSearch(emulator: EmulatedAccount, network: Network) {
   let domain: ReturnType<typeof startOpenSearchDomain> | undefined;
   const close = async () => {
     const opened = await domain?.catch(() => undefined);
@@ -129,9 +136,9 @@ function manageOpenSearch(world: EmulatedAccount, network: Network) {
   };
   return {
     follow: () => {
-      const isDeclared = world.registry.ofType('AWS::OpenSearchService::Domain').length > 0;
+      const isDeclared = emulator.registry.ofType('AWS::OpenSearchService::Domain').length > 0;
       if (isDeclared && domain === undefined) {
-        domain = startOpenSearchDomain(world, { network });
+        domain = startOpenSearchDomain(emulator, { network });
         domain.catch(logError);
       } else if (!isDeclared && domain !== undefined) void close().catch(logError);
     },

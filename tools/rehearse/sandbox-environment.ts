@@ -7,8 +7,8 @@ import { withoutAwsSettings } from '../moto/moto.ts';
  * strings would not work, because the AWS CLI rejects empty values.
  */
 export function sandboxEnvironment(environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
-  const others = Object.entries(withoutAwsSettings(environment)).filter(
+  const keptVariables = Object.entries(withoutAwsSettings(environment)).filter(
     ([name]) => !/^(https?|all)_proxy$/i.test(name),
   );
-  return Object.fromEntries(others);
+  return Object.fromEntries(keptVariables);
 }

@@ -7,7 +7,7 @@ import { type ChildProcess, execFileSync, type SpawnOptions, spawn } from 'node:
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { getCACertificates, setDefaultCACertificates } from 'node:tls';
-import { INTERNET, type RehearsalCa } from './world.ts';
+import { INTERNET, type RehearsalCa } from './types.ts';
 
 /** The mount point, inside the sandbox, of the directory that is shared with the host. */
 export const SHARED_FOLDER = '/run/rehearsal';
@@ -28,9 +28,9 @@ export function startSandbox(
  * @param pid the process that `startSandbox` started.
  */
 export function sandboxInitPid(pid: number): number {
-  const [inner] = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ');
-  if (inner === undefined || inner === '') throw new Error('the rehearsal has exited');
-  return Number(inner);
+  const [childPid] = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ');
+  if (childPid === undefined || childPid === '') throw new Error('the rehearsal has exited');
+  return Number(childPid);
 }
 
 /**
@@ -46,10 +46,10 @@ export function nsenterArguments(pid: number): readonly string[] {
  * @returns the path of the combined CA bundle.
  */
 export function configureSandbox({ certificate }: RehearsalCa): string {
-  const trusted = existsSync(HOST_CA_BUNDLE) ? readFileSync(HOST_CA_BUNDLE, 'utf8') : '';
+  const hostCertificates = existsSync(HOST_CA_BUNDLE) ? readFileSync(HOST_CA_BUNDLE, 'utf8') : '';
   const files = {
     '/etc/resolv.conf': ['/run/resolv.conf', `nameserver ${INTERNET.names}\n`],
-    [HOST_CA_BUNDLE]: ['/run/authorities.pem', `${trusted}\n${certificate}`],
+    [HOST_CA_BUNDLE]: ['/run/authorities.pem', `${hostCertificates}\n${certificate}`],
   } as const;
   for (const [mountPoint, [file, text]] of Object.entries(files)) {
     writeFileSync(file, text);

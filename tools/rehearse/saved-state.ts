@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { asObject } from '../../cli/assembly.ts';
 import { MotoRefused } from '../moto/moto.ts';
-import type { EmulatedAccount } from './world.ts';
+import type { EmulatedAccount } from './types.ts';
 
 const valuesSchema = z.record(z.string(), z.string());
 const CASSANDRA_ROLE = 'ring-node';
@@ -50,10 +50,12 @@ export async function saveSecrets({ moto, registry }: EmulatedAccount, folder: s
 
 /** Starts all nodes of an already initialized Cassandra cluster at once, as Auto Scaling does after an outage. */
 export async function startCassandraNodes({ moto, registry }: EmulatedAccount): Promise<void> {
-  const launches = new Map(registry.ofType('AWS::EC2::LaunchTemplate').map((one) => [one.physicalId, one]));
+  const launchTemplates = new Map(
+    registry.ofType('AWS::EC2::LaunchTemplate').map((template) => [template.physicalId, template]),
+  );
   for (const { declared, physicalId, stack } of registry.ofType('AWS::AutoScaling::AutoScalingGroup')) {
-    const launch = launches.get(String(asObject(declared['LaunchTemplate'])['LaunchTemplateId']));
-    if (!JSON.stringify(launch?.declared).includes(`"${CASSANDRA_ROLE}"`)) continue;
+    const launchTemplate = launchTemplates.get(String(asObject(declared['LaunchTemplate'])['LaunchTemplateId']));
+    if (!JSON.stringify(launchTemplate?.declared).includes(`"${CASSANDRA_ROLE}"`)) continue;
     const parameters = { AutoScalingGroupName: physicalId, DesiredCapacity: 1 };
     await moto.call({ service: 'autoscaling', region: stack.region, operation: 'SetDesiredCapacity', parameters });
   }

@@ -9,7 +9,7 @@ import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { type Credentials, signUpAndSync } from './journey.ts';
 import type { OperatorWorkstation } from './operator-workstation.ts';
-import { INTERNET } from './world.ts';
+import { INTERNET } from './types.ts';
 
 /** A placeholder. Token servers return this URL, but nothing connects to it. */
 const STORAGE_NODE = 'https://storage.example.org';
@@ -38,17 +38,17 @@ export async function signUp(
 /** Registers a storage node, which the token server needs before it can issue Sync tokens. */
 async function addStorageNode(environment: Environment, operator: OperatorWorkstation): Promise<void> {
   const { name: region } = primaryRegion(environment);
-  const dbwriter = internalName(environment, 'dbwriter');
-  const contact = await operator.session({ role: 'tokenserver', host: dbwriter, port: HTTPS_PORT });
+  const dbwriterHost = internalName(environment, 'dbwriter');
+  const tunnelAddress = await operator.session({ role: 'tokenserver', host: dbwriterHost, port: HTTPS_PORT });
   const connectionOptions = [
-    ...['--dbwriter', `https://${dbwriter}`, '--contact', contact],
+    ...['--dbwriter', `https://${dbwriterHost}`, '--contact', tunnelAddress],
     ...['--operator-secret', `secretsmanager:picl-idp/${environment.name}/operator-dbwriter`],
   ];
-  const nodes: string[] = [];
-  await operator.picl(['nodes', 'list', ...connectionOptions], (line) => nodes.push(line), region);
-  if (nodes.some((line) => line.includes(STORAGE_NODE))) return;
+  const outputLines: string[] = [];
+  await operator.runCli(['nodes', 'list', ...connectionOptions], (line) => outputLines.push(line), region);
+  if (outputLines.some((line) => line.includes(STORAGE_NODE))) return;
   const secret = `secretsmanager:picl-idp/${environment.name}/token-signing`;
-  await operator.picl(
+  await operator.runCli(
     ['nodes', 'add', STORAGE_NODE, '--capacity', '1000', ...connectionOptions, '--signing-secret', secret],
     () => undefined,
     region,

@@ -7,7 +7,7 @@ import type { AssembledStack } from '../../cli/assembly.ts';
 import type { Deployment, ResourceFailure } from '../trial/deploy.ts';
 import type { DeployedStack, StackEvent } from './aws/deployment.ts';
 
-const STACK = 'AWS::CloudFormation::Stack';
+const STACK_RESOURCE_TYPE = 'AWS::CloudFormation::Stack';
 export const DELETE_COMPLETE = 'DELETE_COMPLETE';
 
 export interface StackEntry {
@@ -37,11 +37,15 @@ export interface StackSteps {
 /** @param onChange awaited after each change. */
 export function createStackSteps(deployment: Deployment, onChange: () => Promise<void>): StackSteps {
   const remove = async (entry: StackEntry) => {
-    const before = entry.status;
-    const [used] = deployment.importsFrom(entry.assembled);
-    if (used !== undefined) {
+    const previousStatus = entry.status;
+    const [exportInUse] = deployment.exportsInUse(entry.assembled);
+    if (exportInUse !== undefined) {
       // CloudFormation accepts the request, then detects the import and leaves the stack unchanged.
-      setStatus(entry, before, `Export ${used.name} cannot be deleted as it is in use by ${used.by.join(', ')}`);
+      setStatus(
+        entry,
+        previousStatus,
+        `Export ${exportInUse.name} cannot be deleted as it is in use by ${exportInUse.by.join(', ')}`,
+      );
       return;
     }
     setStatus(entry, 'DELETE_IN_PROGRESS');
@@ -56,46 +60,47 @@ export function createStackSteps(deployment: Deployment, onChange: () => Promise
   /** @returns the resource errors from the emulator. */
   const applyTemplate = async (entry: StackEntry, stack: AssembledStack) => {
     try {
-      const faults = await deployment.deploy([stack]);
+      const failures = await deployment.deploy([stack]);
       entry.outputs = deployment.outputsOf(stack);
       await onChange();
-      return faults;
+      return failures;
     } catch (error) {
       // Rethrowing would leave the stack in progress forever.
-      return [{ stack: stack.name, id: stack.name, type: STACK, message: String(error), waits: false }];
+      return [{ stack: stack.name, id: stack.name, type: STACK_RESOURCE_TYPE, message: String(error), waits: false }];
     }
   };
   const create = async (stack: AssembledStack) => {
-    const faults = await deployment.deploy([stack]);
-    const entry = entryOf(stack, deployment);
+    const failures = await deployment.deploy([stack]);
+    const entry = createStackEntry(stack, deployment);
     entry.outputs = deployment.outputsOf(stack);
-    if (faults.length === 0) setStatus(entry, 'CREATE_COMPLETE');
-    else setStatus(entry, 'CREATE_FAILED', formatResourceErrors(faults));
+    if (failures.length === 0) setStatus(entry, 'CREATE_COMPLETE');
+    else setStatus(entry, 'CREATE_FAILED', formatResourceErrors(failures));
     // The stack's instances boot immediately.
     await onChange();
-    return { entry, faults };
+    return { entry, faults: failures };
   };
   const rollBack = async (entry: StackEntry, reason: string) => {
     setStatus(entry, 'UPDATE_ROLLBACK_IN_PROGRESS', reason);
-    const faults = await applyTemplate(entry, entry.assembled);
-    if (faults.length === 0) setStatus(entry, 'UPDATE_ROLLBACK_COMPLETE');
-    else setStatus(entry, 'UPDATE_ROLLBACK_FAILED', formatResourceErrors(faults));
+    const failures = await applyTemplate(entry, entry.assembled);
+    if (failures.length === 0) setStatus(entry, 'UPDATE_ROLLBACK_COMPLETE');
+    else setStatus(entry, 'UPDATE_ROLLBACK_FAILED', formatResourceErrors(failures));
   };
   const update = async (entry: StackEntry, stack: AssembledStack) => {
-    if (isStuck(entry)) throw new Error(`${entry.name} is in ${entry.status} and cannot be updated`);
+    if (isUpdateBlocked(entry)) throw new Error(`${entry.name} is in ${entry.status} and cannot be updated`);
     entry.isCancelled = false;
     setStatus(entry, 'UPDATE_IN_PROGRESS');
-    const faults = await applyTemplate(entry, stack);
-    if (faults.length === 0 && !entry.isCancelled) {
+    const failures = await applyTemplate(entry, stack);
+    if (failures.length === 0 && !entry.isCancelled) {
       entry.assembled = stack;
       setStatus(entry, 'UPDATE_COMPLETE');
       return;
     }
-    await rollBack(entry, entry.isCancelled ? 'User Initiated' : formatResourceErrors(faults));
-    const why = [entry.isCancelled ? 'an operator cancelled its update' : '', formatResourceErrors(faults)].filter(
-      Boolean,
-    );
-    throw new Error(`${entry.name} is in ${entry.status}:\n${why.join('\n')}`);
+    await rollBack(entry, entry.isCancelled ? 'User Initiated' : formatResourceErrors(failures));
+    const reasons = [
+      entry.isCancelled ? 'an operator cancelled its update' : '',
+      formatResourceErrors(failures),
+    ].filter(Boolean);
+    throw new Error(`${entry.name} is in ${entry.status}:\n${reasons.join('\n')}`);
   };
   return { create, update, rollBack, remove };
 }
@@ -104,7 +109,7 @@ export function createStackSteps(deployment: Deployment, onChange: () => Promise
  * Returns whether the stack cannot be updated, because an operation is in progress or a rollback or deletion has
  * failed.
  */
-export function isStuck({ status }: StackEntry): boolean {
+export function isUpdateBlocked({ status }: StackEntry): boolean {
   return /_IN_PROGRESS$|(ROLLBACK|DELETE)_FAILED$/.test(status);
 }
 
@@ -112,17 +117,17 @@ function setStatus(entry: StackEntry, status: string, reason?: string): void {
   entry.status = status;
   if (reason === undefined) delete entry.reason;
   else entry.reason = reason;
-  const about = { at: Date.now(), logicalId: entry.name, physicalId: entry.id, type: STACK, status };
-  entry.events.push(reason === undefined ? about : { ...about, reason });
+  const event = { at: Date.now(), logicalId: entry.name, physicalId: entry.id, type: STACK_RESOURCE_TYPE, status };
+  entry.events.push(reason === undefined ? event : { ...event, reason });
 }
 
-function entryOf(assembled: AssembledStack, deployment: Deployment): StackEntry {
+function createStackEntry(assembled: AssembledStack, deployment: Deployment): StackEntry {
   const { name, region } = assembled;
   const id = deployment.stackIdOf(assembled);
   const initialState = { createdAt: Date.now(), events: [], status: '', outputs: [], isCancelled: false };
   return { assembled, name, region, id, ...initialState };
 }
 
-export function formatResourceErrors(faults: readonly ResourceFailure[]): string {
-  return faults.map(({ stack, id, type, message }) => `  ${stack}/${id} (${type}): ${message}`).join('\n');
+export function formatResourceErrors(failures: readonly ResourceFailure[]): string {
+  return failures.map(({ stack, id, type, message }) => `  ${stack}/${id} (${type}): ${message}`).join('\n');
 }

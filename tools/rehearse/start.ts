@@ -24,24 +24,24 @@ export interface StartOptions extends TemplatesOptions {
   readonly keep: boolean;
 }
 
-const CACHE = resolve('.cache/rehearsal');
+const CACHE_DIRECTORY = resolve('.cache/rehearsal');
 /** The image cache directory. */
-export const IMAGE_CACHE = `${CACHE}/images`;
+export const IMAGE_CACHE = `${CACHE_DIRECTORY}/images`;
 /** The prefix of temporary volume directories. It is followed by the PID of the owning process. */
 const TEMP_PREFIX = 'once-';
 
 /** Resolves when the rehearsal exits. */
 export async function start({ environment, only, keep, assembly, json }: StartOptions): Promise<void> {
   createCacheDirectory();
-  const unmet = unmetRequirements(readHost(CACHE));
-  if (unmet.length > 0) throw new Error(unmet.join('\n'));
+  const problems = unmetRequirements(readHost(CACHE_DIRECTORY));
+  if (problems.length > 0) throw new Error(problems.join('\n'));
   await lockRuntimeDirectory();
   const stacks = stacksOf(readAssembly(assembly), environment);
   const { name: primary } = primaryRegion(loadEnvironment(environment));
   if (only !== undefined && only !== primary)
     throw new RangeError(`--only: got "${only}", allowed: ${primary}, which hosts OpenSearch and the mail sink`);
-  const say = (line: string) => console.log(json ? JSON.stringify({ line }) : line);
-  const images = await prepareImages(stacks, { assembly, folder: IMAGE_CACHE, onProgress: say });
+  const report = (line: string) => console.log(json ? JSON.stringify({ line }) : line);
+  const images = await prepareImages(stacks, { assembly, folder: IMAGE_CACHE, onProgress: report });
   if (images.size === 0) {
     throw new Error(`${environment} uses images that were baked on AWS, which cannot boot locally`);
   }
@@ -50,16 +50,18 @@ export async function start({ environment, only, keep, assembly, json }: StartOp
   await installMoto();
   removeStaleDirectories();
   // Volumes are too large for a tmpfs, so they are stored on disk.
-  const folder = keep ? join(CACHE, environment) : mkdtempSync(join(CACHE, `${TEMP_PREFIX}${process.pid}-`));
+  const folder = keep
+    ? join(CACHE_DIRECTORY, environment)
+    : mkdtempSync(join(CACHE_DIRECTORY, `${TEMP_PREFIX}${process.pid}-`));
   mkdirSync(folder, { recursive: true, mode: 0o700 });
-  const supervisor = [
+  const supervisorCommand = [
     ...[process.execPath, '--disable-warning=ExperimentalWarning', `${import.meta.dirname}/supervisor.ts`],
     ...['--environment', environment, '--assembly', assembly, '--folder', folder],
     ...['--images', JSON.stringify(Object.fromEntries(images))],
     ...(only === undefined ? [] : ['--only', only]),
     ...(json ? ['--json'] : []),
   ];
-  const sandbox = startSandbox(RUNTIME_DIRECTORY, supervisor);
+  const sandbox = startSandbox(RUNTIME_DIRECTORY, supervisorCommand);
   if (sandbox.pid !== undefined) writePid(sandbox.pid);
   // The sandbox's wrapper process ignores signals, so forward them to the supervisor.
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
@@ -74,17 +76,17 @@ export async function start({ environment, only, keep, assembly, json }: StartOp
  * write to it.
  */
 function createCacheDirectory(): void {
-  const created = mkdirSync(CACHE, { recursive: true });
+  const created = mkdirSync(CACHE_DIRECTORY, { recursive: true });
   const { uid, gid } = statSync('.');
-  if (created !== undefined && created !== CACHE) chownSync(created, uid, gid);
+  if (created !== undefined && created !== CACHE_DIRECTORY) chownSync(created, uid, gid);
 }
 
 /** Deletes the temporary directories of rehearsals that were killed. */
 function removeStaleDirectories(): void {
-  for (const entry of readdirSync(CACHE)) {
-    const [once, pid = ''] = entry.split('-');
-    if (`${once}-` !== TEMP_PREFIX || existsSync(`/proc/${pid}`)) continue;
-    rmSync(join(CACHE, entry), { recursive: true, force: true });
+  for (const entry of readdirSync(CACHE_DIRECTORY)) {
+    const [prefix, pid = ''] = entry.split('-');
+    if (`${prefix}-` !== TEMP_PREFIX || existsSync(`/proc/${pid}`)) continue;
+    rmSync(join(CACHE_DIRECTORY, entry), { recursive: true, force: true });
   }
 }
 

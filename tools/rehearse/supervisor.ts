@@ -13,13 +13,13 @@ import { createCommands } from './console/commands.ts';
 import { SOCKET, type Status } from './console/protocol.ts';
 import { renderProgress, renderStatus } from './console/render-status.ts';
 import { serveConsole } from './console/server.ts';
-import { firstStart } from './first-start.ts';
+import { createStartupSteps } from './first-start.ts';
 import { openRehearsal } from './rehearsal.ts';
 import { SHARED_FOLDER } from './sandbox.ts';
 
 const PROGRESS_INTERVAL_MS = 10_000;
 
-const { values } = parseArgs({
+const { values: options } = parseArgs({
   options: {
     environment: { type: 'string', default: 'loadtest' },
     assembly: { type: 'string', default: 'cdk.out' },
@@ -34,10 +34,12 @@ const { values } = parseArgs({
 });
 
 /** Seconds since the process started. */
-const elapsed = () => Math.round(performance.now() / 1000);
-const say = (line: string) =>
-  process.stdout.write(values.json ? `${JSON.stringify({ seconds: elapsed(), line })}\n` : `${clock()}  ${line}\n`);
-const clock = () => `${Math.floor(elapsed() / 60)}:${String(elapsed() % 60).padStart(2, '0')}`;
+const elapsedSeconds = () => Math.round(performance.now() / 1000);
+const report = (line: string) =>
+  process.stdout.write(
+    options.json ? `${JSON.stringify({ seconds: elapsedSeconds(), line })}\n` : `${formatElapsed()}  ${line}\n`,
+  );
+const formatElapsed = () => `${Math.floor(elapsedSeconds() / 60)}:${String(elapsedSeconds() % 60).padStart(2, '0')}`;
 
 const shutdown = Promise.withResolvers<void>();
 let isShuttingDown = false;
@@ -48,62 +50,62 @@ for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) {
   });
 }
 
-const stacksIn = (assembly: string) => stacksOf(readAssembly(assembly), values.environment);
-const wanted = stacksIn(values.assembly);
-const environment = loadEnvironment(values.environment);
-const images = new Map(Object.entries(JSON.parse(values.images) as Record<string, string>));
+const readStacks = (assembly: string) => stacksOf(readAssembly(assembly), options.environment);
+const stacksToDeploy = readStacks(options.assembly);
+const environment = loadEnvironment(options.environment);
+const images = new Map(Object.entries(JSON.parse(options.images) as Record<string, string>));
 const rehearsal = await openRehearsal({
   environment,
-  stacks: wanted,
+  stacks: stacksToDeploy,
   images,
-  folder: values.folder,
-  only: values.only,
+  folder: options.folder,
+  only: options.only,
 });
 
 let step: string | undefined;
 let isReady = false;
-const commands = createCommands({ rehearsal, environment, images, stacksIn, progress: () => ({ isReady, step }) });
+const commands = createCommands({ rehearsal, environment, images, readStacks, progress: () => ({ isReady, step }) });
 const server = serveConsole(join(SHARED_FOLDER, SOCKET), commands);
-const status = async () => (await commands({ command: 'status' }, say)) as Status;
+const status = async () => (await commands({ command: 'status' }, report)) as Status;
 let lastProgress = renderProgress([]);
 const progressTimer = setInterval(async () => {
-  const count = renderProgress((await status()).machines);
-  if (count !== lastProgress) say(`  ${count}`);
-  lastProgress = count;
+  const progressLine = renderProgress((await status()).machines);
+  if (progressLine !== lastProgress) report(`  ${progressLine}`);
+  lastProgress = progressLine;
 }, PROGRESS_INTERVAL_MS);
 try {
-  const steps = firstStart(rehearsal, {
+  const steps = createStartupSteps(rehearsal, {
     environment,
-    wanted,
-    assembly: values.assembly,
-    folder: values.folder,
-    only: values.only,
+    stacksToDeploy,
+    assembly: options.assembly,
+    folder: options.folder,
+    only: options.only,
   });
-  for (const one of steps) {
-    step = one.name;
-    say(`$ ${one.name}`);
-    await Promise.race([one.run((line) => say(`  ${line}`)), shutdown.promise]);
+  for (const startupStep of steps) {
+    step = startupStep.name;
+    report(`$ ${startupStep.name}`);
+    await Promise.race([startupStep.run((line) => report(`  ${line}`)), shutdown.promise]);
     if (isShuttingDown) break;
   }
   if (!isShuttingDown) {
     step = undefined;
     isReady = true;
-    if (!values.json) console.log(['', ...renderStatus(await status()), '', ...usageHints(), ''].join('\n'));
-    say('ready');
+    if (!options.json) console.log(['', ...renderStatus(await status()), '', ...usageHints(), ''].join('\n'));
+    report('ready');
   }
 } catch (error) {
   // Leave everything running for debugging.
-  say(`FAULT in ${step}: ${explain(error)}`);
+  report(`FAULT in ${step}: ${explain(error)}`);
 }
 clearInterval(progressTimer);
 await shutdown.promise;
-say('ends');
+report('ends');
 server.close();
 await rehearsal.close();
 process.exit();
 
 function usageHints(): readonly string[] {
-  const regions = values.only === undefined ? servingRegions(environment).map(({ name }) => name) : [values.only];
+  const regions = options.only === undefined ? servingRegions(environment).map(({ name }) => name) : [options.only];
   return [
     'In another terminal, as root:',
     ...regions.map((region) => `  npm run rehearse -- sign-up ${region}`),

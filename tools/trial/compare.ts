@@ -10,7 +10,7 @@ import type { Difference } from './resource-registry.ts';
  * Returns the declared properties that differ. Undeclared properties, such as defaults and IDs, are ignored.
  * @param writeOnly property names, at any depth, that are compared only if the API returns them.
  */
-export function differencesOf(
+export function findDifferences(
   declared: Properties,
   actual: Properties | undefined,
   writeOnly: readonly string[] = [],
@@ -26,9 +26,9 @@ function compareFields(
   writeOnly: readonly string[],
 ): readonly Difference[] {
   return Object.entries(declared).flatMap(([name, value]) => {
-    const found = getField(actual, name);
-    if (writeOnly.includes(name) && (found === undefined || found === null)) return [];
-    return compare(path === '' ? name : `${path}.${name}`, value, found, writeOnly);
+    const actualValue = getField(actual, name);
+    if (writeOnly.includes(name) && (actualValue === undefined || actualValue === null)) return [];
+    return compare(path === '' ? name : `${path}.${name}`, value, actualValue, writeOnly);
   });
 }
 
@@ -38,28 +38,41 @@ function compare(
   actual: unknown,
   writeOnly: readonly string[],
 ): readonly Difference[] {
-  const [wanted, found] = [parseIfJson(declared), parseIfJson(actual)];
-  if (Array.isArray(wanted)) {
+  const [expectedValue, actualValue] = [parseIfJson(declared), parseIfJson(actual)];
+  if (Array.isArray(expectedValue)) {
     // Ignore list order. APIs may also return a single item without its list, as in IAM policies.
-    const others = Array.isArray(found) ? found : found === undefined || found === null ? [] : [found];
-    const missing = wanted.filter((one) => !others.some((other) => compare(path, one, other, writeOnly).length === 0));
+    const actualItems = Array.isArray(actualValue)
+      ? actualValue
+      : actualValue === undefined || actualValue === null
+        ? []
+        : [actualValue];
+    const missing = expectedValue.filter(
+      (expectedItem) =>
+        !actualItems.some((actualItem) => compare(path, expectedItem, actualItem, writeOnly).length === 0),
+    );
     return missing.length === 0 ? [] : [{ path, declared: missing, actual }];
   }
-  if (typeof wanted === 'object' && wanted !== null) {
-    return compareFields(path, wanted, typeof found === 'object' && found !== null ? found : {}, writeOnly);
+  if (typeof expectedValue === 'object' && expectedValue !== null) {
+    return compareFields(
+      path,
+      expectedValue,
+      typeof actualValue === 'object' && actualValue !== null ? actualValue : {},
+      writeOnly,
+    );
   }
-  return String(wanted) === String(found) ? [] : [{ path, declared, actual }];
+  return String(expectedValue) === String(actualValue) ? [] : [{ path, declared, actual }];
 }
 
 /** Falls back to a case-insensitive lookup, because some APIs use camelCase where templates use PascalCase. */
 function getField(object: object, name: string): unknown {
   const key =
-    Object.keys(object).find((one) => one === name) ?? Object.keys(object).find((one) => equalsIgnoreCase(one, name));
+    Object.keys(object).find((candidate) => candidate === name) ??
+    Object.keys(object).find((candidate) => equalsIgnoreCase(candidate, name));
   return key === undefined ? undefined : (object as Record<string, unknown>)[key];
 }
 
-function equalsIgnoreCase(one: string, other: string): boolean {
-  return one.toLowerCase() === other.toLowerCase();
+function equalsIgnoreCase(a: string, b: string): boolean {
+  return a.toLowerCase() === b.toLowerCase();
 }
 
 /** Parses JSON strings, because documents such as policies can be either strings or objects. */

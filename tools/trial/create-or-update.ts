@@ -29,42 +29,42 @@ export async function createOrUpdate(stack: AssembledStack, id: string, scope: S
   const context = createResourceContext({ stack, id }, { moto, registry });
   const existing = registry.byLogicalId(stack.name, id);
   if (existing !== undefined && !REPLACED_TYPES.includes(resource.Type)) {
-    await change(existing, { stack, id, resource, declared }, context, account);
+    await updateInPlace(existing, { stack, id, resource, declared }, context, account);
     return;
   }
   if (existing !== undefined && isDeepStrictEqual(existing.declared, declared)) return;
-  const before = await takenNames(handler, resource.Type, stack, account);
-  const made = await handler.make(context, declared);
-  const other = handler.taken && registry.byPhysicalId(made.physicalId, stack.region);
-  if (other !== undefined || before.includes(made.physicalId)) {
-    const holder = other === undefined ? 'a pre-existing resource' : `${other.stack.name}/${other.id}`;
-    throw new RangeError(`${made.physicalId} is taken by ${holder}`);
+  const preexistingIds = await listPreexistingIds(handler, resource.Type, stack, account);
+  const created = await handler.create(context, declared);
+  const conflicting = handler.taken && registry.byPhysicalId(created.physicalId, stack.region);
+  if (conflicting !== undefined || preexistingIds.includes(created.physicalId)) {
+    const owner = conflicting === undefined ? 'a pre-existing resource' : `${conflicting.stack.name}/${conflicting.id}`;
+    throw new RangeError(`${created.physicalId} is taken by ${owner}`);
   }
   // Delete the replaced resource. This frees its name, so that a rollback can recreate it.
   if (existing !== undefined) await removeResource(existing, account);
-  registry.add({ stack, id, resource, ...made, declared, coverage: coverageOf(handler) });
+  registry.add({ stack, id, resource, ...created, declared, coverage: coverageOf(handler) });
 }
 
-async function change(
+async function updateInPlace(
   existing: CreatedResource,
-  wanted: Pick<CreatedResource, 'stack' | 'id' | 'resource' | 'declared'>,
+  desired: Pick<CreatedResource, 'stack' | 'id' | 'resource' | 'declared'>,
   context: ResourceContext,
   { registry, onChange }: Account,
 ): Promise<void> {
   const { Type: type } = existing.resource;
   // Remove first, because the registry keeps the first entry for a physical ID.
-  const replace = (one: CreatedResource) => {
+  const replaceRegistryEntry = (updated: CreatedResource) => {
     registry.remove(existing);
-    registry.add(one);
+    registry.add(updated);
   };
-  if (type !== wanted.resource.Type)
-    throw new RangeError(`type: got ${wanted.resource.Type}, but the existing resource is ${type}`);
-  if (isDeepStrictEqual(existing.declared, wanted.declared)) {
-    replace({ ...existing, ...wanted });
+  if (type !== desired.resource.Type)
+    throw new RangeError(`type: got ${desired.resource.Type}, but the existing resource is ${type}`);
+  if (isDeepStrictEqual(existing.declared, desired.declared)) {
+    replaceRegistryEntry({ ...existing, ...desired });
     return;
   }
-  const changed = { ...existing, ...wanted, ...(await updateResource(context, existing, wanted.declared)) };
-  replace(changed);
+  const changed = { ...existing, ...desired, ...(await updateResource(context, existing, desired.declared)) };
+  replaceRegistryEntry(changed);
   await onChange(changed);
 }
 
@@ -77,16 +77,16 @@ function coverageOf({ read, modelled }: ResourceHandler): Coverage {
  * Lists the physical IDs that existed before the deployment, for types whose create API silently overwrites a resource.
  * CloudFormation rejects such collisions.
  */
-function takenNames(
+function listPreexistingIds(
   handler: ResourceHandler,
   type: string,
   { region }: AssembledStack,
-  { moto, taken }: Account,
+  { moto, preexistingIdCache }: Account,
 ): Promise<readonly string[]> {
   const key = `${region} ${type}`;
-  const names = taken.get(key) ?? handler.taken?.(cachedReader(moto, region)) ?? Promise.resolve([]);
-  taken.set(key, names);
-  return names;
+  const ids = preexistingIdCache.get(key) ?? handler.taken?.(cachedReader(moto, region)) ?? Promise.resolve([]);
+  preexistingIdCache.set(key, ids);
+  return ids;
 }
 
 function conditionIsMet({ Condition: condition }: Resource, scope: Scope): boolean {

@@ -29,7 +29,7 @@ const NAMED_TYPES: Readonly<Record<string, NamedType>> = {
 const ARN = /arn:aws:([a-z0-9-]+):([a-z0-9-]*):(\d{12}):([^"\s]+)/g;
 
 /** Returns the dangling ARNs in a resource's properties, each with its property path. */
-export function danglingArns(
+export function findDanglingArns(
   { declared }: Pick<CreatedResource, 'declared'>,
   registry: ResourceRegistry,
 ): readonly Difference[] {
@@ -55,17 +55,17 @@ function exists(
   registry: ResourceRegistry,
 ): boolean {
   return registry.ofType(type).some(({ declared, attributes, stack }) => {
-    const isNamed = (declared[property] ?? attributes[property]) === name;
-    return isNamed && [stack.region, ...replicaRegions(declared)].includes(region);
+    const nameMatches = (declared[property] ?? attributes[property]) === name;
+    return nameMatches && [stack.region, ...replicaRegions(declared)].includes(region);
   });
 }
 
 function replicaRegions({ ReplicaRegions: replicas }: Properties): readonly string[] {
-  return Array.isArray(replicas) ? replicas.map((one) => String(asObject(one)['Region'])) : [];
+  return Array.isArray(replicas) ? replicas.map((replica) => String(asObject(replica)['Region'])) : [];
 }
 
 function collectStrings(path: string, value: unknown): readonly { readonly path: string; readonly text: string }[] {
   if (typeof value === 'string') return [{ path, text: value }];
   if (typeof value !== 'object' || value === null) return [];
-  return Object.entries(value).flatMap(([key, one]) => collectStrings(path === '' ? key : `${path}.${key}`, one));
+  return Object.entries(value).flatMap(([key, child]) => collectStrings(path === '' ? key : `${path}.${key}`, child));
 }

@@ -10,7 +10,7 @@ import { dependenciesOf, resourcesInOrder, stacksInOrder } from './order.ts';
 import { createOutputs, NotMade, type Outputs } from './outputs.ts';
 import { type Account, removeObsoleteResources, removeStack } from './removal.ts';
 import { createResourceRegistry, type ResourceRegistry } from './resource-registry.ts';
-import { scopeOf } from './scope.ts';
+import { createScope } from './scope.ts';
 
 /** A resource that could not be created. */
 export interface ResourceFailure {
@@ -22,7 +22,7 @@ export interface ResourceFailure {
   readonly waits: boolean;
 }
 
-export interface Deployed {
+export interface DeployResult {
   readonly registry: ResourceRegistry;
   readonly faults: readonly ResourceFailure[];
 }
@@ -43,7 +43,7 @@ export interface Deployment {
    */
   remove(stack: AssembledStack): Promise<void>;
   /** Returns a stack's exports that are in use, each with the names of the importing stacks. */
-  importsFrom: Outputs['inUse'];
+  exportsInUse: Outputs['inUse'];
   outputsOf: Outputs['ofStack'];
   stackIdOf(stack: AssembledStack): string;
 }
@@ -58,44 +58,44 @@ export function createDeployment(moto: Moto, onChange: Account['onChange'] = asy
     registry: createResourceRegistry(),
     outputs: createOutputs(),
     stackIds: new Map(),
-    taken: new Map(),
+    preexistingIdCache: new Map(),
     onChange,
   };
   return {
     registry: account.registry,
     deploy: async (stacks, onStack = () => undefined) => {
-      const faults: ResourceFailure[] = [];
+      const failures: ResourceFailure[] = [];
       for (const stack of stacksInOrder(stacks)) {
         const stackFailure = await captureFailure({ stack, id: 'template', type: 'the whole' }, async () => {
-          faults.push(...(await deployStack(stack, account)));
+          failures.push(...(await deployStack(stack, account)));
         });
-        if (stackFailure !== undefined) faults.push(stackFailure);
+        if (stackFailure !== undefined) failures.push(stackFailure);
         await onStack(stack);
       }
-      return faults;
+      return failures;
     },
     remove: (stack) => removeStack(stack, account),
-    importsFrom: account.outputs.inUse,
+    exportsInUse: account.outputs.inUse,
     outputsOf: account.outputs.ofStack,
     stackIdOf: ({ name }) => account.stackIds.get(name) ?? '',
   };
 }
 
 /** Deploys the stacks to a fresh account in one pass. */
-export async function deploy(stacks: readonly AssembledStack[], moto: Moto, onStack?: OnStack): Promise<Deployed> {
+export async function deploy(stacks: readonly AssembledStack[], moto: Moto, onStack?: OnStack): Promise<DeployResult> {
   const deployment = createDeployment(moto);
   return { registry: deployment.registry, faults: await deployment.deploy(stacks, onStack) };
 }
 
 async function deployStack(stack: AssembledStack, account: Account): Promise<readonly ResourceFailure[]> {
   const { template } = stack;
-  const scope = await scopeOf(stack, account);
+  const scope = await createScope(stack, account);
   const creations = new Map<string, Promise<ResourceFailure | undefined>>();
   for (const id of resourcesInOrder(template)) {
-    const dependencies = dependenciesOf(template, id).map((one) => creations.get(one));
+    const dependencies = dependenciesOf(template, id).map((dependencyId) => creations.get(dependencyId));
     // Independent resources are requested concurrently to keep moto busy.
-    const creation = Promise.all(dependencies).then((faults) => {
-      const cause = faults.find((fault) => fault !== undefined);
+    const creation = Promise.all(dependencies).then((failures) => {
+      const cause = failures.find((failure) => failure !== undefined);
       return captureFailure({ stack, id, type: template.Resources[id]?.Type ?? '' }, () => {
         if (cause !== undefined) throw new NotMade(`${stack.name}/${cause.id} was not created`);
         return createOrUpdate(stack, id, scope, account);
@@ -105,11 +105,11 @@ async function deployStack(stack: AssembledStack, account: Account): Promise<rea
   }
   const faults = await Promise.all([...creations.values()]);
   // After a failure, obsolete resources are kept for the rollback.
-  if (faults.every((fault) => fault === undefined)) await removeObsoleteResources(stack, account);
+  if (faults.every((failure) => failure === undefined)) await removeObsoleteResources(stack, account);
   for (const id of Object.keys(template.Outputs ?? {})) {
     faults.push(await captureFailure({ stack, id, type: 'output' }, () => account.outputs.add(stack, id, scope)));
   }
-  return faults.filter((fault) => fault !== undefined);
+  return faults.filter((failure) => failure !== undefined);
 }
 
 async function captureFailure(

@@ -1,14 +1,14 @@
 /** Resolves CloudFormation dynamic references, such as `{{resolve:ssm:NAME}}` and `{{resolve:secretsmanager:NAME}}`. */
 
 import type { Properties, TemplateValue } from '../../cli/assembly.ts';
-import { at, type ReadCall } from './handlers/resource-handler.ts';
+import { type ReadCall, valueAtPath } from './handlers/resource-handler.ts';
 
 const REFERENCE = /\{\{resolve:([a-z0-9-]+):([^}]+)\}\}/g;
 /**
  * Matches a secret name or ARN (which contains colons), followed by the optional JSON key, version stage and version
  * ID.
  */
-const SECRET =
+const SECRET_REFERENCE =
   /^(arn:aws:secretsmanager:[^:]+:\d+:secret:[^:]+|[^:]+)(?::SecretString(?::([^:]*))?(?::([^:]*))?(?::([^:]*))?)?$/;
 
 /**
@@ -18,23 +18,24 @@ const SECRET =
 export async function resolveDynamicReferences(value: TemplateValue, query: ReadCall): Promise<TemplateValue> {
   if (typeof value === 'string') return resolveInString(value, query);
   if (typeof value !== 'object' || value === null) return value;
-  if (Array.isArray(value)) return Promise.all(value.map((one: TemplateValue) => resolveDynamicReferences(one, query)));
+  if (Array.isArray(value))
+    return Promise.all(value.map((item: TemplateValue) => resolveDynamicReferences(item, query)));
   const entries = Object.entries(value as Properties).map(
-    async ([key, one]) => [key, await resolveDynamicReferences(one, query)] as const,
+    async ([key, child]) => [key, await resolveDynamicReferences(child, query)] as const,
   );
   return Object.fromEntries(await Promise.all(entries));
 }
 
 async function resolveInString(text: string, query: ReadCall): Promise<string> {
-  let found = text;
+  let resolved = text;
   for (const [reference, service = '', referenceKey = ''] of text.matchAll(REFERENCE)) {
     const value =
       service === 'secretsmanager'
         ? await secretValue(referenceKey, query)
         : await parameterValue(service, referenceKey, query);
-    found = found.replace(reference, () => value);
+    resolved = resolved.replace(reference, () => value);
   }
-  return found;
+  return resolved;
 }
 
 async function parameterValue(service: string, Name: string, query: ReadCall): Promise<string> {
@@ -42,11 +43,11 @@ async function parameterValue(service: string, Name: string, query: ReadCall): P
     throw new RangeError(`dynamic reference: got ${service}, allowed: ssm, ssm-secure, secretsmanager`);
   }
   const response = await query('ssm:GetParameter', { Name, WithDecryption: service === 'ssm-secure' });
-  return String(at(response, 'Parameter.Value'));
+  return String(valueAtPath(response, 'Parameter.Value'));
 }
 
 async function secretValue(referenceKey: string, query: ReadCall): Promise<string> {
-  const [, SecretId, jsonKey = '', stage = '', version = ''] = SECRET.exec(referenceKey) ?? [];
+  const [, SecretId, jsonKey = '', stage = '', version = ''] = SECRET_REFERENCE.exec(referenceKey) ?? [];
   if (SecretId === undefined)
     throw new RangeError(`dynamic reference: got ${referenceKey}, allowed: SECRET:SecretString:KEY`);
   const { SecretString: text } = await query('secretsmanager:GetSecretValue', {
@@ -55,7 +56,7 @@ async function secretValue(referenceKey: string, query: ReadCall): Promise<strin
     ...(version === '' ? {} : { VersionId: version }),
   });
   if (jsonKey === '') return String(text);
-  const value = at(JSON.parse(String(text)), jsonKey);
+  const value = valueAtPath(JSON.parse(String(text)), jsonKey);
   if (value === undefined) throw new RangeError(`dynamic reference: the secret ${SecretId} has no key ${jsonKey}`);
   return String(value);
 }

@@ -8,7 +8,7 @@ export interface Scope {
   ref(name: string): TemplateValue;
   attribute(id: string, name: string): TemplateValue;
   exported(name: string): TemplateValue;
-  output(place: { stackName: string; region: string | undefined; outputName: string }): TemplateValue;
+  output(reference: { stackName: string; region: string | undefined; outputName: string }): TemplateValue;
   /** Returns the expression of a named condition. */
   condition(name: string): TemplateValue;
 }
@@ -19,8 +19,8 @@ type Evaluated = TemplateValue | typeof NO_VALUE;
 
 const FUNCTIONS: Readonly<Record<string, (argument: TemplateValue, scope: Scope) => Evaluated>> = {
   Ref: (name, scope) => (name === 'AWS::NoValue' ? NO_VALUE : scope.ref(String(name))),
-  'Fn::GetAtt': (argument, scope) => scope.attribute(...attributeParts(argument)),
-  'Fn::ImportValue': (name, scope) => scope.exported(textOf(name, scope)),
+  'Fn::GetAtt': (argument, scope) => scope.attribute(...parseGetAtt(argument)),
+  'Fn::ImportValue': (name, scope) => scope.exported(evaluateToString(name, scope)),
   'Fn::GetStackOutput': (argument, scope) => {
     const { StackName: stackName, Region: region, OutputName: outputName } = asObject(evaluate(argument, scope));
     return scope.output({
@@ -30,25 +30,27 @@ const FUNCTIONS: Readonly<Record<string, (argument: TemplateValue, scope: Scope)
     });
   },
   'Fn::Join': (argument, scope) => {
-    const [separator, parts] = asArray(argument);
-    return asArray(evaluate(parts, scope)).map(String).join(String(separator));
+    const [separator, items] = asArray(argument);
+    return asArray(evaluate(items, scope)).map(String).join(String(separator));
   },
   'Fn::Sub': substitute,
   'Fn::Select': (argument, scope) => {
     const [index, list] = asArray(evaluate(argument, scope));
-    const found = asArray(list)[Number(index)];
-    if (found === undefined)
-      throw new RangeError(`Fn::Select: got ${index}, allowed: 0 to ${asArray(list).length - 1}`);
-    return found;
+    const item = asArray(list)[Number(index)];
+    if (item === undefined) throw new RangeError(`Fn::Select: got ${index}, allowed: 0 to ${asArray(list).length - 1}`);
+    return item;
   },
   'Fn::Split': (argument, scope) => {
     const [separator, text] = asArray(evaluate(argument, scope));
     return String(text).split(String(separator));
   },
-  'Fn::Base64': (text, scope) => Buffer.from(textOf(text, scope)).toString('base64'),
+  'Fn::Base64': (text, scope) => Buffer.from(evaluateToString(text, scope)).toString('base64'),
   'Fn::If': (argument, scope) => {
-    const [name, yes, no] = asArray(argument);
-    return evaluateNode((evaluateCondition({ Condition: name ?? '' }, scope) ? yes : no) ?? null, scope);
+    const [name, valueIfTrue, valueIfFalse] = asArray(argument);
+    return evaluateNode(
+      (evaluateCondition({ Condition: name ?? '' }, scope) ? valueIfTrue : valueIfFalse) ?? null,
+      scope,
+    );
   },
 };
 
@@ -57,20 +59,20 @@ const FUNCTIONS: Readonly<Record<string, (argument: TemplateValue, scope: Scope)
  * @throws RangeError for an unsupported function or an unresolved reference.
  */
 export function evaluate(value: TemplateValue | undefined, scope: Scope): TemplateValue {
-  const found = evaluateNode(value ?? null, scope);
-  return found === NO_VALUE ? null : found;
+  const result = evaluateNode(value ?? null, scope);
+  return result === NO_VALUE ? null : result;
 }
 
 /** Evaluates a condition expression. */
 export function evaluateCondition(condition: TemplateValue, scope: Scope): boolean {
-  const [[name, argument] = ['', null], ...others] = Object.entries(asObject(condition));
-  const parts = asArray(argument);
-  if (others.length === 0) {
+  const [[name, argument] = ['', null], ...extraEntries] = Object.entries(asObject(condition));
+  const operands = asArray(argument);
+  if (extraEntries.length === 0) {
     if (name === 'Condition') return evaluateCondition(scope.condition(String(argument)), scope);
-    if (name === 'Fn::Equals') return textOf(parts[0], scope) === textOf(parts[1], scope);
-    if (name === 'Fn::Not') return !evaluateCondition(parts[0] ?? null, scope);
-    if (name === 'Fn::And') return parts.every((part) => evaluateCondition(part, scope));
-    if (name === 'Fn::Or') return parts.some((part) => evaluateCondition(part, scope));
+    if (name === 'Fn::Equals') return evaluateToString(operands[0], scope) === evaluateToString(operands[1], scope);
+    if (name === 'Fn::Not') return !evaluateCondition(operands[0] ?? null, scope);
+    if (name === 'Fn::And') return operands.every((operand) => evaluateCondition(operand, scope));
+    if (name === 'Fn::Or') return operands.some((operand) => evaluateCondition(operand, scope));
   }
   const allowed = 'Condition, Fn::Equals, Fn::Not, Fn::And, Fn::Or';
   throw new RangeError(`condition: got ${JSON.stringify(condition)}, allowed: ${allowed}`);
@@ -79,7 +81,7 @@ export function evaluateCondition(condition: TemplateValue, scope: Scope): boole
 function evaluateNode(value: TemplateValue, scope: Scope): Evaluated {
   if (typeof value !== 'object' || value === null) return value;
   if (Array.isArray(value)) {
-    return value.map((one: TemplateValue) => evaluateNode(one, scope)).filter((one) => one !== NO_VALUE);
+    return value.map((item: TemplateValue) => evaluateNode(item, scope)).filter((item) => item !== NO_VALUE);
   }
   const entries = Object.entries(value as Properties);
   const [[name, argument] = ['', null]] = entries;
@@ -92,29 +94,29 @@ function evaluateNode(value: TemplateValue, scope: Scope): Evaluated {
     return compute(argument, scope);
   }
   return Object.fromEntries(
-    entries.flatMap(([key, one]) => {
-      const found = evaluateNode(one, scope);
-      return found === NO_VALUE ? [] : [[key, found] as const];
+    entries.flatMap(([key, child]) => {
+      const result = evaluateNode(child, scope);
+      return result === NO_VALUE ? [] : [[key, result] as const];
     }),
   );
 }
 
 function substitute(argument: TemplateValue, scope: Scope): string {
-  const [text, given] = Array.isArray(argument) ? (argument as readonly TemplateValue[]) : [argument];
-  const variables = asObject(given);
-  return String(text).replace(/\$\{(!?)([^}]+)\}/g, (_, literal: string, name: string) => {
-    if (literal !== '') return `\${${name}}`;
-    if (variables[name] !== undefined) return textOf(variables[name], scope);
-    return String(name.includes('.') ? scope.attribute(...attributeParts(name)) : scope.ref(name));
+  const [text, variableMap] = Array.isArray(argument) ? (argument as readonly TemplateValue[]) : [argument];
+  const variables = asObject(variableMap);
+  return String(text).replace(/\$\{(!?)([^}]+)\}/g, (_, escapeMark: string, name: string) => {
+    if (escapeMark !== '') return `\${${name}}`;
+    if (variables[name] !== undefined) return evaluateToString(variables[name], scope);
+    return String(name.includes('.') ? scope.attribute(...parseGetAtt(name)) : scope.ref(name));
   });
 }
 
-function textOf(value: TemplateValue | undefined, scope: Scope): string {
+function evaluateToString(value: TemplateValue | undefined, scope: Scope): string {
   return String(evaluate(value, scope));
 }
 
 /** Splits an `Fn::GetAtt` argument into the logical ID and the attribute name, which may contain dots. */
-export function attributeParts(argument: TemplateValue): readonly [string, string] {
+export function parseGetAtt(argument: TemplateValue): readonly [string, string] {
   const [id = '', ...name] = Array.isArray(argument) ? argument.map(String) : String(argument).split('.');
   return [id, name.join('.')];
 }

@@ -4,8 +4,8 @@
  */
 
 import type { Moto } from '../moto/moto.ts';
-import { differencesOf } from './compare.ts';
-import { danglingArns } from './dangling-arns.ts';
+import { findDifferences } from './compare.ts';
+import { findDanglingArns } from './dangling-arns.ts';
 import { HANDLERS } from './handlers/all.ts';
 import type { ReadCall } from './handlers/resource-handler.ts';
 import { cachedReader } from './resource-context.ts';
@@ -24,32 +24,35 @@ const TAG_PROPERTIES = [
   'BackupVaultTags',
 ];
 
-export interface Inspected {
+export interface InspectedResource {
   readonly resource: CreatedResource;
   readonly differences: readonly Difference[];
 }
 
 /** Compares each resource that moto supports with its template, and checks all resources for dangling ARNs. */
-export async function inspect(registry: ResourceRegistry, moto: Moto): Promise<readonly Inspected[]> {
-  const regions = new Map<string, ReadCall>();
+export async function inspect(registry: ResourceRegistry, moto: Moto): Promise<readonly InspectedResource[]> {
+  const readerByRegion = new Map<string, ReadCall>();
   return Promise.all(
     registry.resources.map(async (resource) => {
       const { region } = resource.stack;
-      const query = regions.get(region) ?? cachedReader(moto, region);
-      regions.set(region, query);
-      return { resource, differences: [...(await inspectOne(resource, query)), ...danglingArns(resource, registry)] };
+      const query = readerByRegion.get(region) ?? cachedReader(moto, region);
+      readerByRegion.set(region, query);
+      return {
+        resource,
+        differences: [...(await inspectResource(resource, query)), ...findDanglingArns(resource, registry)],
+      };
     }),
   );
 }
 
-async function inspectOne(resource: CreatedResource, query: ReadCall): Promise<readonly Difference[]> {
+async function inspectResource(resource: CreatedResource, query: ReadCall): Promise<readonly Difference[]> {
   const { declared } = resource;
   const handler = HANDLERS[resource.resource.Type];
   if (handler?.read === undefined) return [];
-  const hasOwnersTags = Object.keys(resource.stack.tags).some((key) => !key.startsWith('picl-idp:'));
-  const writeOnly = [...(handler.writeOnly ?? []), ...(hasOwnersTags ? TAG_PROPERTIES : [])];
+  const hasCustomTags = Object.keys(resource.stack.tags).some((key) => !key.startsWith('picl-idp:'));
+  const writeOnly = [...(handler.writeOnly ?? []), ...(hasCustomTags ? TAG_PROPERTIES : [])];
   try {
-    return differencesOf(declared, await handler.read(query, resource, declared), writeOnly);
+    return findDifferences(declared, await handler.read(query, resource, declared), writeOnly);
   } catch (error) {
     // Some services report a missing resource as an error.
     return [{ path: '', declared, actual: String(error) }];

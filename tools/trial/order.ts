@@ -1,14 +1,14 @@
 /** Sorts stacks, and the resources within a stack, into dependency order. */
 
 import { type AssembledStack, asObject, type Template, type TemplateValue } from '../../cli/assembly.ts';
-import { attributeParts } from './evaluate.ts';
+import { parseGetAtt } from './evaluate.ts';
 
 /** Returns stacks in the order that `cdk deploy` uses. */
 export function stacksInOrder(stacks: readonly AssembledStack[]): readonly AssembledStack[] {
   const byName = new Map(stacks.map((stack) => [stack.name, stack]));
   return topologicalSort(
     [...byName.keys()],
-    (name) => byName.get(name)?.dependencies.filter((one) => byName.has(one)) ?? [],
+    (name) => byName.get(name)?.dependencies.filter((dependency) => byName.has(dependency)) ?? [],
   )
     .map((name) => byName.get(name))
     .filter((stack) => stack !== undefined);
@@ -25,30 +25,33 @@ export function resourcesInOrder(template: Template): readonly string[] {
 /** Returns the resources in the same template that a resource references or lists in `DependsOn`. */
 export function dependenciesOf({ Resources: resources }: Template, id: string): readonly string[] {
   const { Properties: properties = {}, DependsOn: dependsOn = [] } = resources[id] ?? {};
-  const needed = new Set([dependsOn, ...referredIds(properties)].flat());
-  return [...needed].filter((one) => one in resources);
+  const dependencies = new Set([dependsOn, ...referencedIds(properties)].flat());
+  return [...dependencies].filter((dependency) => dependency in resources);
 }
 
 /** Returns the resources, parameters and pseudo parameters that a value references. */
-function referredIds(value: TemplateValue): readonly string[] {
+function referencedIds(value: TemplateValue): readonly string[] {
   if (typeof value !== 'object' || value === null) return [];
-  if (Array.isArray(value)) return value.flatMap(referredIds);
-  const { Ref: ref, 'Fn::GetAtt': attribute, 'Fn::Sub': text } = asObject(value);
-  const [format] = Array.isArray(text) ? text : [text];
+  if (Array.isArray(value)) return value.flatMap(referencedIds);
+  const { Ref: ref, 'Fn::GetAtt': attribute, 'Fn::Sub': subArgument } = asObject(value);
+  const [format] = Array.isArray(subArgument) ? subArgument : [subArgument];
   return [
     ...(typeof ref === 'string' ? [ref] : []),
-    ...(attribute === undefined ? [] : [attributeParts(attribute)[0]]),
+    ...(attribute === undefined ? [] : [parseGetAtt(attribute)[0]]),
     ...[...String(format ?? '').matchAll(/\$\{([^!}.]+)/g)].map(([, id = '']) => id),
-    ...Object.values(value).flatMap(referredIds),
+    ...Object.values(value).flatMap(referencedIds),
   ];
 }
 
-function topologicalSort(names: readonly string[], needs: (name: string) => readonly string[]): readonly string[] {
+function topologicalSort(
+  names: readonly string[],
+  getDependencies: (name: string) => readonly string[],
+): readonly string[] {
   const ordered = new Set<string>();
   const visit = (name: string, path: readonly string[]): void => {
     if (ordered.has(name)) return;
     if (path.includes(name)) throw new RangeError(`circular dependency: ${[...path, name].join(' -> ')}`);
-    for (const needed of needs(name)) visit(needed, [...path, name]);
+    for (const dependency of getDependencies(name)) visit(dependency, [...path, name]);
     ordered.add(name);
   };
   for (const name of names) visit(name, []);

@@ -14,8 +14,8 @@ export interface Outputs {
    * @throws the evaluation error, which later readers of the output also receive.
    */
   add(stack: AssembledStack, name: string, scope: Scope): void;
-  exported(to: AssembledStack, name: string): TemplateValue;
-  output(to: AssembledStack, place: Parameters<Scope['output']>[0]): TemplateValue;
+  exported(consumer: AssembledStack, name: string): TemplateValue;
+  output(consumer: AssembledStack, reference: Parameters<Scope['output']>[0]): TemplateValue;
   /** Returns a stack's exports that are in use, each with the names of the importing stacks. */
   inUse(stack: AssembledStack): readonly { readonly name: string; readonly by: readonly string[] }[];
   /** Returns the outputs of a deployed stack as strings. */
@@ -30,42 +30,43 @@ export interface Outputs {
 
 type Output = { readonly value: TemplateValue } | { readonly missing: Error };
 
-interface Exported {
+interface StackExport {
   readonly name: string;
   readonly region: string;
-  readonly from: string;
+  readonly producer: string;
   output: Output;
   /** Stack names. */
   readonly importers: Set<string>;
 }
 
 export function createOutputs(): Outputs {
-  const exports = new Map<string, Exported>();
+  const exports = new Map<string, StackExport>();
   const outputs = new Map<string, Output>();
   const exportsOf = ({ region, name }: AssembledStack) =>
-    [...exports].filter(([, one]) => one.region === region && one.from === name);
+    [...exports].filter(([, entry]) => entry.region === region && entry.producer === name);
   return {
-    add: ({ name: from, region, template }, name, scope) => {
+    add: ({ name: producer, region, template }, name, scope) => {
       const { Value: value = null, Export: exported } = template.Outputs?.[name] ?? {};
       const output = tryEvaluate(value, scope);
-      outputs.set(`${region} ${from} ${name}`, output);
+      outputs.set(`${region} ${producer} ${name}`, output);
       if (exported !== undefined) {
         const exportName = String(evaluate(asObject(exported)['Name'], scope));
         const key = `${region} ${exportName}`;
-        const before = exports.get(key);
-        if (before !== undefined && before.from !== from)
+        const existingExport = exports.get(key);
+        if (existingExport !== undefined && existingExport.producer !== producer)
           throw new RangeError(`exports ${exportName}, which another stack exports`);
-        if (before === undefined) exports.set(key, { name: exportName, region, from, output, importers: new Set() });
-        else before.output = output;
+        if (existingExport === undefined)
+          exports.set(key, { name: exportName, region, producer, output, importers: new Set() });
+        else existingExport.output = output;
       }
       if ('missing' in output) throw output.missing;
     },
     exported: ({ region, name: importer }, name) => {
-      const found = exports.get(`${region} ${name}`);
-      found?.importers.add(importer);
-      return requireOutput(found?.output, `imports ${name}, which no stack exports yet`);
+      const stackExport = exports.get(`${region} ${name}`);
+      stackExport?.importers.add(importer);
+      return requireOutput(stackExport?.output, `imports ${name}, which no stack exports yet`);
     },
-    output: (to, { stackName, region = to.region, outputName }) =>
+    output: (consumer, { stackName, region = consumer.region, outputName }) =>
       requireOutput(
         outputs.get(`${region} ${stackName} ${outputName}`),
         `reads ${outputName} of ${stackName} in ${region}, which does not exist yet`,
@@ -74,7 +75,7 @@ export function createOutputs(): Outputs {
       Object.keys(stack.template.Outputs ?? {}).flatMap((name) => {
         const output = outputs.get(`${stack.region} ${stack.name} ${name}`);
         if (output === undefined || 'missing' in output) return [];
-        const exported = exportsOf(stack).find(([, one]) => one.output === output)?.[1].name;
+        const exported = exportsOf(stack).find(([, entry]) => entry.output === output)?.[1].name;
         return { name, value: String(output.value), ...(exported === undefined ? {} : { exportName: exported }) };
       }),
     inUse: (stack) =>

@@ -14,7 +14,7 @@ export interface Account {
   /** Stack IDs by stack name. */
   readonly stackIds: Map<string, string>;
   /** Resource names that existed before the deployment, by region and type. */
-  readonly taken: Map<string, Promise<readonly string[]>>;
+  readonly preexistingIdCache: Map<string, Promise<readonly string[]>>;
   readonly onChange: (resource: CreatedResource) => Promise<void>;
 }
 
@@ -24,8 +24,8 @@ interface Removal {
 }
 
 /** Describes a delete operation that takes the physical ID in the parameter `name`. */
-function byId(operation: string, name: string, others: Properties = {}): Removal {
-  return { operation, parameters: ({ physicalId }) => ({ [name]: physicalId, ...others }) };
+function deleteById(operation: string, name: string, extraParameters: Properties = {}): Removal {
+  return { operation, parameters: ({ physicalId }) => ({ [name]: physicalId, ...extraParameters }) };
 }
 
 /**
@@ -33,24 +33,26 @@ function byId(operation: string, name: string, others: Properties = {}): Removal
  * are only removed from the registry, or are deleted with their parent.
  */
 const REMOVALS: Readonly<Record<string, Removal>> = {
-  'AWS::AutoScaling::AutoScalingGroup': byId('autoscaling:DeleteAutoScalingGroup', 'AutoScalingGroupName', {
+  'AWS::AutoScaling::AutoScalingGroup': deleteById('autoscaling:DeleteAutoScalingGroup', 'AutoScalingGroupName', {
     ForceDelete: true,
   }),
-  'AWS::EC2::LaunchTemplate': byId('ec2:DeleteLaunchTemplate', 'LaunchTemplateId'),
-  'AWS::EC2::NetworkInterface': byId('ec2:DeleteNetworkInterface', 'NetworkInterfaceId'),
-  'AWS::EC2::Subnet': byId('ec2:DeleteSubnet', 'SubnetId'),
-  'AWS::EC2::Volume': byId('ec2:DeleteVolume', 'VolumeId'),
-  'AWS::ElasticLoadBalancingV2::Listener': byId('elbv2:DeleteListener', 'ListenerArn'),
-  'AWS::ElasticLoadBalancingV2::ListenerRule': byId('elbv2:DeleteRule', 'RuleArn'),
-  'AWS::ElasticLoadBalancingV2::LoadBalancer': byId('elbv2:DeleteLoadBalancer', 'LoadBalancerArn'),
-  'AWS::ElasticLoadBalancingV2::TargetGroup': byId('elbv2:DeleteTargetGroup', 'TargetGroupArn'),
-  'AWS::KMS::Alias': byId('kms:DeleteAlias', 'AliasName'),
-  'AWS::Logs::LogGroup': byId('logs:DeleteLogGroup', 'logGroupName'),
-  'AWS::OpenSearchService::Domain': byId('opensearch:DeleteDomain', 'DomainName'),
-  'AWS::SNS::Topic': byId('sns:DeleteTopic', 'TopicArn'),
-  'AWS::SQS::Queue': byId('sqs:DeleteQueue', 'QueueUrl'),
-  'AWS::SSM::Document': byId('ssm:DeleteDocument', 'Name'),
-  'AWS::SecretsManager::Secret': byId('secretsmanager:DeleteSecret', 'SecretId', { ForceDeleteWithoutRecovery: true }),
+  'AWS::EC2::LaunchTemplate': deleteById('ec2:DeleteLaunchTemplate', 'LaunchTemplateId'),
+  'AWS::EC2::NetworkInterface': deleteById('ec2:DeleteNetworkInterface', 'NetworkInterfaceId'),
+  'AWS::EC2::Subnet': deleteById('ec2:DeleteSubnet', 'SubnetId'),
+  'AWS::EC2::Volume': deleteById('ec2:DeleteVolume', 'VolumeId'),
+  'AWS::ElasticLoadBalancingV2::Listener': deleteById('elbv2:DeleteListener', 'ListenerArn'),
+  'AWS::ElasticLoadBalancingV2::ListenerRule': deleteById('elbv2:DeleteRule', 'RuleArn'),
+  'AWS::ElasticLoadBalancingV2::LoadBalancer': deleteById('elbv2:DeleteLoadBalancer', 'LoadBalancerArn'),
+  'AWS::ElasticLoadBalancingV2::TargetGroup': deleteById('elbv2:DeleteTargetGroup', 'TargetGroupArn'),
+  'AWS::KMS::Alias': deleteById('kms:DeleteAlias', 'AliasName'),
+  'AWS::Logs::LogGroup': deleteById('logs:DeleteLogGroup', 'logGroupName'),
+  'AWS::OpenSearchService::Domain': deleteById('opensearch:DeleteDomain', 'DomainName'),
+  'AWS::SNS::Topic': deleteById('sns:DeleteTopic', 'TopicArn'),
+  'AWS::SQS::Queue': deleteById('sqs:DeleteQueue', 'QueueUrl'),
+  'AWS::SSM::Document': deleteById('ssm:DeleteDocument', 'Name'),
+  'AWS::SecretsManager::Secret': deleteById('secretsmanager:DeleteSecret', 'SecretId', {
+    ForceDeleteWithoutRecovery: true,
+  }),
 };
 
 /**
@@ -58,9 +60,9 @@ const REMOVALS: Readonly<Record<string, Removal>> = {
  * @throws MotoRefused if a resource is still in use.
  */
 export async function removeStack(stack: AssembledStack, account: Account): Promise<void> {
-  const [used] = account.outputs.inUse(stack);
-  if (used !== undefined)
-    throw new Error(`Export ${used.name} cannot be deleted as it is in use by ${used.by.join(', ')}`);
+  const [exportInUse] = account.outputs.inUse(stack);
+  if (exportInUse !== undefined)
+    throw new Error(`Export ${exportInUse.name} cannot be deleted as it is in use by ${exportInUse.by.join(', ')}`);
   for (const id of [...resourcesInOrder(stack.template)].reverse()) {
     const resource = account.registry.byLogicalId(stack.name, id);
     if (resource !== undefined) await removeResource(resource, account);
@@ -71,8 +73,10 @@ export async function removeStack(stack: AssembledStack, account: Account): Prom
 
 /** After an update, deletes the resources that the new template no longer declares. */
 export async function removeObsoleteResources({ name, template }: AssembledStack, account: Account): Promise<void> {
-  const gone = account.registry.resources.filter(({ stack, id }) => stack.name === name && !(id in template.Resources));
-  for (const resource of [...gone].reverse()) await removeResource(resource, account);
+  const obsolete = account.registry.resources.filter(
+    ({ stack, id }) => stack.name === name && !(id in template.Resources),
+  );
+  for (const resource of [...obsolete].reverse()) await removeResource(resource, account);
 }
 
 export async function removeResource(resource: CreatedResource, { moto, registry }: Account): Promise<void> {
@@ -82,11 +86,11 @@ export async function removeResource(resource: CreatedResource, { moto, registry
     const [service = '', operation = ''] = name.split(':');
     return moto.call({ service, region, operation, parameters });
   };
-  const replicas = asArray(resource.declared['ReplicaRegions']).map((one) => String(asObject(one)['Region']));
+  const replicas = asArray(resource.declared['ReplicaRegions']).map((replica) => String(asObject(replica)['Region']));
   if (replicas.length > 0) {
     // A secret with replicas cannot be deleted, so CloudFormation removes the replicas first.
-    const copies = { SecretId: resource.physicalId, RemoveReplicaRegions: replicas };
-    await call('secretsmanager:RemoveRegionsFromReplication', copies);
+    const replicaParameters = { SecretId: resource.physicalId, RemoveReplicaRegions: replicas };
+    await call('secretsmanager:RemoveRegionsFromReplication', replicaParameters);
   }
   if (removal !== undefined) await call(removal.operation, removal.parameters(resource));
   registry.remove(resource);

@@ -4,40 +4,40 @@
  */
 
 import type { AssembledStack } from '../../cli/assembly.ts';
-import type { Deployed, ResourceFailure } from './deploy.ts';
-import type { Inspected } from './inspect.ts';
+import type { DeployResult, ResourceFailure } from './deploy.ts';
+import type { InspectedResource } from './inspect.ts';
 import type { Coverage } from './resource-registry.ts';
 
 const VALUE_CHARACTERS_MAX = 200;
 
-export interface Trial extends Deployed {
+export interface TrialResult extends DeployResult {
   readonly stacks: readonly AssembledStack[];
-  readonly inspected: readonly Inspected[];
+  readonly inspected: readonly InspectedResource[];
 }
 
 /** Whether every resource was created as it is declared. */
-export function trialPassed({ faults, inspected }: Trial): boolean {
-  return faults.length === 0 && inspected.every(({ differences }) => differences.length === 0);
+export function trialPassed({ faults: failures, inspected }: TrialResult): boolean {
+  return failures.length === 0 && inspected.every(({ differences }) => differences.length === 0);
 }
 
-export function reportLines(trial: Trial): readonly string[] {
-  const { stacks, faults, inspected } = trial;
+export function reportLines(trial: TrialResult): readonly string[] {
+  const { stacks, faults: failures, inspected } = trial;
   const width = Math.max(...stacks.map(({ name }) => name.length));
   return [
     ...stacks.flatMap(({ name }) => [
-      `${name.padEnd(width)}  ${countsOf(trial, name)}`,
-      ...faults.filter(({ stack, waits }) => stack === name && !waits).map(faultLine),
+      `${name.padEnd(width)}  ${formatCounts(trial, name)}`,
+      ...failures.filter(({ stack, waits: wasSkipped }) => stack === name && !wasSkipped).map(failureLine),
       ...inspected.filter(({ resource }) => resource.stack.name === name).flatMap(differenceLines),
     ]),
     '',
-    `${countsOf(trial)}${trialPassed(trial) ? '; all as declared' : ''}`,
+    `${formatCounts(trial)}${trialPassed(trial) ? '; all as declared' : ''}`,
     ...unsupportedTypeLines(trial, 'modelled'),
     ...unsupportedTypeLines(trial, 'checked'),
   ];
 }
 
 /** Returns the `--json` report. */
-export function reportJson(trial: Trial): object {
+export function reportJson(trial: TrialResult): object {
   return {
     resources: trial.inspected.map(({ resource, differences }) => ({
       stack: resource.stack.name,
@@ -51,29 +51,29 @@ export function reportJson(trial: Trial): object {
   };
 }
 
-function countsOf({ inspected, faults }: Trial, stack?: string): string {
-  const own = inspected.filter(({ resource }) => stack === undefined || resource.stack.name === stack);
-  const missing = faults.filter((fault) => stack === undefined || fault.stack === stack);
+function formatCounts({ inspected, faults: failures }: TrialResult, stack?: string): string {
+  const resources = inspected.filter(({ resource }) => stack === undefined || resource.stack.name === stack);
+  const stackFailures = failures.filter((failure) => stack === undefined || failure.stack === stack);
   const counts: readonly (readonly [number, string])[] = [
-    [own.filter(({ resource }) => resource.coverage === 'made').length, 'created'],
-    [own.filter(({ resource }) => resource.coverage === 'modelled').length, 'modelled'],
-    [own.filter(({ resource }) => resource.coverage === 'checked').length, 'only checked'],
-    [own.filter(({ differences }) => differences.length > 0).length, 'differing from the template'],
-    [missing.filter(({ waits }) => !waits).length, 'failed'],
-    [missing.filter(({ waits }) => waits).length, 'skipped'],
+    [resources.filter(({ resource }) => resource.coverage === 'made').length, 'created'],
+    [resources.filter(({ resource }) => resource.coverage === 'modelled').length, 'modelled'],
+    [resources.filter(({ resource }) => resource.coverage === 'checked').length, 'only checked'],
+    [resources.filter(({ differences }) => differences.length > 0).length, 'differing from the template'],
+    [stackFailures.filter(({ waits: wasSkipped }) => !wasSkipped).length, 'failed'],
+    [stackFailures.filter(({ waits: wasSkipped }) => wasSkipped).length, 'skipped'],
   ];
-  const counted = counts.filter(([count]) => count > 0).map(([count, what]) => `${count} ${what}`);
-  return counted.length === 0 ? 'nothing' : counted.join(', ');
+  const countLabels = counts.filter(([count]) => count > 0).map(([count, label]) => `${count} ${label}`);
+  return countLabels.length === 0 ? 'nothing' : countLabels.join(', ');
 }
 
-function faultLine({ id, type, message }: ResourceFailure): string {
+function failureLine({ id, type, message }: ResourceFailure): string {
   return `  FAILED   ${id} (${type}): ${message}`;
 }
 
-function differenceLines({ resource, differences }: Inspected): readonly string[] {
+function differenceLines({ resource, differences }: InspectedResource): readonly string[] {
   return differences.map(({ path, declared, actual }) => {
-    const where = path === '' ? '' : `.${path}`;
-    return `  DIFFERS  ${resource.id}${where} (${resource.resource.Type}): declared ${formatValue(declared)}, actual ${formatValue(actual)}`;
+    const pathSuffix = path === '' ? '' : `.${path}`;
+    return `  DIFFERS  ${resource.id}${pathSuffix} (${resource.resource.Type}): declared ${formatValue(declared)}, actual ${formatValue(actual)}`;
   });
 }
 
@@ -81,9 +81,11 @@ function differenceLines({ resource, differences }: Inspected): readonly string[
  * Lists the types that moto lacks, so that they are not mistaken for fully tested. A service model validates only the
  * shape of a call.
  */
-function unsupportedTypeLines({ registry }: Trial, coverage: Coverage): readonly string[] {
-  const own = registry.resources.filter((one) => one.coverage === coverage);
-  const types = [...Map.groupBy(own, ({ resource }) => resource.Type)].map(([type, { length }]) => `${length} ${type}`);
+function unsupportedTypeLines({ registry }: TrialResult, coverage: Coverage): readonly string[] {
+  const resources = registry.resources.filter((resource) => resource.coverage === coverage);
+  const types = [...Map.groupBy(resources, ({ resource }) => resource.Type)].map(
+    ([type, { length }]) => `${length} ${type}`,
+  );
   return types.length === 0 ? [] : [`${coverage}, since moto lacks them: ${types.join(', ')}`];
 }
 

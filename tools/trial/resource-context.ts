@@ -26,18 +26,20 @@ export function createResourceContext(
     region,
     tags: Object.entries(tags).map(([Key, Value]) => ({ Key, Value })),
     registry,
-    call: (operation, parameters, place = {}) => call(operation, parameters, place),
+    call: (operation, parameters, options = {}) => call(operation, parameters, options),
     check: (operation, parameters) => call(operation, parameters, { checkOnly: true }),
-    generatedName: (charactersMax) => {
+    generatedName: (maxLength) => {
       const suffix = createHash('sha256')
         .update(`${name}/${id}`)
         .digest('hex')
         .slice(0, SUFFIX_CHARACTERS)
         .toUpperCase();
       // CloudFormation shortens a long name by truncating both the stack name and the logical ID.
-      const available = charactersMax - SUFFIX_CHARACTERS - 2;
-      const stackPrefix = name.slice(0, Math.max(Math.floor(available / 2), available - id.length)).replace(/-$/, '');
-      return `${stackPrefix}-${id.slice(0, available - stackPrefix.length)}-${suffix}`;
+      const availableLength = maxLength - SUFFIX_CHARACTERS - 2;
+      const stackPrefix = name
+        .slice(0, Math.max(Math.floor(availableLength / 2), availableLength - id.length))
+        .replace(/-$/, '');
+      return `${stackPrefix}-${id.slice(0, availableLength - stackPrefix.length)}-${suffix}`;
     },
   };
 }
@@ -52,7 +54,7 @@ export function cachedReader(moto: Moto, region: string): ReadCall {
     const key = JSON.stringify([operation, parameters]);
     const response =
       cache.get(key) ??
-      moto.call({ region, parameters, ...parseOperation(operation) }).then((one) => asObject(one as never));
+      moto.call({ region, parameters, ...parseOperation(operation) }).then((result) => asObject(result as never));
     cache.set(key, response);
     return response;
   };

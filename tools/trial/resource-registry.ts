@@ -46,8 +46,8 @@ export interface WritableRegistry extends ResourceRegistry {
 export function createResourceRegistry(): WritableRegistry {
   const byLogicalId = new Map<string, CreatedResource>();
   const byPhysicalId = new Map<string, CreatedResource>();
-  const forget = (one: CreatedResource) => {
-    for (const key of physicalKeys(one)) if (byPhysicalId.get(key) === one) byPhysicalId.delete(key);
+  const removePhysicalKeys = (entry: CreatedResource) => {
+    for (const key of physicalKeys(entry)) if (byPhysicalId.get(key) === entry) byPhysicalId.delete(key);
   };
   return {
     get resources() {
@@ -56,16 +56,16 @@ export function createResourceRegistry(): WritableRegistry {
     byLogicalId: (stackName, id) => byLogicalId.get(`${stackName}/${id}`),
     byPhysicalId: (physicalId, region) => byPhysicalId.get(`${region} ${physicalId}`),
     ofType: (type) => [...byLogicalId.values()].filter(({ resource }) => resource.Type === type),
-    add: (one) => {
-      const before = byLogicalId.get(`${one.stack.name}/${one.id}`);
-      if (before !== undefined) forget(before);
-      byLogicalId.set(`${one.stack.name}/${one.id}`, one);
+    add: (entry) => {
+      const previous = byLogicalId.get(`${entry.stack.name}/${entry.id}`);
+      if (previous !== undefined) removePhysicalKeys(previous);
+      byLogicalId.set(`${entry.stack.name}/${entry.id}`, entry);
       // Resources of different types can share a name. The first one keeps the key, and each can still be found by ARN.
-      for (const key of physicalKeys(one)) if (!byPhysicalId.has(key)) byPhysicalId.set(key, one);
+      for (const key of physicalKeys(entry)) if (!byPhysicalId.has(key)) byPhysicalId.set(key, entry);
     },
-    remove: (one) => {
-      byLogicalId.delete(`${one.stack.name}/${one.id}`);
-      forget(one);
+    remove: (entry) => {
+      byLogicalId.delete(`${entry.stack.name}/${entry.id}`);
+      removePhysicalKeys(entry);
     },
   };
 }

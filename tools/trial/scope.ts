@@ -20,12 +20,15 @@ interface ScopeDeps {
   readonly stackIds: Map<string, string>;
 }
 
-export async function scopeOf(stack: AssembledStack, { moto, registry, outputs, stackIds }: ScopeDeps): Promise<Scope> {
+export async function createScope(
+  stack: AssembledStack,
+  { moto, registry, outputs, stackIds }: ScopeDeps,
+): Promise<Scope> {
   const { template, account, region, name } = stack;
   const stackId = stackIds.get(name) ?? `arn:aws:cloudformation:${region}:${account}:stack/${name}/${randomUUID()}`;
   stackIds.set(name, stackId);
-  const parameters = await parametersOf(stack, cachedReader(moto, region));
-  const pseudo: Readonly<Record<string, TemplateValue>> = {
+  const parameters = await resolveParameters(stack, cachedReader(moto, region));
+  const pseudoParameters: Readonly<Record<string, TemplateValue>> = {
     'AWS::AccountId': account,
     'AWS::Region': region,
     'AWS::Partition': 'aws',
@@ -33,9 +36,9 @@ export async function scopeOf(stack: AssembledStack, { moto, registry, outputs, 
     'AWS::StackName': name,
     'AWS::StackId': stackId,
   };
-  const resourceOf = (id: string) => {
-    const one = registry.byLogicalId(name, id);
-    if (one !== undefined) return one;
+  const requireResource = (id: string) => {
+    const resource = registry.byLogicalId(name, id);
+    if (resource !== undefined) return resource;
     const { Condition: condition } = template.Resources[id] ?? {};
     if (condition !== undefined)
       throw new RangeError(`refers to ${id}, which exists only on the condition ${condition}`);
@@ -43,19 +46,19 @@ export async function scopeOf(stack: AssembledStack, { moto, registry, outputs, 
     throw new RangeError(`refers to ${id}, which the template does not have`);
   };
   return {
-    ref: (id) => pseudo[id] ?? parameters[id] ?? resourceOf(id).physicalId,
+    ref: (id) => pseudoParameters[id] ?? parameters[id] ?? requireResource(id).physicalId,
     attribute: (id, attribute) => {
-      const value = resourceOf(id).attributes[attribute];
+      const value = requireResource(id).attributes[attribute];
       if (value === undefined || value === null)
         throw new RangeError(`refers to ${id}.${attribute}, which it does not have`);
       return value;
     },
-    exported: (wanted) => outputs.exported(stack, wanted),
-    output: (place) => outputs.output(stack, place),
-    condition: (wanted) => {
-      const condition = template.Conditions?.[wanted];
+    exported: (exportName) => outputs.exported(stack, exportName),
+    output: (reference) => outputs.output(stack, reference),
+    condition: (conditionName) => {
+      const condition = template.Conditions?.[conditionName];
       if (condition === undefined)
-        throw new RangeError(`refers to the condition ${wanted}, which the template does not have`);
+        throw new RangeError(`refers to the condition ${conditionName}, which the template does not have`);
       return condition;
     },
   };
@@ -65,15 +68,16 @@ export async function scopeOf(stack: AssembledStack, { moto, registry, outputs, 
  * Resolves each parameter to its default, since no overrides are passed. SSM-typed parameters are read from Parameter
  * Store.
  */
-async function parametersOf({ template }: AssembledStack, query: ReadCall): Promise<Properties> {
+async function resolveParameters({ template }: AssembledStack, query: ReadCall): Promise<Properties> {
   const values: Record<string, TemplateValue> = {};
   for (const [name, { Type: type, Default: value }] of Object.entries(template.Parameters ?? {})) {
     if (value === undefined) throw new RangeError(`parameter ${name}: has no default`);
-    const stored = type.startsWith('AWS::SSM::Parameter::Value');
-    const response = stored ? await query('ssm:GetParameters', { Names: [value] }) : {};
-    const [found] = (response['Parameters'] ?? []) as readonly Properties[];
-    if (stored && found === undefined) throw new RangeError(`parameter ${name}: ${value} is not in Systems Manager`);
-    values[name] = found?.['Value'] ?? value;
+    const isSsmParameter = type.startsWith('AWS::SSM::Parameter::Value');
+    const response = isSsmParameter ? await query('ssm:GetParameters', { Names: [value] }) : {};
+    const [ssmParameter] = (response['Parameters'] ?? []) as readonly Properties[];
+    if (isSsmParameter && ssmParameter === undefined)
+      throw new RangeError(`parameter ${name}: ${value} is not in Systems Manager`);
+    values[name] = ssmParameter?.['Value'] ?? value;
   }
   return values;
 }

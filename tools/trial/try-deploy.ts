@@ -9,7 +9,7 @@ import type { Moto } from '../moto/moto.ts';
 import { deploy } from './deploy.ts';
 import { inspect } from './inspect.ts';
 import { stacksInOrder } from './order.ts';
-import type { Trial } from './report.ts';
+import type { TrialResult } from './report.ts';
 
 /** The CDK bootstrap version to report, which is newer than any template requires. */
 const BOOTSTRAP_VERSION = '30';
@@ -23,12 +23,12 @@ export interface PublicZone {
  * @param moto an empty emulator for the stacks' account.
  * @param zones the public hosted zones that the stacks reference by ID.
  */
-export async function tryDeploy(
+export async function runTrialDeployment(
   moto: Moto,
   stacks: readonly AssembledStack[],
   zones: readonly PublicZone[],
   onStack?: (stack: AssembledStack) => void,
-): Promise<Trial> {
+): Promise<TrialResult> {
   // A template rule makes CloudFormation reject a stack whose AMIs have not been built (baked). Moto ignores rules, so
   // check here.
   const unbaked = stacks
@@ -47,21 +47,21 @@ export async function prepareAccount(
   stacks: readonly AssembledStack[],
   zones: readonly PublicZone[],
 ): Promise<void> {
-  const versions = new Map(
+  const bootstrapParameters = new Map(
     stacks.map(({ region, bootstrap }) => [`${region} ${bootstrap?.versionParameter}`, { region, bootstrap }]),
   );
-  for (const { region, bootstrap } of versions.values()) {
+  for (const { region, bootstrap } of bootstrapParameters.values()) {
     if (bootstrap === undefined) continue;
     const parameters = { Name: bootstrap.versionParameter, Type: 'String', Value: BOOTSTRAP_VERSION };
     await moto.call({ service: 'ssm', region, operation: 'PutParameter', parameters });
   }
-  const [first] = stacks;
-  if (first === undefined) return;
+  const [firstStack] = stacks;
+  if (firstStack === undefined) return;
   for (const { id, name } of zones) {
     const parameters = { Name: name, CallerReference: id };
     await moto.call({
       service: 'route53',
-      region: first.region,
+      region: firstStack.region,
       operation: 'CreateHostedZone',
       parameters,
       zoneId: id,

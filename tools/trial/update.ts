@@ -5,20 +5,20 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Properties } from '../../cli/assembly.ts';
-import { at, type CreateResult, type ResourceContext } from './handlers/resource-handler.ts';
+import { type CreateResult, type ResourceContext, valueAtPath } from './handlers/resource-handler.ts';
 import type { CreatedResource } from './resource-registry.ts';
 
-interface Change {
+interface UpdateRule {
   /** The properties that may change. Other changes are rejected, because their effect on AWS is not emulated. */
   readonly allowed: readonly string[];
   /**
    * Applies the change in moto and returns the new ID and attributes.
    * @default - only the resource registry is updated, from which `npm run rehearse` configures its emulated services
    */
-  readonly apply?: (context: ResourceContext, before: CreatedResource, declared: Properties) => Promise<CreateResult>;
+  readonly apply?: (context: ResourceContext, existing: CreatedResource, declared: Properties) => Promise<CreateResult>;
 }
 
-const CHANGES: Readonly<Record<string, Change>> = {
+const UPDATE_RULES: Readonly<Record<string, UpdateRule>> = {
   'AWS::EC2::LaunchTemplate': {
     allowed: ['LaunchTemplateData', 'TagSpecifications'],
     apply: async (context, { physicalId, attributes }, declared) => {
@@ -26,7 +26,7 @@ const CHANGES: Readonly<Record<string, Change>> = {
         LaunchTemplateId: physicalId,
         LaunchTemplateData: declared['LaunchTemplateData'],
       });
-      const version = String(at(response, 'LaunchTemplateVersion.VersionNumber'));
+      const version = String(valueAtPath(response, 'LaunchTemplateVersion.VersionNumber'));
       // Moto tags new instances with the default version, regardless of the version that the group uses.
       await context.call('ec2:ModifyLaunchTemplate', { LaunchTemplateId: physicalId, DefaultVersion: version });
       return { physicalId, attributes: { ...attributes, LatestVersionNumber: version } };
@@ -82,19 +82,19 @@ export const REPLACED_TYPES: readonly string[] = [
  */
 export async function updateResource(
   context: ResourceContext,
-  before: CreatedResource,
+  existing: CreatedResource,
   declared: Properties,
 ): Promise<CreateResult> {
-  const change = CHANGES[before.resource.Type];
-  const differing = differingNames(before.declared, declared);
-  const unsupported = differing.filter((name) => change?.allowed.includes(name) !== true);
+  const rule = UPDATE_RULES[existing.resource.Type];
+  const changed = changedPropertyNames(existing.declared, declared);
+  const unsupported = changed.filter((name) => rule?.allowed.includes(name) !== true);
   if (unsupported.length > 0)
     throw new RangeError(`${unsupported.join(', ')}: changed, but the emulator does not support this update`);
-  const { physicalId, attributes } = before;
-  return change?.apply?.(context, before, declared) ?? { physicalId, attributes };
+  const { physicalId, attributes } = existing;
+  return rule?.apply?.(context, existing, declared) ?? { physicalId, attributes };
 }
 
-function differingNames(before: Properties, declared: Properties): readonly string[] {
-  const names = new Set([...Object.keys(before), ...Object.keys(declared)]);
-  return [...names].filter((name) => !isDeepStrictEqual(before[name], declared[name]));
+function changedPropertyNames(previous: Properties, declared: Properties): readonly string[] {
+  const names = new Set([...Object.keys(previous), ...Object.keys(declared)]);
+  return [...names].filter((name) => !isDeepStrictEqual(previous[name], declared[name]));
 }

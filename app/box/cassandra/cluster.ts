@@ -14,8 +14,8 @@ import { initializeCluster, type StepProgress } from '../../cassandra/admin/init
 import { runNodeCommand } from '../../cassandra/node/commands/table.ts';
 import { removeEmptySegments } from '../../cassandra/node/configuration/commit-log.ts';
 import {
+  type CassandraNodeDescription,
   HINT_WINDOW_MS,
-  type RingNodeDescription,
   SMALL_SIZING,
 } from '../../cassandra/node/configuration/description.ts';
 import { writeConfiguration } from '../../cassandra/node/configuration/files.ts';
@@ -45,7 +45,7 @@ export interface BoxCassandraPorts {
 }
 
 interface BoxCassandra {
-  readonly access: CassandraConnection;
+  readonly connection: CassandraConnection;
   readonly child: Child;
   /** Waits for Cassandra, then creates missing roles, keyspaces and tables. @throws Error that explains the fix */
   bringUp(): Promise<void>;
@@ -61,21 +61,21 @@ interface StartCassandraOptions {
   /** Receives the JVM's output, which includes errors that do not reach Cassandra's log. */
   readonly output: (stream: Readable) => void;
   /** Called if Cassandra exits before it first becomes ready. */
-  readonly onHopeless: () => void;
+  readonly onFatalExit: () => void;
 }
 
 /** The only address in 127.0.0.0/8 that is also the source address of the node's connections to itself. */
 const ADDRESS = '127.0.0.1';
-const NAME = 'ring-1';
-const CLUSTER = 'picl-idp-box';
+const NODE_NAME = 'ring-1';
+const CLUSTER_NAME = 'picl-idp-box';
 /** A box has a single region. */
 const REGION = 'local';
 const RACK = 'local';
 
 /** Starts Cassandra, once no other process uses its folder. @throws RingRefused, DataFolderRefused */
 export async function startBoxCassandra(options: StartCassandraOptions): Promise<BoxCassandra> {
-  const { folder, secretsFolder, ports, log, output, onHopeless } = options;
-  const description = describe(options);
+  const { folder, secretsFolder, ports, log, output, onFatalExit } = options;
+  const description = describeNode(options);
   const { configurationFolder } = description;
   const argumentsFile = join(configurationFolder, JAVA_ARGUMENTS_FILE);
   await makePrivate(folder);
@@ -83,7 +83,7 @@ export async function startBoxCassandra(options: StartCassandraOptions): Promise
   await stopLeftoverJvm(argumentsFile);
   const secrets = await openCassandraSecrets(secretsFolder, ADDRESS);
   await writeConfiguration(configurationFolder, renderNode(description, secrets.node, { now: Date.now() }));
-  let hasServed = false;
+  let hasBeenReady = false;
   const child = startChild({
     name: 'cassandra',
     start: () => {
@@ -91,12 +91,12 @@ export async function startBoxCassandra(options: StartCassandraOptions): Promise
       return startJava(argumentsFile, output);
     },
     log,
-    isHopeless: () => !hasServed,
-    onHopeless,
-    stopMsMax: STOP_TIMEOUT_MS,
+    isFatalExit: () => !hasBeenReady,
+    onFatalExit: onFatalExit,
+    stopTimeoutMs: STOP_TIMEOUT_MS,
   });
   return {
-    access: {
+    connection: {
       contactPoints: ADDRESS,
       port: ports.ringClients,
       dataCentre: REGION,
@@ -112,7 +112,7 @@ export async function startBoxCassandra(options: StartCassandraOptions): Promise
         ports,
         secrets,
         onServing: () => {
-          hasServed = true;
+          hasBeenReady = true;
         },
         onProgress: ({ step, state, detail }) => {
           if (state !== 'already') log.info({ step, outcome: state, reason: detail }, 'initializing Cassandra');
@@ -121,11 +121,11 @@ export async function startBoxCassandra(options: StartCassandraOptions): Promise
   };
 }
 
-function describe({ folder, jarsFolder, ports }: StartCassandraOptions): RingNodeDescription {
+function describeNode({ folder, jarsFolder, ports }: StartCassandraOptions): CassandraNodeDescription {
   return {
-    name: NAME,
+    name: NODE_NAME,
     address: ADDRESS,
-    cluster: CLUSTER,
+    cluster: CLUSTER_NAME,
     dataCentre: REGION,
     rack: RACK,
     seeds: [ADDRESS],
@@ -154,12 +154,12 @@ interface BringUpOptions {
 }
 
 async function bringUp({ ports, secrets: { roles }, onServing, onProgress }: BringUpOptions): Promise<void> {
-  const node = { name: NAME, url: managementUrl(ports.ringManagement) };
+  const node = { name: NODE_NAME, url: managementUrl(ports.ringManagement) };
   // Adapts the local node to the interface through which `initializeCluster` manages hosts. Most of its operations
   // do not apply to a box.
   const hosts: ClusterHosts = {
     raise: async () => undefined,
-    machine: async () => ({ id: NAME, isCurrent: true }),
+    machine: async () => ({ id: NODE_NAME, isCurrent: true }),
     renew: async () => {
       throw new Error("a box's Cassandra node can only be restarted with the box");
     },
@@ -182,7 +182,9 @@ async function bringUp({ ports, secrets: { roles }, onServing, onProgress }: Bri
   const plan: ClusterPlan = {
     name: 'box',
     dataCentres: [{ name: REGION, holds: 'everything', replicationFactor: 1 }],
-    nodes: [{ name: NAME, dataCentre: REGION, rack: RACK, address: ADDRESS, cqlPort: ports.ringClients, seed: true }],
+    nodes: [
+      { name: NODE_NAME, dataCentre: REGION, rack: RACK, address: ADDRESS, cqlPort: ports.ringClients, seed: true },
+    ],
   };
   try {
     await initializeCluster({

@@ -12,10 +12,10 @@ import { setTimeout as wait } from 'node:timers/promises';
  * because this process died. If Java exits first, this process writes a line to the pipe, and the subshell exits
  * without sending a signal.
  */
-const SCRIPT = `exec 3<&0 </dev/null; { read -r ended <&3 || kill -TERM "$$"; } & exec java "@$1" 3<&-`;
+const WRAPPER_SCRIPT = `exec 3<&0 </dev/null; { read -r ended <&3 || kill -TERM "$$"; } & exec java "@$1" 3<&-`;
 /** How long Cassandra may take to flush its memtables and exit. */
 export const STOP_TIMEOUT_MS = 60_000;
-const POLL_EVERY_MS = 200;
+const POLL_INTERVAL_MS = 200;
 
 /** Cassandra cannot be started. The message explains the fix. */
 export class RingRefused extends Error {
@@ -27,7 +27,7 @@ export class RingRefused extends Error {
  * @param output receives the JVM's stdout and stderr.
  */
 export function startJava(argumentsFile: string, output: (stream: Readable) => void): ChildProcess {
-  const child = spawn('sh', ['-c', SCRIPT, 'sh', argumentsFile], {
+  const child = spawn('sh', ['-c', WRAPPER_SCRIPT, 'sh', argumentsFile], {
     stdio: ['pipe', 'pipe', 'pipe'],
     // Keep Ctrl-C from reaching Cassandra, which the services still need while they shut down.
     detached: true,
@@ -54,18 +54,18 @@ export async function stopLeftoverJvm(argumentsFile: string): Promise<void> {
       throw new RingRefused(`Cassandra from a previous box is still running: stop process ${pid}`);
     if (!signalled) process.kill(pid, 'SIGTERM');
     signalled = true;
-    await wait(POLL_EVERY_MS);
+    await wait(POLL_INTERVAL_MS);
   }
 }
 
 function findJvmPids(argumentsFile: string): readonly number[] {
-  let listed: string;
+  let psOutput: string;
   try {
-    listed = execFileSync('ps', ['-A', '-ww', '-o', 'pid=,args='], { encoding: 'utf8' });
+    psOutput = execFileSync('ps', ['-A', '-ww', '-o', 'pid=,args='], { encoding: 'utf8' });
   } catch (cause) {
     throw new RingRefused('processes cannot be listed: ps is needed (Debian: procps)', { cause });
   }
-  return listed
+  return psOutput
     .split('\n')
     .filter((line) => line.endsWith(` java @${argumentsFile}`))
     .map((line) => Number.parseInt(line, 10));

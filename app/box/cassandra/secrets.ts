@@ -2,7 +2,12 @@
 
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
-import { RING_ROLES, type RingLogin, type RingRole, ringLoginSchema } from '../../cassandra/admin/logins.ts';
+import {
+  CASSANDRA_ROLES,
+  type CassandraLogin,
+  type CassandraRole,
+  cassandraLoginSchema,
+} from '../../cassandra/admin/logins.ts';
 import type { NodeSecret } from '../../cassandra/node/configuration/node-secret.ts';
 import { certifiedKeySchema, createCa, createNodeCertificate } from '../../cli/keys/certificates.ts';
 import { readJsonSecret } from '../../platform/secrets.ts';
@@ -11,13 +16,13 @@ import { readOrCreateSecret } from '../folder-secrets.ts';
 const PASSWORD_BYTES = 32;
 
 interface RoleLogin {
-  readonly login: RingLogin;
+  readonly login: CassandraLogin;
   /** The secret reference to put in the role's configuration. */
   readonly reference: string;
 }
 
 export interface BoxCassandraSecrets {
-  readonly roles: Readonly<Record<RingRole, RoleLogin>>;
+  readonly roles: Readonly<Record<CassandraRole, RoleLogin>>;
   readonly node: NodeSecret;
 }
 
@@ -29,23 +34,26 @@ export async function openCassandraSecrets(folder: string, address: string): Pro
     const reference = await readOrCreateSecret(path, () => createCa(`picl-idp box ring ${name}`, now));
     return readJsonSecret(reference, certifiedKeySchema);
   };
-  const [nodes, clients] = await Promise.all([openCa('nodes'), openCa('clients')]);
-  const role = async (name: RingRole) => {
+  const [internodeCa, clientCa] = await Promise.all([openCa('nodes'), openCa('clients')]);
+  const openRoleLogin = async (name: CassandraRole) => {
     const reference = await readOrCreateSecret(join(folder, `ring-role-${name}.json`), () => ({
       username: name,
       password: randomBytes(PASSWORD_BYTES).toString('hex'),
-      authorityPem: clients.certificatePem,
+      authorityPem: clientCa.certificatePem,
     }));
-    return [name, { reference, login: await readJsonSecret(reference, ringLoginSchema) }] as const;
+    return [name, { reference, login: await readJsonSecret(reference, cassandraLoginSchema) }] as const;
   };
-  const identity = { address, domainNames: ['ring-1.localhost'] } as const;
+  const subjectAltNames = { address, domainNames: ['ring-1.localhost'] } as const;
   return {
-    roles: Object.fromEntries(await Promise.all(RING_ROLES.map(role))) as Record<RingRole, RoleLogin>,
+    roles: Object.fromEntries(await Promise.all(CASSANDRA_ROLES.map(openRoleLogin))) as Record<
+      CassandraRole,
+      RoleLogin
+    >,
     node: {
-      internode: await createNodeCertificate(nodes, identity, now),
-      clients: await createNodeCertificate(clients, identity, now),
-      nodesAuthorityPem: nodes.certificatePem,
-      clientsAuthorityPem: clients.certificatePem,
+      internode: await createNodeCertificate(internodeCa, subjectAltNames, now),
+      clients: await createNodeCertificate(clientCa, subjectAltNames, now),
+      nodesAuthorityPem: internodeCa.certificatePem,
+      clientsAuthorityPem: clientCa.certificatePem,
     },
   };
 }

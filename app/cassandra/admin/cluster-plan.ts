@@ -45,8 +45,10 @@ type Keyspace = (typeof KEYSPACES)[number];
 
 /** Returns a keyspace's planned replication. A witness replicates only claims. */
 export function replicationOf(plan: ClusterPlan, keyspace: Keyspace): Replication {
-  const holding = plan.dataCentres.filter(({ holds }) => holds === 'everything' || keyspace === 'picl_claims');
-  return replicasIn(holding);
+  const replicatingDataCenters = plan.dataCentres.filter(
+    ({ holds }) => holds === 'everything' || keyspace === 'picl_claims',
+  );
+  return toReplication(replicatingDataCenters);
 }
 
 /** Returns the regions that serve clients, which excludes a witness. */
@@ -56,40 +58,42 @@ export function servingRegions({ dataCentres }: ClusterPlan): readonly string[] 
 
 /** System keyspaces are replicated to every data center, so that a partitioned region can still authenticate. */
 export function systemReplication({ dataCentres }: ClusterPlan): Replication {
-  return replicasIn(dataCentres);
+  return toReplication(dataCentres);
 }
 
-function replicasIn(dataCentres: readonly PlannedDataCentre[]): Replication {
+function toReplication(dataCentres: readonly PlannedDataCentre[]): Replication {
   return Object.fromEntries(dataCentres.map(({ name, replicationFactor }) => [name, replicationFactor]));
 }
 
 /**
- * Returns the nodes in start order, in groups of at most `atOnce`: region by region, round-robin across racks, seeds
+ * Returns the nodes in start order, in groups of at most `maxGroupSize`: region by region, round-robin across racks, seeds
  * first.
  * The first node starts alone, because the others discover the cluster through it. Each non-seed also starts alone,
  * because it allocates tokens based on those that it sees.
  */
 export function groupByStartOrder(
   { dataCentres, nodes }: ClusterPlan,
-  atOnce: number,
+  maxGroupSize: number,
 ): readonly (readonly PlannedNode[])[] {
-  const ordered = dataCentres.flatMap(({ name }) => byRack(nodes.filter(({ dataCentre }) => dataCentre === name)));
-  const [first, ...others] = ordered;
+  const ordered = dataCentres.flatMap(({ name }) =>
+    interleaveRacks(nodes.filter(({ dataCentre }) => dataCentre === name)),
+  );
+  const [first, ...remainingNodes] = ordered;
   if (first === undefined) return [];
   const groups: PlannedNode[][] = [[first]];
-  let open: PlannedNode[] = [];
-  for (const node of others) {
-    if (open.length === 0 || open.length === atOnce || !node.seed) {
-      open = [];
-      groups.push(open);
+  let currentGroup: PlannedNode[] = [];
+  for (const node of remainingNodes) {
+    if (currentGroup.length === 0 || currentGroup.length === maxGroupSize || !node.seed) {
+      currentGroup = [];
+      groups.push(currentGroup);
     }
-    open.push(node);
-    if (!node.seed) open = [];
+    currentGroup.push(node);
+    if (!node.seed) currentGroup = [];
   }
   return groups;
 }
 
-function byRack(nodes: readonly PlannedNode[]): readonly PlannedNode[] {
+function interleaveRacks(nodes: readonly PlannedNode[]): readonly PlannedNode[] {
   const seedsFirst = [...nodes.filter(({ seed }) => seed), ...nodes.filter(({ seed }) => !seed)];
   const racks = [...Map.groupBy(seedsFirst, ({ rack }) => rack).values()];
   const rounds = Math.max(0, ...racks.map(({ length }) => length));
@@ -101,6 +105,6 @@ export function serialMajority(
   replication: Replication,
   lostDataCenter: string,
 ): { readonly left: number; readonly needed: number } {
-  const all = Object.values(replication).reduce((sum, count) => sum + count, 0);
-  return { left: all - (replication[lostDataCenter] ?? 0), needed: Math.floor(all / 2) + 1 };
+  const totalReplicas = Object.values(replication).reduce((sum, count) => sum + count, 0);
+  return { left: totalReplicas - (replication[lostDataCenter] ?? 0), needed: Math.floor(totalReplicas / 2) + 1 };
 }

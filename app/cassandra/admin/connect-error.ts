@@ -2,7 +2,7 @@
 
 import { StoreUnavailable } from '../../storage/errors.ts';
 import type { CqlContact } from './cluster-plan.ts';
-import type { RingLogin } from './logins.ts';
+import type { CassandraLogin } from './logins.ts';
 
 /** Cassandra rejected the username or password. */
 export class LoginRefused extends Error {
@@ -28,19 +28,19 @@ interface ConnectError extends Error {
 }
 
 /** Cassandra's message for wrong credentials, as opposed to a failure to look them up. */
-const WRONG_LOGIN = /are incorrect/;
-const UNTRUSTED = /^(SELF_SIGNED_CERT|DEPTH_ZERO|UNABLE_TO_|CERT_SIGNATURE)/;
-const OUT_OF_TIME = /^CERT_(HAS_EXPIRED|NOT_YET_VALID)$/;
+const BAD_CREDENTIALS_MESSAGE = /are incorrect/;
+const UNTRUSTED_CERT_CODES = /^(SELF_SIGNED_CERT|DEPTH_ZERO|UNABLE_TO_|CERT_SIGNATURE)/;
+const CERT_VALIDITY_CODES = /^CERT_(HAS_EXPIRED|NOT_YET_VALID)$/;
 
 /** @returns LoginRefused, RingAtFault, or StoreUnavailable if no node responds. */
 export function toConnectError(
   error: unknown,
-  { contact, login }: { contact: CqlContact; login?: RingLogin },
+  { contact, login }: { contact: CqlContact; login?: CassandraLogin },
 ): LoginRefused | StoreUnavailable {
-  const reason = innermost(error);
+  const reason = innermostError(error);
   const endpoint = `${contact.host}:${contact.port}`;
   const { name, code, message, cert } = reason;
-  if (name === 'AuthenticationError' && WRONG_LOGIN.test(message)) {
+  if (name === 'AuthenticationError' && BAD_CREDENTIALS_MESSAGE.test(message)) {
     return new LoginRefused(`Cassandra rejected the password in the secret of role ${login?.username}`);
   }
   if (name === 'AuthenticationError') {
@@ -48,19 +48,19 @@ export function toConnectError(
     return new RingAtFault({ what, remedy: 'start the Cassandra nodes that are down' });
   }
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') {
-    const wanted = contact.certificateName ?? contact.host;
+    const expectedName = contact.certificateName ?? contact.host;
     return new RingAtFault({
-      what: `the certificate at ${endpoint} is not for ${wanted} but for ${cert?.subjectaltname ?? 'no name'}`,
+      what: `the certificate at ${endpoint} is not for ${expectedName} but for ${cert?.subjectaltname ?? 'no name'}`,
       remedy: 'pass a Cassandra node or its load balancer as --contact HOST:PORT',
     });
   }
-  if (UNTRUSTED.test(String(code))) {
+  if (UNTRUSTED_CERT_CODES.test(String(code))) {
     return new RingAtFault({
       what: `the certificate at ${endpoint} was not signed by the CA in the secret of role ${login?.username} (${code})`,
       remedy: 'authorityPem of that secret must be the certificate of the secret ring-authority/clients',
     });
   }
-  if (OUT_OF_TIME.test(String(code))) {
+  if (CERT_VALIDITY_CODES.test(String(code))) {
     return new RingAtFault({
       what: `the certificate at ${endpoint} is not valid now (${code})`,
       remedy: 'renew the certificate or its CA, and check the clocks of both hosts',
@@ -72,10 +72,10 @@ export function toConnectError(
 }
 
 /** The driver wraps one error for each endpoint. There is one endpoint, so the innermost error is the reason. */
-function innermost(error: unknown): ConnectError {
+function innermostError(error: unknown): ConnectError {
   if (!isError(error)) return new Error(String(error));
   const [inner] = Object.values(error.innerErrors ?? {});
-  return isError(inner) ? innermost(inner) : error;
+  return isError(inner) ? innermostError(inner) : error;
 }
 
 function isError(value: unknown): value is ConnectError {

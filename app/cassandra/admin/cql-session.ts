@@ -17,7 +17,7 @@ import type { SchemaSession } from '../../storage/cassandra/schema-version.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import type { CqlContact } from './cluster-plan.ts';
 import { LoginRefused, toConnectError } from './connect-error.ts';
-import { newestOf, type RingLogin } from './logins.ts';
+import { type CassandraLogin, withoutPreviousCredentials } from './logins.ts';
 
 export type Consistency = 'all' | 'each-quorum' | 'local-quorum';
 type Row = Readonly<Record<string, unknown>>;
@@ -34,17 +34,17 @@ export interface CqlSession extends SchemaSession {
   close(): Promise<void>;
 }
 
-export type OpenCqlSession = (contact: CqlContact, login: RingLogin) => Promise<CqlSession>;
+export type OpenCqlSession = (contact: CqlContact, login: CassandraLogin) => Promise<CqlSession>;
 
-const CONNECT_MS_MAX = 5000;
-const READ_MS_MAX = 15_000;
+const CONNECT_TIMEOUT_MS = 5000;
+const READ_TIMEOUT_MS = 15_000;
 /**
  * Disables the driver's wait for schema agreement. Callers use `awaitAgreement` instead, which reports the nodes that
  * lag.
  */
-const AGREEMENT_SECONDS_MAX = 0;
+const SCHEMA_AGREEMENT_WAIT_SECONDS = 0;
 /** Page size. Larger than any table that operator commands read in full. */
-const ROWS_MAX = 5000;
+const PAGE_SIZE = 5000;
 /** The newest protocol that Cassandra 5 and the driver have in common. */
 const PROTOCOL_VERSION = 4;
 
@@ -55,14 +55,14 @@ const PROTOCOL_VERSION = 4;
 export const openCqlSession: OpenCqlSession = async (contact, login) => {
   const { default: driver } = await import('cassandra-driver');
   const { client, close } = await connectWithFallback(driver, contact, login);
-  const { allowed, levels } = consistencies(driver);
+  const { allowed: driverLevels, levels } = consistencyLevels(driver);
   const execute = async (
     cql: string,
     parameters: readonly unknown[],
     options: cassandra.QueryOptions & { readonly isConditional?: boolean },
   ): Promise<readonly Row[]> => {
-    const { isConditional = false, ...own } = options;
-    const result = await client.execute(cql, [...parameters], own).catch((error: unknown) => {
+    const { isConditional = false, ...queryOptions } = options;
+    const result = await client.execute(cql, [...parameters], queryOptions).catch((error: unknown) => {
       // A parameter type mismatch is a programming error, and nothing was sent.
       if (error instanceof TypeError) throw error;
       // The error is not passed on as cause: it quotes the statement, which may contain a role's password.
@@ -87,8 +87,8 @@ export const openCqlSession: OpenCqlSession = async (contact, login) => {
       const isRead = cql.startsWith('SELECT');
       return execute(cql, parameters, {
         prepare: true,
-        consistency: isRead ? allowed.serial : allowed.quorum,
-        serialConsistency: allowed.serial,
+        consistency: isRead ? driverLevels.serial : driverLevels.quorum,
+        serialConsistency: driverLevels.serial,
         isConditional: !isRead,
       });
     },
@@ -96,19 +96,19 @@ export const openCqlSession: OpenCqlSession = async (contact, login) => {
   };
 };
 
-function consistencies({ types: { consistencies: allowed } }: typeof cassandra) {
+function consistencyLevels({ types: { consistencies: driverLevels } }: typeof cassandra) {
   const levels: Readonly<Record<Consistency, cassandra.types.consistencies>> = {
-    all: allowed.all,
-    'each-quorum': allowed.eachQuorum,
-    'local-quorum': allowed.localQuorum,
+    all: driverLevels.all,
+    'each-quorum': driverLevels.eachQuorum,
+    'local-quorum': driverLevels.localQuorum,
   };
-  return { allowed, levels };
+  return { allowed: driverLevels, levels };
 }
 
 /** Returns the raw driver client, for arbitrary statements. Throws like `openCqlSession`. */
 export async function connectAsOperator(
   contact: CqlContact,
-  login: RingLogin,
+  login: CassandraLogin,
 ): Promise<ClosableClient & { readonly driver: typeof cassandra }> {
   const { default: driver } = await import('cassandra-driver');
   return { ...(await connectWithFallback(driver, contact, login)), driver };
@@ -117,15 +117,17 @@ export async function connectAsOperator(
 async function connectWithFallback(
   driver: typeof cassandra,
   contact: CqlContact,
-  login: RingLogin,
+  login: CassandraLogin,
 ): Promise<ClosableClient> {
   try {
     return await connect(driver, contact, login);
   } catch (error) {
     if (!(error instanceof LoginRefused) || login.before === undefined) throw error;
-    const connected = await connect(driver, contact, { ...newestOf(login), ...login.before }).catch(() => {
-      throw error;
-    });
+    const connected = await connect(driver, contact, { ...withoutPreviousCredentials(login), ...login.before }).catch(
+      () => {
+        throw error;
+      },
+    );
     console.error(
       `Cassandra does not have the new password of role ${login.username} yet, so the previous one was used: run picl-idp cluster init to update it`,
     );
@@ -134,23 +136,23 @@ async function connectWithFallback(
 }
 
 /** Tries each resolved address, because one of the load balancer's zones may be down. */
-async function connect(driver: typeof cassandra, contact: CqlContact, login: RingLogin): Promise<ClosableClient> {
+async function connect(driver: typeof cassandra, contact: CqlContact, login: CassandraLogin): Promise<ClosableClient> {
   await contact.beforeConnect?.();
-  const addresses = await addressesOf(contact);
-  let last: unknown;
+  const addresses = await resolveAddresses(contact);
+  let lastError: unknown;
   for (const address of addresses) {
     const closable = closableClient(driver, clientOptions(driver, { contact, login, address }));
     try {
       await closable.connect();
       return closable;
     } catch (error) {
-      last = error;
+      lastError = error;
     }
   }
-  throw toConnectError(last, { contact, login });
+  throw toConnectError(lastError, { contact, login });
 }
 
-async function addressesOf(contact: CqlContact): Promise<readonly string[]> {
+async function resolveAddresses(contact: CqlContact): Promise<readonly string[]> {
   if (isIP(contact.host) !== 0) return [contact.host];
   try {
     return (await lookup(contact.host, { all: true, family: 4 })).map(({ address }) => address);
@@ -161,7 +163,7 @@ async function addressesOf(contact: CqlContact): Promise<readonly string[]> {
 
 function clientOptions(
   { auth, policies }: typeof cassandra,
-  { contact, login, address }: { contact: CqlContact; login: RingLogin; address: string },
+  { contact, login, address }: { contact: CqlContact; login: CassandraLogin; address: string },
 ): ClosableClientOptions {
   const name = contact.certificateName ?? (isIP(contact.host) === 0 ? contact.host : undefined);
   return {
@@ -177,7 +179,7 @@ function clientOptions(
     protocolOptions: {
       port: contact.port,
       maxVersion: PROTOCOL_VERSION,
-      maxSchemaAgreementWaitSeconds: AGREEMENT_SECONDS_MAX,
+      maxSchemaAgreementWaitSeconds: SCHEMA_AGREEMENT_WAIT_SECONDS,
     },
     policies: {
       // The driver discovers all nodes, but the operator may be able to reach only this endpoint.
@@ -186,10 +188,10 @@ function clientOptions(
       ]),
       retry: new policies.retry.FallthroughRetryPolicy(),
     },
-    socketOptions: { connectTimeout: CONNECT_MS_MAX, readTimeout: READ_MS_MAX },
+    socketOptions: { connectTimeout: CONNECT_TIMEOUT_MS, readTimeout: READ_TIMEOUT_MS },
     prepareOnAllHosts: false,
     isMetadataSyncEnabled: false,
-    queryOptions: { fetchSize: ROWS_MAX },
+    queryOptions: { fetchSize: PAGE_SIZE },
     monitorReporting: { enabled: false },
   };
 }
@@ -199,10 +201,10 @@ function clientOptions(
  * unchanged.
  */
 function plainRow({ types }: typeof cassandra, row: cassandra.types.Row): Row {
-  const plain = (value: unknown): unknown => {
+  const toPlainValue = (value: unknown): unknown => {
     if (value instanceof types.Long) return value.toNumber();
     if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
     return Object.getPrototypeOf(value) === Object.prototype ? value : String(value);
   };
-  return Object.fromEntries(row.keys().map((name) => [name, plain(row[name])]));
+  return Object.fromEntries(row.keys().map((name) => [name, toPlainValue(row[name])]));
 }

@@ -7,13 +7,12 @@ import { StoreUnavailable } from '../../storage/errors.ts';
 import type { ClusterHosts } from './cluster-hosts.ts';
 import type { ClusterPlan, CqlContact } from './cluster-plan.ts';
 import type { OpenCqlSession } from './cql-session.ts';
-import { type Clock, waitForCondition } from './gate.ts';
-import type { RingLogins } from './logins.ts';
+import type { CassandraLogins } from './logins.ts';
 import { createSessions } from './sessions.ts';
 import {
   defaultSuperuserStep,
+  findUnplannedRoles,
   operatorStep,
-  otherRoles,
   permissionsStep,
   SERVICE_ROLES,
   serviceRoleStep,
@@ -21,8 +20,9 @@ import {
 import { keyspacesStep, migrationsStep } from './steps/schema.ts';
 import { startNodeSteps } from './steps/start-nodes.ts';
 import type { InitDeps, Step } from './steps/step.ts';
-import { loginsEverywhereStep, loginsReplicatedStep, othersReplicatedStep } from './steps/system-keyspaces.ts';
+import { repairAuthStep, replicateAuthStep, replicateOtherKeyspacesStep } from './steps/system-keyspaces.ts';
 import { replicationUnchangedStep, verifyTopologyStep } from './steps/verify-topology.ts';
+import { type Clock, waitForCondition } from './wait-for-condition.ts';
 
 export interface StepProgress {
   readonly step: string;
@@ -36,7 +36,7 @@ export interface InitializeOptions {
   readonly plan: ClusterPlan;
   readonly hosts: ClusterHosts;
   readonly contact: CqlContact;
-  readonly logins: RingLogins;
+  readonly logins: CassandraLogins;
   /** Number of nodes to start concurrently, after the first. */
   readonly atOnce: number;
   /** Identifies this process to other operators who wait for it, for example by host name and PID. */
@@ -44,14 +44,14 @@ export interface InitializeOptions {
   readonly open: OpenCqlSession;
   readonly clock: Clock;
   /** Runs after the migrations and before services are granted permissions. @default - none */
-  readonly beforeRights?: () => Promise<void>;
+  readonly beforePermissions?: () => Promise<void>;
   readonly onProgress: (progress: StepProgress) => void;
 }
 
 /** Allows for the role and permission caches to expire on every node. */
 const PROPAGATION_TIMEOUT_MS = 60_000;
 const ATTEMPTS_MAX = 5;
-const BETWEEN_ATTEMPTS_MS = 1000;
+const RETRY_DELAY_MS = 1000;
 
 /**
  * Runs the pending steps in order. Each step queries the cluster to determine whether it is done.
@@ -64,18 +64,18 @@ export async function initializeCluster({
   open,
   atOnce,
   onProgress,
-  beforeRights,
+  beforePermissions,
   ...deps
 }: InitializeOptions): Promise<readonly string[]> {
   const sessions = createSessions({ contact, logins, open });
   try {
-    const all = { ...deps, logins, sessions };
-    const take = (step: Step) => runWithRetries(step, { clock: deps.clock, onProgress });
-    for (const step of stepsBeforePermissions(all, atOnce)) await take(step);
-    await beforeRights?.();
-    await take(permissionsStep(all));
-    await take(loginsEverywhereStep(all));
-    return await otherRoles(await sessions.asOperator(), logins);
+    const stepDeps = { ...deps, logins, sessions };
+    const execute = (step: Step) => runWithRetries(step, { clock: deps.clock, onProgress });
+    for (const step of stepsBeforePermissions(stepDeps, atOnce)) await execute(step);
+    await beforePermissions?.();
+    await execute(permissionsStep(stepDeps));
+    await execute(repairAuthStep(stepDeps));
+    return await findUnplannedRoles(await sessions.asOperator(), logins);
   } finally {
     await sessions.close();
   }
@@ -86,8 +86,8 @@ function stepsBeforePermissions(deps: InitDeps, atOnce: number): readonly Step[]
     replicationUnchangedStep(deps),
     ...startNodeSteps(deps, atOnce),
     verifyTopologyStep(deps),
-    loginsReplicatedStep(deps),
-    othersReplicatedStep(deps),
+    replicateAuthStep(deps),
+    replicateOtherKeyspacesStep(deps),
     operatorStep(deps),
     defaultSuperuserStep(deps),
     ...SERVICE_ROLES.map((role) => serviceRoleStep(role, deps)),
@@ -108,7 +108,7 @@ async function runWithRetries(
     } catch (error) {
       if (!(error instanceof StoreUnavailable) || attempt === ATTEMPTS_MAX) throw error;
       onProgress({ step: step.name, state: 'waiting', detail: error.message });
-      await clock.sleep(BETWEEN_ATTEMPTS_MS);
+      await clock.sleep(RETRY_DELAY_MS);
     }
   }
 }

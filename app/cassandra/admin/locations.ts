@@ -20,7 +20,7 @@ export async function findLocationErrors(
   const rows = [...local, ...peers];
   const misplaced = rows.flatMap((row): readonly LocationError[] => {
     const address = String(row['address']);
-    const node = nodes.find((one) => one.address === address);
+    const node = nodes.find((planned) => planned.address === address);
     if (node === undefined) {
       return [
         {
@@ -29,13 +29,13 @@ export async function findLocationErrors(
         },
       ];
     }
-    const got = `data center ${row['data_center']}, rack ${row['rack']}`;
-    const wanted = `data center ${node.dataCentre}, rack ${node.rack}`;
-    if (got === wanted) return [];
-    const what = `${node.name} at ${address} is in ${got}, expected ${wanted}`;
+    const actual = `data center ${row['data_center']}, rack ${row['rack']}`;
+    const expected = `data center ${node.dataCentre}, rack ${node.rack}`;
+    if (actual === expected) return [];
+    const what = `${node.name} at ${address} is in ${actual}, expected ${expected}`;
     return [{ what, remedy: 'a node cannot move: configure its actual location' }];
   });
-  return [...misplaced, ...sharedTokens(rows)];
+  return [...misplaced, ...findDuplicateTokens(rows)];
 }
 
 /** Returns the addresses of peers without tokens. Such a peer is still joining, or lost its tokens in a collision. */
@@ -50,20 +50,20 @@ export async function nodesWithoutTokens(session: Pick<CqlSession, 'read'>): Pro
  * Reports two nodes with the same token. On older AMIs, nodes that started concurrently chose the same tokens. One node
  * then owns the tokens, and the other has no data.
  */
-function sharedTokens(rows: Awaited<ReturnType<CqlSession['read']>>): readonly LocationError[] {
-  const holders = new Map<string, string>();
+function findDuplicateTokens(rows: Awaited<ReturnType<CqlSession['read']>>): readonly LocationError[] {
+  const ownerByToken = new Map<string, string>();
   for (const { address, tokens } of rows) {
     for (const token of Array.isArray(tokens) ? tokens : []) {
-      const other = holders.get(String(token));
-      if (other !== undefined) {
+      const existingOwner = ownerByToken.get(String(token));
+      if (existingOwner !== undefined) {
         return [
           {
-            what: `the Cassandra nodes at ${other} and ${address} have the same tokens, so one of them owns no data`,
+            what: `the Cassandra nodes at ${existingOwner} and ${address} have the same tokens, so one of them owns no data`,
             remedy: 'if the cluster has no accounts yet, delete its volumes and start it again, one node at a time',
           },
         ];
       }
-      holders.set(String(token), String(address));
+      ownerByToken.set(String(token), String(address));
     }
   }
   return [];

@@ -30,14 +30,14 @@ export async function readReplication(
  * Returns the regions that currently replicate the main keyspace, `picl`. They differ from the configured regions while
  * a region is being added or removed.
  */
-export async function regionsWithRows(session: Pick<CqlSession, 'read'>): Promise<readonly string[]> {
-  const found = await readReplication(session, 'picl');
-  if (found?.strategy !== 'data-centres') return [];
-  return Object.entries(found.replicas).flatMap(([name, count]) => (count > 0 ? [name] : []));
+export async function readReplicatingRegions(session: Pick<CqlSession, 'read'>): Promise<readonly string[]> {
+  const actual = await readReplication(session, 'picl');
+  if (actual?.strategy !== 'data-centres') return [];
+  return Object.entries(actual.replicas).flatMap(([name, count]) => (count > 0 ? [name] : []));
 }
 
-export function isReplicated(found: KeyspaceReplication | undefined, wanted: Replication): boolean {
-  return found?.strategy === 'data-centres' && replicationText(found.replicas) === replicationText(wanted);
+export function matchesReplication(actual: KeyspaceReplication | undefined, expected: Replication): boolean {
+  return actual?.strategy === 'data-centres' && replicationText(actual.replicas) === replicationText(expected);
 }
 
 /** For example `us-east-1: 3, us-west-2: 3`. */
@@ -49,21 +49,21 @@ export function replicationText(replicas: Replication): string {
     .join(', ');
 }
 
-export function describeReplication(found: KeyspaceReplication | undefined): string {
-  switch (found?.strategy) {
+export function describeReplication(actual: KeyspaceReplication | undefined): string {
+  switch (actual?.strategy) {
     case undefined:
       return 'does not exist';
     case 'simple':
-      return `uses SimpleStrategy with ${found.replicas} replicas`;
+      return `uses SimpleStrategy with ${actual.replicas} replicas`;
     case 'other':
-      return `uses ${found.name}`;
+      return `uses ${actual.name}`;
     case 'data-centres':
-      return `has replicas ${replicationText(found.replicas)}`;
+      return `has replicas ${replicationText(actual.replicas)}`;
   }
 }
 
 /** The replication as a CQL map. */
-export function dataCentresClause(replicas: Replication): string {
+export function networkTopologyClause(replicas: Replication): string {
   const counts = Object.entries(replicas).map(([dataCentre, count]) => `, '${dataCentre}': ${count}`);
   return `{'class': 'NetworkTopologyStrategy'${counts.join('')}}`;
 }

@@ -6,7 +6,7 @@ import { StoreUnavailable } from '../../storage/errors.ts';
 import type { CqlContact } from './cluster-plan.ts';
 import { LoginRefused } from './connect-error.ts';
 import type { CqlSession, OpenCqlSession } from './cql-session.ts';
-import { newestOf, type RingLogin, type RingLogins } from './logins.ts';
+import { type CassandraLogin, type CassandraLogins, withoutPreviousCredentials } from './logins.ts';
 
 /** Cassandra creates this role in a new cluster. Its password equals its name. */
 export const DEFAULT_SUPERUSER = 'cassandra';
@@ -20,28 +20,32 @@ export interface Sessions {
    */
   asSuperuser(): Promise<CqlSession>;
   /** Whether Cassandra accepts the login's current password. @throws StoreUnavailable */
-  takes(login: RingLogin): Promise<boolean>;
+  acceptsLogin(login: CassandraLogin): Promise<boolean>;
   close(): Promise<void>;
 }
 
 interface SessionOptions {
   readonly contact: CqlContact;
-  readonly logins: RingLogins;
+  readonly logins: CassandraLogins;
   readonly open: OpenCqlSession;
 }
 
 /** Keeps one session per role open until `close` is called. */
 export function createSessions({ contact, logins: { operator }, open }: SessionOptions): Sessions {
-  const opened = new Map<string, CqlSession>();
-  const initial = { ...newestOf(operator), username: DEFAULT_SUPERUSER, password: DEFAULT_SUPERUSER };
-  const sessionOf = async (login: RingLogin) => {
-    const known = opened.get(login.username);
-    if (known !== undefined) return known;
+  const sessionsByUsername = new Map<string, CqlSession>();
+  const defaultLogin = {
+    ...withoutPreviousCredentials(operator),
+    username: DEFAULT_SUPERUSER,
+    password: DEFAULT_SUPERUSER,
+  };
+  const getOrOpenSession = async (login: CassandraLogin) => {
+    const cached = sessionsByUsername.get(login.username);
+    if (cached !== undefined) return cached;
     const session = await open(contact, login);
-    opened.set(login.username, session);
+    sessionsByUsername.set(login.username, session);
     return session;
   };
-  const asOperator = () => sessionOf(operator);
+  const asOperator = () => getOrOpenSession(operator);
   return {
     asOperator,
     asSuperuser: async () => {
@@ -50,24 +54,24 @@ export function createSessions({ contact, logins: { operator }, open }: SessionO
       // Try the default superuser even if Cassandra was unable to check the operator's login. While system_auth uses
       // SimpleStrategy, that check can lack a LOCAL_QUORUM, whereas the default superuser is looked up across the
       // cluster.
-      const initialSession = await sessionOf(initial).catch(catchLoginError);
-      if (!(initialSession instanceof Error)) return initialSession;
+      const defaultSession = await getOrOpenSession(defaultLogin).catch(catchLoginError);
+      if (!(defaultSession instanceof Error)) return defaultSession;
       if (!(session instanceof LoginRefused)) throw session;
-      if (!(initialSession instanceof LoginRefused)) throw initialSession;
+      if (!(defaultSession instanceof LoginRefused)) throw defaultSession;
       throw new LoginRefused(
         `${session.message}, and the default role ${DEFAULT_SUPERUSER} cannot log in either: change the role's password or the secret so that they match`,
       );
     },
-    takes: async (login) => {
-      const session = await open(contact, newestOf(login)).catch(catchLoginError);
+    acceptsLogin: async (login) => {
+      const session = await open(contact, withoutPreviousCredentials(login)).catch(catchLoginError);
       if (session instanceof LoginRefused) return false;
       if (session instanceof Error) throw session;
       await session.close();
       return true;
     },
     close: async () => {
-      await Promise.all([...opened.values()].map((session) => session.close()));
-      opened.clear();
+      await Promise.all([...sessionsByUsername.values()].map((session) => session.close()));
+      sessionsByUsername.clear();
     },
   };
 }

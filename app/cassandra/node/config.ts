@@ -78,18 +78,18 @@ export const RING_NODE_SETTINGS = z
       'RING_NODE_JMX_PORT',
     ] as const;
     for (const [index, name] of ports.entries()) {
-      const before = ports.slice(0, index).find((other) => value[other] === value[name]);
-      if (before === undefined) continue;
-      issues.push({ code: 'custom', input: value, path: [name], message: `a port other than ${before}` });
+      const conflictingSetting = ports.slice(0, index).find((other) => value[other] === value[name]);
+      if (conflictingSetting === undefined) continue;
+      issues.push({ code: 'custom', input: value, path: [name], message: `a port other than ${conflictingSetting}` });
     }
   });
 
-export type RingNodeConfig = Readonly<z.infer<typeof RING_NODE_SETTINGS>>;
+export type CassandraNodeConfig = Readonly<z.infer<typeof RING_NODE_SETTINGS>>;
 
 /**
  * Reads the node's settings from the `RING_NODE_*` environment variables.
  * @throws ConfigError listing every invalid setting.
  */
-export function readRingNodeConfig(environment: Environment): RingNodeConfig {
+export function readCassandraNodeConfig(environment: Environment): CassandraNodeConfig {
   return readConfig('RING_NODE_', RING_NODE_SETTINGS, environment);
 }

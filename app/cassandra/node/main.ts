@@ -8,13 +8,13 @@ import { createLogger } from '../../platform/log.ts';
 import { SecretUnavailable } from '../../platform/secrets.ts';
 import { createNodeCommands } from './commands/command-line.ts';
 import { ParametersRefused } from './commands/table.ts';
-import { readRingNodeConfig } from './config.ts';
+import { readCassandraNodeConfig } from './config.ts';
 import { admitCommand } from './configuration/admit.ts';
 import { configurationCommand } from './configuration/command.ts';
 import { NodeSecretUnusable } from './configuration/node-secret.ts';
 import { StartRefused } from './configuration/volume.ts';
 import { healthCommand } from './health/command.ts';
-import type { IdentityDeps } from './identity/identity.ts';
+import type { NetworkSetupDeps } from './identity/identity.ts';
 import { keepRoutesCommand } from './identity/keep-routes.ts';
 import { ManagementError } from './management/client.ts';
 
@@ -24,7 +24,7 @@ const deps = { environment: process.env, log, now: Date.now, print: (text: strin
 const program = new Command('cassandra-node')
   .description('Configures, monitors and manages the Cassandra node on this host.')
   .showHelpAfterError('(cassandra-node --help lists the commands)')
-  .addCommand(identityCommand(deps))
+  .addCommand(networkIdentityCommand(deps))
   .addCommand(keepRoutesCommand(deps))
   .addCommand(configurationCommand(deps))
   // `admit` allows Cassandra to start on an empty or restored volume.
@@ -37,14 +37,14 @@ await program.parseAsync().catch(fail);
  * The `identity` command sets up the node's network identity (its IP address). It runs at boot, after the volume is
  * mounted and before Cassandra starts.
  */
-function identityCommand(deps: IdentityDeps): Command {
+function networkIdentityCommand(deps: NetworkSetupDeps): Command {
   return new Command('identity')
     .description("Attaches the node's network interface and configures its address. Safe to run again.")
     .action(async () => {
-      const config = readRingNodeConfig(deps.environment);
+      const config = readCassandraNodeConfig(deps.environment);
       // Import lazily, so that the long-running commands do not keep the EC2 client in memory.
-      const { attachIdentity } = await import('./identity/identity.ts');
-      await attachIdentity(config, deps);
+      const { setUpNetworkInterface } = await import('./identity/identity.ts');
+      await setUpNetworkInterface(config, deps);
     });
 }
 

@@ -2,22 +2,26 @@
 
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { SERVICE_PATTERNS, SYNC_SERVICE } from '../../domain/assignments/services.ts';
-import { integerUpTo, jsonOption, originOf, readEndpoint } from '../options.ts';
-import { knownNodeAddress, newNodeAddress, userAddress } from './node-address.ts';
+import { integerUpTo, jsonOption, parseOrigin, readEndpoint } from '../options.ts';
+import { parseExistingNodeUrl, parseNewNodeUrl, parseUserAddress } from './node-address.ts';
 
 const RETENTION_DAYS = 7;
 const USERS_PER_SECOND = 10;
 const parseCount = integerUpTo(999_999_999);
 
 /** Creates a subcommand with the shared options. */
-function command(name: string, description: string): Command {
+function subcommand(name: string, description: string): Command {
   const service = new Option('--service <name>', 'service name')
     .choices(Object.keys(SERVICE_PATTERNS))
     .default(SYNC_SERVICE);
   return new Command(name)
     .description(description)
     .option('--data <folder>', 'data folder of a box running on this host', 'data')
-    .option('--dbwriter <url>', 'URL of remote dbwriters, as configured on them; requires --operator-secret', originOf)
+    .option(
+      '--dbwriter <url>',
+      'URL of remote dbwriters, as configured on them; requires --operator-secret',
+      parseOrigin,
+    )
     .option(
       '--contact <host:port>',
       'address to connect to instead of the dbwriter URL, for example a tunnel endpoint',
@@ -32,14 +36,14 @@ function command(name: string, description: string): Command {
 export function nodesCommand(): Command {
   const nodes = new Command('nodes').description('Manages the storage nodes to which users are assigned.');
   nodes.addCommand(
-    command('list', 'Lists the nodes and their utilization.').action(async (options) => {
+    subcommand('list', 'Lists the nodes and their utilization.').action(async (options) => {
       const { listNodes } = await import('./nodes.ts');
       process.exitCode = await listNodes(options, console);
     }),
   );
   nodes.addCommand(
-    command('add', 'Adds a node and prints the new secret to configure on it.')
-      .argument('<node>', 'node URL, for example https://node1.example.org', newNodeAddress)
+    subcommand('add', 'Adds a node and prints the new secret to configure on it.')
+      .argument('<node>', 'node URL, for example https://node1.example.org', parseNewNodeUrl)
       .requiredOption('--capacity <users>', 'maximum number of users', parseCount)
       .action(async (node: string, options) => {
         const { addNode } = await import('./nodes.ts');
@@ -47,8 +51,8 @@ export function nodesCommand(): Command {
       }),
   );
   nodes.addCommand(
-    command('update', "Changes a node's capacity or state.")
-      .argument('<node>', 'node URL', knownNodeAddress)
+    subcommand('update', "Changes a node's capacity or state.")
+      .argument('<node>', 'node URL', parseExistingNodeUrl)
       .option('--capacity <users>', 'maximum number of users', parseCount)
       .option('--closed', 'assign no new users to it')
       .option('--no-closed', 'assign new users to it again')
@@ -60,11 +64,11 @@ export function nodesCommand(): Command {
       }),
   );
   nodes.addCommand(
-    command(
+    subcommand(
       'drain',
       'Closes a node and moves its users to other nodes at a steady rate. Clients upload all their data again.',
     )
-      .argument('<node>', 'node URL', knownNodeAddress)
+      .argument('<node>', 'node URL', parseExistingNodeUrl)
       .option('--per-second <users>', 'users to move per second', parseCount, USERS_PER_SECOND)
       .option('--dry-run', 'only print how many users would move', false)
       .addHelpText('after', '\nSafe to interrupt. Run it again to move the remaining users.')
@@ -74,8 +78,8 @@ export function nodesCommand(): Command {
       }),
   );
   nodes.addCommand(
-    command('compromise', 'Unassigns all users from a node immediately and stops issuing tokens for it.')
-      .argument('<node>', 'node URL', knownNodeAddress)
+    subcommand('compromise', 'Unassigns all users from a node immediately and stops issuing tokens for it.')
+      .argument('<node>', 'node URL', parseExistingNodeUrl)
       .addHelpText('after', '\nPrints the steps that make the node reject tokens that were already issued.')
       .action(async (node: string, options) => {
         const { compromiseNode } = await import('./nodes.ts');
@@ -83,8 +87,8 @@ export function nodesCommand(): Command {
       }),
   );
   nodes.addCommand(
-    command('remove', 'Removes a node permanently.')
-      .argument('<node>', 'node URL', knownNodeAddress)
+    subcommand('remove', 'Removes a node permanently.')
+      .argument('<node>', 'node URL', parseExistingNodeUrl)
       .option('--force', 'remove the node even if it holds user data', false)
       .action(async (node: string, options) => {
         const { removeNode } = await import('./nodes.ts');
@@ -96,35 +100,35 @@ export function nodesCommand(): Command {
 
 export function usersCommand(): Command {
   const users = new Command('users').description('Manages individual users of a service.');
-  const user = "the account's email address, or the service user id UID@HOST";
+  const userHelp = "the account's email address, or the service user id UID@HOST";
   users.addCommand(
-    command('show', "Prints a user's details.")
-      .argument('<address>', user, userAddress)
+    subcommand('show', "Prints a user's details.")
+      .argument('<address>', userHelp, parseUserAddress)
       .action(async (email: string, options) => {
         const { showUser } = await import('./users.ts');
         process.exitCode = await showUser(email, options, console);
       }),
   );
   users.addCommand(
-    command('pin', 'Assigns a user to the given node, even if it is full or closed.')
-      .argument('<address>', user, userAddress)
-      .argument('<node>', 'node URL', knownNodeAddress)
+    subcommand('pin', 'Assigns a user to the given node, even if it is full or closed.')
+      .argument('<address>', userHelp, parseUserAddress)
+      .argument('<node>', 'node URL', parseExistingNodeUrl)
       .action(async (email: string, node: string, options) => {
         const { pinUser } = await import('./users.ts');
         process.exitCode = await pinUser({ email, node }, options, console);
       }),
   );
   users.addCommand(
-    command('migrate', 'Moves a user to another node. Clients upload all their data again.')
-      .argument('<address>', user, userAddress)
+    subcommand('migrate', 'Moves a user to another node. Clients upload all their data again.')
+      .argument('<address>', userHelp, parseUserAddress)
       .action(async (email: string, options) => {
         const { migrateUser } = await import('./users.ts');
         process.exitCode = await migrateUser(email, options, console);
       }),
   );
   users.addCommand(
-    command('switch', "Swaps a user's active Sync data with a set that was kept when the server's URL changed.")
-      .argument('<address>', user, userAddress)
+    subcommand('switch', "Swaps a user's active Sync data with a set that was kept when the server's URL changed.")
+      .argument('<address>', userHelp, parseUserAddress)
       .option('--set <number>', 'the kept set, as `users show` lists it', integerUpTo(999_999), 1)
       .addHelpText('after', '\nNothing is deleted: the same command switches back.')
       .action(async (email: string, options) => {
@@ -133,8 +137,8 @@ export function usersCommand(): Command {
       }),
   );
   users.addCommand(
-    command('retire', "Permanently revokes a user's credentials for every service.")
-      .argument('<address>', user, userAddress)
+    subcommand('retire', "Permanently revokes a user's credentials for every service.")
+      .argument('<address>', userHelp, parseUserAddress)
       .action(async (email: string, options) => {
         const { retireUser } = await import('./users.ts');
         process.exitCode = await retireUser(email, options, console);
@@ -148,17 +152,24 @@ export function secretsCommand(): Command {
     'Manages the secrets that storage nodes share with token servers.',
   );
   secrets.addCommand(
-    command('show', "Prints the line for a node's secrets file.")
-      .argument('<node>', 'node URL', knownNodeAddress)
+    subcommand('show', "Prints the line for a node's secrets file.")
+      .argument('<node>', 'node URL', parseExistingNodeUrl)
       .action(async (node: string, options) => {
         const { showSecrets } = await import('./secrets.ts');
         process.exitCode = await showSecrets(node, options, console);
       }),
   );
   secrets.addCommand(
-    command('rotate', "Rotates a node's secret. Tokens are signed with the new secret as soon as the node accepts it.")
-      .argument('<node>', 'node URL', knownNodeAddress)
-      .option('--in <hours>', 'activate the secret after this delay without probing the node; 0 for immediately', hours)
+    subcommand(
+      'rotate',
+      "Rotates a node's secret. Tokens are signed with the new secret as soon as the node accepts it.",
+    )
+      .argument('<node>', 'node URL', parseExistingNodeUrl)
+      .option(
+        '--in <hours>',
+        'activate the secret after this delay without probing the node; 0 for immediately',
+        parseHours,
+      )
       .addHelpText(
         'after',
         '\nSafe to interrupt. Run it again to resume with the same new secret. With --dbwriter and no terminal, the default is --in 1.',
@@ -172,7 +183,7 @@ export function secretsCommand(): Command {
 }
 
 export function purgeCommand(): Command {
-  return command('purge', 'Deletes the data that users have left on their former nodes.')
+  return subcommand('purge', 'Deletes the data that users have left on their former nodes.')
     .option('--older-than <days>', 'minimum time since the user left the node', parseCount, RETENTION_DAYS)
     .option('--force', 'for nodes that are down, drop the assignment records without deleting the data', false)
     .option('--dry-run', 'only print whose data would be deleted', false)
@@ -182,7 +193,7 @@ export function purgeCommand(): Command {
     });
 }
 
-function hours(text: string): number {
+function parseHours(text: string): number {
   const number = Number(text);
   if (!/^\d+(\.\d+)?$/.test(text) || number > 720) throw new InvalidArgumentError('allowed: 0 to 720.');
   return number;

@@ -5,7 +5,7 @@ import { UNASSIGN_BATCH_MAX } from '../../storage/commands/node-commands.ts';
 import type { NodeWriter } from '../../storage/commands/table.ts';
 import { withDbwriters } from '../dbwriter-target.ts';
 import { EXIT_FAILURE, EXIT_OK, type Output, progressLine } from '../options.ts';
-import { openNodes, printOutcome, type ServiceOptions } from './outcomes.ts';
+import { availableNodes, printOutcome, type ServiceOptions } from './outcomes.ts';
 
 interface DrainOptions extends ServiceOptions {
   readonly perSecond: number;
@@ -17,21 +17,21 @@ export function drainNode(node: string, options: DrainOptions, output: Output): 
   const { service, perSecond, dryRun, json } = options;
   return withDbwriters(options, async (writer) => {
     const { nodes } = await writer.listNodes({ service });
-    const found = nodes.find((one) => one.node === node);
-    if (found === undefined) {
-      return printOutcome({ outcome: 'unknown-node' }, 'drained', { json, output, about: node });
+    const nodeRecord = nodes.find((candidate) => candidate.node === node);
+    if (nodeRecord === undefined) {
+      return printOutcome({ outcome: 'unknown-node' }, 'drained', { json, output, subject: node });
     }
     if (dryRun) {
-      output.log(json ? JSON.stringify({ node, users: found.load }) : `${found.load} users are on ${node}`);
+      output.log(json ? JSON.stringify({ node, users: nodeRecord.load }) : `${nodeRecord.load} users are on ${node}`);
       return EXIT_OK;
     }
-    if (found.load > 0 && openNodes(nodes, node).length === 0) {
-      output.error(`no other node has capacity for the ${found.load} users of ${node}: add one first`);
+    if (nodeRecord.load > 0 && availableNodes(nodes, node).length === 0) {
+      output.error(`no other node has capacity for the ${nodeRecord.load} users of ${node}: add one first`);
       return EXIT_FAILURE;
     }
     await writer.updateNode({ service, node, closed: true });
     const progress = progressLine(options);
-    const printProgress = (moved: number) => progress.print(`${moved} of about ${found.load} users moved`);
+    const printProgress = (moved: number) => progress.print(`${moved} of about ${nodeRecord.load} users moved`);
     const moved = await moveUsers(writer, { service, node, perSecond, printProgress });
     progress.end();
     output.log(
@@ -43,23 +43,26 @@ export function drainNode(node: string, options: DrainOptions, output: Output): 
   });
 }
 
-interface Move {
+interface MoveOptions {
   readonly service: string;
   readonly node: string;
   readonly perSecond: number;
   readonly printProgress: (moved: number) => void;
 }
 
-async function moveUsers(writer: NodeWriter, { service, node, perSecond, printProgress }: Move): Promise<number> {
+async function moveUsers(
+  writer: NodeWriter,
+  { service, node, perSecond, printProgress }: MoveOptions,
+): Promise<number> {
   const usersMax = Math.min(perSecond, UNASSIGN_BATCH_MAX);
   let moved = 0;
-  let after: string | undefined;
+  let cursor: string | undefined;
   do {
-    const { unassigned, next } = await writer.unassignNode({ service, node, after, usersMax });
+    const { unassigned, next } = await writer.unassignNode({ service, node, after: cursor, usersMax });
     moved += unassigned;
-    after = next;
+    cursor = next;
     printProgress(moved);
-    if (unassigned > 0 && after !== undefined) await sleep((1000 * unassigned) / perSecond);
-  } while (after !== undefined);
+    if (unassigned > 0 && cursor !== undefined) await sleep((1000 * unassigned) / perSecond);
+  } while (cursor !== undefined);
   return moved;
 }

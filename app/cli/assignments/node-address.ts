@@ -3,14 +3,14 @@
 import { InvalidArgumentError } from 'commander';
 
 /** The longest node URL that the stores and secrets files accept. */
-const CHARACTERS_MAX = 64;
-const ADDRESS_CHARACTERS_MAX = 255;
+const MAX_NODE_URL_LENGTH = 64;
+const MAX_USER_ADDRESS_LENGTH = 255;
 
 /**
  * Validates and normalizes the URL of a new node: lowercase host, no default port and no trailing slash.
  * @throws InvalidArgumentError that describes the problem
  */
-export function newNodeAddress(input: string): string {
+export function parseNewNodeUrl(input: string): string {
   const text = input.trim();
   const url = /^https?:\/\//i.test(text) ? URL.parse(text) : null;
   if (url === null)
@@ -18,21 +18,23 @@ export function newNodeAddress(input: string): string {
       'It must be a URL that begins with https://, for example https://node1.example.org.',
     );
   if (/[?#@]/.test(text)) throw new InvalidArgumentError('It must have no user, no query and no fragment.');
-  const address = url.href.replace(/\/+$/, '');
-  if (address.length > CHARACTERS_MAX)
-    throw new InvalidArgumentError(`It has ${address.length} characters, and must have ${CHARACTERS_MAX} at most.`);
-  return address;
+  const normalizedUrl = url.href.replace(/\/+$/, '');
+  if (normalizedUrl.length > MAX_NODE_URL_LENGTH)
+    throw new InvalidArgumentError(
+      `It has ${normalizedUrl.length} characters, and must have ${MAX_NODE_URL_LENGTH} at most.`,
+    );
+  return normalizedUrl;
 }
 
 /** Normalizes the URL of an existing node, given as `nodes list` prints it or in any form that `nodes add` accepts. */
-export function knownNodeAddress(input: string): string {
+export function parseExistingNodeUrl(input: string): string {
   const text = input.trim();
   return (URL.parse(text)?.href ?? text).replace(/\/+$/, '');
 }
 
 /** Parses an email address or a service user id (UID@HOST). @throws InvalidArgumentError if it is malformed */
-export function userAddress(input: string): string {
+export function parseUserAddress(input: string): string {
   const address = input.trim();
-  if (/^[^@\s]+@[^@\s]+$/.test(address) && address.length <= ADDRESS_CHARACTERS_MAX) return address;
+  if (/^[^@\s]+@[^@\s]+$/.test(address) && address.length <= MAX_USER_ADDRESS_LENGTH) return address;
   throw new InvalidArgumentError('It must be an email address or a service user id (UID@HOST).');
 }

@@ -8,7 +8,7 @@ import { endpointOf, type TokenUser, tokenPayload } from '../../domain/assignmen
 import { writeHawkHeader } from '../../platform/hawk/header.ts';
 import { hawkMac, portOf } from '../../platform/hawk/mac.ts';
 
-const TOKEN_SECONDS = 300;
+const TOKEN_TTL_SECONDS = 300;
 
 export interface NodeRequest {
   readonly method: 'GET' | 'DELETE';
@@ -38,13 +38,13 @@ export async function requestStorageNode({
   const ts = Math.floor(Date.now() / 1000);
   const payload = tokenPayload(
     { ...user, deviceId: undefined },
-    { metricsKey, expiresAt: ts + TOKEN_SECONDS, salt: randomBytes(3).toString('hex') },
+    { metricsKey, expiresAt: ts + TOKEN_TTL_SECONDS, salt: randomBytes(3).toString('hex') },
   );
   const { id, key } = createTokenSigner(secret)(payload);
   const url = new URL(endpointOf(SERVICE_PATTERNS[service] ?? '', { ...user, service }) + path);
-  const signed = { ts, nonce: randomBytes(6).toString('hex') };
+  const hawkFields = { ts, nonce: randomBytes(6).toString('hex') };
   const mac = hawkMac(Buffer.from(key), {
-    ...signed,
+    ...hawkFields,
     method,
     resource: url.pathname,
     host: url.hostname,
@@ -52,7 +52,7 @@ export async function requestStorageNode({
   });
   const { statusCode, headers, body } = await request(url, {
     method,
-    headers: { authorization: writeHawkHeader({ id, ...signed, mac }) },
+    headers: { authorization: writeHawkHeader({ id, ...hawkFields, mac }) },
     signal: AbortSignal.timeout(msMax),
   });
   await body.dump();

@@ -1,6 +1,6 @@
 /** Implements `picl-idp nodes list`, `add`, `update`, `compromise` and `remove`, which manage Sync storage nodes. */
 
-import { secretsLine } from '../../domain/assignments/node-secrets.ts';
+import { formatSecretsLine } from '../../domain/assignments/node-secrets.ts';
 import { withNewNodeSecret, withNodeSecret, withoutPendingSecret } from '../../domain/assignments/signing-secret.ts';
 import type { NodeWriter } from '../../storage/commands/table.ts';
 import { withDbwriters } from '../dbwriter-target.ts';
@@ -41,19 +41,20 @@ export function addNode(
   const { service, capacity, json } = options;
   return withDbwriters(options, async (writer, signingSecret) => {
     // Create the secret first, because no tokens can be issued for a node without one.
-    const secret = await changeNodeSecrets(signingSecret, node, (before) =>
-      withNodeSecret(before, { node, now: Date.now() }),
+    const secret = await changeNodeSecrets(signingSecret, node, (current) =>
+      withNodeSecret(current, { node, now: Date.now() }),
     );
     const added = await writer.addNode({ service, node, capacity });
-    const line = secretsLine(secret.nodeSecrets, node);
-    if (json) return printOutcome({ ...added, secretsLine: line }, 'added', { json, output, about: node });
-    const isKnown = added.outcome === 'known-node';
-    if (added.outcome !== 'added' && !isKnown) return printOutcome(added, 'added', { json, output, about: service });
-    if (isKnown)
+    const line = formatSecretsLine(secret.nodeSecrets, node);
+    if (json) return printOutcome({ ...added, secretsLine: line }, 'added', { json, output, subject: node });
+    const alreadyExists = added.outcome === 'known-node';
+    if (added.outcome !== 'added' && !alreadyExists)
+      return printOutcome(added, 'added', { json, output, subject: service });
+    if (alreadyExists)
       output.error(`node ${node} already exists: change it with picl-idp nodes update. Its secret is still:`);
     else output.log("added; put this line in the node's secrets file, or use its last part as the master secret:");
     output.log(line);
-    return isKnown ? EXIT_FAILURE : EXIT_OK;
+    return alreadyExists ? EXIT_FAILURE : EXIT_OK;
   });
 }
 
@@ -64,7 +65,7 @@ export async function updateNode(
 ): Promise<number> {
   const { service, capacity, closed, down, json } = options;
   const result = await withDbwriters(options, (writer) => writer.updateNode({ service, node, capacity, closed, down }));
-  return printOutcome(result, 'updated', { json, output, about: node });
+  return printOutcome(result, 'updated', { json, output, subject: node });
 }
 
 /** How long token servers may cache a node's state. */
@@ -80,7 +81,7 @@ export async function compromiseNode(node: string, options: ServiceOptions, outp
     };
   });
   if (renewed === undefined || json)
-    return printOutcome({ ...revoked, ...renewed }, 'revoked', { json, output, about: node });
+    return printOutcome({ ...revoked, ...renewed }, 'revoked', { json, output, subject: node });
   output.log(
     `token servers stop issuing tokens for ${node} within ${NODE_CACHE_SECONDS} s; its users get other nodes at their next sign-in`,
   );
@@ -110,10 +111,10 @@ async function renewSecret(
 ): Promise<{ readonly secretsLine: string } | { readonly secretsKept: string }> {
   try {
     const now = Date.now();
-    const secret = await changeNodeSecrets(signingSecret, node, (before) =>
-      withNewNodeSecret(before, { node, now, from: now, others: 'dropped' }),
+    const secret = await changeNodeSecrets(signingSecret, node, (current) =>
+      withNewNodeSecret(current, { node, now, from: now, others: 'dropped' }),
     );
-    return { secretsLine: secretsLine(secret.nodeSecrets, node) };
+    return { secretsLine: formatSecretsLine(secret.nodeSecrets, node) };
   } catch (error) {
     return { secretsKept: error instanceof Error ? error.message : String(error) };
   }
@@ -129,7 +130,7 @@ export function removeNode(
     // Recount first, because the stored load counter can drift in either direction.
     if (!force) await writer.recountNodes({ service, node });
     const { nodes } = await writer.listNodes({ service });
-    const load = nodes.find((one) => one.node === node)?.load ?? 0;
+    const load = nodes.find((candidate) => candidate.node === node)?.load ?? 0;
     if (load > 0 && !force) {
       // The removal is rejected, so the node stays in use. Recount so that users who have left do not use up its
       // capacity.
@@ -137,11 +138,15 @@ export function removeNode(
       output.error(`${node} has data of ${load} users: drain and purge it first, or use --force`);
       return EXIT_FAILURE;
     }
-    const code = printOutcome(await writer.removeNode({ service, node }), 'removed', { json, output, about: node });
+    const exitCode = printOutcome(await writer.removeNode({ service, node }), 'removed', {
+      json,
+      output,
+      subject: node,
+    });
     // Drop any secret whose rotation is pending, or a box (the single-host deployment) would keep probing the node. Do
     // this even if the node was already removed, because an earlier run may have failed at this step.
     if (signingSecret !== '')
-      await changeNodeSecrets(signingSecret, node, (before) => withoutPendingSecret(before, node));
-    return code;
+      await changeNodeSecrets(signingSecret, node, (current) => withoutPendingSecret(current, node));
+    return exitCode;
   });
 }

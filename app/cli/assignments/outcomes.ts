@@ -12,14 +12,14 @@ export interface ServiceOptions extends TargetOptions {
 interface CommandResult {
   readonly outcome: string;
   /** Additional fields, printed with `--json`. */
-  readonly [member: string]: unknown;
+  readonly [field: string]: unknown;
 }
 
 interface PrintOptions {
   readonly json: boolean;
   readonly output: Output;
   /** The node or user argument as typed, for error messages. */
-  readonly about: string;
+  readonly subject: string;
 }
 
 /** Hints for outcomes that a mistyped value often causes. */
@@ -31,20 +31,20 @@ const HINTS: Readonly<Record<string, string>> = {
 };
 
 /** Prints an outcome. @returns the exit code, which is 0 for the expected outcome. */
-export function printOutcome(result: CommandResult, expected: string, { json, output, about }: PrintOptions): number {
+export function printOutcome(result: CommandResult, expected: string, { json, output, subject }: PrintOptions): number {
   const isSuccess = result.outcome === expected;
   if (json) output.log(JSON.stringify(result));
   else if (isSuccess) output.log(result.outcome);
-  else output.error(`${result.outcome.replaceAll('-', ' ')} ${about}${HINTS[result.outcome] ?? ''}`);
+  else output.error(`${result.outcome.replaceAll('-', ' ')} ${subject}${HINTS[result.outcome] ?? ''}`);
   return isSuccess ? EXIT_OK : EXIT_FAILURE;
 }
 
 type NodeRow = Awaited<ReturnType<NodeWriter['listNodes']>>['nodes'][number];
 
 /** Returns the other nodes that can accept users, least utilized first. */
-export function openNodes(nodes: readonly NodeRow[], excluded: string): readonly NodeRow[] {
+export function availableNodes(nodes: readonly NodeRow[], excluded: string): readonly NodeRow[] {
   const utilization = ({ load, capacity }: NodeRow) => load / capacity;
   return nodes
     .filter(({ node, closed, down, load, capacity }) => node !== excluded && !closed && !down && load < capacity)
-    .toSorted((one, other) => utilization(one) - utilization(other));
+    .toSorted((a, b) => utilization(a) - utilization(b));
 }

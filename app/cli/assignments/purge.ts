@@ -36,15 +36,17 @@ export async function purge(options: PurgeOptions, output: Output): Promise<numb
   const { service, olderThan, dryRun, json } = options;
   const leftBefore = Date.now() - olderThan * DAY_MS;
   const counts: Record<PurgeOutcome, number> = { deleted: 0, forgotten: 0, left: 0, failed: 0 };
-  const failures = new Map<string, number>();
+  const failuresByNode = new Map<string, number>();
   const progress = progressLine(options);
   await withDbwriters(options, async (writer, signingSecret) => {
     const secret = await readSigningSecret(signingSecret);
-    for await (const left of listAbandonedData(writer, { service, leftBefore })) {
-      const outcome = dryRun ? 'left' : await purgeOne(left, { secret, failures, options, output });
+    for await (const abandoned of listAbandonedData(writer, { service, leftBefore })) {
+      const outcome = dryRun
+        ? 'left'
+        : await purgeOne(abandoned, { secret, failures: failuresByNode, options, output });
       counts[outcome] += 1;
       if (outcome === 'deleted' || outcome === 'forgotten') {
-        const { uid, cursor } = left;
+        const { uid, cursor } = abandoned;
         await writer.forgetData({ service, uid, cursor });
       }
       progress.print(`${counts.deleted} deleted, ${counts.failed} failed`);
@@ -53,17 +55,17 @@ export async function purge(options: PurgeOptions, output: Output): Promise<numb
     if (!dryRun) await writer.recountNodes({ service });
   });
   progress.end();
-  output.log(json ? JSON.stringify(counts) : countsText(counts, dryRun));
+  output.log(json ? JSON.stringify(counts) : formatCounts(counts, dryRun));
   return counts.failed > 0 ? EXIT_FAILURE : EXIT_OK;
 }
 
-function countsText(
+function formatCounts(
   { deleted, forgotten, left, failed }: Readonly<Record<PurgeOutcome, number>>,
   dryRun: boolean,
 ): string {
   if (dryRun) return `data of ${left} users would be deleted`;
-  const others = `${forgotten} dropped with their nodes, ${left} left on nodes that are down, ${failed} failed`;
-  return `data of ${deleted} users deleted, ${others}`;
+  const otherCounts = `${forgotten} dropped with their nodes, ${left} left on nodes that are down, ${failed} failed`;
+  return `data of ${deleted} users deleted, ${otherCounts}`;
 }
 
 async function* listAbandonedData(
@@ -87,37 +89,42 @@ interface PurgeContext {
 }
 
 async function purgeOne(
-  left: AbandonedData,
-  { secret, failures, options, output }: PurgeContext,
+  abandoned: AbandonedData,
+  { secret, failures: failuresByNode, options, output }: PurgeContext,
 ): Promise<PurgeOutcome> {
-  const { node, isNodeDown } = left;
+  const { node, isNodeDown } = abandoned;
   if (node === undefined) return 'forgotten';
   if (isNodeDown) return options.force ? 'forgotten' : 'left';
-  const before = failures.get(node) ?? 0;
-  if (before >= FAILURES_MAX) return 'failed';
+  const previousFailures = failuresByNode.get(node) ?? 0;
+  if (previousFailures >= FAILURES_MAX) return 'failed';
   try {
-    await deleteData({ ...left, node }, secret, options.service);
-    failures.delete(node);
+    await deleteData({ ...abandoned, node }, secret, options.service);
+    failuresByNode.delete(node);
     return 'deleted';
   } catch (error) {
-    failures.set(node, before + 1);
+    failuresByNode.set(node, previousFailures + 1);
     output.error(
-      `${node}: failed to delete the data of ${left.uid}: ${error instanceof Error ? error.message : String(error)}`,
+      `${node}: failed to delete the data of ${abandoned.uid}: ${error instanceof Error ? error.message : String(error)}`,
     );
-    if (before + 1 === FAILURES_MAX) output.error(`${node}: failed ${FAILURES_MAX} times in a row, and is skipped`);
+    if (previousFailures + 1 === FAILURES_MAX)
+      output.error(`${node}: failed ${FAILURES_MAX} times in a row, and is skipped`);
     return 'failed';
   }
 }
 
 /** Deletes all of a user's data on the node. @throws Error unless the node confirms that the data is gone. */
 async function deleteData(
-  left: AbandonedData & { readonly node: string },
+  abandoned: AbandonedData & { readonly node: string },
   { metricsKey, nodeSecrets }: SigningSecret,
   service: string,
 ): Promise<void> {
-  const secret = signingSecretOf(nodeSecrets, left.node, Date.now() / 1000);
+  const secret = signingSecretOf(nodeSecrets, abandoned.node, Date.now() / 1000);
   if (secret === undefined) throw new Error('the node has no secret');
-  const user = { ...left, generation: BigInt(left.generation), keysChangedAt: BigInt(left.keysChangedAt) };
+  const user = {
+    ...abandoned,
+    generation: BigInt(abandoned.generation),
+    keysChangedAt: BigInt(abandoned.keysChangedAt),
+  };
   const request = { method: 'DELETE', path: '', service, user, secret, metricsKey, msMax: REQUEST_TIMEOUT_MS } as const;
   const { status, isStorage } = await requestStorageNode(request);
   if (status !== 200 && status !== 404) throw new Error(`the node responded with ${status}`);

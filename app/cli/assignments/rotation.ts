@@ -27,29 +27,29 @@ export async function tryActivateSecret(
   reference: string,
   { node, service }: { readonly node: string; readonly service: string },
 ): Promise<ProbeFailure | undefined> {
-  const signing = await readSigningSecret(reference);
-  const secret = pendingSecrets(signing).get(node);
+  const signingSecret = await readSigningSecret(reference);
+  const secret = pendingSecrets(signingSecret).get(node);
   if (secret === undefined) return undefined;
-  const { metricsKey } = signing;
+  const { metricsKey } = signingSecret;
   const failure = await probeNode({ service, secret, metricsKey, user: { ...PROBE_USER, node } });
-  if (failure === undefined) await signWithNewSecret(reference, { node, secret });
+  if (failure === undefined) await activateSecret(reference, { node, secret });
   return failure;
 }
 
 /** Activates a node's new secret, so that token servers sign with it. */
-export async function signWithNewSecret(
+export async function activateSecret(
   reference: string,
   { node, secret }: { readonly node: string; readonly secret: string },
 ): Promise<void> {
-  await changeNodeSecrets(reference, node, (before) =>
-    withAcceptedSecret(before, { node, taken: secret, now: Date.now() }),
+  await changeNodeSecrets(reference, node, (current) =>
+    withAcceptedSecret(current, { node, taken: secret, now: Date.now() }),
   );
 }
 
 async function probeNode(
   request: Pick<NodeRequest, 'service' | 'secret' | 'metricsKey' | 'user'>,
 ): Promise<ProbeFailure | undefined> {
-  const unknown = (text: string): ProbeFailure => ({ text, isRefusal: false });
+  const inconclusive = (text: string): ProbeFailure => ({ text, isRefusal: false });
   try {
     const { status, isStorage } = await requestStorageNode({
       ...request,
@@ -58,11 +58,11 @@ async function probeNode(
       msMax: PROBE_TIMEOUT_MS,
     });
     if (status === 401) return { text: 'it does not accept the new secret yet (401)', isRefusal: true };
-    if (status !== 200) return unknown(`it responded with ${status}`);
-    return isStorage ? undefined : unknown('the response did not come from a storage server');
+    if (status !== 200) return inconclusive(`it responded with ${status}`);
+    return isStorage ? undefined : inconclusive('the response did not come from a storage server');
   } catch (error) {
     // If the host name resolves to several IP addresses, the error has a code but no message.
     const { message, code } = error as NodeJS.ErrnoException;
-    return unknown(`it does not respond: ${message || code}`);
+    return inconclusive(`it does not respond: ${message || code}`);
   }
 }

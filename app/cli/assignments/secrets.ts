@@ -4,7 +4,7 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { datedSecrets, secretsLine } from '../../domain/assignments/node-secrets.ts';
+import { datedSecrets, formatSecretsLine } from '../../domain/assignments/node-secrets.ts';
 import { pendingSecrets, withNewNodeSecret } from '../../domain/assignments/signing-secret.ts';
 import { HOUR_MS } from '../../platform/durations.ts';
 import { withDbwriters } from '../dbwriter-target.ts';
@@ -37,31 +37,31 @@ interface RotateOptions extends ServiceOptions {
 export function rotateSecret(node: string, options: RotateOptions, output: Output): Promise<number> {
   const { service, json } = options;
   // A box polls its nodes itself. With remote dbwriters this command polls, but only on a terminal.
-  const isPolled = options.dbwriter === undefined || progressLine(options).isSeen;
-  const hours = options.in ?? (isPolled ? undefined : DEFAULT_DELAY_HOURS);
+  const isPolled = options.dbwriter === undefined || progressLine(options).isVisible;
+  const delayHours = options.in ?? (isPolled ? undefined : DEFAULT_DELAY_HOURS);
   return withDbwriters(options, async (writer, reference) => {
     const { nodes } = await writer.listNodes({ service });
-    if (!nodes.some((one) => one.node === node))
-      return printOutcome({ outcome: 'unknown-node' }, 'rotated', { json, output, about: node });
+    if (!nodes.some((candidate) => candidate.node === node))
+      return printOutcome({ outcome: 'unknown-node' }, 'rotated', { json, output, subject: node });
     const now = Date.now();
-    const from = hours === undefined ? undefined : now + hours * HOUR_MS;
-    const changed = await changeNodeSecrets(reference, node, (before) =>
-      withNewNodeSecret(before, { node, now, from, others: 'kept' }),
+    const activatesAt = delayHours === undefined ? undefined : now + delayHours * HOUR_MS;
+    const updatedSecret = await changeNodeSecrets(reference, node, (current) =>
+      withNewNodeSecret(current, { node, now, from: activatesAt, others: 'kept' }),
     );
-    const isWaiting = pendingSecrets(changed).has(node);
+    const isPending = pendingSecrets(updatedSecret).has(node);
     // The node may already have the secret from an earlier run of this command.
-    const isAccepted = isWaiting && (await tryActivateSecret(reference, { node, service })) === undefined;
-    const rotation = { node, reference, ...(await signingOf(reference, node)) };
-    if (isWaiting && !isAccepted) return waitForNode(rotation, options, output);
+    const isAccepted = isPending && (await tryActivateSecret(reference, { node, service })) === undefined;
+    const rotation = { node, reference, ...(await readRotationState(reference, node)) };
+    if (isPending && !isAccepted) return waitForNode(rotation, options, output);
     const { signsFrom, line } = rotation;
     if (json) output.log(JSON.stringify({ node, signsFrom, secretsLine: line }));
     else if (isAccepted) output.log(acceptedMessage(node));
-    else printTime(rotation, output);
+    else printActivationTime(rotation, output);
     return EXIT_OK;
   });
 }
 
-function printTime({ node, signsFrom, line }: Rotation, output: Output): void {
+function printActivationTime({ node, signsFrom, line }: Rotation, output: Output): void {
   const isLater = Date.parse(signsFrom) > Date.now();
   const when = isLater ? `from ${signsFrom} on: configure the node before then` : 'from now on: restart it now';
   output.log(`tokens for ${node} are signed with its new secret ${when}; ${INSTRUCTIONS}`);
@@ -78,10 +78,10 @@ interface Rotation {
   readonly line: string;
 }
 
-async function signingOf(reference: string, node: string): Promise<Pick<Rotation, 'signsFrom' | 'line'>> {
+async function readRotationState(reference: string, node: string): Promise<Pick<Rotation, 'signsFrom' | 'line'>> {
   const { nodeSecrets } = await readSigningSecret(reference);
   const since = datedSecrets(nodeSecrets, node).at(-1)?.since ?? 0;
-  return { signsFrom: new Date(since * 1000).toISOString(), line: secretsLine(nodeSecrets, node) };
+  return { signsFrom: new Date(since * 1000).toISOString(), line: formatSecretsLine(nodeSecrets, node) };
 }
 
 /** Prints instructions for configuring the node. On a terminal, also waits until the node accepts the secret. */
@@ -101,7 +101,7 @@ async function waitForNode(
     'tokens are signed with the new secret as soon as the node accepts it; if this host cannot reach the node, run this command again with --in 0 after the restart',
   );
   const progress = progressLine(options);
-  if (!progress.isSeen) return EXIT_OK;
+  if (!progress.isVisible) return EXIT_OK;
   for (const deadline = Date.now() + WAIT_TIMEOUT_MS; Date.now() < deadline; await sleep(POLL_INTERVAL_MS)) {
     const failure = await tryActivateSecret(reference, { node, service: options.service });
     progress.print(`waiting for the node: ${failure?.text ?? 'it accepts the new secret'}`);
@@ -127,8 +127,8 @@ export function showSecrets(node: string, options: ServiceOptions, output: Outpu
     const secret = await readSigningSecret(signingSecret);
     const { json } = options;
     if (datedSecrets(secret.nodeSecrets, node).length === 0)
-      return printOutcome({ outcome: 'unknown-node' }, 'known', { json, output, about: node });
-    const line = secretsLine(secret.nodeSecrets, node);
+      return printOutcome({ outcome: 'unknown-node' }, 'known', { json, output, subject: node });
+    const line = formatSecretsLine(secret.nodeSecrets, node);
     output.log(json ? JSON.stringify({ node, secretsLine: line }) : line);
     if (pendingSecrets(secret).has(node))
       output.error('the last secret is pending: tokens are signed with it once the node accepts it');

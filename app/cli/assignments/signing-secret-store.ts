@@ -6,10 +6,10 @@ import { datedSecrets } from '../../domain/assignments/node-secrets.ts';
 import { type SigningSecret, signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
 import { writeSecretFile } from '../../platform/secret-file.ts';
 import { readJsonSecret } from '../../platform/secrets.ts';
-import { bounded, using } from '../aws.ts';
+import { timeoutOptions, withClient } from '../aws.ts';
 
-const FILE = 'file:';
-const MANAGED = 'secretsmanager:';
+const FILE_PREFIX = 'file:';
+const SECRETS_MANAGER_PREFIX = 'secretsmanager:';
 const MAX_ATTEMPTS = 5;
 
 /** @throws Error when the reference is missing, or the secret cannot be read. */
@@ -29,12 +29,12 @@ export async function changeNodeSecrets(
   change: (secret: SigningSecret) => SigningSecret,
 ): Promise<SigningSecret> {
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt += 1) {
-    const before = await readSigningSecret(reference);
-    const changed = change(before);
-    if (changed === before) return before;
-    const checked = signingSecretSchema.safeParse(changed);
-    if (!checked.success) throw new Error(`cannot store a secret for ${node}: ${z.prettifyError(checked.error)}`);
-    await writeSigningSecret(reference, checked.data);
+    const current = await readSigningSecret(reference);
+    const changed = change(current);
+    if (changed === current) return current;
+    const validation = signingSecretSchema.safeParse(changed);
+    if (!validation.success) throw new Error(`cannot store a secret for ${node}: ${z.prettifyError(validation.error)}`);
+    await writeSigningSecret(reference, validation.data);
     const stored = await readSigningSecret(reference);
     // Verify the write, because a concurrent read-modify-write by another operator may have overwritten it.
     if (isDeepStrictEqual(datedSecrets(stored.nodeSecrets, node), datedSecrets(changed.nodeSecrets, node)))
@@ -45,11 +45,14 @@ export async function changeNodeSecrets(
 
 async function writeSigningSecret(reference: string, secret: SigningSecret): Promise<void> {
   const text = JSON.stringify(secret);
-  if (reference.startsWith(FILE)) {
-    await writeSecretFile(reference.slice(FILE.length), text, { replace: true });
+  if (reference.startsWith(FILE_PREFIX)) {
+    await writeSecretFile(reference.slice(FILE_PREFIX.length), text, { replace: true });
     return;
   }
   const { PutSecretValueCommand, SecretsManagerClient } = (await import('@aws-sdk/client-secrets-manager')).default;
-  const put = new PutSecretValueCommand({ SecretId: reference.slice(MANAGED.length), SecretString: text });
-  await using(new SecretsManagerClient({}), (client) => client.send(put, bounded()));
+  const put = new PutSecretValueCommand({
+    SecretId: reference.slice(SECRETS_MANAGER_PREFIX.length),
+    SecretString: text,
+  });
+  await withClient(new SecretsManagerClient({}), (client) => client.send(put, timeoutOptions()));
 }

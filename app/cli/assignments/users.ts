@@ -8,25 +8,31 @@ import type { NodeWriter } from '../../storage/commands/table.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import { withDbwriters } from '../dbwriter-target.ts';
 import { EXIT_FAILURE, EXIT_OK, type Output } from '../options.ts';
-import { openNodes, printOutcome, type ServiceOptions } from './outcomes.ts';
+import { availableNodes, printOutcome, type ServiceOptions } from './outcomes.ts';
 
 /** Matches the service user id of an account: UID@HOST. */
 const ACCOUNT_USER_ID = /^[0-9a-f]{32}@/i;
 
-export function showUser(typed: string, options: ServiceOptions, output: Output): Promise<number> {
+export function showUser(userArgument: string, options: ServiceOptions, output: Output): Promise<number> {
   const { service, json } = options;
-  return withUser({ typed, options, output }, async (writer, email) => {
+  return withUser({ typed: userArgument, options, output }, async (writer, email) => {
     const user = await writer.showUser({ service, email });
-    if (user.outcome !== 'known') return printOutcome(user, 'known', { json, output, about: typed });
-    const kept = await keptData(writer, { service, email });
-    if (json) return printOutcome(kept.length > 0 ? { ...user, kept } : user, 'known', { json, output, about: typed });
+    if (user.outcome !== 'known') return printOutcome(user, 'known', { json, output, subject: userArgument });
+    const inactiveSets = await listInactiveDataSets(writer, { service, email });
+    if (json)
+      return printOutcome(inactiveSets.length > 0 ? { ...user, kept: inactiveSets } : user, 'known', {
+        json,
+        output,
+        subject: userArgument,
+      });
     const { uid, node, generation, keysChangedAt, retired } = user;
     output.log(`address    ${email}`);
     output.log(`number     ${uid}`);
     output.log(`node       ${node ?? 'none: assigned at the next sign-in'}`);
-    output.log(`password   ${retired ? 'none: retired' : timeText(generation)}`);
-    output.log(`keys       ${timeText(keysChangedAt)}`);
-    for (const one of kept) output.log(`kept       set ${one.set}: number ${one.uid}, address ${one.address}`);
+    output.log(`password   ${retired ? 'none: retired' : formatTime(generation)}`);
+    output.log(`keys       ${formatTime(keysChangedAt)}`);
+    for (const dataSet of inactiveSets)
+      output.log(`kept       set ${dataSet.set}: number ${dataSet.uid}, address ${dataSet.address}`);
     return EXIT_OK;
   });
 }
@@ -35,30 +41,30 @@ export function showUser(typed: string, options: ServiceOptions, output: Output)
  * Lists the user's inactive data sets. A user who synced under several server URLs has one set per URL, and only one
  * set is active.
  */
-async function keptData(
+async function listInactiveDataSets(
   writer: NodeWriter,
   { service, email }: { readonly service: string; readonly email: string },
 ): Promise<readonly { readonly set: number; readonly uid: number; readonly address: string }[]> {
-  const kept = [];
+  const inactiveSets = [];
   for (let set = 1; parseAccountUser(email) !== undefined; set += 1) {
     const address = keptUser(email, set);
-    const found = await writer.showUser({ service, email: address });
-    if (found.outcome !== 'known') break;
-    if (found.node !== undefined && !found.retired) kept.push({ set, uid: found.uid, address });
+    const lookup = await writer.showUser({ service, email: address });
+    if (lookup.outcome !== 'known') break;
+    if (lookup.node !== undefined && !lookup.retired) inactiveSets.push({ set, uid: lookup.uid, address });
   }
-  return kept;
+  return inactiveSets;
 }
 
 export function switchUser(
-  typed: string,
+  userArgument: string,
   options: ServiceOptions & { readonly set: number },
   output: Output,
 ): Promise<number> {
   const { service, set, json } = options;
-  return withUser({ typed, options, output }, async (writer, email) => {
+  return withUser({ typed: userArgument, options, output }, async (writer, email) => {
     const switched = await writer.switchUser({ service, email, set });
     if (switched.outcome !== 'switched' || json)
-      return printOutcome(switched, 'switched', { json, output, about: typed });
+      return printOutcome(switched, 'switched', { json, output, subject: userArgument });
     output.log(
       `switched: the next token is for number ${switched.uid}, and each device merges its data into that set. The other set is kept as set ${set}`,
     );
@@ -67,69 +73,79 @@ export function switchUser(
 }
 
 /** Formats a credential's generation or timestamp as a date, if it is a valid one. */
-function timeText(ms: string): string {
+function formatTime(ms: string): string {
   const date = new Date(Number(ms));
   return ms === '0' || Number.isNaN(date.getTime()) ? `unknown (${ms})` : `of ${date.toISOString()}`;
 }
 
 export function pinUser(
-  { email: typed, node }: { readonly email: string; readonly node: string },
+  { email: userArgument, node }: { readonly email: string; readonly node: string },
   options: ServiceOptions,
   output: Output,
 ): Promise<number> {
   const { service, json } = options;
-  return withUser({ typed, options, output }, async (writer, email) => {
+  return withUser({ typed: userArgument, options, output }, async (writer, email) => {
     const pinned = await writer.pinUser({ service, email, node });
-    return printOutcome(pinned, 'pinned', { json, output, about: pinned.outcome === 'unknown-node' ? node : typed });
+    return printOutcome(pinned, 'pinned', {
+      json,
+      output,
+      subject: pinned.outcome === 'unknown-node' ? node : userArgument,
+    });
   });
 }
 
 /** Moves a user to another node. Changes nothing if no other node can accept users. */
-export function migrateUser(typed: string, options: ServiceOptions, output: Output): Promise<number> {
+export function migrateUser(userArgument: string, options: ServiceOptions, output: Output): Promise<number> {
   const { service, json } = options;
-  return withUser({ typed, options, output }, async (writer, email) => {
+  return withUser({ typed: userArgument, options, output }, async (writer, email) => {
     const user = await writer.showUser({ service, email });
     if (user.outcome !== 'known' || user.retired)
-      return printOutcome({ outcome: 'unknown-user' }, 'unassigned', { json, output, about: typed });
+      return printOutcome({ outcome: 'unknown-user' }, 'unassigned', { json, output, subject: userArgument });
     // An already unassigned user gets a new node at the next sign-in.
     if (user.node === undefined)
-      return printOutcome({ outcome: 'unassigned' }, 'unassigned', { json, output, about: typed });
+      return printOutcome({ outcome: 'unassigned' }, 'unassigned', { json, output, subject: userArgument });
     const { nodes } = await writer.listNodes({ service });
-    const [other] = openNodes(nodes, user.node);
-    if (other === undefined) {
+    const [targetNode] = availableNodes(nodes, user.node);
+    if (targetNode === undefined) {
       if (json) output.log(JSON.stringify({ outcome: 'no-other-node', node: user.node }));
       else
         output.error(
-          `no other node has capacity: ${typed} stays on ${user.node}, and nothing was changed. To force a new upload to the same node: picl-idp users pin ${typed} ${user.node}`,
+          `no other node has capacity: ${userArgument} stays on ${user.node}, and nothing was changed. To force a new upload to the same node: picl-idp users pin ${userArgument} ${user.node}`,
         );
       return EXIT_FAILURE;
     }
-    const pinned = await writer.pinUser({ service, email, node: other.node });
+    const pinned = await writer.pinUser({ service, email, node: targetNode.node });
     if (pinned.outcome !== 'pinned' || json) {
-      const result = pinned.outcome === 'pinned' ? { outcome: 'unassigned', node: other.node } : pinned;
-      return printOutcome(result, 'unassigned', { json, output, about: typed });
+      const result = pinned.outcome === 'pinned' ? { outcome: 'unassigned', node: targetNode.node } : pinned;
+      return printOutcome(result, 'unassigned', { json, output, subject: userArgument });
     }
-    output.log(`unassigned from ${user.node}: the next token is for ${other.node}, and Firefox uploads all data there`);
+    output.log(
+      `unassigned from ${user.node}: the next token is for ${targetNode.node}, and Firefox uploads all data there`,
+    );
     return EXIT_OK;
   });
 }
 
-export function retireUser(typed: string, options: ServiceOptions, output: Output): Promise<number> {
-  return withUser({ typed, options, output }, async (writer, email) =>
-    printOutcome(await writer.retireUser({ email }), 'retired', { json: options.json, output, about: typed }),
+export function retireUser(userArgument: string, options: ServiceOptions, output: Output): Promise<number> {
+  return withUser({ typed: userArgument, options, output }, async (writer, email) =>
+    printOutcome(await writer.retireUser({ email }), 'retired', { json: options.json, output, subject: userArgument }),
   );
 }
 
 /** Resolves the argument to a service user id and passes it to `run`. */
 function withUser(
-  { typed, options, output }: { readonly typed: string; readonly options: ServiceOptions; readonly output: Output },
+  {
+    typed: userArgument,
+    options,
+    output,
+  }: { readonly typed: string; readonly options: ServiceOptions; readonly output: Output },
   run: (writer: NodeWriter, email: string) => Promise<number>,
 ): Promise<number> {
   return withDbwriters(options, async (writer) => {
-    const email = await serviceAddress(writer, { typed, service: options.service });
+    const email = await resolveServiceUserId(writer, { typed: userArgument, service: options.service });
     const { json } = options;
     return email === undefined
-      ? printOutcome({ outcome: 'unknown-user' }, 'known', { json, output, about: typed })
+      ? printOutcome({ outcome: 'unknown-user' }, 'known', { json, output, subject: userArgument })
       : run(writer, email);
   });
 }
@@ -138,17 +154,18 @@ function withUser(
  * Resolves the command's argument to a service user id.
  * @returns undefined if the argument is neither a service user id nor an account's email address.
  */
-async function serviceAddress(
+async function resolveServiceUserId(
   writer: NodeWriter,
-  { typed, service }: { readonly typed: string; readonly service: string },
+  { typed: userArgument, service }: { readonly typed: string; readonly service: string },
 ): Promise<string | undefined> {
-  if (ACCOUNT_USER_ID.test(typed)) return typed.toLowerCase();
+  if (ACCOUNT_USER_ID.test(userArgument)) return userArgument.toLowerCase();
   // Other issuers may certify plain email addresses, which then serve as user ids.
-  if ((await writer.showUser({ service, email: typed })).outcome === 'known') return typed;
-  const found = await writer.findAccount({ email: typed }).catch((error: unknown) => {
+  if ((await writer.showUser({ service, email: userArgument })).outcome === 'known') return userArgument;
+  const lookup = await writer.findAccount({ email: userArgument }).catch((error: unknown) => {
     // Dbwriters of earlier releases do not support this call, so use the address as given.
-    if (error instanceof StoreUnavailable && !error.outcomeUnknown) return { outcome: 'found', email: typed } as const;
+    if (error instanceof StoreUnavailable && !error.outcomeUnknown)
+      return { outcome: 'found', email: userArgument } as const;
     throw error;
   });
-  return found.outcome === 'found' ? found.email : undefined;
+  return lookup.outcome === 'found' ? lookup.email : undefined;
 }

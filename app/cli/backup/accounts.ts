@@ -2,17 +2,21 @@
 
 import { DatabaseSync } from 'node:sqlite';
 import { SealBroken, type SealingKeyring } from '../../domain/accounts/sealing.ts';
-import { openSecrets } from '../../services/dbwriter/commands/account-secrets.ts';
+import { decryptSecrets } from '../../services/dbwriter/commands/account-secrets.ts';
 import type { SealedAccountRecord } from '../../storage/records.ts';
 import { openSqlite } from '../../storage/sql/dialect/sqlite.ts';
 import { MigrationRefused, migrateToLatest, pendingMigrations } from '../../storage/sql/migrate.ts';
-import { hasTables, isSound } from './databases.ts';
+import { hasTablesAndNoViews, isIntact } from './databases.ts';
 
 export const ACCOUNT_TABLES = ['kysely_migration', 'accounts', 'users'];
 
 /** Whether `file` is intact, has a supported schema, and is the database from which the backup `copy` was made. */
 export async function isSameStore(file: string, copy: string): Promise<boolean> {
-  if (!isSound(file) || !hasTables(file, ['kysely_migration']) || readCreationTime(file) !== readCreationTime(copy))
+  if (
+    !isIntact(file) ||
+    !hasTablesAndNoViews(file, ['kysely_migration']) ||
+    readCreationTime(file) !== readCreationTime(copy)
+  )
     return false;
   return hasKnownSchema(file);
 }
@@ -48,7 +52,7 @@ export function decryptAccounts(
     const account = row as unknown as SealedAccountRecord;
     count += 1;
     try {
-      openSecrets(account, keyring);
+      decryptSecrets(account, keyring);
     } catch (error) {
       if (!(error instanceof SealBroken)) throw error;
       unopened.add(account.uid);

@@ -12,13 +12,13 @@ import { DATABASES, realPathOf } from './layout.ts';
 import {
   type BackupManifest,
   BackupRefused,
-  bytesMaxOf,
   checkManifest,
   FILES_MAX,
   MANIFEST_FILE,
   NOT_A_BACKUP,
   parseManifest,
-  quoted,
+  quoteUntrusted,
+  sizeLimitFor,
 } from './manifest.ts';
 import { makeFolder, type Owner } from './ownership.ts';
 import { readTar, TAR_END, type TarFile, tarHeader, tarPadding } from './tar.ts';
@@ -30,9 +30,9 @@ const COMPRESSION = { level: 1, strategy: constants.Z_HUFFMAN_ONLY, chunkSize: C
  * The maximum compression ratio, which stops decompression bombs. Huffman coding alone reaches 8:1 at most; the margin
  * allows for backups that were recompressed.
  */
-const EXPANSION_MAX = 20;
+const MAX_COMPRESSION_RATIO = 20;
 /** The unpacked size that is exempt from the ratio limit, because small databases are mostly zeros. */
-const EXPANSION_FREE_BYTES = 33_554_432;
+const RATIO_EXEMPT_BYTES = 33_554_432;
 const SQLITE_MAGIC = Buffer.from('SQLite format 3\0');
 /** `tar` on macOS adds these files for extended attributes. */
 const APPLE_DOUBLE = /(^|\/)\._[^/]*$/;
@@ -51,7 +51,7 @@ export function packFiles(
       const { size, mtimeMs } = await stat(join(folder, name));
       checkEntry({ name, size });
       yield tarHeader(name, size, mtimeMs);
-      yield* counted(createReadStream(join(folder, name), { highWaterMark: CHUNK_BYTES }), onBytes);
+      yield* countBytes(createReadStream(join(folder, name), { highWaterMark: CHUNK_BYTES }), onBytes);
       yield tarPadding(size);
     }
     yield TAR_END;
@@ -71,16 +71,16 @@ interface UnpackOptions {
 /** Unpacks a backup, and checks its files against its manifest. @throws BackupRefused */
 export async function unpackInto(folder: string, { source, owner, onBytes }: UnpackOptions): Promise<BackupManifest> {
   const hashes = new Map<string, string>();
-  let contents: BackupManifest | undefined;
+  let manifest: BackupManifest | undefined;
   try {
-    for await (const file of withoutAppleDoubles(readTar(decompressed(source, onBytes)))) {
+    for await (const file of withoutAppleDoubles(readTar(decompress(source, onBytes)))) {
       const { name } = file;
       checkEntry(file);
-      checkIsExpected(name, { seen: hashes, contents });
+      checkIsExpected(name, { seen: hashes, contents: manifest });
       const path = realPathOf(join(folder, name));
       makeFolder(dirname(path), owner);
       hashes.set(name, await writeEntry(file, path));
-      if (name === MANIFEST_FILE) contents = parseManifest(await readFile(path, 'utf8'));
+      if (name === MANIFEST_FILE) manifest = parseManifest(await readFile(path, 'utf8'));
     }
   } catch (cause) {
     const isZlibError = String((cause as NodeJS.ErrnoException).code).startsWith('Z_');
@@ -88,9 +88,9 @@ export async function unpackInto(folder: string, { source, owner, onBytes }: Unp
   } finally {
     source.destroy();
   }
-  if (contents === undefined) throw new BackupRefused('it is not a picl-idp backup');
-  checkManifest(contents, hashes);
-  return contents;
+  if (manifest === undefined) throw new BackupRefused('it is not a picl-idp backup');
+  checkManifest(manifest, hashes);
+  return manifest;
 }
 
 async function* withoutAppleDoubles(files: AsyncIterable<TarFile>): AsyncGenerator<TarFile> {
@@ -116,8 +116,9 @@ function checkIsExpected(
 }
 
 function checkEntry({ name, size }: Pick<TarFile, 'name' | 'size'>): void {
-  const bytesMax = bytesMaxOf(name);
-  if (bytesMax === undefined) throw new BackupRefused(`it is not a picl-idp backup: it has a file ${quoted(name)}`);
+  const bytesMax = sizeLimitFor(name);
+  if (bytesMax === undefined)
+    throw new BackupRefused(`it is not a picl-idp backup: it has a file ${quoteUntrusted(name)}`);
   if (size > bytesMax) throw new BackupRefused(`${name} in it has ${size} bytes, allowed: ${bytesMax}`);
 }
 
@@ -143,18 +144,20 @@ async function writeEntry({ name, size, content }: TarFile, path: string): Promi
   return hash.digest('hex');
 }
 
-function decompressed(source: Readable, onBytes: (bytes: number) => void): AsyncIterable<Buffer> {
+function decompress(source: Readable, onBytes: (bytes: number) => void): AsyncIterable<Buffer> {
   const gunzip = pipeline(source, createGunzip({ chunkSize: CHUNK_BYTES }), () => undefined);
   source.on('data', (chunk: Buffer) => onBytes(chunk.length));
-  let unpacked = 0;
-  return counted(gunzip, (bytes) => {
-    unpacked += bytes;
-    if (unpacked > EXPANSION_FREE_BYTES + EXPANSION_MAX * gunzip.bytesWritten)
-      throw new BackupRefused(`it is not a picl-idp backup: it expands to more than ${EXPANSION_MAX} times its size`);
+  let unpackedBytes = 0;
+  return countBytes(gunzip, (bytes) => {
+    unpackedBytes += bytes;
+    if (unpackedBytes > RATIO_EXEMPT_BYTES + MAX_COMPRESSION_RATIO * gunzip.bytesWritten)
+      throw new BackupRefused(
+        `it is not a picl-idp backup: it expands to more than ${MAX_COMPRESSION_RATIO} times its size`,
+      );
   });
 }
 
-async function* counted(chunks: AsyncIterable<Buffer>, onBytes: (bytes: number) => void): AsyncGenerator<Buffer> {
+async function* countBytes(chunks: AsyncIterable<Buffer>, onBytes: (bytes: number) => void): AsyncGenerator<Buffer> {
   for await (const chunk of chunks) {
     onBytes(chunk.length);
     yield chunk;

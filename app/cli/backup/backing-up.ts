@@ -10,14 +10,21 @@ import { dirname, join, resolve } from 'node:path';
 import { lockForWriting } from '../../storage/sql/dialect/sqlite.ts';
 import { type Output, progressLine } from '../options.ts';
 import { packFiles } from './archive.ts';
-import { checkRestorable, flawOf, notesOn, type Summary } from './checking.ts';
+import { type BackupSummary, checkRestorable, operatorNotes, undecryptableAccountsError } from './checking.ts';
 import { type CopiedFiles, copyData } from './copying.ts';
-import { checkFreeSpace, explainFullDisk, sizeText } from './disk.ts';
+import { checkFreeSpace, explainFullDisk, formatByteSize } from './disk.ts';
 import { newBackupId, recordBackup, withWorkFolder } from './files.ts';
 import { ACCOUNTS_FILE, DATABASES, isLink, RECORDS_FILE, realPathOf, refuseBrokenLink } from './layout.ts';
-import { BACKUPS_FILE, BackupRefused, MANIFEST_FILE, PLAIN_FOLDERS, quoted, writeManifest } from './manifest.ts';
+import {
+  BACKUPS_FILE,
+  BackupRefused,
+  MANIFEST_FILE,
+  PLAIN_FOLDERS,
+  quoteUntrusted,
+  writeManifest,
+} from './manifest.ts';
 import { createProgressReporter } from './progress.ts';
-import { flushToDisk, isInterrupted } from './replacing.ts';
+import { flushToDisk, isRestoreInterrupted } from './replacing.ts';
 import { PIPE, refuseTerminalOutput, writeToStandardOutput } from './streams.ts';
 
 interface BackupOptions {
@@ -35,18 +42,21 @@ export async function backUp(file: string, { data, json }: BackupOptions, output
   checkSourceFolder(folder);
   if (!isPipe) checkTarget(target);
   const progress = progressLine({ json });
-  const all = [...databaseStats(folder), ...databaseStats(folder, '-wal')].reduce((sum, { size }) => sum + size, 0);
-  const { madeAt, leftOut, summary, bytes } = await withWorkFolder(target, async (work) => {
-    await checkFreeSpace(dirname(target), all);
-    const copy = join(work, 'copy');
-    const copied = await copyAll(folder, { copy, progress });
-    const archive = packFiles(copy, {
+  const totalBytes = [...databaseStats(folder), ...databaseStats(folder, '-wal')].reduce(
+    (sum, { size }) => sum + size,
+    0,
+  );
+  const { madeAt, leftOut, summary, bytes } = await withWorkFolder(target, async (workFolder) => {
+    await checkFreeSpace(dirname(target), totalBytes);
+    const copyFolder = join(workFolder, 'copy');
+    const copied = await takeSnapshot(folder, { copy: copyFolder, progress });
+    const archive = packFiles(copyFolder, {
       names: copied.names,
-      onBytes: createProgressReporter(progress, { what: 'compressed', all }),
+      onBytes: createProgressReporter(progress, { what: 'compressed', all: totalBytes }),
     });
     return {
       ...copied,
-      bytes: await (isPipe ? writeToStandardOutput(archive) : writeTarget(archive, { work, target })),
+      bytes: await (isPipe ? writeToStandardOutput(archive) : writeTarget(archive, { work: workFolder, target })),
     };
   })
     .catch((error: unknown) => {
@@ -55,60 +65,61 @@ export async function backUp(file: string, { data, json }: BackupOptions, output
     })
     .finally(() => progress.end());
   const name = isPipe ? 'standard output' : target;
-  const flaw = flawOf(summary);
-  if (flaw !== undefined) throw new Error(`the backup was written to ${name}, but is incomplete`, { cause: flaw });
+  const decryptionError = undecryptableAccountsError(summary);
+  if (decryptionError !== undefined)
+    throw new Error(`the backup was written to ${name}, but is incomplete`, { cause: decryptionError });
   const time = new Date(madeAt).toISOString();
   const print = (line: string) => (isPipe ? output.error(line) : output.log(line));
   if (json) {
     print(JSON.stringify({ file: isPipe ? PIPE : target, bytes, data: folder, madeAt: time, leftOut, ...summary }));
     return;
   }
-  print(`${name}: ${sizeText(bytes)}, with all data that ${folder} had at ${time}`);
-  for (const note of notesOn(summary)) print(note);
+  print(`${name}: ${formatByteSize(bytes)}, with all data that ${folder} had at ${time}`);
+  for (const note of operatorNotes(summary)) print(note);
   if (leftOut.length > 0)
     print(
-      `Left out: ${leftOut.map(quoted).join(', ')}. A backup has the databases, and from secrets and https the files up to 256 KiB whose names have only letters, digits, ".", "-" and "_", and do not begin with ".".`,
+      `Left out: ${leftOut.map(quoteUntrusted).join(', ')}. A backup has the databases, and from secrets and https the files up to 256 KiB whose names have only letters, digits, ".", "-" and "_", and do not begin with ".".`,
     );
 }
 
-interface Copied extends CopiedFiles {
+interface Snapshot extends CopiedFiles {
   /** The time of the snapshot, in ms since the epoch. */
   readonly madeAt: number;
-  readonly summary: Summary;
+  readonly summary: BackupSummary;
 }
 
-async function copyAll(
+async function takeSnapshot(
   folder: string,
-  { copy, progress }: { readonly copy: string; readonly progress: ReturnType<typeof progressLine> },
-): Promise<Copied> {
-  await mkdir(copy);
+  { copy: copyFolder, progress }: { readonly copy: string; readonly progress: ReturnType<typeof progressLine> },
+): Promise<Snapshot> {
+  await mkdir(copyFolder);
   const id = newBackupId();
   const madeAt = Date.now();
-  const inodes = () => databaseStats(folder).map(({ ino }) => ino);
-  const before = inodes();
-  const copied = await copyData(folder, copy, createProgressReporter(progress, { what: 'copied', all: 1 }));
+  const readInodes = () => databaseStats(folder).map(({ ino }) => ino);
+  const inodesBefore = readInodes();
+  const copied = await copyData(folder, copyFolder, createProgressReporter(progress, { what: 'copied', all: 1 }));
   progress.print('checking');
-  const summary = await checkRestorable(copy);
-  if (isInterrupted(folder) || inodes().join() !== before.join())
+  const summary = await checkRestorable(copyFolder);
+  if (isRestoreInterrupted(folder) || readInodes().join() !== inodesBefore.join())
     throw new Error(`the databases in ${folder} were replaced during the backup: run it again`);
   // Record the id only after copying, so a folder that lists a backup is always at least as new as that backup.
   await recordBackup(folder, id);
-  await writeFile(join(copy, BACKUPS_FILE), await readFile(join(folder, BACKUPS_FILE)));
+  await writeFile(join(copyFolder, BACKUPS_FILE), await readFile(join(folder, BACKUPS_FILE)));
   const names = [BACKUPS_FILE, ...copied.names];
-  await writeManifest(copy, { id, madeAt, names });
+  await writeManifest(copyFolder, { id, madeAt, names });
   return { madeAt, summary, leftOut: copied.leftOut, names: [MANIFEST_FILE, ...names] };
 }
 
 /** Writes the archive, and renames it to the target once it is complete and durable. @returns its size in bytes */
 async function writeTarget(
   archive: AsyncIterable<Buffer>,
-  { work, target }: { readonly work: string; readonly target: string },
+  { work: workFolder, target }: { readonly work: string; readonly target: string },
 ): Promise<number> {
-  const partial = join(work, 'archive');
-  await writeFile(partial, archive, { flag: 'wx', mode: 0o600 });
-  flushToDisk(partial);
+  const partialFile = join(workFolder, 'archive');
+  await writeFile(partialFile, archive, { flag: 'wx', mode: 0o600 });
+  flushToDisk(partialFile);
   checkTarget(target);
-  await rename(partial, target);
+  await rename(partialFile, target);
   flushToDisk(dirname(target));
   return (await stat(target)).size;
 }
@@ -120,7 +131,8 @@ function checkTarget(target: string): void {
 
 /** @throws Error unless the folder holds the complete data of a box that uses SQLite */
 function checkSourceFolder(folder: string): void {
-  if (isInterrupted(folder)) throw new Error(`a restore into ${folder} was interrupted: start the box to complete it`);
+  if (isRestoreInterrupted(folder))
+    throw new Error(`a restore into ${folder} was interrupted: start the box to complete it`);
   for (const name of [...DATABASES, ...PLAIN_FOLDERS]) refuseBrokenLink(join(folder, name));
   // The box writes the `.expected` marker once it has a storage service.
   const hadRecords = ['-wal', '.expected'].some((suffix) => existsSync(join(folder, RECORDS_FILE + suffix)));

@@ -12,8 +12,8 @@ import { signingSecretSchema } from '../../domain/assignments/signing-secret.ts'
 import { readPairSecrets, SecretUnavailable } from '../../platform/secrets.ts';
 import { openRecords } from '../../services/syncstorage/store/database.ts';
 import { ACCOUNT_TABLES, decryptAccounts, hasKnownSchema, usersWithData } from './accounts.ts';
-import { damageOf, hasTables, immutable } from './databases.ts';
-import { keyringIn } from './keyrings.ts';
+import { findCorruption, hasTablesAndNoViews, immutableUri } from './databases.ts';
+import { readFolderKeyring } from './keyrings.ts';
 import { ACCOUNTS_FILE, RECORDS_FILE } from './layout.ts';
 import { BackupRefused } from './manifest.ts';
 import { KEYRING, readSecretFile, SIGNING_SECRET } from './secrets.ts';
@@ -32,7 +32,7 @@ const PAIR_SECRETS = [
 ].map((pair) => `secrets/${pair}.json`);
 const CERTIFICATE = 'https/certificate.pem';
 
-export interface Summary {
+export interface BackupSummary {
   readonly accounts: number;
   /** The number of accounts that the keyring cannot decrypt. The backup is still valid for the other accounts. */
   readonly unopenedAccounts: number;
@@ -45,43 +45,43 @@ export interface Summary {
 /**
  * Checks the integrity and schema of the accounts and records databases, without modifying them. @throws BackupRefused
  */
-export async function checkDatabases(copy: string): Promise<void> {
-  checkDatabase(copy, ACCOUNTS_FILE, ACCOUNT_TABLES);
-  if (!(await hasKnownSchema(immutable(join(copy, ACCOUNTS_FILE))))) throw newerSchema(ACCOUNTS_FILE);
-  if (!existsSync(join(copy, RECORDS_FILE))) return;
-  checkDatabase(copy, RECORDS_FILE, RECORD_TABLES);
-  using records = new DatabaseSync(immutable(join(copy, RECORDS_FILE)), { readOnly: true });
-  using latest = openRecords(':memory:');
-  if (schemaVersionOf(records) > schemaVersionOf(latest)) throw newerSchema(RECORDS_FILE);
+export async function checkDatabases(copyFolder: string): Promise<void> {
+  checkDatabase(copyFolder, ACCOUNTS_FILE, ACCOUNT_TABLES);
+  if (!(await hasKnownSchema(immutableUri(join(copyFolder, ACCOUNTS_FILE))))) throw newerSchemaError(ACCOUNTS_FILE);
+  if (!existsSync(join(copyFolder, RECORDS_FILE))) return;
+  checkDatabase(copyFolder, RECORDS_FILE, RECORD_TABLES);
+  using records = new DatabaseSync(immutableUri(join(copyFolder, RECORDS_FILE)), { readOnly: true });
+  using latestSchemaDatabase = openRecords(':memory:');
+  if (schemaVersionOf(records) > schemaVersionOf(latestSchemaDatabase)) throw newerSchemaError(RECORDS_FILE);
 }
 
 /** Checks the databases and the secrets. Signing keys are not needed: a restore creates new ones. @throws BackupRefused */
-export async function checkRestorable(copy: string): Promise<Summary> {
-  await checkDatabases(copy);
-  const accountsFile = immutable(join(copy, ACCOUNTS_FILE));
-  const keyring = await keyringIn(copy);
-  if (keyring === undefined) throw unusable(copy, KEYRING);
+export async function checkRestorable(copyFolder: string): Promise<BackupSummary> {
+  await checkDatabases(copyFolder);
+  const accountsFile = immutableUri(join(copyFolder, ACCOUNTS_FILE));
+  const keyring = await readFolderKeyring(copyFolder);
+  if (keyring === undefined) throw unusableFileError(copyFolder, KEYRING);
   const { count, unopened } = decryptAccounts(accountsFile, keyring);
   if (count > 0 && unopened.size === count) throw new BackupRefused(`${KEYRING} opens none of the ${count} accounts`);
-  if ((await readSecretFile(join(copy, SIGNING_SECRET), signingSecretSchema)) === undefined)
-    throw unusable(copy, SIGNING_SECRET);
-  for (const name of PAIR_SECRETS.filter((one) => existsSync(join(copy, one))))
-    await readPairSecrets(`file:${join(copy, name)}`).catch((error: unknown) => {
-      throw error instanceof SecretUnavailable ? unusable(copy, name) : error;
+  if ((await readSecretFile(join(copyFolder, SIGNING_SECRET), signingSecretSchema)) === undefined)
+    throw unusableFileError(copyFolder, SIGNING_SECRET);
+  for (const name of PAIR_SECRETS.filter((secretFile) => existsSync(join(copyFolder, secretFile))))
+    await readPairSecrets(`file:${join(copyFolder, name)}`).catch((error: unknown) => {
+      throw error instanceof SecretUnavailable ? unusableFileError(copyFolder, name) : error;
     });
-  if (existsSync(join(copy, CERTIFICATE)) && !isCertificate(await readFile(join(copy, CERTIFICATE))))
-    throw unusable(copy, CERTIFICATE);
+  if (existsSync(join(copyFolder, CERTIFICATE)) && !isCertificate(await readFile(join(copyFolder, CERTIFICATE))))
+    throw unusableFileError(copyFolder, CERTIFICATE);
   const syncUsers = usersWithData(accountsFile).length;
   return {
     accounts: count,
     unopenedAccounts: unopened.size,
     syncUsers,
-    hasRecords: existsSync(join(copy, RECORDS_FILE)),
+    hasRecords: existsSync(join(copyFolder, RECORDS_FILE)),
   };
 }
 
 /** Returns an error if the keyring cannot decrypt some accounts, and undefined otherwise. */
-export function flawOf({ accounts, unopenedAccounts }: Summary): BackupRefused | undefined {
+export function undecryptableAccountsError({ accounts, unopenedAccounts }: BackupSummary): BackupRefused | undefined {
   if (unopenedAccounts === 0) return undefined;
   return new BackupRefused(
     `${KEYRING} does not open ${unopenedAccounts} of ${accounts} accounts, whose users cannot sign in: add their key to it`,
@@ -89,18 +89,18 @@ export function flawOf({ accounts, unopenedAccounts }: Summary): BackupRefused |
 }
 
 /** Returns notes for the operator about a backup that passed the checks. */
-export function notesOn({ syncUsers, hasRecords }: Summary): readonly string[] {
+export function operatorNotes({ syncUsers, hasRecords }: BackupSummary): readonly string[] {
   if (hasRecords || syncUsers === 0) return [];
   return [
     `It has no ${RECORDS_FILE}, and so no Sync data. Users whose data is on other storage servers: ${syncUsers}.`,
   ];
 }
 
-function checkDatabase(copy: string, name: string, tables: readonly string[]): void {
-  const file = immutable(join(copy, name));
-  const damage = damageOf(file);
-  if (damage !== undefined) throw new BackupRefused(`${name} is damaged: SQLite reports ${damage}`);
-  if (!hasTables(file, tables))
+function checkDatabase(copyFolder: string, name: string, tables: readonly string[]): void {
+  const file = immutableUri(join(copyFolder, name));
+  const corruption = findCorruption(file);
+  if (corruption !== undefined) throw new BackupRefused(`${name} is damaged: SQLite reports ${corruption}`);
+  if (!hasTablesAndNoViews(file, tables))
     throw new BackupRefused(`${name} is damaged: it is empty, or not a database of picl-idp`);
 }
 
@@ -108,12 +108,12 @@ function schemaVersionOf(database: DatabaseSync): number {
   return Number(database.prepare('PRAGMA user_version').get()?.['user_version']);
 }
 
-function newerSchema(name: string): BackupRefused {
+function newerSchemaError(name: string): BackupRefused {
   return new BackupRefused(`${name} has the schema of a newer release: use that release`);
 }
 
-function unusable(copy: string, name: string): BackupRefused {
-  return new BackupRefused(`${name} is ${existsSync(join(copy, name)) ? 'damaged' : 'missing'}`);
+function unusableFileError(copyFolder: string, name: string): BackupRefused {
+  return new BackupRefused(`${name} is ${existsSync(join(copyFolder, name)) ? 'damaged' : 'missing'}`);
 }
 
 function isCertificate(pem: Buffer): boolean {

@@ -7,7 +7,7 @@ import { backup, DatabaseSync } from 'node:sqlite';
 import { isCorruptionError } from '../../storage/sql/dialect/sqlite.ts';
 import { OPERATORS_FILE } from '../operators-file.ts';
 import { ACCOUNTS_FILE, RECORDS_FILE, refuseBrokenLink } from './layout.ts';
-import { BACKUPS_FILE, BackupRefused, bytesMaxOf, PLAIN_FOLDERS } from './manifest.ts';
+import { BACKUPS_FILE, BackupRefused, PLAIN_FOLDERS, sizeLimitFor } from './manifest.ts';
 import { OLD_NODE_SECRETS } from './replacing.ts';
 
 const BUSY_TIMEOUT_MS = 5000;
@@ -35,31 +35,31 @@ export interface CopiedFiles {
 export async function copyData(
   folder: string,
   target: string,
-  onProgress: (more: number) => void,
+  onProgress: (fraction: number) => void,
 ): Promise<CopiedFiles> {
   const names = [RECORDS_FILE, ACCOUNTS_FILE].filter((name) => existsSync(join(folder, name)));
   const snapshots: { readonly name: string; readonly database: DatabaseSync }[] = [];
   try {
     for (const name of names) snapshots.push({ name, database: openSnapshot(folder, name) });
-    const pagesOf = ({ database }: { database: DatabaseSync }) =>
+    const pageCount = ({ database }: { database: DatabaseSync }) =>
       Number(database.prepare('PRAGMA page_count').get()?.['page_count']);
-    const all = snapshots.reduce((sum, snapshot) => sum + pagesOf(snapshot), 0);
+    const pagesInAllDatabases = snapshots.reduce((sum, snapshot) => sum + pageCount(snapshot), 0);
     for (const { name, database } of snapshots) {
-      let copied = 0;
+      let copiedPages = 0;
       await backup(database, join(target, name), {
         rate: PAGES_PER_STEP,
         progress: ({ totalPages, remainingPages }) => {
-          onProgress((totalPages - remainingPages - copied) / all);
-          copied = totalPages - remainingPages;
+          onProgress((totalPages - remainingPages - copiedPages) / pagesInAllDatabases);
+          copiedPages = totalPages - remainingPages;
         },
       });
-      onProgress((pagesOf({ database }) - copied) / all);
+      onProgress((pageCount({ database }) - copiedPages) / pagesInAllDatabases);
     }
   } finally {
     for (const { database } of snapshots) database.close();
   }
   const leftOut = (await readdir(folder)).filter((name) => !KNOWN_NAMES.includes(name) && !KNOWN_PATTERN.test(name));
-  for (const name of PLAIN_FOLDERS.filter((one) => existsSync(join(folder, one)))) {
+  for (const name of PLAIN_FOLDERS.filter((subfolder) => existsSync(join(folder, subfolder)))) {
     const copied = await copyFiles(name, { folder, target });
     names.push(...copied.names);
     leftOut.push(...copied.leftOut);
@@ -93,7 +93,7 @@ async function copyFiles(
     // Skip partially written secrets (`.new`) and the `..data` folder that holds Kubernetes' symlink targets.
     if (entry.endsWith('.new') || entry.startsWith('..')) continue;
     const path = `${name}/${entry}`;
-    if (await fitsIntoBackup(folder, path)) {
+    if (await isAllowedInBackup(folder, path)) {
       await writeFile(join(target, path), await readFile(join(folder, path)), { mode: 0o600 });
       names.push(path);
     } else leftOut.push(path);
@@ -101,8 +101,8 @@ async function copyFiles(
   return { names, leftOut };
 }
 
-async function fitsIntoBackup(folder: string, path: string): Promise<boolean> {
-  const bytesMax = bytesMaxOf(path);
+async function isAllowedInBackup(folder: string, path: string): Promise<boolean> {
+  const bytesMax = sizeLimitFor(path);
   if (bytesMax === undefined) return false;
   refuseBrokenLink(join(folder, path));
   const stats = await stat(join(folder, path));

@@ -4,17 +4,17 @@ import { existsSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { pathToFileURL } from 'node:url';
 import { isBusyError, isCorruptionError } from '../../storage/sql/dialect/sqlite.ts';
-import { quoted } from './manifest.ts';
+import { quoteUntrusted } from './manifest.ts';
 
 /** SQLite's busy timeout. A service process that is still shutting down may hold a lock. */
-const BUSY_MS_MAX = 5000;
+const BUSY_TIMEOUT_MS = 5000;
 
 /**
  * Returns a URI with which SQLite opens the file as immutable, without creating `-wal` and `-shm` files.
  * Use this only for a private copy that has no open connection. SQLite ignores the write-ahead log of an immutable
  * file, so it would miss commits in the data folder's databases.
  */
-export function immutable(file: string): string {
+export function immutableUri(file: string): string {
   return `${pathToFileURL(file).href}?immutable=1`;
 }
 
@@ -22,30 +22,33 @@ export function immutable(file: string): string {
  * Runs SQLite's integrity check, which also compares indexes with their tables.
  * @returns the first problem, or undefined if the database is intact
  */
-export function damageOf(file: string): string | undefined {
+export function findCorruption(file: string): string | undefined {
   try {
     using database = new DatabaseSync(file, { readOnly: true });
     const result = String(database.prepare('PRAGMA integrity_check(1)').get()?.['integrity_check']);
-    return result === 'ok' ? undefined : quoted(result.replace(/^\*\*\*.*\n/, ''));
+    return result === 'ok' ? undefined : quoteUntrusted(result.replace(/^\*\*\*.*\n/, ''));
   } catch (error) {
-    if (isCorruptionError(error)) return quoted((error as Error).message);
+    if (isCorruptionError(error)) return quoteUntrusted((error as Error).message);
     throw new Error(`${file} cannot be read`, { cause: error });
   }
 }
 
 /** Whether a database exists and passes the integrity check. @throws Error if the file cannot be read */
-export function isSound(file: string): boolean {
-  return existsSync(file) && damageOf(file) === undefined;
+export function isIntact(file: string): boolean {
+  return existsSync(file) && findCorruption(file) === undefined;
 }
 
 /**
  * Whether a database has all the named tables and no views. A backup is untrusted input, and a query on a crafted view
  * could run forever.
  */
-export function hasTables(file: string, names: readonly string[]): boolean {
+export function hasTablesAndNoViews(file: string, names: readonly string[]): boolean {
   using database = new DatabaseSync(file, { readOnly: true });
-  const found = database.prepare("SELECT type, name FROM sqlite_schema WHERE type IN ('table', 'view')").all();
-  return found.every(({ type }) => type === 'table') && names.every((one) => found.some(({ name }) => name === one));
+  const schemaEntries = database.prepare("SELECT type, name FROM sqlite_schema WHERE type IN ('table', 'view')").all();
+  return (
+    schemaEntries.every(({ type }) => type === 'table') &&
+    names.every((tableName) => schemaEntries.some(({ name }) => name === tableName))
+  );
 }
 
 /**
@@ -53,10 +56,10 @@ export function hasTables(file: string, names: readonly string[]): boolean {
  * Corruption errors are ignored, because a restore must be able to replace a corrupt database.
  * @throws Error if another process has the database open, such as a backup or an orphaned storage service
  */
-export function recoverDatabase(file: string): void {
+export function checkpointDatabase(file: string): void {
   if (!existsSync(file)) return;
   try {
-    using database = new DatabaseSync(file, { timeout: BUSY_MS_MAX });
+    using database = new DatabaseSync(file, { timeout: BUSY_TIMEOUT_MS });
     database.exec('PRAGMA locking_mode = EXCLUSIVE; PRAGMA synchronous = FULL; BEGIN EXCLUSIVE; COMMIT');
   } catch (cause) {
     if (isBusyError(cause)) throw new Error(`another process has ${file} open: stop it first`, { cause });

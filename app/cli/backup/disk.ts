@@ -13,7 +13,7 @@ export async function checkFreeSpace(folder: string, bytes: number): Promise<voi
   const free = bavail * bsize;
   if (free < bytes)
     throw new Error(
-      `the disk of ${folder} has ${sizeText(free)} free, and this needs more than ${sizeText(bytes)}${hintFor(folder)}`,
+      `the disk of ${folder} has ${formatByteSize(free)} free, and this needs more than ${formatByteSize(bytes)}${tmpdirHint(folder)}`,
     );
 }
 
@@ -23,16 +23,16 @@ export function explainFullDisk(error: unknown, folder: string): unknown {
   const { code, errcode } = error as { code?: unknown; errcode?: unknown };
   const isFull = code === 'ENOSPC' || errcode === SQLITE_FULL || /No space left|disk is full/.test(error.message);
   return isFull
-    ? new Error(`the disk of ${folder} is full; partial files were removed${hintFor(folder)}`, { cause: error })
+    ? new Error(`the disk of ${folder} is full; partial files were removed${tmpdirHint(folder)}`, { cause: error })
     : error;
 }
 
-function hintFor(folder: string): string {
+function tmpdirHint(folder: string): string {
   const isTemporary = folder === tmpdir() || folder.startsWith(join(tmpdir(), '.picl-idp-'));
   return isTemporary ? ': set TMPDIR to a folder on a larger disk' : '';
 }
 
-export function sizeText(bytes: number): string {
+export function formatByteSize(bytes: number): string {
   const unit = Math.min(3, Math.floor(Math.log10(Math.max(1, bytes)) / 3));
   return `${(bytes / 1000 ** unit).toFixed(unit === 0 ? 0 : 1)} ${['B', 'kB', 'MB', 'GB'][unit]}`;
 }

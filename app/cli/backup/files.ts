@@ -8,12 +8,12 @@ import { basename, dirname, join } from 'node:path';
 import { lockForWriting } from '../../storage/sql/dialect/sqlite.ts';
 import { ignoreMissing, realPathOf } from './layout.ts';
 import { BACKUPS_FILE } from './manifest.ts';
-import { giveTo, ownerOf, refuseReadOnly } from './ownership.ts';
+import { assertWritable, findServiceOwner, setOwner } from './ownership.ts';
 import { flushToDisk } from './replacing.ts';
 
 const ID_BYTES = 16;
 /** Matches the hidden folder that exists next to a backup file while the backup runs. */
-const WORK_FOLDER = /^\..+\.[0-9a-f]{8}$/;
+const WORK_FOLDER_PATTERN = /^\..+\.[0-9a-f]{8}$/;
 const WORK_LOCK = 'picl-idp-backup';
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
@@ -38,14 +38,17 @@ export async function withCleanup<Value>(cleanUp: () => void, step: () => Promis
 }
 
 /** Runs a step with a hidden, locked folder next to `target`. The folder is removed afterwards: it holds copies of keys. */
-export async function withWorkFolder<Value>(target: string, step: (work: string) => Promise<Value>): Promise<Value> {
+export async function withWorkFolder<Value>(
+  target: string,
+  step: (workFolder: string) => Promise<Value>,
+): Promise<Value> {
   await removeLeftovers(target);
-  const work = join(dirname(target), `.${basename(target)}.${randomBytes(4).toString('hex')}`);
-  const remove = () => rmSync(work, { recursive: true, force: true, maxRetries: 3 });
+  const workFolder = join(dirname(target), `.${basename(target)}.${randomBytes(4).toString('hex')}`);
+  const remove = () => rmSync(workFolder, { recursive: true, force: true, maxRetries: 3 });
   return withCleanup(remove, async () => {
-    mkdirSync(work, { mode: 0o700 });
-    const unlock = lockWork(work);
-    return step(work).finally(unlock);
+    mkdirSync(workFolder, { mode: 0o700 });
+    const unlock = lockWorkFolder(workFolder);
+    return step(workFolder).finally(unlock);
   });
 }
 
@@ -57,7 +60,7 @@ export async function withWorkFolder<Value>(target: string, step: (work: string)
 async function removeLeftovers(target: string): Promise<void> {
   const folder = dirname(target);
   for (const name of await readdir(folder)) {
-    if (!WORK_FOLDER.test(name)) continue;
+    if (!WORK_FOLDER_PATTERN.test(name)) continue;
     const leftover = join(folder, name);
     // Skip other users' entries, because the parent folder may be shared, like /tmp.
     const stats = await lstat(leftover).catch(ignoreMissing);
@@ -75,7 +78,7 @@ async function removeLeftovers(target: string): Promise<void> {
 }
 
 /** Locks a work folder so that other backups do not remove it as a leftover. @returns a function that unlocks it */
-export function lockWork(folder: string): () => void {
+export function lockWorkFolder(folder: string): () => void {
   return lockForWriting(join(folder, WORK_LOCK));
 }
 
@@ -93,7 +96,7 @@ export async function isBackupRecorded(folder: string, id: string): Promise<bool
 
 /** Records a backup's id in its source folder. Each entry takes 33 bytes. */
 export async function recordBackup(folder: string, id: string): Promise<void> {
-  refuseReadOnly(folder, BACKUPS_FILE);
+  assertWritable(folder, BACKUPS_FILE);
   const file = realPathOf(join(folder, BACKUPS_FILE));
   const isNew = !existsSync(file);
   // Append, so that concurrent backups do not overwrite each other's ids.
@@ -103,6 +106,6 @@ export async function recordBackup(folder: string, id: string): Promise<void> {
     });
   });
   if (!isNew) return;
-  giveTo(ownerOf(folder), file);
+  setOwner(findServiceOwner(folder), file);
   flushToDisk(dirname(file));
 }

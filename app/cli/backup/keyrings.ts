@@ -5,9 +5,9 @@
 
 import { join } from 'node:path';
 import type { SealingKeyring } from '../../domain/accounts/sealing.ts';
-import { keyringOf, keyringSecret, missingKeyId } from '../../services/dbwriter/keyring.ts';
+import { decodeKeyring, keyringSecret, missingKeyId } from '../../services/dbwriter/keyring.ts';
 import { decryptAccounts } from './accounts.ts';
-import { immutable } from './databases.ts';
+import { immutableUri } from './databases.ts';
 import { ACCOUNTS_FILE } from './layout.ts';
 import { BackupRefused } from './manifest.ts';
 import { KEYRING, readSecretFile } from './secrets.ts';
@@ -18,14 +18,14 @@ interface KeyringChoice {
    * Whether the keyring decrypts the data folder's accounts, which are newer than the backup. If so, the restore keeps
    * them.
    */
-  readonly opensNewerAccounts: boolean;
+  readonly decryptsNewerAccounts: boolean;
   readonly warnings: readonly string[];
 }
 
 /** Reads a folder's keyring. @returns undefined if the keyring is missing or corrupt */
-export async function keyringIn(folder: string): Promise<SealingKeyring | undefined> {
+export async function readFolderKeyring(folder: string): Promise<SealingKeyring | undefined> {
   const secret = await readSecretFile(join(folder, KEYRING), keyringSecret);
-  return secret && keyringOf(secret);
+  return secret && decodeKeyring(secret);
 }
 
 /**
@@ -40,32 +40,36 @@ export async function chooseKeyring(options: {
   readonly hasNewerAccounts: boolean;
 }): Promise<KeyringChoice> {
   const { staging, folder, hasNewerAccounts } = options;
-  const [own, backedUp] = [await keyringIn(folder), await keyringIn(staging)];
+  const [folderKeyring, backupKeyring] = [await readFolderKeyring(folder), await readFolderKeyring(staging)];
   const keyrings = [
-    ...(own === undefined ? [] : [{ from: 'folder', keyring: own } as const]),
-    ...(backedUp === undefined ? [] : [{ from: 'backup', keyring: backedUp } as const]),
+    ...(folderKeyring === undefined ? [] : [{ from: 'folder', keyring: folderKeyring } as const]),
+    ...(backupKeyring === undefined ? [] : [{ from: 'backup', keyring: backupKeyring } as const]),
   ];
   // If the folder's keyring has all of the backup's keys, as it does after a rotation, it is the only candidate.
   // Otherwise try the backup's keyring first.
-  const candidates = hasAllKeys(own, backedUp) ? keyrings.slice(0, 1) : keyrings.toReversed();
+  const candidates = hasAllKeys(folderKeyring, backupKeyring) ? keyrings.slice(0, 1) : keyrings.toReversed();
   const [preferred] = candidates;
   if (preferred === undefined) throw new BackupRefused(`it has no usable ${KEYRING}: put a copy into ${folder}`);
-  const restored = decryptAccounts(immutable(join(staging, ACCOUNTS_FILE)), preferred.keyring);
-  const opensNone = restored.count > 0 && restored.unopened.size === restored.count;
+  const backupAccounts = decryptAccounts(immutableUri(join(staging, ACCOUNTS_FILE)), preferred.keyring);
+  const decryptsNone = backupAccounts.count > 0 && backupAccounts.unopened.size === backupAccounts.count;
   for (const { from, keyring } of hasNewerAccounts ? candidates : []) {
     const { unopened } = decryptAccounts(join(folder, ACCOUNTS_FILE), keyring);
     // Tolerate accounts that are also undecryptable in the backup, because a rollback would not recover them.
-    if ([...unopened].every((uid) => !opensNone && restored.unopened.has(uid)))
-      return { from, opensNewerAccounts: true, warnings: warningsOn(unopened) };
+    if ([...unopened].every((uid) => !decryptsNone && backupAccounts.unopened.has(uid)))
+      return { from, decryptsNewerAccounts: true, warnings: undecryptableWarnings(unopened) };
   }
-  if (opensNone) throw new BackupRefused(`${KEYRING} opens none of its ${restored.count} accounts`);
-  return { from: preferred.from, opensNewerAccounts: false, warnings: warningsOn(restored.unopened) };
+  if (decryptsNone) throw new BackupRefused(`${KEYRING} opens none of its ${backupAccounts.count} accounts`);
+  return {
+    from: preferred.from,
+    decryptsNewerAccounts: false,
+    warnings: undecryptableWarnings(backupAccounts.unopened),
+  };
 }
 
 function hasAllKeys(keyring: SealingKeyring | undefined, older: SealingKeyring | undefined): boolean {
   return keyring !== undefined && (older === undefined || missingKeyId(keyring, older) === undefined);
 }
 
-function warningsOn({ size }: ReadonlySet<string>): readonly string[] {
+function undecryptableWarnings({ size }: ReadonlySet<string>): readonly string[] {
   return size === 0 ? [] : [`Accounts that ${KEYRING} does not open, and whose users cannot sign in: ${size}.`];
 }

@@ -40,12 +40,12 @@ export function refuseBrokenLink(path: string): void {
 }
 
 /** How a file can be replaced. A mount point cannot be renamed, so it is overwritten in place. */
-export function writeMethodOf(path: string): 'rename' | 'overwrite' | 'read-only' {
-  const real = realPathOf(path);
-  let parent = dirname(real);
+export function replacementMethod(path: string): 'rename' | 'overwrite' | 'read-only' {
+  const realPath = realPathOf(path);
+  let parent = dirname(realPath);
   while (!existsSync(parent)) parent = dirname(parent);
-  if (isWritable(parent) && !isMountPoint(real)) return 'rename';
-  return isWritable(real) ? 'overwrite' : 'read-only';
+  if (isWritable(parent) && !isMountPoint(realPath)) return 'rename';
+  return isWritable(realPath) ? 'overwrite' : 'read-only';
 }
 
 function isWritable(path: string): boolean {
@@ -61,14 +61,14 @@ function isWritable(path: string): boolean {
  * Looks the path up in Linux's mount table; only Linux can mount single files. Comparing device numbers would not work,
  * because a bind mount can have the same device as its parent.
  */
-function isMountPoint(real: string): boolean {
-  const table = '/proc/self/mountinfo';
-  if (!existsSync(table)) return false;
-  const escaped = real.replace(
+function isMountPoint(realPath: string): boolean {
+  const mountTable = '/proc/self/mountinfo';
+  if (!existsSync(mountTable)) return false;
+  const escaped = realPath.replace(
     /[ \t\n\\]/g,
     (character) => `\\${character.charCodeAt(0).toString(8).padStart(3, '0')}`,
   );
-  return readFileSync(table, 'utf8')
+  return readFileSync(mountTable, 'utf8')
     .split('\n')
     .some((line) => line.split(' ')[4] === escaped);
 }

@@ -20,19 +20,19 @@ const SMALL_FILE_BYTES_MAX = 262_144;
 /** The size limit of `BACKUPS_FILE`, enough for 500,000 ids. */
 const BACKUPS_BYTES_MAX = 16_777_216;
 /** The format version. Increment it when older releases would misread a backup. */
-const FORMAT = 1;
+const FORMAT_VERSION = 1;
 const QUOTED_CHARACTERS_MAX = 100;
 
 /** The paths that a backup may contain. They have at most 100 characters, the limit of a tar header. */
-const path = z.string().regex(/^(accounts\.sqlite|records\.sqlite|backups|(secrets|https)\/\w[\w.-]{0,91})$/);
+const pathSchema = z.string().regex(/^(accounts\.sqlite|records\.sqlite|backups|(secrets|https)\/\w[\w.-]{0,91})$/);
 
 const manifestSchema = z.object({
-  format: z.literal(FORMAT),
+  format: z.literal(FORMAT_VERSION),
   id: z.string().regex(/^[0-9a-f]{32}$/),
   /** The time of the snapshot, in ms since the epoch, up to the largest valid `Date`. */
   madeAt: z.int().nonnegative().max(8.64e15),
   /** SHA-256 in hex, by path. */
-  files: z.record(path, z.string().regex(/^[0-9a-f]{64}$/)),
+  files: z.record(pathSchema, z.string().regex(/^[0-9a-f]{64}$/)),
 });
 export type BackupManifest = z.infer<typeof manifestSchema>;
 
@@ -44,14 +44,14 @@ export class BackupRefused extends Error {
 export const NOT_A_BACKUP = 'it is damaged, truncated, or not a backup';
 
 /** Returns the size limit of a file in a backup, or undefined if the path is not allowed. */
-export function bytesMaxOf(file: string): number | undefined {
+export function sizeLimitFor(file: string): number | undefined {
   if (DATABASES.includes(file)) return Number.POSITIVE_INFINITY;
   if (file === BACKUPS_FILE) return BACKUPS_BYTES_MAX;
-  return file === MANIFEST_FILE || path.safeParse(file).success ? SMALL_FILE_BYTES_MAX : undefined;
+  return file === MANIFEST_FILE || pathSchema.safeParse(file).success ? SMALL_FILE_BYTES_MAX : undefined;
 }
 
 /** Makes untrusted text safe for a terminal: truncates it, quotes it and escapes everything except printable ASCII. */
-export function quoted(text: string): string {
+export function quoteUntrusted(text: string): string {
   const escaped = (character: string) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
   return `"${text.slice(0, QUOTED_CHARACTERS_MAX).replace(/[^ -~]/g, escaped)}"`;
 }
@@ -64,20 +64,20 @@ export async function writeManifest(
   if (names.length >= FILES_MAX)
     throw new BackupRefused(`it has ${names.length} files, and a backup holds fewer than ${FILES_MAX}`);
   const files: Record<string, string> = {};
-  for (const name of names) files[name] = await hashOf(join(folder, name));
+  for (const name of names) files[name] = await hashFile(join(folder, name));
   // Validate with the same schema that a restore uses.
-  const contents = manifestSchema.parse({ format: FORMAT, id, madeAt, files } satisfies BackupManifest);
-  await writeFile(join(folder, MANIFEST_FILE), `${JSON.stringify(contents, null, 2)}\n`, { mode: 0o600 });
+  const manifest = manifestSchema.parse({ format: FORMAT_VERSION, id, madeAt, files } satisfies BackupManifest);
+  await writeFile(join(folder, MANIFEST_FILE), `${JSON.stringify(manifest, null, 2)}\n`, { mode: 0o600 });
 }
 
 /** @throws BackupRefused */
 export function parseManifest(text: string): BackupManifest {
   try {
     const value: unknown = JSON.parse(text);
-    const { success, data } = z.object({ format: z.int().gt(FORMAT) }).safeParse(value);
-    if (success)
+    const { success: isNewerFormat, data } = z.object({ format: z.int().gt(FORMAT_VERSION) }).safeParse(value);
+    if (isNewerFormat)
       throw new BackupRefused(
-        `a newer release created it in format ${data.format}; this release reads format ${FORMAT}`,
+        `a newer release created it in format ${data.format}; this release reads format ${FORMAT_VERSION}`,
       );
     return manifestSchema.parse(value);
   } catch (cause) {
@@ -95,7 +95,7 @@ export function checkManifest({ files }: BackupManifest, hashes: ReadonlyMap<str
   if (!hashes.has(ACCOUNTS_FILE)) throw new BackupRefused('it has no accounts');
 }
 
-async function hashOf(file: string): Promise<string> {
+async function hashFile(file: string): Promise<string> {
   const hash = createHash('sha256');
   await pipeline(createReadStream(file), hash);
   return hash.digest('hex');

@@ -6,7 +6,7 @@
 import { chmodSync, existsSync, lchownSync, mkdirSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { isRoot, ownerOfFolder } from '../../platform/file-owner.ts';
-import { DATABASES, realPathOf, writeMethodOf } from './layout.ts';
+import { DATABASES, realPathOf, replacementMethod } from './layout.ts';
 
 const GROUP_WRITE = 0o020;
 const STICKY_BIT = 0o1000;
@@ -15,7 +15,7 @@ export interface Owner {
   readonly uid: number;
   readonly gid: number;
   /** True if the service's uid is unknown, and the service accesses a group-writable volume through its group. */
-  readonly isGroup: boolean;
+  readonly usesGroupAccess: boolean;
 }
 
 /**
@@ -23,16 +23,16 @@ export interface Owner {
  * while its files belong to the service.
  * @returns undefined if no chown is needed, because this process is not root or the service also runs as root
  */
-export function ownerOf(folder: string): Owner | undefined {
+export function findServiceOwner(folder: string): Owner | undefined {
   if (!isRoot()) return undefined;
-  if (!existsSync(folder)) return ownerOf(dirname(folder));
+  if (!existsSync(folder)) return findServiceOwner(dirname(folder));
   const { gid, mode } = statSync(folder);
   // The owner of a shared folder, such as /tmp, does not identify the service's user.
   if ((mode & STICKY_BIT) !== 0) return undefined;
   const databases = DATABASES.flatMap((name) => statSync(join(folder, name), { throwIfNoEntry: false }) ?? []);
   const owner = databases.find(({ uid }) => uid !== 0) ?? ownerOfFolder(folder);
-  if (owner !== undefined) return { uid: owner.uid, gid: owner.gid, isGroup: false };
-  return (mode & GROUP_WRITE) === 0 ? undefined : { uid: 0, gid, isGroup: true };
+  if (owner !== undefined) return { uid: owner.uid, gid: owner.gid, usesGroupAccess: false };
+  return (mode & GROUP_WRITE) === 0 ? undefined : { uid: 0, gid, usesGroupAccess: true };
 }
 
 /**
@@ -41,17 +41,17 @@ export function ownerOf(folder: string): Owner | undefined {
  * file.
  */
 export function isReadOnly(folder: string, name: string): boolean {
-  const real = realPathOf(join(folder, name));
-  if (writeMethodOf(real) === 'read-only') return true;
-  const owner = ownerOf(folder);
-  if (owner === undefined || real === join(realPathOf(folder), name)) return false;
-  return ![real, dirname(real)]
+  const realPath = realPathOf(join(folder, name));
+  if (replacementMethod(realPath) === 'read-only') return true;
+  const owner = findServiceOwner(folder);
+  if (owner === undefined || realPath === join(realPathOf(folder), name)) return false;
+  return ![realPath, dirname(realPath)]
     .flatMap((path) => statSync(path, { throwIfNoEntry: false }) ?? [])
     .some(({ uid, mode }) => (uid !== 0 && uid === owner.uid) || (mode & (GROUP_WRITE | STICKY_BIT)) === GROUP_WRITE);
 }
 
 /** @throws Error if {@link isReadOnly} is true for the file */
-export function refuseReadOnly(folder: string, name: string): void {
+export function assertWritable(folder: string, name: string): void {
   if (isReadOnly(folder, name))
     throw new Error(
       `${realPathOf(join(folder, name))} must be written, but the service cannot write to it: make it writable`,
@@ -63,10 +63,10 @@ export function refuseReadOnly(folder: string, name: string): void {
  * @param isSecret makes the file read-only for the group. That suffices, because secrets are replaced rather than
  * written in place.
  */
-export function giveTo(owner: Owner | undefined, path: string, { isSecret = false } = {}): void {
+export function setOwner(owner: Owner | undefined, path: string, { isSecret = false } = {}): void {
   if (owner === undefined) return;
   lchownSync(path, owner.uid, owner.gid);
-  if (!owner.isGroup) return;
+  if (!owner.usesGroupAccess) return;
   const fileMode = isSecret ? 0o640 : 0o660;
   chmodSync(path, statSync(path).isDirectory() ? 0o2770 : fileMode);
 }
@@ -76,5 +76,5 @@ export function makeFolder(path: string, owner: Owner | undefined): void {
   if (existsSync(path)) return;
   makeFolder(dirname(path), owner);
   mkdirSync(path, { mode: 0o700 });
-  giveTo(owner, path);
+  setOwner(owner, path);
 }

@@ -1,7 +1,7 @@
 /** Shows the progress of a backup or restore on a terminal. */
 
 import type { progressLine } from '../options.ts';
-import { sizeText } from './disk.ts';
+import { formatByteSize } from './disk.ts';
 
 /**
  * Returns a callback that accumulates progress and prints the percentage whenever it changes.
@@ -12,11 +12,11 @@ export function createProgressReporter(
   { what, all }: { readonly what: string; readonly all: number | undefined },
 ): (increment: number) => void {
   let done = 0;
-  let printed = '';
+  let lastPrinted = '';
   return (increment) => {
     done += increment;
-    const text = all === undefined ? sizeText(done) : `${Math.min(100, Math.floor((100 * done) / all))} %`;
-    if (text !== printed) line.print(`${what} ${text}`);
-    printed = text;
+    const text = all === undefined ? formatByteSize(done) : `${Math.min(100, Math.floor((100 * done) / all))} %`;
+    if (text !== lastPrinted) line.print(`${what} ${text}`);
+    lastPrinted = text;
   };
 }

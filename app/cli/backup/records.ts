@@ -42,13 +42,13 @@ export function prepareRestoredRecords({ file, newerFile, keepsAccounts, users, 
   if (newerFile !== undefined) database.prepare('ATTACH ? AS newer').run(newerFile);
   const hasNewer = newerFile !== undefined;
   database.exec('CREATE TEMP TABLE needed (uid INTEGER PRIMARY KEY); CREATE TEMP TABLE kept (uid INTEGER PRIMARY KEY)');
-  const need = database.prepare('INSERT INTO needed (uid) VALUES (?)');
+  const insertNeeded = database.prepare('INSERT INTO needed (uid) VALUES (?)');
   return inTransaction(database, () => {
-    for (const uid of users) need.run(uid);
+    for (const uid of users) insertNeeded.run(uid);
     // Discard unfinished batch uploads.
     database.exec('DELETE FROM main.batches; DELETE FROM main.batchRecords');
     if (hasNewer) database.exec(FIND_KEPT);
-    const deleted = hasNewer ? Number(database.prepare(FIND_DELETED).run().changes) : 0;
+    const deletedUserCount = hasNewer ? Number(database.prepare(FIND_DELETED).run().changes) : 0;
     database.exec(DROP_USERS);
     if (hasNewer && keepsAccounts) {
       // Drop the backup's list of this node's URLs. A former URL may now belong to another node, and the next start
@@ -62,7 +62,7 @@ export function prepareRestoredRecords({ file, newerFile, keepsAccounts, users, 
     advanceTimestamps(database, now);
     renewSyncIds(database);
     if (hasNewer) database.exec(COPY_KEPT);
-    return deleted;
+    return deletedUserCount;
   });
 }
 
@@ -81,9 +81,9 @@ const FIND_DELETED = `INSERT INTO kept (uid) SELECT uid FROM newer.users AS late
   WHERE later.modified > earlier.modified AND uid IN (SELECT uid FROM needed) AND uid IN (SELECT uid FROM main.collections)
   AND uid NOT IN (SELECT uid FROM newer.collections)`;
 /** Selects the collections to mark as deleted. As usual, the storage service removes their records later. */
-const DROPPED = 'uid IN (SELECT uid FROM kept) OR uid NOT IN (SELECT uid FROM needed)';
-const DROP_USERS = `INSERT INTO main.deletedCollections (number) SELECT number FROM main.collections WHERE ${DROPPED};
-  DELETE FROM main.collections WHERE ${DROPPED}`;
+const DROPPED_CONDITION = 'uid IN (SELECT uid FROM kept) OR uid NOT IN (SELECT uid FROM needed)';
+const DROP_USERS = `INSERT INTO main.deletedCollections (number) SELECT number FROM main.collections WHERE ${DROPPED_CONDITION};
+  DELETE FROM main.collections WHERE ${DROPPED_CONDITION}`;
 /**
  * Carries over the storage service's URLs and each user's latest timestamp, so no timestamp is reused even if the clock
  * is behind.
@@ -103,8 +103,8 @@ const COPY_KEPT = `INSERT INTO main.collections (uid, name, modified)
  * outside `meta` and `crypto` keep their timestamps, because devices use them to resolve conflicts.
  */
 function advanceTimestamps(database: DatabaseSync, now: number): void {
-  const restored = 'uid IN (SELECT uid FROM main.collections)';
-  database.prepare(`UPDATE main.users SET modified = max(?, modified + 1) WHERE ${restored}`).run(now);
+  const isRestoredUser = 'uid IN (SELECT uid FROM main.collections)';
+  database.prepare(`UPDATE main.users SET modified = max(?, modified + 1) WHERE ${isRestoredUser}`).run(now);
   database.exec(`UPDATE main.collections SET modified = (SELECT modified FROM main.users WHERE users.uid = collections.uid);
     UPDATE main.records SET modified = (SELECT modified FROM main.collections WHERE number = collection)
     WHERE collection IN (SELECT number FROM main.collections WHERE name IN ('meta', 'crypto'))`);
@@ -114,25 +114,25 @@ const globalSchema = z.looseObject({ syncID: z.string().min(1) });
 const syncIdsSchema = z.looseObject({ globalSyncID: z.string() });
 
 function renewSyncIds(database: DatabaseSync): void {
-  const find = database.prepare('SELECT payload FROM main.records WHERE collection = ? AND id = ?');
-  const change = database.prepare('UPDATE main.records SET payload = ? WHERE collection = ? AND id = ?');
+  const selectPayload = database.prepare('SELECT payload FROM main.records WHERE collection = ? AND id = ?');
+  const updatePayload = database.prepare('UPDATE main.records SET payload = ? WHERE collection = ? AND id = ?');
   const read = <Value>(collection: number, id: string, schema: z.ZodType<Value>) =>
-    schema.safeParse(parsedJson(find.get(collection, id)?.['payload'])).data;
+    schema.safeParse(tryParseJson(selectPayload.get(collection, id)?.['payload'])).data;
   for (const { number } of database.prepare("SELECT number FROM main.collections WHERE name = 'meta'").all()) {
     const collection = Number(number);
-    const global = read(collection, 'global', globalSchema);
-    if (global === undefined) continue;
+    const metaGlobal = read(collection, 'global', globalSchema);
+    if (metaGlobal === undefined) continue;
     const syncID = randomBytes(SYNC_ID_BYTES).toString('base64url');
-    change.run(JSON.stringify({ ...global, syncID }), collection, 'global');
+    updatePayload.run(JSON.stringify({ ...metaGlobal, syncID }), collection, 'global');
     // The per-engine sync ids are valid only for the `meta/global` id that they reference. Desktop Firefox wipes an
     // engine's records if it finds no id for that engine.
-    const others = read(collection, 'syncids', syncIdsSchema);
-    if (others?.globalSyncID === global.syncID)
-      change.run(JSON.stringify({ ...others, globalSyncID: syncID }), collection, 'syncids');
+    const engineSyncIds = read(collection, 'syncids', syncIdsSchema);
+    if (engineSyncIds?.globalSyncID === metaGlobal.syncID)
+      updatePayload.run(JSON.stringify({ ...engineSyncIds, globalSyncID: syncID }), collection, 'syncids');
   }
 }
 
-function parsedJson(text: unknown): unknown {
+function tryParseJson(text: unknown): unknown {
   try {
     return JSON.parse(String(text));
   } catch {

@@ -32,31 +32,31 @@ import {
 } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { isRoot } from '../../platform/file-owner.ts';
-import { DATABASES, isLink, realPathOf, SIDE_FILE_SUFFIXES, writeMethodOf } from './layout.ts';
-import { giveTo, isReadOnly, makeFolder, type Owner, ownerOf, refuseReadOnly } from './ownership.ts';
+import { DATABASES, isLink, realPathOf, replacementMethod, SIDE_FILE_SUFFIXES } from './layout.ts';
+import { assertWritable, findServiceOwner, isReadOnly, makeFolder, type Owner, setOwner } from './ownership.ts';
 
 /** Marker file for the next start: the storage service's secret came from a backup and may have been revoked. */
 export const OLD_NODE_SECRETS = 'old-node-secrets';
-const STAGING = /^restore\.\d+$/;
-const READY = 'restore.ready';
-const REPLACED = 'replaced';
+const STAGING_FOLDER_PATTERN = /^restore\.\d+$/;
+const READY_FOLDER = 'restore.ready';
+const REPLACED_FOLDER = 'replaced';
 const COPY_BUFFER_BYTES = 1_048_576;
 
 /** Whether a committed restore is unfinished, in which case the folder has a mix of old and restored files. */
-export function isInterrupted(folder: string): boolean {
-  return existsSync(join(folder, READY));
+export function isRestoreInterrupted(folder: string): boolean {
+  return existsSync(join(folder, READY_FOLDER));
 }
 
 /** Creates the folder in which this process stages a restore. The caller has locked the data folder. */
 export function startStaging(folder: string): string {
-  const owner = ownerOf(folder);
+  const owner = findServiceOwner(folder);
   const staging = join(folder, `restore.${process.pid}`);
   makeFolder(staging, owner);
   for (const name of linkedDatabases(folder)) {
-    const remote = remoteStagingOf(folder, name);
-    makeFolder(remote, owner);
-    flushToDisk(dirname(remote));
-    symlinkSync(join(remote, name), join(staging, name));
+    const externalStaging = externalStagingPath(folder, name);
+    makeFolder(externalStaging, owner);
+    flushToDisk(dirname(externalStaging));
+    symlinkSync(join(externalStaging, name), join(staging, name));
   }
   return staging;
 }
@@ -69,9 +69,11 @@ export function unstage(staging: string, name: string): void {
 
 /** Removes uncommitted staging folders, which contain copies of keys. */
 export function discardStaging(folder: string): void {
-  const staged = readdirSync(folder).filter((name) => STAGING.test(name));
-  const remote = isInterrupted(folder) ? [] : linkedDatabases(folder).map((name) => remoteStagingOf(folder, name));
-  for (const path of [...remote, ...staged.map((name) => join(folder, name))])
+  const staged = readdirSync(folder).filter((name) => STAGING_FOLDER_PATTERN.test(name));
+  const externalStagingFolders = isRestoreInterrupted(folder)
+    ? []
+    : linkedDatabases(folder).map((name) => externalStagingPath(folder, name));
+  for (const path of [...externalStagingFolders, ...staged.map((name) => join(folder, name))])
     rmSync(path, { recursive: true, force: true });
 }
 
@@ -80,7 +82,7 @@ export function discardStaging(folder: string): void {
  * @returns the folders that hold the replaced files
  */
 export function replaceData(folder: string, staging: string): readonly string[] {
-  const owner = ownerOf(folder);
+  const owner = findServiceOwner(folder);
   for (const name of DATABASES) if (!existsSync(join(staging, name))) unstage(staging, name);
   for (const name of stagedFiles(staging)) {
     const [source, destination] = [realPathOf(join(staging, name)), realPathOf(join(folder, name))];
@@ -89,14 +91,14 @@ export function replaceData(folder: string, staging: string): readonly string[] 
         `${destination} must be replaced, but the service cannot write to it: make it writable. Nothing was changed`,
       );
     if (existsSync(`${source}-wal`)) throw new Error(`${source} is still open. Nothing was changed`);
-    giveTo(ownerOfReplacement(destination, owner), source, { isSecret: name.includes('/') });
+    setOwner(ownerOfReplacement(destination, owner), source, { isSecret: name.includes('/') });
     // Folders are created before the commit, so that the service can complete a restore that root began.
-    const aside = dirname(asideOf(staging, name));
+    const aside = dirname(replacedFilePath(staging, name));
     for (const parent of [aside, dirname(destination)]) makeFolder(parent, owner);
     for (const path of [source, dirname(source), dirname(aside)]) flushToDisk(path);
   }
   flushToDisk(staging);
-  renameSync(staging, join(folder, READY));
+  renameSync(staging, join(folder, READY_FOLDER));
   flushToDisk(folder);
   return installAll(folder);
 }
@@ -104,53 +106,53 @@ export function replaceData(folder: string, staging: string): readonly string[] 
 /** Completes a restore that was committed, and discards any that was not. The caller has locked the folder. */
 export async function completeRestore(folder: string): Promise<readonly string[]> {
   discardStaging(folder);
-  return isInterrupted(folder) ? installAll(folder) : [];
+  return isRestoreInterrupted(folder) ? installAll(folder) : [];
 }
 
 function installAll(folder: string): readonly string[] {
-  const ready = join(folder, READY);
+  const readyFolder = join(folder, READY_FOLDER);
   const suffix = `before-restore-${Date.now()}`;
-  const remote: string[] = [];
+  const externalReplacedFolders: string[] = [];
   try {
-    for (const name of stagedFiles(ready)) {
-      const staged = join(ready, name);
+    for (const name of stagedFiles(readyFolder)) {
+      const staged = join(readyFolder, name);
       const [source, destination] = [realPathOf(staged), realPathOf(join(folder, name))];
       if (!existsSync(dirname(source))) throw new Error(`${dirname(source)} is missing: mount its volume`);
       if (existsSync(source)) {
         // Check the paths again, because root may be completing a restore that the service's less privileged user
         // staged.
-        for (const path of [name, join(READY, name)]) refuseReadOnly(folder, path);
-        install({ source, destination, aside: asideOf(ready, name) });
+        for (const path of [name, join(READY_FOLDER, name)]) assertWritable(folder, path);
+        install({ source, destination, aside: replacedFilePath(readyFolder, name) });
       }
       if (!isLink(staged)) continue;
-      remote.push(...keepReplaced(dirname(source), `${destination}.${suffix}`));
+      externalReplacedFolders.push(...keepReplaced(dirname(source), `${destination}.${suffix}`));
       rmSync(staged);
-      flushToDisk(ready);
+      flushToDisk(readyFolder);
     }
-    const local = keepReplaced(ready, join(folder, suffix));
-    rmSync(ready, { recursive: true });
+    const localReplacedFolders = keepReplaced(readyFolder, join(folder, suffix));
+    rmSync(readyFolder, { recursive: true });
     flushToDisk(folder);
     discardStaging(folder);
-    return [...local, ...remote];
+    return [...localReplacedFolders, ...externalReplacedFolders];
   } catch (cause) {
-    const next = 'the next start or restore continues it once the cause is fixed';
-    throw new Error(`the restore into ${folder} is incomplete, and ${next}`, { cause });
+    const hint = 'the next start or restore continues it once the cause is fixed';
+    throw new Error(`the restore into ${folder} is incomplete, and ${hint}`, { cause });
   }
 }
 
 /** Moves the old file and its SQLite auxiliary files to `aside`, then moves the new file into place. */
 function install({ source, destination, aside }: Record<'source' | 'destination' | 'aside', string>): void {
   for (const parent of [dirname(aside), dirname(destination)]) makeFolder(parent, undefined);
-  const isInPlace = writeMethodOf(destination) === 'overwrite';
+  const isInPlace = replacementMethod(destination) === 'overwrite';
   // The old file is moved after its auxiliary files. If it is already at `aside`, anything at the destination is left
   // over from an interrupted attempt.
-  const isAside = existsSync(aside);
+  const isAlreadyMovedAside = existsSync(aside);
   for (const suffix of SIDE_FILE_SUFFIXES) {
     if (!existsSync(destination + suffix)) continue;
-    if (isAside) rmSync(destination + suffix);
+    if (isAlreadyMovedAside) rmSync(destination + suffix);
     else move(destination + suffix, aside + suffix);
   }
-  if (!isAside && existsSync(destination)) (isInPlace ? copyAtomically : move)(destination, aside);
+  if (!isAlreadyMovedAside && existsSync(destination)) (isInPlace ? copyAtomically : move)(destination, aside);
   // The old write-ahead log must be gone from the disk before the new database appears.
   flushToDisk(dirname(destination));
   (isInPlace ? moveInPlace : move)(source, destination);
@@ -199,11 +201,11 @@ function moveInPlace(from: string, to: string): void {
 }
 
 /** Moves the folder of replaced files out of the staging folder, unless it is empty. @returns its new path, if any */
-function keepReplaced(staging: string, kept: string): readonly string[] {
-  const replaced = join(staging, REPLACED);
-  if (!existsSync(replaced) || filesBelow(replaced).length === 0) return [];
-  move(replaced, kept);
-  return [kept];
+function keepReplaced(staging: string, destination: string): readonly string[] {
+  const replaced = join(staging, REPLACED_FOLDER);
+  if (!existsSync(replaced) || listFilesRecursively(replaced).length === 0) return [];
+  move(replaced, destination);
+  return [destination];
 }
 
 /**
@@ -212,10 +214,12 @@ function keepReplaced(staging: string, kept: string): readonly string[] {
  */
 function stagedFiles(staging: string): readonly string[] {
   const sideFiles = DATABASES.flatMap((name) => SIDE_FILE_SUFFIXES.map((suffix) => name + suffix));
-  return filesBelow(staging).filter((name) => !name.startsWith(`${REPLACED}/`) && !sideFiles.includes(name));
+  return listFilesRecursively(staging).filter(
+    (name) => !name.startsWith(`${REPLACED_FOLDER}/`) && !sideFiles.includes(name),
+  );
 }
 
-function filesBelow(folder: string): readonly string[] {
+function listFilesRecursively(folder: string): readonly string[] {
   return readdirSync(folder, { recursive: true, withFileTypes: true })
     .filter((entry) => !entry.isDirectory())
     .map((entry) => relative(folder, join(entry.parentPath, entry.name)))
@@ -223,22 +227,22 @@ function filesBelow(folder: string): readonly string[] {
 }
 
 /** Returns the path to which the old version of a staged file is moved. */
-function asideOf(staging: string, name: string): string {
+function replacedFilePath(staging: string, name: string): string {
   const staged = join(staging, name);
-  return join(isLink(staged) ? dirname(readlinkSync(staged)) : staging, REPLACED, name);
+  return join(isLink(staged) ? dirname(readlinkSync(staged)) : staging, REPLACED_FOLDER, name);
 }
 
 function ownerOfReplacement(destination: string, owner: Owner | undefined): Owner | undefined {
-  const old = statSync(destination, { throwIfNoEntry: false });
-  if (!isRoot() || old === undefined || old.uid === 0) return owner;
-  return { uid: old.uid, gid: old.gid, isGroup: false };
+  const oldStats = statSync(destination, { throwIfNoEntry: false });
+  if (!isRoot() || oldStats === undefined || oldStats.uid === 0) return owner;
+  return { uid: oldStats.uid, gid: oldStats.gid, usesGroupAccess: false };
 }
 
 function linkedDatabases(folder: string): readonly string[] {
   return DATABASES.filter((name) => isLink(join(folder, name)));
 }
 
-function remoteStagingOf(folder: string, name: string): string {
+function externalStagingPath(folder: string, name: string): string {
   return `${realPathOf(join(folder, name))}.restoring`;
 }
 

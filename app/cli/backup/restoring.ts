@@ -6,13 +6,13 @@
 import { existsSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { openRecords, RecordsRefused } from '../../services/syncstorage/store/database.ts';
-import { hundredthsOf } from '../../services/syncstorage/times.ts';
+import { toSyncTime } from '../../services/syncstorage/times.ts';
 import { LockHeld, lockForWriting } from '../../storage/sql/dialect/sqlite.ts';
 import { type Output, progressLine } from '../options.ts';
 import { isSameStore, revokeAllCredentials, usersWithData } from './accounts.ts';
 import { unpackInto } from './archive.ts';
 import { checkDatabases } from './checking.ts';
-import { immutable, isSound, recoverDatabase } from './databases.ts';
+import { checkpointDatabase, immutableUri, isIntact } from './databases.ts';
 import { checkFreeSpace, explainFullDisk } from './disk.ts';
 import { isBackupRecorded, withCleanup } from './files.ts';
 import { chooseKeyring } from './keyrings.ts';
@@ -23,10 +23,10 @@ import {
   RECORDS_FILE,
   realPathOf,
   refuseBrokenLink,
-  writeMethodOf,
+  replacementMethod,
 } from './layout.ts';
 import { BACKUPS_FILE, type BackupManifest, BackupRefused, MANIFEST_FILE, PLAIN_FOLDERS } from './manifest.ts';
-import { giveTo, makeFolder, ownerOf } from './ownership.ts';
+import { findServiceOwner, makeFolder, setOwner } from './ownership.ts';
 import { createProgressReporter } from './progress.ts';
 import { prepareRestoredRecords } from './records.ts';
 import { completeRestore, discardStaging, replaceData, startStaging, unstage } from './replacing.ts';
@@ -57,15 +57,15 @@ export async function restore(file: string, { data, json }: RestoreOptions, outp
   const { folder: _, replaced, ...fields } = restored;
   if (json)
     output.log(JSON.stringify({ data: folder, ...fields, replaced: replaced[0] ?? null, allReplaced: replaced }));
-  else for (const line of report(restored)) output.log(line);
+  else for (const line of formatReport(restored)) output.log(line);
 }
 
 async function restoreInto(
   folder: string,
   { source, progress }: { readonly source: ArchiveSource; readonly progress: ReturnType<typeof progressLine> },
-): Promise<Restored> {
+): Promise<RestoreResult> {
   refuseMissingVolumes(folder);
-  makeFolder(folder, ownerOf(folder));
+  makeFolder(folder, findServiceOwner(folder));
   const unlock = lockFolder(folder);
   try {
     const replacedEarlier = await completeRestore(folder);
@@ -73,15 +73,15 @@ async function restoreInto(
     return await withCleanup(discard, async () => {
       const staging = startStaging(folder);
       const onBytes = createProgressReporter(progress, { what: 'unpacked', all: source.size });
-      const contents = await unpackInto(staging, { source: source.stream, owner: ownerOf(folder), onBytes });
+      const manifest = await unpackInto(staging, { source: source.stream, owner: findServiceOwner(folder), onBytes });
       progress.print('checking');
       await checkDatabases(staging);
-      for (const name of DATABASES) recoverDatabase(join(folder, name));
-      const prepared = await prepare(staging, { folder, contents });
+      for (const name of DATABASES) checkpointDatabase(join(folder, name));
+      const prepared = await prepare(staging, { folder, contents: manifest });
       // This `await` also lets a signal that arrived during the synchronous steps be handled before the commit.
       await checkSpaceForMounted(folder, staging);
       const replaced = [...replaceData(folder, staging), ...replacedEarlier];
-      return { folder, madeAt: new Date(contents.madeAt).toISOString(), ...prepared, replaced };
+      return { folder, madeAt: new Date(manifest.madeAt).toISOString(), ...prepared, replaced };
     });
   } finally {
     unlock();
@@ -97,16 +97,16 @@ function refuseMissingVolumes(folder: string): void {
 
 /** Locks the folder and the accounts database. @throws Error if a box or a dbwriter is using them */
 function lockFolder(folder: string): () => void {
-  const owner = ownerOf(folder);
+  const owner = findServiceOwner(folder);
   const unlocks: (() => void)[] = [];
   const unlock = () => {
-    for (const one of unlocks) one();
+    for (const release of unlocks) release();
   };
   try {
     for (const path of LOCKS.map((name) => join(folder, name))) {
       const isNew = !existsSync(`${path}.writer`);
       unlocks.push(lockForWriting(path));
-      if (isNew) giveTo(owner, `${path}.writer`);
+      if (isNew) setOwner(owner, `${path}.writer`);
     }
   } catch (cause) {
     unlock();
@@ -116,7 +116,7 @@ function lockFolder(folder: string): () => void {
   return unlock;
 }
 
-interface Prepared extends StagedSecrets {
+interface PreparedRestore extends StagedSecrets {
   /** `kept`: the folder had newer accounts. `restored`: all users must sign in again. */
   readonly accounts: 'kept' | 'restored';
   /** The number of users whose Sync data is not restored because they deleted it after the backup. */
@@ -126,47 +126,53 @@ interface Prepared extends StagedSecrets {
 /** Turns the unpacked backup into the files to install, and unstages those that the folder keeps. */
 async function prepare(
   staging: string,
-  { folder, contents }: { readonly folder: string; readonly contents: BackupManifest },
-): Promise<Prepared> {
+  { folder, contents: manifest }: { readonly folder: string; readonly contents: BackupManifest },
+): Promise<PreparedRestore> {
   const now = Date.now();
   const [accountsFile, recordsFile] = [join(folder, ACCOUNTS_FILE), join(folder, RECORDS_FILE)];
   const stagedAccounts = realPathOf(join(staging, ACCOUNTS_FILE));
   // A folder that lists the backup's id is at least as new as the backup. A folder that was replaced with an older copy
   // does not list it.
-  const isNewer = await isBackupRecorded(folder, contents.id);
-  const hasNewerAccounts = isNewer && (await isSameStore(accountsFile, immutable(stagedAccounts)));
-  const keyring = await chooseKeyring({ staging, folder, hasNewerAccounts });
-  const areKept = keyring.opensNewerAccounts;
-  if (!areKept) await revokeAllCredentials(stagedAccounts, now);
-  const secrets = await stageSecrets({ staging, folder, isNewer, areKept, keepsKeyring: keyring.from === 'folder' });
+  const isFolderNewer = await isBackupRecorded(folder, manifest.id);
+  const hasNewerAccounts = isFolderNewer && (await isSameStore(accountsFile, immutableUri(stagedAccounts)));
+  const keyringChoice = await chooseKeyring({ staging, folder, hasNewerAccounts });
+  const keepsAccounts = keyringChoice.decryptsNewerAccounts;
+  if (!keepsAccounts) await revokeAllCredentials(stagedAccounts, now);
+  const secrets = await stageSecrets({
+    staging,
+    folder,
+    isNewer: isFolderNewer,
+    keepsAccounts,
+    keepsKeyring: keyringChoice.from === 'folder',
+  });
   // A box with external storage has no records in its backup. Any records in the folder then belong to the replaced
   // accounts.
-  const hasRecords = contents.files[RECORDS_FILE] !== undefined || (!areKept && existsSync(recordsFile));
+  const hasRecords = manifest.files[RECORDS_FILE] !== undefined || (!keepsAccounts && existsSync(recordsFile));
   const usersWithDeletedData = hasRecords
     ? prepareRestoredRecords({
         file: realPathOf(join(staging, RECORDS_FILE)),
-        newerFile: isNewer && isReadable(recordsFile) ? recordsFile : undefined,
-        keepsAccounts: areKept,
-        users: usersWithData(areKept ? accountsFile : immutable(stagedAccounts)),
-        now: hundredthsOf(now),
+        newerFile: isFolderNewer && isReadable(recordsFile) ? recordsFile : undefined,
+        keepsAccounts,
+        users: usersWithData(keepsAccounts ? accountsFile : immutableUri(stagedAccounts)),
+        now: toSyncTime(now),
       })
     : 0;
-  for (const name of [MANIFEST_FILE, ...(areKept ? [ACCOUNTS_FILE, BACKUPS_FILE] : [])]) unstage(staging, name);
-  const rollback = areKept ? [] : rollbackWarnings(folder, { isNewer, hasNewerAccounts });
-  const warnings = [...rollback, ...keyring.warnings, ...secrets.warnings];
-  return { accounts: areKept ? 'kept' : 'restored', ...secrets, warnings, usersWithDeletedData };
+  for (const name of [MANIFEST_FILE, ...(keepsAccounts ? [ACCOUNTS_FILE, BACKUPS_FILE] : [])]) unstage(staging, name);
+  const rollback = keepsAccounts ? [] : rollbackWarnings(folder, { isNewer: isFolderNewer, hasNewerAccounts });
+  const warnings = [...rollback, ...keyringChoice.warnings, ...secrets.warnings];
+  return { accounts: keepsAccounts ? 'kept' : 'restored', ...secrets, warnings, usersWithDeletedData };
 }
 
 /** Explains why the folder's existing accounts were replaced. */
 function rollbackWarnings(
   folder: string,
-  { isNewer, hasNewerAccounts }: Record<'isNewer' | 'hasNewerAccounts', boolean>,
+  { isNewer: isFolderNewer, hasNewerAccounts }: Record<'isNewer' | 'hasNewerAccounts', boolean>,
 ): readonly string[] {
   if (!existsSync(join(folder, ACCOUNTS_FILE))) return [];
-  const ifKnown = hasNewerAccounts
+  const reasonIfNewer = hasNewerAccounts
     ? 'no keyring can decrypt all of them'
     : 'they were damaged, created from scratch, or changed by a newer release';
-  const reason = isNewer ? ifKnown : `this backup is not listed in ${join(folder, BACKUPS_FILE)}`;
+  const reason = isFolderNewer ? reasonIfNewer : `this backup is not listed in ${join(folder, BACKUPS_FILE)}`;
   return [
     `The folder's accounts were replaced, because ${reason}. Sign-ups, password changes and deletions since the backup are undone.`,
   ];
@@ -178,7 +184,7 @@ function rollbackWarnings(
  */
 async function checkSpaceForMounted(folder: string, staging: string): Promise<void> {
   const replaced = DATABASES.filter((name) => existsSync(join(staging, name))).map((name) => join(folder, name));
-  const mounted = replaced.filter((file) => writeMethodOf(file) === 'overwrite');
+  const mounted = replaced.filter((file) => replacementMethod(file) === 'overwrite');
   await checkFreeSpace(
     folder,
     mounted.reduce((bytes, file) => bytes + statSync(file).size, 0),
@@ -187,7 +193,7 @@ async function checkSpaceForMounted(folder: string, staging: string): Promise<vo
 
 /** Whether the records database is intact and has a supported schema. Migrates it as a side effect. */
 function isReadable(file: string): boolean {
-  if (!isSound(file)) return false;
+  if (!isIntact(file)) return false;
   try {
     openRecords(file).close();
     return true;
@@ -197,14 +203,14 @@ function isReadable(file: string): boolean {
   }
 }
 
-interface Restored extends Prepared {
+interface RestoreResult extends PreparedRestore {
   readonly folder: string;
   readonly madeAt: string;
   /** The folders that hold the replaced files. */
   readonly replaced: readonly string[];
 }
 
-function report({ folder, madeAt, replaced, ...prepared }: Restored): readonly string[] {
+function formatReport({ folder, madeAt, replaced, ...prepared }: RestoreResult): readonly string[] {
   const { accounts, warnings, lostSecrets, oldNodeSecrets, usersWithDeletedData } = prepared;
   return [
     ...(accounts === 'kept'

@@ -5,10 +5,10 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type * as z from 'zod';
 import { createSigningSecret, signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
-import { decodeText } from '../../platform/typed-json.ts';
+import { decodeText } from '../../platform/user-json.ts';
 import { createKeySet } from '../../services/keysigner/key-set.ts';
 import { ignoreMissing, RECORDS_FILE } from './layout.ts';
-import { isReadOnly, makeFolder, ownerOf } from './ownership.ts';
+import { findServiceOwner, isReadOnly, makeFolder } from './ownership.ts';
 import { OLD_NODE_SECRETS, unstage } from './replacing.ts';
 
 export const KEYRING = 'secrets/sealing-keyring.json';
@@ -26,7 +26,7 @@ interface SecretsOptions {
   /** Whether the folder's own secrets are at least as new as the backup's. */
   readonly isNewer: boolean;
   /** Whether the folder keeps its accounts. */
-  readonly areKept: boolean;
+  readonly keepsAccounts: boolean;
   readonly keepsKeyring: boolean;
 }
 
@@ -40,18 +40,18 @@ export interface StagedSecrets {
 
 /** Stages exactly the secrets and certificates that must be written to the folder. */
 export async function stageSecrets(options: SecretsOptions): Promise<StagedSecrets> {
-  const { staging, folder, areKept, keepsKeyring } = options;
-  makeFolder(join(staging, 'secrets'), ownerOf(folder));
+  const { staging, folder, keepsAccounts, keepsKeyring } = options;
+  makeFolder(join(staging, 'secrets'), findServiceOwner(folder));
   for (const name of SIGNING_KEYS) await writeJson(join(staging, name), await createKeySet(Date.now()));
   if (keepsKeyring) unstage(staging, KEYRING);
   const signing = await stageSigningSecret(options);
-  const readOnly = await stageOtherFiles(options);
-  const lost = (await filesIn(staging, 'secrets')).filter((name) => !SIGNING_KEYS.includes(name));
-  if ((await filesIn(staging, 'https')).length > 0) lost.push('https');
+  const readOnlyFiles = await stageOtherFiles(options);
+  const lostFiles = (await listFiles(staging, 'secrets')).filter((name) => !SIGNING_KEYS.includes(name));
+  if ((await listFiles(staging, 'https')).length > 0) lostFiles.push('https');
   return {
-    lostSecrets: areKept ? lost : [],
+    lostSecrets: keepsAccounts ? lostFiles : [],
     oldNodeSecrets: signing.oldNodeSecrets,
-    warnings: [...signing.warnings, ...readOnly.map(readOnlyWarning)],
+    warnings: [...signing.warnings, ...readOnlyFiles.map(readOnlyWarning)],
   };
 }
 
@@ -60,18 +60,20 @@ async function stageSigningSecret({
   folder,
   isNewer,
 }: SecretsOptions): Promise<Omit<StagedSecrets, 'lostSecrets'>> {
-  const own = await readSecretFile(join(folder, SIGNING_SECRET), signingSecretSchema);
-  const backedUp = await readSecretFile(join(staging, SIGNING_SECRET), signingSecretSchema);
+  const folderSecret = await readSecretFile(join(folder, SIGNING_SECRET), signingSecretSchema);
+  const backupSecret = await readSecretFile(join(staging, SIGNING_SECRET), signingSecretSchema);
   // The metrics key never changes, so it identifies the secret. If the keys differ, the folder's secret was regenerated
   // after a loss or belongs to another deployment.
-  const isOwnValid = own !== undefined && own.metricsKey === (backedUp ?? own).metricsKey;
+  const isFolderSecretValid =
+    folderSecret !== undefined && folderSecret.metricsKey === (backupSecret ?? folderSecret).metricsKey;
   // Prefer the folder's secret, so that a restore does not undo rotations made after the backup.
-  if (isOwnValid && (isNewer || backedUp === undefined || isReadOnly(folder, SIGNING_SECRET))) {
+  if (isFolderSecretValid && (isNewer || backupSecret === undefined || isReadOnly(folder, SIGNING_SECRET))) {
     unstage(staging, SIGNING_SECRET);
-    const mayBeOld = !isNewer && backedUp !== undefined;
+    const mayBeOld = !isNewer && backupSecret !== undefined;
     return { oldNodeSecrets: [], warnings: mayBeOld ? [readOnlyWarning(SIGNING_SECRET)] : [] };
   }
-  if (backedUp !== undefined) return { oldNodeSecrets: await markOldNodeSecrets(staging, backedUp), warnings: [] };
+  if (backupSecret !== undefined)
+    return { oldNodeSecrets: await markOldNodeSecrets(staging, backupSecret), warnings: [] };
   await writeJson(join(staging, SIGNING_SECRET), createSigningSecret());
   const warning = `The backup has no usable ${SIGNING_SECRET}: other storage servers need new secrets.`;
   return { oldNodeSecrets: [], warnings: [warning] };
@@ -81,23 +83,23 @@ async function stageSigningSecret({
  * Unstages each remaining file whose current version stays in the data folder.
  * @returns the files that stay only because they are read-only
  */
-async function stageOtherFiles({ staging, folder, areKept }: SecretsOptions): Promise<readonly string[]> {
-  const secrets = (await filesIn(staging, 'secrets')).filter((name) => name !== KEYRING && name !== SIGNING_SECRET);
-  const certificate = await filesIn(staging, 'https');
+async function stageOtherFiles({ staging, folder, keepsAccounts }: SecretsOptions): Promise<readonly string[]> {
+  const secrets = (await listFiles(staging, 'secrets')).filter((name) => name !== KEYRING && name !== SIGNING_SECRET);
+  const httpsFiles = await listFiles(staging, 'https');
   // Keep the folder's HTTPS files only if all of them exist, because a certificate must match its key.
-  const hasCertificate = certificate.every((name) => existsSync(join(folder, name)));
-  const readOnly: string[] = [];
-  for (const name of [...secrets, ...certificate]) {
+  const hasCertificate = httpsFiles.every((name) => existsSync(join(folder, name)));
+  const readOnlyFiles: string[] = [];
+  for (const name of [...secrets, ...httpsFiles]) {
     const text = await readText(join(folder, name));
-    const isUsable = text !== '' && (!name.endsWith('.json') || parsed(text) !== undefined);
-    const isComplete = certificate.includes(name) ? hasCertificate : isUsable;
-    if ((areKept && isComplete) || text === (await readText(join(staging, name)))) unstage(staging, name);
+    const isUsable = text !== '' && (!name.endsWith('.json') || tryParseJson(text) !== undefined);
+    const isComplete = httpsFiles.includes(name) ? hasCertificate : isUsable;
+    if ((keepsAccounts && isComplete) || text === (await readText(join(staging, name)))) unstage(staging, name);
     else if (isUsable && isReadOnly(folder, name)) {
       unstage(staging, name);
-      readOnly.push(name);
+      readOnlyFiles.push(name);
     }
   }
-  return readOnly;
+  return readOnlyFiles;
 }
 
 function readOnlyWarning(name: string): string {
@@ -119,7 +121,7 @@ async function markOldNodeSecrets(
   return nodes.length > (existsSync(join(staging, RECORDS_FILE)) ? 1 : 0) ? nodes : [];
 }
 
-async function filesIn(staging: string, folder: string): Promise<readonly string[]> {
+async function listFiles(staging: string, folder: string): Promise<readonly string[]> {
   const names = (await readdir(join(staging, folder)).catch(ignoreMissing)) ?? [];
   return names.sort().map((name) => `${folder}/${name}`);
 }
@@ -130,7 +132,7 @@ async function filesIn(staging: string, folder: string): Promise<readonly string
  * @throws on any other error, so that an unreadable file is not treated as lost
  */
 export async function readSecretFile<Value>(file: string, schema: z.ZodType<Value>): Promise<Value | undefined> {
-  return schema.safeParse(parsed(await readText(file))).data;
+  return schema.safeParse(tryParseJson(await readText(file))).data;
 }
 
 async function readText(file: string): Promise<string> {
@@ -141,7 +143,7 @@ function writeJson(file: string, value: unknown): Promise<void> {
   return writeFile(file, JSON.stringify(value), { mode: 0o600 });
 }
 
-function parsed(text: string): unknown {
+function tryParseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {

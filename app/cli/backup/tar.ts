@@ -1,6 +1,6 @@
 /** The part of the tar format (POSIX ustar, with GNU and pax extensions for long names and large files) that backups need. */
 
-import { BackupRefused, NOT_A_BACKUP, quoted } from './manifest.ts';
+import { BackupRefused, NOT_A_BACKUP, quoteUntrusted } from './manifest.ts';
 
 const BLOCK_BYTES = 512;
 /** Two empty blocks end an archive. */
@@ -73,14 +73,14 @@ export async function* readTar(source: AsyncIterable<Buffer>): AsyncGenerator<Ta
 }
 
 function parseHeader(header: Buffer, extension: Extension): { type: string; name: string; size: number } {
-  const size = extension.size ?? sizeOf(header);
-  if (octalOf(header, CHECKSUM) !== checksumOf(header) || !Number.isSafeInteger(size))
+  const size = extension.size ?? readSize(header);
+  if (readOctal(header, CHECKSUM) !== checksumOf(header) || !Number.isSafeInteger(size))
     throw new BackupRefused(NOT_A_BACKUP);
   const type = String.fromCharCode(header[TYPE] || 0x30);
-  const name = (extension.name ?? nameOf(header)).replace(/^\.\//, '');
+  const name = (extension.name ?? readName(header)).replace(/^\.\//, '');
   const isFolder = type === '5' && size === 0;
   if (!isFolder && !['0', 'x', 'L'].includes(type))
-    throw new BackupRefused(`${quoted(name)} in it is ${TYPE_NAMES.get(type) ?? 'not a regular file'}`);
+    throw new BackupRefused(`${quoteUntrusted(name)} in it is ${TYPE_NAMES.get(type) ?? 'not a regular file'}`);
   return { type, name, size };
 }
 
@@ -93,7 +93,7 @@ interface Extension {
 async function readExtension(reader: ByteReader, header: { type: 'x' | 'L'; size: number }): Promise<Extension> {
   if (header.size > EXTENSION_BYTES_MAX) throw new BackupRefused(NOT_A_BACKUP);
   const data = await reader.bytes(header.size);
-  if (header.type === 'L') return { name: textOf(data, [0, data.length]) };
+  if (header.type === 'L') return { name: readString(data, [0, data.length]) };
   const records = data.toString();
   const size = /^\d+ size=(\d+)$/m.exec(records)?.[1];
   return { name: /^\d+ path=(.*)$/m.exec(records)?.[1], size: size === undefined ? undefined : Number(size) };
@@ -101,21 +101,21 @@ async function readExtension(reader: ByteReader, header: { type: 'x' | 'L'; size
 
 type Field = readonly [start: number, end: number];
 
-function textOf(block: Buffer, [start, end]: Field): string {
+function readString(block: Buffer, [start, end]: Field): string {
   return block.toString('utf8', start, end).split('\0', 1)[0] ?? '';
 }
 
-function octalOf(header: Buffer, field: Field): number {
-  return Number(`0o${textOf(header, field).trim()}`);
+function readOctal(header: Buffer, field: Field): number {
+  return Number(`0o${readString(header, field).trim()}`);
 }
 
-function nameOf(header: Buffer): string {
-  const prefix = textOf(header, MAGIC) === 'ustar' ? textOf(header, PREFIX) : '';
-  return prefix === '' ? textOf(header, NAME) : `${prefix}/${textOf(header, NAME)}`;
+function readName(header: Buffer): string {
+  const prefix = readString(header, MAGIC) === 'ustar' ? readString(header, PREFIX) : '';
+  return prefix === '' ? readString(header, NAME) : `${prefix}/${readString(header, NAME)}`;
 }
 
-function sizeOf(header: Buffer): number {
-  return header[SIZE[0]] === BINARY_SIZE_MARK ? Number(header.readBigUInt64BE(SIZE[1] - 8)) : octalOf(header, SIZE);
+function readSize(header: Buffer): number {
+  return header[SIZE[0]] === BINARY_SIZE_MARK ? Number(header.readBigUInt64BE(SIZE[1] - 8)) : readOctal(header, SIZE);
 }
 
 /** The sum of all bytes, with spaces in place of the checksum itself. */
@@ -133,15 +133,15 @@ class ByteReader {
   }
 
   async *chunks(size: number): AsyncGenerator<Buffer> {
-    for (let left = size; left > 0; ) {
+    for (let remaining = size; remaining > 0; ) {
       if (this.#rest.length === 0) {
         const next = await this.#source.next();
         if (next.done === true) throw new BackupRefused(NOT_A_BACKUP);
         this.#rest = next.value;
       }
-      const chunk = this.#rest.subarray(0, left);
+      const chunk = this.#rest.subarray(0, remaining);
       this.#rest = this.#rest.subarray(chunk.length);
-      left -= chunk.length;
+      remaining -= chunk.length;
       yield chunk;
     }
   }

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Output, progressLine } from '../options.ts';
 import { unpackInto } from './archive.ts';
-import { checkRestorable, flawOf, notesOn } from './checking.ts';
+import { checkRestorable, operatorNotes, undecryptableAccountsError } from './checking.ts';
 import { explainFullDisk } from './disk.ts';
 import { withWorkFolder } from './files.ts';
 import { BackupRefused } from './manifest.ts';
@@ -15,15 +15,15 @@ export async function verify(file: string, { json }: { readonly json: boolean },
   process.umask(0o077);
   const { name, size, stream } = await openSource(file);
   const progress = progressLine({ json });
-  const { madeAt, ...summary } = await withWorkFolder(join(tmpdir(), 'picl-idp-verify'), async (work) => {
-    const copy = join(work, 'copy');
+  const { madeAt, ...summary } = await withWorkFolder(join(tmpdir(), 'picl-idp-verify'), async (workFolder) => {
+    const copyFolder = join(workFolder, 'copy');
     const onBytes = createProgressReporter(progress, { what: 'unpacked', all: size });
-    const contents = await unpackInto(copy, { source: stream, owner: undefined, onBytes });
+    const manifest = await unpackInto(copyFolder, { source: stream, owner: undefined, onBytes });
     progress.print('checking');
-    const summary = await checkRestorable(copy);
-    const flaw = flawOf(summary);
-    if (flaw !== undefined) throw flaw;
-    return { madeAt: new Date(contents.madeAt).toISOString(), ...summary };
+    const summary = await checkRestorable(copyFolder);
+    const decryptionError = undecryptableAccountsError(summary);
+    if (decryptionError !== undefined) throw decryptionError;
+    return { madeAt: new Date(manifest.madeAt).toISOString(), ...summary };
   })
     .catch((error: unknown) => {
       if (error instanceof BackupRefused) throw new Error(`${name} failed verification`, { cause: error });
@@ -40,5 +40,5 @@ export async function verify(file: string, { json }: { readonly json: boolean },
   output.log(
     `${name} can be restored. Made at ${madeAt}; accounts: ${summary.accounts}; Sync users: ${summary.syncUsers}.`,
   );
-  for (const note of notesOn(summary)) output.log(note);
+  for (const note of operatorNotes(summary)) output.log(note);
 }

@@ -5,7 +5,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
 /** The OID of SHA-256, as written in `cert_override.txt`. */
-const HASH = 'OID.2.16.840.1.101.3.4.2.1';
+const SHA256_OID = 'OID.2.16.840.1.101.3.4.2.1';
 
 /** A server certificate in PEM, and the URLs that present it. */
 export interface ServerCertificate {
@@ -21,6 +21,6 @@ export async function acceptCertificate(
   const { fingerprint256 } = new X509Certificate(certificatePem);
   const servers = new Set(urls.map((url) => new URL(url)).map(({ hostname, port }) => `${hostname}:${port || 443}`));
   // Every field, including the last, is followed by a tab.
-  const lines = [...servers].map((server) => `${server}:\t${HASH}\t${fingerprint256}\t\n`);
+  const lines = [...servers].map((server) => `${server}:\t${SHA256_OID}\t${fingerprint256}\t\n`);
   await writeFile(join(profileFolder, 'cert_override.txt'), lines.join(''));
 }

@@ -1,13 +1,13 @@
 /** Defines `picl-idp firefox`, which opens Firefox with a profile that is configured for this service. */
 
 import { Command } from 'commander';
-import { serviceUrlOf } from '../options.ts';
+import { parseServiceUrl } from '../options.ts';
 import type { FirefoxOptions } from './open.ts';
 
 export function firefoxCommand(): Command {
   return new Command('firefox')
     .description('Opens the Sync sign-in page in the installed Firefox, with a profile that uses this service.')
-    .option('--url <url>', 'URL of the accounts service (default: the box running on this host)', serviceUrlOf)
+    .option('--url <url>', 'URL of the accounts service (default: the box running on this host)', parseServiceUrl)
     .option('--data <folder>', 'data folder of a box running on this host (default: data)')
     .option(
       '--profile <folder>',

@@ -4,7 +4,7 @@ import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import type { Environment } from '../../platform/config.ts';
 
-const NAMES = ['firefox', 'firefox-esr'];
+const EXECUTABLE_NAMES = ['firefox', 'firefox-esr'];
 
 interface Host {
   readonly platform: NodeJS.Platform;
@@ -17,10 +17,12 @@ const currentHost = (): Host => ({ platform: process.platform, environment: proc
 
 /** @returns the path of the first Firefox found, or undefined. */
 export function findFirefox({ platform, environment, isProgram }: Host = currentHost()): string | undefined {
-  const onPath = (environment['PATH'] ?? '').split(delimiter).filter(Boolean);
+  const pathFolders = (environment['PATH'] ?? '').split(delimiter).filter(Boolean);
   const suffix = platform === 'win32' ? '.exe' : '';
-  const named = onPath.flatMap((folder) => NAMES.map((name) => join(folder, `${name}${suffix}`)));
-  return [...named, ...defaultLocations(platform, environment)].find(isProgram);
+  const pathCandidates = pathFolders.flatMap((folder) =>
+    EXECUTABLE_NAMES.map((name) => join(folder, `${name}${suffix}`)),
+  );
+  return [...pathCandidates, ...defaultLocations(platform, environment)].find(isProgram);
 }
 
 function defaultLocations(platform: NodeJS.Platform, environment: Environment): string[] {

@@ -13,7 +13,7 @@ import { runFirefox } from './run.ts';
 const REQUEST_TIMEOUT_MS = 5000;
 /** The defaults of `npm start`. */
 const DEFAULTS = { dataFolder: 'data', accountsUrl: 'http://127.0.0.1:9000' };
-const DISCOVERY = '/.well-known/fxa-client-configuration';
+const DISCOVERY_PATH = '/.well-known/fxa-client-configuration';
 
 export interface FirefoxOptions {
   readonly url?: string;
@@ -26,7 +26,8 @@ export async function openFirefox({ url, data, profile }: FirefoxOptions): Promi
   const certificatePem = certificateFile && (await readFile(certificateFile, 'utf8'));
   const { accountsUrl, tokensUrl } = await findService(requestedUrl, certificatePem);
   const program = findFirefox();
-  if (program === undefined) throw new Error(`Firefox was not found: ${HOW_TO_INSTALL[process.platform] ?? DOWNLOAD}`);
+  if (program === undefined)
+    throw new Error(`Firefox was not found: ${HOW_TO_INSTALL[process.platform] ?? DOWNLOAD_HINT}`);
   console.error(`Firefox uses the accounts service at ${accountsUrl}; this command exits when Firefox does.`);
   await runFirefox({
     program,
@@ -37,7 +38,7 @@ export async function openFirefox({ url, data, profile }: FirefoxOptions): Promi
   });
 }
 
-const DOWNLOAD = 'get it from https://www.firefox.com';
+const DOWNLOAD_HINT = 'get it from https://www.firefox.com';
 const HOW_TO_INSTALL: Readonly<Partial<Record<NodeJS.Platform, string>>> = {
   linux: 'install the package firefox-esr (Debian) or firefox',
 };
@@ -60,13 +61,13 @@ async function findBox(
 }
 
 /** Tries the URL and then its origin, so the URL of any page works. @throws Error as {@link discoverTokenServer} does */
-async function findService(requestedUrl: string, authorityPem: string | undefined) {
+async function findService(requestedUrl: string, caPem: string | undefined) {
   const { origin } = new URL(requestedUrl);
   try {
-    return { accountsUrl: requestedUrl, tokensUrl: await discoverTokenServer(requestedUrl, authorityPem) };
+    return { accountsUrl: requestedUrl, tokensUrl: await discoverTokenServer(requestedUrl, caPem) };
   } catch (error) {
     const tokensUrl =
-      requestedUrl === origin ? undefined : await discoverTokenServer(origin, authorityPem).catch(() => undefined);
+      requestedUrl === origin ? undefined : await discoverTokenServer(origin, caPem).catch(() => undefined);
     if (tokensUrl === undefined) throw error;
     return { accountsUrl: origin, tokensUrl };
   }
@@ -74,19 +75,19 @@ async function findService(requestedUrl: string, authorityPem: string | undefine
 
 /**
  * Fetches the discovery document, as Firefox does.
- * @param authorityPem the private CA that signed the server's certificate, if any
+ * @param caPem the private CA that signed the server's certificate, if any
  * @returns the URL of the token server.
  * @throws Error if Firefox would be unable to sign in or sync
  */
-async function discoverTokenServer(accountsUrl: string, authorityPem: string | undefined): Promise<string> {
-  const dispatcher = new Agent({ connect: { ca: authorityPem } });
+async function discoverTokenServer(accountsUrl: string, caPem: string | undefined): Promise<string> {
+  const dispatcher = new Agent({ connect: { ca: caPem } });
   const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
-  const response = await fetch(accountsUrl + DISCOVERY, { dispatcher, signal }).catch((cause: unknown) => {
+  const response = await fetch(accountsUrl + DISCOVERY_PATH, { dispatcher, signal }).catch((cause: unknown) => {
     throw new Error(`no response from ${accountsUrl}: is the box running?`, { cause });
   });
   const document: unknown = response.ok ? await response.json().catch(() => undefined) : undefined;
   if (typeof document !== 'object' || document === null || !('auth_server_base_url' in document))
-    throw new Error(`no accounts service found at ${accountsUrl}: ${DISCOVERY} responded with ${response.status}`);
+    throw new Error(`no accounts service found at ${accountsUrl}: ${DISCOVERY_PATH} responded with ${response.status}`);
   const tokensUrl = 'sync_tokenserver_base_url' in document ? document.sync_tokenserver_base_url : undefined;
   if (typeof tokensUrl !== 'string' || tokensUrl.endsWith(NO_TOKEN_SERVER_PATH))
     throw new Error(`${accountsUrl} has no token server, so Firefox cannot sync`);

@@ -14,7 +14,7 @@ import { type Preferences, writePreferences } from './preferences.ts';
 const SEPARATE_INSTANCE_FLAGS = process.platform === 'win32' ? ['--no-remote', '--wait-for-browser'] : ['--no-remote'];
 const STDERR_TAIL_LENGTH = 1000;
 
-interface FirefoxRun {
+interface RunFirefoxOptions {
   readonly program: string;
   /** If undefined, a temporary profile is created and removed afterwards. */
   readonly profileFolder: string | undefined;
@@ -26,8 +26,8 @@ interface FirefoxRun {
 }
 
 /** Resolves when the browser exits. @throws Error with the end of its stderr if it fails */
-export async function runFirefox(run: FirefoxRun): Promise<void> {
-  const { program, profileFolder, preferences, certificate, page } = run;
+export async function runFirefox(options: RunFirefoxOptions): Promise<void> {
+  const { program, profileFolder, preferences, certificate, page } = options;
   const folder = profileFolder ?? (await mkdtemp(join(temporaryFolder(), 'picl-idp-firefox-')));
   try {
     await mkdir(folder, { recursive: true });
@@ -52,12 +52,12 @@ async function runUntilExit(program: string, parameters: readonly string[]): Pro
     stderrTail = (stderrTail + text).slice(-STDERR_TAIL_LENGTH);
   });
   // On a signal, stop the browser first, so that its profile can be removed.
-  const end = () => void child.kill('SIGTERM');
-  process.on('SIGINT', end).on('SIGTERM', end);
+  const stopBrowser = () => void child.kill('SIGTERM');
+  process.on('SIGINT', stopBrowser).on('SIGTERM', stopBrowser);
   try {
     const code = await new Promise<number | null>((resolve, reject) => child.on('error', reject).on('close', resolve));
     if (code !== null && code !== 0) throw new Error(`${program} exited with code ${code}: ${stderrTail.trim()}`);
   } finally {
-    process.off('SIGINT', end).off('SIGTERM', end);
+    process.off('SIGINT', stopBrowser).off('SIGTERM', stopBrowser);
   }
 }

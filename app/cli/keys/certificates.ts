@@ -47,7 +47,7 @@ export async function createCa(name: string, now: number, days = CA_VALIDITY_DAY
       await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
     ],
   });
-  return { certificatePem: certificate.toString('pem'), privateKeyPem: await privatePem(keys.privateKey) };
+  return { certificatePem: certificate.toString('pem'), privateKeyPem: await exportPrivateKeyPem(keys.privateKey) };
 }
 
 /** Issues a two-year server and client certificate for a host's IP address and DNS names. */
@@ -68,7 +68,7 @@ export async function createNodeCertificate(
     ...validity(now, NODE_VALIDITY_DAYS),
     signingAlgorithm: ALGORITHM,
     publicKey: keys.publicKey,
-    signingKey: await importPrivate(ca.privateKeyPem),
+    signingKey: await importPrivateKey(ca.privateKeyPem),
     extensions: [
       new x509.BasicConstraintsExtension(false, undefined, true),
       new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
@@ -78,7 +78,7 @@ export async function createNodeCertificate(
       await x509.AuthorityKeyIdentifierExtension.create(issuer.publicKey),
     ],
   });
-  return { certificatePem: certificate.toString('pem'), privateKeyPem: await privatePem(keys.privateKey) };
+  return { certificatePem: certificate.toString('pem'), privateKeyPem: await exportPrivateKeyPem(keys.privateKey) };
 }
 
 function newKeys(): Promise<CryptoKeyPair> {
@@ -96,12 +96,12 @@ function validity(now: number, days: number): { notBefore: Date; notAfter: Date 
   return { notBefore: new Date(now - BACKDATE_MS), notAfter: new Date(now + days * DAY_MS) };
 }
 
-async function privatePem(key: CryptoKey): Promise<string> {
+async function exportPrivateKeyPem(key: CryptoKey): Promise<string> {
   const { PemConverter } = await loadX509();
   return PemConverter.encode(await crypto.subtle.exportKey('pkcs8', key), PemConverter.PrivateKeyTag);
 }
 
-async function importPrivate(privateKeyPem: string): Promise<CryptoKey> {
+async function importPrivateKey(privateKeyPem: string): Promise<CryptoKey> {
   const { PemConverter } = await loadX509();
   return crypto.subtle.importKey('pkcs8', PemConverter.decodeFirst(privateKeyPem), ALGORITHM, false, ['sign']);
 }

@@ -11,10 +11,10 @@ const STEPS: Readonly<Record<StepName, string>> = {
   retire: 'Removes previous keys 48 hours after they stopped signing.',
 };
 
-/** @param others additional subcommands, listed first in the help. */
-export function keysCommand(...others: readonly Command[]): Command {
+/** @param extraCommands additional subcommands, listed first in the help. */
+export function keysCommand(...extraCommands: readonly Command[]): Command {
   const keys = new Command('keys').description('Rotates the signing keys in a key set file.');
-  for (const other of others) keys.addCommand(other);
+  for (const extraCommand of extraCommands) keys.addCommand(extraCommand);
   keys
     .command('create')
     .description('Creates a key set file. Never overwrites an existing file.')

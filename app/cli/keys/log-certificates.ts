@@ -11,11 +11,7 @@ export function createLogCa(environment: string, now: number): Promise<Certified
 }
 
 /** Issues a router or agent certificate, valid for two years. @param domainName the name that the peer verifies. */
-export async function createLogCertificate(
-  authority: CertifiedKey,
-  domainName: string,
-  now: number,
-): Promise<LogCertificate> {
-  const leaf = await createNodeCertificate(authority, { domainNames: [domainName] }, now);
-  return { authority: authority.certificatePem, certificate: leaf.certificatePem, privateKey: leaf.privateKeyPem };
+export async function createLogCertificate(ca: CertifiedKey, domainName: string, now: number): Promise<LogCertificate> {
+  const leaf = await createNodeCertificate(ca, { domainNames: [domainName] }, now);
+  return { authority: ca.certificatePem, certificate: leaf.certificatePem, privateKey: leaf.privateKeyPem };
 }

@@ -21,13 +21,13 @@ export function logsCommand(): Command {
   });
 }
 
-/** @param others subcommands to list before `find` and `tail` in the help */
+/** @param extraCommands subcommands to list before `find` and `tail` in the help */
 export function buildLogsCommand(
   { find, tail }: { find: Command; tail: Command },
-  ...others: readonly Command[]
+  ...extraCommands: readonly Command[]
 ): Command {
   const logs = new Command('logs').description('Searches and follows the service logs.');
-  for (const command of [...others, find, tail]) logs.addCommand(command);
+  for (const command of [...extraCommands, find, tail]) logs.addCommand(command);
   return logs;
 }
 
@@ -53,10 +53,10 @@ export async function openFiles({ data, files = join(data, BOX_LOGS_FOLDER) }: F
 }
 
 export async function runFind(options: FindOptions, open: () => Promise<LineSource>): Promise<void> {
-  const { printFound } = await import('./print.ts');
+  const { printSearchResults } = await import('./print.ts');
   const source = await open();
   try {
-    await printFound(source, options, console);
+    await printSearchResults(source, options, console);
   } finally {
     await source.close();
   }
@@ -67,17 +67,17 @@ export async function runTail(options: LinesOptions, open: () => Promise<LineSou
   const { printTail } = await import('./print.ts');
   const source = await open();
   const controller = new AbortController();
-  const end = () => controller.abort();
-  process.once('SIGINT', end).once('SIGTERM', end);
-  process.stdout.once('error', end);
+  const abort = () => controller.abort();
+  process.once('SIGINT', abort).once('SIGTERM', abort);
+  process.stdout.once('error', abort);
   try {
     await printTail(source, options, { output: console, signal: controller.signal });
   } catch (error) {
     // Ctrl-C also terminates the SSM session that carries the logs, so errors after it are expected.
     if (!controller.signal.aborted) throw error;
   } finally {
-    process.off('SIGINT', end).off('SIGTERM', end);
-    process.stdout.off('error', end);
+    process.off('SIGINT', abort).off('SIGTERM', abort);
+    process.stdout.off('error', abort);
     await source.close();
   }
 }

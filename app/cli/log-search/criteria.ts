@@ -23,33 +23,33 @@ const TEXT_FIELDS = Object.entries({ ...LOGGER_FIELDS, ...LINE_FIELDS })
   .map(([name]) => name);
 
 /** Splits words like OpenSearch's standard analyzer. */
-const WORDS = new Intl.Segmenter('en', { granularity: 'word' });
+const WORD_SEGMENTER = new Intl.Segmenter('en', { granularity: 'word' });
 
 export function matchesCriteria(
-  { writtenAt, members }: Line,
+  { writtenAt, fields }: Line,
   { values, levelMin, since, msMin, words }: Criteria,
 ): boolean {
-  if (writtenAt < since || !(Number(fieldText(members['level'])) >= levelMin)) return false;
-  if (msMin !== undefined && !(Number(fieldText(members['ms'])) >= msMin)) return false;
+  if (writtenAt < since || !(Number(fieldText(fields['level'])) >= levelMin)) return false;
+  if (msMin !== undefined && !(Number(fieldText(fields['ms'])) >= msMin)) return false;
   const hasValues = Object.entries(values).every(([field, value]) =>
-    [valueAt(members, field)].flat().map(fieldText).includes(value),
+    [valueAt(fields, field)].flat().map(fieldText).includes(value),
   );
-  return hasValues && (words === undefined || hasWords(members, words));
+  return hasValues && (words === undefined || hasWords(fields, words));
 }
 
-function hasWords(members: Line['members'], words: string): boolean {
-  const text = TEXT_FIELDS.map((field) => [valueAt(members, field) ?? ''].flat().map(fieldText).join('\n'))
+function hasWords(fields: Line['fields'], words: string): boolean {
+  const text = TEXT_FIELDS.map((field) => [valueAt(fields, field) ?? ''].flat().map(fieldText).join('\n'))
     .join('\n')
     .toLowerCase();
-  const wanted = wordsOf(words.toLowerCase());
+  const queryWords = splitWords(words.toLowerCase());
   // Check substrings first: most lines fail here, and word segmentation is slow.
-  if (!wanted.every((word) => text.includes(word))) return false;
-  const present = new Set(wordsOf(text));
-  return wanted.every((word) => present.has(word));
+  if (!queryWords.every((word) => text.includes(word))) return false;
+  const lineWords = new Set(splitWords(text));
+  return queryWords.every((word) => lineWords.has(word));
 }
 
-function wordsOf(text: string): readonly string[] {
-  return [...WORDS.segment(text)].filter(({ isWordLike }) => isWordLike).map(({ segment }) => segment);
+function splitWords(text: string): readonly string[] {
+  return [...WORD_SEGMENTER.segment(text)].filter(({ isWordLike }) => isWordLike).map(({ segment }) => segment);
 }
 
 /** Translates the criteria into an OpenSearch query. */

@@ -11,23 +11,23 @@ import { type Line, valueAt } from './line.ts';
 import { byTime, type LineSource, type ValueCount } from './source.ts';
 
 /** Files from the S3 archive end in `.json`. */
-const LINE_FILES = /\.(log|json)$/;
+const LOG_FILE_PATTERN = /\.(log|json)$/;
 const READ_BYTES = 2 ** 20;
 const POLL_INTERVAL_MS = 500;
 
 /** @throws Error if the directory is missing or unreadable */
 export async function openLineFiles(folder: string): Promise<LineSource> {
-  await filesIn(folder);
+  await listLogFiles(folder);
   return {
     find: async (criteria, linesMax) => {
       const newest = createNewestCollector(linesMax);
       for (const { path } of await filesSince(folder, criteria.since)) {
-        await readFrom(path, { offset: 0, take: ifMatching(criteria, newest.add) });
+        await readFrom(path, { offset: 0, onLine: ifMatching(criteria, newest.add) });
       }
       return newest.all();
     },
     count: (criteria, options) => countValues(folder, criteria, options),
-    newestAt: (values) => newestIn(folder, { values, levelMin: 0, since: 0 }),
+    newestAt: (values) => findNewestTime(folder, { values, levelMin: 0, since: 0 }),
     follow: (criteria, signal) => followFiles(folder, criteria, signal),
     close: async () => undefined,
   };
@@ -39,28 +39,28 @@ async function countValues(
   { field, valuesMax }: { readonly field: string; readonly valuesMax: number },
 ): Promise<readonly ValueCount[]> {
   const counts = new Map<string, number>();
-  const take = ifMatching(criteria, ({ members }) => {
-    for (const value of new Set([valueAt(members, field) ?? []].flat().map(fieldText))) {
+  const onLine = ifMatching(criteria, ({ fields }) => {
+    for (const value of new Set([valueAt(fields, field) ?? []].flat().map(fieldText))) {
       counts.set(value, (counts.get(value) ?? 0) + 1);
     }
   });
-  for (const { path } of await filesSince(folder, criteria.since)) await readFrom(path, { offset: 0, take });
+  for (const { path } of await filesSince(folder, criteria.since)) await readFrom(path, { offset: 0, onLine });
   return [...counts]
     .map(([value, lines]) => ({ value, lines }))
-    .sort((one, other) => other.lines - one.lines || (one.value < other.value ? -1 : 1))
+    .sort((a, b) => b.lines - a.lines || (a.value < b.value ? -1 : 1))
     .slice(0, valuesMax);
 }
 
-async function newestIn(folder: string, criteria: Criteria): Promise<number | undefined> {
+async function findNewestTime(folder: string, criteria: Criteria): Promise<number | undefined> {
   let newestAt: number | undefined;
-  const take = ifMatching(criteria, ({ writtenAt }) => {
+  const onLine = ifMatching(criteria, ({ writtenAt }) => {
     newestAt = Math.max(newestAt ?? 0, writtenAt);
   });
   const files = [...(await filesSince(folder, criteria.since))];
-  for (const { path, stats } of files.sort((one, other) => other.stats.mtimeMs - one.stats.mtimeMs)) {
+  for (const { path, stats } of files.sort((a, b) => b.stats.mtimeMs - a.stats.mtimeMs)) {
     // A file cannot contain lines newer than its modification time.
     if (newestAt !== undefined && stats.mtimeMs < newestAt) break;
-    await readFrom(path, { offset: 0, take });
+    await readFrom(path, { offset: 0, onLine });
   }
   return newestAt;
 }
@@ -73,10 +73,10 @@ async function* followFiles(folder: string, criteria: Criteria, signal: AbortSig
     for (const { path, stats } of await filesSince(folder, criteria.since)) {
       const offset = offsets.get(path) ?? 0;
       if (stats.size <= offset) continue;
-      const take = ifMatching(criteria, (line) => lines.push(line));
+      const onLine = ifMatching(criteria, (line) => lines.push(line));
       // Data after the offset was written since the last poll, so that time serves for lines without a timestamp.
-      const before = offset === 0 ? undefined : polledAt;
-      offsets.set(path, await readFrom(path, { offset, before, take }));
+      const fallbackTime = offset === 0 ? undefined : polledAt;
+      offsets.set(path, await readFrom(path, { offset, fallbackTime, onLine }));
     }
     polledAt = Date.now();
     if (lines.length > 0) yield lines.sort(byTime);
@@ -84,22 +84,22 @@ async function* followFiles(folder: string, criteria: Criteria, signal: AbortSig
   }
 }
 
-function ifMatching(criteria: Criteria, take: (line: Line) => void): (line: Line) => void {
+function ifMatching(criteria: Criteria, onLine: (line: Line) => void): (line: Line) => void {
   return (line) => {
-    if (matchesCriteria(line, criteria)) take(line);
+    if (matchesCriteria(line, criteria)) onLine(line);
   };
 }
 
-async function filesIn(folder: string): Promise<readonly string[]> {
+async function listLogFiles(folder: string): Promise<readonly string[]> {
   const names = await readdir(folder, { recursive: true }).catch((cause: unknown) => {
     throw new Error(`${folder}: cannot read the log files`, { cause });
   });
-  return names.filter((name) => LINE_FILES.test(name)).map((name) => join(folder, name));
+  return names.filter((name) => LOG_FILE_PATTERN.test(name)).map((name) => join(folder, name));
 }
 
 /** Lists the files modified at or after `since`. */
 async function filesSince(folder: string, since: number): Promise<readonly { path: string; stats: Stats }[]> {
-  const paths = await filesIn(folder);
+  const paths = await listLogFiles(folder);
   // Log cleanup may delete a file concurrently.
   const files = await Promise.all(
     paths.map(async (path) => ({ path, stats: await stat(path).catch(() => undefined) })),
@@ -110,20 +110,20 @@ async function filesSince(folder: string, since: number): Promise<readonly { pat
 interface ReadOptions {
   readonly offset: number;
   /** Timestamp for lines that precede the first timestamped line. @default the segment's start time */
-  readonly before?: number | undefined;
-  readonly take: (line: Line) => void;
+  readonly fallbackTime?: number | undefined;
+  readonly onLine: (line: Line) => void;
 }
 
 /** Reads all complete lines from the offset. @returns the offset of the next line */
-async function readFrom(path: string, { offset, before, take }: ReadOptions): Promise<number> {
-  const parse = createLineParser(path, before ?? timeOfSegment(path) ?? 0);
-  const splitter = createLineSplitter((text) => take(parse(text)));
+async function readFrom(path: string, { offset, fallbackTime, onLine }: ReadOptions): Promise<number> {
+  const parse = createLineParser(path, fallbackTime ?? timeOfSegment(path) ?? 0);
+  const splitter = createLineSplitter((text) => onLine(parse(text)));
   const file = await open(path);
   try {
     const buffer = Buffer.alloc(READ_BYTES);
     for (let position = offset; ; ) {
       const { bytesRead } = await file.read(buffer, 0, buffer.length, position);
-      if (bytesRead === 0) return position - splitter.heldBytes();
+      if (bytesRead === 0) return position - splitter.bufferedBytes();
       splitter.write(buffer.subarray(0, bytesRead));
       position += bytesRead;
     }
@@ -133,17 +133,17 @@ async function readFrom(path: string, { offset, before, take }: ReadOptions): Pr
 }
 
 /** Parses JSON and plain-text lines. A line without a timestamp inherits the previous line's. */
-function createLineParser(path: string, begunAt: number): (text: string) => Line {
+function createLineParser(path: string, initialTime: number): (text: string) => Line {
   // On an instance, the directory is named for the role.
   const folder = basename(dirname(path));
-  let before = begunAt;
+  let previousTime = initialTime;
   return (text) => {
     // Lines that are not JSON come from Cassandra, or are the final output of an exiting process.
-    const members: Line['members'] = readJsonLine(text) ?? { ...readTextLine(text, undefined) };
-    const { time, service, role = service ?? folder } = members;
+    const fields: Line['fields'] = readJsonLine(text) ?? { ...readTextLine(text, undefined) };
+    const { time, service, role = service ?? folder } = fields;
     const writtenAt = new Date(fieldText(time)).getTime();
-    if (!Number.isNaN(writtenAt)) before = writtenAt;
-    return { writtenAt: before, text, members: { ...members, role } };
+    if (!Number.isNaN(writtenAt)) previousTime = writtenAt;
+    return { writtenAt: previousTime, text, fields: { ...fields, role } };
   };
 }
 
@@ -151,17 +151,17 @@ function createLineParser(path: string, begunAt: number): (text: string) => Line
 function createNewestCollector(linesMax: number) {
   let kept: Line[] = [];
   let total = 0;
-  const cut = () => {
+  const trim = () => {
     kept = kept.sort(byTime).slice(-linesMax);
   };
   return {
     add: (line: Line) => {
       total += 1;
       kept.push(line);
-      if (kept.length > 2 * linesMax) cut();
+      if (kept.length > 2 * linesMax) trim();
     },
     all: () => {
-      cut();
+      trim();
       return { lines: kept, total };
     },
   };

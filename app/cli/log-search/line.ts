@@ -9,7 +9,7 @@ export interface Line {
   /** The raw line from the file or from OpenSearch. */
   readonly text: string;
   /** The parsed fields of the line. */
-  readonly members: LogObject;
+  readonly fields: LogObject;
 }
 
 /** The `info` level has no label. */
@@ -25,16 +25,18 @@ const OMITTED_FIELDS = [
 const SEPARATORS = /[[\p{Cc}&&\p{ASCII}]\p{Zl}\p{Zp}]+/gv;
 
 /** Formats a line as time (UTC), role, level (except `info`), message and fields. */
-export function formatLogLine({ writtenAt, members }: Line): string {
-  const { role, service, level, msg, err } = members;
+export function formatLogLine({ writtenAt, fields }: Line): string {
+  const { role, service, level, msg, err } = fields;
   const time = new Date(writtenAt).toISOString().replace('T', ' ').replace('Z', '');
-  const fields = Object.entries(members).filter(([name, value]) => !OMITTED_FIELDS.includes(name) && value !== null);
+  const extraFields = Object.entries(fields).filter(
+    ([name, value]) => !OMITTED_FIELDS.includes(name) && value !== null,
+  );
   const parts = [
     ...[time, role ?? service ?? '-', LEVEL_NAMES.get(fieldText(level)), msg ?? ''],
-    ...fields.map(([name, value]) => `${name}=${valueText(value)}`),
-    err === undefined ? undefined : `err=${valueText(errorText(err))}`,
+    ...extraFields.map(([name, value]) => `${name}=${formatValue(value)}`),
+    err === undefined ? undefined : `err=${formatValue(formatError(err))}`,
   ];
-  return withoutControls(
+  return sanitizeForTerminal(
     parts
       .filter((part) => part !== undefined && part !== '')
       .map(fieldText)
@@ -42,28 +44,28 @@ export function formatLogLine({ writtenAt, members }: Line): string {
   );
 }
 
-export function withoutControls(text: string): string {
+export function sanitizeForTerminal(text: string): string {
   return escapeForTerminal(text.replace(SEPARATORS, ' '));
 }
 
-function valueText(value: unknown): string {
+function formatValue(value: unknown): string {
   const text = typeof value === 'string' ? value : JSON.stringify(value);
   return /[\s"]/.test(text) && typeof value === 'string' ? JSON.stringify(text) : text;
 }
 
 /** Formats an error without its stack trace. `--json` shows the stack. */
-function errorText(err: unknown): unknown {
+function formatError(err: unknown): unknown {
   if (typeof err !== 'object' || err === null) return err;
   const { type, message, code }: { type?: unknown; message?: unknown; code?: unknown } = err;
   return `${fieldText(type)}: ${fieldText(message)}${code === undefined ? '' : ` (${fieldText(code)})`}`;
 }
 
 /** Returns the value at a dotted field path. */
-export function valueAt(members: LogObject, field: string): unknown {
+export function valueAt(fields: LogObject, field: string): unknown {
   return field
     .split('.')
     .reduce<unknown>(
       (value, name) => (isLogObject(value) && Object.hasOwn(value, name) ? value[name] : undefined),
-      members,
+      fields,
     );
 }

@@ -9,7 +9,7 @@ import type { Criteria } from './criteria.ts';
 /** OpenSearch's maximum result window. */
 const LINES_MAX = 10_000;
 const DEFAULT_LINES = 200;
-const MS_MAX = 3_600_000;
+const MAX_DURATION_FILTER_MS = 3_600_000;
 /** Services do not log below `info`. */
 const LEVEL_CHOICES = ['info', 'warn', 'error', 'fatal'] as const;
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
@@ -47,19 +47,19 @@ export function addLinesOptions(command: Command, since: string): Command {
   for (const { option, value, meaning } of FIELD_FILTERS) command.option(`--${option} <${value}>`, `lines ${meaning}`);
   return command
     .addOption(new Option('--level <level>', 'minimum log level').choices(LEVEL_CHOICES).default('info'))
-    .option('--slower <ms>', 'lines with a duration of at least this many ms', integerUpTo(MS_MAX))
+    .option('--slower <ms>', 'lines with a duration of at least this many ms', integerUpTo(MAX_DURATION_FILTER_MS))
     .option('--text <words>', 'lines with all of these words in the message, a reason or an error')
     .addOption(
       new Option('--since <time>', 'start time: 30m, 2h, 3d, or a timestamp such as 2026-12-22T10:15Z')
-        .argParser(readSince)
-        .default(readSince(since), since),
+        .argParser(parseSince)
+        .default(parseSince(since), since),
     )
     .addOption(jsonOption());
 }
 
 export function countOption(): Option {
   return new Option('--count <field>', 'count lines by the values of a field, for example role').argParser(
-    readCountable,
+    parseCountField,
   );
 }
 
@@ -72,7 +72,7 @@ export function maxOption(): Option {
     .default(DEFAULT_LINES);
 }
 
-export function criteriaOf(options: LinesOptions): Criteria {
+export function toSearchCriteria(options: LinesOptions): Criteria {
   const values = FIELD_FILTERS.flatMap(({ option, field }) => {
     const value = options[option];
     return value === undefined ? [] : [[field, value] as const];
@@ -82,7 +82,7 @@ export function criteriaOf(options: LinesOptions): Criteria {
 }
 
 /** Validates the `--count` field. Full-text and object fields cannot be aggregated. */
-function readCountable(name: string): string {
+function parseCountField(name: string): string {
   const fields: Readonly<Record<string, LogField>> = { ...LINE_FIELDS, ...AGENT_FIELDS, ...LOGGER_FIELDS };
   const type = Object.hasOwn(fields, name) ? fields[name]?.type : undefined;
   if (type !== undefined && type !== 'text' && type !== 'flat_object') return name;
@@ -90,7 +90,7 @@ function readCountable(name: string): string {
 }
 
 /** @returns ms since the epoch */
-function readSince(text: string): number {
+function parseSince(text: string): number {
   const [, count, unit = ''] = /^(\d{1,6})([smhd])$/.exec(text) ?? [];
   const unitMs = UNIT_MS[unit];
   if (count !== undefined && unitMs !== undefined) return Date.now() - Number(count) * unitMs;

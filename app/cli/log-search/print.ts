@@ -2,16 +2,16 @@
 
 import { escapeForTerminal } from '../../platform/terminal-text.ts';
 import type { Output } from '../options.ts';
-import { formatLogLine, type Line, withoutControls } from './line.ts';
-import { criteriaOf, type FindOptions, type LinesOptions } from './options.ts';
+import { formatLogLine, type Line, sanitizeForTerminal } from './line.ts';
+import { type FindOptions, type LinesOptions, toSearchCriteria } from './options.ts';
 import type { LineSource } from './source.ts';
 
 /** The fields that identify a line's source. */
-const ORIGIN = ['role', 'region', 'machine'];
+const ORIGIN_FIELDS = ['role', 'region', 'machine'];
 
-export async function printFound(source: LineSource, options: FindOptions, output: Output): Promise<void> {
+export async function printSearchResults(source: LineSource, options: FindOptions, output: Output): Promise<void> {
   if (options.count !== undefined) return printCounts(source, { ...options, count: options.count }, output);
-  const { lines, total } = await source.find(criteriaOf(options), options.max);
+  const { lines, total } = await source.find(toSearchCriteria(options), options.max);
   printLines(lines, options, output);
   if (total === 0) output.error(await describeEmptyResult(source, options));
   else if (total > lines.length) {
@@ -26,7 +26,7 @@ export async function printTail(
   options: LinesOptions,
   { output, signal }: { readonly output: Output; readonly signal: AbortSignal },
 ): Promise<void> {
-  for await (const lines of source.follow(criteriaOf(options), signal)) printLines(lines, options, output);
+  for await (const lines of source.follow(toSearchCriteria(options), signal)) printLines(lines, options, output);
 }
 
 function printLines(lines: readonly Line[], { json }: LinesOptions, output: Output): void {
@@ -39,13 +39,13 @@ async function printCounts(
   output: Output,
 ): Promise<void> {
   const { count: field, max, json } = options;
-  const counts = await source.count(criteriaOf(options), { field, valuesMax: max });
+  const counts = await source.count(toSearchCriteria(options), { field, valuesMax: max });
   const width = String(counts[0]?.lines).length;
   for (const { value, lines } of counts) {
     output.log(
       json
         ? escapeForTerminal(JSON.stringify({ [field]: value, lines }))
-        : `${String(lines).padStart(width)} ${withoutControls(value)}`,
+        : `${String(lines).padStart(width)} ${sanitizeForTerminal(value)}`,
     );
   }
   if (counts.length === 0) output.error(await describeEmptyResult(source, options));
@@ -53,9 +53,9 @@ async function printCounts(
 
 /** Reports the source's newest line, so that the user can distinguish "no errors" from "no logs are arriving". */
 async function describeEmptyResult(source: LineSource, options: FindOptions): Promise<string> {
-  const origin = Object.entries(criteriaOf(options).values).filter(([field]) => ORIGIN.includes(field));
+  const origin = Object.entries(toSearchCriteria(options).values).filter(([field]) => ORIGIN_FIELDS.includes(field));
   const newestAt = await source.newestAt(Object.fromEntries(origin));
-  const all = ['all lines', ...origin.map(([field, value]) => `${field} ${value}`)].join(', ');
+  const scope = ['all lines', ...origin.map(([field, value]) => `${field} ${value}`)].join(', ');
   const newest = newestAt === undefined ? 'there are none' : `the newest is from ${new Date(newestAt).toISOString()}`;
-  return `no matching lines since ${new Date(options.since).toISOString()}; of ${all}, ${newest}`;
+  return `no matching lines since ${new Date(options.since).toISOString()}; of ${scope}, ${newest}`;
 }

@@ -31,6 +31,6 @@ export interface LineSource {
   close(): Promise<void>;
 }
 
-export function byTime(one: Line, other: Line): number {
-  return one.writtenAt - other.writtenAt;
+export function byTime(a: Line, b: Line): number {
+  return a.writtenAt - b.writtenAt;
 }

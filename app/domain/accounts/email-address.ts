@@ -21,16 +21,16 @@ const IPV4 = /^[\d.]+$/;
 export function normalizeEmail(email: string): string {
   const lower = email.toLowerCase();
   if (!INTERNATIONALIZED.test(lower)) return lower;
-  const at = email.lastIndexOf('@') + 1;
-  const local = email.slice(0, at).toLowerCase().normalize('NFC');
+  const domainStart = email.lastIndexOf('@') + 1;
+  const localPart = email.slice(0, domainStart).toLowerCase().normalize('NFC');
   // Email is sent to the domain as typed. Lowercasing first could change the domain: a final Σ lowercases to ς, but
   // IDNA maps it to σ.
-  const domain = email.slice(at).normalize('NFC');
+  const domain = email.slice(domainStart).normalize('NFC');
   const ascii = asciiDomain(domain);
   if (ascii === undefined) return lower.normalize('NFC');
-  if (local.length + ascii.length <= EMAIL_CHARACTERS_MAX) return local + ascii;
+  if (localPart.length + ascii.length <= EMAIL_CHARACTERS_MAX) return localPart + ascii;
   // No real domain is this long. Keep the Unicode form so that the address still fits its database columns.
-  return local + domain.replaceAll('Σ', 'σ').toLowerCase().normalize('NFC');
+  return localPart + domain.replaceAll('Σ', 'σ').toLowerCase().normalize('NFC');
 }
 
 /** @returns the Punycode form, or undefined if the input is not a valid internationalized domain name. @see UTS 46 */
@@ -55,6 +55,6 @@ function asciiDomain(domain: string): string | undefined {
 export function isEmailAddress(email: string): boolean {
   if (email.length > EMAIL_CHARACTERS_MAX || INVISIBLE.test(email)) return false;
   const ascii = email.normalize('NFC').replace(NON_ASCII, 'x');
-  const at = ascii.indexOf('@');
-  return at >= 1 && LOCAL_PART.test(ascii.slice(0, at)) && DOMAIN.test(ascii.slice(at + 1));
+  const atSignIndex = ascii.indexOf('@');
+  return atSignIndex >= 1 && LOCAL_PART.test(ascii.slice(0, atSignIndex)) && DOMAIN.test(ascii.slice(atSignIndex + 1));
 }

@@ -94,7 +94,7 @@ export function sealWithKeyring(
   const { keyring, context, random } = options;
   const key = keyring.keys.get(keyring.currentKeyId);
   if (key === undefined) throw new RangeError(`sealing keyring has no key ${keyring.currentKeyId}`);
-  return `${keyring.currentKeyId}.${seal(plaintext, { key, context, random }).toString('hex')}`;
+  return `${keyring.currentKeyId}.${encrypt(plaintext, { key, context, random }).toString('hex')}`;
 }
 
 /**
@@ -108,7 +108,7 @@ export function openWithKeyring(
   const [keyId = '', hex = ''] = sealed.split('.', 2);
   const key = keyring.keys.get(keyId);
   if (key === undefined) throw new SealBroken('the value was encrypted with a key that is not in this keyring');
-  return open(Buffer.from(hex, 'hex'), { key, context });
+  return decrypt(Buffer.from(hex, 'hex'), { key, context });
 }
 
 /** Whether a value was encrypted with an old key and should be re-encrypted on its next write. */
@@ -116,7 +116,7 @@ export function isSealedWithOldKey(sealed: string, keyring: SealingKeyring): boo
   return !sealed.startsWith(`${keyring.currentKeyId}.`);
 }
 
-function seal(
+function encrypt(
   plaintext: Uint8Array,
   { key, context, random }: { key: Uint8Array; context: string; random: RandomBytes },
 ): Buffer {
@@ -126,7 +126,7 @@ function seal(
   return Buffer.concat([nonce, cipher.update(plaintext), cipher.final(), cipher.getAuthTag()]);
 }
 
-function open(sealed: Buffer, { key, context }: { key: Uint8Array; context: string }): Buffer {
+function decrypt(sealed: Buffer, { key, context }: { key: Uint8Array; context: string }): Buffer {
   if (sealed.length < NONCE_BYTES + TAG_BYTES) throw new SealBroken('the encrypted value is too short');
   const decipher = createDecipheriv(ALGORITHM, key, sealed.subarray(0, NONCE_BYTES), { authTagLength: TAG_BYTES })
     .setAAD(Buffer.from(context))

@@ -1,6 +1,6 @@
 /** The table of accounts API errors, with helpers to create and recognize them. Shared with the client library. */
 
-interface ServiceErrorRow {
+interface ServiceErrorDefinition {
   readonly errno: number;
   readonly statusCode: number;
   readonly message: string;
@@ -61,7 +61,7 @@ export const SERVICE_ERRORS = {
   MALFORMED_REQUEST: { errno: 999, statusCode: 400, message: 'Bad Request' },
   UNSUPPORTED_MEDIA_TYPE: { errno: 999, statusCode: 415, message: 'Unsupported Media Type' },
   UNSPECIFIED: { errno: 999, statusCode: 500, message: 'Unspecified error' },
-} as const satisfies Record<string, ServiceErrorRow>;
+} as const satisfies Record<string, ServiceErrorDefinition>;
 
 export type ServiceErrorCode = keyof typeof SERVICE_ERRORS;
 
@@ -80,10 +80,10 @@ export function serviceError(
   code: ServiceErrorCode,
   { extras = {}, message, ...options }: ErrorOptions & { extras?: ServiceErrorExtras; message?: string } = {},
 ): ServiceError {
-  const row = SERVICE_ERRORS[code];
-  return Object.assign(new Error(message ?? row.message, options), {
-    ...row,
-    message: message ?? row.message,
+  const definition = SERVICE_ERRORS[code];
+  return Object.assign(new Error(message ?? definition.message, options), {
+    ...definition,
+    message: message ?? definition.message,
     code,
     extras,
   });

@@ -30,13 +30,13 @@ interface SignUp {
 
 /** Whether the account is contested. The emailed code is not enough to verify a contested account. */
 export function isContested(account: SignUp): boolean {
-  return !account.verified && markOf(account) === 'contested';
+  return !account.verified && parseMark(account) === 'contested';
 }
 
 export function isExpiredSignUp(account: SignUp, now: number): boolean {
-  return !account.verified && markOf(account) !== undefined && account.createdAt < now - UNVERIFIED_LIFETIME_MS;
+  return !account.verified && parseMark(account) !== undefined && account.createdAt < now - UNVERIFIED_LIFETIME_MS;
 }
 
-function markOf({ sealedEmailCode }: SignUp): string | undefined {
+function parseMark({ sealedEmailCode }: SignUp): string | undefined {
   return sealedEmailCode.split('.')[2];
 }

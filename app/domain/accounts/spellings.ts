@@ -31,7 +31,7 @@ export function likelySpellings({
 }: SpelledAccount): readonly [string, ...string[]] {
   const [likeliest, confirmedGeneration] = spelling === undefined ? [email, createdAt] : [spelling, spellingGeneration];
   if (confirmedGeneration === generation) return [likeliest];
-  const others = new Set([email, email.toLowerCase()]);
-  others.delete(likeliest);
-  return [likeliest, ...others];
+  const alternatives = new Set([email, email.toLowerCase()]);
+  alternatives.delete(likeliest);
+  return [likeliest, ...alternatives];
 }

@@ -6,7 +6,7 @@ interface ParsedUserAgent {
 }
 
 /** Order matters, because most browsers include other browsers' names for compatibility. */
-const PROGRAMS = [
+const APPLICATION_PATTERNS = [
   [/\bThunderbird\//, 'Thunderbird'],
   [/\b(?:Firefox|FxiOS)\/|^Firefox-(?:Android|iOS)-/, 'Firefox'],
   [/\bEdg(?:e|A|iOS)?\//, 'Edge'],
@@ -19,7 +19,7 @@ const PROGRAMS = [
 ] as const;
 
 /** Order matters: Android headers also contain "Linux", and iPhone headers also contain "Mac". */
-const SYSTEMS = [
+const OS_PATTERNS = [
   [/\bAndroid\b/, 'Android'],
   [/\b(?:iPhone|iPad|iPod|iOS)\b/, 'iOS'],
   [/\bWindows\b/, 'Windows'],
@@ -32,7 +32,10 @@ const SYSTEMS = [
 const PRODUCT_NAME = /^(?!Mozilla\/)([A-Za-z][\w.-]{0,39})(?:\/|$)/;
 
 export function parseUserAgent(userAgent: string): ParsedUserAgent {
-  const nameIn = (names: readonly (readonly [RegExp, string])[]) =>
-    names.find(([pattern]) => pattern.test(userAgent))?.[1];
-  return { program: nameIn(PROGRAMS) ?? PRODUCT_NAME.exec(userAgent)?.[1], system: nameIn(SYSTEMS) };
+  const firstMatch = (patterns: readonly (readonly [RegExp, string])[]) =>
+    patterns.find(([pattern]) => pattern.test(userAgent))?.[1];
+  return {
+    program: firstMatch(APPLICATION_PATTERNS) ?? PRODUCT_NAME.exec(userAgent)?.[1],
+    system: firstMatch(OS_PATTERNS),
+  };
 }

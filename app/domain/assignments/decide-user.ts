@@ -68,56 +68,56 @@ type UserDecision =
  * checks: keys newer than generation, client state, old generation, old keys.
  */
 export function decideUser(
-  known: KnownUser | undefined,
+  stored: KnownUser | undefined,
   claims: UserClaims,
   { newUsers }: { readonly newUsers: boolean },
 ): UserDecision {
-  if (known === undefined) return newUsers ? { decision: 'assign', user: claims } : refuse('new-users-disabled');
-  const refusal = findRefusal(known, claims);
+  if (stored === undefined) return newUsers ? { decision: 'assign', user: claims } : refuse('new-users-disabled');
+  const refusal = findRefusal(stored, claims);
   if (refusal !== undefined) return refuse(refusal);
-  const user = mergeClaims(known, claims);
-  if (!known.hasNode || user.clientState !== known.clientState) return { decision: 'assign', user };
-  const isSame = user.generation === known.generation && user.keysChangedAt === known.keysChangedAt;
-  return isSame ? { decision: 'accept' } : { decision: 'raise', user };
+  const user = mergeClaims(stored, claims);
+  if (!stored.hasNode || user.clientState !== stored.clientState) return { decision: 'assign', user };
+  const isUnchanged = user.generation === stored.generation && user.keysChangedAt === stored.keysChangedAt;
+  return isUnchanged ? { decision: 'accept' } : { decision: 'raise', user };
 }
 
 function refuse(refusal: Refusal): UserDecision {
   return { decision: 'refuse', refusal, isFinal: FINAL_REFUSALS.has(refusal) };
 }
 
-function findRefusal(known: KnownUser, claims: UserClaims): Refusal | undefined {
+function findRefusal(stored: KnownUser, claims: UserClaims): Refusal | undefined {
   const { generation, keysChangedAt } = claims;
-  if (keysChangedAt > known.keysChangedAt && generation > 0n && generation < keysChangedAt)
+  if (keysChangedAt > stored.keysChangedAt && generation > 0n && generation < keysChangedAt)
     return 'keys-newer-than-generation';
-  const stateRefusal = claims.clientState === known.clientState ? undefined : clientStateRefusal(known, claims);
+  const stateRefusal = claims.clientState === stored.clientState ? undefined : checkClientStateChange(stored, claims);
   if (stateRefusal !== undefined) return stateRefusal;
   // Reject a retired user even if the credential has no generation.
-  const isRetired = known.generation === RETIRED_GENERATION;
-  if ((generation > 0n || isRetired) && generation < known.generation) return 'old-generation';
-  if (keysChangedAt < known.keysChangedAt) return 'old-keys';
-  return isRetired && !known.hasNode ? 'retired-without-node' : undefined;
+  const isRetired = stored.generation === RETIRED_GENERATION;
+  if ((generation > 0n || isRetired) && generation < stored.generation) return 'old-generation';
+  if (keysChangedAt < stored.keysChangedAt) return 'old-keys';
+  return isRetired && !stored.hasNode ? 'retired-without-node' : undefined;
 }
 
-function clientStateRefusal(known: KnownUser, claims: UserClaims): Refusal | undefined {
+function checkClientStateChange(stored: KnownUser, claims: UserClaims): Refusal | undefined {
   if (claims.clientState === '') return 'empty-client-state';
-  if (known.oldClientStates.includes(claims.clientState)) return 'stale-client-state';
-  if (claims.generation > 0n && claims.generation <= known.generation) return 'client-state-without-generation';
-  if (known.keysChangedAt > 0n && claims.keysChangedAt <= known.keysChangedAt) return 'client-state-without-keys';
+  if (stored.oldClientStates.includes(claims.clientState)) return 'stale-client-state';
+  if (claims.generation > 0n && claims.generation <= stored.generation) return 'client-state-without-generation';
+  if (stored.keysChangedAt > 0n && claims.keysChangedAt <= stored.keysChangedAt) return 'client-state-without-keys';
   return undefined;
 }
 
 /** Merges the claims into the stored user. If the credential has no generation, newer keys imply a password change. */
-function mergeClaims(known: KnownUser, { generation, keysChangedAt, clientState }: UserClaims): UserClaims {
-  const claimedGeneration = generation === 0n && keysChangedAt > known.keysChangedAt ? keysChangedAt : generation;
+function mergeClaims(stored: KnownUser, { generation, keysChangedAt, clientState }: UserClaims): UserClaims {
+  const claimedGeneration = generation === 0n && keysChangedAt > stored.keysChangedAt ? keysChangedAt : generation;
   return {
-    generation: claimedGeneration > known.generation ? claimedGeneration : known.generation,
-    keysChangedAt: keysChangedAt > known.keysChangedAt ? keysChangedAt : known.keysChangedAt,
+    generation: claimedGeneration > stored.generation ? claimedGeneration : stored.generation,
+    keysChangedAt: keysChangedAt > stored.keysChangedAt ? keysChangedAt : stored.keysChangedAt,
     clientState,
   };
 }
 
 /** Returns the client states to reject from now on: all of the user's stored states except the new state. */
-export function clientStatesBefore({ clientState }: UserClaims, known: KnownUser | undefined): readonly string[] {
-  if (known === undefined) return [];
-  return [...known.oldClientStates, known.clientState].filter((state) => state !== clientState);
+export function supersededClientStates({ clientState }: UserClaims, stored: KnownUser | undefined): readonly string[] {
+  if (stored === undefined) return [];
+  return [...stored.oldClientStates, stored.clientState].filter((state) => state !== clientState);
 }

@@ -14,6 +14,6 @@ const UID_EPOCH_MS = Date.UTC(2026, 0, 1);
  * data. The result exceeds all earlier uids as long as fewer than one per second is allocated on average.
  * @param now ms since the epoch
  */
-export function leastUid(now: number): number {
+export function minNewUid(now: number): number {
   return Math.max(1, Math.floor((now - UID_EPOCH_MS) / 1000));
 }

@@ -5,7 +5,7 @@ import * as z from 'zod';
 
 const DERIVATION_INFO = 'services.mozilla.com/mozsvc/v1/node_secret/';
 export const NODE_SECRETS_MAX = 8;
-const ADDRESS_CHARACTERS_MAX = 64;
+const MAX_NODE_URL_LENGTH = 64;
 /** Excludes whitespace and the separators used in a storage node's secrets file. */
 const secretText = z.string().regex(/^[^\s,:]{32,256}$/);
 
@@ -15,7 +15,7 @@ export const nodeSecretsSchema = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.literal('listed'),
     nodes: z.record(
-      z.string().min(1).max(ADDRESS_CHARACTERS_MAX),
+      z.string().min(1).max(MAX_NODE_URL_LENGTH),
       z
         .array(z.strictObject({ since: z.int().nonnegative(), secret: secretText }))
         .min(1)
@@ -31,7 +31,7 @@ export type NodeSecrets = z.infer<typeof nodeSecretsSchema>;
 
 /** Whether a URL is within the length limit for a storage node's URL. */
 export function isNodeAddress(url: string): boolean {
-  return url.length <= ADDRESS_CHARACTERS_MAX;
+  return url.length <= MAX_NODE_URL_LENGTH;
 }
 
 /** A secret and the time at which it starts signing tokens, in seconds since the epoch. */
@@ -56,7 +56,7 @@ export function pendingSecretOf(secrets: readonly DatedSecret[], now: number): s
 }
 
 /** Formats a node's line in the secrets file that storage nodes read: `URL,SINCE:SECRET,...`. */
-export function secretsLine(secrets: NodeSecrets, node: string): string {
+export function formatSecretsLine(secrets: NodeSecrets, node: string): string {
   return [node, ...datedSecrets(secrets, node).map(({ since, secret }) => `${since}:${secret}`)].join(',');
 }
 

@@ -41,8 +41,8 @@ export function createSigningSecret(): SigningSecret {
  * @param now ms since the epoch
  */
 export function withNodeSecret(secret: SigningSecret, { node, now }: { node: string; now: number }): SigningSecret {
-  const hasOne = secretsOf(secret.nodeSecrets, node).length > 0;
-  return hasOne ? secret : withNewNodeSecret(secret, { node, now, from: now, others: 'kept' });
+  const hasSecret = secretsOf(secret.nodeSecrets, node).length > 0;
+  return hasSecret ? secret : withNewNodeSecret(secret, { node, now, from: now, others: 'kept' });
 }
 
 /**
@@ -56,11 +56,11 @@ export function withMovedNodeSecrets(
 ): SigningSecret {
   const { nodeSecrets } = secret;
   if (nodeSecrets.kind !== 'listed') return secret;
-  const own = addresses.filter((address) => Object.hasOwn(nodeSecrets.nodes, address));
-  const last = own.at(-1);
-  if (last === undefined || own.every((address) => address === to)) return secret;
-  const others = Object.entries(nodeSecrets.nodes).filter(([node]) => !own.includes(node));
-  const nodes = { ...Object.fromEntries(others), [to]: [...datedSecrets(nodeSecrets, last)] };
+  const listedUrls = addresses.filter((address) => Object.hasOwn(nodeSecrets.nodes, address));
+  const latestUrl = listedUrls.at(-1);
+  if (latestUrl === undefined || listedUrls.every((address) => address === to)) return secret;
+  const otherNodes = Object.entries(nodeSecrets.nodes).filter(([node]) => !listedUrls.includes(node));
+  const nodes = { ...Object.fromEntries(otherNodes), [to]: [...datedSecrets(nodeSecrets, latestUrl)] };
   return { ...secret, nodeSecrets: { kind: 'listed', nodes } };
 }
 
@@ -88,21 +88,23 @@ export function withNewNodeSecret(secret: SigningSecret, { node, now, from, othe
     throw new RangeError(
       `nodes use ${nodeSecrets.kind} secrets, which cannot be rotated per node: give the node another address`,
     );
-  const own = others === 'dropped' ? [] : datedSecrets(nodeSecrets, node);
-  const seconds = Math.floor(now / 1000);
-  const signing = own.filter(({ since }) => since <= seconds);
+  const existing = others === 'dropped' ? [] : datedSecrets(nodeSecrets, node);
+  const nowSeconds = Math.floor(now / 1000);
+  const activated = existing.filter(({ since }) => since <= nowSeconds);
   // A secret stops signing when the next one starts.
-  const needed = signing.filter((_, index) => (signing[index + 1]?.since ?? seconds) > seconds - RETENTION_SECONDS);
-  if (needed.length === NODE_SECRETS_MAX)
+  const retained = activated.filter(
+    (_, index) => (activated[index + 1]?.since ?? nowSeconds) > nowSeconds - RETENTION_SECONDS,
+  );
+  if (retained.length === NODE_SECRETS_MAX)
     throw new RangeError(`${node} already has the maximum of ${NODE_SECRETS_MAX} secrets, and all may still be in use`);
   const requestedSince = from === undefined ? PENDING_SINCE : Math.floor(from / 1000);
   // Storage nodes identify secrets by their timestamp, so each needs a different second.
   const since = Math.max(
-    needed.length === 0 ? Math.min(requestedSince, seconds) : requestedSince,
-    ...needed.map((one) => one.since + 1),
+    retained.length === 0 ? Math.min(requestedSince, nowSeconds) : requestedSince,
+    ...retained.map((entry) => entry.since + 1),
   );
-  const text = pendingSecretOf(own, seconds) ?? randomBytes(KEY_BYTES).toString('hex');
-  const renewed = [...needed, { since, secret: text }];
+  const newSecret = pendingSecretOf(existing, nowSeconds) ?? randomBytes(KEY_BYTES).toString('hex');
+  const renewed = [...retained, { since, secret: newSecret }];
   return { ...secret, nodeSecrets: { kind: 'listed', nodes: { ...nodeSecrets.nodes, [node]: renewed } } };
 }
 
@@ -120,8 +122,8 @@ export function pendingSecrets({ nodeSecrets }: SigningSecret): ReadonlyMap<stri
 export function withoutPendingSecret(secret: SigningSecret, node: string): SigningSecret {
   const { nodeSecrets } = secret;
   if (nodeSecrets.kind !== 'listed' || !pendingSecrets(secret).has(node)) return secret;
-  const known = datedSecrets(nodeSecrets, node).filter(({ since }) => since < PENDING_SINCE);
-  return { ...secret, nodeSecrets: { kind: 'listed', nodes: { ...nodeSecrets.nodes, [node]: known } } };
+  const remaining = datedSecrets(nodeSecrets, node).filter(({ since }) => since < PENDING_SINCE);
+  return { ...secret, nodeSecrets: { kind: 'listed', nodes: { ...nodeSecrets.nodes, [node]: remaining } } };
 }
 
 /** Activates `taken`, a pending secret that the node has accepted. Does nothing if that secret is no longer pending. */

@@ -48,8 +48,8 @@ export function tokenPayload(
 
 /** Identifies the user's encryption key by its creation time and client state. */
 function keyId({ generation, keysChangedAt, clientState }: UserClaims): string {
-  const madeAt = String(keysChangedAt || generation).padStart(KEY_TIME_DIGITS, '0');
-  return `${madeAt}-${Buffer.from(clientState, 'hex').toString('base64url')}`;
+  const createdAt = String(keysChangedAt || generation).padStart(KEY_TIME_DIGITS, '0');
+  return `${createdAt}-${Buffer.from(clientState, 'hex').toString('base64url')}`;
 }
 
 function hashedId(metricsKey: string, id: string): string {

@@ -56,30 +56,30 @@ export function readBackedAssertion(text: string): BackedAssertion {
   const [certificate, ...chain] = certificates;
   if (certificate === undefined) throw malformed('no certificate');
   if (chain.length > 0) throw new AssertionRefused('chain', 'a chain of certificates');
-  return { certificate: readSigned(certificate), assertion: readSigned(assertion) };
+  return { certificate: parseJws(certificate), assertion: parseJws(assertion) };
 }
 
-interface Parts {
+interface EncodedAssertion {
   readonly certificates: readonly string[];
   readonly assertion: string;
 }
 
-function splitParts(text: string): Parts {
+function splitParts(text: string): EncodedAssertion {
   const parts = text.split('~');
   return { certificates: parts.slice(0, -1), assertion: parts.at(-1) ?? '' };
 }
 
-function readBundle(text: string): Parts {
+function readBundle(text: string): EncodedAssertion {
   const { certificates, assertion } = readJson(text);
-  const isBundle = Array.isArray(certificates) && certificates.every((one) => typeof one === 'string');
+  const isBundle = Array.isArray(certificates) && certificates.every((item) => typeof item === 'string');
   if (!isBundle || typeof assertion !== 'string') throw malformed('neither an assertion nor a bundle');
   return { certificates, assertion };
 }
 
 /** Parses a compact JWS. @see RFC 7515, 3.1 */
-function readSigned(text: string): SignedClaims {
-  const [header = '', payload = '', signature = '', ...more] = text.split('.');
-  if (more.length > 0 || !BASE64URL.test(signature)) throw malformed('a part is not signed text');
+function parseJws(text: string): SignedClaims {
+  const [header = '', payload = '', signature = '', ...extraSegments] = text.split('.');
+  if (extraSegments.length > 0 || !BASE64URL.test(signature)) throw malformed('a part is not signed text');
   const { alg: algorithm } = readJson(header);
   if (typeof algorithm !== 'string') throw malformed('no algorithm');
   const signed = { algorithm, text: text.slice(0, -signature.length - 1), signature };
@@ -113,17 +113,17 @@ function reviveBigInt(_name: string, value: unknown, { source }: { readonly sour
  * @param now ms since the epoch.
  * @throws AssertionRefused for the first failed check. Clients depend on the order.
  */
-export function attestedUser(
+export function validateAndExtractUser(
   { certificate, assertion }: BackedAssertion,
   { audience, now }: { readonly audience: string; readonly now: number },
 ): AttestedUser {
   if (!isAudience(assertion.claims['aud'], audience)) throw new AssertionRefused('audience', 'for another audience');
   checkTimes(assertion.claims, now);
-  const { iss: issuer, principal, 'public-key': ownKey, pubkey: laterKey } = certificate.claims;
+  const { iss: issuer, principal, 'public-key': originalFormatKey, pubkey: newerFormatKey } = certificate.claims;
   const email = typeof principal === 'object' && principal !== null ? Reflect.get(principal, 'email') : undefined;
   if (typeof email !== 'string' || !EMAIL.test(email)) throw malformed('no e-mail address');
   if (typeof issuer !== 'string' || !HOST.test(issuer)) throw malformed('no issuer');
-  const userKey = serializedKeySchema.safeParse(ownKey ?? laterKey);
+  const userKey = serializedKeySchema.safeParse(originalFormatKey ?? newerFormatKey);
   if (!userKey.success) throw malformed('no key of the user');
   return { email, issuer, userKey: userKey.data, claims: certificate.claims };
 }
@@ -162,6 +162,6 @@ function isAudience(asserted: unknown, audience: string): boolean {
   );
 }
 
-function malformed(what: string): AssertionRefused {
-  return new AssertionRefused('malformed', `not a backed assertion: ${what}`);
+function malformed(reason: string): AssertionRefused {
+  return new AssertionRefused('malformed', `not a backed assertion: ${reason}`);
 }

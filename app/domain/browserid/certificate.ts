@@ -47,6 +47,6 @@ export function certificatePayload(input: CertificateInput, now: number): Readon
 
 /** Returns the JWS signing input: the encoded header and payload. @see RFC 7515, 5.1 */
 export function certificateSigningInput(kid: string, payload: Readonly<Record<string, unknown>>): string {
-  const part = (value: unknown) => Buffer.from(JSON.stringify(value)).toString('base64url');
-  return `${part({ alg: 'RS256', kid })}.${part(payload)}`;
+  const encode = (value: unknown) => Buffer.from(JSON.stringify(value)).toString('base64url');
+  return `${encode({ alg: 'RS256', kid })}.${encode(payload)}`;
 }

@@ -64,10 +64,10 @@ export function createSignatureVerifier(): {
 } {
   const issuerKeys = new LRUCache<string, { readonly key: VerificationKey | undefined }>({
     max: ISSUER_KEYS_MAX,
-    memoMethod: (described) => ({ key: importVerificationKey(JSON.parse(described) as SerializedKey) }),
+    memoMethod: (keyJson) => ({ key: importVerificationKey(JSON.parse(keyJson) as SerializedKey) }),
   });
-  const certificateVerifications = ({ certificate, issuerKeys: described }: SignatureCheck) =>
-    described.flatMap((key) => prepareVerification(certificate, issuerKeys.memo(key).key));
+  const certificateVerifications = ({ certificate, issuerKeys: serializedKeys }: SignatureCheck) =>
+    serializedKeys.flatMap((key) => prepareVerification(certificate, issuerKeys.memo(key).key));
   const assertionVerifications = ({ assertion, userKey }: SignatureCheck) =>
     prepareVerification(assertion, importVerificationKey(userKey));
   return {
@@ -85,7 +85,8 @@ export function createSignatureVerifier(): {
  * times more, so it uses the thread pool.
  */
 async function verifyAny(verifications: readonly Verification[]): Promise<boolean> {
-  for (const one of verifications) if (one.isRsa ? verifySync(one) : await verifyAsync(one)) return true;
+  for (const verification of verifications)
+    if (verification.isRsa ? verifySync(verification) : await verifyAsync(verification)) return true;
   return false;
 }
 

@@ -100,10 +100,10 @@ const BASE64URL = /^[\w-]+$/;
 /** @returns the number's bytes without leading zeros. @throws Error if the text is not a positive number. */
 function decodeNumber(text: string, encoding: Encoding): Buffer {
   const bytes =
-    encoding === 'base64url' ? fromBase64url(text) : fromHex(encoding === 'hex' ? text : hexOfDecimal(text));
-  const first = bytes.findIndex((byte) => byte !== 0);
-  if (first < 0) throw new RangeError('key parameters must be positive');
-  return first === 0 ? bytes : bytes.subarray(first);
+    encoding === 'base64url' ? fromBase64url(text) : fromHex(encoding === 'hex' ? text : decimalToHex(text));
+  const firstNonZero = bytes.findIndex((byte) => byte !== 0);
+  if (firstNonZero < 0) throw new RangeError('key parameters must be positive');
+  return firstNonZero === 0 ? bytes : bytes.subarray(firstNonZero);
 }
 
 function fromBase64url(text: string): Buffer {
@@ -116,7 +116,7 @@ function fromHex(text: string): Buffer {
   return Buffer.from(text.length % 2 === 0 ? text : `0${text}`, 'hex');
 }
 
-function hexOfDecimal(text: string): string {
+function decimalToHex(text: string): string {
   if (!/^\d+$/.test(text)) throw new RangeError('a number must be decimal');
   return BigInt(text).toString(16);
 }

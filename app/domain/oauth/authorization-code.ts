@@ -31,7 +31,7 @@ export type StoredGrant = z.infer<typeof storedGrant>;
  * choosing the token directly and overwriting an existing token.
  * @returns 64 hex characters
  */
-export function refreshTokenOf({ code, seed }: { readonly code: string; readonly seed: string }): string {
+export function deriveRefreshToken({ code, seed }: { readonly code: string; readonly seed: string }): string {
   return createHash('sha256').update(`refresh-token:${code}:${seed}`).digest('hex');
 }
 
@@ -46,7 +46,7 @@ export function checkRedemption(
   redeemer: { readonly clientId: string; readonly codeVerifier: string },
 ): 'wrong-client' | 'wrong-verifier' | undefined {
   if (redeemer.clientId !== clientId) return 'wrong-client';
-  return isVerifierOf(codeChallenge, redeemer.codeVerifier) ? undefined : 'wrong-verifier';
+  return verifyPkce(codeChallenge, redeemer.codeVerifier) ? undefined : 'wrong-verifier';
 }
 
 /**
@@ -54,7 +54,7 @@ export function checkRedemption(
  * @param challenge 43 characters of base64url
  * @see RFC 7636, 4.6
  */
-function isVerifierOf(challenge: string, verifier: string): boolean {
+function verifyPkce(challenge: string, verifier: string): boolean {
   const expected = createHash('sha256').update(verifier).digest('base64url');
   return challenge.length === expected.length && timingSafeEqual(Buffer.from(challenge), Buffer.from(expected));
 }

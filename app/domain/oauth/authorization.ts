@@ -35,20 +35,20 @@ type GrantDecision<Granted> = { readonly refusal: Refusal } | ({ readonly refusa
 /** @returns the grant for an authorization code, or the first reason to reject the request. */
 export function decideAuthorization(
   clients: OAuthClients,
-  asked: AuthorizationRequest,
+  request: AuthorizationRequest,
 ): GrantDecision<{ client: OAuthClient; scope: string; codeChallenge: string }> {
-  const decided = decideScope(clients, asked);
-  if (decided.refusal !== undefined) return decided;
-  const { client } = decided;
-  if (asked.responseType !== 'code') return { refusal: 'INVALID_RESPONSE_TYPE' };
-  if (asked.redirectUri !== undefined && asked.redirectUri !== client.redirectUri)
+  const scopeDecision = decideScope(clients, request);
+  if (scopeDecision.refusal !== undefined) return scopeDecision;
+  const { client } = scopeDecision;
+  if (request.responseType !== 'code') return { refusal: 'INVALID_RESPONSE_TYPE' };
+  if (request.redirectUri !== undefined && request.redirectUri !== client.redirectUri)
     return { refusal: 'INCORRECT_REDIRECT_URI' };
   // All clients are public, so without PKCE an attacker could redeem a stolen code.
-  if (asked.codeChallenge === undefined || asked.codeChallengeMethod !== 'S256')
+  if (request.codeChallenge === undefined || request.codeChallengeMethod !== 'S256')
     return { refusal: 'MISSING_PKCE_PARAMETERS' };
-  if (asked.acrValues && !asked.acrValues.split(' ').includes(PASSWORD_LEVEL))
+  if (request.acrValues && !request.acrValues.split(' ').includes(PASSWORD_LEVEL))
     return { refusal: 'UNSUPPORTED_ACR_VALUES' };
-  return { ...decided, codeChallenge: asked.codeChallenge };
+  return { ...scopeDecision, codeChallenge: request.codeChallenge };
 }
 
 /** @returns the client and its granted scopes, or the reason for rejection. */
@@ -59,35 +59,35 @@ export function decideScope(
   const client = clients.get(clientId);
   if (client === undefined) return { refusal: 'UNKNOWN_CLIENT' };
   const asked = scope || (client.isBrowser ? BROWSER_SCOPE : client.scope);
-  const narrowed = scopeWithin(client.scope, { client, asked });
+  const narrowed = restrictScope(client.scope, { client, asked });
   return narrowed === undefined ? { refusal: 'INVALID_SCOPES' } : { client, scope: narrowed };
 }
 
 /**
- * Restricts the requested scopes (`asked`) to `limits`. A browser's unsupported scopes are dropped, because browsers
+ * Restricts the requested scopes (`asked`) to `allowed`. A browser's unsupported scopes are dropped, because browsers
  * request every scope that they know and abort sign-in on an error.
  * @returns undefined if no scope remains, or if a non-browser client requests a disallowed scope.
  */
-export function scopeWithin(
-  limits: string,
+export function restrictScope(
+  allowed: string,
   { client, asked }: { readonly client: OAuthClient; readonly asked: string },
 ): string | undefined {
-  return client.isBrowser ? remainingScope(asked, limits) : narrowScope(asked, limits);
+  return client.isBrowser ? remainingScope(asked, allowed) : requireAllGranted(asked, allowed);
 }
 
 /** Returns the requested scopes if all of them are granted. */
-function narrowScope(asked: string, granted: string): string | undefined {
-  const all = parseScopes(granted) ?? [];
-  const scopes = parseScopes(asked);
-  return scopes?.every((scope) => isGranted(scope, all)) ? scopes.join(' ') : undefined;
+function requireAllGranted(requested: string, granted: string): string | undefined {
+  const grantedScopes = parseScopes(granted) ?? [];
+  const scopes = parseScopes(requested);
+  return scopes?.every((scope) => isGranted(scope, grantedScopes)) ? scopes.join(' ') : undefined;
 }
 
 /** Returns the granted scopes that are still allowed, or undefined if there are none. */
 export function remainingScope(granted: string, allowed: string): string | undefined {
-  const all = parseScopes(allowed) ?? [];
+  const allowedScopes = parseScopes(allowed) ?? [];
   return (
     parseScopes(granted)
-      ?.filter((scope) => isGranted(scope, all))
+      ?.filter((scope) => isGranted(scope, allowedScopes))
       .join(' ') || undefined
   );
 }

@@ -75,9 +75,9 @@ export const addedClients = z
   .string()
   .max(65_536)
   .transform((text, context) => {
-    const listed = z.array(CLIENT).max(CLIENTS_MAX).safeParse(parseJson(text));
-    if (listed.success && areDistinct(listed.data)) return listed.data;
-    const { issues = [] } = listed.error ?? {};
+    const parsed = z.array(CLIENT).max(CLIENTS_MAX).safeParse(parseJson(text));
+    if (parsed.success && hasUniqueIds(parsed.data)) return parsed.data;
+    const { issues = [] } = parsed.error ?? {};
     const errors = issues.map(({ path, message }) => `${path.join('.') || 'the list'}: ${message}`);
     context.issues.push({
       code: 'custom',
@@ -91,12 +91,12 @@ export type OAuthClients = ReadonlyMap<string, OAuthClient>;
 
 /** All clients, by id. */
 export function allClients(added: readonly AddedClient[]): OAuthClients {
-  const known = new Map([...FIREFOX_CLIENTS, ...OTHER_CLIENTS].map((client) => [client.id, client]));
-  const configured = added.map((client) => ({ ...client, isBrowser: client.isBrowser ?? known.has(client.id) }));
-  return new Map([...known, ...configured.map((client) => [client.id, client] as const)]);
+  const builtIn = new Map([...FIREFOX_CLIENTS, ...OTHER_CLIENTS].map((client) => [client.id, client]));
+  const configured = added.map((client) => ({ ...client, isBrowser: client.isBrowser ?? builtIn.has(client.id) }));
+  return new Map([...builtIn, ...configured.map((client) => [client.id, client] as const)]);
 }
 
-function areDistinct(added: readonly AddedClient[]): boolean {
+function hasUniqueIds(added: readonly AddedClient[]): boolean {
   const ids = [...FIREFOX_CLIENTS, ...added].map(({ id }) => id);
   return new Set(ids).size === ids.length;
 }

@@ -23,24 +23,24 @@ export interface Credential {
   readonly createdAt: number;
 }
 
-type Traced = Pick<Credential, 'storedId' | 'lineage'>;
+type CredentialLineage = Pick<Credential, 'storedId' | 'lineage'>;
 
 /** Returns the holder ids in a credential's lineage, root first. */
-export function holdersOf({ lineage, storedId }: Traced): readonly string[] {
+export function holderChain({ lineage, storedId }: CredentialLineage): readonly string[] {
   return lineage?.split(' ') ?? [storedId];
 }
 
 /** The id of the client that holds a credential. */
-export function holderOf(credential: Traced): string {
-  return holdersOf(credential).at(-1) ?? credential.storedId;
+export function holderOf(credential: CredentialLineage): string {
+  return holderChain(credential).at(-1) ?? credential.storedId;
 }
 
 /**
  * Returns the lineage for a new credential that `session` issues.
  * @param newHolder the id of the child holder to create. Omit it if the recipient already holds the session.
  */
-export function lineageFrom(session: Traced, newHolder?: string): string {
-  const holders = holdersOf(session);
+export function lineageFrom(session: CredentialLineage, newHolder?: string): string {
+  const holders = holderChain(session);
   return (newHolder === undefined || holders.length >= LINEAGE_MAX ? holders : [...holders, newHolder]).join(' ');
 }
 
@@ -48,10 +48,13 @@ export function lineageFrom(session: Traced, newHolder?: string): string {
  * Groups credentials into the rows of the account's "attached clients" list. Each holder has one row. If a holder has
  * registered several devices, each device after the first has a separate row.
  */
-export function attachedEntries<One extends Credential>(credentials: readonly One[]): readonly (readonly One[])[] {
+export function groupAttachedClients<T extends Credential>(credentials: readonly T[]): readonly (readonly T[])[] {
   const oldestFirst = credentials.toSorted((a, b) => a.createdAt - b.createdAt || (a.storedId < b.storedId ? -1 : 1));
-  return [...Map.groupBy(oldestFirst, holderOf).values()].flatMap((held) => {
-    const further = held.filter(({ deviceId }) => deviceId !== null).slice(1);
-    return [held.filter((one) => !further.includes(one)), ...further.map((one) => [one])];
+  return [...Map.groupBy(oldestFirst, holderOf).values()].flatMap((holderCredentials) => {
+    const extraDevices = holderCredentials.filter(({ deviceId }) => deviceId !== null).slice(1);
+    return [
+      holderCredentials.filter((credential) => !extraDevices.includes(credential)),
+      ...extraDevices.map((credential) => [credential]),
+    ];
   });
 }

@@ -32,7 +32,7 @@ export function parseScopes(text: string): readonly string[] | undefined {
  * a write scope implies read access.
  */
 export function isGranted(scope: string, granted: readonly string[]): boolean {
-  const isImpliedBy = (one: string) =>
-    !one.includes('/') && `${scope}:`.startsWith(`${one}:`) && !scope.endsWith(':write');
-  return granted.some((one) => scope === one || isImpliedBy(one.replace(/:write$/, '')));
+  const isImpliedBy = (parent: string) =>
+    !parent.includes('/') && `${scope}:`.startsWith(`${parent}:`) && !scope.endsWith(':write');
+  return granted.some((grantedScope) => scope === grantedScope || isImpliedBy(grantedScope.replace(/:write$/, '')));
 }

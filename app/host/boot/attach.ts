@@ -3,13 +3,13 @@
 import type { AttachConfig } from './config.ts';
 import { associateAddress, attachVolume, type Ec2Deps } from './ec2.ts';
 import { ensureFileSystem, ensureMounted, waitForDevice } from './file-system.ts';
-import type { MachineIdentity } from './metadata.ts';
+import type { InstanceIdentity } from './metadata.ts';
 import { writeOrigin } from './origin.ts';
 
 const POLL_INTERVAL_MS = 2000;
 
 interface AttachDeps extends Ec2Deps {
-  readonly machine: MachineIdentity;
+  readonly machine: InstanceIdentity;
   /** The directory that lists block devices by serial number. */
   readonly devicesFolder: string;
   readonly now: () => number;
@@ -32,8 +32,8 @@ export async function attach(deps: AttachDeps, config: AttachConfig): Promise<vo
   log.info({ volumeId }, 'volume attached');
   const device = await waitForDevice(volumeId, devicesFolder, pollOptions);
   log.info({ volumeId, device }, 'device found');
-  const made = await ensureFileSystem(device);
-  log.info({ device, made }, 'file system ready');
+  const wasFormatted = await ensureFileSystem(device);
+  log.info({ device, made: wasFormatted }, 'file system ready');
   const mountPoint = config.ATTACH_MOUNT_POINT;
   // Record the snapshot before mounting, so that no process mistakes restored data for current data.
   if (snapshotId !== undefined) await writeOrigin(mountPoint, { volumeId, snapshotId });

@@ -43,16 +43,16 @@ type AttachStep =
  * Returns the only tagged resource in the instance's zone.
  * @throws AttachError if there is none, or if there are several: an operator must decide which one holds the data.
  */
-export function findAttachableInZone<One extends Attachable>(
-  tagged: readonly One[],
+export function findAttachableInZone<Resource extends Attachable>(
+  tagged: readonly Resource[],
   { kind, tag, zone }: { kind: AttachableKind; tag: Tag; zone: string },
-): One {
+): Resource {
   const active = tagged.filter(({ state }) => state !== 'deleting' && state !== 'deleted');
-  const inZone = active.filter((one) => one.zone === zone);
-  const [own, ...others] = inZone;
+  const inZone = active.filter((resource) => resource.zone === zone);
+  const [match, ...others] = inZone;
   const expectation = `expected one ${kind.name} with the tag ${tag.key}=${tag.value} in zone ${zone}`;
-  if (own === undefined) {
-    const elsewhere = active.map((one) => `${one.id} in ${one.zone}`).join(', ');
+  if (match === undefined) {
+    const elsewhere = active.map((resource) => `${resource.id} in ${resource.zone}`).join(', ');
     throw new AttachError(
       kind.notFound,
       `${expectation}, found none${elsewhere === '' ? '' : `; other zones have ${elsewhere}`}`,
@@ -62,7 +62,7 @@ export function findAttachableInZone<One extends Attachable>(
     const ids = inZone.map(({ id }) => id).join(', ');
     throw new AttachError(kind.ambiguous, `${expectation}, found ${inZone.length}: ${ids}`);
   }
-  return own;
+  return match;
 }
 
 /**
@@ -77,8 +77,9 @@ export function nextAttachStep(
   const foreign = active.find(({ holder }) => holder !== instanceId);
   if (foreign !== undefined)
     return { step: 'wait', why: `in use by ${foreign.holder ?? 'an unknown owner'} (${foreign.state})` };
-  const [own] = active;
-  if (own?.state === 'attached') return { step: 'use' };
-  if (own !== undefined) return { step: 'wait', why: `the attachment to this instance is ${own.state}` };
+  const [ownAttachment] = active;
+  if (ownAttachment?.state === 'attached') return { step: 'use' };
+  if (ownAttachment !== undefined)
+    return { step: 'wait', why: `the attachment to this instance is ${ownAttachment.state}` };
   return state === 'available' ? { step: 'attach' } : { step: 'wait', why: `the state is ${state}` };
 }

@@ -8,7 +8,7 @@ import { AttachError } from './attach-error.ts';
 const COMMAND_TIMEOUT_MS = 300_000;
 const COMMAND_PATH = '/usr/sbin:/usr/bin:/sbin:/bin';
 
-const run = promisify(execFile);
+const execFileAsync = promisify(execFile);
 
 /**
  * Runs a command and waits for it to exit.
@@ -23,7 +23,7 @@ export async function command(
 ): Promise<string> {
   const env = { PATH: COMMAND_PATH, LC_ALL: 'C' };
   try {
-    return (await run(name, [...parameters], { env, timeout: COMMAND_TIMEOUT_MS })).stdout;
+    return (await execFileAsync(name, [...parameters], { env, timeout: COMMAND_TIMEOUT_MS })).stdout;
   } catch (cause) {
     const { code, stdout = '', stderr = '' } = cause as { code?: unknown; stdout?: string; stderr?: string };
     if (code === noResultsExitCode && stdout === '' && stderr === '') return '';

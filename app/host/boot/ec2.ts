@@ -46,13 +46,13 @@ export interface AttachTarget {
 }
 
 /** The EC2 operations for one resource type. */
-interface AttachMethods<One extends Attachable> {
+interface AttachMethods<Resource extends Attachable> {
   readonly kind: AttachableKind;
   /** Lists the resources that have the tag. */
-  readonly describe: () => Promise<readonly One[]>;
+  readonly describe: () => Promise<readonly Resource[]>;
   /** Throws if the resource must not be attached. @default - no check */
-  readonly check?: (one: One) => void;
-  readonly attach: (one: One, limits: CallOptions) => Promise<unknown>;
+  readonly check?: (resource: Resource) => void;
+  readonly attach: (resource: Resource, callOptions: CallOptions) => Promise<unknown>;
 }
 
 interface AttachableVolume extends Attachable {
@@ -70,18 +70,21 @@ interface CallOptions {
  */
 export async function attachVolume(
   deps: Ec2Deps,
-  wanted: AttachTarget,
+  target: AttachTarget,
   pollOptions: PollOptions,
 ): Promise<AttachableVolume> {
   const { ec2 } = deps;
   const describe = async () => {
-    const command = new DescribeVolumesCommand({ Filters: [tagFilter(wanted.tag)] });
-    const { Volumes = [] } = await callEc2('DescribeVolumes', (limits) => ec2.send(command, limits));
+    const command = new DescribeVolumesCommand({ Filters: [tagFilter(target.tag)] });
+    const { Volumes = [] } = await callEc2('DescribeVolumes', (callOptions) => ec2.send(command, callOptions));
     return Volumes.map(attachableVolume);
   };
-  const attach = ({ id }: Attachable, limits: CallOptions) =>
-    ec2.send(new AttachVolumeCommand({ VolumeId: id, InstanceId: wanted.instanceId, Device: DEVICE_NAME }), limits);
-  return attachWhenFree(deps, { kind: VOLUME, describe, attach }, wanted, pollOptions);
+  const attach = ({ id }: Attachable, callOptions: CallOptions) =>
+    ec2.send(
+      new AttachVolumeCommand({ VolumeId: id, InstanceId: target.instanceId, Device: DEVICE_NAME }),
+      callOptions,
+    );
+  return attachWhenFree(deps, { kind: VOLUME, describe, attach }, target, pollOptions);
 }
 
 function attachableVolume({
@@ -91,7 +94,7 @@ function attachableVolume({
   Attachments = [],
   SnapshotId,
 }: Volume): AttachableVolume {
-  const attachments = Attachments.map((one) => ({ holder: one.InstanceId, state: one.State }));
+  const attachments = Attachments.map((attachment) => ({ holder: attachment.InstanceId, state: attachment.State }));
   return { id: VolumeId, zone: AvailabilityZone, state: State, attachments, snapshotId: SnapshotId || undefined };
 }
 
@@ -101,32 +104,33 @@ function attachableVolume({
  * @returns the attached resource.
  * @throws AttachError with one of the codes in `kind`, or EC2_REFUSED.
  */
-export async function attachWhenFree<One extends Attachable>(
+export async function attachWhenFree<Resource extends Attachable>(
   { log }: Pick<Ec2Deps, 'log'>,
-  { kind, describe, check, attach }: AttachMethods<One>,
+  { kind, describe, check, attach }: AttachMethods<Resource>,
   { tag, zone, instanceId }: AttachTarget,
   pollOptions: PollOptions,
-): Promise<One> {
-  let last = { id: '', why: '' };
+): Promise<Resource> {
+  let lastAttempt = { id: '', why: '' };
   const attached = await pollUntil(pollOptions, async () => {
     const resource = findAttachableInZone(await describe(), { kind, tag, zone });
     check?.(resource);
     const next = nextAttachStep(resource, instanceId);
     if (next.step === 'use') return resource;
-    const why = next.step === 'wait' ? next.why : await tryToAttach(kind, (limits) => attach(resource, limits));
+    const why =
+      next.step === 'wait' ? next.why : await tryToAttach(kind, (callOptions) => attach(resource, callOptions));
     const id: LogFields = { [kind.idName]: resource.id };
-    if (why !== last.why) log.info({ ...id, reason: why }, `waiting for the ${kind.name}`);
-    last = { id: resource.id, why };
+    if (why !== lastAttempt.why) log.info({ ...id, reason: why }, `waiting for the ${kind.name}`);
+    lastAttempt = { id: resource.id, why };
     return undefined;
   });
   if (attached !== undefined) return attached;
-  throw new AttachError(kind.notAttached, `${last.id} could not be attached in time: ${last.why}`);
+  throw new AttachError(kind.notAttached, `${lastAttempt.id} could not be attached in time: ${lastAttempt.why}`);
 }
 
 /** Requests the attachment and returns the reason to keep polling. */
 async function tryToAttach(
   { attachAction }: AttachableKind,
-  attach: (limits: CallOptions) => Promise<unknown>,
+  attach: (callOptions: CallOptions) => Promise<unknown>,
 ): Promise<string> {
   try {
     await callEc2(attachAction, attach);
@@ -149,22 +153,22 @@ export async function associateAddress(
   { tag, instanceId }: { tag: Tag; instanceId: string },
 ): Promise<string> {
   const describe = new DescribeAddressesCommand({ Filters: [tagFilter(tag)] });
-  const { Addresses = [] } = await callEc2('DescribeAddresses', (limits) => ec2.send(describe, limits));
-  const { AllocationId, PublicIp, InstanceId } = onlyAddress(Addresses, tag);
+  const { Addresses = [] } = await callEc2('DescribeAddresses', (callOptions) => ec2.send(describe, callOptions));
+  const { AllocationId, PublicIp, InstanceId } = expectSingleAddress(Addresses, tag);
   if (InstanceId !== instanceId) {
     const command = new AssociateAddressCommand({ AllocationId, InstanceId: instanceId, AllowReassociation: true });
-    await callEc2('AssociateAddress', (limits) => ec2.send(command, limits));
+    await callEc2('AssociateAddress', (callOptions) => ec2.send(command, callOptions));
   }
   return PublicIp ?? '';
 }
 
-function onlyAddress(tagged: readonly Address[], tag: Tag): Address {
+function expectSingleAddress(tagged: readonly Address[], tag: Tag): Address {
   const [address, ...others] = tagged;
-  const wanted = `expected one Elastic IP with the tag ${tag.key}=${tag.value}`;
-  if (address === undefined) throw new AttachError('ADDRESS_NOT_FOUND', `${wanted}, found none`);
+  const expectation = `expected one Elastic IP with the tag ${tag.key}=${tag.value}`;
+  if (address === undefined) throw new AttachError('ADDRESS_NOT_FOUND', `${expectation}, found none`);
   if (others.length > 0) {
     const ids = tagged.map(({ AllocationId }) => AllocationId).join(', ');
-    throw new AttachError('ADDRESS_AMBIGUOUS', `${wanted}, found ${tagged.length}: ${ids}`);
+    throw new AttachError('ADDRESS_AMBIGUOUS', `${expectation}, found ${tagged.length}: ${ids}`);
   }
   return address;
 }
@@ -175,7 +179,10 @@ export function tagFilter({ key, value }: Tag) {
 }
 
 /** Calls EC2 with a timeout. @throws AttachError EC2_REFUSED. */
-export async function callEc2<Answer>(action: string, send: (limits: CallOptions) => Promise<Answer>): Promise<Answer> {
+export async function callEc2<Result>(
+  action: string,
+  send: (callOptions: CallOptions) => Promise<Result>,
+): Promise<Result> {
   try {
     return await send({ abortSignal: AbortSignal.timeout(CALL_TIMEOUT_MS) });
   } catch (cause) {

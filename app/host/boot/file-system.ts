@@ -52,24 +52,25 @@ export async function waitForDevice(
  * @throws AttachError DEVICE_NOT_BLANK, DEVICE_UNREADABLE or FILE_SYSTEM_INCOMPLETE, with nothing written; COMMAND_FAILED.
  */
 export async function ensureFileSystem(device: string): Promise<boolean> {
-  const { DEVNAME: _, ...signatures } = await signaturesOn(device);
+  const { DEVNAME: _, ...signatures } = await readSignatures(device);
   if (signatures['TYPE'] === FILE_SYSTEM) {
     await checkComplete(device);
     return false;
   }
-  const found = Object.entries(signatures).map(([name, value]) => `${name}=${value}`);
+  const signatureList = Object.entries(signatures).map(([name, value]) => `${name}=${value}`);
   // An Atari partition table has no magic number, so `blkid` sometimes reports one in random bytes. Ignore that
   // signature: block sampling still detects a real table.
-  const isAtari = found.join() === 'PTTYPE=atari';
-  if (found.length > 0 && !isAtari) throw notBlank(device, `blkid found ${found.join(' ')}`);
-  const written = await findWrittenBlock(device);
-  if (written !== undefined) throw notBlank(device, `the block at byte ${written} is neither zeros nor random`);
+  const isAtari = signatureList.join() === 'PTTYPE=atari';
+  if (signatureList.length > 0 && !isAtari) throw notBlankError(device, `blkid found ${signatureList.join(' ')}`);
+  const writtenOffset = await findWrittenBlock(device);
+  if (writtenOffset !== undefined)
+    throw notBlankError(device, `the block at byte ${writtenOffset} is neither zeros nor random`);
   // -K: do not discard blocks. -f: skip the signature check of mkfs, which would report the same false Atari table.
   await command(`mkfs.${FILE_SYSTEM}`, ['-q', '-K', ...(isAtari ? ['-f'] : []), device]);
   return true;
 }
 
-function notBlank(device: string, reason: string): AttachError {
+function notBlankError(device: string, reason: string): AttachError {
   return new AttachError(
     'DEVICE_NOT_BLANK',
     `${device} has no XFS file system and is not formatted, because it may hold data: ${reason}. ` +
@@ -97,15 +98,15 @@ async function checkComplete(device: string): Promise<void> {
  * @throws AttachError MOUNT_POINT_TAKEN, COMMAND_FAILED.
  */
 export async function ensureMounted(device: string, mountPoint: string): Promise<boolean> {
-  const mounted = await mountedAt(mountPoint);
-  if (mounted !== undefined && mounted !== device)
-    throw new AttachError('MOUNT_POINT_TAKEN', `${mounted} is mounted on ${mountPoint} instead of ${device}`);
-  if (mounted === undefined) {
+  const mountedDevice = await findMountedDevice(mountPoint);
+  if (mountedDevice !== undefined && mountedDevice !== device)
+    throw new AttachError('MOUNT_POINT_TAKEN', `${mountedDevice} is mounted on ${mountPoint} instead of ${device}`);
+  if (mountedDevice === undefined) {
     await mkdir(mountPoint, { recursive: true });
     await mount(device, mountPoint);
   }
   await command('xfs_growfs', ['-d', mountPoint]);
-  return mounted === undefined;
+  return mountedDevice === undefined;
 }
 
 /**
@@ -118,18 +119,18 @@ async function mount(device: string, mountPoint: string): Promise<void> {
   else await command('mount', parameters);
 }
 
-async function signaturesOn(device: string): Promise<Signatures> {
-  const found = await command('blkid', ['--probe', '--output', 'export', device], EXIT_NOTHING_FOUND);
-  const lines = found.split('\n').filter((line) => line.includes('='));
+async function readSignatures(device: string): Promise<Signatures> {
+  const output = await command('blkid', ['--probe', '--output', 'export', device], EXIT_NOTHING_FOUND);
+  const lines = output.split('\n').filter((line) => line.includes('='));
   return Object.fromEntries(lines.map((line) => [line.slice(0, line.indexOf('=')), line.slice(line.indexOf('=') + 1)]));
 }
 
 /** Returns the device that is mounted at the path, or the topmost one if there are several. */
-async function mountedAt(mountPoint: string): Promise<string | undefined> {
-  const found = await command(
+async function findMountedDevice(mountPoint: string): Promise<string | undefined> {
+  const output = await command(
     'findmnt',
     ['--noheadings', '--raw', '--output', 'SOURCE', '--mountpoint', mountPoint],
     EXIT_NOT_MOUNTED,
   );
-  return found.trim().split('\n').filter(Boolean).at(-1);
+  return output.trim().split('\n').filter(Boolean).at(-1);
 }

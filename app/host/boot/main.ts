@@ -16,14 +16,14 @@ import { attach } from './attach.ts';
 import { AttachError } from './attach-error.ts';
 import { readAttachConfig } from './config.ts';
 import { DEVICES_FOLDER } from './file-system.ts';
-import { readMachineIdentity } from './metadata.ts';
+import { readInstanceIdentity } from './metadata.ts';
 
 const ATTEMPTS_MAX = 4;
 
 const COMMANDS = new Map([
   ['attach', runAttach],
   ['log-agent', runLogAgent],
-  ['send-last-lines', runSendLastLines],
+  ['send-last-lines', runFlushLogs],
   ['clean-logs', runCleanLogs],
 ]);
 
@@ -39,11 +39,11 @@ if (command !== undefined && parameters.length === 0) {
 
 async function runAttach(): Promise<void> {
   const config = readAttachConfig(process.env);
-  const machine = await readMachineIdentity(process.env);
-  log.info({ ...machine }, 'instance identified');
+  const instance = await readInstanceIdentity(process.env);
+  log.info({ ...instance }, 'instance identified');
   const ec2 = new EC2Client({ region: config.ATTACH_REGION, maxAttempts: ATTEMPTS_MAX });
   try {
-    await attach({ ec2, log, machine, devicesFolder: DEVICES_FOLDER, now: Date.now }, config);
+    await attach({ ec2, log, machine: instance, devicesFolder: DEVICES_FOLDER, now: Date.now }, config);
   } finally {
     ec2.destroy();
   }
@@ -54,13 +54,13 @@ async function runLogAgent(): Promise<void> {
   const config = readLogAgentConfig(process.env);
   // The AWS SDK reads the agent's secret from this region, which is the instance's own.
   process.env['AWS_REGION'] ??= config.LOG_AGENT_REGION;
-  const { instanceId } = await readMachineIdentity(process.env);
+  const { instanceId } = await readInstanceIdentity(process.env);
   const origin = { machine: instanceId, release: readReleaseVersion().release };
   await prepareLogAgent({ config, origin, folders: LOG_FOLDERS, log });
 }
 
 /** Waits for rsyslogd to send the remaining log lines. */
-async function runSendLastLines(): Promise<void> {
+async function runFlushLogs(): Promise<void> {
   if (!(await waitUntilSent(LOG_FOLDERS))) log.warn('the log agent is stopping with unsent lines');
 }
 

@@ -6,9 +6,9 @@ import { AttachError } from './attach-error.ts';
 /** The default endpoint. AWS_EC2_METADATA_SERVICE_ENDPOINT overrides it, as in the AWS SDK. */
 const METADATA_URL = 'http://169.254.169.254';
 const METADATA_TIMEOUT_MS = 5000;
-const TOKEN_SECONDS = '60';
+const TOKEN_TTL_SECONDS = '60';
 
-export interface MachineIdentity {
+export interface InstanceIdentity {
   readonly instanceId: string;
   /** The Availability Zone, for example us-east-1a. The instance looks for its volume there. */
   readonly zone: string;
@@ -18,7 +18,7 @@ export interface MachineIdentity {
  * Reads this instance's ID and zone.
  * @throws AttachError METADATA_UNAVAILABLE.
  */
-export async function readMachineIdentity(environment: Environment): Promise<MachineIdentity> {
+export async function readInstanceIdentity(environment: Environment): Promise<InstanceIdentity> {
   const read = await openMetadata(environment);
   const readRequired = async (name: string) => {
     const value = await read(name);
@@ -53,8 +53,8 @@ export async function readSubnetOf(environment: Environment, macAddress: string)
  */
 async function openMetadata(environment: Environment): Promise<(name: string) => Promise<string | undefined>> {
   const url = environment['AWS_EC2_METADATA_SERVICE_ENDPOINT'] ?? METADATA_URL;
-  const lifetime = { 'x-aws-ec2-metadata-token-ttl-seconds': TOKEN_SECONDS };
-  const token = await fetchMetadata(url, '/latest/api/token', { method: 'PUT', headers: lifetime });
+  const ttlHeader = { 'x-aws-ec2-metadata-token-ttl-seconds': TOKEN_TTL_SECONDS };
+  const token = await fetchMetadata(url, '/latest/api/token', { method: 'PUT', headers: ttlHeader });
   if (token === undefined) throw unavailable('no session token was returned');
   return (name) => fetchMetadata(url, `/latest/meta-data/${name}`, { headers: { 'x-aws-ec2-metadata-token': token } });
 }
@@ -70,6 +70,6 @@ async function fetchMetadata(url: string, path: string, init: RequestInit): Prom
   return text;
 }
 
-function unavailable(why: string, options?: ErrorOptions): AttachError {
-  return new AttachError('METADATA_UNAVAILABLE', `cannot read instance metadata: ${why}`, options);
+function unavailable(reason: string, options?: ErrorOptions): AttachError {
+  return new AttachError('METADATA_UNAVAILABLE', `cannot read instance metadata: ${reason}`, options);
 }

@@ -15,9 +15,9 @@ export async function pollUntil<Result>(
   check: () => Promise<Result | undefined>,
 ): Promise<Result | undefined> {
   for (;;) {
-    const leftMs = endsAt - now();
+    const remainingMs = endsAt - now();
     const result = await check();
-    if (result !== undefined || leftMs <= 0) return result;
-    await sleep(Math.min(pollEveryMs, leftMs));
+    if (result !== undefined || remainingMs <= 0) return result;
+    await sleep(Math.min(pollEveryMs, remainingMs));
   }
 }

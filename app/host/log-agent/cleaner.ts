@@ -51,25 +51,26 @@ export function segmentsToDelete(
 ): readonly Segment[] {
   const closed = segments.filter(({ inUse }) => !inUse);
   const [sent, unsent] = [closed.filter(isSent), closed.filter((segment) => !isSent(segment))];
-  const old = sent.filter(({ writtenAt }) => now - writtenAt > SENT_RETENTION_MS);
+  const expired = sent.filter(({ writtenAt }) => now - writtenAt > SENT_RETENTION_MS);
 
-  const chosen = [...old];
-  let surplus = Math.max(sizeOf(segments) - BYTES_MAX, disk.bytes * MIN_FREE_FRACTION - disk.freeBytes) - sizeOf(old);
-  for (const segment of [...sent.slice(old.length), ...unsent]) {
+  const toDelete = [...expired];
+  let excessBytes =
+    Math.max(totalBytes(segments) - BYTES_MAX, disk.bytes * MIN_FREE_FRACTION - disk.freeBytes) - totalBytes(expired);
+  for (const segment of [...sent.slice(expired.length), ...unsent]) {
     const countMax = isSent(segment) ? SEGMENTS_MAX : UNSENT_SEGMENTS_MAX;
-    if (surplus <= 0 && segments.length - chosen.length <= countMax) break;
-    chosen.push(segment);
-    surplus -= segment.bytes;
+    if (excessBytes <= 0 && segments.length - toDelete.length <= countMax) break;
+    toDelete.push(segment);
+    excessBytes -= segment.bytes;
   }
-  return chosen;
+  return toDelete;
 }
 
 /** Deletes expired and excess segments, and logs the number of unsent lines that were lost. */
 export async function cleanLogs({ folders, log, now, hasAgent, disk }: CleanerDeps): Promise<void> {
   const segments = await readSegments(folders);
-  const chosen = segmentsToDelete(segments, { disk: disk ?? (await readDiskUsage(folders.segments)), now: now() });
+  const toDelete = segmentsToDelete(segments, { disk: disk ?? (await readDiskUsage(folders.segments)), now: now() });
   let lostLines = 0;
-  for (const segment of chosen) {
+  for (const segment of toDelete) {
     if (hasAgent) lostLines += await countUnsentLines(segment);
     await deleteFile(segment.path);
   }
@@ -91,7 +92,7 @@ function isSent({ sentBytes, bytes }: Segment): boolean {
   return sentBytes >= bytes;
 }
 
-function sizeOf(segments: readonly Segment[]): number {
+function totalBytes(segments: readonly Segment[]): number {
   return segments.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 

@@ -17,9 +17,9 @@ export async function waitUntilSent(folders: LogFolders, { msMax = FLUSH_TIMEOUT
   let unsent = (await readSegments(folders)).filter(({ sentBytes, bytes }) => sentBytes < bytes);
   while (unsent.length > 0 && performance.now() < deadline) {
     await wait(POLL_INTERVAL_MS);
-    const sent = new Map((await readSegments(folders)).map(({ path, sentBytes }) => [path, sentBytes]));
+    const sentBytesByPath = new Map((await readSegments(folders)).map(({ path, sentBytes }) => [path, sentBytes]));
     // Skip segments that an operator or the cleaner has deleted.
-    unsent = unsent.filter(({ path, bytes }) => (sent.get(path) ?? bytes) < bytes);
+    unsent = unsent.filter(({ path, bytes }) => (sentBytesByPath.get(path) ?? bytes) < bytes);
   }
   return unsent.length === 0;
 }

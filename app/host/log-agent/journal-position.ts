@@ -15,8 +15,8 @@ const SMALL_FIELD = 'PRIORITY';
  */
 const REWOUND_MARKER = 'set-back';
 
-const entry = z.object({ __CURSOR: z.string().regex(/^[\w;=]{1,256}$/) });
-const run = promisify(execFile);
+const entrySchema = z.object({ __CURSOR: z.string().regex(/^[\w;=]{1,256}$/) });
+const execFileAsync = promisify(execFile);
 
 /**
  * Rewinds the cursor so that the last `lines` entries are resent. Call it only while rsyslogd is stopped. Repeated
@@ -26,10 +26,10 @@ const run = promisify(execFile);
  * @throws if the journal cannot be read.
  */
 export async function rewindJournal(file: string, { lines, folder }: { lines: number; folder?: string }) {
-  const [cursor = '', mark] = (await readFile(file, 'utf8').catch(() => '')).trim().split(' ');
-  if (cursor === '' || mark === REWOUND_MARKER) return;
+  const [cursor = '', marker] = (await readFile(file, 'utf8').catch(() => '')).trim().split(' ');
+  if (cursor === '' || marker === REWOUND_MARKER) return;
   // Read one extra entry: the output starts at the cursor, and rsyslogd resumes after the saved cursor.
-  const { stdout } = await run(
+  const { stdout } = await execFileAsync(
     'journalctl',
     [
       ...(folder === undefined ? [] : [`--directory=${folder}`]),
@@ -38,8 +38,10 @@ export async function rewindJournal(file: string, { lines, folder }: { lines: nu
     ],
     { timeout: JOURNALCTL_TIMEOUT_MS },
   );
-  const last = stdout.trim().split('\n').at(-1) ?? '';
-  if (last === '') return;
-  await writeFile(`${file}.new`, `${entry.parse(JSON.parse(last)).__CURSOR} ${REWOUND_MARKER}\n`, { mode: 0o600 });
+  const oldestEntry = stdout.trim().split('\n').at(-1) ?? '';
+  if (oldestEntry === '') return;
+  await writeFile(`${file}.new`, `${entrySchema.parse(JSON.parse(oldestEntry)).__CURSOR} ${REWOUND_MARKER}\n`, {
+    mode: 0o600,
+  });
   await rename(`${file}.new`, file);
 }

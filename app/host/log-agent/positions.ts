@@ -26,7 +26,7 @@ interface Position {
   /** Bytes read and sent. The most recent lines may still be unacknowledged. */
   readonly offset: number;
   /** True if the offset was rewound and nothing has been sent since. */
-  readonly isSetBack: boolean;
+  readonly isRewound: boolean;
 }
 
 /**
@@ -35,11 +35,11 @@ interface Position {
  */
 export async function readPositions(folder: string): Promise<readonly Position[]> {
   const positions = await Promise.all(
-    (await listStateFiles(folder)).map(async (noteFile) => {
-      const state = parseState(await readFile(noteFile, 'utf8').catch(() => ''));
+    (await listStateFiles(folder)).map(async (stateFile) => {
+      const state = parseState(await readFile(stateFile, 'utf8').catch(() => ''));
       if (state === undefined) return [];
-      const { filename: segment, curr_offs: offset, set_back: isSetBack = false } = state;
-      return [{ noteFile, segment, offset, isSetBack }];
+      const { filename: segment, curr_offs: offset, set_back: isRewound = false } = state;
+      return [{ noteFile: stateFile, segment, offset, isRewound: isRewound }];
     }),
   );
   return positions.flat();
@@ -76,16 +76,16 @@ function parseState(text: string): z.infer<typeof stateSchema> | undefined {
  * State files of deleted segments are removed, because rsyslogd identifies a segment by its inode, which can be reused.
  */
 export async function rewindPositions(folder: string, lines: number): Promise<void> {
-  for (const { noteFile, segment, offset, isSetBack } of await readPositions(folder)) {
-    const start = await startOfLastLines(segment, { offset, lines: isSetBack ? 0 : lines });
+  for (const { noteFile: stateFile, segment, offset, isRewound } of await readPositions(folder)) {
+    const start = await startOfLastLines(segment, { offset, lines: isRewound ? 0 : lines });
     if (start === undefined) {
-      await rm(noteFile, { force: true });
+      await rm(stateFile, { force: true });
       continue;
     }
     const offsets = { curr_offs: start, strt_offs: start, prev_was_nl: 0 };
     const text = JSON.stringify({ filename: segment, ...offsets, set_back: true });
-    await writeFile(`${noteFile}.new`, text, { mode: 0o600 });
-    await rename(`${noteFile}.new`, noteFile);
+    await writeFile(`${stateFile}.new`, text, { mode: 0o600 });
+    await rename(`${stateFile}.new`, stateFile);
   }
 }
 
@@ -101,7 +101,7 @@ async function startOfLastLines(
   if (file === undefined) return undefined;
   try {
     if (lines === 0) return offset;
-    let left = lines;
+    let remainingLines = lines;
     let lineEnd = offset;
     for (let chunkEnd = offset; chunkEnd > 0; ) {
       const chunkStart = Math.max(0, chunkEnd - CHUNK_BYTES);
@@ -114,7 +114,7 @@ async function startOfLastLines(
       for (let index = bytesRead - 1; index >= 0; index--) {
         if (buffer[index] !== LINE_END) continue;
         const lineStart = chunkStart + index + 1;
-        if (lineStart < lineEnd && --left === 0) return lineStart;
+        if (lineStart < lineEnd && --remainingLines === 0) return lineStart;
         lineEnd = lineStart - 1;
       }
       chunkEnd = chunkStart;

@@ -34,12 +34,12 @@ interface PrepareOptions {
  * @throws SecretUnavailable if the certificate is missing.
  */
 export async function prepareLogAgent({ config, origin, folders, log }: PrepareOptions): Promise<void> {
-  const identity = await readJsonSecret(config.LOG_AGENT_CERTIFICATE, logCertificateSchema);
+  const tlsCredentials = await readJsonSecret(config.LOG_AGENT_CERTIFICATE, logCertificateSchema);
   const write = (name: string, text: string) =>
     writeSecretFile(join(folders.configuration, name), text, { replace: true });
-  await write(CERTIFICATE_FILES.authority, identity.authority);
-  await write(CERTIFICATE_FILES.certificate, identity.certificate);
-  await write(CERTIFICATE_FILES.privateKey, identity.privateKey);
+  await write(CERTIFICATE_FILES.authority, tlsCredentials.authority);
+  await write(CERTIFICATE_FILES.certificate, tlsCredentials.certificate);
+  await write(CERTIFICATE_FILES.privateKey, tlsCredentials.privateKey);
   await write(CONFIGURATION_FILE, rsyslogConfiguration(config, origin, folders));
 
   await rewindPositions(folders.positions, MAX_UNACKNOWLEDGED_LINES);

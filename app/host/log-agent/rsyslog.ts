@@ -41,13 +41,14 @@ export function rsyslogConfiguration(config: LogAgentConfig, origin: LineOrigin,
     .join('\n');
   // Skips the directory and its trailing slash. rsyslog positions are 1-based.
   const nameStart = folders.segments.length + 2;
-  const file = (name: keyof typeof CERTIFICATE_FILES) => quoted(`${folders.configuration}/${CERTIFICATE_FILES[name]}`);
-  const send = (template: string) => `  # Invalid UTF-8 would make the frame invalid JSON.
+  const certificatePath = (name: keyof typeof CERTIFICATE_FILES) =>
+    quoted(`${folders.configuration}/${CERTIFICATE_FILES[name]}`);
+  const sendActions = (template: string) => `  # Invalid UTF-8 would make the frame invalid JSON.
   action(type="mmutf8fix" mode="utf-8" replacementChar="?")
   action(type="omrelp" template="${template}" target=${quoted(routers.host)} port="${routers.port}"
     windowSize="${WINDOW_LINES}" timeout="30" conn.timeout="10"
     tls="on" tls.authMode="name" tls.permittedPeer=[${quoted(routers.host)}]
-    tls.caCert=${file('authority')} tls.myCert=${file('certificate')} tls.myPrivKey=${file('privateKey')}
+    tls.caCert=${certificatePath('authority')} tls.myCert=${certificatePath('certificate')} tls.myPrivKey=${certificatePath('privateKey')}
     action.resumeRetryCount="-1" action.resumeInterval="1" action.resumeIntervalMax="10")`;
 
   return `# Written before each start of the log agent.
@@ -71,7 +72,7 @@ ${constants}
   property(outname="line" name="msg" position.from="1" position.to="${LINE_BYTES_MAX}" format="jsonf")
 }
 ruleset(name="segments" queue.type="Direct") {
-${send('segmentLine')}
+${sendActions('segmentLine')}
 }
 # The offset is saved before a batch is sent, so limit batches to one line.
 input(type="imfile" file=${quoted(`${folders.segments}/*/*.log`)} tag="segment" ruleset="segments" addMetadata="on"
@@ -96,7 +97,7 @@ ruleset(name="journal" queue.type="Direct") {
   set $.unit = $!UNIT;
   if $.unit == "" then set $.unit = $!_SYSTEMD_UNIT;
   if $.unit == "" then set $.unit = $!SYSLOG_IDENTIFIER;
-${send('journalLine')}
+${sendActions('journalLine')}
 }
 # Skip the internal messages of rsyslogd, which are already in the journal.
 if $inputname == "imjournal" then call journal

@@ -20,7 +20,7 @@ type SegmentFile = Omit<Segment, 'inUse'>;
 
 /** Lists the segments of all services, oldest first. */
 export async function readSegments({ segments, positions }: LogFolders): Promise<readonly Segment[]> {
-  const sent = new Map((await readPositions(positions)).map(({ segment, offset }) => [segment, offset]));
+  const sentBytesByPath = new Map((await readPositions(positions)).map(({ segment, offset }) => [segment, offset]));
   const folders = (await readdir(segments, { withFileTypes: true })).filter((entry) => entry.isDirectory());
   const paths = await Promise.all(
     folders.map(async ({ name }) => {
@@ -33,10 +33,10 @@ export async function readSegments({ segments, positions }: LogFolders): Promise
   const files = await Promise.all(
     paths.flat().map(async (path): Promise<readonly SegmentFile[]> => {
       // Another cleaner or an operator may have deleted the file since it was listed.
-      const found = await stat(path).catch(() => undefined);
-      return found === undefined
+      const stats = await stat(path).catch(() => undefined);
+      return stats === undefined
         ? []
-        : [{ path, bytes: found.size, writtenAt: found.mtimeMs, sentBytes: sent.get(path) ?? 0 }];
+        : [{ path, bytes: stats.size, writtenAt: stats.mtimeMs, sentBytes: sentBytesByPath.get(path) ?? 0 }];
     }),
   );
   return markInUse(files.flat()).toSorted((left, right) => left.writtenAt - right.writtenAt);
@@ -44,13 +44,13 @@ export async function readSegments({ segments, positions }: LogFolders): Promise
 
 /** Marks the newest segment of each running process as in use. */
 function markInUse(files: readonly SegmentFile[]): readonly Segment[] {
-  const writers = Map.groupBy(files, ({ path }) => `${dirname(path)} ${parseWriterPid(path) ?? ''}`);
-  return [...writers.values()].flatMap((own) => {
+  const filesByWriter = Map.groupBy(files, ({ path }) => `${dirname(path)} ${parseWriterPid(path) ?? ''}`);
+  return [...filesByWriter.values()].flatMap((writerFiles) => {
     // File names break ties between equal modification times.
-    const last = own
+    const newest = writerFiles
       .toSorted((left, right) => left.writtenAt - right.writtenAt || (left.path < right.path ? -1 : 1))
       .at(-1);
-    return own.map((file) => ({ ...file, inUse: file === last && mayBeRunning(parseWriterPid(file.path)) }));
+    return writerFiles.map((file) => ({ ...file, inUse: file === newest && mayBeRunning(parseWriterPid(file.path)) }));
   });
 }
 

@@ -23,12 +23,12 @@ interface StalledAgentDeps {
 
 /** Terminates the agent if lines are pending and none was sent for ten minutes. systemd then restarts it. */
 export async function restartStalledAgent({ folders, log, now }: StalledAgentDeps): Promise<void> {
-  const file = join(folders.configuration, PROCESS_ID_FILE);
-  const started = await stat(file).catch(() => undefined);
-  if (started === undefined) return;
-  const progressedAt = Math.max(started.mtimeMs, await lastProgressAt(folders.positions));
+  const pidFile = join(folders.configuration, PROCESS_ID_FILE);
+  const pidFileStats = await stat(pidFile).catch(() => undefined);
+  if (pidFileStats === undefined) return;
+  const progressedAt = Math.max(pidFileStats.mtimeMs, await lastProgressAt(folders.positions));
   if (now() - progressedAt < STALL_TIMEOUT_MS) return;
   if ((await readSegments(folders)).every(({ bytes, sentBytes }) => sentBytes >= bytes)) return;
   log.warn('restarting the log agent: lines are pending, but it has sent nothing for ten minutes');
-  process.kill(Number(await readFile(file, 'utf8')), 'SIGTERM');
+  process.kill(Number(await readFile(pidFile, 'utf8')), 'SIGTERM');
 }

@@ -14,33 +14,36 @@ import { seed } from './seed.ts';
 import { openBoxTarget, openCassandra, openDbwriterTarget } from './targets.ts';
 
 const USAGE = 'seed --count N --secret REF [--data-dir DIR], or probe --region NAME --others A,B --seconds S';
-const PROGRESS_MS = 3000;
-const TEXT = { type: 'string' } as const;
+const PROGRESS_INTERVAL_MS = 3000;
+const STRING_OPTION = { type: 'string' } as const;
 
 const print = (line: object): void => void process.stdout.write(`${JSON.stringify(line)}\n`);
 
-function invalid(name: string, value: string | undefined, allowed: string): Error {
+function invalidArgumentError(name: string, value: string | undefined, allowed: string): Error {
   return new Error(`${name}: ${value ? `got ${JSON.stringify(value)}` : 'is missing'}, allowed: ${allowed}`);
 }
 
-function integer(name: string, value: string | undefined, max: number): number {
+function parsePositiveInteger(name: string, value: string | undefined, max: number): number {
   if (/^[1-9]\d*$/.test(value ?? '') && Number(value) <= max) return Number(value);
-  throw invalid(name, value, `a whole number from 1 to ${max}`);
+  throw invalidArgumentError(name, value, `a whole number from 1 to ${max}`);
 }
 
 async function runSeed(args: string[]): Promise<void> {
-  const { values } = parseArgs({ args, options: { count: TEXT, secret: TEXT, 'data-dir': TEXT } });
+  const { values } = parseArgs({
+    args,
+    options: { count: STRING_OPTION, secret: STRING_OPTION, 'data-dir': STRING_OPTION },
+  });
   const { secret = '', 'data-dir': folder } = values;
-  const count = integer('--count', values.count, 2_000_000);
+  const count = parsePositiveInteger('--count', values.count, 2_000_000);
   // Leave the value out of the error, because the user may have passed the secret itself.
   if (!/^(file|secretsmanager):./.test(secret)) throw new Error('--secret: must be file:PATH or secretsmanager:NAME');
   const { target, keyring } = await (folder === undefined
     ? openDbwriterTarget(readDbwriterConfig(process.env))
     : openBoxTarget(folder));
-  let printedAt = Date.now();
+  let lastPrintedAt = Date.now();
   const onProgress = (done: number): void => {
-    if (Date.now() - printedAt < PROGRESS_MS) return;
-    printedAt = Date.now();
+    if (Date.now() - lastPrintedAt < PROGRESS_INTERVAL_MS) return;
+    lastPrintedAt = Date.now();
     print({ type: 'progress', done });
   };
   await seed(target, { accounts: seededAccounts(await readSecret(secret)), count, keyring, onProgress });
@@ -49,26 +52,34 @@ async function runSeed(args: string[]): Promise<void> {
 }
 
 async function runProbe(args: string[]): Promise<void> {
-  const { values } = parseArgs({ args, options: { region: TEXT, others: TEXT, seconds: TEXT } });
-  const seconds = integer('--seconds', values.seconds, 4 * 86_400);
+  const { values } = parseArgs({
+    args,
+    options: { region: STRING_OPTION, others: STRING_OPTION, seconds: STRING_OPTION },
+  });
+  const seconds = parsePositiveInteger('--seconds', values.seconds, 4 * 86_400);
   const config = readDbwriterConfig(process.env);
   const region = config.DBWRITER_REGION;
-  if (values.region !== region) throw invalid('--region', values.region, `${region}, the region of this dbwriter`);
+  if (values.region !== region)
+    throw invalidArgumentError('--region', values.region, `${region}, the region of this dbwriter`);
   const stop = new AbortController();
   for (const signal of ['SIGTERM', 'SIGINT']) process.on(signal, () => stop.abort());
   const client = await openCassandra(config);
-  const known = client.dataCentres('picl').filter((name) => name !== region);
-  const others = [...new Set((values.others ?? '').split(','))];
-  if (!others.every((name) => known.includes(name)))
-    throw invalid('--others', values.others, known.join(', ') || 'none, since the cluster has one region');
+  const remoteDataCenters = client.dataCentres('picl').filter((name) => name !== region);
+  const otherRegions = [...new Set((values.others ?? '').split(','))];
+  if (!otherRegions.every((name) => remoteDataCenters.includes(name)))
+    throw invalidArgumentError(
+      '--others',
+      values.others,
+      remoteDataCenters.join(', ') || 'none, since the cluster has one region',
+    );
   setTimeout(() => stop.abort(), seconds * 1000).unref();
-  await probe({ client, region, now: Date.now, onSample: print }, others, stop.signal);
+  await probe({ client, region, now: Date.now, onSample: print }, otherRegions, stop.signal);
   await client.close();
 }
 
 try {
   const [command, ...args] = process.argv.slice(2);
-  if (command !== 'seed' && command !== 'probe') throw invalid('command', command, USAGE);
+  if (command !== 'seed' && command !== 'probe') throw invalidArgumentError('command', command, USAGE);
   await (command === 'seed' ? runSeed(args) : runProbe(args));
 } catch (error) {
   // Exit explicitly, because open connections would keep the process alive.

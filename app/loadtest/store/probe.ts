@@ -10,12 +10,12 @@ import { STATEMENTS } from '../../storage/cassandra/statements.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import type { QueuedMail } from '../../storage/mail-ports.ts';
 
-const POLL_MS = 20;
+const POLL_INTERVAL_MS = 20;
 /** How long a stopped probe waits for rows that are still being replicated. */
-const LINGER_MS = 2000;
-const PAGE_ROWS = 60;
+const DRAIN_TIMEOUT_MS = 2000;
+const PAGE_SIZE = 60;
 /** The TTL of a row. It exceeds the longest probe run, so that no row expires before it is read. */
-const ROW_SECONDS = 5 * 86_400;
+const ROW_TTL_SECONDS = 5 * 86_400;
 
 /**
  * One lag measurement. `at` is the time of the write, in ms since the epoch, and `ms` is the lag. If `arrived` is
@@ -33,8 +33,8 @@ interface ProbeDeps {
 // Heartbeats reuse the email queue table, picl.mails. The service ignores them, because it reads only partitions that
 // are named after a region. A row's ID is its Unix time in seconds.
 const partitionOf = (region: string) => ({ region: `lag-probe:${region}`, minute: 0 });
-const idOf = (second: number): string => String(second).padStart(12, '0');
-const secondOf = (ms: number): number => Math.floor(ms / 1000);
+const toRowId = (second: number): string => String(second).padStart(12, '0');
+const toUnixSeconds = (ms: number): number => Math.floor(ms / 1000);
 
 /** Ignores `StoreUnavailable`, so that the probe continues. The Cassandra client has already logged the cause. */
 function ignoreUnavailable(error: unknown): undefined {
@@ -50,11 +50,12 @@ export function createLagWriter({
   region,
   now,
 }: ProbeDeps): (second: number, kind: 'tick' | 'end') => Promise<void> {
-  let previous = 0;
+  let lastAckedSecond = 0;
   return async (second, kind) => {
-    const row = mailValues({ id: idOf(second), uid: '', kind, sealed: String(previous), takenAt: now() });
-    const values = { ...partitionOf(region), ...row, written_at: client.timestamp(), seconds: ROW_SECONDS };
-    previous = (await client.write(STATEMENTS.addMail, values).then(() => second, ignoreUnavailable)) ?? previous;
+    const row = mailValues({ id: toRowId(second), uid: '', kind, sealed: String(lastAckedSecond), takenAt: now() });
+    const values = { ...partitionOf(region), ...row, written_at: client.timestamp(), seconds: ROW_TTL_SECONDS };
+    lastAckedSecond =
+      (await client.write(STATEMENTS.addMail, values).then(() => second, ignoreUnavailable)) ?? lastAckedSecond;
   };
 }
 
@@ -64,65 +65,69 @@ export function createLagWriter({
  */
 export function createLagReader({ client, region, now, onSample }: ProbeDeps, from: string) {
   const startedAt = now();
-  const missing = new Set<number>();
-  let [newest, hasEnded] = [secondOf(startedAt), false];
-  const accept = ({ id, kind, sealed, takenAt: at }: QueuedMail): void => {
-    const [second, previous] = [Number(id), Math.max(Number(sealed), secondOf(startedAt))];
-    if (at < startedAt || (second <= newest && !missing.has(second))) return;
+  const missingSeconds = new Set<number>();
+  let [newestSecond, hasEnded] = [toUnixSeconds(startedAt), false];
+  const handleHeartbeat = ({ id, kind, sealed, takenAt: at }: QueuedMail): void => {
+    const [second, lastAckedSecond] = [Number(id), Math.max(Number(sealed), toUnixSeconds(startedAt))];
+    if (at < startedAt || (second <= newestSecond && !missingSeconds.has(second))) return;
     // Unseen rows up to the last acknowledged heartbeat may still arrive.
-    for (let gap = newest + 1; gap <= previous; gap += 1) missing.add(gap);
+    for (let gap = newestSecond + 1; gap <= lastAckedSecond; gap += 1) missingSeconds.add(gap);
     // The writes between that heartbeat and this row failed, so stop waiting for them and for this row.
-    for (let gap = previous + 1; gap <= second; gap += 1) missing.delete(gap);
-    if (second > newest) [newest, hasEnded] = [second, kind === 'end'];
+    for (let gap = lastAckedSecond + 1; gap <= second; gap += 1) missingSeconds.delete(gap);
+    if (second > newestSecond) [newestSecond, hasEnded] = [second, kind === 'end'];
     if (kind !== 'end') onSample({ type: 'lag', at, from, to: region, ms: Math.max(0, now() - at) });
   };
   const readAfter = async (after: number): Promise<void> => {
-    const values = { ...partitionOf(from), after: idOf(after), rows_max: PAGE_ROWS };
+    const values = { ...partitionOf(from), after: toRowId(after), rows_max: PAGE_SIZE };
     const rows = await client.read(STATEMENTS.mailsAfter, values).catch(ignoreUnavailable);
-    for (const row of rows ?? []) accept(queuedMail(row));
+    for (const row of rows ?? []) handleHeartbeat(queuedMail(row));
   };
   /** Returns the IDs of the rows that are expected by the time `until` (ms since the epoch) and have not arrived. */
-  const awaited = (until: number): number[] => {
-    const later = Array.from({ length: hasEnded ? 0 : secondOf(until) - newest }, (_, index) => newest + 1 + index);
-    return [...missing, ...later].filter((second) => second <= secondOf(until)).sort((a, b) => a - b);
+  const pendingSeconds = (until: number): number[] => {
+    const afterNewest = Array.from(
+      { length: hasEnded ? 0 : toUnixSeconds(until) - newestSecond },
+      (_, index) => newestSecond + 1 + index,
+    );
+    return [...missingSeconds, ...afterNewest].filter((second) => second <= toUnixSeconds(until)).sort((a, b) => a - b);
   };
   return {
     poll: async (): Promise<void> => {
-      await readAfter(newest);
-      const [gap] = missing;
+      await readAfter(newestSecond);
+      const [gap] = missingSeconds;
       if (gap === undefined) return;
       // Poll gaps round-robin, so that a row that never arrives does not hide later ones.
-      for (let second = gap; second < gap + PAGE_ROWS; second += 1) if (missing.delete(second)) missing.add(second);
+      for (let second = gap; second < gap + PAGE_SIZE; second += 1)
+        if (missingSeconds.delete(second)) missingSeconds.add(second);
       await readAfter(gap - 1);
     },
-    isComplete: (until: number): boolean => awaited(until).length === 0,
+    isComplete: (until: number): boolean => pendingSeconds(until).length === 0,
     reportMissing: (until: number): void => {
-      for (const at of awaited(until).map((second) => second * 1000))
+      for (const at of pendingSeconds(until).map((second) => second * 1000))
         onSample({ type: 'lag', at, from, to: region, ms: now() - at, arrived: false });
     },
   };
 }
 
 /** Runs the probe until `stop` is aborted. Shutdown takes at most LINGER_MS plus one request. */
-export async function probe(deps: ProbeDeps, others: readonly string[], stop: AbortSignal): Promise<void> {
+export async function probe(deps: ProbeDeps, otherRegions: readonly string[], stop: AbortSignal): Promise<void> {
   const { now } = deps;
   const writeRows = async (): Promise<void> => {
     const write = createLagWriter(deps);
     for (let second = 0; ; ) {
-      second = Math.max(second, secondOf(now())) + 1;
-      const isDue = await sleep(second * 1000 - now(), true, { signal: stop }).catch(() => false);
-      await write(second, isDue ? 'tick' : 'end');
-      if (!isDue) return;
+      second = Math.max(second, toUnixSeconds(now())) + 1;
+      const isRunning = await sleep(second * 1000 - now(), true, { signal: stop }).catch(() => false);
+      await write(second, isRunning ? 'tick' : 'end');
+      if (!isRunning) return;
     }
   };
   const readRows = async (from: string): Promise<void> => {
     const reader = createLagReader(deps, from);
     // Rows are written at the start of each second, so skip polling once the current second's row has arrived.
-    while (!stop.aborted) await Promise.all([reader.isComplete(now()) || reader.poll(), sleep(POLL_MS)]);
+    while (!stop.aborted) await Promise.all([reader.isComplete(now()) || reader.poll(), sleep(POLL_INTERVAL_MS)]);
     const stoppedAt = now();
-    while (!reader.isComplete(stoppedAt) && now() < stoppedAt + LINGER_MS)
-      await Promise.all([reader.poll(), sleep(POLL_MS)]);
+    while (!reader.isComplete(stoppedAt) && now() < stoppedAt + DRAIN_TIMEOUT_MS)
+      await Promise.all([reader.poll(), sleep(POLL_INTERVAL_MS)]);
     reader.reportMissing(stoppedAt);
   };
-  await Promise.all([writeRows(), ...others.map(readRows)]);
+  await Promise.all([writeRows(), ...otherRegions.map(readRows)]);
 }

@@ -7,7 +7,7 @@ import { type SealingKeyring, sealHawkKey, storedTokenId } from '../../domain/ac
 import { deriveToken } from '../../domain/accounts/tokens.ts';
 import { stretchPassword } from '../../domain/accounts/verifier.ts';
 import { DAY_MS, MINUTE_MS } from '../../platform/durations.ts';
-import { makeCode, sealSecrets } from '../../services/dbwriter/commands/account-secrets.ts';
+import { encryptSecrets, generateCode } from '../../services/dbwriter/commands/account-secrets.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import type { DeviceWithSession, SealedAccountRecord } from '../../storage/records.ts';
 import type { SeededAccounts } from '../seeded-accounts.ts';
@@ -21,14 +21,14 @@ const CREATED_BEFORE = Date.UTC(2025, 0, 1);
  * The maximum age of a session's last-access time. A device polls every 12 minutes and the service updates that time
  * hourly, so one request in six causes an update. Ages of up to 72 minutes reproduce that ratio.
  */
-const LAST_USE_AGE_MS_MAX = 72 * MINUTE_MS;
+const MAX_LAST_ACCESS_AGE_MS = 72 * MINUTE_MS;
 const USER_AGENT = 'Mozilla/5.0 (X11; Linux x86_64; rv:128.0) Gecko/20100101 Firefox/128.0';
 /**
  * The target duration of a batch, which is far below the service's store timeout. The batch size grows after a faster
  * batch and shrinks after a slower batch.
  */
-const BATCH_MS = 400;
-const BATCH_MIN = 8;
+const TARGET_BATCH_MS = 400;
+const MIN_BATCH_SIZE = 8;
 /** The maximum number of attempts for one batch. It outlasts a long GC pause or the restart of a Cassandra node. */
 const ATTEMPTS_MAX = 30;
 
@@ -40,7 +40,7 @@ export type SeededRecords = DeviceWithSession & { readonly account: SealedAccoun
  */
 export interface SeedTarget {
   /** The maximum number of accounts per `insert` call. */
-  readonly batchMax: number;
+  readonly maxBatchSize: number;
   readCount(key: string): Promise<number>;
   /**
    * Inserts the accounts, then raises the stored count. The call is idempotent, and never overwrites a later change to
@@ -55,7 +55,7 @@ interface SeedOptions {
   readonly accounts: SeededAccounts;
   readonly count: number;
   readonly keyring: SealingKeyring;
-  readonly onProgress: (done: number) => void;
+  readonly onProgress: (seededCount: number) => void;
   /** @default 2000 */
   readonly retryDelayMs?: number;
 }
@@ -67,58 +67,68 @@ interface SeedOptions {
 export async function seed(target: SeedTarget, options: SeedOptions): Promise<void> {
   const { accounts, count, onProgress, retryDelayMs = 2000 } = options;
   const key = `loadtest-seed:${accounts.uidOf(0)}`;
-  let done = await target.readCount(key);
-  if (done >= count) return;
-  const recordsOf = await createRecordFactory(options);
-  for (let size = BATCH_MIN, failures = 0; done < count; ) {
-    const batch = Array.from({ length: Math.min(size, count - done) }, (_, index) => recordsOf(done + index));
+  let seededCount = await target.readCount(key);
+  if (seededCount >= count) return;
+  const createRecords = await createRecordFactory(options);
+  for (let batchSize = MIN_BATCH_SIZE, failures = 0; seededCount < count; ) {
+    const batch = Array.from({ length: Math.min(batchSize, count - seededCount) }, (_, index) =>
+      createRecords(seededCount + index),
+    );
     const startedAt = performance.now();
     try {
-      await target.insert(batch, { key, count: done + batch.length });
+      await target.insert(batch, { key, count: seededCount + batch.length });
     } catch (error) {
       failures += 1;
       if (!(error instanceof StoreUnavailable) || failures >= ATTEMPTS_MAX) throw error;
-      size = BATCH_MIN;
+      batchSize = MIN_BATCH_SIZE;
       await sleep(retryDelayMs);
       continue;
     }
-    const factor = performance.now() - startedAt < BATCH_MS ? 1.25 : 0.75;
-    size = Math.min(target.batchMax, Math.max(BATCH_MIN, Math.round(size * factor)));
+    const factor = performance.now() - startedAt < TARGET_BATCH_MS ? 1.25 : 0.75;
+    batchSize = Math.min(target.maxBatchSize, Math.max(MIN_BATCH_SIZE, Math.round(batchSize * factor)));
     failures = 0;
-    done += batch.length;
-    onProgress(done);
+    seededCount += batch.length;
+    onProgress(seededCount);
   }
 }
 
-async function createRecordFactory({ accounts, keyring }: SeedOptions): Promise<(n: number) => SeededRecords> {
+async function createRecordFactory({
+  accounts,
+  keyring,
+}: SeedOptions): Promise<(accountIndex: number) => SeededRecords> {
   const authPW = Buffer.from(accounts.authPW, 'hex');
   const salt = hash('sha256', authPW, 'buffer');
   const { verifyHash, wrapwrapKey } = await stretchPassword({ authPW, authSalt: salt, verifierVersion: 2 });
   const kBMask = xorBytes(accounts.unwrapBkey, wrapwrapKey);
-  const sealing = { keyring, random: randomBytes };
-  return (n) => {
-    const [uid, email, kB] = [accounts.uidOf(n), accounts.emailOf(n), Buffer.from(accounts.kBOf(n), 'hex')];
-    const keys = deriveToken('sessionToken', Buffer.from(accounts.sessionTokenOf(n), 'hex'));
+  const encryptionDeps = { keyring, random: randomBytes };
+  return (accountIndex) => {
+    const [uid, email, kB] = [
+      accounts.uidOf(accountIndex),
+      accounts.emailOf(accountIndex),
+      Buffer.from(accounts.kBOf(accountIndex), 'hex'),
+    ];
+    const keys = deriveToken('sessionToken', Buffer.from(accounts.sessionTokenOf(accountIndex), 'hex'));
     const tokenId = keys.tokenId.toString('hex');
     // Derive the ages, the device ID and the key kA from the account's key kB, so that they are repeatable.
-    const bytes = hash('sha512', kB, 'buffer');
-    const ageOf = (index: number, maxMs: number) => Math.floor((bytes.readUInt32BE(4 * index) / 2 ** 32) * maxMs);
-    const accountAgeMs = ageOf(0, 365 * DAY_MS);
-    const [generation, createdAt] = [CREATED_BEFORE - accountAgeMs, CREATED_BEFORE - ageOf(1, accountAgeMs)];
-    const [storedId, id] = [storedTokenId(tokenId), bytes.toString('hex', 16, 32)];
-    const secrets = { kA: bytes.subarray(32), wrapWrapKb: xorBytes(kB, kBMask), verifyHash };
-    const lastAccessAt = Date.now() - ageOf(2, LAST_USE_AGE_MS_MAX);
+    const entropy = hash('sha512', kB, 'buffer');
+    const deriveAgeMs = (index: number, maxMs: number) =>
+      Math.floor((entropy.readUInt32BE(4 * index) / 2 ** 32) * maxMs);
+    const accountAgeMs = deriveAgeMs(0, 365 * DAY_MS);
+    const [generation, createdAt] = [CREATED_BEFORE - accountAgeMs, CREATED_BEFORE - deriveAgeMs(1, accountAgeMs)];
+    const [storedId, id] = [storedTokenId(tokenId), entropy.toString('hex', 16, 32)];
+    const secrets = { kA: entropy.subarray(32), wrapWrapKb: xorBytes(kB, kBMask), verifyHash };
+    const lastAccessAt = Date.now() - deriveAgeMs(2, MAX_LAST_ACCESS_AGE_MS);
     return {
       account: {
         ...{ uid, email, normalizedEmail: email, verified: true, locale: 'en-US', lockedAt: null },
         ...{ generation, keysChangedAt: generation, createdAt: generation },
         ...{ verifierVersion: 2, authSalt: salt.toString('hex'), sealedUnlockCode: null },
-        sealedSecrets: sealSecrets(secrets, { uid, generation }, sealing),
-        sealedEmailCode: makeCode(`email-code:${uid}`, sealing).sealed,
+        sealedSecrets: encryptSecrets(secrets, { uid, generation }, encryptionDeps),
+        sealedEmailCode: generateCode(`email-code:${uid}`, encryptionDeps).sealed,
       },
       session: {
         ...{ storedId, uid, sealedHawkKey: sealHawkKey(keys.hawkKey, tokenId), generation, createdAt, lastAccessAt },
-        ...{ syncedAt: lastAccessAt - ageOf(3, DAY_MS), userAgent: USER_AGENT },
+        ...{ syncedAt: lastAccessAt - deriveAgeMs(3, DAY_MS), userAgent: USER_AGENT },
         // A session that has a device does not expire, and later logins do not evict it.
         ...{ deviceId: id, clientId: null, scope: null, deadAt: null },
       },

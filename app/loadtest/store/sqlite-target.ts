@@ -8,25 +8,25 @@ import type { Tables } from '../../storage/sql/schema.ts';
 import type { SeedTarget } from './seed.ts';
 
 /** How long to wait while the running service holds the write lock. */
-const BUSY_MS_MAX = 30_000;
+const BUSY_TIMEOUT_MS = 30_000;
 
 /** @param file a database that has this release's schema. */
 export function openSqliteTarget(file: string): SeedTarget {
-  const sqlite = new DatabaseSync(file, { timeout: BUSY_MS_MAX });
+  const sqlite = new DatabaseSync(file, { timeout: BUSY_TIMEOUT_MS });
   // NORMAL is enough: a power failure can lose whole batches, but the stored count is rolled back with them.
   sqlite.exec('PRAGMA synchronous = NORMAL; PRAGMA cache_size = -65536');
   const statements = new Map<string, StatementSync>();
   /** @returns whether the row was written. */
   const insert = (table: keyof Tables, row: object, onConflict = 'DO NOTHING'): boolean => {
     if (!statements.has(table)) {
-      const names = Object.keys(row);
-      const values = `("${names.join('", "')}") VALUES (${names.map(() => '?').join(', ')})`;
+      const columns = Object.keys(row);
+      const values = `("${columns.join('", "')}") VALUES (${columns.map(() => '?').join(', ')})`;
       statements.set(table, sqlite.prepare(`INSERT INTO "${table}" ${values} ON CONFLICT ${onConflict}`));
     }
     return statements.get(table)?.run(...Object.values(row)).changes === 1;
   };
   return {
-    batchMax: 4096,
+    maxBatchSize: 4096,
     // The number of seeded accounts is stored in the rate limit table, as a counter that never expires.
     readCount: async (key) =>
       Number(sqlite.prepare('SELECT hits FROM limits WHERE limitKey = ?').get(key)?.['hits'] ?? 0),

@@ -21,7 +21,7 @@ import type { SeedTarget } from './seed.ts';
 import { openSqliteTarget } from './sqlite-target.ts';
 
 /** The SMTP port of a load test environment's mail sink, which captures email instead of delivering it. */
-const SINK_PORT = 2525;
+const MAIL_SINK_PORT = 2525;
 /**
  * The Cassandra client's limit on concurrent requests. Cross-region requests may use a quarter of it, which is enough
  * for the largest batch at six writes per account.
@@ -35,16 +35,16 @@ type OpenedTarget = { readonly target: SeedTarget; readonly keyring: SealingKeyr
  * cannot have users on other hosts.
  */
 export async function openBoxTarget(folder: string): Promise<OpenedTarget> {
-  const [file, operatorsFile] = [resolve(folder, 'accounts.sqlite'), resolve(folder, OPERATORS_FILE)];
-  const absent = [file, operatorsFile].find((path) => !existsSync(path));
-  if (absent !== undefined)
-    throw new Error(`--data-dir: ${absent} is missing; start a box with SQLite on this folder first`);
+  const [databaseFile, operatorsFile] = [resolve(folder, 'accounts.sqlite'), resolve(folder, OPERATORS_FILE)];
+  const missingFile = [databaseFile, operatorsFile].find((path) => !existsSync(path));
+  if (missingFile !== undefined)
+    throw new Error(`--data-dir: ${missingFile} is missing; start a box with SQLite on this folder first`);
   const { accountsUrl } = await readJsonSecret(`file:${operatorsFile}`, operatorsFileSchema);
   const { protocol, hostname } = new URL(accountsUrl);
   if (protocol !== 'http:' || !isLoopback(withoutBrackets(hostname)))
-    throw refusal(`the box's URL is ${accountsUrl}`, 'a box with an http URL on loopback');
+    throw realDataError(`the box's URL is ${accountsUrl}`, 'a box with an http URL on loopback');
   const { keyring } = await readKeyring(`file:${resolve(folder, 'secrets/sealing-keyring.json')}`);
-  return { keyring, target: openSqliteTarget(file) };
+  return { keyring, target: openSqliteTarget(databaseFile) };
 }
 
 /**
@@ -53,11 +53,12 @@ export async function openBoxTarget(folder: string): Promise<OpenedTarget> {
  */
 export async function openDbwriterTarget(config: DbwriterConfig): Promise<OpenedTarget> {
   const { DBWRITER_MAIL_TRANSPORT: transport, DBWRITER_SMTP_PORT: port } = config;
-  const isSecured = config.DBWRITER_SMTP_TLS || config.DBWRITER_SMTP_TLS_FIRST || config.DBWRITER_SMTP_LOGIN_SECRET;
-  if (transport !== 'smtp' || port !== SINK_PORT || isSecured)
-    throw refusal(
+  const usesTlsOrLogin =
+    config.DBWRITER_SMTP_TLS || config.DBWRITER_SMTP_TLS_FIRST || config.DBWRITER_SMTP_LOGIN_SECRET;
+  if (transport !== 'smtp' || port !== MAIL_SINK_PORT || usesTlsOrLogin)
+    throw realDataError(
       'its dbwriter sends real email',
-      `an environment with a mail sink (SMTP port ${SINK_PORT}, no TLS or login)`,
+      `an environment with a mail sink (SMTP port ${MAIL_SINK_PORT}, no TLS or login)`,
     );
   const { keyring } = await readKeyring(config.DBWRITER_SEALING_KEYRING_SECRET);
   return { keyring, target: createCassandraTarget(await openCassandra(config)) };
@@ -74,6 +75,6 @@ export async function openCassandra(config: DbwriterConfig): Promise<CassandraCl
   ).client;
 }
 
-function refusal(reason: string, allowed: string): Error {
+function realDataError(reason: string, allowed: string): Error {
   return new Error(`refusing to seed a store that may keep real data: ${reason}; use ${allowed}`);
 }

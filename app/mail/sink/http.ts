@@ -12,7 +12,7 @@ const BODY_BYTES_MAX = 1024;
 const LONG_POLL_MS = 10_000;
 const RECENT_MAX = 100;
 const REFRESH_SECONDS = 3;
-const POLICY =
+const CSP_TEMPLATE =
   "default-src 'none'; style-src 'sha256-STYLE'; frame-src 'self'; frame-ancestors 'self'; base-uri 'none'; form-action 'none'";
 
 const STYLE = `:root { color-scheme: light dark; font: 16px/1.5 system-ui, sans-serif }
@@ -34,7 +34,7 @@ export function createHttpSink({
   styleHash: string;
 }): FastifyInstance {
   const app = createHttpServer({ bodyBytesMax: BODY_BYTES_MAX, drainMs: 0 });
-  const policy = POLICY.replace('STYLE', styleHash);
+  const policy = CSP_TEMPLATE.replace('STYLE', styleHash);
   app.addHook('onRequest', async (_request, reply) => {
     reply.headers({
       'cache-control': 'no-store',
@@ -69,14 +69,14 @@ export function createHttpSink({
     return reply
       .type('text/html; charset=utf-8')
       .header('content-security-policy', policy)
-      .send(page('Inbox', inbox(mailboxes.recent(RECENT_MAX)), refresh));
+      .send(page('Inbox', renderInbox(mailboxes.recent(RECENT_MAX)), refresh));
   });
   app.get<{ Params: { id: string } }>('/message/:id', async ({ params }, reply) => {
     const mail = mailboxes.find(params.id);
     reply.type('text/html; charset=utf-8').header('content-security-policy', policy);
     if (mail === undefined)
       return reply.code(404).send(page('No such mail', '<p>This mail is gone. <a href="/">Inbox</a></p>'));
-    return reply.send(page(mail.subject, message(mail)));
+    return reply.send(page(mail.subject, renderMessage(mail)));
   });
   // Serves the email's HTML for a sandboxed iframe that can only open links in a new tab.
   app.get<{ Params: { id: string } }>('/message/:id/html', async ({ params }, reply) => {
@@ -91,25 +91,25 @@ export function createHttpSink({
 
 export { STYLE as SINK_STYLE };
 
-function inbox(mails: readonly SinkMail[]): string {
+function renderInbox(mails: readonly SinkMail[]): string {
   const rows = mails.map(
     ({ id, to, subject, receivedAt }) =>
-      `<tr><td><a href="/message/${id}">${escapeHtml(subject)}</a></td><td>${escapeHtml(to)}</td><td>${time(receivedAt)}</td></tr>`,
+      `<tr><td><a href="/message/${id}">${escapeHtml(subject)}</a></td><td>${escapeHtml(to)}</td><td>${renderTime(receivedAt)}</td></tr>`,
   );
   const table = `<table><thead><tr><th scope="col">Subject</th><th scope="col">To</th><th scope="col">Received</th></tr></thead><tbody>${rows.join('')}</tbody></table>`;
-  const nothing =
+  const emptyNotice =
     '<p class="empty">No mail yet. Emails from the service appear here. This page refreshes every few seconds.</p>';
-  return `<h1>Inbox</h1>${mails.length === 0 ? nothing : table}`;
+  return `<h1>Inbox</h1>${mails.length === 0 ? emptyNotice : table}`;
 }
 
-function message({ id, to, subject, text, headers, receivedAt }: SinkMail): string {
+function renderMessage({ id, to, subject, text, headers, receivedAt }: SinkMail): string {
   const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}`);
-  return `<p><a href="/">Inbox</a></p><h1>${escapeHtml(subject)}</h1><p>To ${escapeHtml(to)}, ${time(receivedAt)}</p>
+  return `<p><a href="/">Inbox</a></p><h1>${escapeHtml(subject)}</h1><p>To ${escapeHtml(to)}, ${renderTime(receivedAt)}</p>
 <iframe title="The mail" sandbox="allow-popups allow-popups-to-escape-sandbox" src="/message/${id}/html"></iframe>
 <h2>Text</h2><pre>${escapeHtml(text)}</pre><h2>Headers</h2><pre>${escapeHtml(lines.join('\n'))}</pre>`;
 }
 
-function time(at: number): string {
+function renderTime(at: number): string {
   const iso = new Date(at).toISOString();
   return `<time datetime="${iso}">${iso.slice(0, 19).replace('T', ' ')} UTC</time>`;
 }

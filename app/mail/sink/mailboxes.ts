@@ -34,71 +34,77 @@ const CHARACTERS_MAX = 2 ** 25;
 const AGE_MS_MAX = 24 * 3_600_000;
 
 export function createMailboxes(now: () => number): Mailboxes {
-  const boxes = new Map<string, SinkMail[]>();
-  const all = new Map<string, SinkMail>();
+  const mailboxes = new Map<string, SinkMail[]>();
+  const messagesById = new Map<string, SinkMail>();
   /** The mailboxes to which each message was delivered, so that removing a message needs no scan of all mailboxes. */
-  const keysOfMail = new WeakMap<SinkMail, readonly string[]>();
-  const waiting = new Map<string, Set<() => void>>();
+  const mailboxKeysByMail = new WeakMap<SinkMail, readonly string[]>();
+  const waitersByMailbox = new Map<string, Set<() => void>>();
 
-  let characters = 0;
+  let totalCharacters = 0;
 
   const remove = (mail: SinkMail) => {
-    if (all.delete(mail.id)) characters -= sizeOf(mail);
-    for (const key of keysOfMail.get(mail) ?? []) {
-      const left = (boxes.get(key) ?? []).filter(({ id }) => id !== mail.id);
-      if (left.length === 0) boxes.delete(key);
-      else boxes.set(key, left);
+    if (messagesById.delete(mail.id)) totalCharacters -= sizeOf(mail);
+    for (const key of mailboxKeysByMail.get(mail) ?? []) {
+      const remaining = (mailboxes.get(key) ?? []).filter(({ id }) => id !== mail.id);
+      if (remaining.length === 0) mailboxes.delete(key);
+      else mailboxes.set(key, remaining);
     }
   };
 
   const evict = () => {
-    for (const mail of all.values()) {
-      if (all.size <= MESSAGES_MAX && characters <= CHARACTERS_MAX && now() - mail.receivedAt < AGE_MS_MAX) return;
+    for (const mail of messagesById.values()) {
+      if (
+        messagesById.size <= MESSAGES_MAX &&
+        totalCharacters <= CHARACTERS_MAX &&
+        now() - mail.receivedAt < AGE_MS_MAX
+      )
+        return;
       remove(mail);
     }
   };
 
-  const messages = (localPart: string) => boxes.get(keyOf(localPart)) ?? [];
+  const messages = (localPart: string) => mailboxes.get(mailboxKey(localPart)) ?? [];
 
   return {
     messages,
     add: (mail, localParts) => {
-      all.set(mail.id, mail);
-      characters += sizeOf(mail);
-      const keys = localParts.map(keyOf);
-      keysOfMail.set(mail, keys);
+      messagesById.set(mail.id, mail);
+      totalCharacters += sizeOf(mail);
+      const keys = localParts.map(mailboxKey);
+      mailboxKeysByMail.set(mail, keys);
       for (const key of keys) {
-        boxes.set(key, [...(boxes.get(key) ?? []), mail].slice(-MAX_MESSAGES_PER_MAILBOX));
-        for (const wake of waiting.get(key) ?? []) wake();
+        mailboxes.set(key, [...(mailboxes.get(key) ?? []), mail].slice(-MAX_MESSAGES_PER_MAILBOX));
+        for (const wake of waitersByMailbox.get(key) ?? []) wake();
       }
       evict();
     },
     waitForMessages: (localPart, waitMs) => {
-      const now = messages(localPart);
-      if (now.length > 0 || waitMs === 0) return Promise.resolve(now);
-      const key = keyOf(localPart);
+      const existing = messages(localPart);
+      if (existing.length > 0 || waitMs === 0) return Promise.resolve(existing);
+      const key = mailboxKey(localPart);
       const { promise, resolve } = Promise.withResolvers<readonly SinkMail[]>();
-      const wakers = waiting.get(key) ?? new Set();
-      waiting.set(key, wakers);
+      const waiters = waitersByMailbox.get(key) ?? new Set();
+      waitersByMailbox.set(key, waiters);
       const wake = () => {
         clearTimeout(timer);
-        wakers.delete(wake);
-        if (wakers.size === 0) waiting.delete(key);
+        waiters.delete(wake);
+        if (waiters.size === 0) waitersByMailbox.delete(key);
         resolve(messages(key));
       };
       const timer = setTimeout(wake, waitMs);
-      wakers.add(wake);
+      waiters.add(wake);
       return promise;
     },
     clear: (localPart) => {
       const cleared = messages(localPart);
-      boxes.delete(keyOf(localPart));
+      mailboxes.delete(mailboxKey(localPart));
       // Keep tracking a message that is still in another mailbox, so that it is eventually evicted.
-      const isKept = (mail: SinkMail) => keysOfMail.get(mail)?.some((key) => boxes.get(key)?.includes(mail));
-      for (const mail of cleared) if (!isKept(mail)) remove(mail);
+      const isInAnyMailbox = (mail: SinkMail) =>
+        mailboxKeysByMail.get(mail)?.some((key) => mailboxes.get(key)?.includes(mail));
+      for (const mail of cleared) if (!isInAnyMailbox(mail)) remove(mail);
     },
-    recent: (count) => [...all.values()].slice(-count).reverse(),
-    find: (id) => all.get(id),
+    recent: (count) => [...messagesById.values()].slice(-count).reverse(),
+    find: (id) => messagesById.get(id),
   };
 }
 
@@ -107,6 +113,6 @@ function sizeOf({ text, html, headers }: SinkMail): number {
 }
 
 /** Normalizes a mailbox name to lowercase NFC. */
-function keyOf(localPart: string): string {
+function mailboxKey(localPart: string): string {
   return localPart.toLowerCase().normalize('NFC');
 }

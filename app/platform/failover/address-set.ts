@@ -29,10 +29,10 @@ export interface AddressSet {
   /**
    * Returns the healthy address with the fewest requests in flight. If none is healthy, returns the address that
    * responded most recently.
-   * @param needsProof if several addresses are healthy, considers only those that have responded recently.
+   * @param needsRecentResponse if several addresses are healthy, considers only those that have responded recently.
    * @returns undefined if the request must wait for `onChange`, or if all addresses are excluded.
    */
-  choose(excluded: readonly Address[], needsProof: boolean): Address | undefined;
+  choose(excluded: readonly Address[], needsRecentResponse: boolean): Address | undefined;
   hasOther(excluded: readonly Address[]): boolean;
   hasHealthy(excluded: readonly Address[]): boolean;
   /** Probes an address that may have failed. */
@@ -59,17 +59,17 @@ export function createAddressSet(options: AddressSetOptions): AddressSet {
     },
   };
   let addresses: readonly Address[] = isIP(hostname) === 0 ? [] : [new Address(hostname, addressOptions)];
-  let next = 0;
+  let roundRobinIndex = 0;
   let isResolving = false;
   let isClosed = false;
   let timer: NodeJS.Timeout | undefined;
-  let intervals = 0;
+  let elapsedIntervals = 0;
 
   /** Whether requests can go to another address instead. A sole address is never probed or dropped. */
-  const isReplaceable = (address: Address) => addresses.length > 1 && addresses.includes(address);
+  const hasAlternative = (address: Address) => addresses.length > 1 && addresses.includes(address);
 
   const drop = (address: Address, error: Error) => {
-    if (!address.isHealthy || !isReplaceable(address)) return;
+    if (!address.isHealthy || !hasAlternative(address)) return;
     address.isHealthy = false;
     address.closeConnections();
     onEvent({ address: address.ip, state: 'dropped', error });
@@ -77,10 +77,10 @@ export function createAddressSet(options: AddressSetOptions): AddressSet {
     void lookUp();
   };
 
-  const replace = (ips: readonly string[]) => {
-    const before = addresses;
-    addresses = ips.map((ip) => before.find((known) => known.ip === ip) ?? new Address(ip, addressOptions));
-    for (const address of before.filter((known) => !addresses.includes(known))) {
+  const replaceAddresses = (ips: readonly string[]) => {
+    const previous = addresses;
+    addresses = ips.map((ip) => previous.find((existing) => existing.ip === ip) ?? new Address(ip, addressOptions));
+    for (const address of previous.filter((existing) => !addresses.includes(existing))) {
       address.closeConnections();
       onLost(address);
     }
@@ -93,7 +93,7 @@ export function createAddressSet(options: AddressSetOptions): AddressSet {
     try {
       const ips = [...new Set(await resolve(hostname))].sort().slice(0, ADDRESSES_MAX);
       if (ips.length === 0) throw new Error(`${hostname} has no address`);
-      if (!isClosed) replace(ips);
+      if (!isClosed) replaceAddresses(ips);
     } catch (error) {
       // Keep using the known addresses, because an Availability Zone outage may also take down the DNS resolver.
       if (addresses.length === 0) onUnresolved(error as Error);
@@ -104,21 +104,21 @@ export function createAddressSet(options: AddressSetOptions): AddressSet {
 
   const maintain = () => {
     for (const address of addresses) if (!address.isHealthy) address.probe();
-    intervals += 1;
-    if (intervals % PROBE_INTERVALS_PER_LOOKUP === 0) void lookUp();
+    elapsedIntervals += 1;
+    if (elapsedIntervals % PROBE_INTERVALS_PER_LOOKUP === 0) void lookUp();
   };
 
-  const choose: AddressSet['choose'] = (excluded, needsProof) => {
+  const choose: AddressSet['choose'] = (excluded, needsRecentResponse) => {
     if (addresses.length === 0) void lookUp();
     const allowed = excluded.length === 0 ? addresses : addresses.filter((address) => !excluded.includes(address));
     if (allowed.length <= 1) return allowed[0];
     const healthy = allowed.filter(({ isHealthy }) => isHealthy);
     if (healthy.length === 0) return allowed.reduce((a, b) => (b.respondedAt > a.respondedAt ? b : a));
-    return leastBusy(needsProof && healthy.length > 1 ? proven(healthy) : healthy);
+    return leastBusy(needsRecentResponse && healthy.length > 1 ? recentlyResponsive(healthy) : healthy);
   };
 
   /** Returns the addresses that have responded recently, and starts a probe of each other address. */
-  const proven = (candidates: readonly Address[]) => {
+  const recentlyResponsive = (candidates: readonly Address[]) => {
     const since = performance.now() - probeEveryMs;
     for (const address of candidates) if (address.respondedAt < since) address.probe();
     return candidates.filter(({ respondedAt }) => respondedAt >= since);
@@ -129,10 +129,10 @@ export function createAddressSet(options: AddressSetOptions): AddressSet {
    */
   const leastBusy = (candidates: readonly Address[]) => {
     const loadOf = ({ inFlight, isProbing }: Address) => inFlight + (isProbing ? options.connections : 0);
-    next += 1;
+    roundRobinIndex += 1;
     let best: Address | undefined;
     for (let offset = 0; offset < candidates.length; offset += 1) {
-      const candidate = candidates[(next + offset) % candidates.length] as Address;
+      const candidate = candidates[(roundRobinIndex + offset) % candidates.length] as Address;
       if (best === undefined || loadOf(candidate) < loadOf(best)) best = candidate;
     }
     return best;
@@ -143,7 +143,7 @@ export function createAddressSet(options: AddressSetOptions): AddressSet {
     hasOther: (excluded) => addresses.some((address) => !excluded.includes(address)),
     hasHealthy: (excluded) => addresses.some((address) => address.isHealthy && !excluded.includes(address)),
     suspect: (address) => {
-      if (address.isHealthy && isReplaceable(address)) address.probe();
+      if (address.isHealthy && hasAlternative(address)) address.probe();
     },
     drop,
     close: async () => {

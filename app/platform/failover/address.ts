@@ -63,7 +63,7 @@ export class Address {
     if (this.isProbing) return;
     const { origin, probeTimeoutMs, onProbed } = this.#options;
     const startedAt = performance.now();
-    const end = (result: ExchangeResult) => {
+    const finishProbe = (result: ExchangeResult) => {
       if (this.#probeTimer !== timer) return;
       clearTimeout(timer);
       this.#probeTimer = undefined;
@@ -76,11 +76,12 @@ export class Address {
     };
     // If the event loop was blocked, the response may already be in the socket buffer. `setImmediate` lets Node read it
     // before the probe fails.
-    const expire = () => setImmediate(end, new Error(`no response to ${PROBE_PATH} within ${probeTimeoutMs} ms`));
-    const timer = setTimeout(expire, probeTimeoutMs);
+    const onTimeout = () =>
+      setImmediate(finishProbe, new Error(`no response to ${PROBE_PATH} within ${probeTimeoutMs} ms`));
+    const timer = setTimeout(onTimeout, probeTimeoutMs);
     this.#probeTimer = timer;
     this.#probeClient ??= new Client(origin, this.#clientOptions);
-    this.#probeClient.dispatch({ method: 'GET', path: PROBE_PATH }, new Exchange(end));
+    this.#probeClient.dispatch({ method: 'GET', path: PROBE_PATH }, new Exchange(finishProbe));
   }
 
   /**

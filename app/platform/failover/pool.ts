@@ -91,7 +91,7 @@ interface Attempt {
 /** The kernel probes a connection that is idle for this long, and closes it after ten seconds without a reply. */
 const TCP_KEEP_ALIVE_MS = 3000;
 /** How often in-flight requests are checked for an overdue response. */
-const WATCH_EVERY_MS = 100;
+const CHECK_INTERVAL_MS = 100;
 /**
  * The retry budget earned by each response that arrives within `hedgeAfterMs`. Resending a request costs 1, so retries
  * add at most 10% to the load, and stop if the service is slow.
@@ -109,7 +109,7 @@ export function createFailoverPool(options: FailoverPoolOptions): FailoverPool {
   // The budget is large enough to retry every request that is in flight when an address fails.
   const retryBudgetMax = Math.max(RETRY_BUDGET_MIN, connections);
   let retryBudget = retryBudgetMax;
-  let watcher: NodeJS.Timeout | undefined;
+  let checkTimer: NodeJS.Timeout | undefined;
   let isClosed = false;
 
   const addresses = createAddressSet({
@@ -129,28 +129,28 @@ export function createFailoverPool(options: FailoverPoolOptions): FailoverPool {
     probeEveryMs: options.probeEveryMs ?? 1000,
     resolve: options.resolve ?? resolveWithSystem,
     onEvent: (event) => options.onAddressEvent?.(event),
-    onLost: (address) => moveAttempts(address),
-    onChange: () => startWaiting(),
+    onLost: (address) => failOver(address),
+    onChange: () => startQueuedCalls(),
     onUnresolved: (error) => {
       for (const call of waiting) settle(call, error);
     },
   });
 
-  const startWaiting = () => {
-    if (startAll(retrying)) startAll(waiting);
+  const startQueuedCalls = () => {
+    if (drainQueue(retrying)) drainQueue(waiting);
   };
 
   /** Starts queued calls while connections are available. @returns whether the queue is now empty. */
-  const startAll = (queue: Set<Call>): boolean => {
+  const drainQueue = (queue: Set<Call>): boolean => {
     for (const call of queue) {
-      if (inFlight.size >= connections || !start(call)) return false;
+      if (inFlight.size >= connections || !startAttempt(call)) return false;
       queue.delete(call);
     }
     return true;
   };
 
   /** Starts one attempt. @returns false if the call must wait for a probe or a DNS lookup. */
-  const start = (call: Call): boolean => {
+  const startAttempt = (call: Call): boolean => {
     const { method, path, headers = null, body = null, idempotent = false } = call.request;
     // DNS may have removed the other addresses since a retry was queued.
     if (call.tried.length > 0 && !addresses.hasOther(call.tried)) call.tried.length = 0;
@@ -165,7 +165,7 @@ export function createFailoverPool(options: FailoverPoolOptions): FailoverPool {
     call.lastAttemptAt = performance.now();
     inFlight.add(attempt);
     address.inFlight += 1;
-    watcher ??= setInterval(watch, WATCH_EVERY_MS).unref();
+    checkTimer ??= setInterval(checkInFlight, CHECK_INTERVAL_MS).unref();
     address.pool.dispatch({ method, path, headers, body }, exchange);
     return true;
   };
@@ -209,7 +209,7 @@ export function createFailoverPool(options: FailoverPoolOptions): FailoverPool {
     if (isFromService(result)) onResponse(attempt, result);
     else if (isRequestError(result)) settle(attempt.call, result);
     else onFailure(attempt, result);
-    startWaiting();
+    startQueuedCalls();
   };
 
   const onResponse = ({ call, address }: Attempt, response: ExchangeResult) => {
@@ -231,20 +231,20 @@ export function createFailoverPool(options: FailoverPoolOptions): FailoverPool {
    * Moves in-flight requests off a failed address. A non-idempotent request that was already sent stays until its
    * deadline, because its response may still arrive.
    */
-  const moveAttempts = (lost: Address) => {
+  const failOver = (failedAddress: Address) => {
     for (const attempt of inFlight) {
       const { call, address, exchange } = attempt;
-      if (address !== lost || !addresses.hasHealthy(call.tried)) continue;
+      if (address !== failedAddress || !addresses.hasHealthy(call.tried)) continue;
       if (!exchange.wasSent) retrying.add(call);
       else if (!resend(call)) continue;
       cancel(attempt);
     }
   };
 
-  const watch = () => {
+  const checkInFlight = () => {
     if (inFlight.size === 0) {
-      clearInterval(watcher);
-      watcher = undefined;
+      clearInterval(checkTimer);
+      checkTimer = undefined;
     }
     const now = performance.now();
     for (const { call, address } of inFlight) {
@@ -253,14 +253,14 @@ export function createFailoverPool(options: FailoverPoolOptions): FailoverPool {
       // continues, in case the service is only slow.
       if (now - call.lastAttemptAt >= hedgeAfterMs) resend(call);
     }
-    startWaiting();
+    startQueuedCalls();
   };
 
   const expire = (call: Call) => {
     const tried = call.tried.map(({ ip }) => ip).join(', ') || 'none';
     for (const { address } of call.attempts) addresses.suspect(address);
     settle(call, new RequestTimedOut(`no response from ${url.host} within ${timeoutMs} ms; addresses tried: ${tried}`));
-    startWaiting();
+    startQueuedCalls();
   };
 
   const closedError = () => new Error(`the connection pool for ${url.host} is closed`);
@@ -272,11 +272,11 @@ export function createFailoverPool(options: FailoverPoolOptions): FailoverPool {
         const deadline = setTimeout(() => expire(call), timeoutMs);
         const call: Call = { request, resolve, reject, deadline, tried: [], attempts: new Set(), lastAttemptAt: 0 };
         waiting.add(call);
-        startWaiting();
+        startQueuedCalls();
       }),
     close: async () => {
       isClosed = true;
-      clearInterval(watcher);
+      clearInterval(checkTimer);
       for (const call of [...waiting, ...retrying, ...[...inFlight].map(({ call }) => call)])
         settle(call, closedError());
       await addresses.close();

@@ -13,7 +13,7 @@ export interface HawkHeader {
 }
 
 const HEADER_CHARACTERS_MAX = 4096;
-const NAMES = ['id', 'ts', 'nonce', 'mac', 'hash', 'ext', 'app', 'dlg'];
+const ATTRIBUTE_NAMES = ['id', 'ts', 'nonce', 'mac', 'hash', 'ext', 'app', 'dlg'];
 const SCHEME = /^Hawk(?:\s+|$)/i;
 /** Matches one `name="value"` attribute and its separator. */
 const ATTRIBUTE = /(\w+)="([ \w!#$%&'()*+,\-./:;<=>?@[\]^`{|}~]+)"\s*(?:,\s*|$)/y;
@@ -32,12 +32,12 @@ export function parseHawkHeader(value: string): HawkHeader | undefined {
   const scheme = SCHEME.exec(value)?.[0];
   if (scheme === undefined || value.length > HEADER_CHARACTERS_MAX) return undefined;
   // An array in the order of the attribute names. An object with computed keys would cost more than the parsing.
-  const values = new Array<string | undefined>(NAMES.length);
+  const values = new Array<string | undefined>(ATTRIBUTE_NAMES.length);
   // Hot path: a sticky regular expression is faster than `matchAll`.
   ATTRIBUTE.lastIndex = scheme.length;
   while (ATTRIBUTE.lastIndex < value.length) {
     const match = ATTRIBUTE.exec(value);
-    const index = NAMES.indexOf(match?.[1] ?? '');
+    const index = ATTRIBUTE_NAMES.indexOf(match?.[1] ?? '');
     if (index === -1 || values[index] !== undefined) return undefined;
     values[index] = match?.[2];
   }

@@ -38,9 +38,13 @@ export function hawkMac(key: Uint8Array, artifacts: HawkArtifacts): string {
 export function verifyHawkMac(key: Uint8Array, header: HawkHeader, request: SignedRequest): boolean {
   const { ts, nonce, hash, ext, app, dlg, mac } = header;
   const { method, resource, host, port } = request;
-  if (equalTexts(mac, hawkMac(key, { ts, nonce, method, resource, host, port, hash, ext, app, dlg }))) return true;
+  if (timingSafeEqualStrings(mac, hawkMac(key, { ts, nonce, method, resource, host, port, hash, ext, app, dlg })))
+    return true;
   // Firefox signs an IPv6 host without its brackets, while other clients include them.
-  return host.startsWith('[') && equalTexts(mac, hawkMac(key, { ...header, ...request, host: withoutBrackets(host) }));
+  return (
+    host.startsWith('[') &&
+    timingSafeEqualStrings(mac, hawkMac(key, { ...header, ...request, host: withoutBrackets(host) }))
+  );
 }
 
 /** Hashes a payload's raw bytes. @returns base64 */
@@ -56,11 +60,11 @@ export function hawkPayloadHash(contentType: string, payload: Uint8Array | strin
 
 /** Whether the payload matches the signed hash. */
 export function verifyHawkPayload(hash: string, payload: { contentType: string; body: Uint8Array | string }): boolean {
-  return equalTexts(hash, hawkPayloadHash(payload.contentType, payload.body));
+  return timingSafeEqualStrings(hash, hawkPayloadHash(payload.contentType, payload.body));
 }
 
 /** Compares two strings in constant time. Only their lengths affect the timing. */
-export function equalTexts(left: string, right: string): boolean {
+export function timingSafeEqualStrings(left: string, right: string): boolean {
   const leftBytes = Buffer.from(left);
   const rightBytes = Buffer.from(right);
   return leftBytes.length === rightBytes.length && timingSafeEqual(leftBytes, rightBytes);

@@ -84,7 +84,7 @@ const NONCE_BYTES = 9;
  * The health probe's timeout, as a fraction of the call timeout. An unresponsive IP address is dropped after 1.5 probe
  * timeouts, which must leave its calls enough time to succeed on another address.
  */
-const PROBE_SHARE_OF_DEADLINE = 0.4;
+const PROBE_TIMEOUT_FRACTION = 0.4;
 
 export function createServiceCaller(options: ServiceCallerOptions): ServiceCaller {
   const { url, secrets, connectionsMax, callsMax, timeoutMs, authorityFile, contact, log, resolve } = options;
@@ -94,12 +94,12 @@ export function createServiceCaller(options: ServiceCallerOptions): ServiceCalle
   const key = Buffer.from(secrets.current.key, 'hex');
   // A random prefix plus a counter gives unique nonces without generating randomness for each call.
   const noncePrefix = randomBytes(NONCE_BYTES).toString('base64url');
-  let nonces = 0;
+  let nonceCounter = 0;
   const pool = createFailoverPool({
     url,
     connections: connectionsMax,
     timeoutMs,
-    probeTimeoutMs: Math.round(timeoutMs * PROBE_SHARE_OF_DEADLINE),
+    probeTimeoutMs: Math.round(timeoutMs * PROBE_TIMEOUT_FRACTION),
     connectTo: contact,
     // Keep the CAs from NODE_EXTRA_CA_CERTS: the `ca` option would replace them.
     ca: authorityFile === undefined ? undefined : [readFileSync(authorityFile, 'utf8'), ...getCACertificates('extra')],
@@ -113,14 +113,14 @@ export function createServiceCaller(options: ServiceCallerOptions): ServiceCalle
       else log?.info({ reason }, 'restored an address of a service');
     },
   });
-  let calls = 0;
-  const removeGauge = processMetrics.gauge(`calls.${target.host}`, () => calls);
+  let pendingCalls = 0;
+  const removeGauge = processMetrics.gauge(`calls.${target.host}`, () => pendingCalls);
 
   const sign = (method: string, resource: string, body: string | undefined) => {
     const hash = hawkPayloadHash(body === undefined ? '' : CONTENT_TYPE, body ?? '');
     const ts = Math.floor(Date.now() / 1000);
-    nonces += 1;
-    const nonce = noncePrefix + nonces.toString(36);
+    nonceCounter += 1;
+    const nonce = noncePrefix + nonceCounter.toString(36);
     const mac = hawkMac(key, { ts, nonce, method, resource, host: hostname, port, hash });
     return writeHawkHeader({ id: secrets.current.id, ts, nonce, hash, mac });
   };
@@ -135,14 +135,14 @@ export function createServiceCaller(options: ServiceCallerOptions): ServiceCalle
       idempotent = options.idempotent ?? false,
     }: CallOptions & { readonly body?: string } = {},
   ): Promise<ServiceResponse> => {
-    if (calls >= callsMax) throw new NeighbourUnavailable(`more than ${callsMax} calls are pending for ${path}`);
-    calls += 1;
+    if (pendingCalls >= callsMax) throw new NeighbourUnavailable(`more than ${callsMax} calls are pending for ${path}`);
+    pendingCalls += 1;
     try {
       const response = await pool.request({
         method,
         path,
         body,
-        headers: { ...headersOf({ body, requestId }), authorization: sign(method, path, body) },
+        headers: { ...buildHeaders({ body, requestId }), authorization: sign(method, path, body) },
         idempotent,
       });
       const { statusCode, headers } = response;
@@ -155,7 +155,7 @@ export function createServiceCaller(options: ServiceCallerOptions): ServiceCalle
       if (cause instanceof NeighbourUnavailable) throw cause;
       throw new NeighbourUnavailable(`${path} did not respond`, { cause });
     } finally {
-      calls -= 1;
+      pendingCalls -= 1;
     }
   };
 
@@ -169,7 +169,7 @@ export function createServiceCaller(options: ServiceCallerOptions): ServiceCalle
   };
 }
 
-function headersOf({ body, requestId }: { body: string | undefined; requestId: string | undefined }) {
+function buildHeaders({ body, requestId }: { body: string | undefined; requestId: string | undefined }) {
   return {
     ...(body === undefined ? {} : { 'content-type': CONTENT_TYPE }),
     ...(requestId === undefined ? {} : { [REQUEST_ID_HEADER]: requestId }),

@@ -49,16 +49,16 @@ export function createServiceCallVerifier(
   app: FastifyInstance,
   { url, callers, now }: { url: string; callers: Readonly<Record<string, PairSecrets>>; now: () => number },
 ): ServiceCallVerifier {
-  const own = new URL(url);
-  const { hostname } = own;
-  const port = portOf(own);
-  const byId = callersById(callers);
+  const serviceUrl = new URL(url);
+  const { hostname } = serviceUrl;
+  const port = portOf(serviceUrl);
+  const callersByKeyId = callersById(callers);
   keepRawBody(app);
   return {
     verify: (request) => {
       const header = parseHawkHeader(request.headers.authorization ?? '');
       if (header === undefined) throw new CallRefused('no Hawk signature');
-      const caller = byId.get(header.id);
+      const caller = callersByKeyId.get(header.id);
       if (caller === undefined) throw new CallRefused('unknown caller');
       if (!verifyHawkMac(caller.key, header, { method: request.method, resource: request.url, host: hostname, port })) {
         throw new CallRefused('wrong signature');

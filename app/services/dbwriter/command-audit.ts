@@ -21,11 +21,11 @@ interface AuditedInput {
   readonly request?: { readonly clientAddress: string };
 }
 
-const current = new AsyncLocalStorage<AuditFields>();
+const auditContext = new AsyncLocalStorage<AuditFields>();
 
 /** Records the account of the running command, for commands whose input has only a token or an email address. */
 export function auditAccount(uid: string): void {
-  const fields = current.getStore();
+  const fields = auditContext.getStore();
   if (fields !== undefined) fields.uid = uid;
 }
 
@@ -34,7 +34,7 @@ export function auditAccount(uid: string): void {
  * @param hashKey the HMAC key for the client's IP address. The hash lets operators correlate requests without revealing
  * the address.
  */
-export function auditFieldsOf(input: AuditedInput, hashKey: Uint8Array | undefined): AuditFields {
+export function extractAuditFields(input: AuditedInput, hashKey: Uint8Array | undefined): AuditFields {
   const { uid, request, clientAddress = request?.clientAddress } = input;
   const fields: AuditFields = typeof uid === 'string' && UID.test(uid) ? { uid } : {};
   if (hashKey === undefined || clientAddress === undefined) return fields;
@@ -44,5 +44,5 @@ export function auditFieldsOf(input: AuditedInput, hashKey: Uint8Array | undefin
 
 /** Runs a command in an async context where {@link auditAccount} writes to `fields`. */
 export function withAudit<Result>(fields: AuditFields, command: () => Result): Result {
-  return current.run(fields, command);
+  return auditContext.run(fields, command);
 }

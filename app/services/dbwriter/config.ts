@@ -109,43 +109,43 @@ export const DBWRITER_SETTINGS = z
   .check((payload) => {
     const { value } = payload;
     // Each call reports an invalid setting, with the value that was expected.
-    const need = createIssueReporter(payload);
-    checkStore('DBWRITER', value, need);
+    const reportIssue = createIssueReporter(payload);
+    checkStore('DBWRITER', value, reportIssue);
     if (value.DBWRITER_STORE === 'cassandra' && value.DBWRITER_MIGRATE_AT_START)
-      need('DBWRITER_MIGRATE_AT_START', 'false with the cassandra store, where an operator runs migrations');
-    checkMail(value, need);
-    checkStorage(value, need);
-    checkTlsFiles('DBWRITER', value, need);
-    if (value.DBWRITER_ENVIRONMENT === 'production') checkProduction(value, need);
+      reportIssue('DBWRITER_MIGRATE_AT_START', 'false with the cassandra store, where an operator runs migrations');
+    checkMail(value, reportIssue);
+    checkStorage(value, reportIssue);
+    checkTlsFiles('DBWRITER', value, reportIssue);
+    if (value.DBWRITER_ENVIRONMENT === 'production') checkProduction(value, reportIssue);
   });
 
 export type DbwriterConfig = Readonly<z.infer<typeof DBWRITER_SETTINGS>>;
 
-function checkMail(value: DbwriterConfig, need: ReportIssue): void {
+function checkMail(value: DbwriterConfig, reportIssue: ReportIssue): void {
   if (value.DBWRITER_MAIL_TRANSPORT === 'ses') {
-    if (value.DBWRITER_SES_REGION === undefined) need('DBWRITER_SES_REGION', 'is required by the ses transport');
+    if (value.DBWRITER_SES_REGION === undefined) reportIssue('DBWRITER_SES_REGION', 'is required by the ses transport');
     return;
   }
-  if (value.DBWRITER_SMTP_HOST === undefined) need('DBWRITER_SMTP_HOST', 'is required by the smtp transport');
-  if (value.DBWRITER_SMTP_PORT === undefined) need('DBWRITER_SMTP_PORT', 'is required by the smtp transport');
+  if (value.DBWRITER_SMTP_HOST === undefined) reportIssue('DBWRITER_SMTP_HOST', 'is required by the smtp transport');
+  if (value.DBWRITER_SMTP_PORT === undefined) reportIssue('DBWRITER_SMTP_PORT', 'is required by the smtp transport');
   const isLocal = value.DBWRITER_SMTP_HOST !== undefined && isLoopback(value.DBWRITER_SMTP_HOST);
   if (value.DBWRITER_SMTP_LOGIN_SECRET !== undefined && value.DBWRITER_SMTP_TLS !== true && !isLocal)
-    need('DBWRITER_SMTP_TLS', 'true when an SMTP password is set');
+    reportIssue('DBWRITER_SMTP_TLS', 'true when an SMTP password is set');
   if (value.DBWRITER_SES_CONFIGURATION_SET !== undefined)
-    need('DBWRITER_SES_CONFIGURATION_SET', 'unset with the smtp transport');
+    reportIssue('DBWRITER_SES_CONFIGURATION_SET', 'unset with the smtp transport');
   if (value.DBWRITER_BOUNCE_QUEUE_URL !== undefined)
-    need('DBWRITER_BOUNCE_QUEUE_URL', 'unset unless the transport is ses');
+    reportIssue('DBWRITER_BOUNCE_QUEUE_URL', 'unset unless the transport is ses');
 }
 
-function checkStorage(value: DbwriterConfig, need: ReportIssue): void {
+function checkStorage(value: DbwriterConfig, reportIssue: ReportIssue): void {
   const { DBWRITER_STORAGE_URL: url, DBWRITER_STORAGE_SECRET: secret } = value;
   if ((url === undefined) !== (secret === undefined))
-    need('DBWRITER_STORAGE_URL', 'must be set together with DBWRITER_STORAGE_SECRET');
+    reportIssue('DBWRITER_STORAGE_URL', 'must be set together with DBWRITER_STORAGE_SECRET');
 }
 
-function checkProduction(value: DbwriterConfig, need: ReportIssue): void {
-  if (!value.DBWRITER_PUBLIC_URL.startsWith('https:')) need('DBWRITER_PUBLIC_URL', 'an https URL in production');
-  if (!value.DBWRITER_LIMITS) need('DBWRITER_LIMITS', 'true in production');
+function checkProduction(value: DbwriterConfig, reportIssue: ReportIssue): void {
+  if (!value.DBWRITER_PUBLIC_URL.startsWith('https:')) reportIssue('DBWRITER_PUBLIC_URL', 'an https URL in production');
+  if (!value.DBWRITER_LIMITS) reportIssue('DBWRITER_LIMITS', 'true in production');
 }
 
 /**

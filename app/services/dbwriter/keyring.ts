@@ -33,12 +33,12 @@ export function createKeyring(): z.infer<typeof keyringSecret> {
 /** Loads the keyring. @throws SecretUnavailable naming the invalid field. */
 export async function readKeyring(reference: string): Promise<DbwriterKeys> {
   const secret = await readJsonSecret(reference, keyringSecret);
-  return { keyring: keyringOf(secret), limitsKey: Buffer.from(secret.limitsKey, 'hex') };
+  return { keyring: decodeKeyring(secret), limitsKey: Buffer.from(secret.limitsKey, 'hex') };
 }
 
-export function keyringOf({ currentKeyId, keys }: z.infer<typeof keyringSecret>): SealingKeyring {
-  const bytes = Object.entries(keys).map(([id, key]): [string, Buffer] => [id, Buffer.from(key, 'hex')]);
-  return { currentKeyId, keys: new Map(bytes) };
+export function decodeKeyring({ currentKeyId, keys }: z.infer<typeof keyringSecret>): SealingKeyring {
+  const entries = Object.entries(keys).map(([id, key]): [string, Buffer] => [id, Buffer.from(key, 'hex')]);
+  return { currentKeyId, keys: new Map(entries) };
 }
 
 /**

@@ -35,7 +35,7 @@ import { createLimits } from './limits/limits.ts';
 import { createMailQueue } from './mails/queue.ts';
 import { startMailRetries } from './mails/retries.ts';
 import { startPruning } from './pruning.ts';
-import { callerOf, createDbwriterServer } from './server.ts';
+import { createDbwriterServer, defineCaller } from './server.ts';
 import { openStorageClient } from './storage-client.ts';
 
 await runService({
@@ -65,7 +65,7 @@ await runService({
     const { DBWRITER_LIMITS: enabled, DBWRITER_LOCKOUT: lockout, DBWRITER_RATE_LIMIT_EXEMPT: exempt } = config;
     const limits = createLimits({ store, now, enabled, lockout, exempt, hashKey: limitsKey });
     const queue = createMailQueue({ store, mailer, keyring, limits, now, random: randomBytes, log });
-    const storage = storageServiceOf(config);
+    const storage = openStorageService(config);
     const commands = createCommands({
       store,
       keyring,
@@ -85,15 +85,15 @@ await runService({
     const app = createDbwriterServer({
       log,
       callers: {
-        webhead: callerOf(COMMANDS, {
+        webhead: defineCaller(COMMANDS, {
           commands: { ...commands, destroyAccount: sweeper.after(commands.destroyAccount) },
           secrets: await readPairSecrets(config.DBWRITER_WEBHEAD_SECRET),
         }),
-        tokenserver: callerOf(ASSIGNMENT_COMMANDS, {
-          commands: createAssignmentCommands(store, { accountOf, onReplaced: sweeper.sweep }),
+        tokenserver: defineCaller(ASSIGNMENT_COMMANDS, {
+          commands: createAssignmentCommands(store, { lookUpAccount: accountOf, onReplaced: sweeper.sweep }),
           secrets: await readPairSecrets(config.DBWRITER_TOKENSERVER_SECRET),
         }),
-        operator: callerOf(NODE_COMMANDS, {
+        operator: defineCaller(NODE_COMMANDS, {
           commands: createNodeCommands({ store, accountsHost, now }),
           secrets: await readPairSecrets(config.DBWRITER_OPERATOR_SECRET),
         }),
@@ -173,7 +173,7 @@ async function addStorageNode(
       await store.removeNode(SYNC_SERVICE, existing.node);
 }
 
-function storageServiceOf(config: DbwriterConfig) {
+function openStorageService(config: DbwriterConfig) {
   const { DBWRITER_STORAGE_URL: url, DBWRITER_STORAGE_SECRET: secret } = config;
   if (url === undefined || secret === undefined) return undefined;
   const { client, close } = openStorageClient({ url, secret });

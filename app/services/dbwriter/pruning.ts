@@ -24,7 +24,7 @@ export function startPruning({
 }): () => Promise<void> {
   const prune = async (signal: AbortSignal) => {
     let rows = 0;
-    for (let step = 0; step < MAX_BATCHES && !signal.aborted; step += 1) {
+    for (let batch = 0; batch < MAX_BATCHES && !signal.aborted; batch += 1) {
       const removed = await store.prune({ ...keep, now: now(), rowsMax: BATCH_SIZE });
       rows += removed;
       if (removed < BATCH_SIZE) break;

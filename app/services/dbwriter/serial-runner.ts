@@ -7,13 +7,13 @@ export function createSerialRunner(): RunSerially {
   /** For each key, a promise that resolves when its last task settles. */
   const tails = new Map<string, Promise<void>>();
   return (key, work) => {
-    const done = (tails.get(key) ?? Promise.resolve()).then(work);
-    const tail = done.then(
+    const result = (tails.get(key) ?? Promise.resolve()).then(work);
+    const tail = result.then(
       () => undefined,
       () => undefined,
     );
     tails.set(key, tail);
     void tail.then(() => tails.get(key) === tail && tails.delete(key));
-    return done;
+    return result;
   };
 }

@@ -14,7 +14,7 @@ import { readReleaseVersion } from '../../platform/version.ts';
 import { DEVICE_COMMAND_CHARACTERS_MAX } from '../../storage/commands/session-commands.ts';
 import type { CommandTable, WriterOf } from '../../storage/commands/table.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
-import { auditFieldsOf, withAudit } from './command-audit.ts';
+import { extractAuditFields, withAudit } from './command-audit.ts';
 
 /**
  * The request body limit. The largest input is a device message, which is JSON nested in JSON and takes up to three
@@ -32,7 +32,7 @@ interface Caller {
 }
 
 /** Authorizes the holder of `secrets` to run the commands in `table`. */
-export function callerOf<const Table extends CommandTable>(
+export function defineCaller<const Table extends CommandTable>(
   table: Table,
   { commands, secrets }: { readonly commands: WriterOf<Table>; readonly secrets: PairSecrets },
 ): Caller {
@@ -72,32 +72,32 @@ export function createDbwriterServer(options: DbwriterServerOptions): FastifyIns
     return reply.code(statusCode).send(body);
   };
 
-  let writes = 0;
-  processMetrics.gauge('commands.inFlight', () => writes);
+  let writesInFlight = 0;
+  processMetrics.gauge('commands.inFlight', () => writesInFlight);
   app.post<{ Params: { name: string } }>('/v1/commands/:name', async (request, reply) => {
     const caller = callers[verifier.verify(request)];
     const { name } = request.params;
     const definition = caller !== undefined && Object.hasOwn(caller.table, name) ? caller.table[name] : undefined;
     const command = caller?.commands[name];
     if (definition === undefined || command === undefined) return reject(reply, 404, { error: 'unknown command' });
-    if (writes >= writesMax)
+    if (writesInFlight >= writesMax)
       return reject(reply.header('retry-after', RETRY_AFTER_SECONDS), 503, { error: 'too many writes' });
     const input = definition.input.safeParse(request.body);
     if (!input.success) {
       const errors = input.error.issues.map(({ path, code }) => `${path.join('.') || 'body'}: ${code}`);
       return reject(reply, 400, { error: 'wrong input', faults: errors });
     }
-    writes += 1;
+    writesInFlight += 1;
     const startedAt = now();
     try {
-      const audit = auditFieldsOf(input.data as object, hashKey);
+      const audit = extractAuditFields(input.data as object, hashKey);
       const outcome = await withAudit(audit, () => command(input.data as never));
       const ms = now() - startedAt;
       processMetrics.measure(`commands.${name}`, ms);
       log.info({ command: name, outcome: outcome.outcome, ms, ...audit }, 'command');
       return outcome;
     } finally {
-      writes -= 1;
+      writesInFlight -= 1;
     }
   });
   return app;

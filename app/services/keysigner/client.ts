@@ -109,21 +109,21 @@ export function createKeysignerClient({
     signCertificate: async (request, options) => {
       const startedAt = performance.now();
       const { statusCode, body } = await mapUnavailable(callForCertificate(request, options));
-      if (statusCode === 200 && hasText(body, 'cert')) {
+      if (statusCode === 200 && hasStringField(body, 'cert')) {
         const { cert } = body;
         if (!('insideMs' in body) || typeof body.insideMs !== 'number') return { outcome: 'signed', cert };
         return { outcome: 'signed', cert, hopMs: Math.max(0, performance.now() - startedAt - body.insideMs) };
       }
-      if (statusCode === 429) return { outcome: 'too-many-requests', retryAfterSeconds: retryAfterOf(body) };
-      if (statusCode === 400 && hasText(body, 'error') && body.error === 'duration too long')
+      if (statusCode === 429) return { outcome: 'too-many-requests', retryAfterSeconds: parseRetryAfter(body) };
+      if (statusCode === 400 && hasStringField(body, 'error') && body.error === 'duration too long')
         return { outcome: 'duration-too-long' };
       throw new KeysignerUnavailable(`the keysigner returned status ${statusCode}`);
     },
     signAccessToken: async (request) => {
       const { statusCode, body } = await mapUnavailable(callForAccessToken(request));
-      if (statusCode === 200 && hasText(body, 'accessToken'))
+      if (statusCode === 200 && hasStringField(body, 'accessToken'))
         return { outcome: 'signed', accessToken: body.accessToken };
-      if (statusCode === 429) return { outcome: 'too-many-requests', retryAfterSeconds: retryAfterOf(body) };
+      if (statusCode === 429) return { outcome: 'too-many-requests', retryAfterSeconds: parseRetryAfter(body) };
       throw new KeysignerUnavailable(`the keysigner returned status ${statusCode}`);
     },
     ping: async () => {
@@ -156,11 +156,11 @@ async function mapUnavailable<Result>(call: Promise<Result>): Promise<Result> {
   });
 }
 
-function hasText<Name extends string>(body: unknown, name: Name): body is Record<Name, string> {
+function hasStringField<Name extends string>(body: unknown, name: Name): body is Record<Name, string> {
   return typeof body === 'object' && body !== null && name in body && typeof Reflect.get(body, name) === 'string';
 }
 
-function retryAfterOf(body: unknown): number {
+function parseRetryAfter(body: unknown): number {
   const seconds = typeof body === 'object' && body !== null ? Number(Reflect.get(body, 'retryAfter')) : Number.NaN;
   return Number.isFinite(seconds) ? Math.max(1, Math.ceil(seconds)) : 1;
 }

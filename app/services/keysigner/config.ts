@@ -24,7 +24,7 @@ const kmsKeyIds = z
     error: `up to ${KMS_KEYS_MAX} comma-separated key ids or ARNs, with the signing key first`,
   });
 
-const DOMAIN_ALLOWED = 'the normalized host of the public URL, including any non-default port';
+const EXPECTED_DOMAIN = 'the normalized host of the public URL, including any non-default port';
 
 /**
  * Whether the text is a normalized URL `host`. Relying services compare the certificate's issuer with exactly that
@@ -41,7 +41,7 @@ export const KEYSIGNER_SETTINGS = z
     KEYSIGNER_URL: httpUrl.describe(
       'URL that callers use for the keysigners; request signatures cover its host and port',
     ),
-    KEYSIGNER_DOMAIN: z.string({ error: DOMAIN_ALLOWED }).max(255).refine(isHost, { error: DOMAIN_ALLOWED }),
+    KEYSIGNER_DOMAIN: z.string({ error: EXPECTED_DOMAIN }).max(255).refine(isHost, { error: EXPECTED_DOMAIN }),
     KEYSIGNER_ISSUER: httpUrl.describe('public URL of the accounts service, used as the issuer of access tokens'),
     KEYSIGNER_BACKEND: oneOf('memory', 'kms')
       .default('memory')
@@ -66,15 +66,17 @@ export const KEYSIGNER_SETTINGS = z
   })
   .check((payload) => {
     const { value } = payload;
-    const need = createIssueReporter(payload);
+    const reportIssue = createIssueReporter(payload);
     if (value.KEYSIGNER_BACKEND === 'memory') {
       if (value.KEYSIGNER_KEY_SET_SECRET === undefined)
-        need('KEYSIGNER_KEY_SET_SECRET', 'is required by the memory backend');
+        reportIssue('KEYSIGNER_KEY_SET_SECRET', 'is required by the memory backend');
     } else {
-      if (value.KEYSIGNER_KMS_KEY_IDS === undefined) need('KEYSIGNER_KMS_KEY_IDS', 'is required by the kms backend');
-      if (value.KEYSIGNER_KMS_REGION === undefined) need('KEYSIGNER_KMS_REGION', 'is required by the kms backend');
+      if (value.KEYSIGNER_KMS_KEY_IDS === undefined)
+        reportIssue('KEYSIGNER_KMS_KEY_IDS', 'is required by the kms backend');
+      if (value.KEYSIGNER_KMS_REGION === undefined)
+        reportIssue('KEYSIGNER_KMS_REGION', 'is required by the kms backend');
     }
-    checkTlsFiles('KEYSIGNER', value, need);
+    checkTlsFiles('KEYSIGNER', value, reportIssue);
   });
 
 export type KeysignerConfig = Readonly<z.infer<typeof KEYSIGNER_SETTINGS>>;

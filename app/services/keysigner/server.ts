@@ -49,17 +49,17 @@ export function createKeysignerServer(options: KeysignerServerOptions): FastifyI
   const signers = createSigners(options);
   for (const [path, handle] of signers)
     app.post(path, async (request, reply) => {
-      const signed = await handle(verifier.verify(request), request.body);
-      if (!request.url.endsWith(TIMING_QUERY)) return send(reply, signed);
-      return send(reply, { ...signed, body: { ...signed.body, insideMs: reply.elapsedTime } });
+      const response = await handle(verifier.verify(request), request.body);
+      if (!request.url.endsWith(TIMING_QUERY)) return send(reply, response);
+      return send(reply, { ...response, body: { ...response.body, insideMs: reply.elapsedTime } });
     });
 
   app.post(SIGNATURE_BATCH_PATH, { bodyLimit: MAX_SIGNATURE_BATCH * BODY_BYTES_MAX }, async (request, reply) => {
     const caller = verifier.verify(request);
-    const group = batchRequest.safeParse(request.body);
-    if (!group.success) return send(reply, badRequest('wrong request', formatIssues(group.error)));
+    const batch = batchRequest.safeParse(request.body);
+    if (!batch.success) return send(reply, badRequest('wrong request', formatIssues(batch.error)));
     const requestIds = batchedRequestIds(request);
-    const signing = group.data.requests.map(({ path, body }, index) =>
+    const pendingResponses = batch.data.requests.map(({ path, body }, index) =>
       withRequestId(requestIds[index], async () => {
         try {
           return (await signers.get(path)?.(caller, body)) ?? NO_SUCH_ROUTE;
@@ -68,7 +68,7 @@ export function createKeysignerServer(options: KeysignerServerOptions): FastifyI
         }
       }),
     );
-    const answers = await Promise.all(signing);
+    const answers = await Promise.all(pendingResponses);
     // Propagate any 5xx to the batch's status, because alarms and deployments watch the load balancer's status code
     // metrics.
     const failed = answers.find(({ statusCode }) => statusCode >= 500);

@@ -51,7 +51,7 @@ export function createSignatureCaller({
    */
   requestsMax: number;
 }): (body: unknown, options?: { readonly isTimed: boolean }) => Promise<ServiceResponse> {
-  let requests = 0;
+  let pendingRequests = 0;
   let callsInFlight = 0;
   let pendingBatch: Batch | undefined;
   let batchingDisabledUntil = Number.NEGATIVE_INFINITY;
@@ -66,19 +66,19 @@ export function createSignatureCaller({
     }
   };
 
-  const sendBatch = async ({ requests: group, requestIds }: Batch): Batch['answers'] => {
-    if (group.length === 1) return undefined;
+  const sendBatch = async ({ requests: batchRequests, requestIds }: Batch): Batch['answers'] => {
+    if (batchRequests.length === 1) return undefined;
     const options = { returnsFailures: true, requestId: requestIds.join() };
-    const { statusCode, body } = await call(SIGNATURE_BATCH_PATH, { requests: group }, options);
+    const { statusCode, body } = await call(SIGNATURE_BATCH_PATH, { requests: batchRequests }, options);
     // An older keysigner has no batch route, and may reject the body as too large before routing.
     if (statusCode === 404 || statusCode === 413) {
       batchingDisabledUntil = now() + BATCHING_DISABLED_MS;
       return undefined;
     }
     const parsed = batchResponse.safeParse(body);
-    if (parsed.data?.answers.length !== group.length)
+    if (parsed.data?.answers.length !== batchRequests.length)
       throw new NeighbourUnavailable(
-        `${SIGNATURE_BATCH_PATH} returned status ${statusCode} without a response for each of ${group.length} requests`,
+        `${SIGNATURE_BATCH_PATH} returned status ${statusCode} without a response for each of ${batchRequests.length} requests`,
       );
     return parsed.data.answers;
   };
@@ -86,32 +86,32 @@ export function createSignatureCaller({
   const startBatch = (): Batch => {
     const { promise: answers, resolve } = Promise.withResolvers<readonly ServiceResponse[] | undefined>();
     const send = () => {
-      if (pendingBatch !== group) return;
+      if (pendingBatch !== batch) return;
       pendingBatch = undefined;
-      resolve(sendBatch(group));
+      resolve(sendBatch(batch));
     };
-    const group: Batch = { requests: [], requestIds: [], answers, send };
+    const batch: Batch = { requests: [], requestIds: [], answers, send };
     // With no calls in flight, batch only the requests from this event loop iteration.
     if (callsInFlight === 0) setImmediate(send);
     else setTimeout(send, BATCH_WINDOW_MS);
-    return group;
+    return batch;
   };
 
   return async (body, options) => {
-    if (requests >= requestsMax)
+    if (pendingRequests >= requestsMax)
       throw new NeighbourUnavailable(`more than ${requestsMax} requests are pending for ${path}`);
-    requests += 1;
+    pendingRequests += 1;
     try {
       if (options?.isTimed === true) return await call(path + TIMING_QUERY, body);
       if (now() < batchingDisabledUntil) return await call(path, body);
       pendingBatch ??= startBatch();
-      const { requests: group, requestIds, answers, send } = pendingBatch;
-      const index = group.push({ path, body }) - 1;
+      const { requests: batchRequests, requestIds, answers, send } = pendingBatch;
+      const index = batchRequests.push({ path, body }) - 1;
       requestIds.push(currentRequestId() ?? '');
-      if (group.length === MAX_SIGNATURE_BATCH) send();
+      if (batchRequests.length === MAX_SIGNATURE_BATCH) send();
       return (await answers)?.[index] ?? (await call(path, body));
     } finally {
-      requests -= 1;
+      pendingRequests -= 1;
     }
   };
 }

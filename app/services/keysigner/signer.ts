@@ -92,8 +92,8 @@ function certificateSigner({ keys, domain, durationMsMax, now }: SignerOptions, 
   return async (caller, body) => {
     const parsed = certificateRequest.safeParse(body);
     if (!parsed.success) return badRequest('wrong request', formatIssues(parsed.error));
-    const ahead = futureTimestampErrors(parsed.data, now());
-    if (ahead.length > 0) return badRequest('wrong request', ahead);
+    const timestampErrors = futureTimestampErrors(parsed.data, now());
+    if (timestampErrors.length > 0) return badRequest('wrong request', timestampErrors);
     const { uid, publicKey, durationMs, generation } = parsed.data;
     const missing = missingKeyField(publicKey);
     if (missing !== undefined) return badRequest('wrong request', [`publicKey.${missing}: missing`]);
@@ -102,10 +102,10 @@ function certificateSigner({ keys, domain, durationMsMax, now }: SignerOptions, 
     const signed = await sign(keys, {
       caller,
       uid,
-      inputOf: (kid) => certificateSigningInput(kid, certificatePayload({ ...parsed.data, domain }, now())),
-      record: { audit: 'certificate-signed', durationMs, generation, publicKey: fingerprint(publicKey) },
+      buildInput: (kid) => certificateSigningInput(kid, certificatePayload({ ...parsed.data, domain }, now())),
+      auditFields: { audit: 'certificate-signed', durationMs, generation, publicKey: fingerprint(publicKey) },
     });
-    if (signed.outcome !== 'signed') return unsignedResponse(signed);
+    if (signed.outcome !== 'signed') return rejectionResponse(signed);
     return { statusCode: 200, body: { cert: signed.text } };
   };
 }
@@ -114,17 +114,17 @@ function accessTokenSigner({ tokenKeys, issuer, now }: SignerOptions, sign: Limi
   return async (caller, body) => {
     const parsed = accessTokenRequest.safeParse(body);
     if (!parsed.success) return badRequest('wrong request', formatIssues(parsed.error));
-    const ahead = futureTimestampErrors(parsed.data, now());
-    if (ahead.length > 0) return badRequest('wrong request', ahead);
+    const timestampErrors = futureTimestampErrors(parsed.data, now());
+    if (timestampErrors.length > 0) return badRequest('wrong request', timestampErrors);
     const { uid, clientId, scope, lifeSeconds, generation } = parsed.data;
     const id = randomBytes(TOKEN_ID_BYTES).toString('hex');
     const signed = await sign(tokenKeys, {
       caller,
       uid,
-      inputOf: (kid) => accessTokenSigningInput({ ...parsed.data, issuer }, { kid, id, now: now() }),
-      record: { audit: 'access-token-signed', clientId, scope, lifeSeconds, generation },
+      buildInput: (kid) => accessTokenSigningInput({ ...parsed.data, issuer }, { kid, id, now: now() }),
+      auditFields: { audit: 'access-token-signed', clientId, scope, lifeSeconds, generation },
     });
-    if (signed.outcome !== 'signed') return unsignedResponse(signed);
+    if (signed.outcome !== 'signed') return rejectionResponse(signed);
     return { statusCode: 200, body: { accessToken: signed.text } };
   };
 }
@@ -145,12 +145,12 @@ export function formatIssues({ issues }: z.ZodError): readonly string[] {
   return issues.map(({ path, code }) => `${path.join('.') || 'body'}: ${code}`);
 }
 
-type Unsigned = { readonly outcome: 'too-many'; readonly retryAfter: number } | { readonly outcome: 'busy' };
+type SigningRejection = { readonly outcome: 'too-many'; readonly retryAfter: number } | { readonly outcome: 'busy' };
 
-function unsignedResponse(unsigned: Unsigned): SignatureResponse {
-  switch (unsigned.outcome) {
+function rejectionResponse(rejection: SigningRejection): SignatureResponse {
+  switch (rejection.outcome) {
     case 'too-many':
-      return { statusCode: 429, body: { retryAfter: unsigned.retryAfter }, retryAfter: unsigned.retryAfter };
+      return { statusCode: 429, body: { retryAfter: rejection.retryAfter }, retryAfter: rejection.retryAfter };
     case 'busy':
       return {
         statusCode: 503,
@@ -160,41 +160,41 @@ function unsignedResponse(unsigned: Unsigned): SignatureResponse {
   }
 }
 
-interface Signature {
+interface SigningRequest {
   readonly caller: string;
   readonly uid: string;
   /** Builds the signing input for a key id. */
-  readonly inputOf: (kid: string) => string;
+  readonly buildInput: (kid: string) => string;
   /** Additional fields for the audit log entry. */
-  readonly record: LogFields;
+  readonly auditFields: LogFields;
 }
 
 /** @throws SigningUnavailable */
 type LimitedSigner = (
   keys: SigningKeys,
-  signature: Signature,
-) => Promise<{ readonly outcome: 'signed'; readonly text: string } | Unsigned>;
+  signature: SigningRequest,
+) => Promise<{ readonly outcome: 'signed'; readonly text: string } | SigningRejection>;
 
 /** Creates a signer that enforces the concurrency and rate limits. */
 function createLimitedSigner({ log, perUid, perCaller, signaturesMax }: SignerOptions): LimitedSigner {
-  let signatures = 0;
-  return async (keys, { caller, uid, inputOf, record }) => {
-    if (signatures >= signaturesMax) return { outcome: 'busy' };
+  let inFlight = 0;
+  return async (keys, { caller, uid, buildInput, auditFields }) => {
+    if (inFlight >= signaturesMax) return { outcome: 'busy' };
     // Check the per-account limit first, so that one busy account cannot exhaust the shared per-caller limit.
     const retryAfter = perUid.take(uid) || perCaller.take(caller);
     if (retryAfter > 0) {
       log.warn({ audit: 'signature-refused', caller, uid, retryAfter }, 'too many signatures');
       return { outcome: 'too-many', retryAfter };
     }
-    signatures += 1;
+    inFlight += 1;
     try {
       const kid = keys.kid();
-      const input = inputOf(kid);
+      const input = buildInput(kid);
       const text = `${input}.${await keys.sign(input)}`;
-      log.info({ caller, uid, kid, ...record }, 'signed');
+      log.info({ caller, uid, kid, ...auditFields }, 'signed');
       return { outcome: 'signed', text };
     } finally {
-      signatures -= 1;
+      inFlight -= 1;
     }
   };
 }

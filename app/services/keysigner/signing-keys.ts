@@ -39,15 +39,15 @@ export function signingKeysInMemory({ keys }: KeySet): SigningKeys {
   if (current?.privateKeyPem === undefined)
     throw new RangeError('a key set must have a current key with a private key');
   const privateKey = createPrivateKey(current.privateKeyPem);
-  const published = (key: KeySetEntry) => publishedKey(key.kid, readPublicKey(key));
-  const others = keys.filter((key) => key !== current).map(published);
-  const all: readonly [PublishedKey, ...PublishedKey[]] = [published(current), ...others];
+  const toPublishedKey = (key: KeySetEntry) => publishedKey(key.kid, readPublicKey(key));
+  const others = keys.filter((key) => key !== current).map(toPublishedKey);
+  const publishedKeys: readonly [PublishedKey, ...PublishedKey[]] = [toPublishedKey(current), ...others];
   return {
     kid: () => current.kid,
     sign: SIGNS_ON_THREADS
       ? async (input) => (await signAsync('sha256', Buffer.from(input), privateKey)).toString('base64url')
       : (input) => sign('sha256', Buffer.from(input), privateKey).toString('base64url'),
-    published: () => all,
+    published: () => publishedKeys,
   };
 }
 

@@ -52,32 +52,35 @@ function isUsableId(id: unknown): id is string {
   return typeof id === 'string' && id !== '' && id.length <= ID_CHARACTERS_MAX && Buffer.byteLength(id) <= ID_BYTES_MAX;
 }
 
-interface Origin {
+interface LineSource {
   readonly origin: LogObject;
   /** Timestamp of a systemd journal entry, in µs since the epoch. Undefined for a line from a log file. */
   readonly at: unknown;
 }
 
-function textToDocument(line: string, { arrivedAt, ...from }: Origin & { readonly arrivedAt: number }): LineDocument {
-  const { time, ...fields } = readTextLine(line, from.origin['severity']);
-  const writtenAt = parseTime(time) ?? fallbackTime({ ...from, arrivedAt });
-  return buildDocument({ ...fields, ...from.origin }, { id: deriveId(line, from), writtenAt });
+function textToDocument(
+  line: string,
+  { arrivedAt, ...source }: LineSource & { readonly arrivedAt: number },
+): LineDocument {
+  const { time, ...fields } = readTextLine(line, source.origin['severity']);
+  const writtenAt = parseTime(time) ?? fallbackTime({ ...source, arrivedAt });
+  return buildDocument({ ...fields, ...source.origin }, { id: deriveId(line, source), writtenAt });
 }
 
 /**
  * Returns a timestamp for a line that contains none. A resent line must get the same timestamp, so the arrival time is
  * the last resort.
  */
-function fallbackTime({ origin, at, arrivedAt }: Origin & { readonly arrivedAt: number }): number {
+function fallbackTime({ origin, at, arrivedAt }: LineSource & { readonly arrivedAt: number }): number {
   return timeOfJournal(at) ?? timeOfSegment(origin['file']) ?? arrivedAt;
 }
 
-function buildDocument(members: LogObject, { id, writtenAt }: Pick<LineDocument, 'id' | 'writtenAt'>): LineDocument {
-  return { id, writtenAt, members: { ...members, time: new Date(writtenAt).toISOString(), id } };
+function buildDocument(fields: LogObject, { id, writtenAt }: Pick<LineDocument, 'id' | 'writtenAt'>): LineDocument {
+  return { id, writtenAt, members: { ...fields, time: new Date(writtenAt).toISOString(), id } };
 }
 
 /** Derives a unique id from a line's file and offset, or from a journal entry's boot id and timestamp. */
-function deriveId(line: string, { origin, at }: Origin): string {
+function deriveId(line: string, { origin, at }: LineSource): string {
   const { machine, file, offset, boot } = origin;
   return hashOf(at === undefined ? [machine, file, offset, line] : [machine, boot, at, line]);
 }

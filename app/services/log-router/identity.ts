@@ -6,11 +6,11 @@ import { type LogCertificate, logCertificateSchema } from '../../platform/log-ce
 import { readJsonSecret } from '../../platform/secrets.ts';
 
 /** @throws SecretUnavailable */
-export function readIdentity(reference: string): Promise<LogCertificate> {
+export function readRouterCertificate(reference: string): Promise<LogCertificate> {
   return readJsonSecret(reference, logCertificateSchema);
 }
 
-export function tlsOptionsOf({ authority, certificate, privateKey }: LogCertificate) {
+export function toTlsOptions({ authority, certificate, privateKey }: LogCertificate) {
   return { ca: authority, cert: certificate, key: privateKey, minVersion: 'TLSv1.2' as const };
 }
 
@@ -26,10 +26,10 @@ export function watchCertificate(
   let current = options.first;
   const reload = async () => {
     try {
-      const identity = await readIdentity(reference);
-      if (JSON.stringify(identity) === JSON.stringify(current)) return;
-      server.setSecureContext(tlsOptionsOf(identity));
-      current = identity;
+      const latest = await readRouterCertificate(reference);
+      if (JSON.stringify(latest) === JSON.stringify(current)) return;
+      server.setSecureContext(toTlsOptions(latest));
+      current = latest;
       log.info('the certificate was renewed');
     } catch (error) {
       log.error({ err: error }, 'cannot reload the certificate: keeping the current one');

@@ -6,9 +6,9 @@
 import type { AddressInfo } from 'node:net';
 import { createServer, type TLSSocket } from 'node:tls';
 import { createLogThrottle, type Log } from '../../platform/log.ts';
-import { readIdentity, tlsOptionsOf, watchCertificate } from './identity.ts';
+import { readRouterCertificate, toTlsOptions, watchCertificate } from './identity.ts';
 import { createMemoryBudget, type MemoryBudget } from './memory-budget.ts';
-import { createFrameReader, type FrameReader, RelpError, responseTo, SERVER_CLOSES } from './relp.ts';
+import { createFrameReader, type FrameReader, RelpError, responseTo, SERVER_CLOSE_FRAME } from './relp.ts';
 
 /** Allows each instance in a region one active and one abandoned connection. */
 const CONNECTIONS_MAX = 1024;
@@ -27,7 +27,7 @@ interface LineServerOptions {
   /** Reference to the secret that holds the certificate. */
   readonly certificate: string;
   /** Certificate reload interval. @default 5 minutes */
-  readonly identityEveryMs?: number;
+  readonly certificateReloadMs?: number;
   /** Stores lines. If it rejects, the sender resends them on its next connection. */
   readonly append: (frames: readonly Buffer[]) => Promise<void>;
   readonly log: Log;
@@ -41,15 +41,15 @@ interface LineServer {
 
 /** Starts the server. @throws SecretUnavailable, or a listen error such as EADDRINUSE */
 export async function listenForLines(options: LineServerOptions): Promise<LineServer> {
-  const { host, port, certificate: reference, identityEveryMs: everyMs = CERTIFICATE_RELOAD_MS, log } = options;
-  const first = await readIdentity(reference);
+  const { host, port, certificate: reference, certificateReloadMs: everyMs = CERTIFICATE_RELOAD_MS, log } = options;
+  const first = await readRouterCertificate(reference);
   const mayLog = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
   const connections = new Map<TLSSocket, Promise<void>>();
   const evict = (socket: TLSSocket) =>
     socket.destroy(new RelpError(`connections buffer more than ${MAX_BUFFERED_BYTES} bytes: closing the largest`));
-  const intake = { append: options.append, budget: createMemoryBudget({ bytesMax: MAX_BUFFERED_BYTES, evict }) };
+  const deps = { append: options.append, budget: createMemoryBudget({ bytesMax: MAX_BUFFERED_BYTES, evict }) };
   const server = createServer({
-    ...tlsOptionsOf(first),
+    ...toTlsOptions(first),
     requestCert: true,
     rejectUnauthorized: true,
     handshakeTimeout: HANDSHAKE_TIMEOUT_MS,
@@ -73,7 +73,7 @@ export async function listenForLines(options: LineServerOptions): Promise<LineSe
   server.on('secureConnection', (socket) => {
     // Without a listener, a socket error between reads would crash the process.
     socket.on('error', () => undefined);
-    const served = serveConnection(socket, intake)
+    const served = serveConnection(socket, deps)
       .catch((error: unknown) => {
         if (!DISCONNECT_CODES.includes(codeOf(error) ?? '') && mayLog())
           log.error({ err: error }, 'closed a connection after an error: the sender will resend its lines');
@@ -101,24 +101,24 @@ export async function listenForLines(options: LineServerOptions): Promise<LineSe
   };
 }
 
-interface Intake {
+interface ConnectionDeps {
   readonly append: (frames: readonly Buffer[]) => Promise<void>;
   readonly budget: MemoryBudget<TLSSocket>;
 }
 
 /** Serves a connection until it closes. Each chunk is stored before the next is read, which provides backpressure. */
-async function serveConnection(socket: TLSSocket, intake: Intake): Promise<void> {
+async function serveConnection(socket: TLSSocket, deps: ConnectionDeps): Promise<void> {
   const reader = createFrameReader();
   try {
     for await (const bytes of socket.iterator({ destroyOnReturn: false })) {
-      const { isClosing } = await storeAndRespond(bytes, { socket, reader, ...intake });
-      intake.budget.hold(socket, reader.heldBytes() + socket.writableLength);
-      await drained(socket);
-      intake.budget.hold(socket, reader.heldBytes());
+      const { isClosing } = await storeAndRespond(bytes, { socket, reader, ...deps });
+      deps.budget.setBuffered(socket, reader.heldBytes() + socket.writableLength);
+      await waitForDrain(socket);
+      deps.budget.setBuffered(socket, reader.heldBytes());
       if (isClosing) return endConnection(socket);
     }
   } finally {
-    intake.budget.hold(socket, 0);
+    deps.budget.setBuffered(socket, 0);
   }
 }
 
@@ -128,13 +128,13 @@ async function serveConnection(socket: TLSSocket, intake: Intake): Promise<void>
  */
 async function storeAndRespond(
   bytes: Buffer,
-  { socket, reader, append, budget }: Intake & { readonly socket: TLSSocket; readonly reader: FrameReader },
+  { socket, reader, append, budget }: ConnectionDeps & { readonly socket: TLSSocket; readonly reader: FrameReader },
 ): Promise<{ readonly isClosing: boolean }> {
   const allBytes = reader.heldBytes() + bytes.length;
-  budget.hold(socket, allBytes);
+  budget.setBuffered(socket, allBytes);
   if (socket.errored) throw socket.errored;
   const frames = reader.read(bytes);
-  budget.hold(socket, reader.heldBytes());
+  budget.setBuffered(socket, reader.heldBytes());
   const lines = frames.filter(({ command }) => command === 'syslog').map(({ data }) => data);
   if (lines.length > 0) await budget.pin(allBytes - reader.heldBytes(), () => append(lines));
   if (socket.writable) socket.write(frames.map(responseTo).join(''));
@@ -142,7 +142,7 @@ async function storeAndRespond(
 }
 
 /** Waits until the socket's write buffer drains or the socket closes. */
-async function drained(socket: TLSSocket): Promise<void> {
+async function waitForDrain(socket: TLSSocket): Promise<void> {
   if (!socket.writableNeedDrain) return;
   await new Promise<void>((resolve) => {
     const done = () => {
@@ -155,7 +155,7 @@ async function drained(socket: TLSSocket): Promise<void> {
 
 /** Sends `serverclose`, and destroys the socket if the peer does not close in time. */
 function endConnection(socket: TLSSocket): void {
-  if (socket.writable) socket.end(SERVER_CLOSES);
+  if (socket.writable) socket.end(SERVER_CLOSE_FRAME);
   const timer = setTimeout(() => socket.destroy(), CLOSE_TIMEOUT_MS);
   socket.once('close', () => clearTimeout(timer));
 }

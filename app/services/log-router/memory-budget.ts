@@ -5,7 +5,7 @@ export interface MemoryBudget<Connection> {
    * Records how many bytes a connection has buffered. Pass 0 to stop tracking the connection. While the total exceeds
    * the limit, the connection with the largest buffer is evicted, which may be this connection.
    */
-  hold(connection: Connection, bytes: number): void;
+  setBuffered(connection: Connection, bytes: number): void;
   /** Adds bytes to the total until `work` settles. Use this for memory that closing a connection would not free. */
   pin(bytes: number, work: () => Promise<void>): Promise<void>;
 }
@@ -21,19 +21,19 @@ export function createMemoryBudget<Connection>({
   readonly bytesMax: number;
   readonly evict: (connection: Connection) => void;
 }): MemoryBudget<Connection> {
-  const held = new Map<Connection, number>();
+  const bytesByConnection = new Map<Connection, number>();
   let total = 0;
-  const set = (connection: Connection, bytes: number) => {
-    total += bytes - (held.get(connection) ?? 0);
-    if (bytes === 0) held.delete(connection);
-    else held.set(connection, bytes);
+  const setBytes = (connection: Connection, bytes: number) => {
+    total += bytes - (bytesByConnection.get(connection) ?? 0);
+    if (bytes === 0) bytesByConnection.delete(connection);
+    else bytesByConnection.set(connection, bytes);
   };
   return {
-    hold: (connection, bytes) => {
-      set(connection, bytes);
-      while (total > bytesMax && held.size > 0) {
-        const [largest] = [...held].reduce((one, other) => (other[1] > one[1] ? other : one));
-        set(largest, 0);
+    setBuffered: (connection, bytes) => {
+      setBytes(connection, bytes);
+      while (total > bytesMax && bytesByConnection.size > 0) {
+        const [largest] = [...bytesByConnection].reduce((max, entry) => (entry[1] > max[1] ? entry : max));
+        setBytes(largest, 0);
         evict(largest);
       }
     },

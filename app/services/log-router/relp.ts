@@ -32,24 +32,24 @@ export interface FrameReader {
 }
 
 export function createFrameReader(): FrameReader {
-  let held: Buffer[] = [];
+  let chunks: Buffer[] = [];
   let heldBytes = 0;
   /** The minimum number of buffered bytes before the next frame can be complete. */
   let neededBytes = 0;
   return {
     heldBytes: () => heldBytes,
     read: (bytes) => {
-      held.push(bytes);
+      chunks.push(bytes);
       heldBytes += bytes.length;
       if (heldBytes < neededBytes) {
-        if (held.length > MAX_CHUNKS) held = [Buffer.concat(held)];
+        if (chunks.length > MAX_CHUNKS) chunks = [Buffer.concat(chunks)];
         return [];
       }
-      const all = held.length === 1 ? bytes : Buffer.concat(held);
-      const { frames, end, needed } = parseFrames(all);
+      const buffer = chunks.length === 1 ? bytes : Buffer.concat(chunks);
+      const { frames, end, needed } = parseFrames(buffer);
       // Copy the remainder. A view would keep the parsed frames in memory without counting them.
-      const rest = Buffer.from(all.subarray(end));
-      held = rest.length === 0 ? [] : [rest];
+      const rest = Buffer.from(buffer.subarray(end));
+      chunks = rest.length === 0 ? [] : [rest];
       heldBytes = rest.length;
       neededBytes = needed;
       return frames;
@@ -103,7 +103,7 @@ export function responseTo({ number, command }: Pick<RelpFrame, 'number' | 'comm
 }
 
 /** Announces that the server is closing the connection. The sender resends unacknowledged frames after reconnecting. */
-export const SERVER_CLOSES = '0 serverclose 0\n';
+export const SERVER_CLOSE_FRAME = '0 serverclose 0\n';
 
 function formatResponse(number: string, text: string): string {
   return `${number} rsp ${Buffer.byteLength(text)} ${text}\n`;

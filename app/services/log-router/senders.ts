@@ -15,7 +15,7 @@ import { sendMetrics } from './metrics/send-metrics.ts';
 import { openQueue, type Queue } from './queue/open-queue.ts';
 import { createSearchClient, type LineToStore } from './search/client.ts';
 import { createDelivery } from './search/deliver.ts';
-import { createRefusedLines } from './search/refused-lines.ts';
+import { createDeadLetterFile } from './search/refused-lines.ts';
 import { MAX_CONCURRENT_BULKS, sendToSearch } from './search/send-to-search.ts';
 
 /** Size of the retry queue for lines that fail while OpenSearch accepts others. */
@@ -40,14 +40,14 @@ export async function startSenders({ config, environment, queue, log }: SendersO
   const { LOG_ROUTER_NAME: name, LOG_ROUTER_QUEUE_FOLDER: folder, LOG_ROUTER_QUEUE_BYTES_MAX: queueBytes } = config;
   const shutdown = new AbortController();
   const common = { name, now: Date.now, signal: shutdown.signal, log };
-  const client = await openSearch(config);
+  const client = await connectToOpenSearch(config);
   const bucket = await openArchive(config, environment);
   const cloudWatch = await openMetrics(config);
   const search = await queue.openReader('search');
   const archive = bucket && (await queue.openReader('archive'));
-  const metrics = cloudWatch && (await queue.openReader('metrics', { isWaitedFor: false }));
+  const metricsReader = cloudWatch && (await queue.openReader('metrics', { isWaitedFor: false }));
 
-  const refused = createRefusedLines(folder);
+  const refused = createDeadLetterFile(folder);
   const retryQueue = await openQueue({
     folder: join(folder, 'postponed'),
     bytesMax: POSTPONED_BYTES_MAX,
@@ -55,24 +55,24 @@ export async function startSenders({ config, environment, queue, log }: SendersO
     now: Date.now,
     log,
   });
-  const postponed = await retryQueue.openReader('search');
+  const retryReader = await retryQueue.openReader('search');
   const postpone = (lines: readonly LineToStore[]) => retryQueue.appendAgain(lines.map(({ source }) => source));
   const deliver = createDelivery({ client, refused, postpone, log });
-  const toSearch = { ...common, client, deliver, daysKept: config.LOG_ROUTER_SEARCH_DAYS_KEPT };
+  const searchOptions = { ...common, client, deliver, daysKept: config.LOG_ROUTER_SEARCH_DAYS_KEPT };
   // An unexpected error in a sender crashes the process, and systemd restarts it.
   const running = [
-    sendToSearch({ ...toSearch, reader: search }),
+    sendToSearch({ ...searchOptions, reader: search }),
     // Lines that fail again are appended to the postponed queue again.
-    sendToSearch({ ...toSearch, reader: postponed, pauseMs: POSTPONED_EVERY_MS }),
+    sendToSearch({ ...searchOptions, reader: retryReader, pauseMs: POSTPONED_EVERY_MS }),
   ];
   if (archive !== undefined && bucket !== undefined) {
     const objectBytesMax = Math.min(OBJECT_BYTES_MAX, queueBytes * MAX_OBJECT_FRACTION);
     running.push(sendToArchive({ ...common, reader: archive, bucket, folder, objectBytesMax }));
   }
-  if (metrics !== undefined && cloudWatch !== undefined) {
+  if (metricsReader !== undefined && cloudWatch !== undefined) {
     const others = { search, ...(archive && { archive }) };
     const { put } = cloudWatch;
-    running.push(sendMetrics({ ...common, reader: metrics, others, takeRefusedCount: refused.takeCount, put }));
+    running.push(sendMetrics({ ...common, reader: metricsReader, others, takeRefusedCount: refused.takeCount, put }));
   }
   return async () => {
     shutdown.abort();
@@ -85,7 +85,7 @@ export async function startSenders({ config, environment, queue, log }: SendersO
   };
 }
 
-async function openSearch({ LOG_ROUTER_SEARCH_URL: url, LOG_ROUTER_SEARCH_REGION: region }: LogRouterConfig) {
+async function connectToOpenSearch({ LOG_ROUTER_SEARCH_URL: url, LOG_ROUTER_SEARCH_REGION: region }: LogRouterConfig) {
   const { protocol, hostname } = new URL(url);
   // Requests are unsigned only for an OpenSearch on loopback, as in tests or a single-host deployment.
   const isLocal = protocol === 'http:' && LOOPBACK.includes(hostname);

@@ -16,7 +16,7 @@ const TOKEN_CACHE_SIZE = 5000;
  * The methods denied to revoked tokens. Reads and deletes stay allowed: they use no disk space, and the purge job needs
  * to delete a revoked user's data.
  */
-const UPLOADS: ReadonlySet<string> = new Set(['PUT', 'POST']);
+const UPLOAD_METHODS: ReadonlySet<string> = new Set(['PUT', 'POST']);
 
 interface VerifiedToken {
   readonly uid: number;
@@ -46,13 +46,13 @@ export function createAuthentication(options: AuthenticationOptions): (request: 
   const { secrets, revoked, now } = options;
   const cache = new LRUCache<string, VerifiedToken>({ max: TOKEN_CACHE_SIZE });
 
-  const tokenOf = async (id: string): Promise<VerifiedToken> => {
+  const resolveToken = async (id: string): Promise<VerifiedToken> => {
     const current = await secrets.current();
     const cached = cache.get(id);
-    if (cached !== undefined && current.some((one) => isSame(one, cached.signedBy))) return cached;
-    const opened = verifyToken(id, current) ?? verifyToken(id, await secrets.renewed());
-    if (opened === undefined) throw unauthorized('the token is not signed with a secret of this node');
-    const { payload, key, signedBy } = opened;
+    if (cached !== undefined && current.some((secret) => isSameSecret(secret, cached.signedBy))) return cached;
+    const verified = verifyToken(id, current) ?? verifyToken(id, await secrets.renewed());
+    if (verified === undefined) throw unauthorized('the token is not signed with a secret of this node');
+    const { payload, key, signedBy } = verified;
     const { uid, expires, node } = payload;
     if (node !== signedBy.node) throw unauthorized(`the token is for ${String(node).slice(0, 100)}`);
     if (!Number.isSafeInteger(uid) || typeof expires !== 'number') throw unauthorized('the token names no user');
@@ -66,7 +66,7 @@ export function createAuthentication(options: AuthenticationOptions): (request: 
   return async ({ headers, raw, body }) => {
     const header = parseHawkHeader(headers.authorization ?? '');
     if (header === undefined) throw unauthorized('no Hawk header');
-    const { uid, expires, key, address } = await tokenOf(header.id);
+    const { uid, expires, key, address } = await resolveToken(header.id);
     if (expires <= now() / 1000) throw unauthorized('the token has expired');
     const { method = '', url: path = '' } = raw;
     // Restore the path prefix, which clients sign but a proxy may strip.
@@ -74,9 +74,9 @@ export function createAuthentication(options: AuthenticationOptions): (request: 
     const resource = path.startsWith(`${prefix}/`) ? path : prefix + path;
     if (!verifyHawkMac(key, header, { method, resource, host, port }))
       throw unauthorized('the signature does not match the request: check that clients use the configured public URL');
-    if (!isSignedBody(header.hash, { contentType: headers['content-type'] ?? '', body }))
+    if (!isPayloadHashValid(header.hash, { contentType: headers['content-type'] ?? '', body }))
       throw unauthorized('the body does not match the payload hash in the Hawk header');
-    if (UPLOADS.has(method) && revoked?.has(uid) === true)
+    if (UPLOAD_METHODS.has(method) && revoked?.has(uid) === true)
       throw unauthorized('the token is revoked: its account was deleted, or has a new uid');
     return uid;
   };
@@ -86,7 +86,7 @@ export function createAuthentication(options: AuthenticationOptions): (request: 
  * Verifies the Hawk payload hash. Passes if the body has not been read yet, or if there is no hash, because most
  * clients send none.
  */
-function isSignedBody(
+function isPayloadHashValid(
   hash: string | undefined,
   { contentType, body }: { contentType: string; body: unknown },
 ): boolean {
@@ -98,15 +98,15 @@ function isSignedBody(
  * Verifies the token against each secret. Nodes may share a secret, so a match for the token's own node is preferred.
  */
 function verifyToken(id: string, secrets: readonly NodeSecret[]) {
-  const opened = secrets.flatMap((signedBy) => {
+  const verified = secrets.flatMap((signedBy) => {
     const token = openServiceToken(id, signedBy.secret);
     return token === undefined ? [] : [{ ...token, signedBy }];
   });
-  return opened.find(({ payload, signedBy }) => payload.node === signedBy.node) ?? opened[0];
+  return verified.find(({ payload, signedBy }) => payload.node === signedBy.node) ?? verified[0];
 }
 
-function isSame(one: NodeSecret, other: NodeSecret): boolean {
-  return one.node === other.node && one.secret === other.secret;
+function isSameSecret(a: NodeSecret, b: NodeSecret): boolean {
+  return a.node === b.node && a.secret === b.secret;
 }
 
 function unauthorized(message: string): StorageRefused {

@@ -6,8 +6,8 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { clientNetwork } from '../../platform/addresses.ts';
-import { createSiteOf } from '../../platform/client-sites.ts';
-import { BOUNDS } from './limits.ts';
+import { createSiteResolver } from '../../platform/client-sites.ts';
+import { INTERNAL_LIMITS } from './limits.ts';
 
 /**
  * The maximum number of request headers. Firefox sends about 10, and a proxy adds a few. Further headers are ignored.
@@ -45,48 +45,49 @@ export interface Connections {
  * therefore cannot evict other clients before they send a request.
  * @param report logs why a connection was closed
  */
-export function boundConnections(server: Server, report: (reason: string) => void): Connections {
+export function limitConnections(server: Server, report: (reason: string) => void): Connections {
   /**
    * Open connections, keyed by IP address and port. The socket cannot be the key: with TLS, the `connection` and
    * `request` events have different socket objects.
    */
-  const open = new Map<string, Connection>();
+  const connections = new Map<string, Connection>();
   const keyOf = ({ remoteAddress, remotePort, localAddress }: Socket) =>
     `${remoteAddress} ${remotePort} ${localAddress}`;
   const bySocket = new WeakMap<Socket, Connection>();
-  const connectionOf = (socket: Socket) => {
-    const known = bySocket.get(socket);
-    if (known !== undefined) return known;
-    const connection = open.get(keyOf(socket));
+  const findConnection = (socket: Socket) => {
+    const cached = bySocket.get(socket);
+    if (cached !== undefined) return cached;
+    const connection = connections.get(keyOf(socket));
     if (connection !== undefined) bySocket.set(socket, connection);
     return connection;
   };
-  let uses = 0;
-  const siteOf = createSiteOf([]);
+  let activitySequence = 0;
+  const siteOf = createSiteResolver([]);
   server.maxHeadersCount = HEADERS_MAX;
-  server.timeout = BOUNDS.stalledMs;
+  server.timeout = INTERNAL_LIMITS.stalledMs;
   server.on('connection', (socket: Socket) => {
-    if (open.size >= BOUNDS.connections) {
-      const idle = [...open].filter(([, { admitted }]) => admitted === 0);
-      idle.sort(([, one], [, other]) => one.lastUse - other.lastUse);
+    if (connections.size >= INTERNAL_LIMITS.connections) {
+      const idle = [...connections].filter(([, { admitted }]) => admitted === 0);
+      idle.sort(([, a], [, b]) => a.lastUse - b.lastUse);
       const bySite = [...Map.groupBy(idle, ([, { site }]) => site).values()];
-      const [key = '', oldest] = bySite.reduce((most, own) => (own.length > most.length ? own : most), [])[0] ?? [];
-      open.delete(key);
+      const [key = '', oldest] =
+        bySite.reduce((largest, group) => (group.length > largest.length ? group : largest), [])[0] ?? [];
+      connections.delete(key);
       oldest?.socket.destroy();
-      report(`${BOUNDS.connections} connections are open: an idle one was closed`);
+      report(`${INTERNAL_LIMITS.connections} connections are open: an idle one was closed`);
     }
     const key = keyOf(socket);
-    open.get(key)?.socket.destroy();
+    connections.get(key)?.socket.destroy();
     const site = siteOf(clientNetwork(socket.remoteAddress ?? ''));
-    uses += 1;
-    open.set(key, { socket, site, requests: 0, admitted: 0, lastUse: uses });
-    socket.once('close', () => open.get(key)?.socket === socket && open.delete(key));
+    activitySequence += 1;
+    connections.set(key, { socket, site, requests: 0, admitted: 0, lastUse: activitySequence });
+    socket.once('close', () => connections.get(key)?.socket === socket && connections.delete(key));
   });
   server.prependListener('request', ({ socket }: IncomingMessage, response: ServerResponse) => {
-    const connection = connectionOf(socket);
+    const connection = findConnection(socket);
     if (connection === undefined) return;
-    uses += 1;
-    connection.lastUse = uses;
+    activitySequence += 1;
+    connection.lastUse = activitySequence;
     connection.requests += 1;
     response.on('close', () => {
       connection.requests -= 1;
@@ -98,7 +99,7 @@ export function boundConnections(server: Server, report: (reason: string) => voi
   });
   return {
     protect: (socket) => {
-      const connection = connectionOf(socket) ?? { admitted: 0 };
+      const connection = findConnection(socket) ?? { admitted: 0 };
       connection.admitted += 1;
       return () => {
         connection.admitted -= 1;

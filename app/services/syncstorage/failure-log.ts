@@ -8,7 +8,7 @@ import { createRateLimit } from '../../platform/rate-limit.ts';
  * The rate limit for log lines. It applies to each combination of status code and user. For unauthenticated requests,
  * the failure reason replaces the user.
  */
-const LINES = { burst: 10, perMinute: 2, keysMax: 5000 };
+const LOG_RATE_LIMIT = { burst: 10, perMinute: 2, keysMax: 5000 };
 const SUMMARY_AFTER_MS = 60_000;
 
 export interface Failure {
@@ -28,7 +28,7 @@ export type ReportFailure = (failure: Failure) => void;
  * @param now a clock in ms
  */
 export function createFailureLog(log: Log, now: () => number): { report: ReportFailure; summarize(): void } {
-  const limit = createRateLimit({ ...LINES, now });
+  const limit = createRateLimit({ ...LOG_RATE_LIMIT, now });
   let lostLines = 0;
   const summarize = () => {
     if (lostLines > 0) log.warn({ lostLines }, 'repeated failures of requests were not logged');

@@ -14,7 +14,7 @@ const GROWTH_BYTES_MAX = 16_777_216;
 const CHECK_EVERY_MS = 1;
 
 /** @returns a function to call after potentially large allocations. */
-export function createGarbageBound(): () => void {
+export function createGcTrigger(): () => void {
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as NodeJS.GCFunction;
   const usedBytes = () => {
@@ -22,19 +22,19 @@ export function createGarbageBound(): () => void {
     return heap + buffers;
   };
   /** The lowest memory use since the last full collection. */
-  let floor = usedBytes();
-  let checkAt = 0;
+  let baselineBytes = usedBytes();
+  let nextCheckAt = 0;
   return () => {
     const now = performance.now();
-    if (now < checkAt) return;
-    checkAt = now + CHECK_EVERY_MS;
+    if (now < nextCheckAt) return;
+    nextCheckAt = now + CHECK_EVERY_MS;
     const used = usedBytes();
-    floor = Math.min(floor, used);
-    if (used - floor < GROWTH_BYTES_MAX) return;
+    baselineBytes = Math.min(baselineBytes, used);
+    if (used - baselineBytes < GROWTH_BYTES_MAX) return;
     // Try a minor collection first. It is much faster than a full collection and is often sufficient.
     collect({ type: 'minor' });
-    if (usedBytes() - floor < GROWTH_BYTES_MAX / 2) return;
+    if (usedBytes() - baselineBytes < GROWTH_BYTES_MAX / 2) return;
     collect();
-    floor = usedBytes();
+    baselineBytes = usedBytes();
   };
 }

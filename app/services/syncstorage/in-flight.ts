@@ -7,17 +7,17 @@
  */
 
 import { type StorageRefused, unavailable } from './errors.ts';
-import { BOUNDS } from './limits.ts';
+import { INTERNAL_LIMITS } from './limits.ts';
 
 /** Requests up to this size are never evicted to free memory. Together they use at most half of the memory limit. */
-const SMALL_BYTES = BOUNDS.bytes / BOUNDS.requests / 2;
+const SMALL_REQUEST_BYTES = INTERNAL_LIMITS.bytes / INTERNAL_LIMITS.requests / 2;
 
 /** Tracks the resources of one admitted request. After `release` or an eviction, its methods have no effect. */
 export interface Slot {
   isReleased(): boolean;
   isWaiting(): boolean;
   /** Whether the user has other requests in flight. */
-  hasSiblings(): boolean;
+  userHasOtherRequests(): boolean;
   /**
    * Marks the request as waiting for its client to send or read, with `bytes` buffered. A waiting request can be
    * evicted.
@@ -25,7 +25,7 @@ export interface Slot {
    */
   waitForClient(bytes: number): void;
   /** Marks the request as being processed, which protects it from eviction. Its bytes still count toward the limits. */
-  work(): void;
+  markProcessing(): void;
   release(): void;
 }
 
@@ -34,7 +34,7 @@ export interface Slot {
  * @param evict called to abort the request if it is evicted. Its slot has already been released by then.
  * @throws StorageRefused 503
  */
-export type Admit = (uid: number, evict: (refusal: StorageRefused) => void) => Slot;
+export type Admit = (uid: number, evict: (error: StorageRefused) => void) => Slot;
 
 interface Usage {
   requests: number;
@@ -44,7 +44,7 @@ interface Usage {
 interface Entry {
   readonly uid: number;
   readonly user: Usage;
-  readonly evict: (refusal: StorageRefused) => void;
+  readonly evict: (error: StorageRefused) => void;
   bytes: number;
   isReleased: boolean;
 }
@@ -70,25 +70,25 @@ export function createAdmission(): Admit {
     if (entry.user.requests === 0) users.delete(entry.uid);
   };
   const evictOne = (resource: keyof Usage, candidates: readonly Entry[], reason: string) => {
-    const most = Math.max(...candidates.map(({ user }) => user[resource]));
+    const highestUsage = Math.max(...candidates.map(({ user }) => user[resource]));
     // Pick the oldest request among users with at least half of the highest usage. If size alone decided, stalled
     // uploads could survive by staying one byte smaller than new uploads.
-    const oldest = candidates.find(({ user }) => 2 * user[resource] >= most);
+    const oldest = candidates.find(({ user }) => 2 * user[resource] >= highestUsage);
     if (oldest === undefined) throw unavailable(reason);
     release(oldest);
     oldest.evict(unavailable(`${reason}, and this is the oldest of the users who hold the most`));
   };
   const waitForClient = (entry: Entry, bytes: number) => {
     if (entry.isReleased) return;
-    const more = bytes - entry.bytes;
-    if (bytes > SMALL_BYTES && more > 0) {
-      if (entry.user.bytes + more > BOUNDS.userBytes)
-        throw unavailable(`the user's requests in flight would hold more than ${BOUNDS.userBytes} bytes`);
-      while (total.bytes + more > BOUNDS.bytes)
+    const extraBytes = bytes - entry.bytes;
+    if (bytes > SMALL_REQUEST_BYTES && extraBytes > 0) {
+      if (entry.user.bytes + extraBytes > INTERNAL_LIMITS.userBytes)
+        throw unavailable(`the user's requests in flight would hold more than ${INTERNAL_LIMITS.userBytes} bytes`);
+      while (total.bytes + extraBytes > INTERNAL_LIMITS.bytes)
         evictOne(
           'bytes',
-          [...waiting].filter((other) => other !== entry && other.bytes > SMALL_BYTES),
-          `requests in flight would hold more than ${BOUNDS.bytes} bytes`,
+          [...waiting].filter((other) => other !== entry && other.bytes > SMALL_REQUEST_BYTES),
+          `requests in flight would hold more than ${INTERNAL_LIMITS.bytes} bytes`,
         );
     }
     resize(entry, bytes);
@@ -96,10 +96,15 @@ export function createAdmission(): Admit {
   };
 
   return (uid, evict) => {
-    if (total.requests >= BOUNDS.busyRequests && (users.get(uid)?.requests ?? 0) >= BOUNDS.userRequests)
-      throw unavailable(`the service is busy, and the user has ${BOUNDS.userRequests} or more requests in flight`);
-    if (total.requests >= BOUNDS.requests)
-      evictOne('requests', [...waiting], `${BOUNDS.requests} requests are in flight`);
+    if (
+      total.requests >= INTERNAL_LIMITS.busyRequests &&
+      (users.get(uid)?.requests ?? 0) >= INTERNAL_LIMITS.userRequests
+    )
+      throw unavailable(
+        `the service is busy, and the user has ${INTERNAL_LIMITS.userRequests} or more requests in flight`,
+      );
+    if (total.requests >= INTERNAL_LIMITS.requests)
+      evictOne('requests', [...waiting], `${INTERNAL_LIMITS.requests} requests are in flight`);
     const user = users.get(uid) ?? { requests: 0, bytes: 0 };
     users.set(uid, user);
     total.requests += 1;
@@ -109,9 +114,9 @@ export function createAdmission(): Admit {
     return {
       isReleased: () => entry.isReleased,
       isWaiting: () => waiting.has(entry),
-      hasSiblings: () => user.requests > 1,
+      userHasOtherRequests: () => user.requests > 1,
       waitForClient: (bytes) => waitForClient(entry, bytes),
-      work: () => void waiting.delete(entry),
+      markProcessing: () => void waiting.delete(entry),
       release: () => release(entry),
     };
   };

@@ -18,7 +18,7 @@ const MIB = 1_048_576;
  * Internal limits. They are not advertised, because a device has only one or two requests in flight and stays far below
  * them.
  */
-export const BOUNDS = {
+export const INTERNAL_LIMITS = {
   connections: 512,
   /**
    * Authenticated requests in flight. This is lower than `connections`, so that there is always an idle connection to

@@ -6,10 +6,10 @@ import { logListening, runService } from '../../platform/lifecycle.ts';
 import { readJsonSecret, readPairSecrets } from '../../platform/secrets.ts';
 import { createAuthentication } from './authentication.ts';
 import { readSyncstorageConfig, type SyncstorageConfig } from './config.ts';
-import { createGarbageBound } from './garbage.ts';
+import { createGcTrigger } from './garbage.ts';
 import { createNodeSecrets } from './node-secrets.ts';
 import { createStorageServer } from './server.ts';
-import { rememberAddress } from './store/addresses.ts';
+import { saveCurrentAddress } from './store/addresses.ts';
 import { createBatches } from './store/batches.ts';
 import { startCheckpoints } from './store/checkpoints.ts';
 import { createCleaner, startCleaning } from './store/cleaner.ts';
@@ -18,7 +18,7 @@ import { createStorageHealth } from './store/health.ts';
 import { createStorageReader } from './store/reader.ts';
 import { createRevokedUsers } from './store/revoked-users.ts';
 import { createStorageWriter } from './store/writer.ts';
-import { hundredthsOf } from './times.ts';
+import { toSyncTime } from './times.ts';
 
 const MIB = 1_048_576;
 
@@ -29,8 +29,8 @@ await runService({
     const config = readSyncstorageConfig(environment);
     const { SYNCSTORAGE_QUOTA_MIB: quotaMib } = config;
     const database = openRecords(config.SYNCSTORAGE_SQLITE_FILE, { finishesCommits: false });
-    const now = () => hundredthsOf(Date.now());
-    const addresses = rememberAddress(database, config.SYNCSTORAGE_PUBLIC_URL);
+    const now = () => toSyncTime(Date.now());
+    const addresses = saveCurrentAddress(database, config.SYNCSTORAGE_PUBLIC_URL);
     const secrets = createNodeSecrets({
       nodes: addresses,
       readSecret: () => readJsonSecret(config.SYNCSTORAGE_SIGNING_SECRET, signingSecretSchema),
@@ -39,7 +39,7 @@ await runService({
     });
     const cleaner = createCleaner(database, now);
     const revoked = createRevokedUsers(database, now);
-    const serviceCalls = await serviceCallsOf(config);
+    const serviceCalls = await readInternalApiSettings(config);
     const app = createStorageServer({
       log,
       authenticate: createAuthentication({ secrets, revoked, now: Date.now }),
@@ -47,7 +47,7 @@ await runService({
       writer: createStorageWriter(database, now),
       batches: createBatches(database, now),
       cleaner,
-      boundGarbage: createGarbageBound(),
+      boundGarbage: createGcTrigger(),
       health: createStorageHealth(database, { now: () => performance.now() }),
       quotaBytes: quotaMib === undefined ? undefined : quotaMib * MIB,
       addresses,
@@ -72,6 +72,9 @@ await runService({
   },
 });
 
-async function serviceCallsOf({ SYNCSTORAGE_URL: url, SYNCSTORAGE_DBWRITER_SECRET: secret }: SyncstorageConfig) {
+async function readInternalApiSettings({
+  SYNCSTORAGE_URL: url,
+  SYNCSTORAGE_DBWRITER_SECRET: secret,
+}: SyncstorageConfig) {
   return url === undefined || secret === undefined ? undefined : { url, secrets: await readPairSecrets(secret) };
 }

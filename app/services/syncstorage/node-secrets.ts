@@ -49,12 +49,12 @@ export function createNodeSecrets({ nodes, readSecret, now, log }: NodeSecretsOp
       reading = undefined;
     }
   };
-  const notOlderThan = async (maxAgeMs: number) => {
+  const getSecrets = async (maxAgeMs: number) => {
     if (cached === undefined || now() - readAt >= maxAgeMs) {
       reading ??= read();
       await reading;
     }
     return cached ?? [];
   };
-  return { current: () => notOlderThan(CACHE_TTL_MS), renewed: () => notOlderThan(MIN_RELOAD_INTERVAL_MS) };
+  return { current: () => getSecrets(CACHE_TTL_MS), renewed: () => getSecrets(MIN_RELOAD_INTERVAL_MS) };
 }

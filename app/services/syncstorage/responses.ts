@@ -5,7 +5,7 @@
 
 import type { FastifyReply } from 'fastify';
 import type { StoredRecord } from './store/lists.ts';
-import { timeText } from './times.ts';
+import { formatSyncTime } from './times.ts';
 
 /** The header with the last-modified time of the requested resource. */
 export const LAST_MODIFIED = 'x-last-modified';
@@ -14,12 +14,12 @@ export const TIMESTAMP = 'x-weave-timestamp';
 
 /** Sends serialized JSON. Mobile clients fail on any response without `X-Last-Modified`. */
 export function sendJson(reply: FastifyReply, lastModified: number, body: string): FastifyReply {
-  return reply.header(LAST_MODIFIED, timeText(lastModified)).type('application/json').send(body);
+  return reply.header(LAST_MODIFIED, formatSyncTime(lastModified)).type('application/json').send(body);
 }
 
 /** Sends the response to a write, using the write's timestamp as the server time too. */
 export function sendWriteResult(reply: FastifyReply, time: number, body: string): FastifyReply {
-  return sendJson(reply.header(TIMESTAMP, timeText(time)), time, body);
+  return sendJson(reply.header(TIMESTAMP, formatSyncTime(time)), time, body);
 }
 
 /** Builds a JSON object from already serialized values. */
@@ -27,7 +27,7 @@ export function jsonObject(entries: Iterable<readonly [string, string | number]>
   return `{${Array.from(entries, ([name, value]) => `${JSON.stringify(name)}:${value}`).join(',')}}`;
 }
 
-export function recordText({ id, modified, sortindex, payload }: StoredRecord): string {
-  const rank = sortindex === null ? '' : `,"sortindex":${sortindex}`;
-  return `{"id":${JSON.stringify(id)},"modified":${timeText(modified)},"payload":${JSON.stringify(payload)}${rank}}`;
+export function serializeRecord({ id, modified, sortindex, payload }: StoredRecord): string {
+  const sortindexField = sortindex === null ? '' : `,"sortindex":${sortindex}`;
+  return `{"id":${JSON.stringify(id)},"modified":${formatSyncTime(modified)},"payload":${JSON.stringify(payload)}${sortindexField}}`;
 }

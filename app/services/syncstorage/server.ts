@@ -6,16 +6,16 @@ import { portOf, verifyHawkMac } from '../../platform/hawk/mac.ts';
 import { createHttpServer, type HttpServerOptions, registerProbes } from '../../platform/http-server.ts';
 import { createLogThrottle, type Log } from '../../platform/log.ts';
 import { readReleaseVersion } from '../../platform/version.ts';
-import { boundConnections } from './connections.ts';
+import { limitConnections } from './connections.ts';
 import { NoSuchRecord, REASONS, StorageRefused, unavailable } from './errors.ts';
 import { createFailureLog, type Failure } from './failure-log.ts';
 import { LIMITS } from './limits.ts';
-import { createBodyPacing } from './requests/body.ts';
+import { createBodyThrottle } from './requests/body.ts';
 import { LAST_MODIFIED, TIMESTAMP } from './responses.ts';
 import type { StorageServerOptions } from './routes/routes.ts';
 import { registerServiceCalls, type ServiceCalls } from './service-calls.ts';
 import type { StorageHealth } from './store/health.ts';
-import { hundredthsOf, timeText } from './times.ts';
+import { formatSyncTime, toSyncTime } from './times.ts';
 import { registerUserRoutes } from './user-routes.ts';
 
 /** Without `Retry-After`, clients back off for up to 30 minutes after a 503. */
@@ -50,21 +50,21 @@ interface ServerOptions extends StorageServerOptions {
 
 export function createStorageServer(options: ServerOptions): FastifyInstance {
   const { log, now, drainMs, tls, reader, health, boundGarbage } = options;
-  const clock = () => timeText(hundredthsOf(now()));
+  const serverTimestamp = () => formatSyncTime(toSyncTime(now()));
   const { report, summarize } = createFailureLog(log, now);
   const app = createHttpServer({
     bodyBytesMax: CALL_BYTES_MAX,
-    requestMsMax: REQUEST_TIMEOUT_MS,
+    requestTimeoutMs: REQUEST_TIMEOUT_MS,
     drainMs,
     tls,
-    answerUnroutable: (_error, _request, reply) => {
+    onUnroutable: (_error, _request, reply) => {
       report({ statusCode: 404, reason: 'the path cannot be decoded' });
-      sendError(reply.header(TIMESTAMP, clock()), new StorageRefused('no such path', { statusCode: 404 }));
+      sendError(reply.header(TIMESTAMP, serverTimestamp()), new StorageRefused('no such path', { statusCode: 404 }));
     },
-    malformedAnswer: { headers: () => ({ [TIMESTAMP]: clock() }), body: '0' },
+    malformedResponse: { headers: () => ({ [TIMESTAMP]: serverTimestamp() }), body: '0' },
   });
-  const connections = boundConnections(app.server, (reason) => report({ reason }));
-  const paceBody = createBodyPacing(boundGarbage);
+  const connections = limitConnections(app.server, (reason) => report({ reason }));
+  const paceBody = createBodyThrottle(boundGarbage);
   app.server.on('connection', boundGarbage);
   app.server.on('clientError', ({ code }: NodeJS.ErrnoException) => {
     if (code !== 'ECONNRESET') report({ reason: `the request is malformed or incomplete: ${code}` });
@@ -79,7 +79,7 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
     // themselves.
     request.query = undefined;
     boundGarbage();
-    done(request.is404 ? unknownPath(request, options.addresses) : undefined);
+    done(request.is404 ? unknownPathError(request, options.addresses) : undefined);
   });
   app.addHook('onSend', (request, reply, _payload, done) => {
     if (isCostlyToDrain(request)) reply.header('connection', 'close');
@@ -87,13 +87,13 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
     if (!request.raw.complete && 'content-length' in request.headers) paceBody(request.raw);
     if (!reply.hasHeader(TIMESTAMP)) {
       const lastModified = Math.round(100 * Number(reply.getHeader(LAST_MODIFIED) ?? 0));
-      reply.header(TIMESTAMP, timeText(Math.max(hundredthsOf(now()), lastModified)));
+      reply.header(TIMESTAMP, formatSyncTime(Math.max(toSyncTime(now()), lastModified)));
     }
     done();
   });
   app.addHook('onError', (request, _reply, error, done) => {
     health.noteFailure(error);
-    const failure = failureOf(error);
+    const failure = toLoggedFailure(error);
     if (failure !== undefined) report({ ...failure, request });
     done();
   });
@@ -114,20 +114,20 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
   });
   const { serviceCalls } = options;
   if (serviceCalls !== undefined)
-    app.register(async (calls) => {
-      calls.addHook('onRequest', (request, reply, done) => {
-        const reason = signatureErrorOf(request, serviceCalls);
+    app.register(async (scope) => {
+      scope.addHook('onRequest', (request, reply, done) => {
+        const reason = checkCallSignature(request, serviceCalls);
         if (reason === undefined) return done();
         report({ request, statusCode: 401, reason });
         reply.code(401).send({ error: reason });
       });
-      registerServiceCalls(calls, { ...options, ...serviceCalls });
+      registerServiceCalls(scope, { ...options, ...serviceCalls });
     });
   registerUserRoutes(app, { ...options, connections, report, paceBody });
   return app;
 }
 
-function unknownPath({ url }: FastifyRequest, addresses: readonly string[]): StorageRefused {
+function unknownPathError({ url }: FastifyRequest, addresses: readonly string[]): StorageRefused {
   return WIPE_ON_404_PATHS.test(url)
     ? unavailable(`a proxy changes the paths below ${addresses.at(-1)}`)
     : new StorageRefused('no such path', { statusCode: 404 });
@@ -145,7 +145,7 @@ function isCostlyToDrain({ raw, headers }: FastifyRequest): boolean {
 /**
  * Converts an error to a log entry. Returns undefined for a missing record or a 304, which occur in every normal sync.
  */
-function failureOf(thrown: unknown): Failure | undefined {
+function toLoggedFailure(thrown: unknown): Failure | undefined {
   const { statusCode, message: reason } = toStorageError(thrown);
   if (thrown instanceof NoSuchRecord || statusCode === 304) return undefined;
   return { statusCode, reason, error: statusCode >= 500 && !(thrown instanceof StorageRefused) ? thrown : undefined };
@@ -164,7 +164,7 @@ function toStorageError(thrown: unknown): StorageRefused {
 }
 
 function sendError(reply: FastifyReply, { statusCode, reason, lastModified }: StorageRefused): FastifyReply {
-  if (lastModified !== undefined) reply.header(LAST_MODIFIED, timeText(lastModified));
+  if (lastModified !== undefined) reply.header(LAST_MODIFIED, formatSyncTime(lastModified));
   if (statusCode === 503) reply.header('retry-after', RETRY_AFTER_SECONDS);
   if (statusCode === 401) reply.header('www-authenticate', 'Hawk');
   reply.code(statusCode);
@@ -177,12 +177,12 @@ function sendError(reply: FastifyReply, { statusCode, reason, lastModified }: St
  * Checks a dbwriter's signature before the body is read, so that unauthenticated callers cannot consume memory.
  * The route checks the timestamp and payload hash afterwards. @returns the error message, if any
  */
-function signatureErrorOf(request: FastifyRequest, { url, secrets }: ServiceCalls): string | undefined {
+function checkCallSignature(request: FastifyRequest, { url, secrets }: ServiceCalls): string | undefined {
   const header = parseHawkHeader(request.headers.authorization ?? '');
   if (header === undefined) return 'no Hawk signature';
-  const secret = [secrets.current, secrets.previous].find((one) => one?.id === header.id);
+  const secret = [secrets.current, secrets.previous].find((candidate) => candidate?.id === header.id);
   if (secret === undefined) return 'unknown caller';
-  const own = new URL(url);
-  const signed = { method: request.method, resource: request.url, host: own.hostname, port: portOf(own) };
+  const serviceUrl = new URL(url);
+  const signed = { method: request.method, resource: request.url, host: serviceUrl.hostname, port: portOf(serviceUrl) };
   return verifyHawkMac(Buffer.from(secret.key, 'hex'), header, signed) ? undefined : 'wrong signature';
 }

@@ -38,24 +38,24 @@ interface ServiceCallOptions extends ServiceCalls {
  */
 export function registerServiceCalls(app: FastifyInstance, options: ServiceCallOptions): void {
   const { url, secrets, revoked, reader, writer, addresses, now, log } = options;
-  app.register(async (calls) => {
-    const verifier = createServiceCallVerifier(calls, { url, callers: { dbwriter: secrets }, now });
-    calls.setErrorHandler((error: FastifyError, { routeOptions }, reply) => {
+  app.register(async (scope) => {
+    const verifier = createServiceCallVerifier(scope, { url, callers: { dbwriter: secrets }, now });
+    scope.setErrorHandler((error: FastifyError, { routeOptions }, reply) => {
       const { statusCode = 503, message } = error;
-      const line = { route: routeOptions.url, statusCode, reason: message };
-      if (statusCode >= 500) log.error({ ...line, err: error }, 'a call failed');
-      else log.warn(line, 'refused a call');
+      const logFields = { route: routeOptions.url, statusCode, reason: message };
+      if (statusCode >= 500) log.error({ ...logFields, err: error }, 'a call failed');
+      else log.warn(logFields, 'refused a call');
       if (statusCode >= 500) reply.header('retry-after', RETRY_AFTER_SECONDS);
       return reply.code(statusCode).send({ error: message });
     });
-    const addRoute = (path: string, collectionsOf: (uids: readonly number[]) => Readonly<Record<string, number>>) =>
-      calls.post(path, async (request) => {
+    const addRoute = (path: string, handle: (uids: readonly number[]) => Readonly<Record<string, number>>) =>
+      scope.post(path, async (request) => {
         verifier.verify(request);
         const { data } = callInput.safeParse(request.body);
         if (data === undefined) throw httpError(400, 'wrong input');
         if (!data.users.every(({ node }) => addresses.includes(node)))
           throw httpError(WRONG_NODE_STATUS, 'a user of another node');
-        return { collections: collectionsOf(data.users.map(({ uid }) => uid)) };
+        return { collections: handle(data.users.map(({ uid }) => uid)) };
       });
     addRoute(STORAGE_CALLS.usage, (uids) => {
       const collections = new Map<string, number>();

@@ -6,12 +6,12 @@
 const DIGITS = /^(\d{1,15})(?:\.(\d+))?$/;
 
 /** Converts ms since the epoch to a Sync timestamp. */
-export function hundredthsOf(ms: number): number {
+export function toSyncTime(ms: number): number {
   return Math.floor(ms / 10);
 }
 
 /** Formats a timestamp as seconds with two decimals, for headers and bodies. */
-export function timeText(time: number): string {
+export function formatSyncTime(time: number): string {
   return `${Math.floor(time / 100)}.${String(time % 100).padStart(2, '0')}`;
 }
 

@@ -22,23 +22,23 @@ const pauseAfter = (workedMs: number) => Math.max(PAUSE_MS, Math.min(20, workedM
 /**
  * Runs a task after the user's earlier tasks have finished. The limit on in-flight requests bounds the queue length.
  */
-export type TakeTurn = <Result>(uid: number, steps: Steps<Result>) => Promise<Result>;
+export type RunUserTask = <Result>(uid: number, steps: Steps<Result>) => Promise<Result>;
 
 /** @param afterStep is called after each step */
-export function createTurns(afterStep: () => void): TakeTurn {
+export function createUserScheduler(afterStep: () => void): RunUserTask {
   /** For each user with a running task, the callbacks that start the user's queued tasks. */
   const queues = new Map<number, (() => void)[]>();
-  const pass = (uid: number) => {
+  const startNext = (uid: number) => {
     const start = queues.get(uid)?.shift();
     if (start === undefined) queues.delete(uid);
     else start();
   };
-  const passLater = (uid: number, workedMs: number) => {
-    if (workedMs >= SLICE_MS) setTimeout(pass, pauseAfter(workedMs), uid);
+  const scheduleNext = (uid: number, workedMs: number) => {
+    if (workedMs >= SLICE_MS) setTimeout(startNext, pauseAfter(workedMs), uid);
     else if (queues.get(uid)?.length === 0) queues.delete(uid);
-    else setImmediate(pass, uid);
+    else setImmediate(startNext, uid);
   };
-  const loop = createLoopShare();
+  const loopBudget = createEventLoopBudget();
   /** Returns a promise that resolves when the task may start, or undefined if the task can start immediately. */
   const enqueue = (uid: number) => {
     const queue = queues.get(uid);
@@ -46,8 +46,8 @@ export function createTurns(afterStep: () => void): TakeTurn {
     return new Promise<void>((start) => queue.push(start));
   };
   return async (uid, steps) => {
-    const turn = enqueue(uid);
-    if (turn !== undefined) await turn;
+    const ready = enqueue(uid);
+    if (ready !== undefined) await ready;
     let workedMs = 0;
     const runStep = () => {
       const startedAt = performance.now();
@@ -57,12 +57,12 @@ export function createTurns(afterStep: () => void): TakeTurn {
         afterStep();
         const ms = performance.now() - startedAt;
         workedMs += ms;
-        loop.spend(ms);
+        loopBudget.spend(ms);
       }
     };
     try {
       for (;;) {
-        if (loop.isFull()) await loop.nextIteration();
+        if (loopBudget.isFull()) await loopBudget.nextIteration();
         let step = runStep();
         while (step.done !== true && workedMs < SLICE_MS) step = runStep();
         if (step.done === true) return step.value;
@@ -70,7 +70,7 @@ export function createTurns(afterStep: () => void): TakeTurn {
         workedMs = 0;
       }
     } finally {
-      passLater(uid, workedMs);
+      scheduleNext(uid, workedMs);
     }
   };
 }
@@ -80,7 +80,7 @@ export function createTurns(afterStep: () => void): TakeTurn {
  * connection is freed only at the end of an iteration. Without this limit, large responses for dozens of users could be
  * in memory at once.
  */
-function createLoopShare() {
+function createEventLoopBudget() {
   const waiting: (() => void)[] = [];
   let spentMs = 0;
   let isScheduled = false;

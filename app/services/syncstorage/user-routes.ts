@@ -9,14 +9,14 @@ import { rootAndPrefix } from '../../platform/path-prefix.ts';
 import type { Connections } from './connections.ts';
 import { badRequest, StorageRefused, unavailable } from './errors.ts';
 import { createAdmission, type Slot } from './in-flight.ts';
-import { BOUNDS } from './limits.ts';
+import { INTERNAL_LIMITS } from './limits.ts';
 import { readBody } from './requests/body.ts';
 import { infoRoutes } from './routes/info.ts';
 import { readingRoutes } from './routes/reading.ts';
 import type { RouteOptions, UserRequest, UserRoutes } from './routes/routes.ts';
 import { writingRoutes } from './routes/writing.ts';
 import type { Steps } from './store/steps.ts';
-import { createTurns } from './turns.ts';
+import { createUserScheduler } from './turns.ts';
 
 const UID = /^\d{1,10}$/;
 /** Firefox for iOS before version 20 crashes on lowercase response header names, which HTTP/2 always uses. */
@@ -48,32 +48,35 @@ export interface UserRouteOptions extends RouteOptions {
 
 export function registerUserRoutes(app: FastifyInstance, options: UserRouteOptions): void {
   const routes = { ...infoRoutes(options), ...readingRoutes(options), ...writingRoutes(options) };
-  const serve = createServing(options);
+  const serve = createRequestHandler(options);
   const paths = Map.groupBy(Object.entries(routes), ([route]) => route.slice(route.indexOf(' ') + 1));
   for (const root of new Set(options.addresses.flatMap(rootAndPrefix))) {
-    for (const [path, own] of paths) {
+    for (const [path, pathRoutes] of paths) {
       const url = `${root}/1.5/:uid${path}`;
-      for (const [route, handle] of own) {
+      for (const [route, handle] of pathRoutes) {
         app.route({
           method: route.slice(0, route.indexOf(' ')),
           url,
           // Authenticate before reading the body, so that a rejected request uses no memory.
-          onRequest: (request) => identify(request, options),
+          onRequest: (request) => authenticateUser(request, options),
           // Not async, because Fastify would then wait for each response to be sent.
           handler: (request, reply) => void serve(request, reply, handle).catch((error) => reply.send(error)),
-          onSend: holdResponse,
+          onSend: trackResponseBytes,
         });
       }
-      const others = METHODS.filter((method) => !own.some(([route]) => route.startsWith(`${method} `)));
-      const refuse = async () => {
+      const unsupportedMethods = METHODS.filter(
+        (method) => !pathRoutes.some(([route]) => route.startsWith(`${method} `)),
+      );
+      const rejectMethod = async () => {
         throw new StorageRefused('the path has no such method', { statusCode: 405 });
       };
-      if (others.length > 0) app.route({ method: [...others], url, onRequest: refuse, handler: refuse });
+      if (unsupportedMethods.length > 0)
+        app.route({ method: [...unsupportedMethods], url, onRequest: rejectMethod, handler: rejectMethod });
     }
   }
 }
 
-async function identify(request: FastifyRequest, { authenticate }: UserRouteOptions): Promise<void> {
+async function authenticateUser(request: FastifyRequest, { authenticate }: UserRouteOptions): Promise<void> {
   const { uid } = request.params as { uid: string };
   if (!UID.test(uid)) throw new StorageRefused('no such user', { statusCode: 404 });
   if (CRASHING_CLIENT.test(request.headers['user-agent'] ?? '')) throw unavailable('the client would crash');
@@ -82,23 +85,23 @@ async function identify(request: FastifyRequest, { authenticate }: UserRouteOpti
   request.user = { uid: Number(uid), slot: undefined };
 }
 
-function createServing({ authenticate, writer, connections, report, boundGarbage, paceBody }: UserRouteOptions) {
+function createRequestHandler({ authenticate, writer, connections, report, boundGarbage, paceBody }: UserRouteOptions) {
   const admit = createAdmission();
-  const takeTurn = createTurns(boundGarbage);
+  const runUserTask = createUserScheduler(boundGarbage);
 
   /**
    * Admits a request and returns its in-flight slot. `ended` resolves when the response or connection closes, or when
    * the request is evicted or times out.
    */
-  const begin = (request: FastifyRequest, { raw: response }: FastifyReply, uid: number) => {
+  const admitRequest = (request: FastifyRequest, { raw: response }: FastifyReply, uid: number) => {
     const { socket } = request.raw;
     const { promise: ended, resolve } = Promise.withResolvers<StorageRefused>();
-    const abort = (refusal: StorageRefused) => {
+    const abort = (error: StorageRefused) => {
       slot.release();
-      resolve(refusal);
+      resolve(error);
       // If no response has started, the body reader throws this error and the client receives it as the response.
       if (!response.headersSent) return;
-      report({ request, reason: refusal.message });
+      report({ request, reason: error.message });
       socket.destroy();
     };
     const slot = admit(uid, abort);
@@ -115,14 +118,14 @@ function createServing({ authenticate, writer, connections, report, boundGarbage
     response.on('timeout', () => {
       if (!slot.isWaiting()) return;
       if (!response.headersSent) response.setHeader('connection', 'close');
-      abort(unavailable(`the client sent or read nothing for ${BOUNDS.stalledMs / 1000} s`));
+      abort(unavailable(`the client sent or read nothing for ${INTERNAL_LIMITS.stalledMs / 1000} s`));
     });
     return { slot, ended };
   };
 
   // Declared outside the request handler, because V8 allocates a new prototype and hidden class for every generator
   // function.
-  function* inOrder<Result>({ raw }: FastifyRequest, user: UserRequest, work: () => Steps<Result>): Steps<Result> {
+  function* userTask<Result>({ raw }: FastifyRequest, user: UserRequest, work: () => Steps<Result>): Steps<Result> {
     if (user.slot.isReleased() || raw.socket.destroyed) throw DISCONNECTED;
     // First finish any batch commit that a crash or a full disk interrupted.
     yield* writer.finish(user.uid);
@@ -134,18 +137,18 @@ function createServing({ authenticate, writer, connections, report, boundGarbage
     if (user === undefined) throw new Error('the request was not authenticated');
     if (raw.socket.destroyed) return;
     const { uid } = user;
-    const { slot, ended } = begin(request, reply, uid);
+    const { slot, ended } = admitRequest(request, reply, uid);
     user.slot = slot;
-    const admitted: UserRequest = { uid, slot, inTurn: (work) => takeTurn(uid, inOrder(request, admitted, work)) };
+    const admitted: UserRequest = { uid, slot, enqueue: (work) => runUserTask(uid, userTask(request, admitted, work)) };
     try {
       if (method === 'PUT' || method === 'POST') {
-        if (slot.hasSiblings()) paceBody(raw);
+        if (slot.userHasOtherRequests()) paceBody(raw);
         else raw.on('data', boundGarbage);
         request.body = await readBody(raw, { slot, ended });
         // Authenticate again, to verify the payload hash and to detect a revocation during the upload.
         await authenticate(request);
       }
-      await admitted.inTurn(() => {
+      await admitted.enqueue(() => {
         const result = handle(request, reply, admitted);
         return Symbol.iterator in result ? result : noSteps();
       });
@@ -163,7 +166,7 @@ function* noSteps(): Steps {}
  * Counts a response toward the memory limits until the client has read it. Streams are skipped, because they account
  * for each chunk themselves.
  */
-function holdResponse(
+function trackResponseBytes(
   { user }: FastifyRequest,
   _reply: FastifyReply,
   payload: unknown,

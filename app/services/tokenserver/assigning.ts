@@ -9,7 +9,7 @@ import type { Assignment, AssignmentReader } from '../../storage/assignment-port
 import type { AssignmentWriter } from '../../storage/commands/table.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import type { VerifiedIdentity } from './proofs/proof.ts';
-import { refusedUser, TokenRefused } from './token-errors.ts';
+import { TokenRefused, userRejectionError } from './token-errors.ts';
 
 interface AssigningOptions {
   readonly reader: AssignmentReader;
@@ -24,37 +24,37 @@ interface AssignedUser extends UserClaims, Pick<Assignment, 'uid' | 'node'> {
   readonly pattern: string;
 }
 
-interface Request {
+interface AssignRequest {
   readonly service: string;
   readonly proof: VerifiedIdentity;
 }
 
 /** Creates the function that resolves a user's node. It throws TokenRefused or StoreUnavailable. */
-export function createAssigner(options: AssigningOptions): (request: Request) => Promise<AssignedUser> {
+export function createAssigner(options: AssigningOptions): (request: AssignRequest) => Promise<AssignedUser> {
   const { reader, newUsers, count } = options;
   return async (request) => {
     const { service, proof } = request;
     const { pattern, user } = await reader.findUser({ service, email: proof.email });
     if (pattern === undefined) throw unknownEndpoint(service);
-    const decided = decideUser(user, proof, { newUsers });
-    if (decided.decision === 'accept' && user !== undefined) return { ...user, pattern };
+    const result = decideUser(user, proof, { newUsers });
+    if (result.decision === 'accept' && user !== undefined) return { ...user, pattern };
     // The local replica may be stale, so reject here only if newer data could not change the result.
-    if (decided.decision === 'refuse' && decided.isFinal) throw refusedUser(decided.refusal);
+    if (result.decision === 'refuse' && result.isFinal) throw userRejectionError(result.refusal);
     count('token.settled');
     try {
       return await assign(options, request);
     } catch (error) {
       // A `raise` decision only updates the user's timestamps, which a later request can do. Serve the user even if
       // that write is unavailable.
-      if (decided.decision !== 'raise' || user === undefined || !(error instanceof StoreUnavailable)) throw error;
-      return { ...user, ...decided.user, pattern };
+      if (result.decision !== 'raise' || user === undefined || !(error instanceof StoreUnavailable)) throw error;
+      return { ...user, ...result.user, pattern };
     }
   };
 }
 
 async function assign(
   { writer, newUsers, count }: AssigningOptions,
-  { service, proof }: Request,
+  { service, proof }: AssignRequest,
 ): Promise<AssignedUser> {
   const assigned = await writer.settleUser({
     service,
@@ -70,7 +70,7 @@ async function assign(
       return { ...assignment, generation: BigInt(generation), keysChangedAt: BigInt(keysChangedAt) };
     }
     case 'refused':
-      throw refusedUser(assigned.refusal);
+      throw userRejectionError(assigned.refusal);
     case 'no-capacity':
       count('token.no_capacity');
       throw new TokenRefused('NO_CAPACITY', {

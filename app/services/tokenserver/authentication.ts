@@ -19,14 +19,14 @@ export async function authenticate(
   { browserid, oauth }: Authenticators,
 ): Promise<VerifiedIdentity> {
   // Client test suites expect this header to be validated before the credentials.
-  const clientState = readClientState(textOf(headers['x-client-state']));
+  const clientState = readClientState(headerValue(headers['x-client-state']));
   const [, scheme = '', credentials = ''] = /^\s*(\S+)\s+(.*)$/.exec(headers.authorization ?? '') ?? [];
   if (credentials === '')
     throw new TokenRefused('UNAUTHORIZED', { reason: 'no credentials in the Authorization header' });
   const kind = scheme.toLowerCase();
   if (!SCHEMES.includes(kind) || (kind === 'bearer' && oauth === undefined))
     throw new TokenRefused('UNSUPPORTED_SCHEME', { reason: 'unsupported authorization scheme' });
-  const keyIdText = textOf(headers['x-keyid']);
+  const keyIdText = headerValue(headers['x-keyid']);
   const keyId = keyIdText === undefined ? undefined : readKeyId(keyIdText);
   if (keyId !== undefined && clientState !== '' && keyId.clientState !== clientState)
     throw new TokenRefused('OTHER_CLIENT_STATE', { reason: 'X-KeyID and X-Client-State identify different keys' });
@@ -34,6 +34,6 @@ export async function authenticate(
   return browserid(credentials, clientState);
 }
 
-function textOf(header: string | readonly string[] | undefined): string | undefined {
+function headerValue(header: string | readonly string[] | undefined): string | undefined {
   return typeof header === 'string' || header === undefined ? header : header.join(', ');
 }

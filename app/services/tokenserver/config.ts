@@ -88,28 +88,29 @@ export const TOKENSERVER_SETTINGS = z
   })
   .check((payload) => {
     const { value } = payload;
-    const need = createIssueReporter(payload);
-    checkStore('TOKENSERVER', value, need);
-    checkTlsFiles('TOKENSERVER', value, need);
+    const reportIssue = createIssueReporter(payload);
+    checkStore('TOKENSERVER', value, reportIssue);
+    checkTlsFiles('TOKENSERVER', value, reportIssue);
     if (value.TOKENSERVER_WEBHOOK_AUDIENCE !== undefined && value.TOKENSERVER_OAUTH_URL === undefined)
-      need('TOKENSERVER_WEBHOOK_AUDIENCE', 'unset without TOKENSERVER_OAUTH_URL, whose keys sign the events');
+      reportIssue('TOKENSERVER_WEBHOOK_AUDIENCE', 'unset without TOKENSERVER_OAUTH_URL, whose keys sign the events');
     if (value.TOKENSERVER_LOADTEST_KEY === WELL_KNOWN_KEY && !isLoopback(value.TOKENSERVER_LISTEN_HOST))
-      need('TOKENSERVER_LOADTEST_KEY', 'a secret reference, unless the service listens on loopback');
-    if (value.TOKENSERVER_ENVIRONMENT !== 'development') checkPublic(value, need);
+      reportIssue('TOKENSERVER_LOADTEST_KEY', 'a secret reference, unless the service listens on loopback');
+    if (value.TOKENSERVER_ENVIRONMENT !== 'development') checkPublic(value, reportIssue);
   });
 
 export type TokenserverConfig = Readonly<z.infer<typeof TOKENSERVER_SETTINGS>>;
 
 /** Validates the settings of a publicly reachable service. */
-function checkPublic(value: TokenserverConfig, need: ReportIssue): void {
+function checkPublic(value: TokenserverConfig, reportIssue: ReportIssue): void {
   const urls = ['TOKENSERVER_PUBLIC_URL', 'TOKENSERVER_ACCOUNTS_URL', 'TOKENSERVER_OAUTH_URL'] as const;
   for (const name of urls)
-    if (value[name]?.startsWith('http:') === true) need(name, `an https URL in ${value.TOKENSERVER_ENVIRONMENT}`);
+    if (value[name]?.startsWith('http:') === true)
+      reportIssue(name, `an https URL in ${value.TOKENSERVER_ENVIRONMENT}`);
   if (value.TOKENSERVER_OTHER_ISSUERS?.some((url) => url.startsWith('http:')) === true)
-    need('TOKENSERVER_OTHER_ISSUERS', `https URLs in ${value.TOKENSERVER_ENVIRONMENT}`);
-  if (value.TOKENSERVER_ANY_ISSUER) need('TOKENSERVER_ANY_ISSUER', `false in ${value.TOKENSERVER_ENVIRONMENT}`);
+    reportIssue('TOKENSERVER_OTHER_ISSUERS', `https URLs in ${value.TOKENSERVER_ENVIRONMENT}`);
+  if (value.TOKENSERVER_ANY_ISSUER) reportIssue('TOKENSERVER_ANY_ISSUER', `false in ${value.TOKENSERVER_ENVIRONMENT}`);
   if (value.TOKENSERVER_ENVIRONMENT === 'production' && value.TOKENSERVER_LOADTEST_KEY !== undefined)
-    need('TOKENSERVER_LOADTEST_KEY', 'unset in production');
+    reportIssue('TOKENSERVER_LOADTEST_KEY', 'unset in production');
 }
 
 /**

@@ -4,10 +4,10 @@ import { APPLICATIONS } from '../../domain/assignments/services.ts';
 import { SYNC_SCOPE } from '../../domain/oauth/scopes.ts';
 import type { TokenserverConfig } from './config.ts';
 
-export function discoveryOf(config: TokenserverConfig): Readonly<Record<string, unknown>> {
-  const { TOKENSERVER_ACCOUNTS_URL: accountsUrl, TOKENSERVER_OTHER_ISSUERS: others = [] } = config;
+export function buildDiscoveryDocument(config: TokenserverConfig): Readonly<Record<string, unknown>> {
+  const { TOKENSERVER_ACCOUNTS_URL: accountsUrl, TOKENSERVER_OTHER_ISSUERS: otherIssuers = [] } = config;
   const { TOKENSERVER_OAUTH_URL: oauthUrl } = config;
-  const trusted = [accountsUrl, ...others].map((url) => new URL(url).host);
+  const trusted = [accountsUrl, ...otherIssuers].map((url) => new URL(url).host);
   return {
     services: Object.fromEntries(APPLICATIONS),
     auth: new URL(config.TOKENSERVER_PUBLIC_URL).origin,

@@ -22,18 +22,18 @@ export function sendError(
   thrown: unknown,
   { request, reply, log }: { request: FastifyRequest; reply: FastifyReply; log: Log },
 ): FastifyReply {
-  const refused = asRefused(thrown);
-  const { statusCode } = TOKEN_ERRORS[refused.code];
+  const tokenError = toTokenError(thrown);
+  const { statusCode } = TOKEN_ERRORS[tokenError.code];
   if (statusCode >= 500) {
-    const { cause = thrown } = refused;
-    const line = { err: cause, code: refused.code, reason: refused.reason, route: request.routeOptions.url };
-    if (statusCode === 503) log.warn(line, 'returned 503: a dependency is unavailable');
-    else log.error(line, 'a request failed');
-  } else log.info(rejectionLogFields(refused, request), 'refused a request');
+    const { cause = thrown } = tokenError;
+    const logFields = { err: cause, code: tokenError.code, reason: tokenError.reason, route: request.routeOptions.url };
+    if (statusCode === 503) log.warn(logFields, 'returned 503: a dependency is unavailable');
+    else log.error(logFields, 'a request failed');
+  } else log.info(rejectionLogFields(tokenError, request), 'refused a request');
   if (statusCode === 503)
     reply.header('retry-after', RETRY_AFTER_SECONDS + Math.floor(Math.random() * RETRY_JITTER_SECONDS));
-  if (refused.code === 'UNSUPPORTED_SCHEME') reply.header('www-authenticate', 'BrowserID');
-  return reply.code(statusCode).header('content-type', 'application/json').send(tokenErrorBody(refused));
+  if (tokenError.code === 'UNSUPPORTED_SCHEME') reply.header('www-authenticate', 'BrowserID');
+  return reply.code(statusCode).header('content-type', 'application/json').send(tokenErrorBody(tokenError));
 }
 
 function rejectionLogFields({ code, reason, cause }: TokenRefused, { routeOptions }: FastifyRequest) {
@@ -44,7 +44,7 @@ function rejectionLogFields({ code, reason, cause }: TokenRefused, { routeOption
   return { route: routeOptions.url, statusCode, code, reason: reason ?? message.slice(0, REASON_CHARACTERS_MAX) };
 }
 
-function asRefused(thrown: unknown): TokenRefused {
+function toTokenError(thrown: unknown): TokenRefused {
   if (thrown instanceof TokenRefused) return thrown;
   const isUnavailable = thrown instanceof StoreUnavailable || thrown instanceof VerifierUnavailable;
   const { statusCode, name } = thrown as Partial<FastifyError>;

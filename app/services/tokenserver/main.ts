@@ -23,7 +23,7 @@ import { storeOf } from '../../storage/settings.ts';
 import { createAccountEvents } from './account-events.ts';
 import { createAssigner } from './assigning.ts';
 import { readTokenserverConfig, type TokenserverConfig, WELL_KNOWN_KEY } from './config.ts';
-import { discoveryOf } from './discovery.ts';
+import { buildDiscoveryDocument } from './discovery.ts';
 import { createMinter } from './minting.ts';
 import { createBrowserIdAuthenticator } from './proofs/browserid.ts';
 import { createIssuers } from './proofs/issuers.ts';
@@ -61,11 +61,11 @@ await runService({
     const usersHost = new URL(config.TOKENSERVER_ACCOUNTS_URL).host;
     const app = createTokenServer({
       log,
-      provers: await createAuthenticators(config, { agents, verifier, count, log }),
+      authenticators: await createAuthenticators(config, { agents, verifier, count, log }),
       assign: createAssigner({ reader, writer, newUsers: config.TOKENSERVER_NEW_USERS, count }),
       minter,
       count,
-      discovery: discoveryOf(config),
+      discovery: buildDiscoveryDocument(config),
       tokenSeconds: config.TOKENSERVER_TOKEN_SECONDS,
       conditionsUrl: config.TOKENSERVER_CONDITIONS_URL,
       heartbeat: async () => void (await Promise.all([reader.ping(), canary()])),
@@ -87,7 +87,7 @@ await runService({
     return {
       stop: async () => {
         await Promise.all([app.drainAndClose(), events?.stop()]);
-        await Promise.all([caller.close(), reader.close(), ...Object.values(agents).map((one) => one.destroy())]);
+        await Promise.all([caller.close(), reader.close(), ...Object.values(agents).map((agent) => agent.destroy())]);
       },
     };
   },
@@ -100,7 +100,7 @@ function openAgents() {
     guarded: createGuardedAgent({
       connectionsMax: ISSUER_CONNECTIONS_MAX,
       timeoutMs: ISSUER_TIMEOUT_MS,
-      answerBytesMax: MAX_ISSUER_RESPONSE_BYTES,
+      responseBytesMax: MAX_ISSUER_RESPONSE_BYTES,
       allowPrivate: false,
     }),
   };
@@ -115,9 +115,9 @@ async function createAuthenticators(
     log,
   }: { agents: ReturnType<typeof openAgents>; verifier: AssertionVerifier; count: Count; log: Log },
 ) {
-  const { TOKENSERVER_ACCOUNTS_URL: accountsUrl, TOKENSERVER_OTHER_ISSUERS: others = [] } = config;
+  const { TOKENSERVER_ACCOUNTS_URL: accountsUrl, TOKENSERVER_OTHER_ISSUERS: otherIssuers = [] } = config;
   const issuers = createIssuers({
-    trusted: new Map([accountsUrl, ...others].map((url) => [new URL(url).host, url])),
+    trusted: new Map([accountsUrl, ...otherIssuers].map((url) => [new URL(url).host, url])),
     known: await loadtestKeys(config, log),
     any: config.TOKENSERVER_ANY_ISSUER,
     agent: agents.trusted,

@@ -12,9 +12,9 @@ import type { Log } from '../../platform/log.ts';
 import { TokenRefused } from './token-errors.ts';
 
 /** How often the secrets are reloaded in the background. */
-const FRESH_MS = 30_000;
+const RELOAD_INTERVAL_MS = 30_000;
 /** The minimum interval between reloads that are triggered by a node without a secret. */
-const MISSING_FRESH_MS = 1000;
+const MIN_RELOAD_INTERVAL_MS = 1000;
 /**
  * If the cache is older than this, for example after an idle period, requests wait for a reload. Storage nodes may no
  * longer accept such old secrets.
@@ -43,8 +43,8 @@ interface MinterOptions {
   readonly log: Log;
 }
 
-export function createMinter({ secret: first, readSecret, now, log }: MinterOptions): Minter {
-  let cached = { secret: first, readAt: now(), signers: new Map<string, Signer>() };
+export function createMinter({ secret: initialSecret, readSecret, now, log }: MinterOptions): Minter {
+  let cached = { secret: initialSecret, readAt: now(), signers: new Map<string, Signer>() };
   let reloading: Promise<void> | undefined;
 
   const reload = async () => {
@@ -57,7 +57,7 @@ export function createMinter({ secret: first, readSecret, now, log }: MinterOpti
       reloading = undefined;
     }
   };
-  const signerOf = (node: string): Signer | undefined => {
+  const getSigner = (node: string): Signer | undefined => {
     const signer = cached.signers.get(node);
     if (signer !== undefined) return signer;
     const secret = signingSecretOf(cached.secret.nodeSecrets, node, now() / 1000);
@@ -71,13 +71,13 @@ export function createMinter({ secret: first, readSecret, now, log }: MinterOpti
     mint: async (user, seconds) => {
       const ageMs = now() - cached.readAt;
       // A negative age means that the clock was set back, which must not extend the cache lifetime.
-      if (ageMs > FRESH_MS || ageMs < 0) reloading ??= reload();
+      if (ageMs > RELOAD_INTERVAL_MS || ageMs < 0) reloading ??= reload();
       if (ageMs > STALE_MS || ageMs < 0) await reloading;
-      if (signerOf(user.node) === undefined && now() - cached.readAt > MISSING_FRESH_MS) {
+      if (getSigner(user.node) === undefined && now() - cached.readAt > MIN_RELOAD_INTERVAL_MS) {
         reloading ??= reload();
         await reloading;
       }
-      const sign = signerOf(user.node);
+      const sign = getSigner(user.node);
       if (sign === undefined) {
         const cause = new Error(`${user.node} has no secret: run picl-idp secrets rotate to create one`);
         throw new TokenRefused('UNAVAILABLE', { cause });

@@ -51,7 +51,7 @@ function tokenOperation(): Json {
     description,
     schema: { type: 'string' },
   });
-  const inPath = (name: string, example: string) => ({
+  const pathParameter = (name: string, example: string) => ({
     name,
     in: 'path',
     required: true,
@@ -63,8 +63,8 @@ function tokenOperation(): Json {
     summary: "Issues a token for the user's storage node.",
     security: [{ browserid: [] }, { bearer: [] }],
     parameters: [
-      inPath('application', 'sync'),
-      inPath('version', '1.5'),
+      pathParameter('application', 'sync'),
+      pathParameter('version', '1.5'),
       header('X-Client-State', "For BrowserID: the first 16 bytes of the encryption key's hash, in hex."),
       header(
         'X-KeyID',
@@ -86,31 +86,31 @@ function tokenOperation(): Json {
 }
 
 function errorResponses(): Json {
-  const rows = Object.entries(TOKEN_ERRORS).filter(([code]) => !GENERIC_ERRORS.includes(code));
-  const byStatus = Map.groupBy(rows, ([, { statusCode }]) => statusCode);
+  const definitions = Object.entries(TOKEN_ERRORS).filter(([code]) => !GENERIC_ERRORS.includes(code));
+  const byStatus = Map.groupBy(definitions, ([, { statusCode }]) => statusCode);
   const content = { 'application/json': { schema: { $ref: '#/components/schemas/Error' } } };
   return Object.fromEntries(
-    [...byStatus].map(([status, own]) => {
-      const lines = own.map(([, { status: word, description }]) => `${word}: ${description}`);
+    [...byStatus].map(([status, statusErrors]) => {
+      const lines = statusErrors.map(([, { status: statusName, description }]) => `${statusName}: ${description}`);
       return [status, { description: [...new Set(lines)].join('; '), content }];
     }),
   );
 }
 
 function errorSchema(): Json {
-  const rows = Object.values(TOKEN_ERRORS);
+  const definitions = Object.values(TOKEN_ERRORS);
   return {
     type: 'object',
     required: ['status', 'errors'],
     properties: {
-      status: { type: 'string', enum: [...new Set(rows.map(({ status }) => status))].sort() },
+      status: { type: 'string', enum: [...new Set(definitions.map(({ status }) => status))].sort() },
       errors: {
         type: 'array',
         items: {
           type: 'object',
           required: ['location', 'name', 'description'],
           properties: {
-            location: { type: 'string', enum: [...new Set(rows.map(({ location }) => location))].sort() },
+            location: { type: 'string', enum: [...new Set(definitions.map(({ location }) => location))].sort() },
             name: { type: 'string' },
             description: { type: 'string' },
           },

@@ -22,7 +22,7 @@ const BODY_BYTES_MAX = 16_384;
 
 export interface TokenServerOptions extends HeaderOptions {
   readonly log: Log;
-  readonly provers: Authenticators;
+  readonly authenticators: Authenticators;
   readonly assign: ReturnType<typeof createAssigner>;
   readonly minter: Minter;
   readonly count: Count;
@@ -47,11 +47,11 @@ export function createTokenServer(options: TokenServerOptions): FastifyInstance 
     bodyBytesMax: BODY_BYTES_MAX,
     drainMs,
     tls,
-    answerUnroutable: (error, request, reply) => {
+    onUnroutable: (error, request, reply) => {
       reply.headers(commonHeaders(options));
       sendError(error, { request, reply, log });
     },
-    malformedAnswer: {
+    malformedResponse: {
       headers: () => commonHeaders(options),
       body: JSON.stringify(tokenErrorBody(new TokenRefused('MALFORMED_REQUEST'))),
     },
@@ -85,23 +85,28 @@ interface TokenRequest {
 function registerTokenRoute(app: FastifyInstance, options: TokenServerOptions & { readonly root: string }): void {
   const path = `${options.root}/1.0/:application/:version`;
   app.get<TokenRequest>(path, (request) => issueToken(request, options));
-  const refuse = async (_request: FastifyRequest, reply: FastifyReply) => {
+  const rejectMethod = async (_request: FastifyRequest, reply: FastifyReply) => {
     reply.header('allow', 'GET, HEAD');
     throw new TokenRefused('METHOD_NOT_ALLOWED');
   };
   // Reject in `onRequest` to avoid reading the body.
-  app.route({ method: ['POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'], url: path, onRequest: refuse, handler: refuse });
+  app.route({
+    method: ['POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'],
+    url: path,
+    onRequest: rejectMethod,
+    handler: rejectMethod,
+  });
 }
 
 async function issueToken(request: FastifyRequest<TokenRequest>, options: TokenServerOptions): Promise<TokenResponse> {
-  const { provers, assign, minter, count, conditionsUrl } = options;
-  const service = serviceOf(request.params);
+  const { authenticators, assign, minter, count, conditionsUrl } = options;
+  const service = resolveService(request.params);
   if (conditionsUrl !== undefined && request.headers['x-conditions-accepted'] === undefined) {
     const urls = { tos: conditionsUrl };
     // Clients differ in which of the two fields they read.
     throw new TokenRefused('CONDITIONS_NOT_ACCEPTED', { extras: { urls, condition_urls: urls } });
   }
-  const proof = await authenticate(request.headers, provers);
+  const proof = await authenticate(request.headers, authenticators);
   const assigned = await assign({ service, proof });
   const seconds = tokenLifetime(request.query.duration, options.tokenSeconds);
   const user = { ...assigned, email: proof.email, deviceId: proof.deviceId };
@@ -120,7 +125,7 @@ async function issueToken(request: FastifyRequest<TokenRequest>, options: TokenS
 }
 
 /** @throws TokenRefused */
-function serviceOf({ application, version }: TokenRequest['Params']): string {
+function resolveService({ application, version }: TokenRequest['Params']): string {
   const versions = APPLICATIONS.get(application);
   if (versions === undefined) throw new TokenRefused('UNKNOWN_APPLICATION');
   if (!versions.includes(version)) throw new TokenRefused('UNKNOWN_VERSION', { changes: { name: version } });

@@ -24,17 +24,17 @@ export interface AssertionVerifier {
 /** @param waitingMax the maximum number of running and queued verifications. Further calls fail immediately. */
 export function createAssertionVerifier({ waitingMax }: { waitingMax: number }): AssertionVerifier {
   const { checkLater } = createSignatureVerifier();
-  let waiting = 0;
+  let pending = 0;
   return {
     verify: async (check) => {
-      if (waiting >= waitingMax)
+      if (pending >= waitingMax)
         throw new VerifierUnavailable(`${waitingMax} assertions are already pending verification`);
-      waiting += 1;
+      pending += 1;
       // Hold the slot until the thread finishes, even if the caller has timed out.
-      const checked = checkLater(check).finally(() => {
-        waiting -= 1;
+      const verification = checkLater(check).finally(() => {
+        pending -= 1;
       });
-      return withTimeout(checked, VERIFY_TIMEOUT_MS);
+      return withTimeout(verification, VERIFY_TIMEOUT_MS);
     },
   };
 }

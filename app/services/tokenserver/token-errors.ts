@@ -2,7 +2,7 @@
 
 import type { Refusal } from '../../domain/assignments/decide-user.ts';
 
-interface TokenErrorRow {
+interface TokenErrorDefinition {
   readonly statusCode: number;
   readonly status: string;
   readonly location: 'body' | 'header' | 'url' | 'internal';
@@ -110,7 +110,7 @@ export const TOKEN_ERRORS = {
   NO_CAPACITY: { ...serverError, statusCode: 503 },
   UNAVAILABLE: { ...serverError, statusCode: 503 },
   INTERNAL: { ...serverError, statusCode: 500 },
-} as const satisfies Readonly<Record<string, TokenErrorRow>>;
+} as const satisfies Readonly<Record<string, TokenErrorDefinition>>;
 
 export type TokenErrorCode = keyof typeof TOKEN_ERRORS;
 
@@ -118,7 +118,7 @@ export class TokenRefused extends Error {
   override readonly name = 'TokenRefused';
   readonly code: TokenErrorCode;
   /** Overrides for the table's fields, for responses that echo part of the request. */
-  readonly changes: Partial<Pick<TokenErrorRow, 'name' | 'description'>>;
+  readonly changes: Partial<Pick<TokenErrorDefinition, 'name' | 'description'>>;
   /** Additional response fields. */
   readonly extras: Readonly<Record<string, unknown>>;
   /** A more detailed reason for the log. Never contains client input. */
@@ -147,7 +147,7 @@ const REFUSAL_ERRORS: Readonly<Record<Refusal, TokenErrorCode>> = {
   'retired-without-node': 'INTERNAL',
 };
 
-export function refusedUser(refusal: Refusal): TokenRefused {
+export function userRejectionError(refusal: Refusal): TokenRefused {
   return new TokenRefused(REFUSAL_ERRORS[refusal], { reason: refusal });
 }
 

@@ -5,7 +5,7 @@ import { jwtVerify } from 'jose';
 import * as z from 'zod';
 import { rootAndPrefix } from '../../platform/path-prefix.ts';
 import type { AssignmentWriter } from '../../storage/commands/table.ts';
-import { refuseDeepJwt, refusedJwt } from './proofs/oauth.ts';
+import { rejectDeepJwt, toJwtError } from './proofs/oauth.ts';
 import { createPublishedKeys } from './proofs/published-keys.ts';
 
 const DELETED = 'https://schemas.accounts.firefox.com/event/delete-user';
@@ -39,18 +39,18 @@ interface WebHookOptions {
 export function registerWebHook(app: FastifyInstance, options: WebHookOptions): void {
   const { oauthUrl, publicUrl, issuer, audience, usersHost, writer } = options;
   const keys = createPublishedKeys(oauthUrl);
-  const accepted = { algorithms: ['RS256'], audience, issuer: [issuer, `${issuer}/`] };
-  const read = async (authorization: string) => {
+  const verifyOptions = { algorithms: ['RS256'], audience, issuer: [issuer, `${issuer}/`] };
+  const verifyEventToken = async (authorization: string) => {
     const [, token = ''] = /^bearer\s+(\S+)$/i.exec(authorization) ?? [];
-    refuseDeepJwt(token);
+    rejectDeepJwt(token);
     try {
-      return eventToken.safeParse((await jwtVerify(token, keys, accepted)).payload);
+      return eventToken.safeParse((await jwtVerify(token, keys, verifyOptions)).payload);
     } catch (cause) {
-      throw refusedJwt(cause);
+      throw toJwtError(cause);
     }
   };
   const apply = async (request: FastifyRequest) => {
-    const received = await read(request.headers.authorization ?? '');
+    const received = await verifyEventToken(request.headers.authorization ?? '');
     if (!received.success) return {};
     const { sub, events } = received.data;
     const email = `${sub}@${usersHost}`;

@@ -26,7 +26,7 @@ export interface AccessTokens {
    */
   granted(token: string, requester: Requester): Promise<GrantedAccess | undefined>;
   /** Verifies the access token in a request's Authorization header. @throws ServiceError with errno 110 */
-  ofRequest(request: Requester & { readonly authorization: string | undefined }): Promise<GrantedAccess>;
+  authenticateRequest(request: Requester & { readonly authorization: string | undefined }): Promise<GrantedAccess>;
 }
 
 interface AccessTokensOptions {
@@ -79,7 +79,7 @@ export function createAccessTokens(options: AccessTokensOptions): AccessTokens {
   };
   return {
     granted,
-    ofRequest: async ({ authorization = '', clientAddress }) => {
+    authenticateRequest: async ({ authorization = '', clientAddress }) => {
       const [, token] = BEARER.exec(authorization) ?? [];
       const access = token === undefined ? undefined : await granted(token, { clientAddress });
       if (access === undefined) throw serviceError('INVALID_TOKEN');

@@ -13,7 +13,7 @@ import { errorBody } from './error-responses.ts';
 /** How long a result is cached. */
 const CACHE_MS = 1000;
 /** The request timeout, which is longer than the supervisor's timeout for a check. */
-const WAIT_MS_MAX = 4500;
+const CHECK_TIMEOUT_MS = 4500;
 const RETRY_AFTER_SECONDS = 30;
 
 /** Resolves to the names of the failing checks, and never rejects. */
@@ -28,16 +28,16 @@ interface BoxHealthOptions {
 }
 
 export function createBoxHealth({ url, stretcherSocket, now }: BoxHealthOptions): BoxHealth {
-  const askBox = async () =>
-    (await fetch(url, { signal: AbortSignal.timeout(WAIT_MS_MAX) })).json() as Promise<string[]>;
-  const ask = cachedCall({ everyMs: CACHE_MS, timeoutMs: WAIT_MS_MAX, now }, async () => {
-    const [failing, hasStretcher] = await Promise.all([askBox(), accepts(stretcherSocket)]);
-    return hasStretcher ? failing : [...failing, 'stretcher'];
+  const fetchFailingChecks = async () =>
+    (await fetch(url, { signal: AbortSignal.timeout(CHECK_TIMEOUT_MS) })).json() as Promise<string[]>;
+  const runChecks = cachedCall({ everyMs: CACHE_MS, timeoutMs: CHECK_TIMEOUT_MS, now }, async () => {
+    const [failing, isStretcherUp] = await Promise.all([fetchFailingChecks(), acceptsConnections(stretcherSocket)]);
+    return isStretcherUp ? failing : [...failing, 'stretcher'];
   });
-  return () => ask().catch(() => ['box']);
+  return () => runChecks().catch(() => ['box']);
 }
 
-function accepts(socketPath: string): Promise<boolean> {
+function acceptsConnections(socketPath: string): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect(socketPath, () => {
       socket.end();

@@ -80,14 +80,16 @@ export const WEBHEAD_SETTINGS = z
   })
   .check((payload) => {
     const { value } = payload;
-    const need = createIssueReporter(payload);
-    checkStore('WEBHEAD', value, need);
-    checkTlsFiles('WEBHEAD', value, need);
+    const reportIssue = createIssueReporter(payload);
+    checkStore('WEBHEAD', value, reportIssue);
+    checkTlsFiles('WEBHEAD', value, reportIssue);
     if (value.WEBHEAD_ENVIRONMENT === 'production') {
-      if (!value.WEBHEAD_PUBLIC_URL.startsWith('https:')) need('WEBHEAD_PUBLIC_URL', 'an https URL in production');
-      if (!value.WEBHEAD_CONTENT_URL.startsWith('https:')) need('WEBHEAD_CONTENT_URL', 'an https URL in production');
-      if (!value.WEBHEAD_LIMITS) need('WEBHEAD_LIMITS', 'true in production');
-      if (value.WEBHEAD_VERIFIER_VERSION === 0) need('WEBHEAD_VERIFIER_VERSION', '1 or 2 in production');
+      if (!value.WEBHEAD_PUBLIC_URL.startsWith('https:'))
+        reportIssue('WEBHEAD_PUBLIC_URL', 'an https URL in production');
+      if (!value.WEBHEAD_CONTENT_URL.startsWith('https:'))
+        reportIssue('WEBHEAD_CONTENT_URL', 'an https URL in production');
+      if (!value.WEBHEAD_LIMITS) reportIssue('WEBHEAD_LIMITS', 'true in production');
+      if (value.WEBHEAD_VERIFIER_VERSION === 0) reportIssue('WEBHEAD_VERIFIER_VERSION', '1 or 2 in production');
     }
   });
 

@@ -66,9 +66,9 @@ export function notifyDevices(
   { event, data, by }: DeviceNotice,
 ): void {
   const payload = JSON.stringify({ version: 1, command: `fxaccounts:${event}`, data });
-  void devices.then((all) =>
+  void devices.then((deviceList) =>
     push.send(
-      all.filter(({ sessionStoredId }) => sessionStoredId !== by),
+      deviceList.filter(({ sessionStoredId }) => sessionStoredId !== by),
       { payload, ttlSeconds: TTL_SECONDS[event] },
     ),
   );
@@ -83,9 +83,9 @@ export function notifyDisconnected(
   devices: Promise<readonly DeviceRecord[]>,
   { isGone, by }: { readonly isGone: (device: DeviceRecord) => boolean; readonly by: string },
 ): void {
-  void devices.then((all) => {
-    const gone = all.find(isGone);
-    if (gone !== undefined)
-      notifyDevices(service, devices, { event: 'device_disconnected', data: { id: gone.id }, by });
+  void devices.then((deviceList) => {
+    const disconnected = deviceList.find(isGone);
+    if (disconnected !== undefined)
+      notifyDevices(service, devices, { event: 'device_disconnected', data: { id: disconnected.id }, by });
   });
 }

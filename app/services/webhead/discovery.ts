@@ -5,7 +5,7 @@ import { NO_TOKEN_SERVER_PATH } from '../../platform/no-token-server.ts';
 import { rootAndPrefix } from '../../platform/path-prefix.ts';
 import type { WebheadService } from './service.ts';
 
-const DOCUMENT_CACHE = 'max-age=60, public';
+const CACHE_CONTROL = 'max-age=60, public';
 
 /**
  * Serves the documents both under the public URL, which clients are configured with, and at the host root, where other
@@ -22,7 +22,7 @@ export function registerDiscovery(
   for (const [name, document] of Object.entries(documents)) {
     for (const prefix of rootAndPrefix(publicUrl))
       app.get(`${prefix}/.well-known/${name}`, async (_request, reply) =>
-        reply.header('cache-control', DOCUMENT_CACHE).send(document),
+        reply.header('cache-control', CACHE_CONTROL).send(document),
       );
   }
 }

@@ -54,9 +54,9 @@ export function sendError(
     const omitsStack =
       thrown instanceof StretcherBusy || (thrown instanceof StoreUnavailable && thrown.cause === undefined);
     const cause = omitsStack ? { reason: thrown.message } : { err: thrown };
-    const line = { ...cause, errno: error.errno, method: request.method, route: request.routeOptions.url };
-    if (error.statusCode === 503) log.warn(line, 'returned 503: a dependency is unavailable');
-    else log.error(line, 'a request failed with an unexpected error');
+    const logFields = { ...cause, errno: error.errno, method: request.method, route: request.routeOptions.url };
+    if (error.statusCode === 503) log.warn(logFields, 'returned 503: a dependency is unavailable');
+    else log.error(logFields, 'a request failed with an unexpected error');
   } else if (!hasOwnLogLine(request)) {
     const { statusCode, errno, code } = error;
     // Log the route rather than the URL, which may contain a secret code.

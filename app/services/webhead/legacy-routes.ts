@@ -6,8 +6,8 @@ import { supportDocument } from '../../domain/browserid/support-document.ts';
 import { pathPrefixOf, rootAndPrefix } from '../../platform/path-prefix.ts';
 import type { WebheadService } from './service.ts';
 
-const DOCUMENT_CACHE = 'max-age=10, must-revalidate, public';
-const DOCUMENT_POLICY = "default-src 'none'; frame-ancestors 'none'";
+const CACHE_CONTROL = 'max-age=10, must-revalidate, public';
+const CONTENT_SECURITY_POLICY = "default-src 'none'; frame-ancestors 'none'";
 
 /** Placeholders that old relying services still fetch. Browsers now use their own sign-in dialogs. */
 const PROVISIONING_PAGES = { 'sign_in.html': 'Sign in', 'provision.html': 'Provisioning' } as const;
@@ -33,7 +33,7 @@ function registerBrowserIdDocuments(
     app.get(root + path, async (_request, reply) => {
       const document = supportDocument((await keysigner.publishedKeys()).keys);
       return reply
-        .header('cache-control', DOCUMENT_CACHE)
+        .header('cache-control', CACHE_CONTROL)
         .send(path.endsWith('browserid') ? document : { keys: document['keys'] });
     });
   }
@@ -41,7 +41,7 @@ function registerBrowserIdDocuments(
     app.get(`${root}/.well-known/browserid/${page}`, async (_request, reply) =>
       reply
         .type('text/html; charset=utf-8')
-        .header('content-security-policy', DOCUMENT_POLICY)
+        .header('content-security-policy', CONTENT_SECURITY_POLICY)
         .send(
           `<!doctype html>\n<html lang="en"><meta charset="utf-8"><title>${title}</title><p>Your browser signs you in by itself.</p></html>\n`,
         ),

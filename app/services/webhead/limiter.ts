@@ -6,7 +6,7 @@
 import { LRUCache } from 'lru-cache';
 import { normalizeEmail } from '../../domain/accounts/email-address.ts';
 import { serviceError } from '../../domain/accounts/service-errors.ts';
-import { createSiteOf, type SiteOf } from '../../platform/client-sites.ts';
+import { createSiteResolver, type SiteResolver } from '../../platform/client-sites.ts';
 import { createLogThrottle, type Log } from '../../platform/log.ts';
 import type { LimitedAction } from '../../storage/commands/limit-commands.ts';
 import type { AccountWriter } from '../../storage/commands/table.ts';
@@ -29,7 +29,7 @@ export interface Limiter {
    * Maps a client's IP address to its site (the IPv4 address or IPv6 /48). Returns undefined if the IP address is
    * exempt or limits are disabled.
    */
-  readonly siteOf: SiteOf;
+  readonly siteOf: SiteResolver;
 }
 
 export function createLimiter({
@@ -61,27 +61,31 @@ export function createLimiter({
   };
 
   return {
-    siteOf: enabled ? createSiteOf(exempt) : () => undefined,
+    siteOf: enabled ? createSiteResolver(exempt) : () => undefined,
     check: async (request) => {
       if (!enabled) return;
-      const keys = keysOf(request);
+      const keys = cacheKeys(request);
       const until = Math.max(...Object.values(keys).map((key) => blockedUntil.get(key) ?? 0));
-      if (until > now()) throw tooMany(Math.ceil((until - now()) / 1000));
+      if (until > now()) throw tooManyRequestsError(Math.ceil((until - now()) / 1000));
       const result = await checkRemote(request);
       if (result.outcome === 'allowed') return;
       // Do not cache `address-and-email` blocks. A password reset lifts them early, possibly through another process.
       if (result.scope !== 'address-and-email')
         blockedUntil.set(keys[result.scope], now() + 1000 * result.retryAfterSeconds);
-      throw tooMany(result.retryAfterSeconds);
+      throw tooManyRequestsError(result.retryAfterSeconds);
     },
   };
 }
 
 /** Returns the request's cache key for each block scope. */
-function keysOf({ action, clientAddress, email = '' }: LimitedRequest): Readonly<Record<'address' | 'email', string>> {
+function cacheKeys({
+  action,
+  clientAddress,
+  email = '',
+}: LimitedRequest): Readonly<Record<'address' | 'email', string>> {
   return { address: `${action} address ${clientAddress}`, email: `${action} email ${normalizeEmail(email)}` };
 }
 
-function tooMany(retryAfter: number) {
+function tooManyRequestsError(retryAfter: number) {
   return serviceError('TOO_MANY_REQUESTS', { extras: { retryAfter } });
 }

@@ -6,10 +6,10 @@ import type { Route, RouteAuthentication } from './route.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
-const ANY_ROUTE: readonly ServiceErrorCode[] = ['MALFORMED_REQUEST', 'SERVICE_UNAVAILABLE', 'UNSPECIFIED'];
-const TAKES_INPUT: readonly ServiceErrorCode[] = ['INVALID_PARAMETER', 'MISSING_PARAMETER'];
-const TAKES_BODY: readonly ServiceErrorCode[] = ['INVALID_JSON', 'REQUEST_TOO_LARGE', 'UNSUPPORTED_MEDIA_TYPE'];
-const IS_SIGNED: readonly ServiceErrorCode[] = [
+const COMMON_ERRORS: readonly ServiceErrorCode[] = ['MALFORMED_REQUEST', 'SERVICE_UNAVAILABLE', 'UNSPECIFIED'];
+const INPUT_ERRORS: readonly ServiceErrorCode[] = ['INVALID_PARAMETER', 'MISSING_PARAMETER'];
+const BODY_ERRORS: readonly ServiceErrorCode[] = ['INVALID_JSON', 'REQUEST_TOO_LARGE', 'UNSUPPORTED_MEDIA_TYPE'];
+const HAWK_ERRORS: readonly ServiceErrorCode[] = [
   'INVALID_SIGNATURE',
   'INVALID_TOKEN',
   'MISSING_AUTHENTICATION',
@@ -17,14 +17,14 @@ const IS_SIGNED: readonly ServiceErrorCode[] = [
   'INVALID_NONCE',
   'BAD_HAWK_HEADER',
 ];
-const HAS_ACCESS_TOKEN: readonly ServiceErrorCode[] = ['INVALID_TOKEN'];
-const HAS_SIGNED_PAYLOAD: readonly ServiceErrorCode[] = ['MISSING_PAYLOAD_AUTHENTICATION', 'INVALID_PAYLOAD_HASH'];
+const ACCESS_TOKEN_ERRORS: readonly ServiceErrorCode[] = ['INVALID_TOKEN'];
+const PAYLOAD_HASH_ERRORS: readonly ServiceErrorCode[] = ['MISSING_PAYLOAD_AUTHENTICATION', 'INVALID_PAYLOAD_HASH'];
 
 /**
  * Lists every error that a route can return: its declared errors plus the generic ones for its input and
  * authentication.
  */
-export function errorsOf({
+export function listRouteErrors({
   errors,
   authentication,
   signedPayload,
@@ -34,17 +34,17 @@ export function errorsOf({
 }: Route): readonly ServiceErrorCode[] {
   return [
     ...errors,
-    ...(body === undefined && query === undefined ? [] : TAKES_INPUT),
-    ...(method === 'POST' ? TAKES_BODY : []),
-    ...errorsOfAuthentication(authentication),
-    ...(signedPayload ? HAS_SIGNED_PAYLOAD : []),
-    ...ANY_ROUTE,
+    ...(body === undefined && query === undefined ? [] : INPUT_ERRORS),
+    ...(method === 'POST' ? BODY_ERRORS : []),
+    ...authenticationErrors(authentication),
+    ...(signedPayload ? PAYLOAD_HASH_ERRORS : []),
+    ...COMMON_ERRORS,
   ];
 }
 
-function errorsOfAuthentication(authentication: RouteAuthentication): readonly ServiceErrorCode[] {
+function authenticationErrors(authentication: RouteAuthentication): readonly ServiceErrorCode[] {
   if (authentication === 'none') return [];
-  return authentication === 'accessToken' ? HAS_ACCESS_TOKEN : IS_SIGNED;
+  return authentication === 'accessToken' ? ACCESS_TOKEN_ERRORS : HAWK_ERRORS;
 }
 
 /** The OpenAPI document of a set of routes. @see OpenAPI 3.1 */
@@ -70,15 +70,15 @@ export function openApiDocument(routes: readonly Route[]): Json {
 }
 
 function operation(route: Route): Json {
-  const { summary, authentication, signedPayload, body, query, answer } = route;
+  const { summary, authentication, signedPayload, body, query, response } = route;
   return {
     summary,
-    ...(authentication === 'none' ? {} : { security: securityOf(authentication), 'x-token': authentication }),
+    ...(authentication === 'none' ? {} : { security: securityRequirements(authentication), 'x-token': authentication }),
     ...(signedPayload ? { 'x-signed-payload': true } : {}),
     ...(query === undefined ? {} : { parameters: queryParameters(query) }),
     ...(body === undefined ? {} : { requestBody: { required: true, content: jsonContent(jsonSchema(body, 'input')) } }),
     responses: {
-      200: { description: 'Success.', content: jsonContent(jsonSchema(answer, 'output')) },
+      200: { description: 'Success.', content: jsonContent(jsonSchema(response, 'output')) },
       ...errorResponses(route),
     },
   };
@@ -107,19 +107,19 @@ const SECURITY_SCHEMES = {
   accessToken: { type: 'http', scheme: 'bearer', bearerFormat: 'JWT' },
 } as const;
 
-function securityOf(authentication: RouteAuthentication): readonly Json[] {
-  const named = (...names: readonly (keyof typeof SECURITY_SCHEMES)[]) => names.map((name) => ({ [name]: [] }));
+function securityRequirements(authentication: RouteAuthentication): readonly Json[] {
+  const anyOf = (...names: readonly (keyof typeof SECURITY_SCHEMES)[]) => names.map((name) => ({ [name]: [] }));
   switch (authentication) {
     case 'accessToken':
-      return named('accessToken');
+      return anyOf('accessToken');
     case 'sessionOrAccessToken':
-      return named('hawk', 'tokenId', 'accessToken');
+      return anyOf('hawk', 'tokenId', 'accessToken');
     case 'sessionOrRefreshToken':
-      return named('hawk', 'tokenId', 'refreshToken');
+      return anyOf('hawk', 'tokenId', 'refreshToken');
     case 'optionalSessionToken':
-      return [...named('hawk', 'tokenId'), {}];
+      return [...anyOf('hawk', 'tokenId'), {}];
     default:
-      return named('hawk', 'tokenId');
+      return anyOf('hawk', 'tokenId');
   }
 }
 
@@ -138,7 +138,7 @@ function queryParameters(query: z.ZodType): readonly Json[] {
 
 function errorResponses(route: Route): Json {
   const byStatus = new Map<number, string[]>();
-  for (const code of errorsOf(route)) {
+  for (const code of listRouteErrors(route)) {
     const { statusCode, errno, message } = SERVICE_ERRORS[code];
     byStatus.set(statusCode, [...(byStatus.get(statusCode) ?? []), `${errno} ${message}`]);
   }

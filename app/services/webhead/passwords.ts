@@ -28,14 +28,14 @@ interface PasswordCredentials {
 /** The salt and hashing scheme of a password. */
 type HashParameters = Pick<StretchedPassword, 'authSalt' | 'verifierVersion'>;
 
-type PasswordRefusal =
+type PasswordRejection =
   | { readonly outcome: 'wrong-password'; readonly spelling?: string | null | undefined }
   | { readonly outcome: 'locked' | 'unknown-account' }
   | { readonly outcome: 'too-many-guesses'; readonly retryAfterSeconds: number }
   | ({ readonly outcome: 'password-moved' } & HashParameters);
 
 type Attempt<Result extends { outcome: string }> = (
-  evidence: {
+  input: {
     uid: string;
     /** The normalized email address, which is the account's primary key. */
     email: string;
@@ -43,7 +43,7 @@ type Attempt<Result extends { outcome: string }> = (
     password: StretchedPassword;
   },
   account: AccountRecord,
-) => Promise<Result | PasswordRefusal>;
+) => Promise<Result | PasswordRejection>;
 
 /**
  * Errors that `withPassword` can throw on any route. Routes declare the errors for rate limits and for `typedEmail`
@@ -64,22 +64,23 @@ export const PASSWORD_ERRORS = [
  */
 export async function withPassword<Result extends { outcome: string }>(
   service: WebheadService,
-  claim: PasswordCredentials,
+  credentials: PasswordCredentials,
   attempt: Attempt<Result>,
-): Promise<{ ended: Exclude<Result, PasswordRefusal>; account: AccountRecord }> {
-  const { authPW, signal, requester } = claim;
-  const account = await findAccount(service, claim);
+): Promise<{ ended: Exclude<Result, PasswordRejection>; account: AccountRecord }> {
+  const { authPW, signal, requester } = credentials;
+  const account = await findAccount(service, credentials);
   const { uid, normalizedEmail: email } = account;
   let { authSalt, verifierVersion }: HashParameters = account;
   // `password-moved` means that the salt changed during hashing, so retry once. Take the new salt from the rejection,
   // because a stale replica would return the old salt.
-  for (const last of [false, true]) {
-    refuseForcedReset(authSalt, account);
-    const password = await stretch(service, { authPW, authSalt, verifierVersion, signal, requester });
-    const ended = await attempt({ uid, email, typedEmail: claim.email, password }, account);
-    if (!isRefusal(ended)) return { ended: ended as Exclude<Result, PasswordRefusal>, account };
-    if (ended.outcome !== 'password-moved' || last) throw refusalError(ended, { claim, account });
-    ({ authSalt, verifierVersion } = ended);
+  for (const isLastAttempt of [false, true]) {
+    throwIfResetRequired(authSalt, account);
+    const password = await hashPassword(service, { authPW, authSalt, verifierVersion, signal, requester });
+    const result = await attempt({ uid, email, typedEmail: credentials.email, password }, account);
+    if (!isRejection(result)) return { ended: result as Exclude<Result, PasswordRejection>, account };
+    if (result.outcome !== 'password-moved' || isLastAttempt)
+      throw rejectionError(result, { claim: credentials, account });
+    ({ authSalt, verifierVersion } = result);
   }
   throw new RangeError('unreachable: the last attempt returns or throws');
 }
@@ -88,21 +89,21 @@ async function findAccount(
   { reader }: WebheadService,
   { email, typedEmail = email, requester }: PasswordCredentials,
 ): Promise<AccountRecord> {
-  const isSame = normalizeEmail(typedEmail) === normalizeEmail(email);
+  const isSameAddress = normalizeEmail(typedEmail) === normalizeEmail(email);
   // On a retry, `email` may be a spelling that the server suggested. Look up the account by the address that the user
   // typed.
-  const account = await findAccountByAddress(reader, isSame ? typedEmail : email, requester);
+  const account = await findAccountByAddress(reader, isSameAddress ? typedEmail : email, requester);
   if (account === undefined) throw serviceError('UNKNOWN_ACCOUNT', { extras: { email } });
-  if (!isSame) throw serviceError('LOGIN_WITH_OTHER_EMAIL');
+  if (!isSameAddress) throw serviceError('LOGIN_WITH_OTHER_EMAIL');
   if (account.lockedAt !== null) throw serviceError('ACCOUNT_LOCKED');
   return account;
 }
 
-function refuseForcedReset(authSalt: string, { email }: AccountRecord): void {
+function throwIfResetRequired(authSalt: string, { email }: AccountRecord): void {
   if (authSalt === FORCED_RESET_SALT) throw serviceError('ACCOUNT_MUST_BE_RESET', { extras: { email } });
 }
 
-const REFUSALS: ReadonlySet<string> = new Set<PasswordRefusal['outcome']>([
+const REJECTION_OUTCOMES: ReadonlySet<string> = new Set<PasswordRejection['outcome']>([
   'wrong-password',
   'locked',
   'password-moved',
@@ -110,27 +111,27 @@ const REFUSALS: ReadonlySet<string> = new Set<PasswordRefusal['outcome']>([
   'too-many-guesses',
 ]);
 
-function isRefusal(ended: { outcome: string }): ended is PasswordRefusal {
-  return REFUSALS.has(ended.outcome);
+function isRejection(result: { outcome: string }): result is PasswordRejection {
+  return REJECTION_OUTCOMES.has(result.outcome);
 }
 
-function refusalError(
-  refusal: PasswordRefusal,
-  { claim, account }: { claim: PasswordCredentials; account: AccountRecord },
+function rejectionError(
+  rejection: PasswordRejection,
+  { claim: credentials, account }: { claim: PasswordCredentials; account: AccountRecord },
 ) {
-  switch (refusal.outcome) {
+  switch (rejection.outcome) {
     case 'unknown-account':
-      return serviceError('UNKNOWN_ACCOUNT', { extras: { email: claim.email } });
+      return serviceError('UNKNOWN_ACCOUNT', { extras: { email: credentials.email } });
     case 'locked':
       return serviceError('ACCOUNT_LOCKED');
     case 'too-many-guesses':
-      return serviceError('TOO_MANY_REQUESTS', { extras: { retryAfter: refusal.retryAfterSeconds } });
+      return serviceError('TOO_MANY_REQUESTS', { extras: { retryAfter: rejection.retryAfterSeconds } });
     case 'wrong-password':
     case 'password-moved': {
       // The client salts with the email address, so a different spelling gives a different authPW. An older dbwriter
       // sends no hint, so fall back to the stored spelling.
-      const storedSpelling = account.email === claim.email ? null : account.email;
-      const { spelling = storedSpelling } = refusal.outcome === 'wrong-password' ? refusal : {};
+      const storedSpelling = account.email === credentials.email ? null : account.email;
+      const { spelling = storedSpelling } = rejection.outcome === 'wrong-password' ? rejection : {};
       return spelling === null
         ? serviceError('INCORRECT_PASSWORD', { extras: { email: account.email } })
         : serviceError('INCORRECT_EMAIL_CASE', { extras: { email: spelling } });
@@ -147,17 +148,17 @@ interface NewPassword extends Pick<PasswordCredentials, 'authPW' | 'signal' | 'r
 }
 
 /** Hashes a new password with a new salt. @throws ServiceError with errno 114 */
-export function stretchNewPassword(
+export function hashNewPassword(
   service: WebheadService,
   { replaced, ...password }: NewPassword,
 ): Promise<StretchedPassword> {
   const { verifierVersion, random } = service;
   const isReusable = replaced !== undefined && replaced.authSalt !== FORCED_RESET_SALT;
   const authSalt = isReusable ? replaced.authSalt : random(SALT_BYTES).toString('hex');
-  return stretch(service, { ...password, authSalt, verifierVersion });
+  return hashPassword(service, { ...password, authSalt, verifierVersion });
 }
 
-async function stretch(
+async function hashPassword(
   { stretcher, limiter }: WebheadService,
   { requester, ...password }: PasswordToStretch & { readonly requester: Requester },
 ): Promise<StretchedPassword> {

@@ -29,15 +29,15 @@ export function watchProxies(app: FastifyInstance, options: ProxyWatchOptions): 
 
 /** @returns a function to call with each request's X-Forwarded-For header */
 export function createProxyWatch({ proxies, log, now }: ProxyWatchOptions): (forwardedFor: unknown) => void {
-  let inARow = 0;
-  let before = proxies;
+  let streak = 0;
+  let previousCount = proxies;
   const mayLog = createLogThrottle({ everyMs: LOG_EVERY_MS, now });
   return (forwardedFor) => {
-    const seen = proxiesSeen(forwardedAddresses(forwardedFor), proxies);
-    inARow = seen === before ? inARow + 1 : 1;
-    before = seen;
-    if (seen === proxies || inARow < REQUESTS_IN_A_ROW || !mayLog()) return;
-    log.warn({ proxies, proxiesSeen: seen }, seen > proxies ? TOO_MANY : TOO_FEW);
+    const observedCount = inferProxyCount(forwardedAddresses(forwardedFor), proxies);
+    streak = observedCount === previousCount ? streak + 1 : 1;
+    previousCount = observedCount;
+    if (observedCount === proxies || streak < REQUESTS_IN_A_ROW || !mayLog()) return;
+    log.warn({ proxies, proxiesSeen: observedCount }, observedCount > proxies ? TOO_MANY : TOO_FEW);
   };
 }
 
@@ -50,9 +50,9 @@ const TOO_FEW =
  * Infers the number of proxies from the header. Leading private addresses are ignored, because proxies in the client's
  * network add them.
  */
-function proxiesSeen(addresses: readonly string[], proxies: number): number {
+function inferProxyCount(addresses: readonly string[], proxies: number): number {
   if (addresses.length <= proxies) return addresses.length;
-  const furtherOut = addresses.slice(0, addresses.length - proxies);
-  const claimed = furtherOut.findIndex((address) => isIP(address) !== 0 && !isPrivateAddress(address));
-  return claimed === -1 ? proxies : addresses.length - claimed;
+  const extraEntries = addresses.slice(0, addresses.length - proxies);
+  const firstPublicIndex = extraEntries.findIndex((address) => isIP(address) !== 0 && !isPrivateAddress(address));
+  return firstPublicIndex === -1 ? proxies : addresses.length - firstPublicIndex;
 }

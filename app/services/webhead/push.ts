@@ -79,7 +79,7 @@ export function createPush({ agent, log, now = Date.now }: PushOptions): Push {
       .catch((error: unknown) => {
         if (error instanceof QueueFull) drop(device, account.inFlight);
         else if (countAndMayLog('failed', uid))
-          log.info({ uid, deviceId: id, reason: reasonOf(error) }, 'a push was not delivered');
+          log.info({ uid, deviceId: id, reason: safeErrorSummary(error) }, 'a push was not delivered');
       })
       .finally(() => {
         totalInFlight -= 1;
@@ -139,7 +139,7 @@ function createFailureCounter(now: () => number): (kind: 'dropped' | 'refused' |
 }
 
 /** Returns only the error's name and code, because its message may contain the URL. */
-function reasonOf(error: unknown): string {
+function safeErrorSummary(error: unknown): string {
   if (!(error instanceof Error)) return 'unknown';
   return 'code' in error && typeof error.code === 'string' ? `${error.name} ${error.code}` : error.name;
 }

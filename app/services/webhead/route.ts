@@ -26,7 +26,7 @@ export type RouteAuthentication =
   | 'accessToken'
   | TokenKind;
 
-interface ByAuthentication {
+interface AuthResults {
   readonly none: undefined;
   readonly sessionToken: LiveToken<SessionRecord>;
   readonly optionalSessionToken: LiveToken<SessionRecord> | undefined;
@@ -43,7 +43,7 @@ interface RouteRequest<Body, Query, Authentication extends RouteAuthentication> 
   readonly body: Body;
   readonly query: Query;
   /** The request's authenticated token and its account. */
-  readonly live: ByAuthentication[Authentication];
+  readonly auth: AuthResults[Authentication];
   /**
    * The client's credential. It is forwarded with each write, so that the dbwriter service can verify it independently.
    */
@@ -84,7 +84,7 @@ interface RouteDefinition<
   readonly hasEntityTag?: boolean;
   readonly body?: Body;
   readonly query?: Query;
-  readonly answer: ResponseSchema;
+  readonly response: ResponseSchema;
   /** Route-specific errors, in addition to the generic ones. */
   readonly errors: readonly ServiceErrorCode[];
   handle(request: RouteRequest<z.infer<Body>, z.infer<Query>, Authentication>): Promise<z.input<ResponseSchema>>;
@@ -100,7 +100,7 @@ export interface Route {
   readonly takesForms: boolean;
   readonly body: z.ZodType | undefined;
   readonly query: z.ZodType | undefined;
-  readonly answer: z.ZodType;
+  readonly response: z.ZodType;
   readonly errors: readonly ServiceErrorCode[];
   register(app: FastifyInstance, deps: RouteDeps): void;
 }
@@ -150,13 +150,13 @@ export function defineRoute<
         config: { ignoresBody: body === undefined, takesForms },
         ...(definition.bodyBytesMax === undefined ? {} : { bodyLimit: definition.bodyBytesMax }),
         ...(authenticate === undefined ? {} : { onRequest: authenticate }),
-        ...(method === 'POST' ? { onResponse: writeLogger(deps.log) } : {}),
+        ...(method === 'POST' ? { onResponse: postRequestLogger(deps.log) } : {}),
         handler: async (request, reply) => {
           if (signedPayload) checkPayload(request, deps.tokens);
-          const answer = await definition.handle({
+          const responseBody = await definition.handle({
             body: parseInput(body, request.body ?? {}, 'payload'),
             query: parseInput(query, request.query, 'query'),
-            live: request.live as ByAuthentication[Authentication],
+            auth: request.live as AuthResults[Authentication],
             proof: request.proof ?? NO_PROOF,
             context: request.client ?? requestContext(request, deps.clientAddressDepth),
             headers: request.headers,
@@ -164,7 +164,7 @@ export function defineRoute<
             checkPayload: () => checkPayload(request, deps.tokens),
             disconnectSignal: () => disconnectSignal(reply),
           });
-          return definition.hasEntityTag === true ? withEtag(answer, { request, reply }) : answer;
+          return definition.hasEntityTag === true ? withEtag(responseBody, { request, reply }) : responseBody;
         },
       });
     },
@@ -172,18 +172,18 @@ export function defineRoute<
 }
 
 /** @see RFC 9110, 13.1.2 */
-function withEtag(answer: unknown, { request, reply }: { request: FastifyRequest; reply: FastifyReply }) {
-  const tag = `"${createHash('sha256').update(JSON.stringify(answer)).digest('base64url')}"`;
+function withEtag(responseBody: unknown, { request, reply }: { request: FastifyRequest; reply: FastifyReply }) {
+  const tag = `"${createHash('sha256').update(JSON.stringify(responseBody)).digest('base64url')}"`;
   reply.header('etag', tag);
-  const known = request.headers['if-none-match']?.split(',').map((one) => one.trim().replace(/^W\//, ''));
-  return known?.includes(tag) === true ? reply.code(304).send() : answer;
+  const clientTags = request.headers['if-none-match']?.split(',').map((entry) => entry.trim().replace(/^W\//, ''));
+  return clientTags?.includes(tag) === true ? reply.code(304).send() : responseBody;
 }
 
 /**
  * Logs each POST. GETs are mostly polling and appear in the load balancer's log. Logs the route rather than the URL,
  * which may contain a secret code.
  */
-function writeLogger(log: Log) {
+function postRequestLogger(log: Log) {
   return (request: FastifyRequest, reply: FastifyReply, done: () => void) => {
     const { statusCode, elapsedTime } = reply;
     const { errno } = request;
@@ -223,11 +223,11 @@ function authenticator(
         attach(await tokens.sessionOrRefreshToken(authRequest));
         return;
       case 'sessionOrAccessToken':
-        if (hasAccessToken(authorization)) request.live = await accessTokens.ofRequest(authRequest);
+        if (hasAccessToken(authorization)) request.live = await accessTokens.authenticateRequest(authRequest);
         else attach(await tokens.session(authRequest));
         return;
       case 'accessToken':
-        request.live = await accessTokens.ofRequest(authRequest);
+        request.live = await accessTokens.authenticateRequest(authRequest);
         return;
       default:
         attach(await tokens.oneTimeToken(authentication, authRequest));
@@ -268,10 +268,10 @@ function inputError(issues: readonly z.core.$ZodIssue[], value: unknown, source:
     (issue) => issue.path.length > 0 && issue.code !== 'unrecognized_keys' && valueAt(value, issue.path) === undefined,
   );
   if (missing !== undefined) return missingParameter(missing.path.join('.'));
-  const [unknown] = issues.flatMap((issue) =>
+  const [unknownKey] = issues.flatMap((issue) =>
     issue.code === 'unrecognized_keys' ? issue.keys.map((key) => [...issue.path, `.${key}`].join('')) : [],
   );
-  const keys = [unknown ?? (paths[0]?.join('.') || 'value')];
+  const keys = [unknownKey ?? (paths[0]?.join('.') || 'value')];
   return serviceError('INVALID_PARAMETER', { extras: { validation: { source, keys } } });
 }
 

@@ -41,11 +41,11 @@ export function createWebheadServer(options: WebheadServerOptions): FastifyInsta
     bodyBytesMax: BODY_BYTES_MAX,
     drainMs,
     tls,
-    answerUnroutable: (error, request, reply) => {
+    onUnroutable: (error, request, reply) => {
       reply.headers(commonHeaders(corsOrigin, now()));
       sendError(error, { request, reply, log });
     },
-    malformedAnswer: {
+    malformedResponse: {
       headers: () => commonHeaders(corsOrigin, now()),
       body: JSON.stringify(errorBody(serviceError('MALFORMED_REQUEST'))),
     },

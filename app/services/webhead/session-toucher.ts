@@ -43,22 +43,22 @@ export function createSessionToucher({
 }): SessionToucher {
   const touchedAt = new LRUCache<string, number>({ max: CACHE_SIZE });
   const syncedAt = new LRUCache<string, number>({ max: CACHE_SIZE });
-  let touches = 0;
+  let writesInFlight = 0;
   return {
     touch: ({ token, account, proof, context, isForSync = false }) => {
       const writtenAt = Math.max(token.lastAccessAt, touchedAt.get(token.storedId) ?? 0);
       const lacksLocale = account.locale === null && context.acceptLanguage !== null && !touchedAt.has(token.storedId);
       const lastSyncAt = Math.max(token.syncedAt ?? 0, syncedAt.get(token.storedId) ?? 0);
       const isDue = now() - writtenAt >= afterMs || lacksLocale || (isForSync && now() - lastSyncAt >= SYNC_AFTER_MS);
-      if (!isDue || touches >= MAX_CONCURRENT_WRITES) return;
-      touches += 1;
+      if (!isDue || writesInFlight >= MAX_CONCURRENT_WRITES) return;
+      writesInFlight += 1;
       touchedAt.set(token.storedId, now());
       if (isForSync) syncedAt.set(token.storedId, now());
       writer
         .touchSession({ proof, request: context, ...(isForSync ? { isForSync } : {}) })
         .catch((error: unknown) => log.warn({ err: error, uid: token.uid }, 'failed to update the session access time'))
         .finally(() => {
-          touches -= 1;
+          writesInFlight -= 1;
         });
     },
   };

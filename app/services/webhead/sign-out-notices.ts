@@ -12,7 +12,7 @@ import type { WebheadService } from './service.ts';
  * The maximum number of removals that are broadcast, because each broadcast is a push to every remaining device. A
  * removed device is always notified of its own removal.
  */
-const ANNOUNCED_MAX = 5;
+const MAX_BROADCASTS = 5;
 
 /** Runs a sign-out, and then sends the notices in the background. */
 export async function withSignOutNotices<Outcome>(
@@ -20,16 +20,21 @@ export async function withSignOutNotices<Outcome>(
   { token, account }: LiveToken<SessionRecord>,
   signOut: () => Promise<Outcome>,
 ): Promise<Outcome> {
-  const before = await devicesToNotify(service, account);
+  const devicesBefore = await devicesToNotify(service, account);
   const outcome = await signOut();
-  const notify = (after: readonly { readonly device: DeviceRecord }[]) => {
-    const remaining = new Set(after.map(({ device }) => device.id));
-    for (const [index, gone] of before.filter(({ id }) => !remaining.has(id)).entries()) {
-      const receivers = before.filter((one) => one === gone || (index < ANNOUNCED_MAX && remaining.has(one.id)));
-      notifyDisconnected(service, Promise.resolve(receivers), { isGone: (one) => one === gone, by: token.storedId });
+  const notify = (devicesAfter: readonly { readonly device: DeviceRecord }[]) => {
+    const remaining = new Set(devicesAfter.map(({ device }) => device.id));
+    for (const [index, removed] of devicesBefore.filter(({ id }) => !remaining.has(id)).entries()) {
+      const receivers = devicesBefore.filter(
+        (device) => device === removed || (index < MAX_BROADCASTS && remaining.has(device.id)),
+      );
+      notifyDisconnected(service, Promise.resolve(receivers), {
+        isGone: (device) => device === removed,
+        by: token.storedId,
+      });
     }
   };
-  if (before.length > 0) {
+  if (devicesBefore.length > 0) {
     liveDevices(service, account)
       .then(notify)
       .catch((error: unknown) =>

@@ -93,8 +93,8 @@ export function createTokenAuthentication(options: TokenAuthenticationOptions): 
    * Creates a Hawk signature on behalf of a Bearer client, because dbwriters of every release accept Hawk. The token id
    * decrypts the signing key.
    */
-  const signFor = ({ key, tokenId, method, url }: DecryptedToken): HawkProof => {
-    const proof = proofOf({ authorization: '', method, url });
+  const signOnBehalf = ({ key, tokenId, method, url }: DecryptedToken): HawkProof => {
+    const proof = toProof({ authorization: '', method, url });
     const signed = { ts: Math.floor(now() / 1000), nonce: 'borne' };
     const mac = hawkMac(key, { ...signed, method: proof.method, resource: url, host, port });
     return { ...proof, authorization: writeHawkHeader({ ...signed, id: tokenId, mac }) };
@@ -112,10 +112,10 @@ export function createTokenAuthentication(options: TokenAuthenticationOptions): 
     if (url.length > URL_CHARACTERS_MAX) throw serviceError('MALFORMED_REQUEST');
     const live = tokenId === undefined ? undefined : await find(storedTokenId(tokenId), { clientAddress });
     if (tokenId === undefined || live === undefined) throw serviceError('INVALID_TOKEN');
-    const opened = { key: hawkKeyOf(live.token, tokenId), tokenId, method, url };
-    if (header === undefined) return { live, proof: signFor(opened) };
-    checkSignature(header, opened);
-    return { live, proof: proofOf(request) };
+    const decrypted = { key: decryptHawkKey(live.token, tokenId), tokenId, method, url };
+    if (header === undefined) return { live, proof: signOnBehalf(decrypted) };
+    checkSignature(header, decrypted);
+    return { live, proof: toProof(request) };
   };
 
   const session: TokenAuthentication['session'] = (request) =>
@@ -128,10 +128,10 @@ export function createTokenAuthentication(options: TokenAuthenticationOptions): 
     sessionOrRefreshToken: async (request) => {
       const storedId = refreshTokenInHeader(request.authorization);
       if (storedId === undefined) return session(request);
-      const found = await reader.sessionWithAccount(storedId, request);
-      const live = liveDeviceToken(found, { now: now(), idleMsMax: sessionIdleMs });
+      const lookup = await reader.sessionWithAccount(storedId, request);
+      const live = liveDeviceToken(lookup, { now: now(), idleMsMax: sessionIdleMs });
       if (live === undefined || !clients.has(live.token.clientId)) throw serviceError('INVALID_TOKEN');
-      return { live, proof: proofOf(request) };
+      return { live, proof: toProof(request) };
     },
     oneTimeToken: (kind, request) =>
       authenticate(kind, request, async (storedId, requester) =>
@@ -153,7 +153,7 @@ interface DecryptedToken extends Pick<ClientRequest, 'method' | 'url'> {
 }
 
 /** Wraps the unmodified request credential for forwarding. */
-function proofOf({ authorization = '', method, url }: Omit<ClientRequest, 'clientAddress'>): HawkProof {
+function toProof({ authorization = '', method, url }: Omit<ClientRequest, 'clientAddress'>): HawkProof {
   return { authorization, method: method === 'POST' ? 'POST' : 'GET', path: url };
 }
 
@@ -174,7 +174,7 @@ function readHeader(authorization: string): HawkHeader {
   return header;
 }
 
-function hawkKeyOf({ sealedHawkKey }: { sealedHawkKey: string }, tokenId: Hex): Buffer {
+function decryptHawkKey({ sealedHawkKey }: { sealedHawkKey: string }, tokenId: Hex): Buffer {
   try {
     return openHawkKey(sealedHawkKey, tokenId);
   } catch (error) {

@@ -44,7 +44,7 @@ export async function startWorker({ log, environment }: ServiceContext): Promise
   const agent = createGuardedAgent({
     connectionsMax: PUSH_CONNECTIONS_MAX,
     timeoutMs: PUSH_TIMEOUT_MS,
-    answerBytesMax: MAX_PUSH_RESPONSE_BYTES,
+    responseBytesMax: MAX_PUSH_RESPONSE_BYTES,
     allowPrivate: development,
   });
   // These variables are set by the parent processes and are not user settings.

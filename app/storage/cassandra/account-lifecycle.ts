@@ -8,7 +8,7 @@ import type { AccountKey, AccountStore } from '../ports.ts';
 import type { SealedAccountRecord } from '../records.ts';
 import { readRow } from './claims.ts';
 import type { Row } from './client.ts';
-import { hasEnded, isLive, NO_UID, newAccountValues, numberOf, textOf } from './columns.ts';
+import { isDeletedOrReplaced, isLive, NO_UID, newAccountValues, numberOf, textOf } from './columns.ts';
 import { deleteAccountMessages } from './device-command-operations.ts';
 import type { EventFeed } from './events.ts';
 import type { ChangeState, Lwt, Statement } from './lwt.ts';
@@ -47,20 +47,20 @@ async function createAccount(
 ): Promise<'created' | 'email-taken'> {
   const { client } = context;
   const { account } = creation;
-  const endedBy = context.newId();
+  const changeId = context.newId();
   let row = await readRow(client, STATEMENTS.readAccount, keyOf(account));
-  let isConfirmed = false;
-  let hasEntry = false;
+  let isRowAuthoritative = false;
+  let hasIndexEntry = false;
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt += 1) {
-    const change = creationStatement(row, creation, endedBy);
+    const change = creationStatement(row, creation, changeId);
     if (change === undefined) {
-      if (isConfirmed) return 'email-taken';
-      row = await readConfirmed(context, account);
-      isConfirmed = true;
+      if (isRowAuthoritative) return 'email-taken';
+      row = await readAtSerial(context, account);
+      isRowAuthoritative = true;
       continue;
     }
-    if (!hasEntry) await writePendingEntry(client, account);
-    hasEntry = true;
+    if (!hasIndexEntry) await writePendingEntry(client, account);
+    hasIndexEntry = true;
     const result = await runLwt(context, creationLwt(row, account, change), deadline);
     if (result.outcome === 'done') {
       await retryUntilDone(context, () => finishCreation(context, creation), deadline);
@@ -68,8 +68,8 @@ async function createAccount(
     }
     // A rejected LWT returns only the columns in its condition. For a new row that is just `state`, so read the full
     // row.
-    row = result.row === undefined || 'uid' in result.row ? result.row : await readConfirmed(context, account);
-    isConfirmed = true;
+    row = result.row === undefined || 'uid' in result.row ? result.row : await readAtSerial(context, account);
+    isRowAuthoritative = true;
   }
   throw contentionError();
 }
@@ -80,7 +80,7 @@ async function createAccount(
 function creationStatement(
   row: Row | undefined,
   { account, replacesUid }: Creation,
-  endedBy: string,
+  changeId: string,
 ): Statement | undefined {
   const values = { ...newAccountValues(account), verified_by: NO_UID };
   if (isLive(row)) {
@@ -90,7 +90,7 @@ function creationStatement(
       values: {
         ...values,
         ended_uid: replacesUid,
-        ended_by: endedBy,
+        ended_by: changeId,
         ended_at: account.createdAt,
         seen_uid: replacesUid,
       },
@@ -107,13 +107,13 @@ function creationStatement(
  * After a timeout, `classify` determines from the row whether the LWT was applied (`mine`), can be retried
  * (`as-seen`) or lost a race (`moved`).
  */
-function creationLwt(seen: Row | undefined, account: SealedAccountRecord, change: Statement): Lwt {
+function creationLwt(previousRow: Row | undefined, account: SealedAccountRecord, change: Statement): Lwt {
   const classify = (row: Row | undefined): ChangeState => {
-    if (row?.['uid'] === account.uid || hasEnded(row, account.uid)) return 'mine';
+    if (row?.['uid'] === account.uid || isDeletedOrReplaced(row, account.uid)) return 'mine';
     const isUnchanged =
-      textOf(row, 'state') === textOf(seen, 'state') &&
-      textOf(row, 'uid') === textOf(seen, 'uid') &&
-      (row?.['verified'] === true) === (seen?.['verified'] === true);
+      textOf(row, 'state') === textOf(previousRow, 'state') &&
+      textOf(row, 'uid') === textOf(previousRow, 'uid') &&
+      (row?.['verified'] === true) === (previousRow?.['verified'] === true);
     return isUnchanged ? 'as-seen' : 'moved';
   };
   return { scope: 'world', change, readBack: readBack(account), classify };
@@ -140,32 +140,32 @@ async function deleteAccount(
 ): Promise<'deleted' | 'verified-account' | 'unknown-account'> {
   const { client, newId } = context;
   const { account, onlyUnverified } = deletion;
-  const endedBy = newId();
+  const changeId = newId();
   let row = await readRow(client, STATEMENTS.readAccount, keyOf(account));
-  let isConfirmed = false;
+  let isRowAuthoritative = false;
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt += 1) {
     if (!isLive(row, account.uid)) {
-      if (isConfirmed || hasEnded(row, account.uid)) return 'unknown-account';
-      row = await readConfirmed(context, account);
-      isConfirmed = true;
+      if (isRowAuthoritative || isDeletedOrReplaced(row, account.uid)) return 'unknown-account';
+      row = await readAtSerial(context, account);
+      isRowAuthoritative = true;
       continue;
     }
     if (onlyUnverified && row['verified'] === true) return 'verified-account';
-    const result = await runLwt(context, deletionLwt(row, deletion, endedBy), deadline);
+    const result = await runLwt(context, deletionLwt(row, deletion, changeId), deadline);
     if (result.outcome === 'done') {
       await retryUntilDone(context, () => writeDeletedEntry(client, account), deadline);
       await deleteAccountMessages(client, account.uid);
       return 'deleted';
     }
     ({ row } = result);
-    isConfirmed = true;
+    isRowAuthoritative = true;
   }
   throw contentionError();
 }
 
-function deletionLwt(seen: Row, { account, deadAt, onlyUnverified }: Deletion, endedBy: string): Lwt {
+function deletionLwt(previousRow: Row, { account, deadAt, onlyUnverified }: Deletion, changeId: string): Lwt {
   const { uid } = account;
-  const generation = numberOf(seen, 'generation');
+  const generation = numberOf(previousRow, 'generation');
   const cql = onlyUnverified ? STATEMENTS.deleteUnverifiedAccount : STATEMENTS.deleteAccount;
   const values = {
     ...keyOf(account),
@@ -173,11 +173,11 @@ function deletionLwt(seen: Row, { account, deadAt, onlyUnverified }: Deletion, e
     verified_by: NO_UID,
     generation,
     ended_uid: uid,
-    ended_by: endedBy,
+    ended_by: changeId,
     ended_at: deadAt,
   };
   const classify = (row: Row | undefined): ChangeState => {
-    if (hasEnded(row, uid)) return textOf(row, 'ended_by') === endedBy ? 'mine' : 'moved';
+    if (isDeletedOrReplaced(row, uid)) return textOf(row, 'ended_by') === changeId ? 'mine' : 'moved';
     // Later writes hide whether this deletion was applied.
     if (!isLive(row, uid)) return 'obscured';
     const isUnchanged = numberOf(row, 'generation') === generation && !(onlyUnverified && row['verified'] === true);
@@ -200,7 +200,7 @@ function keyOf({ normalizedEmail }: Pick<AccountKey, 'normalizedEmail'>) {
 }
 
 /** Reads the account at SERIAL, because the local replicas may be stale. */
-async function readConfirmed({ client }: StoreContext, account: AccountKey): Promise<Row | undefined> {
+async function readAtSerial({ client }: StoreContext, account: AccountKey): Promise<Row | undefined> {
   const [row] = await client.read(STATEMENTS.readAccount, keyOf(account), { confirmed: 'serial' });
   return row;
 }

@@ -14,7 +14,7 @@ import { isLive, numberOf, passwordValues, sealedAccountRecord, textOf } from '.
 import { deleteAccountMessages } from './device-command-operations.ts';
 import type { EventFeed } from './events.ts';
 import type { ChangeState, LwtOutcome } from './lwt.ts';
-import { deadlineOf, runLwt, type StoreContext } from './operation.ts';
+import { operationDeadline, runLwt, type StoreContext } from './operation.ts';
 import { STATEMENTS } from './statements.ts';
 import { repairEntry } from './uid-index.ts';
 
@@ -36,9 +36,9 @@ export function createAccountOperations(context: StoreContext, feed: EventFeed):
   const { client, confirmations } = context;
   return {
     sealedAccountByUid: async (uid, requester) =>
-      sealedOf(await claimByUid(context, 'readSealedAccount', { uid, requester })),
+      toSealedAccount(await claimByUid(context, 'readSealedAccount', { uid, requester })),
     sealedAccountByEmail: async (normalizedEmail, requester) => {
-      const account = sealedOf(await claimByEmail(context, 'readSealedAccount', { normalizedEmail, requester }));
+      const account = toSealedAccount(await claimByEmail(context, 'readSealedAccount', { normalizedEmail, requester }));
       if (account !== undefined) await repairEntry(client, account);
       return account;
     },
@@ -57,7 +57,7 @@ export function createAccountOperations(context: StoreContext, feed: EventFeed):
         markVerified(context, { account, unlock, deadline }),
       ),
     lockAccount: async (account, { lockedAt, sealedUnlockCode }) => {
-      const locked = await changeClaim(context, account, {
+      const result = await updateAccountRow(context, account, {
         cql: STATEMENTS.lockAccount,
         values: { locked_at: lockedAt, sealed_unlock_code: sealedUnlockCode },
         judge: (row) => {
@@ -65,41 +65,41 @@ export function createAccountOperations(context: StoreContext, feed: EventFeed):
           return numberOf(row, 'locked_at') === 0 ? 'as-seen' : 'moved';
         },
       });
-      if (locked.outcome === 'done') return 'locked';
-      return isLive(locked.row, account.uid) ? 'already-locked' : 'unknown-account';
+      if (result.outcome === 'done') return 'locked';
+      return isLive(result.row, account.uid) ? 'already-locked' : 'unknown-account';
     },
-    unlockAccount: (account) => unlock(context, account, deadlineOf(context)),
+    unlockAccount: (account) => unlock(context, account, operationDeadline(context)),
 
     resealSecrets: (account, { seen, sealedSecrets }) =>
-      changeIfPossible(context, account, {
+      updateBestEffort(context, account, {
         cql: STATEMENTS.resealSecrets,
         values: { sealed_secrets: sealedSecrets, seen_sealed_secrets: seen },
       }),
     rememberSpelling: (account, { generation, spelling }) =>
-      changeIfPossible(context, account, {
+      updateBestEffort(context, account, {
         cql: STATEMENTS.setPasswordSpelling,
         values: { spelling, spelling_generation: generation },
       }),
     backfillLocale: (account, locale) =>
-      changeIfPossible(context, account, { cql: STATEMENTS.setLocale, values: { locale } }),
+      updateBestEffort(context, account, { cql: STATEMENTS.setLocale, values: { locale } }),
   };
 }
 
-function sealedOf(claim: Row | undefined): SealedAccountRecord | undefined {
+function toSealedAccount(claim: Row | undefined): SealedAccountRecord | undefined {
   return claim === undefined ? undefined : sealedAccountRecord(claim);
 }
 
-type ChangeOf<Operation extends 'setPassword' | 'markVerified'> = {
+type UpdateOptions<Operation extends 'setPassword' | 'markVerified'> = {
   readonly account: AccountKey;
   readonly deadline: number;
 } & Omit<Parameters<AccountStore[Operation]>[1], 'events'>;
 
 async function setPassword(
   context: StoreContext,
-  { account, seenGeneration, password, deadline }: ChangeOf<'setPassword'>,
+  { account, seenGeneration, password, deadline }: UpdateOptions<'setPassword'>,
 ): Promise<'set' | 'generation-moved' | 'unknown-account'> {
   const { generation, authSalt } = password;
-  const set = await changeClaim(context, account, {
+  const result = await updateAccountRow(context, account, {
     deadline,
     cql: STATEMENTS.setPassword,
     values: { ...passwordValues(password), seen_generation: seenGeneration },
@@ -115,52 +115,52 @@ async function setPassword(
       return mayBeOverwritten ? 'obscured' : 'moved';
     },
   });
-  if (set.outcome !== 'done') return isLive(set.row, account.uid) ? 'generation-moved' : 'unknown-account';
+  if (result.outcome !== 'done') return isLive(result.row, account.uid) ? 'generation-moved' : 'unknown-account';
   await deleteAccountMessages(context.client, account.uid);
   return 'set';
 }
 
 async function markVerified(
   context: StoreContext,
-  { account, unlock: unlocks, deadline }: ChangeOf<'markVerified'>,
+  { account, unlock: shouldUnlock, deadline }: UpdateOptions<'markVerified'>,
 ): Promise<'verified' | 'already-verified' | 'unknown-account'> {
   const verifiedBy = context.newId();
-  const marked = await changeClaim(context, account, {
+  const result = await updateAccountRow(context, account, {
     deadline,
-    cql: unlocks ? STATEMENTS.markVerifiedAndUnlock : STATEMENTS.markVerified,
+    cql: shouldUnlock ? STATEMENTS.markVerifiedAndUnlock : STATEMENTS.markVerified,
     values: { verified_by: verifiedBy },
     judge: (row) => {
       if (textOf(row, 'verified_by') === verifiedBy) return 'mine';
       return row['verified'] === true ? 'moved' : 'as-seen';
     },
   });
-  if (marked.outcome === 'done') return 'verified';
-  if (!isLive(marked.row, account.uid)) return 'unknown-account';
-  if (unlocks && numberOf(marked.row, 'locked_at') > 0) await unlock(context, account, deadline);
+  if (result.outcome === 'done') return 'verified';
+  if (!isLive(result.row, account.uid)) return 'unknown-account';
+  if (shouldUnlock && numberOf(result.row, 'locked_at') > 0) await unlock(context, account, deadline);
   return 'already-verified';
 }
 
 async function unlock(context: StoreContext, account: AccountKey, deadline: number): Promise<void> {
-  await changeClaim(context, account, {
+  await updateAccountRow(context, account, {
     deadline,
     cql: STATEMENTS.unlockAccount,
     judge: (row) => (numberOf(row, 'locked_at') === 0 ? 'mine' : 'as-seen'),
   });
 }
 
-interface ClaimChange {
+interface AccountUpdate {
   readonly cql: string;
   /** All values except the account's key. */
   readonly values?: NamedValues;
 }
 
 /** Updates the claim of a live account. `judge` is called only with rows that still belong to the account. */
-function changeClaim(
+function updateAccountRow(
   context: StoreContext,
   account: AccountKey,
-  options: ClaimChange & { judge: (row: Row) => ChangeState; deadline?: number },
+  options: AccountUpdate & { judge: (row: Row) => ChangeState; deadline?: number },
 ): Promise<LwtOutcome> {
-  const { cql, values, judge, deadline = deadlineOf(context) } = options;
+  const { cql, values, judge, deadline = operationDeadline(context) } = options;
   return runLwt(
     context,
     {
@@ -178,10 +178,10 @@ function changeClaim(
  * Applies a best-effort update. The request succeeds even if the update fails, for example during a partition between
  * regions.
  */
-async function changeIfPossible(
+async function updateBestEffort(
   { client }: StoreContext,
   account: AccountKey,
-  { cql, values }: ClaimChange,
+  { cql, values }: AccountUpdate,
 ): Promise<void> {
   try {
     await client.decide(cql, { ...values, ...keyOf(account) }, 'world');

@@ -6,7 +6,7 @@
 import type { Hex } from '../../domain/accounts/hex.ts';
 import type { Requester } from '../ports.ts';
 import type { CassandraClient, NamedValues, Row } from './client.ts';
-import { hasEnded, isLive, textOf } from './columns.ts';
+import { isDeletedOrReplaced, isLive, textOf } from './columns.ts';
 import type { Confirmations } from './confirmation.ts';
 import { STATEMENTS } from './statements.ts';
 
@@ -18,7 +18,7 @@ export interface ReadingContext {
 /** Selects the columns to read. Only dbwriters need the encrypted ones. */
 type Columns = 'readAccount' | 'readSealedAccount';
 
-interface AccountOfToken {
+interface TokenOwner {
   readonly uid: Hex;
   readonly normalizedEmail: string;
   readonly generation: number;
@@ -30,7 +30,7 @@ export async function readRow(
   cql: string,
   keys: NamedValues,
 ): Promise<Row | undefined> {
-  if (hasEmpty(keys)) return undefined;
+  if (hasEmptyKey(keys)) return undefined;
   return (await client.read(cql, keys))[0];
 }
 
@@ -43,7 +43,7 @@ export async function claimByEmail(
   const row =
     requester === 'unconfirmed'
       ? await readRow(context.client, STATEMENTS[columns], { normalized_email: normalizedEmail })
-      : await findClaim(context, columns, { normalizedEmail, requester, isFinal: (found) => isLive(found) });
+      : await findClaim(context, columns, { normalizedEmail, requester, isFinal: (candidate) => isLive(candidate) });
   return isLive(row) ? row : undefined;
 }
 
@@ -53,13 +53,13 @@ export async function claimByUid(
   columns: Columns,
   { uid, requester }: { uid: Hex; requester: Requester },
 ): Promise<Row | undefined> {
-  const entry = await findRow(context, STATEMENTS.readEntry, {
+  const indexEntry = await findRow(context, STATEMENTS.readEntry, {
     keys: { uid },
     requester,
     isThere: (row) => row !== undefined,
   });
-  const normalizedEmail = textOf(entry, 'normalized_email');
-  const isFinal = (row: Row | undefined) => isLive(row, uid) || hasEnded(row, uid);
+  const normalizedEmail = textOf(indexEntry, 'normalized_email');
+  const isFinal = (row: Row | undefined) => isLive(row, uid) || isDeletedOrReplaced(row, uid);
   const row = await findClaim(context, columns, { normalizedEmail, requester, isFinal });
   return isLive(row, uid) ? row : undefined;
 }
@@ -70,11 +70,11 @@ export async function claimByUid(
  */
 export async function claimOfToken(
   context: ReadingContext,
-  { uid, normalizedEmail, generation }: AccountOfToken,
+  { uid, normalizedEmail, generation }: TokenOwner,
   requester: Requester,
 ): Promise<Row | undefined> {
   const isFinal = (row: Row | undefined) =>
-    (isLive(row, uid) && Number(row['generation']) >= generation) || hasEnded(row, uid);
+    (isLive(row, uid) && Number(row['generation']) >= generation) || isDeletedOrReplaced(row, uid);
   const row = await findClaim(context, 'readAccount', { normalizedEmail, requester, isFinal });
   return isLive(row, uid) ? row : undefined;
 }
@@ -100,14 +100,14 @@ export async function findRow(
   options: { keys: NamedValues; requester: Requester; isThere: (row: Row | undefined) => boolean },
 ): Promise<Row | undefined> {
   const { keys, requester, isThere } = options;
-  if (hasEmpty(keys)) return undefined;
+  if (hasEmptyKey(keys)) return undefined;
   const row = await readRow(client, cql, keys);
   if (isThere(row)) return row;
   const [confirmed] = await confirmations.rows(cql, keys, requester);
   return confirmed;
 }
 
-function hasEmpty(keys: NamedValues): boolean {
+function hasEmptyKey(keys: NamedValues): boolean {
   for (const name in keys) if (keys[name] === '') return true;
   return false;
 }

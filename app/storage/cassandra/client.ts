@@ -82,7 +82,7 @@ interface CassandraClientOptions {
   readonly requestMsMax: number;
   readonly timestamp: (after?: number) => number;
   /** Called for every failure, without throttling. */
-  readonly report: (fault: CassandraFailure, error: unknown) => void;
+  readonly report: (failure: CassandraFailure, error: unknown) => void;
 }
 
 /** Protocol codes of the consistency levels. */
@@ -102,7 +102,7 @@ interface Request {
   readonly serialConsistency?: number;
   readonly isIdempotent: boolean;
   readonly isWrite: boolean;
-  readonly isOfAllRegions: boolean;
+  readonly isCrossRegion: boolean;
 }
 
 /** Creates the client on a connected driver. */
@@ -117,16 +117,16 @@ export function createCassandraClient({
   let isClosed = false;
 
   const send = async (request: Request): Promise<types.ResultSet> => {
-    const { cql, values, isOfAllRegions, consistency, serialConsistency, isIdempotent } = request;
-    const level: QueryOptions = { prepare: true, consistency, isIdempotent };
-    if (serialConsistency !== undefined) level.serialConsistency = serialConsistency;
+    const { cql, values, isCrossRegion, consistency, serialConsistency, isIdempotent } = request;
+    const queryOptions: QueryOptions = { prepare: true, consistency, isIdempotent };
+    if (serialConsistency !== undefined) queryOptions.serialConsistency = serialConsistency;
     inFlight.all += 1;
-    if (isOfAllRegions) inFlight.ofAllRegions += 1;
+    if (isCrossRegion) inFlight.ofAllRegions += 1;
     try {
-      return await driver.client.execute(cql, values as ArrayOrObject, level);
+      return await driver.client.execute(cql, values as ArrayOrObject, queryOptions);
     } finally {
       inFlight.all -= 1;
-      if (isOfAllRegions) inFlight.ofAllRegions -= 1;
+      if (isCrossRegion) inFlight.ofAllRegions -= 1;
     }
   };
 
@@ -140,22 +140,22 @@ export function createCassandraClient({
   };
 
   const execute = async (request: Request): Promise<types.ResultSet> => {
-    const { isWrite, isIdempotent, isOfAllRegions, serialConsistency } = request;
+    const { isWrite, isIdempotent, isCrossRegion, serialConsistency } = request;
     const isFull =
       inFlight.all >= requestsMax ||
-      (isOfAllRegions && inFlight.ofAllRegions >= Math.max(1, Math.floor(requestsMax * CROSS_REGION_SHARE)));
+      (isCrossRegion && inFlight.ofAllRegions >= Math.max(1, Math.floor(requestsMax * CROSS_REGION_SHARE)));
     if (isClosed || isFull) throw rejectionError(isClosed, { ...options, report });
     try {
       // Reads are safe to repeat, but the driver retries only those that are marked idempotent.
-      const needsOwnRetry = !isWrite && !isIdempotent;
-      return await withTimeout(needsOwnRetry ? sendWithRetry(request) : send(request), requestMsMax);
+      const needsManualRetry = !isWrite && !isIdempotent;
+      return await withTimeout(needsManualRetry ? sendWithRetry(request) : send(request), requestMsMax);
     } catch (error) {
-      const fault = diagnoseDriverError(error, { dataCentre, roleSecret, nodes: driver.nodes() });
-      if (fault === undefined) throw error;
-      report(fault, error);
+      const failure = diagnoseDriverError(error, { dataCentre, roleSecret, nodes: driver.nodes() });
+      if (failure === undefined) throw error;
+      report(failure, error);
       const isConditional = serialConsistency !== undefined;
       // The cause is omitted, because many requests fail for the same reason and `report` logs it once.
-      throw cassandraUnavailable(fault, { outcomeUnknown: isWrite && mayHaveApplied(error, { isConditional }) });
+      throw cassandraUnavailable(failure, { outcomeUnknown: isWrite && mayHaveApplied(error, { isConditional }) });
     }
   };
 
@@ -168,7 +168,7 @@ export function createCassandraClient({
         // No speculative execution for confirmation reads, which cross regions and are always slow.
         isIdempotent: confirmed === undefined,
         isWrite: false,
-        isOfAllRegions: confirmed !== undefined && confirmed !== 'local-serial',
+        isCrossRegion: confirmed !== undefined && confirmed !== 'local-serial',
       });
       if (result.pageState !== null && result.pageState !== undefined)
         throw new RangeError(`a statement matched more than ${ROWS_MAX} rows and needs a LIMIT: ${cql}`);
@@ -177,8 +177,8 @@ export function createCassandraClient({
     write: async (cql, values, { confirmed } = {}) => {
       assertNoNulls(cql, values);
       const consistency = LEVELS[confirmed ?? 'local-quorum'];
-      const isOfAllRegions = confirmed !== undefined;
-      await execute({ cql, values, consistency, isIdempotent: !isOfAllRegions, isWrite: true, isOfAllRegions });
+      const isCrossRegion = confirmed !== undefined;
+      await execute({ cql, values, consistency, isIdempotent: !isCrossRegion, isWrite: true, isCrossRegion });
     },
     decide: async (cql, values, scope) => {
       assertNoNulls(cql, values);
@@ -193,7 +193,7 @@ export function createCassandraClient({
         serialConsistency: LEVELS[scope === 'world' ? 'serial' : 'local-serial'],
         isIdempotent: false,
         isWrite: true,
-        isOfAllRegions: scope === 'world',
+        isCrossRegion: scope === 'world',
       });
       const { '[applied]': applied, ...row } = plainRow(rows[0] as types.Row);
       if (applied === true) return { applied };
@@ -203,8 +203,8 @@ export function createCassandraClient({
     dataCentres: driver.dataCentres,
     close: async () => {
       isClosed = true;
-      const end = performance.now() + requestMsMax;
-      while (inFlight.all > 0 && performance.now() < end) await wait(CLOSE_POLL_MS);
+      const deadline = performance.now() + requestMsMax;
+      while (inFlight.all > 0 && performance.now() < deadline) await wait(CLOSE_POLL_MS);
       await driver.shutdown();
     },
   };
@@ -215,13 +215,13 @@ function rejectionError(
   { requestsMax, report }: Pick<CassandraClientOptions, 'requestsMax' | 'report'>,
 ): StoreUnavailable {
   if (isClosed) return new StoreUnavailable('the Cassandra client is closed');
-  const fault: CassandraFailure = {
+  const failure: CassandraFailure = {
     kind: 'busy',
     what: `too many Cassandra requests are in flight (the limit is ${requestsMax}, or a quarter of that across regions)`,
     remedy: 'add an instance, or raise CASSANDRA_REQUESTS_MAX if Cassandra has spare capacity',
   };
-  report(fault, undefined);
-  return cassandraUnavailable(fault);
+  report(failure, undefined);
+  return cassandraUnavailable(failure);
 }
 
 /** Writing null creates a tombstone, which can be lost. Write '' or 0 instead, or leave the column unset. */

@@ -7,7 +7,7 @@ interface MicrosecondClockOptions {
   readonly random?: () => number;
 }
 
-const MICROSECONDS = 1000;
+const MICROSECONDS_PER_MS = 1000;
 
 /**
  * @returns a generator whose timestamps increase and are greater than `after`. Passing `after` does not advance the
@@ -20,8 +20,8 @@ export function createMicrosecondClock({
 }: MicrosecondClockOptions): (after?: number) => number {
   let last = 0;
   return (after = 0) => {
-    const jitter = Math.floor(random() * MICROSECONDS);
-    last = Math.max(now() * MICROSECONDS + jitter, last + 1);
+    const jitter = Math.floor(random() * MICROSECONDS_PER_MS);
+    last = Math.max(now() * MICROSECONDS_PER_MS + jitter, last + 1);
     return Math.max(last, after + 1 + jitter);
   };
 }

@@ -14,17 +14,17 @@ import type {
 } from '../records.ts';
 import type { NamedValues, Row } from './client.ts';
 import {
+  createPartialRowWriter,
+  createRowReader,
+  createRowWriter,
   flag,
   json,
   namesOf,
   number,
   numberOrNull,
   optionalText,
-  reads,
   text,
   textOrNull,
-  writes,
-  writesPartial,
 } from './mapping.ts';
 
 /** The uid in a row without an account. */
@@ -43,7 +43,7 @@ export function numberOf(row: Row | undefined, column: string): number {
 }
 
 /** Reads a `set<text>` column. */
-export function membersOf(row: Row | undefined, column: string): readonly string[] {
+export function textSetOf(row: Row | undefined, column: string): readonly string[] {
   const value = row?.[column];
   return Array.isArray(value) ? value : [];
 }
@@ -80,15 +80,15 @@ export const PASSWORD = {
   ...SPELLING,
 };
 
-export const accountRecord: (row: Row) => AccountRecord = reads(ACCOUNT);
-export const newAccountValues = writes({ ...ACCOUNT, ...SEALED });
-export const passwordValues = writesPartial(PASSWORD);
-const sealedRecord = reads({ ...ACCOUNT, ...SEALED });
-const spellingRecord = reads(SPELLING);
+export const accountRecord: (row: Row) => AccountRecord = createRowReader(ACCOUNT);
+export const newAccountValues = createRowWriter({ ...ACCOUNT, ...SEALED });
+export const passwordValues = createPartialRowWriter(PASSWORD);
+const sealedRecord = createRowReader({ ...ACCOUNT, ...SEALED });
+const spellingRecord = createRowReader(SPELLING);
 
 export function sealedAccountRecord(row: Row): SealedAccountRecord {
-  const spelled = spellingRecord(row);
-  return spelled.spelling === '' ? sealedRecord(row) : { ...sealedRecord(row), ...spelled };
+  const spellingFields = spellingRecord(row);
+  return spellingFields.spelling === '' ? sealedRecord(row) : { ...sealedRecord(row), ...spellingFields };
 }
 
 /** Whether an account row holds an account that is not deleted. If `uid` is given, it must match too. */
@@ -99,7 +99,7 @@ export function isLive(row: Row | undefined, uid?: Hex): row is Row {
 /**
  * Whether an account row records that the account with this uid was deleted or replaced. A result of `true` is final.
  */
-export function hasEnded(row: Row | undefined, uid: Hex): boolean {
+export function isDeletedOrReplaced(row: Row | undefined, uid: Hex): boolean {
   return row?.['ended_uid'] === uid;
 }
 
@@ -120,13 +120,16 @@ export const SESSION = {
   origin: optionalText('origin'),
 };
 export const sessionValues: (session: SessionRecord & { normalizedEmail: string }) => NamedValues =
-  writesPartial(SESSION);
+  createPartialRowWriter(SESSION);
 const { normalizedEmail: _email, ...SESSION_WITHOUT_EMAIL } = SESSION;
 const SESSION_STATE = { deviceId: textOrNull('device_id'), deadAt: numberOrNull('dead_at') };
-const readSession = reads({ ...SESSION, ...SESSION_STATE });
+const readSession = createRowReader({ ...SESSION, ...SESSION_STATE });
 
 /** Reads a session without its account's email. The row must satisfy {@link isCreated}. */
-export const createdSessionRecord: (row: Row) => SessionRecord = reads({ ...SESSION_WITHOUT_EMAIL, ...SESSION_STATE });
+export const createdSessionRecord: (row: Row) => SessionRecord = createRowReader({
+  ...SESSION_WITHOUT_EMAIL,
+  ...SESSION_STATE,
+});
 
 /** Whether the write that created a session or token has replicated to this region. */
 export function isCreated(row: Row | undefined): row is Row {
@@ -150,8 +153,8 @@ export const TOKEN = {
   payload: textOrNull('payload'),
   triesLeft: number('tries_left'),
 };
-export const oneTimeTokenValues = writes(TOKEN);
-const readToken = reads({ ...TOKEN, deadAt: numberOrNull('dead_at') });
+export const oneTimeTokenValues = createRowWriter(TOKEN);
+const readToken = createRowReader({ ...TOKEN, deadAt: numberOrNull('dead_at') });
 
 export function oneTimeTokenRecord(
   row: Row | undefined,
@@ -171,8 +174,8 @@ export const DEVICE = {
   pushAuthKey: textOrNull('push_auth_key'),
   availableCommands: textOrNull('available_commands'),
 };
-export const deviceValues = writesPartial({ ...DEVICE_KEY, ...DEVICE });
-const readDevice = reads({ ...DEVICE_KEY, ...DEVICE });
+export const deviceValues = createPartialRowWriter({ ...DEVICE_KEY, ...DEVICE });
+const readDevice = createRowReader({ ...DEVICE_KEY, ...DEVICE });
 
 /** Returns undefined if the device is destroyed, or its insert has not replicated yet. */
 export function liveDeviceRecord(row: Row | undefined): DeviceRecord | undefined {
@@ -193,8 +196,8 @@ export const DEVICE_COMMAND = {
   sender: textOrNull('sender'),
   createdAt: number('created_at'),
 };
-export const deviceCommandValues = writes(DEVICE_COMMAND);
-const readDeviceCommand = reads({ ...DEVICE_COMMAND, givenAt: numberOrNull('given_at') });
+export const deviceCommandValues = createRowWriter(DEVICE_COMMAND);
+const readDeviceCommand = createRowReader({ ...DEVICE_COMMAND, givenAt: numberOrNull('given_at') });
 
 /** Returns undefined if the delivery marker has replicated but the message has not. */
 export function deviceCommandRecord(row: Row): DeviceCommandRecord | undefined {
@@ -207,8 +210,8 @@ export const LIMIT = {
   blockedUntil: number('blocked_until'),
   expiresAt: number('expires_at'),
 };
-export const limitRecord = reads(LIMIT);
-export const limitValues = writes(LIMIT);
+export const limitRecord = createRowReader(LIMIT);
+export const limitValues = createRowWriter(LIMIT);
 
 export const MAIL = {
   id: text('id'),
@@ -217,8 +220,8 @@ export const MAIL = {
   sealed: text('sealed'),
   takenAt: number('taken_at'),
 };
-export const queuedMail = reads(MAIL);
-export const mailValues = writes(MAIL);
+export const queuedMail = createRowReader(MAIL);
+export const mailValues = createRowWriter(MAIL);
 
 export const EVENT = {
   cursor: text('cursor'),
@@ -227,5 +230,5 @@ export const EVENT = {
   at: number('at'),
   details: json<AccountEvent['details']>('details'),
 };
-export const storedEvent = reads(EVENT);
-export const eventValues = writes(EVENT);
+export const storedEvent = createRowReader(EVENT);
+export const eventValues = createRowWriter(EVENT);

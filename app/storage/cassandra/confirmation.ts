@@ -37,7 +37,7 @@ const ADDRESSES_MAX = 10_000;
 
 export function createConfirmations(options: ConfirmationsOptions): Confirmations {
   const { client, fences, dataCentre, perAddressMax, inFlightMax, now } = options;
-  const confirmations = createRateLimit({
+  const rateLimit = createRateLimit({
     burst: perAddressMax,
     perMinute: perAddressMax,
     keysMax: ADDRESSES_MAX,
@@ -45,10 +45,10 @@ export function createConfirmations(options: ConfirmationsOptions): Confirmation
   });
   let inFlight = 0;
 
-  const bounded = async (requester: Requester, confirm: () => Promise<readonly Row[]>) => {
-    if (confirmations.take(requester.clientAddress) > 0)
-      throw tooMany(`the limit of ${perAddressMax} confirmations per minute for one client address is reached`);
-    if (inFlight >= inFlightMax) throw tooMany(`${inFlightMax} confirmations are in flight`);
+  const withLimits = async (requester: Requester, confirm: () => Promise<readonly Row[]>) => {
+    if (rateLimit.take(requester.clientAddress) > 0)
+      throw limitError(`the limit of ${perAddressMax} confirmations per minute for one client address is reached`);
+    if (inFlight >= inFlightMax) throw limitError(`${inFlightMax} confirmations are in flight`);
     inFlight += 1;
     try {
       return await confirm();
@@ -57,18 +57,18 @@ export function createConfirmations(options: ConfirmationsOptions): Confirmation
     }
   };
   const isOnlyActiveRegion = (keyspace: string) => {
-    const all = client.dataCentres(keyspace);
-    return all.includes(dataCentre) && all.every((one) => one === dataCentre || fences.isFenced(one));
+    const regions = client.dataCentres(keyspace);
+    return regions.includes(dataCentre) && regions.every((region) => region === dataCentre || fences.isFenced(region));
   };
 
   return {
     rows: (cql, keys, requester) =>
       isOnlyActiveRegion('picl')
         ? client.read(cql, keys)
-        : bounded(requester, () => client.read(cql, keys, { confirmed: 'each-quorum' })),
+        : withLimits(requester, () => client.read(cql, keys, { confirmed: 'each-quorum' })),
     claims: async (cql, keys, requester) => {
       try {
-        return await bounded(requester, () => client.read(cql, keys, { confirmed: 'serial' }));
+        return await withLimits(requester, () => client.read(cql, keys, { confirmed: 'serial' }));
       } catch (error) {
         // SERIAL is tried even if all other serving regions are fenced. The witness (a tie-breaker node in a third
         // region) can complete the quorum, and may have rows that this region lacks.
@@ -79,7 +79,7 @@ export function createConfirmations(options: ConfirmationsOptions): Confirmation
   };
 }
 
-function tooMany(what: string): StoreUnavailable {
+function limitError(what: string): StoreUnavailable {
   const remedy = 'this is temporary; if it persists, a client is guessing tokens or many clients share one IP address';
   return cassandraUnavailable({ kind: 'busy', what, remedy });
 }

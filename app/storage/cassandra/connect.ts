@@ -27,7 +27,7 @@ export interface CassandraConnection {
 }
 
 /** Minimum interval between log entries for the same kind of failure. */
-const LOG_EVERY_MS = 60_000;
+const LOG_INTERVAL_MS = 60_000;
 
 /**
  * Connects to Cassandra. Requires a local quorum, a schema that is compatible with this release, and contact points
@@ -43,11 +43,15 @@ export async function connectCassandra({ settings, now, log }: ConnectOptions): 
     driver = await connectDriver(settings, { log, connectionErrors });
     return await initialize(driver, { settings, now, log });
   } catch (error) {
-    const states = nodes.map((address) => ({ address, isUp: false, reason: connectionErrors.get(address) }));
-    const context: DiagnosisContext = { dataCentre, roleSecret, nodes: driver?.nodes() ?? states };
+    const contactPointStates = nodes.map((address) => ({
+      address,
+      isUp: false,
+      reason: connectionErrors.get(address),
+    }));
+    const context: DiagnosisContext = { dataCentre, roleSecret, nodes: driver?.nodes() ?? contactPointStates };
     await driver?.shutdown();
-    const fault = diagnoseDriverError(error, context);
-    throw fault === undefined ? error : cassandraUnavailable(fault, { cause: causeOf(error) });
+    const failure = diagnoseDriverError(error, context);
+    throw failure === undefined ? error : cassandraUnavailable(failure, { cause: causeOf(error) });
   }
 }
 
@@ -59,7 +63,7 @@ async function initialize(
   checkContactPoints(await driver.reportedAddresses(), driver.remoteContactPoints(), dataCentre);
 
   const logFailure = createFailureLogger({ now, log });
-  let isOpen = false;
+  let isInitialized = false;
   const client = createCassandraClient({
     driver,
     dataCentre,
@@ -68,11 +72,11 @@ async function initialize(
     requestMsMax: settings.CASSANDRA_REQUEST_MS_MAX,
     timestamp: createMicrosecondClock({ now }),
     // During startup, failures are thrown to the caller instead of logged here.
-    report: (fault, error) => isOpen && logFailure(fault, error),
+    report: (failure, error) => isInitialized && logFailure(failure, error),
   });
   await checkSchema(client);
   const fences = await openFences({ client, log });
-  isOpen = true;
+  isInitialized = true;
   const confirmations = createConfirmations({
     client,
     fences,
@@ -81,7 +85,7 @@ async function initialize(
     inFlightMax: settings.CASSANDRA_CONFIRMATIONS_MAX,
     now,
   });
-  return { client: unlessFenced(client, { fences, dataCentre }), confirmations };
+  return { client: withFenceCheck(client, { fences, dataCentre }), confirmations };
 }
 
 /** Rejects contact points that would send requests to arbitrary nodes, or silently to another region. */
@@ -90,8 +94,8 @@ function checkContactPoints(
   remoteNodes: ReturnType<CassandraDriver['remoteContactPoints']>,
   dataCentre: string,
 ): void {
-  const other = reported.find(({ dialled, own }) => dialled !== own);
-  if (other !== undefined) throw cassandraUnavailable(addressMismatch(other.dialled, other.own));
+  const mismatch = reported.find(({ dialled, own }) => dialled !== own);
+  if (mismatch !== undefined) throw cassandraUnavailable(addressMismatch(mismatch.dialled, mismatch.own));
   const [remoteNode] = remoteNodes;
   if (remoteNode === undefined) return;
   throw cassandraUnavailable({
@@ -102,7 +106,7 @@ function checkContactPoints(
 }
 
 /** Rejects all requests while this region is fenced. Other regions continue without it, so its data may be stale. */
-function unlessFenced(
+function withFenceCheck(
   client: CassandraClient,
   { fences, dataCentre }: { fences: Fences; dataCentre: string },
 ): CassandraClient {
@@ -135,7 +139,7 @@ function unlessFenced(
 function createFailureLogger({ now, log }: Pick<ConnectOptions, 'now' | 'log'>) {
   const throttles = new Map<CassandraFailure['kind'], () => boolean>();
   return ({ kind, what, remedy }: CassandraFailure, error: unknown) => {
-    const mayLog = throttles.get(kind) ?? createLogThrottle({ everyMs: LOG_EVERY_MS, now });
+    const mayLog = throttles.get(kind) ?? createLogThrottle({ everyMs: LOG_INTERVAL_MS, now });
     throttles.set(kind, mayLog);
     if (mayLog())
       log.error({ fault: kind, reason: what, remedy, err: causeOf(error) }, 'Cassandra requests are failing');

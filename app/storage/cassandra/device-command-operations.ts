@@ -18,20 +18,20 @@ export function createDeviceCommandOperations({ client }: StoreContext): DeviceC
   return {
     addDeviceCommand: async (message) => {
       const { uid, deviceId } = message;
-      const waiting = await client.read(STATEMENTS.readDeviceCommands, { uid, device_id: deviceId });
-      const characters = waiting.reduce((sum, row) => sum + String(row['payload'] ?? '').length, 0);
-      const device = { count: waiting.length, characters };
-      const account = { ...device };
-      await eachDevice(client, uid, async (id) => {
+      const queued = await client.read(STATEMENTS.readDeviceCommands, { uid, device_id: deviceId });
+      const characters = queued.reduce((sum, row) => sum + String(row['payload'] ?? '').length, 0);
+      const deviceUsage = { count: queued.length, characters };
+      const accountUsage = { ...deviceUsage };
+      await forEachDevice(client, uid, async (id) => {
         if (id === deviceId) return;
         const sizes = await client.read(STATEMENTS.readDeviceCommandSizes, { uid, device_id: id });
-        account.count += sizes.length;
+        accountUsage.count += sizes.length;
         // Messages from an older release have no stored size, so they count only toward the message limit.
-        account.characters += sizes.reduce((sum, row) => sum + numberOf(row, 'characters'), 0);
+        accountUsage.characters += sizes.reduce((sum, row) => sum + numberOf(row, 'characters'), 0);
       });
-      if (isQueueFull({ device, account })) return undefined;
+      if (isQueueFull({ device: deviceUsage, account: accountUsage })) return undefined;
       // The index is a timestamp in microseconds, which makes collisions between writers very unlikely.
-      const index = client.timestamp(Number(waiting.at(-1)?.['message_index'] ?? 0));
+      const index = client.timestamp(Number(queued.at(-1)?.['message_index'] ?? 0));
       const values = deviceCommandValues({ ...message, index });
       await client.write(STATEMENTS.addDeviceCommand, {
         ...values,
@@ -42,19 +42,19 @@ export function createDeviceCommandOperations({ client }: StoreContext): DeviceC
       return index;
     },
 
-    acknowledgeDeviceCommands: async ({ uid, id }, { given, seen, givenAt }) => {
+    acknowledgeDeviceCommands: async ({ uid, id }, { given: deliveredIndexes, seen: acknowledgedIndexes, givenAt }) => {
       const keyOf = (index: number) => ({ uid, device_id: id, message_index: index });
       const markDelivered = (index: number) => {
-        const at = client.timestamp(index);
+        const writtenAt = client.timestamp(index);
         // The delivery marker must expire with the message, whose index is its write time.
-        const secondsLeft = DEVICE_COMMAND_SECONDS - Math.floor((at - index) / 1_000_000);
+        const secondsLeft = DEVICE_COMMAND_SECONDS - Math.floor((writtenAt - index) / 1_000_000);
         const seconds = Math.max(1, secondsLeft);
-        const mark = { ...keyOf(index), given_at: givenAt };
-        return client.write(STATEMENTS.giveDeviceCommand, { ...mark, written_at: at, seconds });
+        const marker = { ...keyOf(index), given_at: givenAt };
+        return client.write(STATEMENTS.giveDeviceCommand, { ...marker, written_at: writtenAt, seconds });
       };
       const remove = (index: number) =>
         client.write(STATEMENTS.forgetDeviceCommand, { ...keyOf(index), written_at: client.timestamp(index) });
-      await Promise.all([...given.map(markDelivered), ...seen.map(remove)]);
+      await Promise.all([...deliveredIndexes.map(markDelivered), ...acknowledgedIndexes.map(remove)]);
     },
   };
 }
@@ -70,11 +70,11 @@ export async function deleteMessages(client: CassandraClient, { uid, id }: { uid
 
 /** Deletes the queued messages of all devices of an account. Best effort, like {@link deleteMessages}. */
 export async function deleteAccountMessages(client: CassandraClient, uid: string): Promise<void> {
-  await catchUnavailable(eachDevice(client, uid, (id) => deleteMessages(client, { uid, id })));
+  await catchUnavailable(forEachDevice(client, uid, (id) => deleteMessages(client, { uid, id })));
 }
 
 /** Runs `work` for each device that is not destroyed, regardless of its generation. */
-async function eachDevice(client: CassandraClient, uid: string, work: (id: string) => Promise<void>): Promise<void> {
+async function forEachDevice(client: CassandraClient, uid: string, work: (id: string) => Promise<void>): Promise<void> {
   const rows = await client.read(STATEMENTS.readDeviceDeaths, { uid });
   const ids = rows.filter((row) => row['dead_at'] === null).map((row) => textOf(row, 'id'));
   await forEachConcurrent(ids, { atOnce: DEVICE_CONCURRENCY }, work);

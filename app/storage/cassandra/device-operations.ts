@@ -6,18 +6,18 @@ import { claimOfToken, findRow, readRow } from './claims.ts';
 import type { CassandraClient, Row } from './client.ts';
 import { deviceValues, liveDeviceRecord, numberOf, sessionRecord, textOf } from './columns.ts';
 import { SESSION_SECONDS } from './lifetimes.ts';
-import { afterPartialWrite, deadlineOf, requesterFor, type StoreContext } from './operation.ts';
+import { afterPartialWrite, operationDeadline, requesterFor, type StoreContext } from './operation.ts';
 import {
   type AttachedDevice,
   claimSession,
   endAttachment,
-  type FoundSession,
   findAttachedDevice,
-  foundSession,
   freeSession,
   hasDevice,
+  type StoredSession,
+  toStoredSession,
 } from './session-device.ts';
-import { markDeviceDead, markSessionDead, removeFromList, setDeviceOfSession } from './session-operations.ts';
+import { markDeviceDead, markSessionDead, removeFromSessionIndex, setDeviceOfSession } from './session-operations.ts';
 import { STATEMENTS } from './statements.ts';
 
 type DeviceOperations = Pick<AccountStore, 'registerDevice' | 'updateDevice' | 'killDevice'>;
@@ -28,7 +28,7 @@ type Operation<Name extends keyof DeviceOperations> = (
 ) => ReturnType<DeviceOperations[Name]>;
 
 /** Maximum rows of destroyed devices that one registration cleans up. */
-const CLEARED_MAX = 20;
+const MAX_CLEANUP_ROWS = 20;
 
 export function createDeviceOperations(context: DeviceContext): DeviceOperations {
   return {
@@ -40,7 +40,7 @@ export function createDeviceOperations(context: DeviceContext): DeviceOperations
 
 const registerDevice: Operation<'registerDevice'> = async (context, device) => {
   const { client } = context;
-  const deadline = deadlineOf(context);
+  const deadline = operationDeadline(context);
   const [session, rows] = await Promise.all([
     findSession(context, device),
     client.read(STATEMENTS.readDeviceDeaths, { uid: device.uid }),
@@ -49,11 +49,11 @@ const registerDevice: Operation<'registerDevice'> = async (context, device) => {
   const { deviceId } = session;
   if (deviceId !== null && (await hasDevice(context, session, deviceId)))
     return { outcome: 'session-has-device', deviceId };
-  if (await isFull(context, rows, session)) return { outcome: 'too-many-devices' };
+  if (await isAtDeviceLimit(context, rows, session)) return { outcome: 'too-many-devices' };
   await clearDeadDevices(client, device.uid, rows);
-  const claimed = await claimSession(context, { session, deviceId: device.id, deadline });
-  if (claimed.outcome === 'dead') return { outcome: 'dead-session' };
-  if (claimed.outcome === 'held') return { outcome: 'session-has-device', deviceId: claimed.deviceId };
+  const claimResult = await claimSession(context, { session, deviceId: device.id, deadline });
+  if (claimResult.outcome === 'dead') return { outcome: 'dead-session' };
+  if (claimResult.outcome === 'held') return { outcome: 'session-has-device', deviceId: claimResult.deviceId };
   // A device that registers again after a password change keeps its id, so this write must be newer than its old row.
   const previous = rows.find((row) => row['id'] === device.id);
   await afterPartialWrite(writeDevice(client, device, numberOf(previous, 'birth_written_at')));
@@ -64,30 +64,30 @@ const registerDevice: Operation<'registerDevice'> = async (context, device) => {
 const updateDevice: Operation<'updateDevice'> = async (context, { sessionStoredId, ...changes }) => {
   const { client } = context;
   const { uid, id } = changes;
-  const deadline = deadlineOf(context);
-  const known = await findLiveDevice(context, { uid, id });
-  if (known === undefined) return { outcome: 'unknown-device' };
-  const { session: before, writtenAt: after } = known;
+  const deadline = operationDeadline(context);
+  const attached = await findLiveDevice(context, { uid, id });
+  if (attached === undefined) return { outcome: 'unknown-device' };
+  const { session: oldSession, writtenAt: previousWrittenAt } = attached;
   // Do not rewrite the session column, because a concurrent writer may be moving the device.
-  if (before.storedId === sessionStoredId) {
-    await writeDevice(client, changes, after);
+  if (oldSession.storedId === sessionStoredId) {
+    await writeDevice(client, changes, previousWrittenAt);
     return { outcome: 'updated' };
   }
-  const target = await findSession(context, { uid, sessionStoredId });
-  if (target === undefined) return { outcome: 'dead-session' };
-  const claimed = await claimSession(context, { session: target, deviceId: id, deadline });
-  if (claimed.outcome === 'dead') return { outcome: 'dead-session' };
-  if (claimed.outcome === 'held') return { outcome: 'session-has-device', deviceId: claimed.deviceId };
+  const newSession = await findSession(context, { uid, sessionStoredId });
+  if (newSession === undefined) return { outcome: 'dead-session' };
+  const claimResult = await claimSession(context, { session: newSession, deviceId: id, deadline });
+  if (claimResult.outcome === 'dead') return { outcome: 'dead-session' };
+  if (claimResult.outcome === 'held') return { outcome: 'session-has-device', deviceId: claimResult.deviceId };
   // Update the device row last. After a crash before that, the old session is still valid and a retry completes the
   // move.
-  const pointedAt = await afterPartialWrite(setDeviceOfSession(client, target, id));
-  await afterPartialWrite(writeDevice(client, { ...changes, sessionStoredId }, after));
+  const pointedAt = await afterPartialWrite(setDeviceOfSession(client, newSession, id));
+  await afterPartialWrite(writeDevice(client, { ...changes, sessionStoredId }, previousWrittenAt));
   // Write, then read: if a concurrent writer destroys the device, at least one of the two sees the other's change.
   const isDead =
     liveDeviceRecord(await afterPartialWrite(readRow(client, STATEMENTS.readDevice, { uid, id }))) === undefined;
   // A concurrent destroy revokes one of the two sessions. Detach both, so that the surviving session remains usable
   // without a device.
-  for (const session of isDead ? [before, { ...target, pointedAt }] : [before]) {
+  for (const session of isDead ? [oldSession, { ...newSession, pointedAt }] : [oldSession]) {
     await afterPartialWrite(setDeviceOfSession(client, session, ''));
     await afterPartialWrite(freeSession(context, { session, deviceId: id, deadline }));
   }
@@ -96,34 +96,37 @@ const updateDevice: Operation<'updateDevice'> = async (context, { sessionStoredI
 
 const killDevice: Operation<'killDevice'> = async (context, { uid, id }, { deadAt }) => {
   const { client } = context;
-  const deadline = deadlineOf(context);
-  const known = await findLiveDevice(context, { uid, id });
-  if (known === undefined) return 'unknown-device';
-  const { session } = known;
+  const deadline = operationDeadline(context);
+  const attached = await findLiveDevice(context, { uid, id });
+  if (attached === undefined) return 'unknown-device';
+  const { session } = attached;
   // Revoke the session first, which also hides the device. If the device were marked first, a retry could no longer
   // find its session.
   await markSessionDead(client, session.storedId, deadAt);
-  await afterPartialWrite(Promise.all([markDeviceDead(client, known.device, deadAt), removeFromList(client, session)]));
-  const movedTo = textOf(
+  await afterPartialWrite(
+    Promise.all([markDeviceDead(client, attached.device, deadAt), removeFromSessionIndex(client, session)]),
+  );
+  const currentSessionId = textOf(
     await afterPartialWrite(readRow(client, STATEMENTS.readDevice, { uid, id })),
     'session_stored_id',
   );
-  if (movedTo !== '' && movedTo !== session.storedId) await afterPartialWrite(markSessionDead(client, movedTo, deadAt));
-  const isFirst = await afterPartialWrite(endAttachment(context, { session, deviceId: id, deadline, deadAt }));
-  return isFirst ? 'destroyed' : 'unknown-device';
+  if (currentSessionId !== '' && currentSessionId !== session.storedId)
+    await afterPartialWrite(markSessionDead(client, currentSessionId, deadAt));
+  const wonRace = await afterPartialWrite(endAttachment(context, { session, deviceId: id, deadline, deadAt }));
+  return wonRace ? 'destroyed' : 'unknown-device';
 };
 
 /** Finds a live session of this account. */
 async function findSession(
   context: StoreContext,
   { uid, sessionStoredId }: { uid: Hex; sessionStoredId: Hex },
-): Promise<FoundSession | undefined> {
+): Promise<StoredSession | undefined> {
   const row = await findRow(context, STATEMENTS.readSessionWithTimes, {
     keys: { stored_id: sessionStoredId },
     requester: requesterFor(uid),
-    isThere: (found) => sessionRecord(found) !== undefined || numberOf(found, 'dead_at') > 0,
+    isThere: (candidate) => sessionRecord(candidate) !== undefined || numberOf(candidate, 'dead_at') > 0,
   });
-  const session = foundSession(row);
+  const session = toStoredSession(row);
   return session?.deadAt === null && session.uid === uid ? session : undefined;
 }
 
@@ -134,23 +137,29 @@ async function findLiveDevice(
 ): Promise<AttachedDevice | undefined> {
   const attached = await findAttachedDevice(context, device);
   if (attached === undefined) return undefined;
-  const claim = await claimOfToken(context, attached.session, requesterFor(device.uid));
-  return claim !== undefined && attached.session.generation >= numberOf(claim, 'generation') ? attached : undefined;
+  const accountRow = await claimOfToken(context, attached.session, requesterFor(device.uid));
+  return accountRow !== undefined && attached.session.generation >= numberOf(accountRow, 'generation')
+    ? attached
+    : undefined;
 }
 
 /** Checks the device limit. Reads the sessions only if the row count alone reaches the limit. */
-async function isFull({ reader }: DeviceContext, rows: readonly Row[], session: FoundSession): Promise<boolean> {
+async function isAtDeviceLimit(
+  { reader }: DeviceContext,
+  rows: readonly Row[],
+  session: StoredSession,
+): Promise<boolean> {
   if (rows.filter((row) => row['dead_at'] === null).length < DEVICES_MAX) return false;
   return (await reader.devicesOf(session)).length >= DEVICES_MAX;
 }
 
-/** Writes the given fields of a device. @param after the timestamp of the previous write. */
+/** Writes the given fields of a device. @param previousWrittenAt the timestamp of the previous write. */
 function writeDevice(
   client: CassandraClient,
   device: Parameters<typeof deviceValues>[0],
-  after?: number,
+  previousWrittenAt?: number,
 ): Promise<void> {
-  const values = { ...deviceValues(device), written_at: client.timestamp(after), seconds: SESSION_SECONDS };
+  const values = { ...deviceValues(device), written_at: client.timestamp(previousWrittenAt), seconds: SESSION_SECONDS };
   return client.write(STATEMENTS.writeDevice, values);
 }
 
@@ -158,10 +167,14 @@ function writeDevice(
  * Deletes the rows of destroyed devices. If a row is resurrected without `dead_at`, its revoked session still hides it.
  */
 async function clearDeadDevices(client: CassandraClient, uid: Hex, rows: readonly Row[]): Promise<void> {
-  const dead = rows.filter((row) => numberOf(row, 'dead_at') > 0).slice(0, CLEARED_MAX);
+  const dead = rows.filter((row) => numberOf(row, 'dead_at') > 0).slice(0, MAX_CLEANUP_ROWS);
   const clear = (row: Row) => {
-    const after = Math.max(numberOf(row, 'birth_written_at'), numberOf(row, 'death_written_at'));
-    return client.write(STATEMENTS.clearDevice, { uid, id: row['id'], written_at: client.timestamp(after) });
+    const previousWrittenAt = Math.max(numberOf(row, 'birth_written_at'), numberOf(row, 'death_written_at'));
+    return client.write(STATEMENTS.clearDevice, {
+      uid,
+      id: row['id'],
+      written_at: client.timestamp(previousWrittenAt),
+    });
   };
   await Promise.all(dead.map(clear));
 }

@@ -34,7 +34,7 @@ interface DriverError extends Error {
 }
 
 /** Cassandra's error codes. @see native protocol, version 4, section 9 */
-const RESPONSE = {
+const ERROR_CODES = {
   unavailable: 0x1000,
   overloaded: 0x1001,
   bootstrapping: 0x1002,
@@ -108,10 +108,10 @@ export function mayHaveApplied(error: unknown, { isConditional }: { isConditiona
     );
   if (requestNotWritten === true) return false;
   if (name !== 'ResponseError') return true;
-  if (code === RESPONSE.unavailable) return isConditional && !SERIAL_LEVELS.includes(consistencies);
-  return !([RESPONSE.bootstrapping, RESPONSE.syntax, RESPONSE.unauthorized, RESPONSE.invalid] as unknown[]).includes(
-    code,
-  );
+  if (code === ERROR_CODES.unavailable) return isConditional && !SERIAL_LEVELS.includes(consistencies);
+  return !(
+    [ERROR_CODES.bootstrapping, ERROR_CODES.syntax, ERROR_CODES.unauthorized, ERROR_CODES.invalid] as unknown[]
+  ).includes(code);
 }
 
 /** Whether a request failed because its connection closed. */
@@ -134,29 +134,30 @@ function wasSent(error: DriverError): boolean {
 
 function diagnoseResponseError(error: DriverError, context: DiagnosisContext): CassandraFailure | undefined {
   const { code, consistencies } = error;
-  if (code === RESPONSE.invalid && error.message.includes(DISK_GUARDRAIL)) return fullDisk(error);
-  if (code === RESPONSE.syntax || code === RESPONSE.invalid) return undefined;
-  if (code === RESPONSE.unauthorized) {
+  if (code === ERROR_CODES.invalid && error.message.includes(DISK_GUARDRAIL)) return fullDisk(error);
+  if (code === ERROR_CODES.syntax || code === ERROR_CODES.invalid) return undefined;
+  if (code === ERROR_CODES.unauthorized) {
     if (error.message.startsWith('Unable to perform authorization')) return authUnavailable(error.message, context);
     const remedy = `run picl-idp cluster init to grant permissions to the role in ${context.roleSecret}`;
     return { kind: 'rights', what: `Cassandra rejected a statement: ${error.message}`, remedy };
   }
-  if (code === RESPONSE.unavailable)
+  if (code === ERROR_CODES.unavailable)
     return LOCAL_LEVELS.includes(consistencies) ? noLocalQuorum(error, context) : noGlobalQuorum(error);
   const isCrossRegion = consistencies !== undefined && !LOCAL_LEVELS.includes(consistencies);
-  if (isCrossRegion && (code === RESPONSE.writeTimeout || code === RESPONSE.readTimeout)) return noGlobalQuorum(error);
-  if (code === RESPONSE.overloaded) {
+  if (isCrossRegion && (code === ERROR_CODES.writeTimeout || code === ERROR_CODES.readTimeout))
+    return noGlobalQuorum(error);
+  if (code === ERROR_CODES.overloaded) {
     const remedy = 'the cluster needs more or faster nodes for this load';
     return { kind: 'busy', what: `Cassandra is overloaded: ${error.message}`, remedy };
   }
-  return slow(error.message, context);
+  return timeoutFailure(error.message, context);
 }
 
 function noLocalQuorum({ required, alive }: DriverError, context: DiagnosisContext): CassandraFailure {
   const counts = required === undefined ? '' : ` (${required} needed, ${alive} alive)`;
   return {
     kind: 'half-up',
-    what: `too few Cassandra nodes are up in ${context.dataCentre}${counts}; node states: ${nodesText(context)}`,
+    what: `too few Cassandra nodes are up in ${context.dataCentre}${counts}; node states: ${formatNodeStates(context)}`,
     remedy: 'start the nodes that are down; run cassandra-node status on each to find the cause',
   };
 }
@@ -186,10 +187,10 @@ function noGlobalQuorum({ message, consistencies }: DriverError): CassandraFailu
   };
 }
 
-function slow(message: string, context: DiagnosisContext): CassandraFailure {
+function timeoutFailure(message: string, context: DiagnosisContext): CassandraFailure {
   return {
     kind: 'slow',
-    what: `Cassandra did not respond in time: ${message}; node states: ${nodesText(context)}`,
+    what: `Cassandra did not respond in time: ${message}; node states: ${formatNodeStates(context)}`,
     remedy: 'run cassandra-node status on each node to find the cause',
   };
 }
@@ -202,10 +203,10 @@ function diagnoseConnectionError(error: DriverError, context: DiagnosisContext):
     return { kind: 'busy', what: error.message, remedy };
   }
   if (error.name === 'OperationTimedOutError' || error.name === 'AskTimedOut') {
-    const up = context.nodes.filter(({ isUp }) => isUp).length;
-    return 2 * up > context.nodes.length ? slow(error.message, context) : noLocalQuorum(error, context);
+    const upCount = context.nodes.filter(({ isUp }) => isUp).length;
+    return 2 * upCount > context.nodes.length ? timeoutFailure(error.message, context) : noLocalQuorum(error, context);
   }
-  return isConnectionLost(error) ? slow('the connection to a node was closed', context) : undefined;
+  return isConnectionLost(error) ? timeoutFailure('the connection to a node was closed', context) : undefined;
 }
 
 /**
@@ -217,23 +218,23 @@ function diagnoseNoHostAvailable({ innerErrors }: DriverError, context: Diagnosi
     address: endpoint.slice(0, endpoint.lastIndexOf(':')),
     reason,
   }));
-  const known = [...reasons, ...context.nodes.filter(({ isUp }) => !isUp)];
-  const faults = known.flatMap(
+  const nodeErrors = [...reasons, ...context.nodes.filter(({ isUp }) => !isUp)];
+  const failures = nodeErrors.flatMap(
     ({ address, reason }) => diagnoseMisconfiguration(reason, { ...context, address }) ?? [],
   );
-  const permanent = PERMANENT_KINDS.flatMap((kind) => faults.filter((fault) => fault.kind === kind))[0];
+  const permanent = PERMANENT_KINDS.flatMap((kind) => failures.filter((failure) => failure.kind === kind))[0];
   if (permanent !== undefined) return permanent;
-  const [refusal] = known.flatMap(({ reason }) =>
+  const [responseFailure] = nodeErrors.flatMap(({ reason }) =>
     isError(reason) && reason.name === 'ResponseError' ? (diagnoseResponseError(reason, context) ?? []) : [],
   );
-  if (refusal !== undefined) return refusal;
+  if (responseFailure !== undefined) return responseFailure;
   const nodes = context.nodes.map((node) => ({
     ...node,
     reason: reasons.find(({ address }) => address === node.address)?.reason ?? node.reason,
   }));
   return {
     kind: 'unreachable',
-    what: `no Cassandra node responds in ${context.dataCentre}: ${nodesText({ nodes })}`,
+    what: `no Cassandra node responds in ${context.dataCentre}: ${formatNodeStates({ nodes })}`,
     remedy:
       'start Cassandra; if it is running, check CASSANDRA_CONTACT_POINTS and CASSANDRA_PORT, and that the nodes are reachable from this host',
   };
@@ -249,16 +250,16 @@ function diagnoseMisconfiguration(
   const { name, code, message, cert } = reason;
   if (name === 'AuthenticationError') return diagnoseAuthError(message, context);
   if (name === 'ArgumentError') {
-    const found = /\[(.*)\]/.exec(message)?.[1] ?? 'others';
+    const actualDataCenters = /\[(.*)\]/.exec(message)?.[1] ?? 'others';
     return {
       kind: 'data-centre',
-      what: `the cluster has no data center ${dataCentre}, only ${found}`,
+      what: `the cluster has no data center ${dataCentre}, only ${actualDataCenters}`,
       remedy: "set CASSANDRA_DATA_CENTRE to this region's data center",
     };
   }
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') {
-    const own = cert?.subjectaltname?.replaceAll('IP Address:', '') ?? 'another';
-    return addressMismatch(address, own);
+    const actualAddress = cert?.subjectaltname?.replaceAll('IP Address:', '') ?? 'another';
+    return addressMismatch(address, actualAddress);
   }
   if (UNTRUSTED.includes(code))
     return {
@@ -285,10 +286,10 @@ function diagnoseMisconfiguration(
  * Reports a contact point that is not a node's own address. Requests through a load balancer, for example, would reach
  * arbitrary nodes.
  */
-export function addressMismatch(address: string, own: string): CassandraFailure {
+export function addressMismatch(address: string, actualAddress: string): CassandraFailure {
   return {
     kind: 'address',
-    what: `the Cassandra node reached at ${address} has the address ${own}`,
+    what: `the Cassandra node reached at ${address} has the address ${actualAddress}`,
     remedy: "list the nodes' own addresses in CASSANDRA_CONTACT_POINTS, not a load balancer",
   };
 }
@@ -310,12 +311,12 @@ function diagnoseAuthError(message: string, context: DiagnosisContext): Cassandr
 function authUnavailable(message: string, context: DiagnosisContext): CassandraFailure {
   return {
     kind: 'half-up',
-    what: `Cassandra cannot verify credentials: ${message}; node states: ${nodesText(context)}`,
+    what: `Cassandra cannot verify credentials: ${message}; node states: ${formatNodeStates(context)}`,
     remedy: 'start the nodes that are down; picl-idp cluster init replicates the credentials to each data center',
   };
 }
 
-function nodesText({ nodes }: Pick<DiagnosisContext, 'nodes'>): string {
+function formatNodeStates({ nodes }: Pick<DiagnosisContext, 'nodes'>): string {
   if (nodes.length === 0) return 'none is known';
   return nodes.map(({ address, isUp, reason }) => `${address} ${isUp ? 'up' : `down${reasonText(reason)}`}`).join(', ');
 }

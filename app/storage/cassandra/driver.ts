@@ -41,7 +41,7 @@ const RECONNECT_MS_MAX = 10_000;
 /** Idle time before a heartbeat is sent on a connection. */
 const HEARTBEAT_MS = 5000;
 /** Timed-out requests after which a connection is closed. A frozen node leaves its connections open. */
-const TIMED_OUT_MAX = 8;
+const MAX_TIMEOUTS_PER_CONNECTION = 8;
 /**
  * Delay before an idempotent request is also sent to a second node. It is 100 times the typical latency, so requests
  * are not duplicated under normal load, and still short enough for the second response to help.
@@ -53,7 +53,7 @@ const STATEMENTS_MAX = 500;
 /** Maximum rows per response. A statement that matches more is a bug. */
 export const ROWS_MAX = 5000;
 
-const CANNOT_CONNECT = 'There was an error when trying to connect to the host ';
+const CONNECT_ERROR_PREFIX = 'There was an error when trying to connect to the host ';
 
 /**
  * Connects to the local data center. Throws SecretUnavailable, or the driver's error if no node accepts the connection.
@@ -68,20 +68,21 @@ export async function connectDriver(
   const login = await openRoleLogin({ driver, reference: settings.CASSANDRA_ROLE_SECRET, log });
   const open = async () => {
     const opened = closableClient(driver, clientOptions(driver, { settings, login }));
-    watch(opened.client, { log, connectionErrors, login });
+    watchHostEvents(opened.client, { log, connectionErrors, login });
     await opened.connect();
     return opened;
   };
   const { client, close } = await openWithFallbackLogin(open, login);
   const silenceCheck = setInterval(createSilenceCheck(client, HEARTBEAT_MS), SILENCE_CHECK_MS).unref();
-  const hosts = () => client.hosts.values().filter(({ datacenter }) => datacenter === settings.CASSANDRA_DATA_CENTRE);
+  const localHosts = () =>
+    client.hosts.values().filter(({ datacenter }) => datacenter === settings.CASSANDRA_DATA_CENTRE);
   return {
     client,
     nodes: () => {
       const state = client.getState();
       // After losing all nodes, the driver reports the first node as up before it has connected to it.
       const isUp = (host: cassandra.Host) => host.isUp() && state.getOpenConnections(host) > 0;
-      const states = new Map(hosts().map((host) => [addressOf(host.address), isUp(host)]));
+      const states = new Map(localHosts().map((host) => [addressOf(host.address), isUp(host)]));
       const addresses = new Set([...settings.CASSANDRA_CONTACT_POINTS, ...states.keys()]);
       return [...addresses].map((address) => ({
         address,
@@ -91,7 +92,7 @@ export async function connectDriver(
     },
     reportedAddresses: () =>
       Promise.all(
-        hosts()
+        localHosts()
           .filter((host) => host.isUp())
           .map(async (host) => {
             const query = client.execute('SELECT rpc_address FROM system.local', [], { host });
@@ -109,10 +110,10 @@ export async function connectDriver(
         ),
     dataCentres: (keyspace) => {
       // `strategyOptions` is missing from the driver's types, but the driver keeps it up to date.
-      const { [keyspace]: known } = client.metadata.keyspaces as Readonly<
+      const { [keyspace]: keyspaceMetadata } = client.metadata.keyspaces as Readonly<
         Record<string, { readonly strategyOptions?: Readonly<Record<string, string>> }>
       >;
-      return Object.entries(known?.strategyOptions ?? {})
+      return Object.entries(keyspaceMetadata?.strategyOptions ?? {})
         .filter(([, replicas]) => Number(replicas) > 0)
         .map(([name]) => name);
     },
@@ -128,25 +129,25 @@ export async function connectDriver(
  * newest password yet.
  */
 async function openWithFallbackLogin(open: () => Promise<ClosableClient>, login: RoleLogin): Promise<ClosableClient> {
-  const edition = await login.edition();
+  const credentialsVersion = await login.edition();
   try {
     return await open();
   } catch (error) {
-    if ((await login.edition()) === edition) throw error;
+    if ((await login.edition()) === credentialsVersion) throw error;
     return open();
   }
 }
 
 /** Logs node up and down events, and records connection errors. */
-function watch(
+function watchHostEvents(
   client: cassandra.Client,
   { log, connectionErrors, login }: { log: Log; connectionErrors: Map<string, unknown>; login: RoleLogin },
 ): void {
   client.on('log', (level: string, _source: string, message: string, error: unknown) => {
-    if (level !== 'warning' || !message.startsWith(CANNOT_CONNECT)) return;
-    const endpoint = message.slice(CANNOT_CONNECT.length);
+    if (level !== 'warning' || !message.startsWith(CONNECT_ERROR_PREFIX)) return;
+    const endpoint = message.slice(CONNECT_ERROR_PREFIX.length);
     connectionErrors.set(addressOf(endpoint), error);
-    login.failed(endpoint, error);
+    login.reportFailure(endpoint, error);
   });
   client.on('hostDown', ({ address }: cassandra.Host) => {
     const err = connectionErrors.get(addressOf(address));
@@ -207,7 +208,7 @@ function clientOptions(driver: typeof cassandra, { settings, login }: ClientDeps
       connectTimeout: requestTimeoutMs,
       // Slightly below CassandraClient's timeout, so that the driver can report which node did not respond.
       readTimeout: Math.floor(0.95 * requestTimeoutMs),
-      defunctReadTimeoutThreshold: TIMED_OUT_MAX,
+      defunctReadTimeoutThreshold: MAX_TIMEOUTS_PER_CONNECTION,
     },
     maxPrepared: STATEMENTS_MAX,
     // The driver prepares statements on demand per node. Preparing on all nodes up front would wait for any node that
@@ -223,19 +224,19 @@ function clientOptions(driver: typeof cassandra, { settings, login }: ClientDeps
  */
 function retryOnceOnNextHost({ policies, errors }: typeof cassandra): cassandra.policies.retry.RetryPolicy {
   const policy = new policies.retry.RetryPolicy();
-  const decide = (info: cassandra.policies.retry.OperationInfo, consistency: cassandra.types.consistencies) =>
+  const retryDecision = (info: cassandra.policies.retry.OperationInfo, consistency: cassandra.types.consistencies) =>
     info.nbRetry === 0 && info.executionOptions.isIdempotent()
       ? policy.retryResult(consistency, false)
       : policy.rethrowResult();
   return Object.assign(policy, {
-    onUnavailable: decide,
-    onReadTimeout: decide,
-    onWriteTimeout: decide,
+    onUnavailable: retryDecision,
+    onReadTimeout: retryDecision,
+    onWriteTimeout: retryDecision,
     onRequestError: (
       info: cassandra.policies.retry.OperationInfo,
       consistency: cassandra.types.consistencies,
       error: Error,
-    ) => (error instanceof errors.OperationTimedOutError ? policy.rethrowResult() : decide(info, consistency)),
+    ) => (error instanceof errors.OperationTimedOutError ? policy.rethrowResult() : retryDecision(info, consistency)),
   });
 }
 

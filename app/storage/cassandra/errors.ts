@@ -36,11 +36,13 @@ export interface CassandraFailure {
 
 /** Creates a StoreUnavailable error whose message states the problem and the fix. */
 export function cassandraUnavailable(
-  fault: CassandraFailure,
+  failure: CassandraFailure,
   options: { readonly cause?: unknown; readonly outcomeUnknown?: boolean } = {},
 ): StoreUnavailable {
-  const publicReason = `${PUBLIC_REASONS[fault.kind]}: ${REMEDY_TEXT}`;
-  return Object.assign(new StoreUnavailable(`${fault.what}: ${fault.remedy}`, { ...options, publicReason }), { fault });
+  const publicReason = `${PUBLIC_REASONS[failure.kind]}: ${REMEDY_TEXT}`;
+  return Object.assign(new StoreUnavailable(`${failure.what}: ${failure.remedy}`, { ...options, publicReason }), {
+    fault: failure,
+  });
 }
 
 /** Finds the diagnosis attached to an error or to any of its causes. */

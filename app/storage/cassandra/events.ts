@@ -11,7 +11,7 @@ import type { CassandraClient, Row } from './client.ts';
 import { eventValues, isLive, numberOf, storedEvent, textOf } from './columns.ts';
 import { EVENT_SECONDS } from './lifetimes.ts';
 import { catchUnavailable } from './lwt.ts';
-import { deadlineOf, type StoreContext } from './operation.ts';
+import { operationDeadline, type StoreContext } from './operation.ts';
 import { STATEMENTS } from './statements.ts';
 
 export interface EventFeed {
@@ -26,7 +26,7 @@ export interface EventFeed {
    * account's row.
    */
   withEvents<Outcome extends string>(
-    emittedAs: NoInfer<Outcome>,
+    successOutcome: NoInfer<Outcome>,
     change: { readonly account: { readonly normalizedEmail: string }; readonly events: readonly AccountEvent[] },
     /** Must not start an LWT after the deadline. */
     operation: (deadline: number) => Promise<Outcome>,
@@ -63,47 +63,47 @@ type FeedContext = Pick<StoreContext, 'client' | 'region' | 'now' | 'stepMsMax'>
 
 export function createEventFeed(context: FeedContext): EventFeed {
   const { client } = context;
-  const { placed, write, drop } = createEventWriter(context);
+  const { placed: assignCursors, write, drop } = createEventWriter(context);
 
   /**
    * Whether to deliver an event now. A pending event is committed or dropped according to the account's row. If its
    * change could still be applied, the event is requeued with a later cursor, so that it does not block the feed.
    */
-  const hasHappened = async (row: Row, event: StoredAccountEvent, now: number): Promise<boolean> => {
+  const resolvePending = async (row: Row, event: StoredAccountEvent, now: number): Promise<boolean> => {
     const pendingEmail = textOf(row, 'pending_email');
     if (pendingEmail === '') return true;
-    const [claim] = await client.read(
+    const [accountRow] = await client.read(
       STATEMENTS.readSealedAccount,
       { normalized_email: pendingEmail },
       { confirmed: 'serial' },
     );
-    const hasHappened = wasApplied(event, claim);
-    const firstPlacedAt = firstCursorOf(event.cursor);
-    if (!hasHappened && now - firstPlacedAt < PENDING_TIMEOUT_MS) {
-      for (const later of await placed([event], firstPlacedAt)) await write(later, { pendingEmail });
+    const isApplied = wasApplied(event, accountRow);
+    const firstPlacedAt = originalCursorTime(event.cursor);
+    if (!isApplied && now - firstPlacedAt < PENDING_TIMEOUT_MS) {
+      for (const requeued of await assignCursors([event], firstPlacedAt)) await write(requeued, { pendingEmail });
     }
-    await (hasHappened ? write : drop)(event, { after: numberOf(row, 'written_at') });
-    return hasHappened;
+    await (isApplied ? write : drop)(event, { after: numberOf(row, 'written_at') });
+    return isApplied;
   };
 
   return {
     prepare: (events) => {
-      let all: readonly StoredAccountEvent[] | undefined;
+      let storedEvents: readonly StoredAccountEvent[] | undefined;
       return async () => {
-        all ??= await placed(events);
-        for (const event of all) await write(event);
+        storedEvents ??= await assignCursors(events);
+        for (const event of storedEvents) await write(event);
       };
     },
 
-    withEvents: async (emittedAs, { account: { normalizedEmail: pendingEmail }, events }, operation) => {
-      const deadline = deadlineOf(context);
+    withEvents: async (successOutcome, { account: { normalizedEmail: pendingEmail }, events }, operation) => {
+      const deadline = operationDeadline(context);
       if (events.length === 0) return operation(deadline);
-      const all = await placed(events);
-      for (const event of all) await write(event, { pendingEmail });
+      const storedEvents = await assignCursors(events);
+      for (const event of storedEvents) await write(event, { pendingEmail });
       const outcome = await catchUnavailable(operation(deadline));
       if (outcome instanceof StoreUnavailable && outcome.outcomeUnknown) throw outcome;
       // If this write fails, the next reader of the feed resolves the event.
-      for (const event of all) await catchUnavailable((outcome === emittedAs ? write : drop)(event));
+      for (const event of storedEvents) await catchUnavailable((outcome === successOutcome ? write : drop)(event));
       if (outcome instanceof StoreUnavailable) throw outcome;
       return outcome;
     },
@@ -114,10 +114,10 @@ export function createEventFeed(context: FeedContext): EventFeed {
       for await (const row of rowsAfter(context, { cursor, limit })) {
         const event = storedEvent(row);
         if (now - cursorTime(event.cursor) < VISIBILITY_DELAY_MS) break;
-        const happened = await catchUnavailable(hasHappened(row, event, now));
+        const isDeliverable = await catchUnavailable(resolvePending(row, event, now));
         // The cursor must not pass an event whose outcome is unknown.
-        if (happened instanceof StoreUnavailable) break;
-        if (happened) events.push(event);
+        if (isDeliverable instanceof StoreUnavailable) break;
+        if (isDeliverable) events.push(event);
         if (events.length === limit) break;
       }
       return events;
@@ -137,7 +137,7 @@ interface WriteOptions {
 
 /** Assigns cursors to events, and writes or drops them. */
 function createEventWriter({ client, region }: FeedContext) {
-  const writer = randomBytes(WRITER_BYTES).toString('hex');
+  const writerId = randomBytes(WRITER_BYTES).toString('hex');
   const seconds = EVENT_SECONDS;
   let count = 0;
   let hourWritten = Number.NaN;
@@ -148,10 +148,13 @@ function createEventWriter({ client, region }: FeedContext) {
      */
     placed: async (events: readonly AccountEvent[], firstPlacedAt?: number): Promise<readonly StoredAccountEvent[]> => {
       const ms = cursorAt(await readClusterTime(client));
-      const first = firstPlacedAt === undefined ? [] : [firstPlacedAt];
+      const requeueSuffix = firstPlacedAt === undefined ? [] : [firstPlacedAt];
       return events.map((event) => {
         count += 1;
-        return { ...event, cursor: [ms, String(count).padStart(COUNT_DIGITS, '0'), writer, ...first].join('-') };
+        return {
+          ...event,
+          cursor: [ms, String(count).padStart(COUNT_DIGITS, '0'), writerId, ...requeueSuffix].join('-'),
+        };
       });
     },
     write: async (event: StoredAccountEvent, { pendingEmail = '', after }: WriteOptions = {}): Promise<void> => {
@@ -184,9 +187,9 @@ function cursorTime(cursor: string): number {
 }
 
 /** Returns the time of an event's original cursor, before any requeuing. */
-function firstCursorOf(cursor: string): number {
-  const [placed, , , first = placed] = cursor.split('-');
-  return Number(first);
+function originalCursorTime(cursor: string): number {
+  const [currentTime, , , originalTime = currentTime] = cursor.split('-');
+  return Number(originalTime);
 }
 
 function hourOf(cursor: string): number {
@@ -198,8 +201,8 @@ async function* rowsAfter(
   { client, region }: FeedContext,
   { cursor = '', limit }: { cursor: string | undefined; limit: number },
 ): AsyncGenerator<Row> {
-  const hours = { region, hour: hourOf(cursor), rows_max: HOURS_MAX };
-  for (const row of await client.read(STATEMENTS.eventHoursFrom, hours)) {
+  const hoursQuery = { region, hour: hourOf(cursor), rows_max: HOURS_MAX };
+  for (const row of await client.read(STATEMENTS.eventHoursFrom, hoursQuery)) {
     let rows: readonly Row[] = [];
     do {
       const after = textOf(rows.at(-1), 'cursor') || cursor;
@@ -211,13 +214,13 @@ async function* rowsAfter(
 }
 
 /** Whether the account's row shows that the event's change was applied. */
-function wasApplied({ kind, uid, details }: AccountEvent, claim: Row | undefined): boolean {
-  if (kind === 'delete') return !isLive(claim, uid);
+function wasApplied({ kind, uid, details }: AccountEvent, accountRow: Row | undefined): boolean {
+  if (kind === 'delete') return !isLive(accountRow, uid);
   // If the account was deleted since, a separate event reports that.
-  if (!isLive(claim, uid)) return false;
-  if (kind === 'verified') return claim['verified'] === true;
+  if (!isLive(accountRow, uid)) return false;
+  if (kind === 'verified') return accountRow['verified'] === true;
   // Later password changes hide whether this one was applied. Older credentials are revoked either way, so the event is
   // delivered.
   const generation = Number(details['generation']);
-  return numberOf(claim, 'generation') === generation || numberOf(claim, 'previous_generation') >= generation;
+  return numberOf(accountRow, 'generation') === generation || numberOf(accountRow, 'previous_generation') >= generation;
 }

@@ -17,16 +17,16 @@ export function createFeedLease(context: StoreContext): Pick<AccountStore, 'take
     takeFeed: async (reader, { holder, now, heldUntil, cursor }) => {
       const row = await readRow(client, read, { region, reader });
       if (textOf(row, 'holder') !== holder && numberOf(row, 'held_until') > now) return undefined;
-      const next = cursor ?? textOf(row, 'cursor');
-      const isTaken = await swapRow(context, {
+      const nextCursor = cursor ?? textOf(row, 'cursor');
+      const isAcquired = await swapRow(context, {
         scope: 'region',
         statements: { read, create, change },
         keys: { region, reader },
-        values: { cursor: next, holder, held_until: heldUntil },
+        values: { cursor: nextCursor, holder, held_until: heldUntil },
         seenId: textOf(row, 'change_id'),
         changeId: newId(),
       });
-      return isTaken ? { cursor: next || undefined } : undefined;
+      return isAcquired ? { cursor: nextCursor || undefined } : undefined;
     },
   };
 }

@@ -46,8 +46,8 @@ const MAX_JITTER = 0.25;
 /**
  * The first poll and every 15th after it read all regions, because a partitioned region may have missed its own fence.
  */
-const ALL_REGIONS_EVERY = 15;
-export const FENCES = "SELECT region, fenced, at, reason FROM picl.fences WHERE scope = 'all' LIMIT 100";
+const POLLS_PER_GLOBAL_READ = 15;
+export const SELECT_FENCES = "SELECT region, fenced, at, reason FROM picl.fences WHERE scope = 'all' LIMIT 100";
 
 /**
  * Polls the fences until closed. Reads all regions periodically, and on every poll while a fence is active. So if this
@@ -61,16 +61,18 @@ export async function openFences({ client, log, everyMs = POLL_INTERVAL_MS }: Fe
   let polls = 0;
 
   const readRows = () => {
-    const readLocal = () => client.read(FENCES, []);
+    const readLocal = () => client.read(SELECT_FENCES, []);
     polls += 1;
-    const readsAllRegions = active !== undefined || polls % ALL_REGIONS_EVERY === 1;
-    return readsAllRegions ? client.read(FENCES, [], { confirmed: 'each-quorum' }).catch(readLocal) : readLocal();
+    const readsAllRegions = active !== undefined || polls % POLLS_PER_GLOBAL_READ === 1;
+    return readsAllRegions
+      ? client.read(SELECT_FENCES, [], { confirmed: 'each-quorum' }).catch(readLocal)
+      : readLocal();
   };
   const refresh = async () => {
-    const before = active?.region;
+    const previouslyFenced = active?.region;
     active = activeFence(await readRows(), client.dataCentres('picl'));
-    if (active?.region === before) return;
-    if (before !== undefined) log.warn({ fencedRegion: before }, 'a region is no longer fenced');
+    if (active?.region === previouslyFenced) return;
+    if (previouslyFenced !== undefined) log.warn({ fencedRegion: previouslyFenced }, 'a region is no longer fenced');
     if (active !== undefined) log.warn({ fencedRegion: active.region, reason: active.reason }, 'a region is fenced');
   };
   const schedulePoll = () => {

@@ -9,7 +9,7 @@ import { StoreUnavailable } from '../errors.ts';
 import type { AccountStore, PruneOptions } from '../ports.ts';
 import { readRow } from './claims.ts';
 import type { CassandraClient, Row } from './client.ts';
-import { hasEnded, isLive, numberOf, textOf } from './columns.ts';
+import { isDeletedOrReplaced, isLive, numberOf, textOf } from './columns.ts';
 import { isPurgeable, purgeDeletedAccount } from './deleted-accounts.ts';
 import { STATEMENTS } from './statements.ts';
 import { clearEntry, repairEntry, toPermanentEntry } from './uid-index.ts';
@@ -31,47 +31,47 @@ export function createJanitor(
 ): (options: PruneOptions) => Promise<number> {
   const scans = [
     createScan(client, {
-      first: STATEMENTS.firstAccounts,
-      after: STATEMENTS.accountsAfter,
+      firstPageCql: STATEMENTS.firstAccounts,
+      nextPageCql: STATEMENTS.accountsAfter,
       key: 'normalized_email',
       visit: async (row, now) => (await deleteIfExpired(store, row, now)) || maintainAccount(client, row, now),
     }),
     createScan(client, {
-      first: STATEMENTS.firstEntries,
-      after: STATEMENTS.entriesAfter,
+      firstPageCql: STATEMENTS.firstEntries,
+      nextPageCql: STATEMENTS.entriesAfter,
       key: 'uid',
       visit: (row) => maintainEntry(client, row),
     }),
   ];
   return async ({ now, rowsMax }) => {
     const limit = Math.min(ROWS_MAX, rowsMax);
-    let written = 0;
-    for (const scan of scans) if (written < limit) written += await scan(now, limit - written);
-    return written;
+    let changedRows = 0;
+    for (const scan of scans) if (changedRows < limit) changedRows += await scan(now, limit - changedRows);
+    return changedRows;
   };
 }
 
 interface TableScan {
-  readonly first: string;
-  readonly after: string;
+  readonly firstPageCql: string;
+  readonly nextPageCql: string;
   /** The partition key column. */
   readonly key: string;
   readonly visit: RowVisitor;
 }
 
-function createScan(client: JanitorClient, { first, after, key, visit }: TableScan) {
+function createScan(client: JanitorClient, { firstPageCql, nextPageCql, key, visit }: TableScan) {
   // Start at a random token, so that processes cover different ranges and frequent restarts do not rescan the same
   // rows.
-  let last: string | undefined = randomUUID();
+  let lastKey: string | undefined = randomUUID();
   return async (now: number, limit: number): Promise<number> => {
     const rows =
-      last === undefined
-        ? await client.read(first, { rows_max: limit })
-        : await client.read(after, { [key]: last, rows_max: limit });
-    let written = 0;
-    for (const row of rows) if (await visit(row, now)) written += 1;
-    last = rows.length < limit ? undefined : textOf(rows.at(-1), key);
-    return written;
+      lastKey === undefined
+        ? await client.read(firstPageCql, { rows_max: limit })
+        : await client.read(nextPageCql, { [key]: lastKey, rows_max: limit });
+    let changedRows = 0;
+    for (const row of rows) if (await visit(row, now)) changedRows += 1;
+    lastKey = rows.length < limit ? undefined : textOf(rows.at(-1), key);
+    return changedRows;
   };
 }
 
@@ -102,13 +102,13 @@ async function maintainEntry(client: JanitorClient, row: Row): Promise<boolean> 
   if (entry === undefined) return false;
   const { uid, normalizedEmail } = entry;
   const key = { normalized_email: normalizedEmail };
-  const claim = await readRow(client, STATEMENTS.readAccount, key);
-  if (isLive(claim, uid)) return false;
+  const localAccountRow = await readRow(client, STATEMENTS.readAccount, key);
+  if (isLive(localAccountRow, uid)) return false;
   return skipIfUnavailable(async () => {
-    const [confirmed] = hasEnded(claim, uid)
-      ? [claim]
+    const [accountRow] = isDeletedOrReplaced(localAccountRow, uid)
+      ? [localAccountRow]
       : await client.read(STATEMENTS.readAccount, key, { confirmed: 'serial' });
-    if (isLive(confirmed, uid)) return false;
+    if (isLive(accountRow, uid)) return false;
     await clearEntry(client, entry);
     return true;
   });

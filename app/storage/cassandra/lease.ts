@@ -17,26 +17,28 @@ export interface Lease {
 
 type LeaseStep<Row> =
   | { readonly action: 'hold'; readonly row: Row }
-  | { readonly action: 'insert'; readonly own: Lease }
-  | { readonly action: 'take-over'; readonly own: Lease; readonly row: Row }
+  | { readonly action: 'insert'; readonly newLease: Lease }
+  | { readonly action: 'take-over'; readonly newLease: Lease; readonly row: Row }
   | { readonly action: 'wait'; readonly row: Row; readonly isNewOwner: boolean };
 
 /**
  * Creates an owner id for this process, and a function that chooses the next action from the current lock row. To avoid
  * clock skew, the age of a heartbeat is measured from when this process first saw it.
  */
-export function createLeaseContender(runner: string, now: () => number, silentMsMax: number) {
+export function createLeaseContender(runner: string, now: () => number, heartbeatTimeoutMs: number) {
   const owner = randomUUID();
-  let seen: (Lease & { readonly since: number }) | undefined;
+  let lastObserved: (Lease & { readonly since: number }) | undefined;
   const nextStep = <Row extends Lease>(row: Row | undefined): LeaseStep<Row> => {
     // This also detects that an earlier LWT with an unknown outcome has succeeded.
     if (row?.owner === owner) return { action: 'hold', row };
-    const own = { owner, runner, at: Math.max(now(), (row?.at ?? 0) + 1) };
-    if (row === undefined) return { action: 'insert', own };
-    if (row.at === 0) return { action: 'take-over', own, row };
-    const isNewOwner = seen?.owner !== row.owner;
-    if (seen === undefined || isNewOwner || seen.at !== row.at) seen = { ...row, since: now() };
-    return now() - seen.since >= silentMsMax ? { action: 'take-over', own, row } : { action: 'wait', row, isNewOwner };
+    const newLease = { owner, runner, at: Math.max(now(), (row?.at ?? 0) + 1) };
+    if (row === undefined) return { action: 'insert', newLease };
+    if (row.at === 0) return { action: 'take-over', newLease, row };
+    const isNewOwner = lastObserved?.owner !== row.owner;
+    if (lastObserved === undefined || isNewOwner || lastObserved.at !== row.at) lastObserved = { ...row, since: now() };
+    return now() - lastObserved.since >= heartbeatTimeoutMs
+      ? { action: 'take-over', newLease, row }
+      : { action: 'wait', row, isNewOwner };
   };
   return { owner, nextStep };
 }

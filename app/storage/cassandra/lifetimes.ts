@@ -53,12 +53,12 @@ const LIMIT_SECONDS_MAX = 366 * DAY;
  * has no fixed lifetime and uses the session idle timeout.
  */
 export function oneTimeTokenSeconds(kind: OneTimeTokenKind, { idleMs }: { idleMs: number }): number {
-  const lifeMs = kind === 'keyFetchToken' ? idleMs : TOKEN_LIFETIME_MS[kind];
-  return Math.ceil(lifeMs / 1000) + EXPIRED_RETENTION_SECONDS;
+  const lifetimeMs = kind === 'keyFetchToken' ? idleMs : TOKEN_LIFETIME_MS[kind];
+  return Math.ceil(lifetimeMs / 1000) + EXPIRED_RETENTION_SECONDS;
 }
 
 /** TTL of a rate limit counter: the time until it expires, plus one minute for clock skew. */
 export function limitSeconds(record: { readonly expiresAt: number }, now: number): number {
-  const left = Math.ceil((record.expiresAt - now) / 1000);
-  return Math.min(LIMIT_SECONDS_MAX, Math.max(0, left) + MINUTE);
+  const secondsLeft = Math.ceil((record.expiresAt - now) / 1000);
+  return Math.min(LIMIT_SECONDS_MAX, Math.max(0, secondsLeft) + MINUTE);
 }

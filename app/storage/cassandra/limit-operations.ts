@@ -8,8 +8,8 @@ import type { Row } from './client.ts';
 import { limitRecord, limitValues, textOf } from './columns.ts';
 import { limitSeconds } from './lifetimes.ts';
 import type { Lwt } from './lwt.ts';
-import { readsSeen } from './mapping.ts';
-import { classifyByChange, deadlineOf, pause, runLwt, type StoreContext } from './operation.ts';
+import { createExpectedValuesReader } from './mapping.ts';
+import { classifyByChange, operationDeadline, randomBackoff, runLwt, type StoreContext } from './operation.ts';
 import { LIMIT_ROW, STATEMENTS } from './statements.ts';
 
 /** Maximum attempts when concurrent callers win the race. */
@@ -17,7 +17,7 @@ const ATTEMPTS_MAX = 40;
 /** A cleared counter. All zeros is equivalent to a missing row. */
 const CLEARED: LimitRecord = { hits: 0, windowStartedAt: 0, blockedUntil: 0, expiresAt: 0 };
 
-const seenLimit = readsSeen(LIMIT_ROW);
+const expectedLimitValues = createExpectedValuesReader(LIMIT_ROW);
 
 type ChangeLimit = AccountStore['changeLimit'];
 
@@ -31,18 +31,18 @@ async function changeLimit(
   { now, change }: Parameters<ChangeLimit>[1],
 ): ReturnType<ChangeLimit> {
   const { client, region } = context;
-  const deadline = deadlineOf(context);
+  const deadline = operationDeadline(context);
   let row = await readRow(client, STATEMENTS.readLimit, { region, key });
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
     const stored = row === undefined || row['expires_at'] === null ? undefined : limitRecord(row);
-    const valid = stored !== undefined && stored.expiresAt > now ? stored : undefined;
-    const changed = change(valid);
+    const unexpired = stored !== undefined && stored.expiresAt > now ? stored : undefined;
+    const changed = change(unexpired);
     // Most calls only read the counter: an unchanged one is not written.
-    if (changed === valid) return changed;
+    if (changed === unexpired) return changed;
     const result = await runLwt(context, limitLwt(context, { key, row, now, changed }), deadline);
     if (result.outcome === 'done') return changed;
     ({ row } = result);
-    await pause();
+    await randomBackoff();
   }
   throw new StoreUnavailable(`a counter was modified concurrently ${ATTEMPTS_MAX} times: too many callers for one key`);
 }
@@ -57,11 +57,11 @@ interface LimitChange {
 function limitLwt({ region, newId }: StoreContext, { key, row, now, changed = CLEARED }: LimitChange): Lwt {
   const changeId = newId();
   const seenId = textOf(row, 'change_id');
-  const written = { region, key, ...limitValues(changed), change_id: changeId, seconds: limitSeconds(changed, now) };
+  const newValues = { region, key, ...limitValues(changed), change_id: changeId, seconds: limitSeconds(changed, now) };
   const change =
     row === undefined || seenId === ''
-      ? { cql: STATEMENTS.createLimit, values: written }
-      : { cql: STATEMENTS.changeLimit, values: { ...written, ...seenLimit(row) } };
+      ? { cql: STATEMENTS.createLimit, values: newValues }
+      : { cql: STATEMENTS.changeLimit, values: { ...newValues, ...expectedLimitValues(row) } };
   return {
     scope: 'region',
     change,

@@ -59,16 +59,17 @@ export async function executeLwt(lwt: Lwt, options: LwtOptions): Promise<LwtOutc
   const { now, deadline, pause = wait } = options;
   if (now() >= deadline)
     throw new StoreUnavailable('the deadline passed before the first attempt of a conditional write');
-  const first = await tryChange(lwt, options);
-  if (!(first instanceof StoreUnavailable)) return first.applied ? DONE : { outcome: 'moved', row: first.row };
-  if (!first.outcomeUnknown) throw first;
+  const firstAttempt = await tryChange(lwt, options);
+  if (!(firstAttempt instanceof StoreUnavailable))
+    return firstAttempt.applied ? DONE : { outcome: 'moved', row: firstAttempt.row };
+  if (!firstAttempt.outcomeUnknown) throw firstAttempt;
   while (now() < deadline) {
     const outcome = await resolveUnknown(lwt, options);
     if (outcome === 'obscured') break;
     if (outcome !== undefined) return outcome;
     await pause(MIN_BACKOFF_MS + Math.random() * (MAX_BACKOFF_MS - MIN_BACKOFF_MS));
   }
-  throw first;
+  throw firstAttempt;
 }
 
 const DONE = { outcome: 'done' } as const;
@@ -81,24 +82,24 @@ async function resolveUnknown(lwt: Lwt, options: LwtOptions): Promise<LwtOutcome
   const { readBack, classify, scope, again } = lwt;
   const { client, now, deadline } = options;
   // A serial read completes any in-progress Paxos round that it finds before it returns the row.
-  const confirmed = scope === 'world' ? 'serial' : 'local-serial';
-  const rows = await catchUnavailable(client.read(readBack.cql, readBack.values, { confirmed }));
+  const consistency = scope === 'world' ? 'serial' : 'local-serial';
+  const rows = await catchUnavailable(client.read(readBack.cql, readBack.values, { confirmed: consistency }));
   if (rows instanceof StoreUnavailable) return undefined;
   const [row] = rows;
   switch (classify(row)) {
     case 'mine':
-      return again === undefined || (await isApplied({ change: again, scope }, options)) ? DONE : undefined;
+      return again === undefined || (await tryApply({ change: again, scope }, options)) ? DONE : undefined;
     case 'moved':
       return { outcome: 'moved', row };
     case 'obscured':
       return 'obscured';
     case 'as-seen':
       // If this retry is rejected, an earlier attempt may still have been applied late, so the row must be read again.
-      return now() < deadline && (await isApplied(lwt, options)) ? DONE : undefined;
+      return now() < deadline && (await tryApply(lwt, options)) ? DONE : undefined;
   }
 }
 
-async function isApplied(change: Pick<Lwt, 'change' | 'scope'>, options: LwtOptions): Promise<boolean> {
+async function tryApply(change: Pick<Lwt, 'change' | 'scope'>, options: LwtOptions): Promise<boolean> {
   const result = await tryChange(change, options);
   return !(result instanceof StoreUnavailable) && result.applied;
 }

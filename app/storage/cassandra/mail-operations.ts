@@ -4,12 +4,12 @@
  */
 
 import {
-  CONFIRMATION,
   type MailEntry,
   type MailReader,
   type MailStore,
   minuteOf,
   type QueuedMail,
+  SIGN_UP_MAIL_KIND,
 } from '../mail-ports.ts';
 import { readRow } from './claims.ts';
 import type { CassandraClient } from './client.ts';
@@ -21,9 +21,9 @@ import { STATEMENTS } from './statements.ts';
 export function createMailReader(client: Pick<CassandraClient, 'read'>): MailReader {
   return {
     mailFailedAt: async ({ uid, kind }) => {
-      const newest = await readRow(client, STATEMENTS.readNewestMail, { uid, kind });
-      const isOfNewest = textOf(newest, 'failed_id') === textOf(newest, 'id');
-      return isOfNewest ? numberOf(newest, 'failed_at') || undefined : undefined;
+      const newestMail = await readRow(client, STATEMENTS.readNewestMail, { uid, kind });
+      const hasNewestFailed = textOf(newestMail, 'failed_id') === textOf(newestMail, 'id');
+      return hasNewestFailed ? numberOf(newestMail, 'failed_at') || undefined : undefined;
     },
   };
 }
@@ -31,25 +31,25 @@ export function createMailReader(client: Pick<CassandraClient, 'read'>): MailRea
 export function createMailOperations({ client, region }: Pick<StoreContext, 'client' | 'region'>): MailStore {
   const seconds = MAIL_SECONDS;
   const pending = createPendingTracker();
-  const newest = ({ uid, kind }: MailEntry) => readRow(client, STATEMENTS.readNewestMail, { uid, kind });
-  const isNewest = async (mail: MailEntry) => textOf(await newest(mail), 'id') === mail.id;
+  const readNewest = ({ uid, kind }: MailEntry) => readRow(client, STATEMENTS.readNewestMail, { uid, kind });
+  const isNewest = async (mail: MailEntry) => textOf(await readNewest(mail), 'id') === mail.id;
   /**
    * A row's write timestamp is its enqueue time, so that blanking it can use a later timestamp even if the local clock
    * is behind.
    */
   const writtenAt = ({ takenAt }: MailEntry) => takenAt * 1000;
-  const empty = (mail: MailEntry) => {
+  const clearContent = (mail: MailEntry) => {
     const key = { region, minute: minuteOf(mail), id: mail.id };
     return client.write(STATEMENTS.emptyMail, { ...key, written_at: client.timestamp(writtenAt(mail)), seconds });
   };
-  const noteFailure = ({ uid, kind, id }: MailEntry, failedAt: number) => {
+  const recordFailure = ({ uid, kind, id }: MailEntry, failedAt: number) => {
     const failure = { uid, kind, failed_id: id, failed_at: failedAt };
     return client.write(STATEMENTS.failMail, { ...failure, written_at: client.timestamp(), seconds });
   };
   const giveUp = async (mail: MailEntry, failedAt: number) => {
     pending.leave(mail);
-    await noteFailure(mail, failedAt);
-    await empty(mail);
+    await recordFailure(mail, failedAt);
+    await clearContent(mail);
   };
 
   return {
@@ -57,10 +57,10 @@ export function createMailOperations({ client, region }: Pick<StoreContext, 'cli
       const dropped = pending.take(mail, waitingMax);
       const { id, uid, kind, takenAt } = mail;
       const row = { region, minute: minuteOf(mail), ...mailValues(mail) };
-      const at = client.timestamp(numberOf(await newest(mail), 'written_at'));
+      const pointerTimestamp = client.timestamp(numberOf(await readNewest(mail), 'written_at'));
       await Promise.all([
         client.write(STATEMENTS.addMail, { ...row, written_at: writtenAt(mail), seconds }),
-        client.write(STATEMENTS.writeNewestMail, { uid, kind, id, written_at: at, seconds }),
+        client.write(STATEMENTS.writeNewestMail, { uid, kind, id, written_at: pointerTimestamp, seconds }),
       ]);
       if (dropped !== undefined) await giveUp(dropped, takenAt);
       return dropped;
@@ -68,27 +68,27 @@ export function createMailOperations({ client, region }: Pick<StoreContext, 'cli
 
     waitingMails: async (minute, { after, limit }) => {
       const waiting: QueuedMail[] = [];
-      let last = after;
+      let lastId = after;
       for (;;) {
-        const rows = await client.read(STATEMENTS.mailsAfter, { region, minute, after: last, rows_max: limit });
-        const found = rows.map(queuedMail).filter(({ sealed }) => sealed !== '');
+        const rows = await client.read(STATEMENTS.mailsAfter, { region, minute, after: lastId, rows_max: limit });
+        const unsent = rows.map(queuedMail).filter(({ sealed }) => sealed !== '');
         // Only the newest email of each account and kind is sent.
-        const isWaiting = await Promise.all(found.map(isNewest));
-        waiting.push(...found.filter((_mail, index) => isWaiting[index]));
-        last = textOf(rows.at(-1), 'id');
+        const isWaiting = await Promise.all(unsent.map(isNewest));
+        waiting.push(...unsent.filter((_mail, index) => isWaiting[index]));
+        lastId = textOf(rows.at(-1), 'id');
         if (rows.length < limit || waiting.length >= limit) return waiting.slice(0, limit);
       }
     },
 
     failMail: async (mail, { failedAt, isLast }) => {
       if (isLast) await giveUp(mail, failedAt);
-      else await noteFailure(mail, failedAt);
+      else await recordFailure(mail, failedAt);
     },
 
     endMail: async (mail) => {
       pending.leave(mail);
       // A failure time of 0 clears any recorded failure.
-      await Promise.all([empty(mail), noteFailure(mail, 0)]);
+      await Promise.all([clearContent(mail), recordFailure(mail, 0)]);
     },
   };
 }
@@ -98,24 +98,26 @@ export function createMailOperations({ client, region }: Pick<StoreContext, 'cli
  * would be too expensive.
  */
 function createPendingTracker() {
-  let newest = 0;
-  const taken = new Map<string, MailEntry>();
+  let currentMinute = 0;
+  const pendingByKey = new Map<string, MailEntry>();
   const keyOf = ({ uid, kind }: MailEntry) => `${uid} ${kind}`;
-  const leave = (mail: MailEntry): void => {
-    if (taken.get(keyOf(mail))?.id === mail.id) taken.delete(keyOf(mail));
+  const untrack = (mail: MailEntry): void => {
+    if (pendingByKey.get(keyOf(mail))?.id === mail.id) pendingByKey.delete(keyOf(mail));
   };
   return {
-    leave,
+    leave: untrack,
     /** @returns the email to drop, if the limit is exceeded. */
     take: ({ id, uid, kind, takenAt }: MailEntry, waitingMax: number): MailEntry | undefined => {
       const mail = { id, uid, kind, takenAt };
-      if (minuteOf(mail) !== newest) taken.clear();
-      newest = minuteOf(mail);
-      taken.delete(keyOf(mail));
-      const isFull = taken.size >= waitingMax;
-      const dropped = isFull ? ([...taken.values()].find((other) => other.kind === CONFIRMATION) ?? mail) : undefined;
-      taken.set(keyOf(mail), mail);
-      if (dropped !== undefined) leave(dropped);
+      if (minuteOf(mail) !== currentMinute) pendingByKey.clear();
+      currentMinute = minuteOf(mail);
+      pendingByKey.delete(keyOf(mail));
+      const isFull = pendingByKey.size >= waitingMax;
+      const dropped = isFull
+        ? ([...pendingByKey.values()].find((other) => other.kind === SIGN_UP_MAIL_KIND) ?? mail)
+        : undefined;
+      pendingByKey.set(keyOf(mail), mail);
+      if (dropped !== undefined) untrack(dropped);
       return dropped;
     },
   };

@@ -8,14 +8,14 @@ import type { NamedValues, Row, Value } from './client.ts';
 export interface Column<Field> {
   readonly name: string;
   read(value: Value | undefined): Field;
-  write(member: Field): unknown;
+  write(field: Field): unknown;
   /** The CQL literal for an empty value. Null is never written. */
   readonly empty: string;
 }
 
-type Columns<Stored> = { readonly [Member in keyof Stored]: Column<Stored[Member]> };
+type Columns<Stored> = { readonly [Key in keyof Stored]: Column<Stored[Key]> };
 
-const identity = (member: unknown) => member;
+const identity = (field: unknown) => field;
 
 export function text<Text extends string = string>(name: string): Column<Text> {
   return { name, read: (value) => (typeof value === 'string' ? value : '') as Text, write: identity, empty: "''" };
@@ -32,7 +32,7 @@ export function flag(name: string): Column<boolean> {
 /** Null is stored as an empty string. */
 export function textOrNull(name: string): Column<string | null> {
   const read = (value: unknown) => (typeof value === 'string' && value !== '' ? value : null);
-  return { name, read, write: (member) => (member === null ? '' : member), empty: "''" };
+  return { name, read, write: (field) => (field === null ? '' : field), empty: "''" };
 }
 
 /** Undefined leaves the column unwritten. */
@@ -44,7 +44,7 @@ export function optionalText(name: string): Column<string | undefined> {
 /** Null is stored as 0. */
 export function numberOrNull(name: string): Column<number | null> {
   const read = (value: unknown) => (typeof value === 'number' && value !== 0 ? value : null);
-  return { name, read, write: (member) => (member === null ? 0 : member), empty: '0' };
+  return { name, read, write: (field) => (field === null ? 0 : field), empty: '0' };
 }
 
 /** An integer of any size, stored as text. */
@@ -54,28 +54,32 @@ export function bigNumber(name: string): Column<bigint> {
 
 /** Any value, stored as JSON. */
 export function json<Parsed>(name: string): Column<Parsed> {
-  return { name, read: (value) => JSON.parse(String(value)), write: (member) => JSON.stringify(member), empty: "''" };
+  return { name, read: (value) => JSON.parse(String(value)), write: (field) => JSON.stringify(field), empty: "''" };
 }
 
 /** Creates a function that converts a row to a record. */
-export function reads<Stored>(columns: Columns<Stored>): (row: Row) => Stored {
-  const all = Object.entries<Column<unknown>>(columns).map(([member, { name, read }]) => ({ member, name, read }));
+export function createRowReader<Stored>(columns: Columns<Stored>): (row: Row) => Stored {
+  const entries = Object.entries<Column<unknown>>(columns).map(([field, { name, read }]) => ({
+    member: field,
+    name,
+    read,
+  }));
   // Copying a template gives the record its final V8 shape at once, instead of one transition per field.
-  const blank = Object.fromEntries<unknown>(all.map(({ member }) => [member, undefined]));
+  const template = Object.fromEntries<unknown>(entries.map(({ member: field }) => [field, undefined]));
   return (row) => {
-    const record = { ...blank };
-    for (const { member, name, read } of all) record[member] = read(row[name]);
+    const record = { ...template };
+    for (const { member: field, name, read } of entries) record[field] = read(row[name]);
     return record as Stored;
   };
 }
 
 /** Creates a function that converts a record to statement parameters, keyed by column. */
-export function writes<Stored>(columns: Columns<Stored>): (record: Stored) => NamedValues {
-  const all = Object.entries<Column<unknown>>(columns);
+export function createRowWriter<Stored>(columns: Columns<Stored>): (record: Stored) => NamedValues {
+  const entries = Object.entries<Column<unknown>>(columns);
   return (record) => {
     const values: Record<string, unknown> = {};
-    for (const [member, { name, write }] of all) {
-      const value = (record as Readonly<Record<string, unknown>>)[member];
+    for (const [field, { name, write }] of entries) {
+      const value = (record as Readonly<Record<string, unknown>>)[field];
       values[name] = value === undefined ? undefined : write(value);
     }
     return values;
@@ -86,14 +90,16 @@ export function writes<Stored>(columns: Columns<Stored>): (record: Stored) => Na
  * Creates a function that converts a partial record to statement parameters. A missing field leaves its column
  * unchanged.
  */
-export function writesPartial<Stored>(columns: Columns<Stored>): (part: Partial<Stored>) => NamedValues {
-  return writes(columns as Columns<Partial<Stored>>);
+export function createPartialRowWriter<Stored>(
+  columns: Columns<Stored>,
+): (partialRecord: Partial<Stored>) => NamedValues {
+  return createRowWriter(columns as Columns<Partial<Stored>>);
 }
 
 /** Creates a function that extracts from a row the expected values (`seen_` parameters) for an LWT condition. */
-export function readsSeen(columns: ColumnList): (row: Row) => NamedValues {
-  const all = namesOf(columns).map((name) => [name, `seen_${name}`] as const);
-  return (row) => Object.fromEntries(all.map(([name, seen]) => [seen, row[name]]));
+export function createExpectedValuesReader(columns: ColumnList): (row: Row) => NamedValues {
+  const entries = namesOf(columns).map((name) => [name, `seen_${name}`] as const);
+  return (row) => Object.fromEntries(entries.map(([name, parameter]) => [parameter, row[name]]));
 }
 
 /** A column mapping, or a list of column names. */
@@ -103,27 +109,28 @@ export function namesOf(columns: ColumnList): readonly string[] {
   return Array.isArray(columns) ? columns : Object.values(columns).map(({ name }) => name);
 }
 
-const joined = (columns: ColumnList, between: string, one: (name: string) => string) =>
-  namesOf(columns).map(one).join(between);
+const joinColumns = (columns: ColumnList, separator: string, format: (name: string) => string) =>
+  namesOf(columns).map(format).join(separator);
 
 /** For SELECT: `a, b`. */
-export const listed = (columns: ColumnList) => joined(columns, ', ', (name) => name);
+export const selectList = (columns: ColumnList) => joinColumns(columns, ', ', (name) => name);
 
 /** For INSERT: `(a, b) VALUES (:a, :b)`. */
-export const inserted = (columns: ColumnList) =>
-  `(${listed(columns)}) VALUES (${joined(columns, ', ', (name) => `:${name}`)})`;
+export const insertClause = (columns: ColumnList) =>
+  `(${selectList(columns)}) VALUES (${joinColumns(columns, ', ', (name) => `:${name}`)})`;
 
 /** For SET: `a = :a, b = :b`. */
-export const set = (columns: ColumnList) => joined(columns, ', ', (name) => `${name} = :${name}`);
+export const setClause = (columns: ColumnList) => joinColumns(columns, ', ', (name) => `${name} = :${name}`);
 
 /** For SET, to empty the columns: `a = '', b = 0`. */
-export const emptied = (columns: Exclude<ColumnList, readonly string[]>) =>
+export const clearClause = (columns: Exclude<ColumnList, readonly string[]>) =>
   Object.values(columns)
     .map(({ name, empty }) => `${name} = ${empty}`)
     .join(', ');
 
 /** For IF, when the columns were never written: `a = null AND b = null`. */
-export const unwritten = (columns: ColumnList) => joined(columns, ' AND ', (name) => `${name} = null`);
+export const allNullCondition = (columns: ColumnList) => joinColumns(columns, ' AND ', (name) => `${name} = null`);
 
 /** For IF, when the columns have not changed since they were read: `a = :seen_a AND b = :seen_b`. */
-export const unchanged = (columns: ColumnList) => joined(columns, ' AND ', (name) => `${name} = :seen_${name}`);
+export const unchangedCondition = (columns: ColumnList) =>
+  joinColumns(columns, ' AND ', (name) => `${name} = :seen_${name}`);

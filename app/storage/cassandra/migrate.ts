@@ -5,7 +5,7 @@
 
 import { StoreUnavailable } from '../errors.ts';
 import { createLeaseContender, type Lease, leaseOf, type Statement, tryLwt } from './lease.ts';
-import { digestOf, MIGRATIONS, titleOf } from './migrations/list.ts';
+import { MIGRATIONS, migrationChecksum, migrationTitle } from './migrations/list.ts';
 import type { Migration } from './migrations/table.ts';
 import { type AgreementOptions, awaitAgreement } from './schema-agreement.ts';
 import {
@@ -31,7 +31,7 @@ export interface MigrateOptions extends AgreementOptions {
   /** @default the migrations of this release */
   readonly migrations?: readonly Migration[];
   /** A migration is taken over if its runner sends no heartbeat for this long. @default 300,000 */
-  readonly silentMsMax?: number;
+  readonly heartbeatTimeoutMs?: number;
 }
 
 /**
@@ -77,7 +77,7 @@ export async function listPendingMigrations(
   checkMigrationHistory(recorded, migrations);
   return migrations
     .filter(({ number }) => !recorded.some((step) => step.number === number && !step.isRunning))
-    .map(titleOf);
+    .map(migrationTitle);
 }
 
 /**
@@ -89,15 +89,15 @@ export async function listPendingMigrations(
 export async function migrateCassandra(session: SchemaSession, options: MigrateOptions): Promise<readonly string[]> {
   const { migrations = MIGRATIONS } = options;
   await ensureMigrationsTable(session, options);
-  const ran: string[] = [];
+  const applied: string[] = [];
   for (const migration of migrations) {
     checkMigrationHistory((await recordedMigrations(session)) ?? [], migrations);
-    const claim = await acquireLock(session, migration, options);
-    if (claim === undefined) continue;
-    await runMigration(session, { migration, claim, parts: options });
-    ran.push(titleOf(migration));
+    const lock = await acquireLock(session, migration, options);
+    if (lock === undefined) continue;
+    await runMigration(session, { migration, claim: lock, parts: options });
+    applied.push(migrationTitle(migration));
   }
-  return ran;
+  return applied;
 }
 
 async function ensureMigrationsTable(session: SchemaSession, options: MigrateOptions): Promise<void> {
@@ -127,10 +127,10 @@ interface MigrationState extends Lease {
 async function acquireLock(
   session: SchemaSession,
   migration: Migration,
-  { runner, now, sleep, onProgress, silentMsMax = HEARTBEAT_TIMEOUT_MS }: MigrateOptions,
+  { runner, now, sleep, onProgress, heartbeatTimeoutMs = HEARTBEAT_TIMEOUT_MS }: MigrateOptions,
 ): Promise<MigrationLock | undefined> {
-  const step = titleOf(migration);
-  const { owner, nextStep } = createLeaseContender(runner, now, silentMsMax);
+  const step = migrationTitle(migration);
+  const { owner, nextStep } = createLeaseContender(runner, now, heartbeatTimeoutMs);
   let unknownOutcomes = 0;
   const attempt = async (statement: Statement) => {
     if (await tryLwt(session, statement)) return;
@@ -140,15 +140,15 @@ async function acquireLock(
     await sleep(POLL_MS);
   };
   for (;;) {
-    const state = await migrationStateOf(session, migration);
+    const state = await readMigrationState(session, migration);
     if (state?.state === 'done') return undefined;
     const next = nextStep(state);
     if (next.action === 'hold') return { owner, at: next.row.at };
     if (next.action === 'insert') {
-      await attempt(insertion(migration, next.own));
+      await attempt(insertLockStatement(migration, next.newLease));
     } else if (next.action === 'take-over') {
       onProgress({ step, state: 'taken-over', runner: next.row.runner });
-      await attempt(takeOver(migration, next.own, next.row));
+      await attempt(takeOverStatement(migration, next.newLease, next.row));
     } else {
       if (next.isNewOwner) onProgress({ step, state: 'waiting', runner: next.row.runner });
       await sleep(POLL_MS);
@@ -158,9 +158,9 @@ async function acquireLock(
 
 async function runMigration(
   session: SchemaSession,
-  { migration, claim, parts: options }: { migration: Migration; claim: MigrationLock; parts: MigrateOptions },
+  { migration, claim: lock, parts: options }: { migration: Migration; claim: MigrationLock; parts: MigrateOptions },
 ): Promise<void> {
-  const step = titleOf(migration);
+  const step = migrationTitle(migration);
   options.onProgress({ step, state: 'running' });
   try {
     let previousNode: unknown;
@@ -170,14 +170,14 @@ async function runMigration(
       const node = await coordinatorId(session);
       if (node !== previousNode) await awaitAgreement(session, options);
       previousNode = node;
-      await sendHeartbeat(session, { migration, claim, now: options.now });
+      await sendHeartbeat(session, { migration, claim: lock, now: options.now });
       await session.change(statement);
     }
     await awaitAgreement(session, options);
-    await sendHeartbeat(session, { migration, claim, now: options.now, state: 'done' });
+    await sendHeartbeat(session, { migration, claim: lock, now: options.now, state: 'done' });
   } catch (error) {
     // Releases the lock, so that the next run need not wait for it to expire. If that fails too, the next run waits.
-    if (!(error instanceof MigrationLost)) await releaseLock(session, migration, claim).catch(() => undefined);
+    if (!(error instanceof MigrationLost)) await releaseLock(session, migration, lock).catch(() => undefined);
     throw error;
   }
   options.onProgress({ step, state: 'ran' });
@@ -194,23 +194,23 @@ async function sendHeartbeat(
   session: SchemaSession,
   {
     migration,
-    claim,
+    claim: lock,
     now,
     state = 'running',
   }: { migration: Migration; claim: MigrationLock; now: () => number; state?: 'running' | 'done' },
 ): Promise<void> {
-  const at = Math.max(now(), claim.at + 1);
+  const at = Math.max(now(), lock.at + 1);
   await tryLwt(session, {
     cql: 'UPDATE picl_claims.schema_migrations SET state = ?, at = ? WHERE number = ? IF owner = ? AND at = ?',
-    parameters: [state, at, migration.number, claim.owner, claim.at],
+    parameters: [state, at, migration.number, lock.owner, lock.at],
   });
-  const current = await migrationStateOf(session, migration);
-  if (current?.owner !== claim.owner || current.at !== at || current.state !== state) {
+  const current = await readMigrationState(session, migration);
+  if (current?.owner !== lock.owner || current.at !== at || current.state !== state) {
     throw new MigrationLost(
-      `${titleOf(migration)} was taken over by ${current?.runner ?? 'an unknown process'}: rerun this command to wait for it to finish`,
+      `${migrationTitle(migration)} was taken over by ${current?.runner ?? 'an unknown process'}: rerun this command to wait for it to finish`,
     );
   }
-  claim.at = at;
+  lock.at = at;
 }
 
 async function releaseLock(session: SchemaSession, { number }: Migration, { owner }: MigrationLock): Promise<void> {
@@ -220,22 +220,26 @@ async function releaseLock(session: SchemaSession, { number }: Migration, { owne
   );
 }
 
-function insertion(migration: Migration, { owner, runner, at }: Lease): Statement {
+function insertLockStatement(migration: Migration, { owner, runner, at }: Lease): Statement {
   const { number, name, compatibleWith } = migration;
   return {
     cql: 'INSERT INTO picl_claims.schema_migrations (number, name, digest, compatible_with, state, owner, runner, at) VALUES (?, ?, ?, ?, ?, ?, ?, ?) IF NOT EXISTS',
-    parameters: [number, name, digestOf(migration), compatibleWith, 'running', owner, runner, at],
+    parameters: [number, name, migrationChecksum(migration), compatibleWith, 'running', owner, runner, at],
   };
 }
 
-function takeOver({ number }: Migration, { owner, runner, at }: Lease, seen: MigrationState): Statement {
+function takeOverStatement(
+  { number }: Migration,
+  { owner, runner, at }: Lease,
+  currentLock: MigrationState,
+): Statement {
   return {
     cql: 'UPDATE picl_claims.schema_migrations SET owner = ?, runner = ?, at = ? WHERE number = ? IF owner = ? AND at = ?',
-    parameters: [owner, runner, at, number, seen.owner, seen.at],
+    parameters: [owner, runner, at, number, currentLock.owner, currentLock.at],
   };
 }
 
-async function migrationStateOf(session: SchemaSession, { number }: Migration): Promise<MigrationState | undefined> {
+async function readMigrationState(session: SchemaSession, { number }: Migration): Promise<MigrationState | undefined> {
   const [row] = await session.decide(
     'SELECT state, owner, runner, at FROM picl_claims.schema_migrations WHERE number = ?',
     [number],

@@ -27,7 +27,7 @@ export interface StoreContext {
 /** Maximum random backoff between attempts, so that competing writers do not collide again. */
 const MAX_BACKOFF_MS = 50;
 
-export function deadlineOf({ now, stepMsMax }: Pick<StoreContext, 'now' | 'stepMsMax'>): number {
+export function operationDeadline({ now, stepMsMax }: Pick<StoreContext, 'now' | 'stepMsMax'>): number {
   return now() + stepMsMax;
 }
 
@@ -42,26 +42,26 @@ export function runLwt(context: StoreContext, lwt: Lwt, deadline: number): Promi
  */
 export async function retryUntilDone(
   { now }: Pick<StoreContext, 'now'>,
-  follow: () => Promise<void>,
+  followUpWrites: () => Promise<void>,
   deadline: number,
 ): Promise<void> {
   for (;;) {
     try {
-      return await follow();
+      return await followUpWrites();
     } catch (error) {
       if (!(error instanceof StoreUnavailable)) throw error;
       if (now() >= deadline) throw asOutcomeUnknown(error);
     }
-    await pause();
+    await randomBackoff();
   }
 }
 
 /**
  * Awaits the remainder of an operation that has already written something, and marks any failure as `outcomeUnknown`.
  */
-export async function afterPartialWrite<Value>(rest: Promise<Value>): Promise<Value> {
+export async function afterPartialWrite<Value>(remainingWork: Promise<Value>): Promise<Value> {
   try {
-    return await rest;
+    return await remainingWork;
   } catch (error) {
     throw error instanceof StoreUnavailable ? asOutcomeUnknown(error) : error;
   }
@@ -95,15 +95,15 @@ export interface Swap {
 export async function swapRow(
   context: StoreContext,
   { scope, statements, keys, values, seenId, changeId }: Swap,
-  deadline: number = deadlineOf(context),
+  deadline: number = operationDeadline(context),
 ): Promise<boolean> {
-  const written = { ...values, ...keys, change_id: changeId };
+  const newValues = { ...values, ...keys, change_id: changeId };
   const lwt: Lwt = {
     scope,
     change:
       seenId === ''
-        ? { cql: statements.create, values: written }
-        : { cql: statements.change, values: { ...written, seen_change_id: seenId } },
+        ? { cql: statements.create, values: newValues }
+        : { cql: statements.change, values: { ...newValues, seen_change_id: seenId } },
     readBack: { cql: statements.read, values: keys },
     classify: classifyByChange({ seenId, changeId }),
   };
@@ -114,7 +114,7 @@ function asOutcomeUnknown(cause: StoreUnavailable): StoreUnavailable {
   return cause.outcomeUnknown ? cause : new StoreUnavailable(cause.message, { cause, outcomeUnknown: true });
 }
 
-export function pause(): Promise<void> {
+export function randomBackoff(): Promise<void> {
   return sleep(Math.random() * MAX_BACKOFF_MS);
 }
 

@@ -56,25 +56,25 @@ interface CassandraReaderOptions {
 /** Creates a reader on a connected client. Closing the reader closes the client. */
 export function createCassandraReader(context: CassandraReaderOptions): AccountReader {
   const { client } = context;
-  const sessions = limitConcurrency(client);
+  const limitedClient = limitConcurrency(client);
   /** List requests in flight, by uid. */
-  const lists = new Map<string, number>();
+  const listRequestsByUid = new Map<string, number>();
   const withListLimit = async <Listed>(uid: string, read: () => Promise<Listed>): Promise<Listed> => {
-    const before = lists.get(uid) ?? 0;
-    if (before >= LISTS_PER_ACCOUNT_MAX) throw tooManyLists(`${before} lists of one account are being read`);
-    lists.set(uid, before + 1);
+    const inFlight = listRequestsByUid.get(uid) ?? 0;
+    if (inFlight >= LISTS_PER_ACCOUNT_MAX) throw tooManyLists(`${inFlight} lists of one account are being read`);
+    listRequestsByUid.set(uid, inFlight + 1);
     try {
       return await read();
     } finally {
-      const left = (lists.get(uid) ?? 1) - 1;
-      if (left > 0) lists.set(uid, left);
-      else lists.delete(uid);
+      const remaining = (listRequestsByUid.get(uid) ?? 1) - 1;
+      if (remaining > 0) listRequestsByUid.set(uid, remaining);
+      else listRequestsByUid.delete(uid);
     }
   };
   return {
     accountByEmail: async (normalizedEmail, requester) =>
-      recordOf(await claimByEmail(context, 'readAccount', { normalizedEmail, requester })),
-    accountByUid: async (uid, requester) => recordOf(await claimByUid(context, 'readAccount', { uid, requester })),
+      toAccount(await claimByEmail(context, 'readAccount', { normalizedEmail, requester })),
+    accountByUid: async (uid, requester) => toAccount(await claimByUid(context, 'readAccount', { uid, requester })),
     sessionWithAccount: async (storedId, requester) => {
       const isThere = (row: Row | undefined) => isCreated(row) || numberOf(row, 'dead_at') > 0;
       const row = await findRow(context, STATEMENTS.readSession, { keys: { stored_id: storedId }, requester, isThere });
@@ -82,34 +82,34 @@ export function createCassandraReader(context: CassandraReaderOptions): AccountR
       const token = createdSessionRecord(row);
       const { uid, generation, deadAt } = token;
       const owner = { uid, generation, deadAt, normalizedEmail: textOf(row, 'normalized_email') };
-      return { token, account: await accountOf(context, owner, requester) };
+      return { token, account: await readTokenAccount(context, owner, requester) };
     },
     oneTimeTokenWithAccount: async (kind, storedId, requester) => {
       const isThere = (row: Row | undefined) => oneTimeTokenRecord(row) !== undefined;
       const row = await findRow(context, STATEMENTS.readToken, { keys: { stored_id: storedId }, requester, isThere });
-      const found = oneTimeTokenRecord(row);
-      if (found === undefined || found.kind !== kind) return undefined;
-      const { normalizedEmail, ...token } = found;
+      const record = oneTimeTokenRecord(row);
+      if (record === undefined || record.kind !== kind) return undefined;
+      const { normalizedEmail, ...token } = record;
       const [deadAt, account] = await Promise.all([
         token.deadAt ?? replacedAt(context, token, requester),
-        accountOf(context, found, requester),
+        readTokenAccount(context, record, requester),
       ]);
       return { token: { ...token, deadAt }, account };
     },
-    devicesOf: (account) => withListLimit(account.uid, () => devicesOf({ client, sessions }, account)),
+    devicesOf: (account) => withListLimit(account.uid, () => devicesOf({ client, sessions: limitedClient }, account)),
     sessionsOf: ({ uid }) =>
       withListLimit(uid, async () => {
-        const listed = await client.read(STATEMENTS.readAccountSessions, { uid });
-        const ids = listed.map((row) => textOf(row, 'stored_id'));
-        const living: SessionRecord[] = [];
+        const indexRows = await client.read(STATEMENTS.readAccountSessions, { uid });
+        const ids = indexRows.map((row) => textOf(row, 'stored_id'));
+        const liveSessions: SessionRecord[] = [];
         // A second batch is needed only if the first contains revoked sessions.
-        while (ids.length > 0 && living.length < SESSIONS_MAX) {
-          const next = ids.splice(0, SESSIONS_MAX);
-          const found = await readSessions(sessions, next);
-          const isLiving = (session: SessionRecord) => session.deadAt === null && session.uid === uid;
-          living.push(...next.flatMap((id) => found.get(id) ?? []).filter(isLiving));
+        while (ids.length > 0 && liveSessions.length < SESSIONS_MAX) {
+          const batchIds = ids.splice(0, SESSIONS_MAX);
+          const sessionsById = await readSessions(limitedClient, batchIds);
+          const isLiveSession = (session: SessionRecord) => session.deadAt === null && session.uid === uid;
+          liveSessions.push(...batchIds.flatMap((id) => sessionsById.get(id) ?? []).filter(isLiveSession));
         }
-        return living.slice(0, SESSIONS_MAX);
+        return liveSessions.slice(0, SESSIONS_MAX);
       }),
     deviceCommands: async ({ uid, id }) =>
       (await client.read(STATEMENTS.readDeviceCommands, { uid, device_id: id })).flatMap(
@@ -121,17 +121,17 @@ export function createCassandraReader(context: CassandraReaderOptions): AccountR
   };
 }
 
-function recordOf(claim: Row | undefined) {
-  return claim === undefined ? undefined : accountRecord(claim);
+function toAccount(accountRow: Row | undefined) {
+  return accountRow === undefined ? undefined : accountRecord(accountRow);
 }
 
 /** Reads a token's account. Skips the read and returns undefined if the token is revoked. */
-async function accountOf(
+async function readTokenAccount(
   context: ReadingContext,
   token: Parameters<typeof claimOfToken>[1] & { deadAt: number | null },
   requester: Requester,
 ) {
-  return token.deadAt === null ? recordOf(await claimOfToken(context, token, requester)) : undefined;
+  return token.deadAt === null ? toAccount(await claimOfToken(context, token, requester)) : undefined;
 }
 
 /**
@@ -145,10 +145,10 @@ async function replacedAt(
   requester: Requester,
 ): Promise<number | null> {
   if (!isReplacedByNext(kind)) return null;
-  const isAnother = (row: Row | undefined) => row !== undefined && textOf(row, 'stored_id') !== storedId;
-  if (!isAnother(await readRow(client, STATEMENTS.readNewest, { uid, kind }))) return null;
+  const pointsToOtherToken = (row: Row | undefined) => row !== undefined && textOf(row, 'stored_id') !== storedId;
+  if (!pointsToOtherToken(await readRow(client, STATEMENTS.readNewest, { uid, kind }))) return null;
   const [newest] = await confirmations.rows(STATEMENTS.readNewest, { uid, kind }, requester);
-  return isAnother(newest) ? Math.max(createdAt, numberOf(newest, 'created_at')) : null;
+  return pointsToOtherToken(newest) ? Math.max(createdAt, numberOf(newest, 'created_at')) : null;
 }
 
 /**
@@ -160,30 +160,33 @@ async function devicesOf(
   { uid, normalizedEmail }: AccountKey,
 ): Promise<readonly DeviceWithSession[]> {
   if (uid === '') return [];
-  const [rows, claim] = await Promise.all([
+  const [rows, accountRow] = await Promise.all([
     client.read(STATEMENTS.readDevices, { uid }),
     readRow(client, STATEMENTS.readAccount, { normalized_email: normalizedEmail }),
   ]);
-  if (!isLive(claim, uid)) return [];
+  if (!isLive(accountRow, uid)) return [];
   const devices = rows.map(liveDeviceRecord).filter((device) => device !== undefined);
   const sessions = await readSessions(
     sessionClient,
     devices.map(({ sessionStoredId }) => sessionStoredId),
   );
-  const generation = numberOf(claim, 'generation');
+  const generation = numberOf(accountRow, 'generation');
   return devices
     .flatMap((device) => {
       const session = sessions.get(device.sessionStoredId);
-      return session !== undefined && isHeldBy(session, device) && session.generation >= generation
+      return session !== undefined && isLiveSessionOfDevice(session, device) && session.generation >= generation
         ? [{ device, session }]
         : [];
     })
-    .sort(({ device: left }, { device: right }) => left.createdAt - right.createdAt || (left.id < right.id ? -1 : 1))
+    .sort(
+      ({ device: remaining }, { device: right }) =>
+        remaining.createdAt - right.createdAt || (remaining.id < right.id ? -1 : 1),
+    )
     .slice(0, DEVICES_MAX);
 }
 
 /** Whether a session is live and belongs to the device. */
-export function isHeldBy(session: SessionRecord, device: Pick<DeviceRecord, 'uid' | 'id'>): boolean {
+export function isLiveSessionOfDevice(session: SessionRecord, device: Pick<DeviceRecord, 'uid' | 'id'>): boolean {
   return session.deadAt === null && session.deviceId === device.id && session.uid === device.uid;
 }
 
@@ -193,12 +196,12 @@ async function readSessions(
   ids: readonly string[],
 ): Promise<ReadonlyMap<string, SessionRecord>> {
   const sessions = new Map<string, SessionRecord>();
-  const waiting = [...ids];
+  const remainingIds = [...ids];
   const readNext = async () => {
-    for (let id = waiting.pop(); id !== undefined; id = waiting.pop()) {
-      const found = sessionRecord(await readRow(client, STATEMENTS.readSession, { stored_id: id }));
-      if (found === undefined) continue;
-      const { normalizedEmail, ...session } = found;
+    for (let id = remainingIds.pop(); id !== undefined; id = remainingIds.pop()) {
+      const record = sessionRecord(await readRow(client, STATEMENTS.readSession, { stored_id: id }));
+      if (record === undefined) continue;
+      const { normalizedEmail, ...session } = record;
       sessions.set(id, session);
     }
   };
@@ -206,7 +209,7 @@ async function readSessions(
     await Promise.all(Array.from({ length: READS_PER_LIST }, readNext));
   } finally {
     // One failed read fails the whole list, so cancel the remaining reads.
-    waiting.length = 0;
+    remainingIds.length = 0;
   }
   return sessions;
 }

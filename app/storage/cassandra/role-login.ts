@@ -26,7 +26,7 @@ export interface RoleLogin {
    * next connection uses the newest credentials, or the previous ones if Cassandra does not have the newest yet.
    * @param endpoint `ADDRESS:PORT`, as the driver formats it.
    */
-  failed(endpoint: string, error: unknown): void;
+  reportFailure(endpoint: string, error: unknown): void;
   /** Waits for any reload in progress. @returns a version number that changes with the credentials or CAs. */
   edition(): Promise<number>;
 }
@@ -43,8 +43,8 @@ interface RoleLoginOptions {
  * Minimum interval between reloads. Without it, bad credentials would trigger a reload for every node every few
  * seconds.
  */
-const READ_EVERY_MS = 2000;
-const LOG_EVERY_MS = 60_000;
+const RELOAD_INTERVAL_MS = 2000;
+const LOG_INTERVAL_MS = 60_000;
 
 /** Matches Cassandra's message for a wrong username or password, as opposed to a failed lookup. */
 const WRONG_LOGIN = /are incorrect/;
@@ -58,10 +58,10 @@ export async function openRoleLogin({ driver, reference, log, now = Date.now }: 
    * The credentials last used for each endpoint. The driver opens one connection per endpoint at a time, so a rejection
    * refers to these.
    */
-  const tried = new Map<string, Credentials>();
-  const mayRead = createLogThrottle({ everyMs: READ_EVERY_MS, now });
-  const mayLog = createLogThrottle({ everyMs: LOG_EVERY_MS, now });
-  let reading: Promise<void> | undefined;
+  const credentialsByEndpoint = new Map<string, Credentials>();
+  const mayReload = createLogThrottle({ everyMs: RELOAD_INTERVAL_MS, now });
+  const mayLog = createLogThrottle({ everyMs: LOG_INTERVAL_MS, now });
+  let pendingReload: Promise<void> | undefined;
 
   const reload = async (isLoginRefused: boolean) => {
     const current = await readJsonSecret(reference, credentialsSchema);
@@ -70,11 +70,13 @@ export async function openRoleLogin({ driver, reference, log, now = Date.now }: 
       log.info('reloaded the Cassandra secret: the CA has changed');
     }
     if (!isLoginRefused) return;
-    const before = await readPreviousJsonSecret(reference, credentialsSchema);
-    const other = [current, before].find((one) => one !== undefined && !isSameLogin(one, state.login));
-    if (other === undefined) return;
-    Object.assign(state, { login: other, edition: state.edition + 1 });
-    if (other === current)
+    const previous = await readPreviousJsonSecret(reference, credentialsSchema);
+    const alternative = [current, previous].find(
+      (candidate) => candidate !== undefined && !isSameLogin(candidate, state.login),
+    );
+    if (alternative === undefined) return;
+    Object.assign(state, { login: alternative, edition: state.edition + 1 });
+    if (alternative === current)
       log.info('Cassandra rejected the previous credentials: trying the newest version of the secret');
     else if (mayLog()) {
       const remedy = "run picl-idp cluster init to set the role's password from its secret";
@@ -89,35 +91,35 @@ export async function openRoleLogin({ driver, reference, log, now = Date.now }: 
   const provider = new driver.auth.PlainTextAuthProvider(newest.username, newest.password);
   provider.newAuthenticator = (endpoint, name) => {
     const { username, password } = state.login;
-    tried.set(endpoint, state.login);
+    credentialsByEndpoint.set(endpoint, state.login);
     return new driver.auth.PlainTextAuthProvider(username, password).newAuthenticator(endpoint, name);
   };
 
   return {
     provider,
     authorities: () => state.authorities,
-    failed: (endpoint, error) => {
+    reportFailure: (endpoint, error) => {
       const { name, message, code } = error as Partial<Error & { code: unknown }>;
       const isLoginRefused = name === 'AuthenticationError' && WRONG_LOGIN.test(message ?? '');
       if (!isLoginRefused && !UNTRUSTED.test(String(code))) return;
       // Ignore a late rejection of credentials that have already been replaced.
-      if (isLoginRefused && tried.get(endpoint) !== state.login) return;
-      if (reading !== undefined || !mayRead()) return;
-      reading = reload(isLoginRefused)
+      if (isLoginRefused && credentialsByEndpoint.get(endpoint) !== state.login) return;
+      if (pendingReload !== undefined || !mayReload()) return;
+      pendingReload = reload(isLoginRefused)
         .catch((err: unknown) =>
           log.error({ err }, 'cannot reload the Cassandra secret: using the last known credentials'),
         )
         .finally(() => {
-          reading = undefined;
+          pendingReload = undefined;
         });
     },
     edition: async () => {
-      await reading;
+      await pendingReload;
       return state.edition;
     },
   };
 }
 
-function isSameLogin(one: Credentials, other: Credentials): boolean {
-  return one.username === other.username && one.password === other.password;
+function isSameLogin(left: Credentials, right: Credentials): boolean {
+  return left.username === right.username && left.password === right.password;
 }

@@ -15,7 +15,7 @@ export interface AgreementOptions {
   /** Addresses of all Cassandra nodes. Each must be in the cluster and agree. */
   readonly nodes: readonly string[];
   /** Addresses of nodes to ignore, because a down node cannot update its schema. @default - none */
-  readonly away?: readonly string[];
+  readonly downNodes?: readonly string[];
   readonly now: () => number;
   readonly sleep: (milliseconds: number) => Promise<unknown>;
   /** Timeout. @default 180,000 */
@@ -33,16 +33,16 @@ const POLL_MS = 250;
  */
 export async function awaitAgreement(
   client: SchemaReader,
-  { nodes, away, now, sleep, waitMsMax = TIMEOUT_MS }: AgreementOptions,
+  { nodes, downNodes, now, sleep, waitMsMax = TIMEOUT_MS }: AgreementOptions,
 ): Promise<void> {
-  const until = now() + waitMsMax;
+  const deadline = now() + waitMsMax;
   for (;;) {
-    const disagreement = await schemaDisagreement(client, nodes, away).catch((error: unknown) => {
+    const disagreement = await schemaDisagreement(client, nodes, downNodes).catch((error: unknown) => {
       if (!(error instanceof StoreUnavailable)) throw error;
       return error.message;
     });
     if (disagreement === undefined) return;
-    if (now() >= until) throw new SchemaDisagreement(`no schema agreement after ${waitMsMax} ms: ${disagreement}`);
+    if (now() >= deadline) throw new SchemaDisagreement(`no schema agreement after ${waitMsMax} ms: ${disagreement}`);
     await sleep(POLL_MS);
   }
 }
@@ -51,9 +51,9 @@ export async function awaitAgreement(
 export async function schemaDisagreement(
   client: SchemaReader,
   nodes: readonly string[],
-  away: readonly string[] = [],
+  downNodes: readonly string[] = [],
 ): Promise<string | undefined> {
-  const isRequired = (address: string) => !away.includes(address);
+  const isRequired = (address: string) => !downNodes.includes(address);
   const versions = [...(await schemaVersions(client))].filter(([address]) => isRequired(address));
   return describeDisagreement(new Map(versions), nodes.filter(isRequired));
 }
@@ -66,8 +66,8 @@ async function schemaVersions(client: SchemaReader): Promise<ReadonlyMap<string,
 }
 
 function describeDisagreement(versions: ReadonlyMap<string, string>, nodes: readonly string[]): string | undefined {
-  const unknown = nodes.filter((address) => !versions.has(address));
-  if (unknown.length > 0) return `the cluster does not include ${unknown.join(', ')}`;
+  const missingNodes = nodes.filter((address) => !versions.has(address));
+  if (missingNodes.length > 0) return `the cluster does not include ${missingNodes.join(', ')}`;
   const groups = Map.groupBy(versions, ([, version]) => version);
   if (groups.size === 1) return undefined;
   return [...groups]

@@ -1,6 +1,6 @@
 /** Checks that the Cassandra schema is compatible with this release. */
 
-import { digestOf, MIGRATIONS, titleOf } from './migrations/list.ts';
+import { MIGRATIONS, migrationChecksum, migrationTitle } from './migrations/list.ts';
 import type { Migration } from './migrations/table.ts';
 
 /** A connection to one Cassandra node, with a role that may change the schema. */
@@ -50,22 +50,24 @@ export async function checkSchema(client: SchemaReader, migrations: readonly Mig
   if (recorded === undefined)
     throw new SchemaRefused({ what: 'the cluster has no schema', remedy: 'run picl-idp cluster init' });
   checkMigrationHistory(recorded, migrations);
-  const done = new Set(recorded.filter(({ isRunning }) => !isRunning).map(({ number }) => number));
-  const missing = migrations.filter(({ number }) => !done.has(number));
+  const completed = new Set(recorded.filter(({ isRunning }) => !isRunning).map(({ number }) => number));
+  const missing = migrations.filter(({ number }) => !completed.has(number));
   if (missing.length > 0) {
     const running = recorded.find(({ isRunning }) => isRunning);
-    const state = running === undefined ? '' : ` (${titleOf(running)} has started but not finished)`;
+    const runningNote = running === undefined ? '' : ` (${migrationTitle(running)} has started but not finished)`;
     throw new SchemaRefused({
-      what: `the Cassandra schema is behind this release: it lacks ${missing.map(titleOf).join(', ')}${state}`,
+      what: `the Cassandra schema is behind this release: it lacks ${missing.map(migrationTitle).join(', ')}${runningNote}`,
       remedy: 'run picl-idp cluster migrate',
     });
   }
-  const known = migrations.length;
-  const incompatible = recorded.filter(({ number, compatibleWith }) => number > known && compatibleWith > known);
+  const latestKnown = migrations.length;
+  const incompatible = recorded.filter(
+    ({ number, compatibleWith }) => number > latestKnown && compatibleWith > latestKnown,
+  );
   if (incompatible.length === 0) return;
   const needed = Math.max(...incompatible.map(({ compatibleWith }) => compatibleWith));
   throw new SchemaRefused({
-    what: `the Cassandra schema is ahead of this release: it has ${incompatible.map(titleOf).join(', ')}, and this release has migrations up to ${known}`,
+    what: `the Cassandra schema is ahead of this release: it has ${incompatible.map(migrationTitle).join(', ')}, and this release has migrations up to ${latestKnown}`,
     remedy: `deploy a newer release that includes migration ${needed}`,
   });
 }
@@ -98,15 +100,15 @@ export function checkMigrationHistory(recorded: readonly RecordedMigration[], mi
   for (const [index, applied] of recorded.entries()) {
     if (applied.number !== index + 1) {
       throw new SchemaRefused({
-        what: `the Cassandra schema has ${titleOf(applied)} without migration ${index + 1}`,
+        what: `the Cassandra schema has ${migrationTitle(applied)} without migration ${index + 1}`,
         remedy: 'migrations must run in order; restore the previous contents of picl_claims.schema_migrations',
       });
     }
-    const own = migrations[index];
-    if (own === undefined) continue;
-    if (own.name !== applied.name || digestOf(own) !== applied.digest) {
+    const expected = migrations[index];
+    if (expected === undefined) continue;
+    if (expected.name !== applied.name || migrationChecksum(expected) !== applied.digest) {
       throw new SchemaRefused({
-        what: `the Cassandra schema has ${titleOf(applied)} with digest ${applied.digest}; this release has ${titleOf(own)} with digest ${digestOf(own)}`,
+        what: `the Cassandra schema has ${migrationTitle(applied)} with digest ${applied.digest}; this release has ${migrationTitle(expected)} with digest ${migrationChecksum(expected)}`,
         remedy: 'an applied migration must not change; deploy the release that contains it',
       });
     }

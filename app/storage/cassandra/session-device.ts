@@ -11,9 +11,9 @@ import type { NamedValues, Row } from './client.ts';
 import { deviceWrittenAt, liveDeviceRecord, numberOf, sessionRecord, textOf } from './columns.ts';
 import { REVOCATION_SECONDS } from './lifetimes.ts';
 import type { Lwt, LwtOutcome } from './lwt.ts';
-import { readsSeen } from './mapping.ts';
+import { createExpectedValuesReader } from './mapping.ts';
 import { requesterFor, runLwt, type StoreContext } from './operation.ts';
-import { isHeldBy } from './reader.ts';
+import { isLiveSessionOfDevice } from './reader.ts';
 import { DEVICE_OF_SESSION, STATEMENTS } from './statements.ts';
 
 /**
@@ -24,9 +24,9 @@ const ABANDONED_MS = 10_000;
 /** Maximum attempts when concurrent writers win the race. */
 const MAX_ATTEMPTS = 5;
 
-const seenDevice = readsSeen(DEVICE_OF_SESSION);
+const expectedAttachmentValues = createExpectedValuesReader(DEVICE_OF_SESSION);
 
-export interface FoundSession extends SessionRecord {
+export interface StoredSession extends SessionRecord {
   readonly normalizedEmail: string;
   /** The write timestamp of the session's `device_id`. */
   readonly pointedAt: number;
@@ -36,10 +36,10 @@ export interface FoundSession extends SessionRecord {
 export interface AttachedDevice {
   readonly device: DeviceRecord;
   readonly writtenAt: number;
-  readonly session: FoundSession;
+  readonly session: StoredSession;
 }
 
-export function foundSession(row: Row | undefined): FoundSession | undefined {
+export function toStoredSession(row: Row | undefined): StoredSession | undefined {
   const session = sessionRecord(row);
   return session && { ...session, pointedAt: numberOf(row, 'device_written_at') };
 }
@@ -60,8 +60,8 @@ export async function findAttachedDevice(
     if (numberOf(row, 'dead_at') > 0) return undefined;
     const device = liveDeviceRecord(row);
     if (device === undefined) continue;
-    const session = foundSession(await read(STATEMENTS.readSessionWithTimes, { stored_id: device.sessionStoredId }));
-    if (session === undefined || !isHeldBy(session, device)) continue;
+    const session = toStoredSession(await read(STATEMENTS.readSessionWithTimes, { stored_id: device.sessionStoredId }));
+    if (session === undefined || !isLiveSessionOfDevice(session, device)) continue;
     if (sessionStoredId === undefined || sessionStoredId === session.storedId)
       return { device, writtenAt: deviceWrittenAt(row), session };
   }
@@ -89,16 +89,16 @@ export async function claimSession(
   let row: Row | undefined;
   // Assume that the session is unclaimed, as most are. Otherwise the rejected LWT returns the current claim.
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt += 1) {
-    const claimed = await changeAttachment(context, row, claim);
-    if (claimed.outcome === 'done') return { outcome: 'claimed' };
-    ({ row } = claimed);
+    const result = await changeAttachment(context, row, claim);
+    if (result.outcome === 'done') return { outcome: 'claimed' };
+    ({ row } = result);
     if (numberOf(row, 'dead_at') > 0) return { outcome: 'dead' };
-    const holder = textOf(row, 'device_id');
-    if (holder === deviceId) return { outcome: 'claimed' };
+    const currentDeviceId = textOf(row, 'device_id');
+    if (currentDeviceId === deviceId) return { outcome: 'claimed' };
     // If the claim is recent, its writer may still be about to create the device.
     const isRecent = context.now() - numberOf(row, 'claimed_at') < ABANDONED_MS;
-    if (holder !== '' && (isRecent || (await hasDevice(context, session, holder))))
-      return { outcome: 'held', deviceId: holder };
+    if (currentDeviceId !== '' && (isRecent || (await hasDevice(context, session, currentDeviceId))))
+      return { outcome: 'held', deviceId: currentDeviceId };
   }
   throw new StoreUnavailable(`the session's device was modified concurrently ${MAX_ATTEMPTS} times: try again`);
 }
@@ -116,9 +116,9 @@ export async function endAttachment(context: StoreContext, claim: Claim & { dead
   let row = await readRow(context.client, STATEMENTS.readAttachment, keyOf(claim.session));
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt += 1) {
     if (numberOf(row, 'dead_at') > 0) return false;
-    const ended = await changeAttachment(context, row, claim);
-    if (ended.outcome === 'done') return true;
-    ({ row } = ended);
+    const result = await changeAttachment(context, row, claim);
+    if (result.outcome === 'done') return true;
+    ({ row } = result);
   }
   return false;
 }
@@ -126,34 +126,36 @@ export async function endAttachment(context: StoreContext, claim: Claim & { dead
 /** Sets a session's device by compare-and-swap. With `deadAt`, destroys the attachment permanently. */
 function changeAttachment(
   context: StoreContext,
-  seen: Row | undefined,
+  previousRow: Row | undefined,
   { session, deviceId, deadline, deadAt }: Claim & { deadAt?: number },
 ): Promise<LwtOutcome> {
-  const claimedBy = context.newId();
-  const isUnclaimed = seen === undefined || seen['claimed_by'] === null;
-  const written = { uid: session.uid, device_id: deviceId, claimed_at: context.now(), claimed_by: claimedBy };
-  const [unclaimed, from] =
+  const claimId = context.newId();
+  const isUnclaimed = previousRow === undefined || previousRow['claimed_by'] === null;
+  const newValues = { uid: session.uid, device_id: deviceId, claimed_at: context.now(), claimed_by: claimId };
+  const [createCql, updateCql] =
     deadAt === undefined
       ? [STATEMENTS.claimSession, STATEMENTS.claimSessionFrom]
       : [STATEMENTS.endUnclaimed, STATEMENTS.endAttachment];
   const lwt: Lwt = {
     scope: 'region',
     change: {
-      cql: isUnclaimed ? unclaimed : from,
+      cql: isUnclaimed ? createCql : updateCql,
       values: {
         ...keyOf(session),
-        ...written,
+        ...newValues,
         ...(deadAt === undefined ? {} : { dead_at: deadAt }),
-        ...(isUnclaimed ? {} : seenDevice(seen)),
+        ...(isUnclaimed ? {} : expectedAttachmentValues(previousRow)),
         seconds: REVOCATION_SECONDS,
       },
     },
     readBack: { cql: STATEMENTS.readAttachment, values: keyOf(session) },
     // After a timeout: our write was applied (`mine`), can be retried (`as-seen`), or lost a race (`moved`).
     classify: (row) => {
-      const by = textOf(row, 'claimed_by');
-      if (by === claimedBy) return 'mine';
-      return by === textOf(seen, 'claimed_by') && numberOf(row, 'dead_at') === 0 ? 'as-seen' : 'moved';
+      const currentClaimId = textOf(row, 'claimed_by');
+      if (currentClaimId === claimId) return 'mine';
+      return currentClaimId === textOf(previousRow, 'claimed_by') && numberOf(row, 'dead_at') === 0
+        ? 'as-seen'
+        : 'moved';
     },
   };
   return runLwt(context, lwt, deadline);

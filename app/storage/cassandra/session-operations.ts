@@ -12,8 +12,8 @@ import { deleteMessages } from './device-command-operations.ts';
 import type { EventFeed } from './events.ts';
 import { REVOCATION_SECONDS, SESSION_SECONDS } from './lifetimes.ts';
 import { namesOf } from './mapping.ts';
-import { afterPartialWrite, deadlineOf, retryUntilDone, type StoreContext } from './operation.ts';
-import type { FoundSession } from './session-device.ts';
+import { afterPartialWrite, operationDeadline, retryUntilDone, type StoreContext } from './operation.ts';
+import type { StoredSession } from './session-device.ts';
 import { STATEMENTS } from './statements.ts';
 
 type SessionOperations = Pick<AccountStore, 'createSession' | 'countSessions' | 'touchSession' | 'killSession'>;
@@ -22,26 +22,26 @@ export function createSessionOperations(context: StoreContext, feed: EventFeed):
   const { client } = context;
   return {
     createSession: async (session, { normalizedEmail, events }) => {
-      const deadline = deadlineOf(context);
+      const deadline = operationDeadline(context);
       const values = sessionValues({ ...session, normalizedEmail });
       await Promise.all([
         client.write(STATEMENTS.writeSession, { ...values, written_at: client.timestamp(), seconds: SESSION_SECONDS }),
-        addToList(client, session),
+        addToSessionIndex(client, session),
       ]);
       if (events.length > 0) await retryUntilDone(context, feed.prepare(events), deadline);
     },
 
     countSessions: async ({ uid }) => (await client.read(STATEMENTS.readAccountSessions, { uid })).length,
 
-    touchSession: async (storedId, use) => {
+    touchSession: async (storedId, usage) => {
       const row = await readRow(client, STATEMENTS.readSessionWithTimes, { stored_id: storedId });
       const session = sessionRecord(row);
-      if (session === undefined || session.deadAt !== null || session.lastAccessAt > use.lastAccessAt) return;
-      const values = sessionValues({ ...session, ...use });
+      if (session === undefined || session.deadAt !== null || session.lastAccessAt > usage.lastAccessAt) return;
+      const values = sessionValues({ ...session, ...usage });
       const writtenAt = client.timestamp(numberOf(row, 'used_written_at'));
       await Promise.all([
         client.write(STATEMENTS.writeSession, { ...values, written_at: writtenAt, seconds: SESSION_SECONDS }),
-        addToList(client, session),
+        addToSessionIndex(client, session),
         session.deviceId === null ? undefined : renewDeviceTtl(client, session, row),
       ]);
     },
@@ -51,14 +51,14 @@ export function createSessionOperations(context: StoreContext, feed: EventFeed):
       if (session !== undefined && session.deadAt !== null) return;
       await markSessionDead(client, storedId, deadAt);
       if (session === undefined) return;
-      await afterPartialWrite(killDeviceOf(client, session, deadAt));
-      await afterPartialWrite(removeFromList(client, session));
+      await afterPartialWrite(destroySessionDevice(client, session, deadAt));
+      await afterPartialWrite(removeFromSessionIndex(client, session));
     },
   };
 }
 
 /** Adds a session to its account's list. */
-function addToList(client: CassandraClient, { uid, createdAt, storedId }: SessionRecord): Promise<void> {
+function addToSessionIndex(client: CassandraClient, { uid, createdAt, storedId }: SessionRecord): Promise<void> {
   const row = { uid, created_at: createdAt, stored_id: storedId, written: true };
   return client.write(STATEMENTS.writeAccountSession, {
     ...row,
@@ -68,7 +68,7 @@ function addToList(client: CassandraClient, { uid, createdAt, storedId }: Sessio
 }
 
 /** Removes a revoked session from its account's list. */
-export function removeFromList(
+export function removeFromSessionIndex(
   client: CassandraClient,
   { uid, createdAt, storedId }: Pick<SessionRecord, 'uid' | 'createdAt' | 'storedId'>,
 ): Promise<void> {
@@ -77,7 +77,7 @@ export function removeFromList(
 }
 
 /** Destroys a session's device, unless the device has since moved to another session. */
-async function killDeviceOf(
+async function destroySessionDevice(
   client: CassandraClient,
   { storedId, uid, deviceId }: SessionRecord,
   deadAt: number,
@@ -87,10 +87,10 @@ async function killDeviceOf(
   if (device?.sessionStoredId !== storedId) return;
   await markDeviceDead(client, device, deadAt);
   // Write, then read: a concurrent writer may have moved the device without seeing that it was destroyed.
-  const movedTo = textOf(await readRow(client, STATEMENTS.readDevice, key), 'session_stored_id');
-  if (movedTo === '' || movedTo === storedId) return;
-  const row = await readRow(client, STATEMENTS.readSessionWithTimes, { stored_id: movedTo });
-  await setDeviceOfSession(client, { storedId: movedTo, pointedAt: numberOf(row, 'device_written_at') }, '');
+  const currentSessionId = textOf(await readRow(client, STATEMENTS.readDevice, key), 'session_stored_id');
+  if (currentSessionId === '' || currentSessionId === storedId) return;
+  const row = await readRow(client, STATEMENTS.readSessionWithTimes, { stored_id: currentSessionId });
+  await setDeviceOfSession(client, { storedId: currentSessionId, pointedAt: numberOf(row, 'device_written_at') }, '');
 }
 
 /**
@@ -109,10 +109,12 @@ async function renewDeviceTtl(
   const key = { uid, id: deviceId ?? '' };
   const device = await readRow(client, STATEMENTS.readDevice, key);
   if (device === undefined || liveDeviceRecord(device) === undefined) return;
-  const all = namesOf(DEVICE);
-  const written = all.filter((name) => device[name] !== null);
-  for (const [writtenAt, names] of Map.groupBy(written, (name) => device[`${name}_written_at`])) {
-    const values = Object.fromEntries(all.map((name) => [name, names.includes(name) ? device[name] : undefined]));
+  const allColumns = namesOf(DEVICE);
+  const populatedColumns = allColumns.filter((name) => device[name] !== null);
+  for (const [writtenAt, names] of Map.groupBy(populatedColumns, (name) => device[`${name}_written_at`])) {
+    const values = Object.fromEntries(
+      allColumns.map((name) => [name, names.includes(name) ? device[name] : undefined]),
+    );
     await client.write(STATEMENTS.writeDevice, { ...key, ...values, written_at: writtenAt, seconds });
   }
 }
@@ -120,7 +122,7 @@ async function renewDeviceTtl(
 /** Sets a session's `device_id`; an empty id detaches it. @returns the write timestamp, for use as `pointedAt`. */
 export async function setDeviceOfSession(
   client: CassandraClient,
-  { storedId, pointedAt }: Pick<FoundSession, 'storedId' | 'pointedAt'>,
+  { storedId, pointedAt }: Pick<StoredSession, 'storedId' | 'pointedAt'>,
   deviceId: string,
 ): Promise<number> {
   const writtenAt = client.timestamp(pointedAt);

@@ -24,13 +24,13 @@ type Host = cassandra.Host & { readonly pool: { readonly connections: readonly C
  * `silenceMs`. Call the check every `SILENCE_CHECK_MS`.
  */
 export function createSilenceCheck(client: Pick<cassandra.Client, 'hosts'>, silenceMs: number): () => void {
-  const seen = new WeakMap<Connection, { bytesRead: number | undefined; silentMs: number }>();
+  const observations = new WeakMap<Connection, { bytesRead: number | undefined; silentMs: number }>();
   const check = (connection: Connection) => {
     const bytesRead = connection.netClient?.bytesRead;
-    const last = seen.get(connection);
-    const isSilent = last !== undefined && last.bytesRead === bytesRead && connection.getInFlight() > 0;
-    const silentMs = isSilent ? last.silentMs + SILENCE_CHECK_MS : 0;
-    seen.set(connection, { bytesRead, silentMs });
+    const previous = observations.get(connection);
+    const isSilent = previous !== undefined && previous.bytesRead === bytesRead && connection.getInFlight() > 0;
+    const silentMs = isSilent ? previous.silentMs + SILENCE_CHECK_MS : 0;
+    observations.set(connection, { bytesRead, silentMs });
     if (silentMs >= silenceMs && !connection.sendingIdleQuery) connection._idleTimeoutHandler();
   };
   return () => {

@@ -18,35 +18,44 @@ import {
   SPELLING,
   TOKEN,
 } from './columns.ts';
-import { emptied, inserted, listed, namesOf, set, unchanged, unwritten } from './mapping.ts';
+import {
+  allNullCondition,
+  clearClause,
+  insertClause,
+  namesOf,
+  selectList,
+  setClause,
+  unchangedCondition,
+} from './mapping.ts';
 
-const READABLE = `${listed(ACCOUNT)}, state, ended_uid`;
-const WITH_SEALED = `${READABLE}, ${listed({ ...SEALED, ...SPELLING })}, verified_by, ended_by, previous_generation`;
+const UNENCRYPTED_COLUMNS = `${selectList(ACCOUNT)}, state, ended_uid`;
+const COLUMNS_WITH_SECRETS = `${UNENCRYPTED_COLUMNS}, ${selectList({ ...SEALED, ...SPELLING })}, verified_by, ended_by, previous_generation`;
 /** Every column. Read repair covers only the selected columns, and a deleted account must be repaired completely. */
-const WHOLE_ACCOUNT = `${WITH_SEALED}, ended_at`;
+const ALL_ACCOUNT_COLUMNS = `${COLUMNS_WITH_SECRETS}, ended_at`;
 
 /** Deleting an account keeps its key, uid and generation, and clears the other columns. */
-const { normalizedEmail: _key, uid, generation, ...REST } = { ...ACCOUNT, ...SEALED };
+const { normalizedEmail: _key, uid, generation, ...CLEARED_ON_DELETE } = { ...ACCOUNT, ...SEALED };
 /** The columns of a new account. */
-const NEW_ACCOUNT = `state = 'live', ${set({ uid, generation, ...REST })}, verified_by = :verified_by, previous_generation = 0,
-  ${emptied(SPELLING)}`;
+const NEW_ACCOUNT = `state = 'live', ${setClause({ uid, generation, ...CLEARED_ON_DELETE })}, verified_by = :verified_by, previous_generation = 0,
+  ${clearClause(SPELLING)}`;
 /** Records the deletion or replacement of an account: its uid, the id of the change, and the time. */
-const ENDED = 'ended_uid = :ended_uid, ended_by = :ended_by, ended_at = :ended_at';
-const ENDED_ACCOUNT = `state = 'dead', ${set({ uid, generation })}, ${emptied({ ...REST, ...SPELLING })}, verified_by = :verified_by,
-  previous_generation = 0, ${ENDED}`;
+const SET_DELETION_MARKER = 'ended_uid = :ended_uid, ended_by = :ended_by, ended_at = :ended_at';
+const DELETED_ACCOUNT = `state = 'dead', ${setClause({ uid, generation })}, ${clearClause({ ...CLEARED_ON_DELETE, ...SPELLING })}, verified_by = :verified_by,
+  previous_generation = 0, ${SET_DELETION_MARKER}`;
 const IS_LIVE = `state = 'live' AND uid = :uid`;
 /** The same condition, for statements that write another uid. */
 const SEEN_IS_LIVE = `state = 'live' AND uid = :seen_uid`;
 
-const ENTRY = 'uid, normalized_email, TTL(normalized_email) AS seconds_left, WRITETIME(normalized_email) AS written_at';
+const INDEX_ENTRY_COLUMNS =
+  'uid, normalized_email, TTL(normalized_email) AS seconds_left, WRITETIME(normalized_email) AS written_at';
 
-const DEVICE_TIMES = namesOf(DEVICE)
+const DEVICE_WRITE_TIMES = namesOf(DEVICE)
   .map((name) => `WRITETIME(${name}) AS ${name}_written_at`)
   .join(', ');
 
 /** The device of a session, and the id of the change that set it. */
 export const DEVICE_OF_SESSION = ['device_id', 'claimed_at', 'claimed_by'];
-const SET_DEVICE = set(['uid', ...DEVICE_OF_SESSION]);
+const SET_DEVICE = setClause(['uid', ...DEVICE_OF_SESSION]);
 
 export const LIMIT_ROW = [...namesOf(LIMIT), 'change_id'];
 const FEED_READER = ['cursor', 'holder', 'held_until', 'change_id'];
@@ -65,23 +74,23 @@ const SESSION_ROWS_MAX = 2 * SESSIONS_MAX;
 /** A rejected LWT returns the columns in its condition, so each condition names all columns that a retry needs. */
 export const STATEMENTS = {
   // picl_claims.accounts
-  readAccount: `SELECT ${READABLE} FROM picl_claims.accounts WHERE normalized_email = :normalized_email`,
-  readSealedAccount: `SELECT ${WITH_SEALED} FROM picl_claims.accounts WHERE normalized_email = :normalized_email`,
-  readWholeAccount: `SELECT ${WHOLE_ACCOUNT} FROM picl_claims.accounts WHERE normalized_email = :normalized_email`,
-  firstAccounts: `SELECT ${WHOLE_ACCOUNT} FROM picl_claims.accounts LIMIT :rows_max`,
-  accountsAfter: `SELECT ${WHOLE_ACCOUNT} FROM picl_claims.accounts
+  readAccount: `SELECT ${UNENCRYPTED_COLUMNS} FROM picl_claims.accounts WHERE normalized_email = :normalized_email`,
+  readSealedAccount: `SELECT ${COLUMNS_WITH_SECRETS} FROM picl_claims.accounts WHERE normalized_email = :normalized_email`,
+  readWholeAccount: `SELECT ${ALL_ACCOUNT_COLUMNS} FROM picl_claims.accounts WHERE normalized_email = :normalized_email`,
+  firstAccounts: `SELECT ${ALL_ACCOUNT_COLUMNS} FROM picl_claims.accounts LIMIT :rows_max`,
+  accountsAfter: `SELECT ${ALL_ACCOUNT_COLUMNS} FROM picl_claims.accounts
     WHERE token(normalized_email) > token(:normalized_email) LIMIT :rows_max`,
   createAccount: `UPDATE picl_claims.accounts SET ${NEW_ACCOUNT} WHERE normalized_email = :normalized_email
     IF state = null`,
   createAccountOverDead: `UPDATE picl_claims.accounts SET ${NEW_ACCOUNT} WHERE normalized_email = :normalized_email
     IF state = 'dead' AND uid = :seen_uid`,
-  createAccountOverUnverified: `UPDATE picl_claims.accounts SET ${NEW_ACCOUNT}, ${ENDED}
+  createAccountOverUnverified: `UPDATE picl_claims.accounts SET ${NEW_ACCOUNT}, ${SET_DELETION_MARKER}
     WHERE normalized_email = :normalized_email IF ${SEEN_IS_LIVE} AND verified = false`,
-  setPassword: `UPDATE picl_claims.accounts SET ${set(PASSWORD)}, previous_generation = :seen_generation
+  setPassword: `UPDATE picl_claims.accounts SET ${setClause(PASSWORD)}, previous_generation = :seen_generation
     WHERE normalized_email = :normalized_email IF ${IS_LIVE} AND generation = :seen_generation`,
   resealSecrets: `UPDATE picl_claims.accounts SET sealed_secrets = :sealed_secrets
     WHERE normalized_email = :normalized_email IF ${IS_LIVE} AND sealed_secrets = :seen_sealed_secrets`,
-  setPasswordSpelling: `UPDATE picl_claims.accounts SET ${set(SPELLING)} WHERE normalized_email = :normalized_email
+  setPasswordSpelling: `UPDATE picl_claims.accounts SET ${setClause(SPELLING)} WHERE normalized_email = :normalized_email
     IF ${IS_LIVE} AND generation = :spelling_generation`,
   markVerified: `UPDATE picl_claims.accounts SET verified = true, verified_by = :verified_by
     WHERE normalized_email = :normalized_email IF ${IS_LIVE} AND verified = false`,
@@ -94,25 +103,25 @@ export const STATEMENTS = {
     WHERE normalized_email = :normalized_email IF ${IS_LIVE} AND locked_at > 0`,
   setLocale: `UPDATE picl_claims.accounts SET locale = :locale WHERE normalized_email = :normalized_email
     IF ${IS_LIVE} AND locale = ''`,
-  deleteAccount: `UPDATE picl_claims.accounts SET ${ENDED_ACCOUNT} WHERE normalized_email = :normalized_email
+  deleteAccount: `UPDATE picl_claims.accounts SET ${DELETED_ACCOUNT} WHERE normalized_email = :normalized_email
     IF ${IS_LIVE} AND generation = :generation`,
-  deleteUnverifiedAccount: `UPDATE picl_claims.accounts SET ${ENDED_ACCOUNT}
+  deleteUnverifiedAccount: `UPDATE picl_claims.accounts SET ${DELETED_ACCOUNT}
     WHERE normalized_email = :normalized_email IF ${IS_LIVE} AND generation = :generation AND verified = false`,
   forgetDeadAccount: `DELETE FROM picl_claims.accounts WHERE normalized_email = :normalized_email
     IF state = 'dead' AND uid = :seen_uid`,
 
   // picl.account_emails: the uid-to-email index
-  readEntry: `SELECT ${ENTRY} FROM picl.account_emails WHERE uid = :uid`,
-  firstEntries: `SELECT ${ENTRY} FROM picl.account_emails LIMIT :rows_max`,
-  entriesAfter: `SELECT ${ENTRY} FROM picl.account_emails WHERE token(uid) > token(:uid) LIMIT :rows_max`,
-  writeEntry: `INSERT INTO picl.account_emails ${inserted(['uid', 'normalized_email'])}
+  readEntry: `SELECT ${INDEX_ENTRY_COLUMNS} FROM picl.account_emails WHERE uid = :uid`,
+  firstEntries: `SELECT ${INDEX_ENTRY_COLUMNS} FROM picl.account_emails LIMIT :rows_max`,
+  entriesAfter: `SELECT ${INDEX_ENTRY_COLUMNS} FROM picl.account_emails WHERE token(uid) > token(:uid) LIMIT :rows_max`,
+  writeEntry: `INSERT INTO picl.account_emails ${insertClause(['uid', 'normalized_email'])}
     USING TIMESTAMP :written_at AND TTL :seconds`,
 
   // picl.sessions
-  readSession: `SELECT ${listed(SESSION)}, device_id, dead_at FROM picl.sessions WHERE stored_id = :stored_id`,
-  readSessionWithTimes: `SELECT ${listed(SESSION)}, device_id, dead_at, WRITETIME(last_access_at) AS used_written_at,
+  readSession: `SELECT ${selectList(SESSION)}, device_id, dead_at FROM picl.sessions WHERE stored_id = :stored_id`,
+  readSessionWithTimes: `SELECT ${selectList(SESSION)}, device_id, dead_at, WRITETIME(last_access_at) AS used_written_at,
     WRITETIME(device_id) AS device_written_at FROM picl.sessions WHERE stored_id = :stored_id`,
-  writeSession: `INSERT INTO picl.sessions ${inserted(SESSION)} USING TIMESTAMP :written_at AND TTL :seconds`,
+  writeSession: `INSERT INTO picl.sessions ${insertClause(SESSION)} USING TIMESTAMP :written_at AND TTL :seconds`,
   pointSession: `UPDATE picl.sessions USING TIMESTAMP :written_at AND TTL :seconds SET device_id = :device_id
     WHERE stored_id = :stored_id`,
   killSession: `UPDATE picl.sessions USING TIMESTAMP :written_at AND TTL :seconds SET dead_at = :dead_at
@@ -121,17 +130,17 @@ export const STATEMENTS = {
   // picl.account_sessions
   readAccountSessions: `SELECT stored_id FROM picl.account_sessions WHERE uid = :uid ORDER BY created_at DESC
     LIMIT ${SESSION_ROWS_MAX}`,
-  writeAccountSession: `INSERT INTO picl.account_sessions ${inserted(['uid', 'created_at', 'stored_id', 'written'])}
+  writeAccountSession: `INSERT INTO picl.account_sessions ${insertClause(['uid', 'created_at', 'stored_id', 'written'])}
     USING TIMESTAMP :written_at AND TTL :seconds`,
   forgetAccountSession: `DELETE FROM picl.account_sessions USING TIMESTAMP :written_at
     WHERE uid = :uid AND created_at = :created_at AND stored_id = :stored_id`,
 
   // picl.device_commands
-  readDeviceCommands: `SELECT ${listed(DEVICE_COMMAND)}, given_at FROM picl.device_commands
+  readDeviceCommands: `SELECT ${selectList(DEVICE_COMMAND)}, given_at FROM picl.device_commands
     WHERE uid = :uid AND device_id = :device_id LIMIT ${DEVICE_COMMANDS_MAX}`,
   readDeviceCommandSizes: `SELECT characters FROM picl.device_commands
     WHERE uid = :uid AND device_id = :device_id LIMIT ${DEVICE_COMMANDS_MAX}`,
-  addDeviceCommand: `INSERT INTO picl.device_commands ${inserted([...namesOf(DEVICE_COMMAND), 'characters'])}
+  addDeviceCommand: `INSERT INTO picl.device_commands ${insertClause([...namesOf(DEVICE_COMMAND), 'characters'])}
     USING TIMESTAMP :written_at AND TTL :seconds`,
   giveDeviceCommand: `UPDATE picl.device_commands USING TIMESTAMP :written_at AND TTL :seconds SET given_at = :given_at
     WHERE uid = :uid AND device_id = :device_id AND message_index = :message_index`,
@@ -141,22 +150,22 @@ export const STATEMENTS = {
     WHERE uid = :uid AND device_id = :device_id`,
 
   // picl.mails and picl.newest_mails
-  addMail: `INSERT INTO picl.mails ${inserted(['region', 'minute', ...namesOf(MAIL)])}
+  addMail: `INSERT INTO picl.mails ${insertClause(['region', 'minute', ...namesOf(MAIL)])}
     USING TIMESTAMP :written_at AND TTL :seconds`,
   emptyMail: `UPDATE picl.mails USING TIMESTAMP :written_at AND TTL :seconds SET sealed = ''
     WHERE region = :region AND minute = :minute AND id = :id`,
-  mailsAfter: `SELECT ${listed(MAIL)} FROM picl.mails WHERE region = :region AND minute = :minute AND id > :after
+  mailsAfter: `SELECT ${selectList(MAIL)} FROM picl.mails WHERE region = :region AND minute = :minute AND id > :after
     LIMIT :rows_max`,
   readNewestMail: `SELECT id, failed_id, failed_at, WRITETIME(id) AS written_at FROM picl.newest_mails
     WHERE uid = :uid AND kind = :kind`,
-  writeNewestMail: `INSERT INTO picl.newest_mails ${inserted(['uid', 'kind', 'id'])}
+  writeNewestMail: `INSERT INTO picl.newest_mails ${insertClause(['uid', 'kind', 'id'])}
     USING TIMESTAMP :written_at AND TTL :seconds`,
   failMail: `UPDATE picl.newest_mails USING TIMESTAMP :written_at AND TTL :seconds
     SET failed_id = :failed_id, failed_at = :failed_at WHERE uid = :uid AND kind = :kind`,
 
   // picl.one_time_tokens and picl.newest_tokens
-  readToken: `SELECT ${listed(TOKEN)}, dead_at, taken_by, spent_by FROM picl.one_time_tokens WHERE stored_id = :stored_id`,
-  createToken: `INSERT INTO picl.one_time_tokens ${inserted(TOKEN)} IF NOT EXISTS USING TTL :seconds`,
+  readToken: `SELECT ${selectList(TOKEN)}, dead_at, taken_by, spent_by FROM picl.one_time_tokens WHERE stored_id = :stored_id`,
+  createToken: `INSERT INTO picl.one_time_tokens ${insertClause(TOKEN)} IF NOT EXISTS USING TTL :seconds`,
   takeToken: `UPDATE picl.one_time_tokens USING TTL :seconds SET dead_at = :dead_at, taken_by = :taken_by
     WHERE stored_id = :stored_id IF kind = :kind AND dead_at = null`,
   endTokenAgain: `UPDATE picl.one_time_tokens USING TTL :seconds SET dead_at = :dead_at WHERE stored_id = :stored_id
@@ -165,52 +174,52 @@ export const STATEMENTS = {
     WHERE stored_id = :stored_id IF kind = :kind AND tries_left = :seen_tries_left AND dead_at = null`,
   readNewest: `SELECT stored_id, created_at, WRITETIME(stored_id) AS written_at FROM picl.newest_tokens
     WHERE uid = :uid AND kind = :kind`,
-  writeNewest: `INSERT INTO picl.newest_tokens ${inserted(['uid', 'kind', 'stored_id', 'created_at'])}
+  writeNewest: `INSERT INTO picl.newest_tokens ${insertClause(['uid', 'kind', 'stored_id', 'created_at'])}
     USING TIMESTAMP :written_at AND TTL :seconds`,
 
   // picl.devices and picl.session_devices
-  readDevices: `SELECT ${listed({ ...DEVICE_KEY, ...DEVICE })}, dead_at FROM picl.devices WHERE uid = :uid
+  readDevices: `SELECT ${selectList({ ...DEVICE_KEY, ...DEVICE })}, dead_at FROM picl.devices WHERE uid = :uid
     LIMIT ${DEVICE_ROWS_MAX}`,
   readDeviceDeaths: `SELECT id, dead_at, WRITETIME(created_at) AS birth_written_at, WRITETIME(dead_at) AS death_written_at
     FROM picl.devices WHERE uid = :uid LIMIT ${DEVICE_ROWS_MAX}`,
-  readDevice: `SELECT ${listed({ ...DEVICE_KEY, ...DEVICE })}, dead_at, ${DEVICE_TIMES} FROM picl.devices
+  readDevice: `SELECT ${selectList({ ...DEVICE_KEY, ...DEVICE })}, dead_at, ${DEVICE_WRITE_TIMES} FROM picl.devices
     WHERE uid = :uid AND id = :id`,
-  writeDevice: `INSERT INTO picl.devices ${inserted({ ...DEVICE_KEY, ...DEVICE })}
+  writeDevice: `INSERT INTO picl.devices ${insertClause({ ...DEVICE_KEY, ...DEVICE })}
     USING TIMESTAMP :written_at AND TTL :seconds`,
   killDevice: `UPDATE picl.devices USING TIMESTAMP :written_at AND TTL :seconds SET dead_at = :dead_at
     WHERE uid = :uid AND id = :id`,
   clearDevice: 'DELETE FROM picl.devices USING TIMESTAMP :written_at WHERE uid = :uid AND id = :id',
-  readAttachment: `SELECT ${listed(DEVICE_OF_SESSION)}, dead_at FROM picl.session_devices WHERE session_stored_id = :session_stored_id`,
+  readAttachment: `SELECT ${selectList(DEVICE_OF_SESSION)}, dead_at FROM picl.session_devices WHERE session_stored_id = :session_stored_id`,
   claimSession: `UPDATE picl.session_devices USING TTL :seconds SET ${SET_DEVICE}
-    WHERE session_stored_id = :session_stored_id IF ${unwritten(DEVICE_OF_SESSION)} AND dead_at = null`,
+    WHERE session_stored_id = :session_stored_id IF ${allNullCondition(DEVICE_OF_SESSION)} AND dead_at = null`,
   claimSessionFrom: `UPDATE picl.session_devices USING TTL :seconds SET ${SET_DEVICE}
-    WHERE session_stored_id = :session_stored_id IF ${unchanged(DEVICE_OF_SESSION)} AND dead_at = null`,
+    WHERE session_stored_id = :session_stored_id IF ${unchangedCondition(DEVICE_OF_SESSION)} AND dead_at = null`,
   endUnclaimed: `UPDATE picl.session_devices USING TTL :seconds SET ${SET_DEVICE}, dead_at = :dead_at
-    WHERE session_stored_id = :session_stored_id IF ${unwritten(DEVICE_OF_SESSION)} AND dead_at = null`,
+    WHERE session_stored_id = :session_stored_id IF ${allNullCondition(DEVICE_OF_SESSION)} AND dead_at = null`,
   endAttachment: `UPDATE picl.session_devices USING TTL :seconds SET ${SET_DEVICE}, dead_at = :dead_at
-    WHERE session_stored_id = :session_stored_id IF ${unchanged(DEVICE_OF_SESSION)} AND dead_at = null`,
+    WHERE session_stored_id = :session_stored_id IF ${unchangedCondition(DEVICE_OF_SESSION)} AND dead_at = null`,
 
   // picl.limits
-  readLimit: `SELECT ${listed(LIMIT_ROW)} FROM picl.limits WHERE region = :region AND key = :key`,
-  createLimit: `UPDATE picl.limits USING TTL :seconds SET ${set(LIMIT_ROW)} WHERE region = :region AND key = :key
-    IF ${unwritten(LIMIT_ROW)}`,
-  changeLimit: `UPDATE picl.limits USING TTL :seconds SET ${set(LIMIT_ROW)} WHERE region = :region AND key = :key
-    IF ${unchanged(LIMIT_ROW)}`,
+  readLimit: `SELECT ${selectList(LIMIT_ROW)} FROM picl.limits WHERE region = :region AND key = :key`,
+  createLimit: `UPDATE picl.limits USING TTL :seconds SET ${setClause(LIMIT_ROW)} WHERE region = :region AND key = :key
+    IF ${allNullCondition(LIMIT_ROW)}`,
+  changeLimit: `UPDATE picl.limits USING TTL :seconds SET ${setClause(LIMIT_ROW)} WHERE region = :region AND key = :key
+    IF ${unchangedCondition(LIMIT_ROW)}`,
 
   // picl.events, picl.event_hours and picl.feed_readers
-  writeEventHour: `INSERT INTO picl.event_hours ${inserted(['region', 'hour'])}
+  writeEventHour: `INSERT INTO picl.event_hours ${insertClause(['region', 'hour'])}
     USING TIMESTAMP :written_at AND TTL :seconds`,
-  writeEvent: `INSERT INTO picl.events ${inserted(['region', 'hour', ...namesOf(EVENT), 'pending_email'])}
+  writeEvent: `INSERT INTO picl.events ${insertClause(['region', 'hour', ...namesOf(EVENT), 'pending_email'])}
     USING TIMESTAMP :written_at AND TTL :seconds`,
   dropEvent: `DELETE FROM picl.events USING TIMESTAMP :written_at
     WHERE region = :region AND hour = :hour AND cursor = :cursor`,
   eventHoursFrom: 'SELECT hour FROM picl.event_hours WHERE region = :region AND hour >= :hour LIMIT :rows_max',
-  eventsAfter: `SELECT ${listed(EVENT)}, pending_email, WRITETIME(kind) AS written_at FROM picl.events
+  eventsAfter: `SELECT ${selectList(EVENT)}, pending_email, WRITETIME(kind) AS written_at FROM picl.events
     WHERE region = :region AND hour = :hour AND cursor > :after LIMIT :rows_max`,
-  readFeedReader: `SELECT ${listed(FEED_READER)} FROM picl.feed_readers WHERE region = :region AND reader = :reader`,
-  createFeedReader: `UPDATE picl.feed_readers SET ${set(FEED_READER)} WHERE region = :region AND reader = :reader
+  readFeedReader: `SELECT ${selectList(FEED_READER)} FROM picl.feed_readers WHERE region = :region AND reader = :reader`,
+  createFeedReader: `UPDATE picl.feed_readers SET ${setClause(FEED_READER)} WHERE region = :region AND reader = :reader
     IF change_id = null`,
-  changeFeedReader: `UPDATE picl.feed_readers SET ${set(FEED_READER)} WHERE region = :region AND reader = :reader
+  changeFeedReader: `UPDATE picl.feed_readers SET ${setClause(FEED_READER)} WHERE region = :region AND reader = :reader
     IF change_id = :seen_change_id`,
   readTime: 'SELECT to_unix_timestamp(now()) AS ms FROM system.local',
 } as const;

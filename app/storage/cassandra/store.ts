@@ -76,14 +76,14 @@ function createAssignmentOperations(
   context: StoreContext,
 ): Omit<AssignmentStore, 'ping' | 'close'> & { giveBack(): Promise<void> } {
   const slots = createNodeSlots(context);
-  const { nodesOf, forget } = createNodeList(context);
-  const shared = { ...context, slots, nodesOf };
+  const { nodesOf, forget: invalidateNodeCache } = createNodeList(context);
+  const assignmentContext = { ...context, slots, nodesOf };
   return {
     findUser: (user) => findUser(user, { read: context.client.read, nodesOf }),
-    ...createUserOperations(shared),
-    ...createNodeOperations({ ...shared, forgetNodes: forget }),
-    ...createLeftDataOperations(shared),
-    ...createMoveOperations(shared),
+    ...createUserOperations(assignmentContext),
+    ...createNodeOperations({ ...assignmentContext, invalidateNodeCache }),
+    ...createLeftDataOperations(assignmentContext),
+    ...createMoveOperations(assignmentContext),
     giveBack: slots.close,
   };
 }

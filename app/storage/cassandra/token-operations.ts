@@ -9,10 +9,10 @@ import type { AccountReader, AccountStore } from '../ports.ts';
 import { isReplacedByNext, type OneTimeTokenKind, type OneTimeTokenRecord } from '../records.ts';
 import { readRow } from './claims.ts';
 import type { Row } from './client.ts';
-import { membersOf, numberOf, oneTimeTokenValues, textOf } from './columns.ts';
+import { numberOf, oneTimeTokenValues, textOf, textSetOf } from './columns.ts';
 import { oneTimeTokenSeconds } from './lifetimes.ts';
 import type { ChangeState, Lwt, Statement } from './lwt.ts';
-import { afterPartialWrite, deadlineOf, requesterFor, runLwt, type StoreContext } from './operation.ts';
+import { afterPartialWrite, operationDeadline, requesterFor, runLwt, type StoreContext } from './operation.ts';
 import { STATEMENTS } from './statements.ts';
 
 type TokenOperations = Pick<AccountStore, 'createOneTimeToken' | 'takeOneTimeToken' | 'spendTry'>;
@@ -22,10 +22,10 @@ type TokenReader = Pick<AccountReader, 'oneTimeTokenWithAccount'>;
 const FORGOT_TOKEN = 'passwordForgotToken';
 
 export function createTokenOperations(context: StoreContext, reader: TokenReader): TokenOperations {
-  const secondsOf = (kind: OneTimeTokenKind) => oneTimeTokenSeconds(kind, { idleMs: context.sessionIdleMs });
+  const ttlSeconds = (kind: OneTimeTokenKind) => oneTimeTokenSeconds(kind, { idleMs: context.sessionIdleMs });
   return {
     createOneTimeToken: async (token, { normalizedEmail }) => {
-      const seconds = secondsOf(token.kind);
+      const seconds = ttlSeconds(token.kind);
       if (isReplacedByNext(token.kind)) await markNewest(context, token, seconds);
       const { storedId, sealedHawkKey } = token;
       const classify = (row: Row | undefined): ChangeState => {
@@ -36,10 +36,10 @@ export function createTokenOperations(context: StoreContext, reader: TokenReader
         cql: STATEMENTS.createToken,
         values: { ...oneTimeTokenValues({ ...token, normalizedEmail }), seconds },
       };
-      const created = await afterPartialWrite(
-        runLwt(context, tokenLwt(storedId, { change, classify }), deadlineOf(context)),
+      const result = await afterPartialWrite(
+        runLwt(context, tokenLwt(storedId, { change, classify }), operationDeadline(context)),
       );
-      if (created.outcome === 'moved') throw new RangeError(`a ${token.kind} must have a unique id, got ${storedId}`);
+      if (result.outcome === 'moved') throw new RangeError(`a ${token.kind} must have a unique id, got ${storedId}`);
     },
 
     takeOneTimeToken: async (kind, storedId, { deadAt }) => {
@@ -50,23 +50,23 @@ export function createTokenOperations(context: StoreContext, reader: TokenReader
         if (textOf(row, 'taken_by') === takenBy) return 'mine';
         return row !== undefined && row['dead_at'] === null ? 'as-seen' : 'moved';
       };
-      const values = { stored_id: storedId, kind, dead_at: deadAt, taken_by: takenBy, seconds: secondsOf(kind) };
+      const values = { stored_id: storedId, kind, dead_at: deadAt, taken_by: takenBy, seconds: ttlSeconds(kind) };
       const change = { cql: STATEMENTS.takeToken, values };
-      const again = rewriteDeadAt(storedId, { seconds: secondsOf(kind), deadAt });
-      const taken = await runLwt(context, tokenLwt(storedId, { change, classify, again }), deadlineOf(context));
-      return taken.outcome === 'done';
+      const again = rewriteDeadAt(storedId, { seconds: ttlSeconds(kind), deadAt });
+      const result = await runLwt(context, tokenLwt(storedId, { change, classify, again }), operationDeadline(context));
+      return result.outcome === 'done';
     },
 
     spendTry: async (storedId) => {
       let token = await findLiveToken(reader, FORGOT_TOKEN, storedId);
-      const deadline = deadlineOf(context);
+      const deadline = operationDeadline(context);
       // Each conflict means that a concurrent guess spent a try, so the loop is bounded.
       while (token !== undefined && token.triesLeft > 0) {
-        const { triesLeft: seen } = token;
-        const spent = await runLwt(context, spendTryLwt(context, token, secondsOf(FORGOT_TOKEN)), deadline);
-        if (spent.outcome === 'done') return { triesLeft: seen - 1 };
-        const isAlive = spent.row !== undefined && spent.row['dead_at'] === null;
-        token = isAlive ? { ...token, triesLeft: numberOf(spent.row, 'tries_left') } : undefined;
+        const { triesLeft: triesBefore } = token;
+        const result = await runLwt(context, spendTryLwt(context, token, ttlSeconds(FORGOT_TOKEN)), deadline);
+        if (result.outcome === 'done') return { triesLeft: triesBefore - 1 };
+        const isAlive = result.row !== undefined && result.row['dead_at'] === null;
+        token = isAlive ? { ...token, triesLeft: numberOf(result.row, 'tries_left') } : undefined;
       }
       return token && { triesLeft: 0 };
     },
@@ -79,8 +79,8 @@ async function findLiveToken(
   kind: OneTimeTokenKind,
   storedId: string,
 ): Promise<OneTimeTokenRecord | undefined> {
-  const found = await reader.oneTimeTokenWithAccount(kind, storedId, requesterFor(storedId));
-  return liveOneTimeToken(found, { now: found?.token.createdAt ?? 0 })?.token;
+  const lookup = await reader.oneTimeTokenWithAccount(kind, storedId, requesterFor(storedId));
+  return liveOneTimeToken(lookup, { now: lookup?.token.createdAt ?? 0 })?.token;
 }
 
 /**
@@ -99,20 +99,24 @@ async function markNewest(
 }
 
 /** Builds the LWT that spends one try. */
-function spendTryLwt({ newId }: StoreContext, { storedId, triesLeft: seen }: OneTimeTokenRecord, seconds: number): Lwt {
+function spendTryLwt(
+  { newId }: StoreContext,
+  { storedId, triesLeft: triesBefore }: OneTimeTokenRecord,
+  seconds: number,
+): Lwt {
   const spentBy = newId();
   const values = {
     stored_id: storedId,
     kind: FORGOT_TOKEN,
-    tries_left: seen - 1,
-    seen_tries_left: seen,
+    tries_left: triesBefore - 1,
+    seen_tries_left: triesBefore,
     spent_by: [spentBy],
     seconds,
   };
   const classify = (row: Row | undefined): ChangeState => {
     // `spent_by` is a set, so that later guesses do not hide this one.
-    if (membersOf(row, 'spent_by').includes(spentBy)) return 'mine';
-    const isUnchanged = row !== undefined && row['dead_at'] === null && numberOf(row, 'tries_left') === seen;
+    if (textSetOf(row, 'spent_by').includes(spentBy)) return 'mine';
+    const isUnchanged = row !== undefined && row['dead_at'] === null && numberOf(row, 'tries_left') === triesBefore;
     return isUnchanged ? 'as-seen' : 'moved';
   };
   return tokenLwt(storedId, { change: { cql: STATEMENTS.spendTry, values }, classify });

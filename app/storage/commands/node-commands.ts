@@ -11,7 +11,7 @@ import { outcomeSchema } from './values.ts';
 export const UNASSIGN_BATCH_MAX = 50;
 
 const capacity = z.int().positive().max(1_000_000_000);
-const time = z.int().nonnegative();
+const nonNegativeInt = z.int().nonnegative();
 const cursor = z.string().max(64);
 
 const unknownNode = outcomeSchema('unknown-node', {});
@@ -37,7 +37,7 @@ export const nodeCommands = {
             load: z.int(),
             closed: z.boolean(),
             down: z.boolean(),
-            revokedAt: time,
+            revokedAt: nonNegativeInt,
           }),
         ),
       }),
@@ -65,7 +65,7 @@ export const nodeCommands = {
   /** Closes a node and invalidates all its assignments at once. No more tokens are issued for it. */
   revokeNode: {
     input: z.strictObject({ service, node: nodeAddress }),
-    outcome: z.discriminatedUnion('outcome', [outcomeSchema('revoked', { revokedAt: time }), unknownNode]),
+    outcome: z.discriminatedUnion('outcome', [outcomeSchema('revoked', { revokedAt: nonNegativeInt }), unknownNode]),
   },
   removeNode: {
     input: z.strictObject({ service, node: nodeAddress }),
@@ -80,7 +80,7 @@ export const nodeCommands = {
       usersMax: z.int().positive().max(UNASSIGN_BATCH_MAX),
     }),
     outcome: z.discriminatedUnion('outcome', [
-      outcomeSchema('unassigned', { unassigned: time, next: cursor.optional() }),
+      outcomeSchema('unassigned', { unassigned: nonNegativeInt, next: cursor.optional() }),
     ]),
   },
   /** Maps an account's email address to the identifier (`UID@HOST`) by which token servers know the user. */
@@ -144,7 +144,7 @@ export const nodeCommands = {
   listLeftData: {
     input: z.strictObject({
       service,
-      leftBefore: time,
+      leftBefore: nonNegativeInt,
       after: cursor.optional(),
       rowsMax: z.int().positive().max(100),
     }),

@@ -15,7 +15,7 @@ import {
 } from './values.ts';
 
 /** Some or all of the data is on an external storage node. */
-const elsewhere = outcomeSchema('elsewhere', {});
+const storedExternally = outcomeSchema('elsewhere', {});
 
 export const syncDataCommands = {
   /**
@@ -26,7 +26,7 @@ export const syncDataCommands = {
     input: z.strictObject({ proof: hawkProof, request: requestContext }),
     outcome: z.discriminatedUnion('outcome', [
       outcomeSchema('measured', { collections: userKeyed(z.string(), z.int().nonnegative()).describe('bytes') }),
-      elsewhere,
+      storedExternally,
       outcomeSchema('invalid-token', {}),
     ]),
   },
@@ -36,7 +36,7 @@ export const syncDataCommands = {
     newer: TYPED_EMAIL_FIELDS,
     outcome: z.discriminatedUnion('outcome', [
       outcomeSchema('deleted', {}),
-      elsewhere,
+      storedExternally,
       outcomeSchema('locked', {}),
       ...passwordRejections,
     ]),

@@ -97,7 +97,7 @@ const tooManyGuesses = outcomeSchema('too-many-guesses', { retryAfterSeconds: z.
  * The password was hashed with an outdated salt or verifier version. Hash it again with these values; the account need
  * not be reread.
  */
-const passwordMoved = outcomeSchema('password-moved', { authSalt: hexBytes(32), verifierVersion });
+const outdatedHashParameters = outcomeSchema('password-moved', { authSalt: hexBytes(32), verifierVersion });
 
 /**
  * The password is wrong, or its hash was derived from another spelling of the email address. `spelling` is the spelling
@@ -109,7 +109,7 @@ const wrongPassword = outcomeSchema('wrong-password', { spelling: email.nullable
 /** The outcomes of a failed password check. */
 export const passwordRejections = [
   wrongPassword,
-  passwordMoved,
+  outdatedHashParameters,
   tooManyGuesses,
   outcomeSchema('unknown-account', {}),
 ] as const;

@@ -27,7 +27,7 @@ export interface LineLog {
 }
 
 /** Converts account events to journal entries. Logins are not journaled. */
-export function entriesOf(events: readonly AccountEvent[]): readonly JournalEntry[] {
+export function toJournalEntries(events: readonly AccountEvent[]): readonly JournalEntry[] {
   return events.flatMap(({ kind, uid, at, details }): JournalEntry[] => {
     if (kind === 'login') return [];
     if (kind === 'delete' || kind === 'verified') return [{ kind, uid, at }];
@@ -38,7 +38,7 @@ export function entriesOf(events: readonly AccountEvent[]): readonly JournalEntr
 /**
  * @returns undefined for a truncated line (which its writer has retried), or for an entry kind unknown to this release.
  */
-export function readEntry(line: string): JournalEntry | undefined {
+export function parseJournalEntry(line: string): JournalEntry | undefined {
   try {
     return journalEntry.parse(JSON.parse(line));
   } catch {

@@ -5,8 +5,8 @@
 
 import { existsSync } from 'node:fs';
 import { appendFile, open } from 'node:fs/promises';
-import { type JournalEntry, type LineLog, readEntry } from './entries.ts';
-import { logGroupLines } from './log-group.ts';
+import { type JournalEntry, type LineLog, parseJournalEntry } from './entries.ts';
+import { createCloudWatchLog } from './log-group.ts';
 
 export interface Journal {
   /** Safe for concurrent writers. Duplicate entries are harmless. */
@@ -17,18 +17,20 @@ export interface Journal {
 
 /** The name under which the journal writer consumes the account event feed. */
 export const JOURNAL_READER = 'journal';
-const FILE = 'file:';
+const FILE_PREFIX = 'file:';
 
 /** @param location `file:PATH`, or the ARN of a CloudWatch log group. */
 export function openJournal(location: string): Journal {
-  const lines = location.startsWith(FILE) ? fileLines(location.slice(FILE.length)) : logGroupLines(location);
+  const backend = location.startsWith(FILE_PREFIX)
+    ? createFileLog(location.slice(FILE_PREFIX.length))
+    : createCloudWatchLog(location);
   return {
     append: async (entries) => {
-      if (entries.length > 0) await lines.append(entries.map((entry) => JSON.stringify(entry)));
+      if (entries.length > 0) await backend.append(entries.map((entry) => JSON.stringify(entry)));
     },
     read: async function* (since) {
-      for await (const line of lines.read(since)) {
-        const entry = readEntry(line);
+      for await (const line of backend.read(since)) {
+        const entry = parseJournalEntry(line);
         if (entry !== undefined) yield entry;
       }
     },
@@ -36,7 +38,7 @@ export function openJournal(location: string): Journal {
 }
 
 /** A file backend for the journal, for test clusters. The file is never truncated. */
-function fileLines(path: string): LineLog {
+function createFileLog(path: string): LineLog {
   return {
     // Start with a newline, in case the previous writer crashed mid-line.
     append: (lines) => appendFile(path, `\n${lines.join('\n')}`, { flush: true, mode: 0o600 }),

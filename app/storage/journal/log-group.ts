@@ -11,14 +11,14 @@ const STREAM = 'entries';
 const WRITE_TIMEOUT_MS = 10_000;
 const PAGE_TIMEOUT_MS = 120_000;
 
-export function logGroupLines(arn: string): LineLog {
+export function createCloudWatchLog(arn: string): LineLog {
   const [, , , region = '', , , logGroupName] = arn.split(':');
   const stream = { logGroupName, logStreamName: STREAM };
-  let connected: ReturnType<typeof connect> | undefined;
+  let connection: ReturnType<typeof connect> | undefined;
   return {
     append: async (lines) => {
-      connected ??= connect(region);
-      const { sdk, client } = await connected;
+      connection ??= connect(region);
+      const { sdk, client } = await connection;
       // Use the current time instead of the event's, because CloudWatch rejects timestamps older than two weeks.
       const logEvents = lines.map((message) => ({ message, timestamp: Date.now() }));
       const put = () => client.send(new sdk.PutLogEventsCommand({ ...stream, logEvents }), timeoutOptions());
@@ -31,8 +31,8 @@ export function logGroupLines(arn: string): LineLog {
         throw new Error(`${arn} rejected the timestamps from this host: correct its clock`);
     },
     read: async function* (startTime) {
-      connected ??= connect(region);
-      const { sdk, client } = await connected;
+      connection ??= connect(region);
+      const { sdk, client } = await connection;
       let nextToken: string | undefined;
       do {
         const page = await client.send(

@@ -23,12 +23,12 @@ export function createRemoteWriter<const Table extends CommandTable>(
     });
   const send = async (name: string, input: object) => {
     const response = await call(name, input);
-    const { newer = [] } = table[name] ?? {};
-    if (!isUnknownFieldError(response) || !newer.some((field) => field in input))
-      return outcomeOf(table, name, response);
+    const { newer: newerFields = [] } = table[name] ?? {};
+    if (!isUnknownFieldError(response) || !newerFields.some((field) => field in input))
+      return parseOutcome(table, name, response);
     // The dbwriter runs an older release, so retry without the fields that it does not know.
-    const known = Object.entries(input).filter(([field]) => !newer.includes(field));
-    return outcomeOf(table, name, await call(name, Object.fromEntries(known)));
+    const compatibleFields = Object.entries(input).filter(([field]) => !newerFields.includes(field));
+    return parseOutcome(table, name, await call(name, Object.fromEntries(compatibleFields)));
   };
   return Object.fromEntries(
     Object.keys(table).map((name) => [name, (input: object) => send(name, input)]),
@@ -40,7 +40,7 @@ function isUnknownFieldError({ statusCode, body }: ServiceResponse): boolean {
   return statusCode === 400 && JSON.stringify(body).includes('body: unrecognized_keys');
 }
 
-function outcomeOf(table: CommandTable, name: string, { statusCode, body }: ServiceResponse): unknown {
+function parseOutcome(table: CommandTable, name: string, { statusCode, body }: ServiceResponse): unknown {
   const parsed = statusCode === 200 ? table[name]?.outcome.safeParse(body) : undefined;
   if (parsed?.success === true) return parsed.data;
   throw new StoreUnavailable(`a dbwriter rejected ${name} with ${statusCode}`, { outcomeUnknown: statusCode === 200 });

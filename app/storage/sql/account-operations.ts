@@ -182,13 +182,14 @@ async function claimEmail(
 
 async function findSealedAccount(
   database: Database | Transaction<Tables>,
-  by: 'uid' | 'normalizedEmail',
+  keyColumn: 'uid' | 'normalizedEmail',
   value: string,
 ): Promise<SealedAccountRecord | undefined> {
-  const row = await database.selectFrom('accounts').selectAll().where(by, '=', value).executeTakeFirst();
+  const row = await database.selectFrom('accounts').selectAll().where(keyColumn, '=', value).executeTakeFirst();
   if (row === undefined) return undefined;
-  const { deadAt, sealedSecrets, sealedEmailCode, sealedUnlockCode, spelling, spellingGeneration, ...readable } = row;
-  const account = accountRecord(readable);
+  const { deadAt, sealedSecrets, sealedEmailCode, sealedUnlockCode, spelling, spellingGeneration, ...unencrypted } =
+    row;
+  const account = accountRecord(unencrypted);
   if (account === undefined) return undefined;
   return {
     ...account,

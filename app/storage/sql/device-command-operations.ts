@@ -12,16 +12,16 @@ export function createDeviceCommandOperations({ connection }: SqlStoreContext): 
   return {
     addDeviceCommand: (command) =>
       inTransaction(async (transaction) => {
-        const ofAccount = transaction
+        const usageQuery = transaction
           .selectFrom('deviceCommands')
           .select(({ fn }) => [
             fn.countAll<number>().as('count'),
             sql<number>`coalesce(sum(length(payload)), 0)`.as('characters'),
           ])
           .where('uid', '=', command.uid);
-        const account = await ofAccount.executeTakeFirstOrThrow();
-        const device = await ofAccount.where('deviceId', '=', command.deviceId).executeTakeFirstOrThrow();
-        if (isQueueFull({ device, account })) return undefined;
+        const accountUsage = await usageQuery.executeTakeFirstOrThrow();
+        const deviceUsage = await usageQuery.where('deviceId', '=', command.deviceId).executeTakeFirstOrThrow();
+        if (isQueueFull({ device: deviceUsage, account: accountUsage })) return undefined;
         const { insertId } = await transaction
           .insertInto('deviceCommands')
           .values({ ...command, givenAt: null })
@@ -29,23 +29,23 @@ export function createDeviceCommandOperations({ connection }: SqlStoreContext): 
         return Number(insertId);
       }),
 
-    acknowledgeDeviceCommands: ({ uid, id }, { given, seen, givenAt }) =>
+    acknowledgeDeviceCommands: ({ uid, id }, { given: deliveredIndexes, seen: acknowledgedIndexes, givenAt }) =>
       inTransaction(async (transaction) => {
-        if (given.length > 0) {
+        if (deliveredIndexes.length > 0) {
           await transaction
             .updateTable('deviceCommands')
             .set({ givenAt })
             .where('uid', '=', uid)
             .where('deviceId', '=', id)
-            .where('index', 'in', given)
+            .where('index', 'in', deliveredIndexes)
             .execute();
         }
-        if (seen.length > 0) {
+        if (acknowledgedIndexes.length > 0) {
           await transaction
             .deleteFrom('deviceCommands')
             .where('uid', '=', uid)
             .where('deviceId', '=', id)
-            .where('index', 'in', seen)
+            .where('index', 'in', acknowledgedIndexes)
             .execute();
         }
       }),

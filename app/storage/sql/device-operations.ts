@@ -22,28 +22,29 @@ export function createDeviceOperations({ connection }: SqlStoreContext): DeviceO
 }
 
 const registerDevice: InTransaction<DeviceOperations['registerDevice']> = async (transaction, device) => {
-  const holder = await deviceOfSession(transaction, device.sessionStoredId);
-  if (holder !== undefined) return { outcome: 'session-has-device', deviceId: holder };
+  const existingDeviceId = await deviceOfSession(transaction, device.sessionStoredId);
+  if (existingDeviceId !== undefined) return { outcome: 'session-has-device', deviceId: existingDeviceId };
   const { count } = await transaction
     .selectFrom('devices')
     .select(({ fn }) => fn.countAll<number>().as('count'))
     .where('uid', '=', device.uid)
     .executeTakeFirstOrThrow();
   if (count >= DEVICES_MAX) return { outcome: 'too-many-devices' };
-  if (!(await pointSessionAt(transaction, device.sessionStoredId, device.id))) return { outcome: 'dead-session' };
+  if (!(await setSessionDevice(transaction, device.sessionStoredId, device.id))) return { outcome: 'dead-session' };
   await transaction.insertInto('devices').values(device).execute();
   return { outcome: 'registered' };
 };
 
 const updateDevice: InTransaction<DeviceOperations['updateDevice']> = async (transaction, { uid, id, ...changes }) => {
-  const known = await findSession(transaction, { uid, id });
-  if (known === undefined) return { outcome: 'unknown-device' };
+  const oldSessionId = await findSession(transaction, { uid, id });
+  if (oldSessionId === undefined) return { outcome: 'unknown-device' };
   const { sessionStoredId } = changes;
-  const holder = await deviceOfSession(transaction, sessionStoredId);
-  if (holder !== undefined && holder !== id) return { outcome: 'session-has-device', deviceId: holder };
-  if (!(await pointSessionAt(transaction, sessionStoredId, id))) return { outcome: 'dead-session' };
+  const existingDeviceId = await deviceOfSession(transaction, sessionStoredId);
+  if (existingDeviceId !== undefined && existingDeviceId !== id)
+    return { outcome: 'session-has-device', deviceId: existingDeviceId };
+  if (!(await setSessionDevice(transaction, sessionStoredId, id))) return { outcome: 'dead-session' };
   await transaction.updateTable('devices').set(changes).where('uid', '=', uid).where('id', '=', id).execute();
-  if (known !== sessionStoredId) await pointSessionAt(transaction, known, null);
+  if (oldSessionId !== sessionStoredId) await setSessionDevice(transaction, oldSessionId, null);
   return { outcome: 'updated' };
 };
 
@@ -97,7 +98,7 @@ async function deviceOfSession(transaction: Transaction<Tables>, sessionStoredId
  * count toward the device limit forever.
  * @returns whether the session is live.
  */
-async function pointSessionAt(
+async function setSessionDevice(
   transaction: Transaction<Tables>,
   storedId: string,
   deviceId: string | null,

@@ -79,9 +79,9 @@ export async function readEvents(
  */
 export function takeFeed(
   database: Database,
-  { region, reader, turn }: { region: string; reader: string; turn: Parameters<AccountStore['takeFeed']>[1] },
+  { region, reader, turn: lease }: { region: string; reader: string; turn: Parameters<AccountStore['takeFeed']>[1] },
 ): ReturnType<AccountStore['takeFeed']> {
-  const { holder, now, heldUntil, cursor } = turn;
+  const { holder, now, heldUntil, cursor } = lease;
   return database.transaction().execute(async (transaction) => {
     const row = await transaction
       .selectFrom('feedReaders')

@@ -3,14 +3,14 @@
  * encrypted content, and is empty if the email will not be retried.
  */
 
-import { CONFIRMATION, type MailEntry, type MailStore, minuteOf } from '../mail-ports.ts';
+import { type MailEntry, type MailStore, minuteOf, SIGN_UP_MAIL_KIND } from '../mail-ports.ts';
 import type { SqlStoreContext } from './dialect/dialect.ts';
 import { createTransactionRunner, withStoreErrors } from './unavailable.ts';
 
 export function createMailOperations({ connection: { database } }: SqlStoreContext): MailStore {
   const inTransaction = createTransactionRunner(database);
   /** Matches this email, but not a newer one that has replaced it. */
-  const isSame = ({ uid, kind, id }: MailEntry) => ({ uid, kind, id });
+  const exactKey = ({ uid, kind, id }: MailEntry) => ({ uid, kind, id });
   return {
     addMail: (mail, { waitingMax }) =>
       inTransaction(async (transaction) => {
@@ -21,7 +21,7 @@ export function createMailOperations({ connection: { database } }: SqlStoreConte
           .values({ uid, kind, ...row })
           .onConflict((conflict) => conflict.columns(['uid', 'kind']).doUpdateSet(row))
           .execute();
-        const waitingSince = (minute: number) =>
+        const pendingSince = (minute: number) =>
           transaction
             .selectFrom('mails')
             .select(['id', 'uid', 'kind', 'takenAt', 'minute'])
@@ -30,19 +30,19 @@ export function createMailOperations({ connection: { database } }: SqlStoreConte
             .limit(1);
         // Find the first email beyond the queue limit. Count from the newest, so that the query need not scan dropped
         // emails, which are older than the pending ones.
-        const oldest = await waitingSince(0).orderBy('minute', 'desc').offset(waitingMax).executeTakeFirst();
-        if (oldest === undefined) return undefined;
-        const confirmation = await waitingSince(oldest.minute)
-          .where('kind', '=', CONFIRMATION)
+        const firstOverLimit = await pendingSince(0).orderBy('minute', 'desc').offset(waitingMax).executeTakeFirst();
+        if (firstOverLimit === undefined) return undefined;
+        const oldestSignUpMail = await pendingSince(firstOverLimit.minute)
+          .where('kind', '=', SIGN_UP_MAIL_KIND)
           .where('id', '!=', mail.id)
           .orderBy('minute')
           .orderBy('takenAt')
           .executeTakeFirst();
-        const dropped = confirmation ?? mail;
+        const dropped = oldestSignUpMail ?? mail;
         await transaction
           .updateTable('mails')
           .set({ failedAt: mail.takenAt, sealed: '' })
-          .where((stored) => stored.and(isSame(dropped)))
+          .where((stored) => stored.and(exactKey(dropped)))
           .execute();
         return dropped;
       }),
@@ -65,7 +65,7 @@ export function createMailOperations({ connection: { database } }: SqlStoreConte
         await database
           .updateTable('mails')
           .set(isLast ? { failedAt, sealed: '' } : { failedAt })
-          .where((row) => row.and(isSame(mail)))
+          .where((row) => row.and(exactKey(mail)))
           .execute();
       }),
 
@@ -73,7 +73,7 @@ export function createMailOperations({ connection: { database } }: SqlStoreConte
       withStoreErrors(async () => {
         await database
           .deleteFrom('mails')
-          .where((row) => row.and(isSame(mail)))
+          .where((row) => row.and(exactKey(mail)))
           .execute();
       }),
   };

@@ -8,7 +8,7 @@ import type { OneTimeTokenKind } from '../records.ts';
 import { softDeleteAccount } from './account-operations.ts';
 import type { Database } from './schema.ts';
 
-interface Removal {
+interface PruneBatch {
   readonly region: string;
   readonly options: PruneOptions;
   /** Maximum rows to remove. */
@@ -16,17 +16,17 @@ interface Removal {
 }
 
 /** @returns how many rows were removed or marked dead; fewer than `rowsMax` means that nothing is left to do. */
-export async function pruneRows(database: Database, { region, options }: Omit<Removal, 'rows'>): Promise<number> {
-  let left = options.rowsMax;
-  for (const remove of REMOVALS) {
-    if (left > 0) left -= await remove(database, { region, options, rows: left });
+export async function pruneRows(database: Database, { region, options }: Omit<PruneBatch, 'rows'>): Promise<number> {
+  let remaining = options.rowsMax;
+  for (const remove of PRUNE_STEPS) {
+    if (remaining > 0) remaining -= await remove(database, { region, options, rows: remaining });
   }
-  return options.rowsMax - left;
+  return options.rowsMax - remaining;
 }
 
 // Each function selects expired keys by index and then deletes by key, because not every dialect supports DELETE with
 // LIMIT. The delete rechecks any condition that a client may have changed in between.
-const REMOVALS: readonly ((database: Database, removal: Removal) => Promise<number>)[] = [
+const PRUNE_STEPS: readonly ((database: Database, removal: PruneBatch) => Promise<number>)[] = [
   expireIdleSessions,
   removeDeadSessions,
   removeDeadTokens,
@@ -43,9 +43,9 @@ const REMOVALS: readonly ((database: Database, removal: Removal) => Promise<numb
   removeOldEvents,
 ];
 
-async function expireIdleSessions(database: Database, { options, rows }: Removal): Promise<number> {
+async function expireIdleSessions(database: Database, { options, rows }: PruneBatch): Promise<number> {
   const { now, sessionIdleMs } = options;
-  const found = await database
+  const expired = await database
     .selectFrom('sessions')
     .select('storedId')
     .where('deadAt', 'is', null)
@@ -53,7 +53,7 @@ async function expireIdleSessions(database: Database, { options, rows }: Removal
     .where('lastAccessAt', '<', now - sessionIdleMs)
     .limit(rows)
     .execute();
-  const keys = found.map(({ storedId }) => storedId);
+  const keys = expired.map(({ storedId }) => storedId);
   if (keys.length === 0) return 0;
   await database
     .updateTable('sessions')
@@ -65,49 +65,49 @@ async function expireIdleSessions(database: Database, { options, rows }: Removal
   return keys.length;
 }
 
-async function removeDeadSessions(database: Database, { options, rows }: Removal): Promise<number> {
-  const found = await database
+async function removeDeadSessions(database: Database, { options, rows }: PruneBatch): Promise<number> {
+  const expired = await database
     .selectFrom('sessions')
     .select('storedId')
     .where('deadAt', '<', options.now - options.deadRowsRetentionMs)
     .limit(rows)
     .execute();
-  const keys = found.map(({ storedId }) => storedId);
+  const keys = expired.map(({ storedId }) => storedId);
   if (keys.length > 0) await database.deleteFrom('sessions').where('storedId', 'in', keys).execute();
   return keys.length;
 }
 
-async function removeDeadTokens(database: Database, { options, rows }: Removal): Promise<number> {
-  const found = await database
+async function removeDeadTokens(database: Database, { options, rows }: PruneBatch): Promise<number> {
+  const expired = await database
     .selectFrom('oneTimeTokens')
     .select('storedId')
     .where('deadAt', '<', options.now - options.deadRowsRetentionMs)
     .limit(rows)
     .execute();
-  const keys = found.map(({ storedId }) => storedId);
+  const keys = expired.map(({ storedId }) => storedId);
   if (keys.length > 0) await database.deleteFrom('oneTimeTokens').where('storedId', 'in', keys).execute();
   return keys.length;
 }
 
 /** Removes unused tokens. A key fetch token has no fixed lifetime and uses the session idle timeout. */
 function removeOldTokens(kind: OneTimeTokenKind) {
-  return async (database: Database, { options, rows }: Removal): Promise<number> => {
-    const lifeMs = kind === 'keyFetchToken' ? options.sessionIdleMs : TOKEN_LIFETIME_MS[kind];
-    const found = await database
+  return async (database: Database, { options, rows }: PruneBatch): Promise<number> => {
+    const lifetimeMs = kind === 'keyFetchToken' ? options.sessionIdleMs : TOKEN_LIFETIME_MS[kind];
+    const expired = await database
       .selectFrom('oneTimeTokens')
       .select('storedId')
       .where('kind', '=', kind)
-      .where('createdAt', '<', options.now - lifeMs - options.deadRowsRetentionMs)
+      .where('createdAt', '<', options.now - lifetimeMs - options.deadRowsRetentionMs)
       .limit(rows)
       .execute();
-    const keys = found.map(({ storedId }) => storedId);
+    const keys = expired.map(({ storedId }) => storedId);
     if (keys.length > 0) await database.deleteFrom('oneTimeTokens').where('storedId', 'in', keys).execute();
     return keys.length;
   };
 }
 
-async function deleteExpiredSignUps(database: Database, { options, rows }: Removal): Promise<number> {
-  const found = await database
+async function deleteExpiredSignUps(database: Database, { options, rows }: PruneBatch): Promise<number> {
+  const expired = await database
     .selectFrom('accounts')
     .select('uid')
     .where('verified', '=', 0)
@@ -116,74 +116,74 @@ async function deleteExpiredSignUps(database: Database, { options, rows }: Remov
     .where('sealedEmailCode', 'like', MARKED_CODE_PATTERN)
     .limit(rows)
     .execute();
-  if (found.length === 0) return 0;
+  if (expired.length === 0) return 0;
   await database.transaction().execute(async (transaction) => {
-    for (const { uid } of found)
+    for (const { uid } of expired)
       await softDeleteAccount(transaction, { uid, deadAt: options.now, onlyUnverified: true });
   });
-  return found.length;
+  return expired.length;
 }
 
-async function removeDeadAccounts(database: Database, { options, rows }: Removal): Promise<number> {
-  const found = await database
+async function removeDeadAccounts(database: Database, { options, rows }: PruneBatch): Promise<number> {
+  const expired = await database
     .selectFrom('accounts')
     .select('uid')
     .where('deadAt', '<', options.now - options.deadRowsRetentionMs)
     .limit(rows)
     .execute();
-  const keys = found.map(({ uid }) => uid);
+  const keys = expired.map(({ uid }) => uid);
   if (keys.length > 0) await database.deleteFrom('accounts').where('uid', 'in', keys).execute();
   return keys.length;
 }
 
-async function removeOldDeviceCommands(database: Database, { options, rows }: Removal): Promise<number> {
-  const found = await database
+async function removeOldDeviceCommands(database: Database, { options, rows }: PruneBatch): Promise<number> {
+  const expired = await database
     .selectFrom('deviceCommands')
     .select('index')
     .where('createdAt', '<', options.now - DEVICE_COMMAND_LIFETIME_MS)
     .limit(rows)
     .execute();
-  const keys = found.map(({ index }) => index);
+  const keys = expired.map(({ index }) => index);
   if (keys.length > 0) await database.deleteFrom('deviceCommands').where('index', 'in', keys).execute();
   return keys.length;
 }
 
-async function removeOldMails(database: Database, { options, rows }: Removal): Promise<number> {
+async function removeOldMails(database: Database, { options, rows }: PruneBatch): Promise<number> {
   const oldestMinute = Math.floor((options.now - MAIL_LIFETIME_MS) / MINUTE_MS);
-  const found = await database
+  const expired = await database
     .selectFrom('mails')
     .select('id')
     .where('minute', '<', oldestMinute)
     .limit(rows)
     .execute();
-  const keys = found.map(({ id }) => id);
+  const keys = expired.map(({ id }) => id);
   if (keys.length > 0)
     await database.deleteFrom('mails').where('minute', '<', oldestMinute).where('id', 'in', keys).execute();
   return keys.length;
 }
 
-async function removeExpiredLimits(database: Database, { options, rows }: Removal): Promise<number> {
-  const found = await database
+async function removeExpiredLimits(database: Database, { options, rows }: PruneBatch): Promise<number> {
+  const expired = await database
     .selectFrom('limits')
     .select('limitKey')
     .where('expiresAt', '<', options.now)
     .limit(rows)
     .execute();
-  const keys = found.map(({ limitKey }) => limitKey);
+  const keys = expired.map(({ limitKey }) => limitKey);
   if (keys.length === 0) return 0;
   await database.deleteFrom('limits').where('limitKey', 'in', keys).where('expiresAt', '<', options.now).execute();
   return keys.length;
 }
 
-async function removeOldEvents(database: Database, { region, options, rows }: Removal): Promise<number> {
-  const found = await database
+async function removeOldEvents(database: Database, { region, options, rows }: PruneBatch): Promise<number> {
+  const expired = await database
     .selectFrom('events')
     .select('cursor')
     .where('region', '=', region)
     .where('hour', '<', Math.floor((options.now - options.eventsRetentionMs) / HOUR_MS))
     .limit(rows)
     .execute();
-  const keys = found.map(({ cursor }) => cursor);
+  const keys = expired.map(({ cursor }) => cursor);
   if (keys.length > 0) {
     await database.deleteFrom('events').where('region', '=', region).where('cursor', 'in', keys).execute();
   }

@@ -53,7 +53,7 @@ export function createSqlReader(connection: SqlConnection): AccountReader {
   const sessionById = lazily(() => connection.prepareFirst(sessionQuery(database)));
   const byEmail = lazily(() => connection.prepareFirst(accountQuery(database, 'normalizedEmail')));
   const byUid = lazily(() => connection.prepareFirst(accountQuery(database, 'uid')));
-  const failureOfMail = lazily(() => connection.prepareFirst(mailQuery(database)));
+  const mailFailure = lazily(() => connection.prepareFirst(mailQuery(database)));
   return {
     accountByEmail: (normalizedEmail) => withStoreErrors(async () => accountRecord(await byEmail()([normalizedEmail]))),
     accountByUid: (uid) => withStoreErrors(async () => accountRecord(await byUid()([uid]))),
@@ -98,17 +98,17 @@ export function createSqlReader(connection: SqlConnection): AccountReader {
           .execute(),
       ),
     mailFailedAt: ({ uid, kind }) =>
-      withStoreErrors(async () => (await failureOfMail()([uid, kind]))?.failedAt ?? undefined),
+      withStoreErrors(async () => (await mailFailure()([uid, kind]))?.failedAt ?? undefined),
     ping: () => withStoreErrors(async () => void (await byUid()(['']))),
     close: () => connection.close(),
   };
 }
 
-function lazily<Value>(make: () => Value): () => Value {
-  let made: { value: Value } | undefined;
+function lazily<Value>(create: () => Value): () => Value {
+  let cached: { value: Value } | undefined;
   return () => {
-    made ??= { value: make() };
-    return made.value;
+    cached ??= { value: create() };
+    return cached.value;
   };
 }
 

@@ -34,7 +34,7 @@ export function createSqlStore(context: SqlStoreContext): AccountStore & Assignm
     ...createNodeOperations(context),
     ...createLeftDataOperations(connection),
     eventsAfter: (after, limit) => withStoreErrors(() => readEvents(connection.database, { region, after, limit })),
-    takeFeed: (reader, turn) => withStoreErrors(() => takeFeed(connection.database, { region, reader, turn })),
+    takeFeed: (reader, lease) => withStoreErrors(() => takeFeed(connection.database, { region, reader, turn: lease })),
     prune: (options) => withStoreErrors(() => pruneRows(connection.database, { region, options })),
   };
 }

@@ -39,14 +39,14 @@ export function createTokenOperations(context: SqlStoreContext): TokenOperations
         return count;
       }),
 
-    touchSession: (storedId, use) =>
+    touchSession: (storedId, usage) =>
       withStoreErrors(async () => {
         await database
           .updateTable('sessions')
-          .set(use)
+          .set(usage)
           .where('storedId', '=', storedId)
           .where('deadAt', 'is', null)
-          .where('lastAccessAt', '<=', use.lastAccessAt)
+          .where('lastAccessAt', '<=', usage.lastAccessAt)
           .execute();
       }),
 

@@ -3,7 +3,7 @@
 import type { Snapshot } from '@aws-sdk/client-ec2';
 import * as z from 'zod';
 import { type ClusterPlan, type PlannedNode, servingRegions } from '../../../app/cassandra/admin/cluster-plan.ts';
-import { bounded, failed, using } from '../../../app/cli/aws.ts';
+import { timeoutOptions, withClient, wrapAwsError } from '../../../app/cli/aws.ts';
 import { VOLUME_TAG } from '../../../lib/names.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import { BACKUP_TIME_TAG, type Backup, type Backups } from './target.ts';
@@ -13,29 +13,29 @@ import { BACKUP_TIME_TAG, type Backup, type Backups } from './target.ts';
  * data. If the environment has no scheduled backups (`keepsData` is false), also skips nodes that have no snapshots.
  */
 export async function readBackups(environment: Environment, plan: ClusterPlan): Promise<Backups> {
-  const serving = plan.nodes.filter(({ dataCentre }) => servingRegions(plan).includes(dataCentre));
-  const found = await Promise.all(
-    serving.map(async (node) => [node.name, await snapshotsOf(environment, node)] as const),
+  const servingNodes = plan.nodes.filter(({ dataCentre }) => servingRegions(plan).includes(dataCentre));
+  const snapshotsByNode = await Promise.all(
+    servingNodes.map(async (node) => [node.name, await listSnapshots(environment, node)] as const),
   );
-  return new Map(found.filter(([, own]) => environment.keepsData || own.length > 0));
+  return new Map(snapshotsByNode.filter(([, nodeSnapshots]) => environment.keepsData || nodeSnapshots.length > 0));
 }
 
 /** Finds snapshots by the tag copied from their volume, because the volume itself may be gone. */
-async function snapshotsOf(
+async function listSnapshots(
   environment: Environment,
   { name, dataCentre: region }: PlannedNode,
 ): Promise<readonly Backup[]> {
   const { DescribeSnapshotsCommand, EC2Client } = (await import('@aws-sdk/client-ec2')).default;
-  return using(new EC2Client({ region }), async (client) => {
+  return withClient(new EC2Client({ region }), async (client) => {
     const Filters = [
       { Name: `tag:${VOLUME_TAG}`, Values: [`${environment.name}/${name}`] },
       { Name: 'status', Values: ['completed'] },
     ];
     const describe = new DescribeSnapshotsCommand({ OwnerIds: [environment.account], Filters });
-    const { Snapshots: snapshots = [] } = await client.send(describe, bounded()).catch((cause: unknown) => {
-      throw failed(`backups of ${name} cannot be listed`, cause);
+    const { Snapshots: snapshots = [] } = await client.send(describe, timeoutOptions()).catch((cause: unknown) => {
+      throw wrapAwsError(`backups of ${name} cannot be listed`, cause);
     });
-    return snapshots.map((snapshot) => backupOf(snapshot, region));
+    return snapshots.map((snapshot) => toBackup(snapshot, region));
   });
 }
 
@@ -43,12 +43,12 @@ async function snapshotsOf(
  * The StartTime of a copied snapshot is the time of copying. Operators can tag the copy with the time of the original,
  * which is then used instead.
  */
-function backupOf({ SnapshotId: id = '', StartTime: startedAt, Tags: tags = [] }: Snapshot, region: string): Backup {
-  const tagged = tags.find(({ Key: key }) => key === BACKUP_TIME_TAG)?.Value;
-  if (tagged === undefined) return { id, at: Number(startedAt) };
-  const at = Date.parse(tagged);
-  if (z.iso.datetime({ offset: true }).safeParse(tagged).success && at <= Number(startedAt)) return { id, at };
+function toBackup({ SnapshotId: id = '', StartTime: startedAt, Tags: tags = [] }: Snapshot, region: string): Backup {
+  const taggedTime = tags.find(({ Key: key }) => key === BACKUP_TIME_TAG)?.Value;
+  if (taggedTime === undefined) return { id, at: Number(startedAt) };
+  const at = Date.parse(taggedTime);
+  if (z.iso.datetime({ offset: true }).safeParse(taggedTime).success && at <= Number(startedAt)) return { id, at };
   throw new Error(
-    `tag ${BACKUP_TIME_TAG} of ${id} in ${region}: got "${tagged}", allowed: a time such as 2026-12-24T09:12:07Z, no later than the snapshot's ${startedAt?.toISOString()}; correct or delete the tag`,
+    `tag ${BACKUP_TIME_TAG} of ${id} in ${region}: got "${taggedTime}", allowed: a time such as 2026-12-24T09:12:07Z, no later than the snapshot's ${startedAt?.toISOString()}; correct or delete the tag`,
   );
 }

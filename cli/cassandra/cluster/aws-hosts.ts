@@ -7,15 +7,15 @@ import type { AutoScalingGroup } from '@aws-sdk/client-auto-scaling';
 import type * as z from 'zod';
 import { type ClusterHosts, CommandUnknown, type NodeInstance } from '../../../app/cassandra/admin/cluster-hosts.ts';
 import type { PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
-import type { Clock } from '../../../app/cassandra/admin/gate.ts';
+import type { Clock } from '../../../app/cassandra/admin/wait-for-condition.ts';
 import {
   NODE_COMMANDS,
   type NodeCommandName,
   type NodeResult,
-  readParameters,
+  parseNodeParameters,
 } from '../../../app/cassandra/node/commands/table.ts';
 import { admissionResult } from '../../../app/cassandra/node/configuration/admit.ts';
-import { bounded, failed, using } from '../../../app/cli/aws.ts';
+import { timeoutOptions, withClient, wrapAwsError } from '../../../app/cli/aws.ts';
 import { stackName } from '../../../lib/names.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import { CommandFailed, runCommand } from '../../run-command.ts';
@@ -23,7 +23,7 @@ import { systemClock } from '../../this-process.ts';
 import { prepareNextVolume, retireNodeVolumes, switchToNextVolume } from './aws-volumes.ts';
 
 /** The sidecar's command line, with the settings file from user data. Its arguments and output contain no secrets. */
-const PROGRAM =
+const SIDECAR_COMMAND =
   '/opt/picl-idp/node/bin/node --disable-warning=ExperimentalWarning --env-file=/etc/picl-idp/ring-node.env /opt/picl-idp/release/cassandra-node.js';
 const OUTPUT_CHARACTERS_MAX = 300;
 /** The sidecar's error for a command that its release lacks. */
@@ -58,7 +58,7 @@ export function openAwsHosts(environment: Environment, clock: Clock = systemCloc
       try {
         const text = await runOnInstance(
           { region: node.dataCentre, instanceId, clock },
-          [PROGRAM, 'admit', ...(mode === undefined ? [] : [mode])].join(' '),
+          [SIDECAR_COMMAND, 'admit', ...(mode === undefined ? [] : [mode])].join(' '),
         );
         return parseResult(text, { schema: admissionResult, command: 'admit' }).state;
       } catch (error) {
@@ -67,11 +67,11 @@ export function openAwsHosts(environment: Environment, clock: Clock = systemCloc
       }
     },
     ask: async (node, command, ...[parameters]) => {
-      const line = commandLine(command, readParameters(command, parameters));
+      const line = commandLine(command, parseNodeParameters(command, parameters));
       const { id: instanceId } = await findInstance(environment, node);
       const text = await runOnInstance({ region: node.dataCentre, instanceId, clock }, line);
       return parseResult(text, {
-        schema: NODE_COMMANDS[command].answer as z.ZodType<NodeResult<typeof command>>,
+        schema: NODE_COMMANDS[command].resultSchema as z.ZodType<NodeResult<typeof command>>,
         command,
       });
     },
@@ -80,13 +80,15 @@ export function openAwsHosts(environment: Environment, clock: Clock = systemCloc
 }
 
 async function findInstance(environment: Environment, node: PlannedNode): Promise<NodeInstance> {
-  const { Instances: machines = [], LaunchTemplate: newest } = await readGroup(environment, node);
+  const { Instances: instances = [], LaunchTemplate: groupTemplate } = await readGroup(environment, node);
   // Report a terminating instance first, because Cassandra may still be running on it.
-  const machine = machines.find(({ LifecycleState: state }) => state !== 'InService') ?? machines[0];
-  if (machine?.InstanceId === undefined) throw new Error('it has no instance yet');
-  const { InstanceId: id, LifecycleState: state, LaunchTemplate: own } = machine;
+  const instance = instances.find(({ LifecycleState: state }) => state !== 'InService') ?? instances[0];
+  if (instance?.InstanceId === undefined) throw new Error('it has no instance yet');
+  const { InstanceId: id, LifecycleState: state, LaunchTemplate: instanceTemplate } = instance;
   if (state !== 'InService') throw new Error(`instance ${id} is ${state}`);
-  const isCurrent = own?.LaunchTemplateId === newest?.LaunchTemplateId && own?.Version === newest?.Version;
+  const isCurrent =
+    instanceTemplate?.LaunchTemplateId === groupTemplate?.LaunchTemplateId &&
+    instanceTemplate?.Version === groupTemplate?.Version;
   return { id, isCurrent };
 }
 
@@ -96,11 +98,11 @@ async function readGroup(
   { name, dataCentre: region }: PlannedNode,
 ): Promise<AutoScalingGroup> {
   const { default: sdk } = await import('@aws-sdk/client-auto-scaling');
-  return using(new sdk.AutoScalingClient({ region }), async (client) => {
+  return withClient(new sdk.AutoScalingClient({ region }), async (client) => {
     const tag = { Name: 'tag:Name', Values: [`${environment.name} ${name}`] };
     const describe = new sdk.DescribeAutoScalingGroupsCommand({ Filters: [tag] });
-    const { AutoScalingGroups: groups = [] } = await client.send(describe, bounded()).catch((cause: unknown) => {
-      throw failed(`cannot describe the Auto Scaling group of ${name} in ${region}`, cause);
+    const { AutoScalingGroups: groups = [] } = await client.send(describe, timeoutOptions()).catch((cause: unknown) => {
+      throw wrapAwsError(`cannot describe the Auto Scaling group of ${name} in ${region}`, cause);
     });
     // A group has a status only while it is being deleted.
     const group = groups.find(({ Status: deletion }) => deletion === undefined);
@@ -112,10 +114,10 @@ async function readGroup(
 
 async function scaleToOne(region: string, groupName: string): Promise<void> {
   const { default: sdk } = await import('@aws-sdk/client-auto-scaling');
-  await using(new sdk.AutoScalingClient({ region }), async (client) => {
-    const raise = new sdk.SetDesiredCapacityCommand({ AutoScalingGroupName: groupName, DesiredCapacity: 1 });
-    await client.send(raise, bounded()).catch((cause: unknown) => {
-      throw failed(`cannot scale up Auto Scaling group ${groupName} in ${region}`, cause);
+  await withClient(new sdk.AutoScalingClient({ region }), async (client) => {
+    const scaleUp = new sdk.SetDesiredCapacityCommand({ AutoScalingGroupName: groupName, DesiredCapacity: 1 });
+    await client.send(scaleUp, timeoutOptions()).catch((cause: unknown) => {
+      throw wrapAwsError(`cannot scale up Auto Scaling group ${groupName} in ${region}`, cause);
     });
   });
 }
@@ -123,14 +125,14 @@ async function scaleToOne(region: string, groupName: string): Promise<void> {
 /** Also removes deletion protection, which CloudFormation cannot do once the group is gone from the template. */
 async function scaleToZero(region: string, groupName: string): Promise<void> {
   const { default: sdk } = await import('@aws-sdk/client-auto-scaling');
-  await using(new sdk.AutoScalingClient({ region }), async (client) => {
-    const lower = new sdk.UpdateAutoScalingGroupCommand({
+  await withClient(new sdk.AutoScalingClient({ region }), async (client) => {
+    const scaleDown = new sdk.UpdateAutoScalingGroupCommand({
       AutoScalingGroupName: groupName,
       DesiredCapacity: 0,
       DeletionProtection: 'none',
     });
-    await client.send(lower, bounded()).catch((cause: unknown) => {
-      throw failed(`cannot scale down Auto Scaling group ${groupName} in ${region}`, cause);
+    await client.send(scaleDown, timeoutOptions()).catch((cause: unknown) => {
+      throw wrapAwsError(`cannot scale down Auto Scaling group ${groupName} in ${region}`, cause);
     });
   });
 }
@@ -138,22 +140,22 @@ async function scaleToZero(region: string, groupName: string): Promise<void> {
 /** Terminates the instance so that Auto Scaling replaces it. Cassandra flushes its memtables when its unit stops. */
 async function terminateInstance(region: string, instanceId: string): Promise<void> {
   const { default: sdk } = await import('@aws-sdk/client-auto-scaling');
-  await using(new sdk.AutoScalingClient({ region }), async (client) => {
-    const end = new sdk.TerminateInstanceInAutoScalingGroupCommand({
+  await withClient(new sdk.AutoScalingClient({ region }), async (client) => {
+    const terminate = new sdk.TerminateInstanceInAutoScalingGroupCommand({
       InstanceId: instanceId,
       ShouldDecrementDesiredCapacity: false,
     });
-    await client.send(end, bounded()).catch((cause: unknown) => {
-      throw failed(`cannot terminate instance ${instanceId} in ${region}`, cause);
+    await client.send(terminate, timeoutOptions()).catch((cause: unknown) => {
+      throw wrapAwsError(`cannot terminate instance ${instanceId} in ${region}`, cause);
     });
   });
 }
 
 /** Builds the shell command. Escapes `{{`, which SSM would treat as a parameter reference. */
 function commandLine(command: NodeCommandName, parameters: object): string {
-  if (Object.keys(parameters).length === 0) return `${PROGRAM} ${command}`;
+  if (Object.keys(parameters).length === 0) return `${SIDECAR_COMMAND} ${command}`;
   const json = JSON.stringify(parameters).replaceAll('{{', '{\\u007b').replaceAll("'", '\\u0027');
-  return `${PROGRAM} ${command} '${json}'`;
+  return `${SIDECAR_COMMAND} ${command} '${json}'`;
 }
 
 /** @returns the command's standard output. */
@@ -164,10 +166,10 @@ async function runOnInstance(instance: Parameters<typeof runCommand>[0], line: s
   });
 }
 
-function parseResult<Answer>(
+function parseResult<Result>(
   text: string,
-  { schema, command }: { readonly schema: z.ZodType<Answer>; readonly command: string },
-): Answer {
+  { schema, command }: { readonly schema: z.ZodType<Result>; readonly command: string },
+): Result {
   let value: unknown;
   try {
     value = JSON.parse(text);

@@ -5,8 +5,8 @@
 
 import type { EC2Client, Tag, Volume } from '@aws-sdk/client-ec2';
 import type { PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
-import { type Clock, waitForCondition } from '../../../app/cassandra/admin/gate.ts';
-import { bounded, failed, using } from '../../../app/cli/aws.ts';
+import { type Clock, waitForCondition } from '../../../app/cassandra/admin/wait-for-condition.ts';
+import { timeoutOptions, withClient, wrapAwsError } from '../../../app/cli/aws.ts';
 import { ringNodeSize, zoneOf } from '../../../lib/cassandra/ring-plan.ts';
 import { BACKUP_TAG, backupTagValue, NODE_TAG, ringKeyAlias, VOLUME_TAG } from '../../../lib/names.ts';
 import { servingRegions } from '../../../regions/derived.ts';
@@ -22,12 +22,12 @@ const NEXT_TAG = 'picl-idp:next-volume';
 /** How long a new volume may stay unattached while the next instance boots. */
 const MAX_UNATTACHED_MS = 300_000;
 /** Timeout for creating a volume. EC2 usually takes seconds, even from a snapshot. */
-const CREATE_MS_MAX = 600_000;
+const CREATE_TIMEOUT_MS = 600_000;
 /**
  * How long a change may take to appear in EC2's eventually consistent listings. A volume that is missing for longer
  * does not exist.
  */
-const UNLISTED_MS_MAX = 60_000;
+const CONSISTENCY_TIMEOUT_MS = 60_000;
 const POLL_MS = 1000;
 
 interface VolumeRequest {
@@ -45,17 +45,17 @@ interface VolumeRequest {
 export async function prepareNextVolume(request: VolumeRequest): Promise<string> {
   const { node, snapshotId } = request;
   const { default: sdk } = await import('@aws-sdk/client-ec2');
-  return using(new sdk.EC2Client({ region: node.dataCentre }), async (client) => {
+  return withClient(new sdk.EC2Client({ region: node.dataCentre }), async (client) => {
     try {
-      const { own, prepared } = await volumesOf(client, request);
-      const reusable = [...own.filter(isWaiting), ...prepared].find(
-        (volume) => (volume.SnapshotId || undefined) === snapshotId && (volume.Size ?? 0) >= largestSize(own),
+      const { own: assigned, prepared } = await listVolumes(client, request);
+      const reusable = [...assigned.filter(isAwaitingAttachment), ...prepared].find(
+        (volume) => (volume.SnapshotId || undefined) === snapshotId && (volume.Size ?? 0) >= largestSize(assigned),
       );
       const volumeId = reusable?.VolumeId ?? (await createVolume(client, request));
       await waitUntilCreated(client, volumeId, request);
       return volumeId;
     } catch (cause) {
-      throw failed(`cannot create a volume for ${node.name} in ${node.dataCentre}`, cause);
+      throw wrapAwsError(`cannot create a volume for ${node.name} in ${node.dataCentre}`, cause);
     }
   });
 }
@@ -65,10 +65,10 @@ export async function switchToNextVolume(request: VolumeRequest): Promise<void> 
   const { environment, node, clock } = request;
   const volumeId = await prepareNextVolume(request);
   const { default: sdk } = await import('@aws-sdk/client-ec2');
-  await using(new sdk.EC2Client({ region: node.dataCentre }), async (client) => {
+  await withClient(new sdk.EC2Client({ region: node.dataCentre }), async (client) => {
     await retag(client, volumeId, { add: assignmentTags(environment, node), remove: [NEXT_TAG] }).catch(
       (cause: unknown) => {
-        throw failed(
+        throw wrapAwsError(
           `${volumeId} cannot be tagged as the volume of ${node.name}, which may now have two: run this command again before its instance restarts`,
           cause,
         );
@@ -76,11 +76,11 @@ export async function switchToNextVolume(request: VolumeRequest): Promise<void> 
     );
     // Tags are eventually consistent, and the next instance must not find the previous volume.
     const what = `${volumeId} as the only volume of ${node.name}`;
-    await waitForCondition({ what, msMax: UNLISTED_MS_MAX, clock, onWaiting: () => undefined }, async () => {
-      const { own } = await volumesOf(client, request);
-      const previous = own.filter(({ VolumeId: id }) => id !== volumeId);
+    await waitForCondition({ what, msMax: CONSISTENCY_TIMEOUT_MS, clock, onWaiting: () => undefined }, async () => {
+      const { own: assigned } = await listVolumes(client, request);
+      const previous = assigned.filter(({ VolumeId: id }) => id !== volumeId);
       for (const volume of previous) await retireVolume(client, volume);
-      return own.length === 1 && previous.length === 0 ? undefined : 'EC2 does not list the new tags yet';
+      return assigned.length === 1 && previous.length === 0 ? undefined : 'EC2 does not list the new tags yet';
     });
   });
 }
@@ -88,19 +88,20 @@ export async function switchToNextVolume(request: VolumeRequest): Promise<void> 
 async function createVolume(client: EC2Client, request: VolumeRequest): Promise<string> {
   const { environment, node, snapshotId } = request;
   const { default: sdk } = await import('@aws-sdk/client-ec2');
-  const { all, own } = await volumesOf(client, request);
-  const like = own[0] ?? all.find((volume) => tagOf(volume, VOLUME_TAG)?.startsWith(`${environment.name}/`));
-  const planned = planOf(environment, node);
-  const backup = new sdk.DescribeSnapshotsCommand({ SnapshotIds: [snapshotId ?? ''] });
-  const { Snapshots: snapshots = [] } = snapshotId === undefined ? {} : await client.send(backup, bounded());
+  const { all, own: assigned } = await listVolumes(client, request);
+  const like = assigned[0] ?? all.find((volume) => tagOf(volume, VOLUME_TAG)?.startsWith(`${environment.name}/`));
+  const planned = plannedVolumeSettings(environment, node);
+  const describeSnapshot = new sdk.DescribeSnapshotsCommand({ SnapshotIds: [snapshotId ?? ''] });
+  const { Snapshots: snapshots = [] } =
+    snapshotId === undefined ? {} : await client.send(describeSnapshot, timeoutOptions());
   const create = new sdk.CreateVolumeCommand({
     ...planned,
     // The current volume may have been resized manually.
-    Size: Math.max(planned.Size, largestSize(own), ...snapshots.map(({ VolumeSize: size = 0 }) => size)),
+    Size: Math.max(planned.Size, largestSize(assigned), ...snapshots.map(({ VolumeSize: size = 0 }) => size)),
     SnapshotId: snapshotId,
     TagSpecifications: [{ ResourceType: 'volume', Tags: initialTags(environment, { node, like }) }],
   });
-  const { VolumeId: volumeId = '' } = await client.send(create, bounded());
+  const { VolumeId: volumeId = '' } = await client.send(create, timeoutOptions());
   return volumeId;
 }
 
@@ -108,27 +109,27 @@ async function createVolume(client: EC2Client, request: VolumeRequest): Promise<
 async function waitUntilCreated(client: EC2Client, volumeId: string, request: VolumeRequest): Promise<void> {
   const { environment, clock } = request;
   const startedAt = clock.now();
-  for (let listedAt = startedAt; ; await clock.sleep(POLL_MS)) {
-    const state = (await volumesOf(client, request)).all.find(({ VolumeId: id }) => id === volumeId)?.State;
+  for (let lastListedAt = startedAt; ; await clock.sleep(POLL_MS)) {
+    const state = (await listVolumes(client, request)).all.find(({ VolumeId: id }) => id === volumeId)?.State;
     if (state === 'available' || state === 'in-use') return;
-    if (state !== undefined) listedAt = clock.now();
-    const hasFailed = state === undefined ? clock.now() - listedAt >= UNLISTED_MS_MAX : state !== 'creating';
+    if (state !== undefined) lastListedAt = clock.now();
+    const hasFailed = state === undefined ? clock.now() - lastListedAt >= CONSISTENCY_TIMEOUT_MS : state !== 'creating';
     if (hasFailed) {
       const outcome = state === undefined ? 'does not exist' : `is in the state "${state}"`;
       throw new Error(
         `EC2 accepted the request, but ${volumeId} ${outcome}. Check that the KMS key ${ringKeyAlias(environment)} is enabled and that you may use it (docs/ring-operation.md#operator-permissions). The node keeps its current volume`,
       );
     }
-    if (clock.now() - startedAt >= CREATE_MS_MAX)
-      throw new Error(`${volumeId} is still being created after ${CREATE_MS_MAX / 1000} s: run this command again`);
+    if (clock.now() - startedAt >= CREATE_TIMEOUT_MS)
+      throw new Error(`${volumeId} is still being created after ${CREATE_TIMEOUT_MS / 1000} s: run this command again`);
   }
 }
 
 /** Untags a removed node's volume, so that it is no longer attached or backed up. The volume is not deleted. */
 export async function retireNodeVolumes(environment: Environment, node: PlannedNode): Promise<void> {
   const { default: sdk } = await import('@aws-sdk/client-ec2');
-  await using(new sdk.EC2Client({ region: node.dataCentre }), async (client) => {
-    for (const volume of (await volumesOf(client, { environment, node })).own) await retireVolume(client, volume);
+  await withClient(new sdk.EC2Client({ region: node.dataCentre }), async (client) => {
+    for (const volume of (await listVolumes(client, { environment, node })).own) await retireVolume(client, volume);
   });
 }
 
@@ -138,11 +139,11 @@ export async function retireNodeVolumes(environment: Environment, node: PlannedN
  * - `own`: the volumes assigned to this node, which its instance would attach.
  * - `prepared`: the volumes that were created for this node and never used.
  */
-async function volumesOf(client: EC2Client, { environment, node }: { environment: Environment; node: PlannedNode }) {
+async function listVolumes(client: EC2Client, { environment, node }: { environment: Environment; node: PlannedNode }) {
   const { DescribeVolumesCommand } = (await import('@aws-sdk/client-ec2')).default;
   const describe = new DescribeVolumesCommand({ Filters: [{ Name: 'tag-key', Values: [NODE_TAG] }] });
-  const { Volumes: all = [] } = await client.send(describe, bounded()).catch((cause: unknown) => {
-    throw failed(`cannot list the Cassandra volumes in ${node.dataCentre}`, cause);
+  const { Volumes: all = [] } = await client.send(describe, timeoutOptions()).catch((cause: unknown) => {
+    throw wrapAwsError(`cannot list the Cassandra volumes in ${node.dataCentre}`, cause);
   });
   const tagged = (key: string) => all.filter((volume) => tagOf(volume, key) === `${environment.name}/${node.name}`);
   // An interrupted switch can leave NEXT_TAG on a volume that was used afterwards.
@@ -156,7 +157,7 @@ async function retireVolume(client: EC2Client, volume: Volume): Promise<void> {
   const Value = tagOf(volume, VOLUME_TAG);
   const tags = { add: [{ Key: FORMER_TAG, Value }], remove: [VOLUME_TAG, BACKUP_TAG] };
   await retag(client, volume.VolumeId ?? '', tags).catch((cause: unknown) => {
-    throw failed(`${volume.VolumeId} cannot be marked as a former volume of ${Value}`, cause);
+    throw wrapAwsError(`${volume.VolumeId} cannot be marked as a former volume of ${Value}`, cause);
   });
 }
 
@@ -167,8 +168,8 @@ async function retag(
 ): Promise<void> {
   const { CreateTagsCommand, DeleteTagsCommand } = (await import('@aws-sdk/client-ec2')).default;
   const Resources = [volumeId];
-  await client.send(new CreateTagsCommand({ Resources, Tags: [...add] }), bounded());
-  await client.send(new DeleteTagsCommand({ Resources, Tags: remove.map((Key) => ({ Key })) }), bounded());
+  await client.send(new CreateTagsCommand({ Resources, Tags: [...add] }), timeoutOptions());
+  await client.send(new DeleteTagsCommand({ Resources, Tags: remove.map((Key) => ({ Key })) }), timeoutOptions());
 }
 
 function largestSize(volumes: readonly Volume[]): number {
@@ -178,14 +179,14 @@ function largestSize(volumes: readonly Volume[]): number {
 /**
  * Whether the volume is new and waiting for an instance. The age matters, because an old volume can also be unattached.
  */
-function isWaiting({ State: state, CreateTime: madeAt }: Volume): boolean {
-  return state === 'creating' || (state === 'available' && Date.now() - Number(madeAt) < MAX_UNATTACHED_MS);
+function isAwaitingAttachment({ State: state, CreateTime: createdAt }: Volume): boolean {
+  return state === 'creating' || (state === 'available' && Date.now() - Number(createdAt) < MAX_UNATTACHED_MS);
 }
 
 /** Returns the size, type, zone and KMS key that the template specifies. */
-function planOf(environment: Environment, { name, dataCentre }: PlannedNode) {
-  const region = environment.regions.find((one) => one.name === dataCentre);
-  const planned = region?.ringNodes.find((one) => one.name === name);
+function plannedVolumeSettings(environment: Environment, { name, dataCentre }: PlannedNode) {
+  const region = environment.regions.find((candidate) => candidate.name === dataCentre);
+  const planned = region?.ringNodes.find((candidate) => candidate.name === name);
   if (region === undefined || planned === undefined) throw new RangeError(`${environment.name} has no node ${name}`);
   return {
     AvailabilityZone: zoneOf(region, planned).name,
@@ -213,12 +214,14 @@ function initialTags(
   environment: Environment,
   { node: { name }, like }: { readonly node: PlannedNode; readonly like: Volume | undefined },
 ): Tag[] {
-  const own = { Name: `${environment.name} ${name}`, [NEXT_TAG]: `${environment.name}/${name}`, [NODE_TAG]: name };
-  const notCopied = [...Object.keys(own), VOLUME_TAG, BACKUP_TAG, FORMER_TAG];
-  const others = (like?.Tags ?? []).filter(({ Key: key = '' }) => !notCopied.includes(key) && !key.startsWith('aws:'));
-  return [...Object.entries(own).map(([Key, Value]) => ({ Key, Value })), ...others];
+  const nodeTags = { Name: `${environment.name} ${name}`, [NEXT_TAG]: `${environment.name}/${name}`, [NODE_TAG]: name };
+  const notCopied = [...Object.keys(nodeTags), VOLUME_TAG, BACKUP_TAG, FORMER_TAG];
+  const copiedTags = (like?.Tags ?? []).filter(
+    ({ Key: key = '' }) => !notCopied.includes(key) && !key.startsWith('aws:'),
+  );
+  return [...Object.entries(nodeTags).map(([Key, Value]) => ({ Key, Value })), ...copiedTags];
 }
 
-function tagOf({ Tags: tags = [] }: Volume, wanted: string): string | undefined {
-  return tags.find(({ Key: key }) => key === wanted)?.Value;
+function tagOf({ Tags: tags = [] }: Volume, tagKey: string): string | undefined {
+  return tags.find(({ Key: key }) => key === tagKey)?.Value;
 }

@@ -6,7 +6,7 @@ import { contactOption, ignoredAssemblyOption, ringOption } from '../../options.
 import type { InitOptions } from './init.ts';
 import type { MigrateOptions } from './migrate.ts';
 
-const AT_ONCE_MAX = 12;
+const MAX_CONCURRENT_STARTS = 12;
 
 export function clusterCommand(): Command {
   const cluster = new Command('cluster').description('Initializes the Cassandra cluster and migrates its schema.');
@@ -16,7 +16,12 @@ export function clusterCommand(): Command {
     .argument('[environment]', 'for example prod')
     .addOption(ringOption())
     .addOption(contactOption())
-    .option('--at-once <nodes>', 'number of nodes to start concurrently, after the first', integerUpTo(AT_ONCE_MAX), 1)
+    .option(
+      '--at-once <nodes>',
+      'number of nodes to start concurrently, after the first',
+      integerUpTo(MAX_CONCURRENT_STARTS),
+      1,
+    )
     .addOption(ignoredAssemblyOption())
     .addOption(jsonOption())
     .addHelpText(

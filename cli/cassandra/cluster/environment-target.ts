@@ -3,8 +3,13 @@
  * instances.
  */
 
-import { ClusterRefused } from '../../../app/cassandra/admin/gate.ts';
-import { type RingLogin, type RingRole, ringLoginOf, ringLoginSchema } from '../../../app/cassandra/admin/logins.ts';
+import {
+  type CassandraLogin,
+  type CassandraRole,
+  cassandraLoginSchema,
+  loginFromSecretVersions,
+} from '../../../app/cassandra/admin/logins.ts';
+import { ClusterRefused } from '../../../app/cassandra/admin/wait-for-condition.ts';
 import type { Endpoint } from '../../../app/cli/options.ts';
 import { isLoopback } from '../../../app/platform/addresses.ts';
 import { ringPlan } from '../../../lib/cassandra/ring-plan.ts';
@@ -33,8 +38,8 @@ export async function environmentTarget(
   options: EnvironmentTargetOptions,
 ): Promise<ClusterTarget> {
   const { name, account, regions } = environment;
-  const target = ringTargetOf(environment, options);
-  const region = regions.find((one) => one.name !== options.awayFrom);
+  const target = createClusterTarget(environment, options);
+  const region = regions.find((candidate) => candidate.name !== options.awayFrom);
   if (target === undefined) throw new ClusterRefused(`${name} has no Cassandra cluster`);
   if (region === undefined)
     throw new ClusterRefused(`${options.awayFrom} is the only region of ${name}: no other region can serve without it`);
@@ -46,7 +51,7 @@ export async function environmentTarget(
 }
 
 /** Returns undefined for an environment without Cassandra. Makes no AWS calls until the target is used. */
-export function ringTargetOf(
+export function createClusterTarget(
   environment: Environment,
   { contact, awayFrom }: EnvironmentTargetOptions,
 ): ClusterTarget | undefined {
@@ -69,17 +74,20 @@ export function ringTargetOf(
 
 async function readLogin(
   environment: Environment,
-  { role, awayFrom, at }: { role: RingRole; awayFrom: string | undefined; at: number | undefined },
-): Promise<RingLogin> {
+  { role, awayFrom, at }: { role: CassandraRole; awayFrom: string | undefined; at: number | undefined },
+): Promise<CassandraLogin> {
   const secret = declaredSecrets(environment).find(({ kind, shortName }) => kind === 'ring-role' && shortName === role);
   if (secret === undefined)
     throw new RangeError(`${environment.name} declares no secret for the Cassandra role ${role}`);
-  const region = [secret.region, ...secret.replicaRegions].find((one) => one !== awayFrom);
+  const region = [secret.region, ...secret.replicaRegions].find((candidate) => candidate !== awayFrom);
   if (region === undefined) throw new ClusterRefused(`${secret.name} has no replica outside ${awayFrom}`);
   const store = await openSecretStore();
   try {
-    const there = { ...secret, region };
-    return ringLoginOf(await store.read(there, ringLoginSchema), await store.readPrevious(there, ringLoginSchema, at));
+    const regionalSecret = { ...secret, region };
+    return loginFromSecretVersions(
+      await store.read(regionalSecret, cassandraLoginSchema),
+      await store.readPrevious(regionalSecret, cassandraLoginSchema, at),
+    );
   } finally {
     store.close();
   }

@@ -11,11 +11,11 @@ import { initializeCluster, type StepProgress } from '../../../app/cassandra/adm
 import { replicationText } from '../../../app/cassandra/admin/replication.ts';
 import { unplannedRoleFix } from '../../../app/cassandra/admin/steps/roles.ts';
 import type { Endpoint, Output } from '../../../app/cli/options.ts';
-import { MIGRATIONS, titleOf } from '../../../app/storage/cassandra/migrations/list.ts';
-import { runner, systemClock } from '../../this-process.ts';
-import { refuseHalfRestored } from '../ring/restore/volumes.ts';
+import { MIGRATIONS, migrationTitle } from '../../../app/storage/cassandra/migrations/list.ts';
+import { processLabel, systemClock } from '../../this-process.ts';
+import { assertNoUnfinishedRestore } from '../ring/restore/volumes.ts';
 import { openTarget } from './open-target.ts';
-import { loginsOf } from './target.ts';
+import { readAllLogins } from './target.ts';
 
 export interface InitOptions {
   readonly json: boolean;
@@ -32,17 +32,17 @@ export async function initializeAndPrint(
 ): Promise<void> {
   const target = await openTarget({ environment, ring, contact });
   const hosts = target.openHosts();
-  let otherRoles: readonly string[];
+  let unplannedRoles: readonly string[];
   try {
-    const beforeRights = () => refuseHalfRestored(hosts, target.plan.nodes);
-    otherRoles = await initializeCluster({
+    const beforePermissions = () => assertNoUnfinishedRestore(hosts, target.plan.nodes);
+    unplannedRoles = await initializeCluster({
       plan: target.plan,
       contact: target.contact,
-      logins: await loginsOf(target),
+      logins: await readAllLogins(target),
       hosts,
       atOnce,
-      beforeRights,
-      runner: runner(),
+      beforePermissions,
+      runner: processLabel(),
       open: openCqlSession,
       clock: systemClock,
       onProgress: printSteps({ json, output }),
@@ -50,18 +50,18 @@ export async function initializeAndPrint(
   } finally {
     await hosts.close();
   }
-  if (json) output.log(JSON.stringify({ ...toJsonSummary(target.plan), otherRoles }));
-  else for (const line of textLines(target.plan, otherRoles)) output.log(line);
+  if (json) output.log(JSON.stringify({ ...toJsonSummary(target.plan), otherRoles: unplannedRoles }));
+  else for (const line of summaryLines(target.plan, unplannedRoles)) output.log(line);
 }
 
 function toJsonSummary(plan: ClusterPlan) {
   const replication = Object.fromEntries(KEYSPACES.map((keyspace) => [keyspace, replicationOf(plan, keyspace)]));
-  return { ring: plan.name, nodes: plan.nodes.length, replication, schema: MIGRATIONS.map(titleOf) };
+  return { ring: plan.name, nodes: plan.nodes.length, replication, schema: MIGRATIONS.map(migrationTitle) };
 }
 
 /** The text summary: cluster size, replication, the effect of losing each region, and unplanned roles. */
-function* textLines(plan: ClusterPlan, otherRoles: readonly string[]) {
-  yield `${plan.name}: the cluster has ${plan.nodes.length} Cassandra nodes, with schema ${MIGRATIONS.map(titleOf).join(', ')}`;
+function* summaryLines(plan: ClusterPlan, unplannedRoles: readonly string[]) {
+  yield `${plan.name}: the cluster has ${plan.nodes.length} Cassandra nodes, with schema ${MIGRATIONS.map(migrationTitle).join(', ')}`;
   for (const keyspace of KEYSPACES) yield `  ${keyspace}: ${replicationText(replicationOf(plan, keyspace))}`;
   for (const { name, holds } of plan.dataCentres) {
     // Skip the witness, a tie-breaker region that serves no clients.
@@ -70,7 +70,7 @@ function* textLines(plan: ClusterPlan, otherRoles: readonly string[]) {
     const consequence = left >= needed ? 'stay available' : 'return 503';
     yield `  without ${name}: sign-up, verification, passwords and deletion ${consequence} (replicas left: ${left}, needed: ${needed})`;
   }
-  for (const role of otherRoles) yield `  WARNING: role ${role} is not planned; ${unplannedRoleFix(role)}`;
+  for (const role of unplannedRoles) yield `  WARNING: role ${role} is not planned; ${unplannedRoleFix(role)}`;
 }
 
 /** Prints one line per progress event, as text or JSON. */

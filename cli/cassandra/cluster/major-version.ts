@@ -2,16 +2,16 @@
 
 import type { ClusterHosts } from '../../../app/cassandra/admin/cluster-hosts.ts';
 import type { PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
-import { ClusterRefused } from '../../../app/cassandra/admin/gate.ts';
+import { ClusterRefused } from '../../../app/cassandra/admin/wait-for-condition.ts';
 
 /** Returns the distinct major versions. In Cassandra these have two components, so `5.0.9` gives `5.0`. */
-export function majorsOf(versions: readonly string[]): readonly string[] {
+export function distinctMajorVersions(versions: readonly string[]): readonly string[] {
   return [...new Set(versions.map((version) => version.split('.', 2).join('.')))].sort();
 }
 
 /** @throws ClusterRefused */
-export function refuseMixedMajors(versions: readonly string[]): void {
-  const majors = majorsOf(versions);
+export function assertSingleMajorVersion(versions: readonly string[]): void {
+  const majors = distinctMajorVersions(versions);
   if (majors.length <= 1) return;
   throw new ClusterRefused(
     `the cluster runs Cassandra ${majors.join(' and ')}, which cannot stream or exchange schemas: deploy one image for all nodes, and finish with picl-idp ring upgrade`,
@@ -24,5 +24,5 @@ export async function requireSameMajorVersion(
   nodes: readonly PlannedNode[],
 ): Promise<void> {
   const statuses = await Promise.all(nodes.map((node) => hosts.ask(node, 'status')));
-  refuseMixedMajors(statuses.map(({ releaseVersion }) => releaseVersion));
+  assertSingleMajorVersion(statuses.map(({ releaseVersion }) => releaseVersion));
 }

@@ -1,12 +1,12 @@
 /** Checks that all Cassandra nodes have the same schema version before a migration runs. */
 
 import type { CqlSession } from '../../../app/cassandra/admin/cql-session.ts';
-import { type Clock, ClusterRefused } from '../../../app/cassandra/admin/gate.ts';
+import { type Clock, ClusterRefused } from '../../../app/cassandra/admin/wait-for-condition.ts';
 import { awaitAgreement, SchemaDisagreement } from '../../../app/storage/cassandra/schema-agreement.ts';
 import type { ClusterTarget } from './target.ts';
 
 /** A node that has just started or missed a change pulls the schema within seconds. */
-const AGREEMENT_MS_MAX = 20_000;
+const AGREEMENT_TIMEOUT_MS = 20_000;
 
 /** Returns the command line for a rolling restart. */
 export function rollCommand({ named }: Pick<ClusterTarget, 'named'>): string {
@@ -25,7 +25,7 @@ export async function requireSchemaAgreement(
 ): Promise<void> {
   const nodes = target.plan.nodes.map(({ address }) => address);
   try {
-    await awaitAgreement(session, { nodes, ...clock, waitMsMax: AGREEMENT_MS_MAX });
+    await awaitAgreement(session, { nodes, ...clock, waitMsMax: AGREEMENT_TIMEOUT_MS });
   } catch (error) {
     if (!(error instanceof SchemaDisagreement)) throw error;
     throw new ClusterRefused(

@@ -1,6 +1,6 @@
 /** Resolves the Cassandra cluster that a command targets, from an environment name or a `--ring` file. */
 
-import { ClusterRefused } from '../../../app/cassandra/admin/gate.ts';
+import { ClusterRefused } from '../../../app/cassandra/admin/wait-for-condition.ts';
 import type { Endpoint } from '../../../app/cli/options.ts';
 import type { ClusterTarget } from './target.ts';
 
@@ -15,17 +15,17 @@ export interface TargetOptions {
 
 /** @throws ClusterRefused unless exactly one of `environment` and `ring` is set; errors from loading it. */
 export async function openTarget(options: TargetOptions): Promise<ClusterTarget> {
-  const { environment, ring, ...others } = options;
+  const { environment, ring, ...connectionOptions } = options;
   requireSingleTarget(options);
   if (ring !== undefined) {
     const { ringFileTarget } = await import('./ring-file.ts');
-    return ringFileTarget(ring, others);
+    return ringFileTarget(ring, connectionOptions);
   }
   const [{ environmentTarget }, { loadEnvironment }] = await Promise.all([
     import('./environment-target.ts'),
     import('../../../regions/environments.ts'),
   ]);
-  return environmentTarget(loadEnvironment(environment ?? ''), others);
+  return environmentTarget(loadEnvironment(environment ?? ''), connectionOptions);
 }
 
 /** @throws ClusterRefused unless exactly one of `environment` and `ring` is set. */

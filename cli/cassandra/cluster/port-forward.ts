@@ -1,7 +1,7 @@
 /** Keeps an operator's SSM port forward from timing out, and waits for it to be reopened if it closes during a command. */
 
 import { connect } from 'node:net';
-import type { Clock } from '../../../app/cassandra/admin/gate.ts';
+import type { Clock } from '../../../app/cassandra/admin/wait-for-condition.ts';
 import type { Endpoint } from '../../../app/cli/options.ts';
 
 /**
@@ -10,8 +10,8 @@ import type { Endpoint } from '../../../app/cli/options.ts';
  */
 const KEEP_ALIVE_MS = 60_000;
 /** How long to wait for the operator to notice the warning and restart the port forward. */
-const REOPEN_MS_MAX = 30 * 60_000;
-const PROBE_MS_MAX = 5000;
+const REOPEN_TIMEOUT_MS = 30 * 60_000;
+const PROBE_TIMEOUT_MS = 5000;
 const POLL_MS = 1000;
 
 interface PortForwardDeps {
@@ -34,16 +34,16 @@ export async function watchPortForward(
 ): Promise<() => Promise<void>> {
   let wasOpen = false;
   const probe = async () => {
-    const isOpen = await accepts(endpoint);
+    const isOpen = await isPortOpen(endpoint);
     wasOpen ||= isOpen;
     return isOpen;
   };
   const waitUntilOpen = async () => {
     if ((await probe()) || !wasOpen) return;
     warn(
-      `the port forward at ${endpoint.host}:${endpoint.port} has closed: start it again (docs/ring-operation.md), and this command continues; waiting up to ${REOPEN_MS_MAX / 60_000} minutes`,
+      `the port forward at ${endpoint.host}:${endpoint.port} has closed: start it again (docs/ring-operation.md), and this command continues; waiting up to ${REOPEN_TIMEOUT_MS / 60_000} minutes`,
     );
-    const deadline = clock.now() + REOPEN_MS_MAX;
+    const deadline = clock.now() + REOPEN_TIMEOUT_MS;
     while (clock.now() < deadline) {
       await clock.sleep(POLL_MS);
       if (await probe()) return;
@@ -54,23 +54,23 @@ export async function watchPortForward(
   await probe();
   const keepAlive = setInterval(probe, keepAliveMs).unref();
   signal?.addEventListener('abort', () => clearInterval(keepAlive));
-  let waiting: Promise<void> | undefined;
+  let pendingWait: Promise<void> | undefined;
   return () => {
-    waiting ??= waitUntilOpen().finally(() => {
-      waiting = undefined;
+    pendingWait ??= waitUntilOpen().finally(() => {
+      pendingWait = undefined;
     });
-    return waiting;
+    return pendingWait;
   };
 }
 
-function accepts({ host, port }: Endpoint): Promise<boolean> {
+function isPortOpen({ host, port }: Endpoint): Promise<boolean> {
   return new Promise((resolve) => {
-    const socket = connect({ host, port, timeout: PROBE_MS_MAX });
-    const end = (isOpen: boolean) => {
+    const socket = connect({ host, port, timeout: PROBE_TIMEOUT_MS });
+    const finish = (isOpen: boolean) => {
       socket.destroy();
       resolve(isOpen);
     };
-    socket.once('connect', () => end(true));
-    socket.once('error', () => end(false)).once('timeout', () => end(false));
+    socket.once('connect', () => finish(true));
+    socket.once('error', () => finish(false)).once('timeout', () => finish(false));
   });
 }

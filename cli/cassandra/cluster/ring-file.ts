@@ -9,13 +9,13 @@ import { join, resolve } from 'node:path';
 import * as z from 'zod';
 import type { ClusterHosts } from '../../../app/cassandra/admin/cluster-hosts.ts';
 import type { ClusterPlan } from '../../../app/cassandra/admin/cluster-plan.ts';
-import { ClusterRefused } from '../../../app/cassandra/admin/gate.ts';
-import { ringLoginOf, ringLoginSchema } from '../../../app/cassandra/admin/logins.ts';
+import { cassandraLoginSchema, loginFromSecretVersions } from '../../../app/cassandra/admin/logins.ts';
+import { ClusterRefused } from '../../../app/cassandra/admin/wait-for-condition.ts';
 import { runNodeCommand } from '../../../app/cassandra/node/commands/table.ts';
 import { admissionResult } from '../../../app/cassandra/node/configuration/admit.ts';
 import type { Endpoint } from '../../../app/cli/options.ts';
 import { readJsonSecret, readPreviousJsonSecret } from '../../../app/platform/secrets.ts';
-import { decodeText, parseTypedJson } from '../../../app/platform/typed-json.ts';
+import { decodeText, parseUserJson } from '../../../app/platform/user-json.ts';
 import type { Backups, ClusterTarget } from './target.ts';
 
 const node = z.object({
@@ -55,38 +55,38 @@ const ringFile = z.object({
 type RingFile = z.infer<typeof ringFile>;
 
 /** Allows for a stopping node to flush its memtables. */
-const SUPERVISOR_MS_MAX = 90_000;
+const SUPERVISOR_TIMEOUT_MS = 90_000;
 
 /** @throws ClusterRefused listing each invalid field. */
 export function ringFileTarget(
   file: string,
-  { contact, awayFrom }: { readonly contact: Endpoint | undefined; readonly awayFrom?: string },
+  { contact, awayFrom: lostRegion }: { readonly contact: Endpoint | undefined; readonly awayFrom?: string },
 ): ClusterTarget {
-  const described = readRingFile(file);
-  const plan = planOf(described);
-  const first = plan.nodes.find(({ dataCentre }) => dataCentre !== awayFrom);
-  if (first === undefined) throw new ClusterRefused(`ring file ${file} has no region but ${awayFrom}`);
+  const description = readRingFile(file);
+  const plan = toClusterPlan(description);
+  const contactNode = plan.nodes.find(({ dataCentre }) => dataCentre !== lostRegion);
+  if (contactNode === undefined) throw new ClusterRefused(`ring file ${file} has no region but ${lostRegion}`);
   const contactOf = ({ address: host, cqlPort: port }: (typeof plan.nodes)[number]) => ({ host, port });
   return {
     named: `--ring ${file}`,
     plan,
-    contact: { ...(contact ?? contactOf(first)), certificateName: undefined },
+    contact: { ...(contact ?? contactOf(contactNode)), certificateName: undefined },
     otherContacts: plan.nodes
-      .filter((one) => contact === undefined && one !== first && one.dataCentre !== awayFrom)
-      .map((one) => ({ ...contactOf(one), certificateName: undefined })),
+      .filter((candidate) => contact === undefined && candidate !== contactNode && candidate.dataCentre !== lostRegion)
+      .map((candidate) => ({ ...contactOf(candidate), certificateName: undefined })),
     login: async (role) => {
-      const reference = `file:${join(described.secretsFolder, 'ring-role', `${role}.json`)}`;
-      return ringLoginOf(
-        await readJsonSecret(reference, ringLoginSchema),
-        await readPreviousJsonSecret(reference, ringLoginSchema),
+      const reference = `file:${join(description.secretsFolder, 'ring-role', `${role}.json`)}`;
+      return loginFromSecretVersions(
+        await readJsonSecret(reference, cassandraLoginSchema),
+        await readPreviousJsonSecret(reference, cassandraLoginSchema),
       );
     },
-    openHosts: () => supervisedHosts(described),
-    readBackups: async () => backupsIn(described),
+    openHosts: () => supervisedHosts(description),
+    readBackups: async () => listLocalBackups(description),
     journals: new Map(
-      described.regions.flatMap(({ name, journal }) => (journal === undefined ? [] : [[name, journal]])),
+      description.regions.flatMap(({ name, journal }) => (journal === undefined ? [] : [[name, journal]])),
     ),
-    accountsHost: described.accountsHost,
+    accountsHost: description.accountsHost,
   };
 }
 
@@ -95,23 +95,25 @@ export function readRingFile(file: string): RingFile {
   const path = resolve(file);
   let value: unknown;
   try {
-    value = parseTypedJson(decodeText(readFileSync(path)));
+    value = parseUserJson(decodeText(readFileSync(path)));
   } catch (cause) {
     throw new ClusterRefused(`ring file ${path} cannot be read, or is not JSON`, { cause });
   }
   const parsed = ringFile.safeParse(value);
   if (parsed.success) return parsed.data;
-  const errors = parsed.error.issues.map(({ path: at, message }) => `${at.join('.') || '(root)'}: ${message}`);
+  const errors = parsed.error.issues.map(
+    ({ path: fieldPath, message }) => `${fieldPath.join('.') || '(root)'}: ${message}`,
+  );
   throw new ClusterRefused(`ring file ${path} is invalid: ${errors.join('; ')}`);
 }
 
-function backupsIn({ backupsFolder: folder }: RingFile): Backups {
+function listLocalBackups({ backupsFolder: folder }: RingFile): Backups {
   if (folder === undefined || !existsSync(folder)) return new Map();
   const backupsOf = (name: string) => readdirSync(join(folder, name)).map((id) => ({ id, at: Number(id) }));
   return new Map(readdirSync(folder).map((name) => [name, backupsOf(name)]));
 }
 
-function planOf({ clusterName, regions }: RingFile): ClusterPlan {
+function toClusterPlan({ clusterName, regions }: RingFile): ClusterPlan {
   return {
     name: clusterName,
     dataCentres: regions.map(({ name, holds, replicationFactor }) => ({ name, holds, replicationFactor })),
@@ -121,36 +123,37 @@ function planOf({ clusterName, regions }: RingFile): ClusterPlan {
 
 function supervisedHosts({ supervisor, regions, nodesFolder }: RingFile): ClusterHosts {
   const nodes = regions.flatMap((region) => region.nodes);
-  const act = (name: string, action: string) => callSupervisor(supervisor, 'POST', `/nodes/${name}/${action}`);
+  const postNodeAction = (name: string, action: string) =>
+    callSupervisor(supervisor, 'POST', `/nodes/${name}/${action}`);
   return {
     raise: async ({ name }) => {
-      await act(name, 'start');
+      await postNodeAction(name, 'start');
     },
     // A local node never has outdated settings, because each start renders them from this source tree.
     machine: async ({ name }) => {
       const { nodes: processes } = supervisorStatus.parse(
         JSON.parse(await callSupervisor(supervisor, 'GET', '/status')),
       );
-      const pid = processes.find((one) => one.name === name)?.pid;
+      const pid = processes.find((candidate) => candidate.name === name)?.pid;
       if (pid === undefined) throw new Error('its process is not running');
       return { id: `process ${pid}`, isCurrent: true };
     },
     renew: async ({ name }) => {
-      await act(name, 'stop');
-      await act(name, 'start');
+      await postNodeAction(name, 'stop');
+      await postNodeAction(name, 'start');
     },
     newVolume: async ({ name }, backup) => {
-      await act(name, backup === undefined ? 'erase' : `restore/${backup}`);
+      await postNodeAction(name, backup === undefined ? 'erase' : `restore/${backup}`);
     },
     retire: async ({ name }) => {
-      await act(name, 'stop');
+      await postNodeAction(name, 'stop');
     },
     admit: async ({ name }, mode) => {
-      const text = await act(name, mode === undefined ? 'admit' : `admit/${mode}`);
+      const text = await postNodeAction(name, mode === undefined ? 'admit' : `admit/${mode}`);
       return admissionResult.parse(JSON.parse(text)).state;
     },
     ask: async ({ name }, command, ...[parameters]) => {
-      const node = nodes.find((one) => one.name === name);
+      const node = nodes.find((candidate) => candidate.name === name);
       if (node === undefined) throw new RangeError(`the file has no node ${name}`);
       const folder = nodesFolder === undefined ? undefined : join(nodesFolder, name);
       const folders =
@@ -165,15 +168,15 @@ const supervisorStatus = z.object({ nodes: z.array(z.object({ name: z.string(), 
 
 /** @returns the response body. @throws Error with the supervisor's message. */
 function callSupervisor(socketPath: string, method: 'GET' | 'POST', path: string): Promise<string> {
-  return new Promise((done, failed) => {
-    const outgoing = request({ socketPath, method, path, signal: AbortSignal.timeout(SUPERVISOR_MS_MAX) });
+  return new Promise((resolveBody, reject) => {
+    const outgoing = request({ socketPath, method, path, signal: AbortSignal.timeout(SUPERVISOR_TIMEOUT_MS) });
     outgoing.once('error', (cause) =>
-      failed(new Error(`the supervisor at ${socketPath} is not responding`, { cause })),
+      reject(new Error(`the supervisor at ${socketPath} is not responding`, { cause })),
     );
     outgoing.once('response', async (response) => {
       const text = (await response.setEncoding('utf8').toArray()).join('');
-      if (response.statusCode === 200) done(text);
-      else failed(new Error(`the supervisor refused ${path}: ${text}`));
+      if (response.statusCode === 200) resolveBody(text);
+      else reject(new Error(`the supervisor refused ${path}: ${text}`));
     });
     outgoing.end();
   });

@@ -2,8 +2,8 @@
 
 import type { ClusterHosts } from '../../../app/cassandra/admin/cluster-hosts.ts';
 import type { ClusterPlan, CqlContact } from '../../../app/cassandra/admin/cluster-plan.ts';
-import type { RingLogin, RingLogins, RingRole } from '../../../app/cassandra/admin/logins.ts';
-import { RING_ROLES } from '../../../app/cassandra/admin/logins.ts';
+import type { CassandraLogin, CassandraLogins, CassandraRole } from '../../../app/cassandra/admin/logins.ts';
+import { CASSANDRA_ROLES } from '../../../app/cassandra/admin/logins.ts';
 
 /** Operators set this tag on a snapshot copy. Its value is the time of the original snapshot. */
 export const BACKUP_TIME_TAG = 'picl-idp:backup-time';
@@ -30,7 +30,7 @@ export interface ClusterTarget {
    * @param at the time of a restored backup, in ms. The result then includes the credentials of that time as a
    * fallback, if the secret's version history has them.
    */
-  login(role: RingRole, at?: number): Promise<RingLogin>;
+  login(role: CassandraRole, at?: number): Promise<CassandraLogin>;
   openHosts(): ClusterHosts;
   readBackups(): Promise<Backups>;
   /**
@@ -47,7 +47,7 @@ export function initCommand({ named }: Pick<ClusterTarget, 'named'>): string {
   return `npx picl-idp cluster init ${named}`;
 }
 
-export async function loginsOf({ login }: ClusterTarget): Promise<RingLogins> {
-  const logins = await Promise.all(RING_ROLES.map(async (role) => [role, await login(role)] as const));
-  return Object.fromEntries(logins) as Record<RingRole, RingLogin>;
+export async function readAllLogins({ login }: ClusterTarget): Promise<CassandraLogins> {
+  const logins = await Promise.all(CASSANDRA_ROLES.map(async (role) => [role, await login(role)] as const));
+  return Object.fromEntries(logins) as Record<CassandraRole, CassandraLogin>;
 }

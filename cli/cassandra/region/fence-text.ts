@@ -4,20 +4,20 @@
  */
 
 import { type Replication, serialMajority } from '../../../app/cassandra/admin/cluster-plan.ts';
-import { HINTS_HOURS } from '../cluster/alive.ts';
+import { HINT_WINDOW_HOURS } from '../cluster/alive.ts';
 
 export interface FenceImpact {
   readonly ring: string;
   readonly region: string;
   /** The regions that keep serving. */
-  readonly others: readonly string[];
+  readonly remainingRegions: readonly string[];
   /** The actual replication of `picl_claims`, the keyspace whose writes need a global quorum. */
-  readonly claims: Replication;
+  readonly claimsReplication: Replication;
 }
 
-export function describeFence({ ring, region, others, claims }: FenceImpact): readonly string[] {
-  const remaining = others.join(' and ');
-  const { left, needed } = serialMajority(claims, region);
+export function describeFence({ ring, region, remainingRegions, claimsReplication }: FenceImpact): readonly string[] {
+  const remaining = remainingRegions.join(' and ');
+  const { left, needed } = serialMajority(claimsReplication, region);
   const availability =
     left >= needed
       ? `they stay available while ${region} is down (replicas left: ${left}, needed: ${needed})`
@@ -32,8 +32,8 @@ export function describeFence({ ring, region, others, claims }: FenceImpact): re
   ];
 }
 
-export function describeUnfence({ ring, region, others }: FenceImpact): readonly string[] {
-  const remaining = others.join(' and ');
+export function describeUnfence({ ring, region, remainingRegions }: FenceImpact): readonly string[] {
+  const remaining = remainingRegions.join(' and ');
   return [
     `Effects of unfencing ${region} of ${ring}:`,
     `- Within 5 s, services in ${remaining} check ${region} again before they reject a request. If it does not respond, they return 503.`,
@@ -46,7 +46,7 @@ export function describeRecovery({ region }: FenceImpact, command: string): read
   return [
     `To recover once ${region} is available again:`,
     `1. start all Cassandra nodes in ${region} (check with picl-idp doctor);`,
-    `2. repair each of them if they were down for more than ${HINTS_HOURS} h (picl-idp ring repair);`,
+    `2. repair each of them if they were down for more than ${HINT_WINDOW_HOURS} h (picl-idp ring repair);`,
     `3. picl-idp region unfence ${region} ${command};`,
     `4. restore traffic, starting with a small DNS weight.`,
   ];

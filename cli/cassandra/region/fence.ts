@@ -5,13 +5,13 @@
 
 import { type ClusterPlan, servingRegions } from '../../../app/cassandra/admin/cluster-plan.ts';
 import { type Consistency, type CqlSession, openCqlSession } from '../../../app/cassandra/admin/cql-session.ts';
-import { ClusterRefused } from '../../../app/cassandra/admin/gate.ts';
-import { readReplication, regionsWithRows } from '../../../app/cassandra/admin/replication.ts';
+import { readReplicatingRegions, readReplication } from '../../../app/cassandra/admin/replication.ts';
+import { ClusterRefused } from '../../../app/cassandra/admin/wait-for-condition.ts';
 import type { Endpoint, Output } from '../../../app/cli/options.ts';
 import { activeFence, type Fence } from '../../../app/storage/cassandra/fences.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import { systemClock } from '../../this-process.ts';
-import { silentNodes } from '../cluster/alive.ts';
+import { findNodesWithoutHeartbeat } from '../cluster/alive.ts';
 import { openTarget } from '../cluster/open-target.ts';
 import { afterUnfence, describeFence, describeRecovery, describeUnfence, type FenceImpact } from './fence-text.ts';
 
@@ -66,25 +66,28 @@ export async function fenceAndPrint(
   }
   const target = await openTarget({ environment, ring, contact, awayFrom: request.region });
   const { plan } = target;
-  refuseUnknown(request.region, plan);
+  assertServingRegion(request.region, plan);
   const print = (lines: Iterable<string>) => {
     if (!json) for (const line of lines) output.log(line);
   };
   const session = await openCqlSession(target.contact, await target.login('operator'));
   try {
     await requireOtherRegion(session, request.region, plan);
-    const meaning = await readImpact(session, request.region, plan);
-    const outcome = await changeFence(session, request, { plan, meaning, reason, yes, dryRun, print, ask });
+    const impact = await readImpact(session, request.region, plan);
+    const outcome = await changeFence(session, request, { plan, impact, reason, yes, dryRun, print, ask });
     const rows = await readFences(session);
-    const fenced = activeFence(rows, await regionsWithRows(session))?.region === request.region;
+    const fenced = activeFence(rows, await readReplicatingRegions(session))?.region === request.region;
     // Ignore a row that contradicts the active fence, such as a fence that is inactive because an older one exists.
     const fence = rows.find((row) => row.region === request.region && row.fenced === fenced);
-    const { at, reason: why } = fence ?? { at: null, reason: '' };
-    if (json) output.log(JSON.stringify({ ring: plan.name, region: request.region, outcome, fenced, at, reason: why }));
+    const { at, reason: storedReason } = fence ?? { at: null, reason: '' };
+    if (json)
+      output.log(
+        JSON.stringify({ ring: plan.name, region: request.region, outcome, fenced, at, reason: storedReason }),
+      );
     print(describeOutcome(request, { outcome, fence }));
-    const command = environment === undefined ? `--ring ${ring}` : `--environment ${environment}`;
+    const targetArguments = environment === undefined ? `--ring ${ring}` : `--environment ${environment}`;
     if (outcome === 'would') return;
-    print(request.verb === 'fence' ? describeRecovery(meaning, command) : afterUnfence(meaning));
+    print(request.verb === 'fence' ? describeRecovery(impact, targetArguments) : afterUnfence(impact));
   } finally {
     await session.close();
   }
@@ -92,7 +95,7 @@ export async function fenceAndPrint(
 
 interface ChangeOptions extends Pick<FenceDeps, 'ask'>, Pick<FenceOptions, 'yes' | 'dryRun'> {
   readonly plan: ClusterPlan;
-  readonly meaning: FenceImpact;
+  readonly impact: FenceImpact;
   readonly reason: string;
   readonly print: (lines: Iterable<string>) => void;
 }
@@ -100,21 +103,21 @@ interface ChangeOptions extends Pick<FenceDeps, 'ask'>, Pick<FenceOptions, 'yes'
 async function changeFence(
   session: CqlSession,
   request: FenceRequest,
-  { plan, meaning, reason, yes, dryRun, print, ask }: ChangeOptions,
+  { plan, impact, reason, yes, dryRun, print, ask }: ChangeOptions,
 ): Promise<Outcome> {
-  const active = activeFence(await readFencesOfAll(session), await regionsWithRows(session));
+  const active = activeFence(await readFencesGlobally(session), await readReplicatingRegions(session));
   const fenced = request.verb === 'fence';
   if ((active?.region === request.region) === fenced) return 'already';
-  if (fenced) refuseLastRegion(active);
+  if (fenced) assertNoActiveFence(active);
   else await requireRegionUp(session, request.region, plan);
-  print(fenced ? describeFence(meaning) : describeUnfence(meaning));
+  print(fenced ? describeFence(impact) : describeUnfence(impact));
   if (dryRun) return 'would';
   if (!yes) await confirm(request, ask);
-  await write(session, request, reason);
+  await writeFence(session, request, reason);
   return 'done';
 }
 
-function refuseUnknown(region: string, plan: ClusterPlan): void {
+function assertServingRegion(region: string, plan: ClusterPlan): void {
   const serving = servingRegions(plan);
   if (serving.length < 2) throw new ClusterRefused(`${plan.name} has only one serving region, so it cannot be fenced`);
   if (serving.includes(region)) return;
@@ -124,15 +127,15 @@ function refuseUnknown(region: string, plan: ClusterPlan): void {
 /** Requires a connection to another serving region, because a lost region cannot fence itself. */
 async function requireOtherRegion(session: CqlSession, region: string, plan: ClusterPlan): Promise<void> {
   const [local] = await session.read('SELECT data_center FROM system.local');
-  const here = String(local?.['data_center']);
-  if (here !== region && servingRegions(plan).includes(here)) return;
+  const connectedRegion = String(local?.['data_center']);
+  if (connectedRegion !== region && servingRegions(plan).includes(connectedRegion)) return;
   throw new ClusterRefused(
-    `connected to a Cassandra node in ${here}: use --contact HOST:PORT to connect to a region that keeps serving`,
+    `connected to a Cassandra node in ${connectedRegion}: use --contact HOST:PORT to connect to a region that keeps serving`,
   );
 }
 
 /** There are two serving regions, so a second fence would stop the service. */
-function refuseLastRegion(active: Fence | undefined): void {
+function assertNoActiveFence(active: Fence | undefined): void {
   if (active === undefined) return;
   throw new ClusterRefused(`${active.region} is fenced: unfence it first, because one region must keep serving`);
 }
@@ -143,9 +146,9 @@ function refuseLastRegion(active: Fence | undefined): void {
  */
 async function requireRegionUp(session: CqlSession, region: string, plan: ClusterPlan): Promise<void> {
   const nodes = plan.nodes.filter(({ dataCentre }) => dataCentre === region);
-  const silent = await silentNodes(session, { nodes, clock: systemClock });
-  if (2 * (nodes.length - silent.length) > nodes.length) return;
-  const names = silent.map(({ name, address }) => `${name} at ${address}`);
+  const downNodes = await findNodesWithoutHeartbeat(session, { nodes, clock: systemClock });
+  if (2 * (nodes.length - downNodes.length) > nodes.length) return;
+  const names = downNodes.map(({ name, address }) => `${name} at ${address}`);
   throw new ClusterRefused(
     `${region} is still down: no heartbeat from ${names.join(', ')}: start and repair its nodes first`,
   );
@@ -156,18 +159,18 @@ async function readImpact(session: CqlSession, region: string, plan: ClusterPlan
   if (claims?.strategy !== 'data-centres')
     throw new ClusterRefused('the cluster has no schema: run picl-idp cluster init');
   const others = servingRegions(plan).filter((name) => name !== region);
-  return { ring: plan.name, region, others, claims: claims.replicas };
+  return { ring: plan.name, region, remainingRegions: others, claimsReplication: claims.replicas };
 }
 
 async function confirm({ region, verb }: FenceRequest, ask: FenceDeps['ask']): Promise<void> {
   const answer = await ask(`Type the region's name to ${verb} it: `);
   if (answer === region) return;
-  const why = answer === undefined ? 'there is no terminal to confirm on; pass --yes' : `got "${answer}"`;
-  throw new ClusterRefused(`${region} was not changed: ${why}`);
+  const reason = answer === undefined ? 'there is no terminal to confirm on; pass --yes' : `got "${answer}"`;
+  throw new ClusterRefused(`${region} was not changed: ${reason}`);
 }
 
 /** Reads at EACH_QUORUM to include fences that have not replicated yet, and falls back to LOCAL_QUORUM. */
-async function readFencesOfAll(session: CqlSession): Promise<readonly FenceRow[]> {
+async function readFencesGlobally(session: CqlSession): Promise<readonly FenceRow[]> {
   return readFences(session, 'each-quorum').catch((error: unknown) => {
     if (error instanceof StoreUnavailable) return readFences(session);
     throw error;
@@ -193,16 +196,16 @@ async function readFences(
 }
 
 /** @throws ClusterRefused when another write replaced the rows; StoreUnavailable. */
-async function write(session: CqlSession, { region, verb }: FenceRequest, reason: string): Promise<void> {
+async function writeFence(session: CqlSession, { region, verb }: FenceRequest, reason: string): Promise<void> {
   const fenced = verb === 'fence';
-  const before = await readFences(session, fenced ? 'local-quorum' : 'each-quorum');
+  const existingRows = await readFences(session, fenced ? 'local-quorum' : 'each-quorum');
   // An inactive second fence would take effect once the older one is lifted, so lift both in one write.
   const regions = fenced
     ? [region]
-    : before.filter((row) => row.fenced || row.region === region).map((row) => row.region);
+    : existingRows.filter((row) => row.fenced || row.region === region).map((row) => row.region);
   const at = Date.now();
   // Exceed the existing timestamps, so that an earlier writer with a fast clock cannot shadow this write.
-  const timestamp = Math.max(at * 1000, ...before.map(({ writtenAt }) => writtenAt + 1));
+  const timestamp = Math.max(at * 1000, ...existingRows.map(({ writtenAt }) => writtenAt + 1));
   await session.write(
     'UPDATE picl.fences USING TIMESTAMP ? SET fenced = ?, at = ?, reason = ? WHERE scope = ? AND region IN ?',
     [timestamp, fenced, at, reason, SCOPE, regions],

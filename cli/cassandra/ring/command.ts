@@ -39,7 +39,7 @@ function rollCommand(): Command {
     .description('Does a rolling restart of the Cassandra nodes that have pending changes.')
     .option('--node <name>', 'restart only this node, even without pending changes')
     .option('--all', 'also restart nodes without pending changes', false)
-    .option('--started-before <time>', 'also restart nodes that started before this time', readTime);
+    .option('--started-before <time>', 'also restart nodes that started before this time', parseTime);
 }
 
 function repairCommand(): Command {
@@ -52,7 +52,7 @@ function repairCommand(): Command {
     .option(
       '--begun <time>',
       'resume a repair that started at this time, skipping what was repaired manually since',
-      readTime,
+      parseTime,
     )
     .addOption(jsonOption())
     .addHelpText(
@@ -119,8 +119,8 @@ function operationCommand<Options>(
     .addOption(jsonOption())
     .addHelpText('after', '\nYou can interrupt this command at any time. Run it again, from any host, to resume.')
     .action(async (environment: string | undefined, options: Options) => {
-      const [work, { askOnTerminal }] = await Promise.all([load(), import('../../this-process.ts')]);
-      await work(environment, options, { output: console, ask: askOnTerminal });
+      const [runCommand, { askOnTerminal }] = await Promise.all([load(), import('../../this-process.ts')]);
+      await runCommand(environment, options, { output: console, ask: askOnTerminal });
     });
 }
 
@@ -142,7 +142,7 @@ function cqlCommand(): Command {
     });
 }
 
-function readTime(text: string): number {
+function parseTime(text: string): number {
   const time = Date.parse(text);
   if (/^\d{4}-\d\d-\d\dT/.test(text) && !Number.isNaN(time)) return time;
   throw new InvalidArgumentError('allowed: a time such as 2026-12-24T18:00:00Z.');

@@ -1,14 +1,14 @@
 /** Joins an empty Cassandra node to the cluster. Used when replacing, adding and restoring nodes. */
 
 import type { PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
-import { ClusterRefused, waitForCondition } from '../../../app/cassandra/admin/gate.ts';
+import { ClusterRefused, waitForCondition } from '../../../app/cassandra/admin/wait-for-condition.ts';
 import type { JoinMode } from '../../../app/cassandra/node/configuration/joining.ts';
 import { STEPS } from './step-names.ts';
 import { INSTANCE_TIMEOUT_MS, runStep, type StepContext } from './steps.ts';
-import { describeUnhealthy, statusAtStart } from './survey.ts';
+import { describeUnhealthy, readStatusDuringStartup } from './survey.ts';
 
 /** Enough for 500 GiB at 24 MiB/s. */
-const STREAM_MS_MAX = 6 * 3_600_000;
+const STREAM_TIMEOUT_MS = 6 * 3_600_000;
 
 interface JoinOptions {
   readonly mode: JoinMode;
@@ -32,10 +32,11 @@ export async function joinNode(
       { what: `${name} with an empty volume`, msMax: INSTANCE_TIMEOUT_MS, clock, onWaiting },
       async () => {
         // Cassandra does not start on an empty volume until it is admitted with a join mode.
-        const state = await hosts.admit(node, mode);
-        if (state === 'admitted' || state === 'joining' || (state === 'has-rows' && mayHaveJoined)) return undefined;
+        const volumeState = await hosts.admit(node, mode);
+        if (volumeState === 'admitted' || volumeState === 'joining' || (volumeState === 'has-rows' && mayHaveJoined))
+          return undefined;
         // This is still the old instance, which is terminating.
-        if (state === 'has-rows' || state === 'restored') return 'the attached volume still has data';
+        if (volumeState === 'has-rows' || volumeState === 'restored') return 'the attached volume still has data';
         throw new ClusterRefused(
           `the release on ${name} cannot join a cluster that has data: run picl-idp ring roll to update it`,
         );
@@ -43,8 +44,8 @@ export async function joinNode(
     );
   });
   await runStep(STEPS.stream(name), context, (onWaiting) =>
-    waitForCondition({ what: `stream data to ${name}`, msMax: STREAM_MS_MAX, clock, onWaiting }, async () => {
-      const { operationMode } = await statusAtStart(hosts, node);
+    waitForCondition({ what: `stream data to ${name}`, msMax: STREAM_TIMEOUT_MS, clock, onWaiting }, async () => {
+      const { operationMode } = await readStatusDuringStartup(hosts, node);
       if (operationMode === 'JOINING_FAILED') {
         // After a restart, Cassandra keeps the ranges that it has streamed and fetches the rest.
         await hosts.renew(node);

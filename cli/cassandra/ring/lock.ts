@@ -5,7 +5,7 @@
  */
 
 import type { CqlSession } from '../../../app/cassandra/admin/cql-session.ts';
-import type { Clock } from '../../../app/cassandra/admin/gate.ts';
+import type { Clock } from '../../../app/cassandra/admin/wait-for-condition.ts';
 import { createLeaseContender, type Lease, leaseOf, tryLwt } from '../../../app/storage/cassandra/lease.ts';
 import { awaitAgreement, SchemaDisagreement } from '../../../app/storage/cassandra/schema-agreement.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
@@ -26,13 +26,13 @@ export interface LockOptions {
   /** Addresses of all Cassandra nodes. */
   readonly nodes: readonly string[];
   /** Addresses of nodes that may be down. @default - none */
-  readonly away?: readonly string[];
+  readonly downNodes?: readonly string[];
   /** Identifies this process to waiting commands. */
   readonly runner: string;
   readonly clock: Clock;
   readonly onWaiting: (reason: string) => void;
   /** The lock is taken over after this long without a heartbeat. @default 180,000 */
-  readonly silentMsMax?: number;
+  readonly heartbeatTimeoutMs?: number;
 }
 
 /** Another process took over the lock after this one missed its heartbeats. */
@@ -47,12 +47,12 @@ const HEARTBEAT_INTERVAL_MS = 20_000;
 const POLL_MS = 2000;
 const RETRY_TIMEOUT_MS = 60_000;
 /** Allows for a newly created table to propagate to every node. */
-const NEW_TABLE_MS_MAX = 10_000;
+const TABLE_PROPAGATION_TIMEOUT_MS = 10_000;
 /** If the schema is not in agreement after this long, it will not be soon. */
-const AGREEMENT_MS_MAX = 10_000;
+const AGREEMENT_TIMEOUT_MS = 10_000;
 
 /** The ID is fixed, because concurrent CREATEs with random IDs would produce two tables with the same name. */
-const TABLE = `CREATE TABLE IF NOT EXISTS picl_claims.operator_turns (
+const CREATE_LOCK_TABLE = `CREATE TABLE IF NOT EXISTS picl_claims.operator_turns (
   name text PRIMARY KEY,
   owner uuid,
   runner text,
@@ -60,7 +60,7 @@ const TABLE = `CREATE TABLE IF NOT EXISTS picl_claims.operator_turns (
   at bigint
 ) WITH ID = 5f0c1d4e-6b1a-4c0e-9d53-7a1be0c2d002
   AND comment = 'who works on the ring nodes now; conditional writes at SERIAL only'`;
-const NAME = 'ring';
+const LOCK_NAME = 'ring';
 
 interface LockRow extends Lease {
   /** The holder's resume state, or empty. */
@@ -95,15 +95,15 @@ interface Acquired {
 }
 
 async function waitForLock(options: LockOptions): Promise<Acquired> {
-  const { clock, silentMsMax = HEARTBEAT_TIMEOUT_MS } = options;
-  const attempt = createAttempt(options, silentMsMax);
-  let retryUntil = clock.now() + NEW_TABLE_MS_MAX;
+  const { clock, heartbeatTimeoutMs = HEARTBEAT_TIMEOUT_MS } = options;
+  const attempt = createAttempt(options, heartbeatTimeoutMs);
+  let retryUntil = clock.now() + TABLE_PROPAGATION_TIMEOUT_MS;
   for (;;) {
     try {
-      const taken = await withSession(options, attempt);
-      if (taken !== undefined) return taken;
+      const acquired = await withSession(options, attempt);
+      if (acquired !== undefined) return acquired;
       // Tolerate errors for a while: the holder may restart our coordinator or a replica that the quorum needs.
-      retryUntil = clock.now() + silentMsMax;
+      retryUntil = clock.now() + heartbeatTimeoutMs;
     } catch (error) {
       if (!(error instanceof StoreUnavailable) || clock.now() >= retryUntil) throw error;
     }
@@ -112,16 +112,16 @@ async function waitForLock(options: LockOptions): Promise<Acquired> {
 }
 
 /** Returns a function that makes one attempt. It resolves to undefined if another process holds the lock. */
-function createAttempt({ clock, runner, onWaiting }: LockOptions, silentMsMax: number) {
-  const { owner, nextStep } = createLeaseContender(runner, clock.now, silentMsMax);
+function createAttempt({ clock, runner, onWaiting }: LockOptions, heartbeatTimeoutMs: number) {
+  const { owner, nextStep } = createLeaseContender(runner, clock.now, heartbeatTimeoutMs);
   let previousState: string | undefined;
   return async (session: CqlSession): Promise<Acquired | undefined> => {
     const next = nextStep(await readLock(session));
     if (next.action === 'hold') return { row: next.row, previousState };
-    if (next.action === 'insert') await tryLwt(session, insertion({ ...next.own, work: '' }));
+    if (next.action === 'insert') await tryLwt(session, insertStatement({ ...next.newLease, work: '' }));
     else if (next.action === 'take-over') {
       previousState = next.row.work || undefined;
-      await tryLwt(session, takeOver({ ...next.own, work: next.row.work }, next.row));
+      await tryLwt(session, takeOverStatement({ ...next.newLease, work: next.row.work }, next.row));
     } else {
       if (next.isNewOwner) onWaiting([`${next.row.runner} holds the lock`, next.row.work].filter(Boolean).join(': '));
       return undefined;
@@ -131,69 +131,69 @@ function createAttempt({ clock, runner, onWaiting }: LockOptions, silentMsMax: n
   };
 }
 
-function holdLock({ row: taken, previousState }: Acquired, { open, clock }: LockOptions): ClusterLock {
-  let row = taken;
+function holdLock({ row: acquired, previousState }: Acquired, { open, clock }: LockOptions): ClusterLock {
+  let row = acquired;
   // A command that records no state, such as a repair, must preserve another command's resume state.
-  let hasBegun = false;
-  let last: Promise<void> = Promise.resolve();
-  const change = (next: Pick<LockRow, 'work' | 'at'>) =>
+  let hasRecordedState = false;
+  let lastUpdate: Promise<void> = Promise.resolve();
+  const updateLock = (next: Pick<LockRow, 'work' | 'at'>) =>
     withSession({ open }, async (session) => {
-      await tryLwt(session, heartbeat(next, row.owner));
-      const seen = await readLock(session);
-      if (seen?.owner !== row.owner)
+      await tryLwt(session, heartbeatStatement(next, row.owner));
+      const currentRow = await readLock(session);
+      if (currentRow?.owner !== row.owner)
         throw new TurnLost(
-          `lost the lock to ${seen?.runner ?? 'another process'}: run this command again to wait for it`,
+          `lost the lock to ${currentRow?.runner ?? 'another process'}: run this command again to wait for it`,
         );
-      row = seen;
+      row = currentRow;
     });
   // Serialize updates, so that a late heartbeat cannot overwrite a newer state.
-  const inOrder = (action: () => Promise<void>): Promise<void> => {
-    const done = last.then(action);
-    last = done.catch(() => undefined);
+  const enqueue = (action: () => Promise<void>): Promise<void> => {
+    const done = lastUpdate.then(action);
+    lastUpdate = done.catch(() => undefined);
     return done;
   };
   const timer = setInterval(() => {
     // The next tick retries a failed heartbeat.
-    inOrder(() => change({ work: row.work, at: clock.now() })).catch(() => undefined);
+    enqueue(() => updateLock({ work: row.work, at: clock.now() })).catch(() => undefined);
   }, HEARTBEAT_INTERVAL_MS).unref();
   return {
     previousState,
     record: (work) => {
-      hasBegun = true;
-      return inOrder(() => retryWhileUnavailable(() => change({ work, at: clock.now() }), clock));
+      hasRecordedState = true;
+      return enqueue(() => retryWhileUnavailable(() => updateLock({ work, at: clock.now() }), clock));
     },
     release: (isDone) => {
       clearInterval(timer);
-      return inOrder(() => change({ work: isDone && hasBegun ? '' : row.work, at: 0 }));
+      return enqueue(() => updateLock({ work: isDone && hasRecordedState ? '' : row.work, at: 0 }));
     },
   };
 }
 
 /** Retries while the cluster is unavailable, for example just after a node restart. */
 async function retryWhileUnavailable(action: () => Promise<void>, clock: Clock): Promise<void> {
-  const until = clock.now() + RETRY_TIMEOUT_MS;
+  const deadline = clock.now() + RETRY_TIMEOUT_MS;
   for (;;) {
     try {
       return await action();
     } catch (error) {
-      if (!(error instanceof StoreUnavailable) || clock.now() >= until) throw error;
+      if (!(error instanceof StoreUnavailable) || clock.now() >= deadline) throw error;
       await clock.sleep(POLL_MS);
     }
   }
 }
 
 /** Creates the lock table if it is missing. @returns false if a schema disagreement prevents that. */
-async function ensureTable(session: CqlSession, { nodes, away = [], clock }: LockOptions): Promise<boolean> {
-  const found = await session.read(
+async function ensureTable(session: CqlSession, { nodes, downNodes = [], clock }: LockOptions): Promise<boolean> {
+  const tables = await session.read(
     "SELECT table_name FROM system_schema.tables WHERE keyspace_name = 'picl_claims' AND table_name = 'operator_turns'",
   );
-  if (found.length > 0) return true;
+  if (tables.length > 0) return true;
   try {
-    await awaitAgreement(session, { nodes, away, ...clock, waitMsMax: AGREEMENT_MS_MAX });
+    await awaitAgreement(session, { nodes, downNodes, ...clock, waitMsMax: AGREEMENT_TIMEOUT_MS });
     // Cassandra also grants the creator permissions in every region, which can time out. A superuser does not need
     // them, and the retry finds that the table exists.
-    await retryWhileUnavailable(() => session.change(TABLE), clock);
-    await awaitAgreement(session, { nodes, away, ...clock });
+    await retryWhileUnavailable(() => session.change(CREATE_LOCK_TABLE), clock);
+    await awaitAgreement(session, { nodes, downNodes, ...clock });
     return true;
   } catch (error) {
     if (error instanceof SchemaDisagreement) return false;
@@ -203,28 +203,28 @@ async function ensureTable(session: CqlSession, { nodes, away = [], clock }: Loc
 
 async function readLock(session: CqlSession): Promise<LockRow | undefined> {
   const [row] = await session.decide('SELECT owner, runner, work, at FROM picl_claims.operator_turns WHERE name = ?', [
-    NAME,
+    LOCK_NAME,
   ]);
   return row && { ...leaseOf(row), work: String(row['work']) };
 }
 
-function insertion({ owner, runner, work, at }: LockRow) {
+function insertStatement({ owner, runner, work, at }: LockRow) {
   return {
     cql: 'INSERT INTO picl_claims.operator_turns (name, owner, runner, work, at) VALUES (?, ?, ?, ?, ?) IF NOT EXISTS',
-    parameters: [NAME, owner, runner, work, at],
+    parameters: [LOCK_NAME, owner, runner, work, at],
   };
 }
 
-function takeOver({ owner, runner, work, at }: LockRow, seen: LockRow) {
+function takeOverStatement({ owner, runner, work, at }: LockRow, currentRow: LockRow) {
   return {
     cql: 'UPDATE picl_claims.operator_turns SET owner = ?, runner = ?, work = ?, at = ? WHERE name = ? IF owner = ? AND at = ?',
-    parameters: [owner, runner, work, at, NAME, seen.owner, seen.at],
+    parameters: [owner, runner, work, at, LOCK_NAME, currentRow.owner, currentRow.at],
   };
 }
 
-function heartbeat({ work, at }: Pick<LockRow, 'work' | 'at'>, owner: string) {
+function heartbeatStatement({ work, at }: Pick<LockRow, 'work' | 'at'>, owner: string) {
   return {
     cql: 'UPDATE picl_claims.operator_turns SET work = ?, at = ? WHERE name = ? IF owner = ?',
-    parameters: [work, at, NAME, owner],
+    parameters: [work, at, LOCK_NAME, owner],
   };
 }

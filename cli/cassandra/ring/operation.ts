@@ -2,10 +2,10 @@
 
 import type { PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
 import type { CqlSession } from '../../../app/cassandra/admin/cql-session.ts';
-import { ClusterRefused } from '../../../app/cassandra/admin/gate.ts';
+import { ClusterRefused } from '../../../app/cassandra/admin/wait-for-condition.ts';
 import type { Endpoint, Output } from '../../../app/cli/options.ts';
 import { withTimeout } from '../../../app/platform/bounded-calls.ts';
-import { runner, systemClock } from '../../this-process.ts';
+import { processLabel, systemClock } from '../../this-process.ts';
 import { openTarget, type TargetOptions } from '../cluster/open-target.ts';
 import type { ClusterTarget } from '../cluster/target.ts';
 import { acquireLock, type ClusterLock } from './lock.ts';
@@ -66,7 +66,7 @@ const RELEASE_TIMEOUT_MS = 10_000;
 /** The shell convention for SIGINT. */
 const EXIT_INTERRUPTED = 130;
 const RESUME_HINT = ['You can interrupt this command at any time. Run it again to resume.'];
-const NO_LOCK =
+const NO_LOCK_WARNING =
   'the lock table cannot be created while the nodes disagree on the schema: make sure that no other operator command is running';
 
 /**
@@ -78,8 +78,13 @@ export async function runOperation(
   options: OperationOptions & Terminal & Pick<TargetOptions, 'awayFrom'>,
   prepare: (cluster: ClusterContext) => Operation | Promise<Operation>,
 ): Promise<void> {
-  const { json, ring, contact, yes, dryRun, output, ask, awayFrom } = options;
-  const target = await openTarget({ environment, ring, contact, ...(awayFrom === undefined ? {} : { awayFrom }) });
+  const { json, ring, contact, yes, dryRun, output, ask, awayFrom: lostRegion } = options;
+  const target = await openTarget({
+    environment,
+    ring,
+    contact,
+    ...(lostRegion === undefined ? {} : { awayFrom: lostRegion }),
+  });
   const { plan } = target;
   const onProgress = (progress: StepProgress) => output.log(json ? stepJson(progress) : stepText(progress));
   const cluster = { target, plan, hosts: target.openHosts(), clock: systemClock, onProgress };
@@ -135,11 +140,11 @@ async function lockCluster(
   const lock = await acquireLock({
     open: () => openSession(target, login),
     nodes: plan.nodes.map(({ address }) => address),
-    away: downNodes.map(({ address }) => address),
-    runner: runner(),
+    downNodes: downNodes.map(({ address }) => address),
+    runner: processLabel(),
     clock,
     onWaiting: (detail) => report('waiting', detail),
   });
-  if (lock === undefined) report('warning', NO_LOCK);
+  if (lock === undefined) report('warning', NO_LOCK_WARNING);
   return lock;
 }

@@ -4,11 +4,11 @@
  */
 
 import { KEYSPACES, type PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
-import { waitForCondition } from '../../../app/cassandra/admin/gate.ts';
+import { waitForCondition } from '../../../app/cassandra/admin/wait-for-condition.ts';
 import { STEPS } from './step-names.ts';
 import { runStep, type StepContext } from './steps.ts';
 
-const KEYSPACE_MS_MAX = 12 * 3_600_000;
+const KEYSPACE_TIMEOUT_MS = 12 * 3_600_000;
 
 export function rewriteSstables(
   node: PlannedNode,
@@ -21,10 +21,10 @@ export function rewriteSstables(
     const { keyspaces } = await hosts.ask(node, 'status');
     // An upgrade includes the system keyspaces, which have old SSTables too. A cleanup skips them, because they are
     // small.
-    const rewritten = command === 'cleanup' ? KEYSPACES.filter((name) => keyspaces.includes(name)) : keyspaces;
-    for (const keyspace of rewritten) {
+    const selectedKeyspaces = command === 'cleanup' ? KEYSPACES.filter((name) => keyspaces.includes(name)) : keyspaces;
+    for (const keyspace of selectedKeyspaces) {
       const what = `${keyspace} of ${node.name}`;
-      await waitForCondition({ what, msMax: KEYSPACE_MS_MAX, clock, onWaiting }, async () => {
+      await waitForCondition({ what, msMax: KEYSPACE_TIMEOUT_MS, clock, onWaiting }, async () => {
         const { state } = await hosts.ask(node, command, { keyspace });
         return state === 'done' ? undefined : `rewriting ${what}`;
       });

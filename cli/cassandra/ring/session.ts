@@ -2,7 +2,7 @@
 
 import type { PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
 import { type CqlSession, openCqlSession } from '../../../app/cassandra/admin/cql-session.ts';
-import type { RingLogin } from '../../../app/cassandra/admin/logins.ts';
+import type { CassandraLogin } from '../../../app/cassandra/admin/logins.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import type { ClusterTarget } from '../cluster/target.ts';
 
@@ -10,7 +10,10 @@ import type { ClusterTarget } from '../cluster/target.ts';
  * Connects to the first contact point that responds.
  * @throws the last contact point's StoreUnavailable error if none responds.
  */
-export async function openSession({ contact, otherContacts }: ClusterTarget, login: RingLogin): Promise<CqlSession> {
+export async function openSession(
+  { contact, otherContacts }: ClusterTarget,
+  login: CassandraLogin,
+): Promise<CqlSession> {
   for (const candidate of [contact, ...otherContacts].slice(0, -1)) {
     try {
       return await openCqlSession(candidate, login);

@@ -2,7 +2,7 @@
 
 import type { ClusterHosts } from '../../../app/cassandra/admin/cluster-hosts.ts';
 import type { ClusterPlan } from '../../../app/cassandra/admin/cluster-plan.ts';
-import { type Clock, waitForCondition } from '../../../app/cassandra/admin/gate.ts';
+import { type Clock, waitForCondition } from '../../../app/cassandra/admin/wait-for-condition.ts';
 import type { StepName } from './step-names.ts';
 
 export interface StepProgress extends StepName {
@@ -29,13 +29,13 @@ export async function runStep(
   { clock, onProgress }: Pick<StepContext, 'clock' | 'onProgress'>,
   run: (onWaiting: (detail: string) => void) => Promise<unknown>,
 ): Promise<void> {
-  const begunAt = clock.now();
+  const startedAt = clock.now();
   onProgress({ ...step, state: 'begun' });
   const result = await run((detail) => onProgress({ ...step, state: 'waiting', detail }));
   onProgress({
     ...step,
     state: 'done',
-    seconds: Math.round((clock.now() - begunAt) / 1000),
+    seconds: Math.round((clock.now() - startedAt) / 1000),
     ...(typeof result === 'string' ? { detail: result } : {}),
   });
 }

@@ -21,8 +21,8 @@ export async function surveyNodes(
   hosts: Pick<ClusterHosts, 'ask' | 'machine'>,
   nodes: readonly PlannedNode[],
 ): Promise<readonly NodeReport[]> {
-  const seen = await Promise.all(nodes.map((node) => inspectNode(hosts, node)));
-  return seen.map((one) => ({ ...one, fault: findProblem(one, seen) }));
+  const observations = await Promise.all(nodes.map((node) => inspectNode(hosts, node)));
+  return observations.map((observation) => ({ ...observation, fault: findProblem(observation, observations) }));
 }
 
 /** Describes the unhealthy nodes, or returns undefined if all are healthy. */
@@ -35,22 +35,22 @@ export async function describeUnhealthy(
 }
 
 /** Reads the status of a node that may be starting. @throws Error explaining why it is not available yet. */
-export function statusAtStart(hosts: Pick<ClusterHosts, 'ask'>, node: PlannedNode): Promise<NodeStatus> {
+export function readStatusDuringStartup(hosts: Pick<ClusterHosts, 'ask'>, node: PlannedNode): Promise<NodeStatus> {
   return hosts.ask(node, 'status').catch((error: unknown) => {
     // This long JMX error only means that Cassandra has not registered its MBeans yet.
     throw /InstanceNotFound/.test(explain(error)) ? new Error('Cassandra is starting') : error;
   });
 }
 
-type Observation = Omit<NodeReport, 'fault'> & { readonly silence: string | undefined };
+type Observation = Omit<NodeReport, 'fault'> & { readonly contactError: string | undefined };
 
 async function inspectNode(hosts: Pick<ClusterHosts, 'ask' | 'machine'>, node: PlannedNode): Promise<Observation> {
-  let machine: NodeInstance | undefined;
+  let instance: NodeInstance | undefined;
   try {
-    machine = await hosts.machine(node);
-    return { node, machine, overview: await fetchOverview(hosts, node), silence: undefined };
+    instance = await hosts.machine(node);
+    return { node, machine: instance, overview: await fetchOverview(hosts, node), contactError: undefined };
   } catch (error) {
-    return { node, machine, overview: undefined, silence: explain(error) };
+    return { node, machine: instance, overview: undefined, contactError: explain(error) };
   }
 }
 
@@ -60,11 +60,11 @@ async function fetchOverview(hosts: Pick<ClusterHosts, 'ask'>, node: PlannedNode
     return await hosts.ask(node, 'overview');
   } catch (error) {
     if (!(error instanceof CommandUnknown)) throw error;
-    return { ...NOTHING_KNOWN, status: await hosts.ask(node, 'status') };
+    return { ...EMPTY_OVERVIEW, status: await hosts.ask(node, 'status') };
   }
 }
 
-const NOTHING_KNOWN: NodeOverview = {
+const EMPTY_OVERVIEW: NodeOverview = {
   status: null,
   startedAt: null,
   hintFiles: null,
@@ -78,16 +78,16 @@ const NOTHING_KNOWN: NodeOverview = {
 };
 
 function findProblem(
-  { node: { name, address }, overview, silence }: Observation,
-  all: readonly Observation[],
+  { node: { name, address }, overview, contactError }: Observation,
+  observations: readonly Observation[],
 ): string | undefined {
-  if (overview === undefined) return silence;
-  const { status, unknown } = overview;
-  if (status === null) return unknown['status'] ?? 'Cassandra is not responding';
+  if (overview === undefined) return contactError;
+  const { status, unknown: readErrors } = overview;
+  if (status === null) return readErrors['status'] ?? 'Cassandra is not responding';
   if (status.operationMode !== 'NORMAL') return `it is ${status.operationMode}`;
   if (!status.nativeTransport) return 'native transport is off';
-  const others = all.filter(({ node }) => node.name !== name);
-  const peersSeeingItDown = others.filter((other) => other.overview?.status?.live.includes(address) === false);
+  const peers = observations.filter(({ node }) => node.name !== name);
+  const peersSeeingItDown = peers.filter((peer) => peer.overview?.status?.live.includes(address) === false);
   if (peersSeeingItDown.length > 0) return `${peersSeeingItDown.map(({ node }) => node.name).join(', ')} cannot see it`;
   return undefined;
 }

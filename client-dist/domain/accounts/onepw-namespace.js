@@ -1,2 +1,5 @@
-/** The prefix of every HKDF `info` string in the onepw protocol. Shared with the browser client. */
+/**
+ * The prefix of every HKDF `info` string in onepw, the Firefox Accounts password protocol. Shared with the browser
+ * client.
+ */
 export const ONEPW_NAMESPACE = 'identity.mozilla.com/picl/v1/';

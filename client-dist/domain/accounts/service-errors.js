@@ -57,10 +57,10 @@ export const SERVICE_ERRORS = {
 };
 /** Creates an error that is sent to the client as defined in `SERVICE_ERRORS`, with `extras` added to the body. */
 export function serviceError(code, { extras = {}, message, ...options } = {}) {
-    const row = SERVICE_ERRORS[code];
-    return Object.assign(new Error(message ?? row.message, options), {
-        ...row,
-        message: message ?? row.message,
+    const definition = SERVICE_ERRORS[code];
+    return Object.assign(new Error(message ?? definition.message, options), {
+        ...definition,
+        message: message ?? definition.message,
         code,
         extras,
     });

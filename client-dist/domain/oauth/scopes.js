@@ -27,6 +27,6 @@ export function parseScopes(text) {
  * a write scope implies read access.
  */
 export function isGranted(scope, granted) {
-    const isImpliedBy = (one) => !one.includes('/') && `${scope}:`.startsWith(`${one}:`) && !scope.endsWith(':write');
-    return granted.some((one) => scope === one || isImpliedBy(one.replace(/:write$/, '')));
+    const isImpliedBy = (parent) => !parent.includes('/') && `${scope}:`.startsWith(`${parent}:`) && !scope.endsWith(':write');
+    return granted.some((grantedScope) => scope === grantedScope || isImpliedBy(grantedScope.replace(/:write$/, '')));
 }

@@ -1,15 +1,20 @@
 /** Tests when the built-in storage service is enabled, and which port and URL it gets. */
 
 import { describe, expect, test } from '@jest/globals';
-import { storageHostOf, storageNodeOf, storagePort, withStorageNode } from '../../../app/box/built-in-storage.ts';
-import { readBox } from '../../../app/box/options.ts';
+import {
+  resolveStorageNode,
+  storageListenHost,
+  storagePort,
+  withFallbackStorageNode,
+} from '../../../app/box/built-in-storage.ts';
+import { loadBoxConfig } from '../../../app/box/options.ts';
 import type { StorageHistory } from '../../../app/box/storage-history.ts';
 
 const URL = 'https://sync.example.org';
 const PRODUCTION = ['--production', '--smtp', 'mail.example.org', '--sender', 'accounts@example.org', '--url', URL];
 const SECRET = { since: 1, secret: 'a'.repeat(64) };
 
-const configOf = (parameters: readonly string[]) => readBox({ parameters, environment: {} });
+const configOf = (parameters: readonly string[]) => loadBoxConfig({ parameters, environment: {} });
 /** Builds the state left by earlier runs. @param own the nodes that were the built-in storage service */
 const historyOf = (nodes: readonly string[], own: readonly string[] = []): StorageHistory => ({
   nodeSecrets: { kind: 'listed', nodes: Object.fromEntries(nodes.map((node) => [node, [SECRET]])) },
@@ -70,14 +75,14 @@ describe('in development', () => {
     [['--storage-url', 'http://192.168.1.9:8000'], 8000, 'http://192.168.1.9:8000'],
     [['--url', 'http://localhost:8080'], 8000, 'http://localhost:8080'],
   ])('%j with port %d assigns users to %s', (parameters, port, node) =>
-    expect(storageNodeOf(configOf(parameters), port)).toBe(node),
+    expect(resolveStorageNode(configOf(parameters), port)).toBe(node),
   );
 
   test('users keep their node address while another program occupies its port', () => {
     const config = configOf(['--port', '0']);
     const requested = storagePort(config, historyOf([TAKEN], [TAKEN]));
-    expect(storageNodeOf(withStorageNode(config, requested, 0), 0)).toBe(TAKEN);
-    expect(withStorageNode(config, requested, 4711)).toBe(config);
+    expect(resolveStorageNode(withFallbackStorageNode(config, requested, 0), 0)).toBe(TAKEN);
+    expect(withFallbackStorageNode(config, requested, 4711)).toBe(config);
   });
 
   test.each([
@@ -86,7 +91,7 @@ describe('in development', () => {
     // The node URL is still on 127.0.0.1.
     [['--listen', '192.168.1.9'], '127.0.0.1'],
     [['--listen', '192.168.1.9', '--storage-url', 'http://192.168.1.9:8000'], '192.168.1.9'],
-  ])('%j listens on %s', (parameters, host) => expect(storageHostOf(configOf(parameters))).toBe(host));
+  ])('%j listens on %s', (parameters, host) => expect(storageListenHost(configOf(parameters))).toBe(host));
 });
 
 describe('in production', () => {
@@ -126,9 +131,9 @@ describe('in production', () => {
   });
 
   test('the storage URL defaults to the token server URL', () => {
-    expect(storageNodeOf(configOf(PRODUCTION), 8000)).toBe(URL);
+    expect(resolveStorageNode(configOf(PRODUCTION), 8000)).toBe(URL);
     const elsewhere = 'https://storage.example.org';
-    expect(storageNodeOf(configOf([...PRODUCTION, '--storage-url', elsewhere]), 8000)).toBe(elsewhere);
-    expect(storageNodeOf(configOf(PRODUCTION), 0)).toBeUndefined();
+    expect(resolveStorageNode(configOf([...PRODUCTION, '--storage-url', elsewhere]), 8000)).toBe(elsewhere);
+    expect(resolveStorageNode(configOf(PRODUCTION), 0)).toBeUndefined();
   });
 });

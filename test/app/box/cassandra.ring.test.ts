@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { identityOf, isAlive } from '../../../tools/prove/cluster/process-identity.ts';
-import { lastMailOf } from '../../../tools/prove/services/mailbox.ts';
+import { waitForLastEmail } from '../../../tools/prove/services/mailbox.ts';
 import { runStart, startBox, type TestBox } from '../../support/box.ts';
 import { describeRingNode } from '../../support/cassandra/describe-ring.ts';
 import { leakedSecrets } from '../../support/leaked-secrets.ts';
@@ -47,7 +47,7 @@ describeRingNode('a box with --store cassandra', () => {
   test('lets users sign up, verify their email and log in', async () => {
     const client = clientOf(box);
     const { uid } = await client.createAccount({ email, password: PASSWORD });
-    const mail = await lastMailOf(box.mailUrl, email);
+    const mail = await waitForLastEmail(box.mailUrl, email);
     await client.verifyEmail({ uid, code: mail.headers['x-verify-code'] ?? '' });
     ({ sessionToken } = await client.login({ email, password: PASSWORD }));
     expect(await client.emailStatus(sessionToken)).toMatchObject({ email, verified: true });

@@ -18,8 +18,8 @@ test('retries after synchronous and asynchronous spawn failures', async () => {
   const child = startChild({
     name: 'role',
     log,
-    isHopeless: () => false,
-    onHopeless: () => undefined,
+    isFatalExit: () => false,
+    onFatalExit: () => undefined,
     start: () => {
       tries += 1;
       if (tries === 1) throw new Error('no process to be had');
@@ -34,7 +34,7 @@ test('retries after synchronous and asynchronous spawn failures', async () => {
 
 test('stop resolves for a process that never started', async () => {
   const silent = pino({ level: 'silent' });
-  const never = { isHopeless: () => false, onHopeless: () => undefined };
+  const never = { isFatalExit: () => false, onFatalExit: () => undefined };
   const child = startChild({ name: 'role', log: silent, ...never, start: () => spawn('/nowhere/node') });
   await child.stop();
   expect(child.pid()).toBeUndefined();
@@ -52,7 +52,7 @@ test('a periodic job runs repeatedly, is killed on timeout, and stops with the b
   };
   const exitOfLast = () => new Promise((resolve) => children.at(-1)?.once('exit', resolve));
   await withFakeTimers(async (advance) => {
-    const child = startPeriodicJob({ name: 'purge', log, firstAfterMs: 0, intervalMs: 1, timeoutMs: 2000, start });
+    const child = startPeriodicJob({ name: 'purge', log, initialDelayMs: 0, intervalMs: 1, timeoutMs: 2000, start });
     const startNext = async (count: number) => {
       while (children.length < count) await advance(1);
     };

@@ -2,7 +2,7 @@
 
 import { expect, test } from '@jest/globals';
 import { readBoxConfig } from '../../../app/box/config.ts';
-import { OptionsRefused, readBox } from '../../../app/box/options.ts';
+import { loadBoxConfig, OptionsRefused } from '../../../app/box/options.ts';
 import { planBox } from '../../../app/box/roles.ts';
 import { readMailSinkConfig } from '../../../app/mail/sink/config.ts';
 import { ConfigError } from '../../../app/platform/config.ts';
@@ -57,7 +57,7 @@ const CASSANDRA = {
 
 /** Plans a box and parses each role's settings with that role's own schema. */
 function rolesOf(parameters: readonly string[]) {
-  const config = readBox({ parameters, environment: {} });
+  const config = loadBoxConfig({ parameters, environment: {} });
   const ring = config.BOX_STORE === 'cassandra' ? CASSANDRA : undefined;
   const { roles } = planBox(config, { ...PLAN_OPTIONS, ring });
   const settingsOf = (role: string) => roles.find(({ name }) => name === role)?.settings ?? {};
@@ -82,14 +82,14 @@ function collectErrors(read: () => unknown): readonly string[] {
   }
   return [];
 }
-const optionErrors = (...parameters: string[]) => collectErrors(() => readBox({ parameters, environment: {} }));
+const optionErrors = (...parameters: string[]) => collectErrors(() => loadBoxConfig({ parameters, environment: {} }));
 const variableErrors = (changes: Readonly<Record<string, string | undefined>>) =>
   collectErrors(() => readBoxConfig({ ...PRODUCTION_VARIABLES, ...changes }));
 
 test('equivalent variables and options produce the same configuration', () => {
-  const byVariables = readBox({ parameters: [], environment: { ...PRODUCTION_VARIABLES, PATH: '/bin' } });
+  const byVariables = loadBoxConfig({ parameters: [], environment: { ...PRODUCTION_VARIABLES, PATH: '/bin' } });
   const parameters = [...PRODUCTION, '--data', '/var/lib/picl-idp', '--ses', 'us-east-1', '--bounce-queue', QUEUE];
-  expect(readBox({ parameters, environment: {} })).toEqual(byVariables);
+  expect(loadBoxConfig({ parameters, environment: {} })).toEqual(byVariables);
   expect(byVariables).toMatchObject({ BOX_PORT: 9000, BOX_PRODUCTION: true, BOX_SES_REGION: 'us-east-1' });
 });
 
@@ -114,7 +114,7 @@ test('--hawk-skew enables timestamp checks in the webhead', () => {
 });
 
 test('variables are ignored when options are given', () => {
-  const config = readBox({ parameters: ['--port', '0'], environment: PRODUCTION_VARIABLES });
+  const config = loadBoxConfig({ parameters: ['--port', '0'], environment: PRODUCTION_VARIABLES });
   expect(config).toMatchObject({ BOX_PORT: 0, BOX_PRODUCTION: false });
   expect(config.BOX_SES_REGION).toBeUndefined();
 });
@@ -154,7 +154,7 @@ test('defaults to SQLite, and gives each role separate credentials with Cassandr
 });
 
 test('--https enables TLS only on the webhead and token server', () => {
-  const config = readBox({ parameters: ['--https'], environment: {} });
+  const config = loadBoxConfig({ parameters: ['--https'], environment: {} });
   const certificate = { authorityFile: '/d/a.pem', certificateFile: '/d/c.pem', keyFile: '/d/k.pem' };
   const { publicUrl, mailUrl, tokensUrl, roles } = planBox(config, { ...PLAN_OPTIONS, ring: undefined, certificate });
   expect([publicUrl, mailUrl, tokensUrl]).toEqual([
@@ -203,7 +203,7 @@ test.each([
   ['192.0.2.7', 'http://192.0.2.7:1'],
   ['localhost', 'http://localhost:1'],
 ])('a box that listens on %s advertises %s', (host, url) => {
-  const config = readBox({ parameters: ['--listen', host], environment: {} });
+  const config = loadBoxConfig({ parameters: ['--listen', host], environment: {} });
   const plan = planBox(config, { ...PLAN_OPTIONS, ring: undefined });
   expect(plan.publicUrl).toBe(url);
   expect(plan.mailUrl).toBe(url.replace(/1$/, '2'));
@@ -213,7 +213,7 @@ test.each([
 
 test('an IPv6 listen address may be in brackets', () => {
   expect(readBoxConfig({ ...PRODUCTION_VARIABLES, BOX_LISTEN_HOST: '[::1]' }).BOX_LISTEN_HOST).toBe('::1');
-  expect(readBox({ parameters: ['--listen', '[::1]'], environment: {} }).BOX_LISTEN_HOST).toBe('::1');
+  expect(loadBoxConfig({ parameters: ['--listen', '[::1]'], environment: {} }).BOX_LISTEN_HOST).toBe('::1');
 });
 
 test('--url sets the URL of every service, and its errors are reported once', () => {
@@ -239,7 +239,9 @@ test('--url sets the URL of every service, and its errors are reported once', ()
 test('with --https, the storage service uses TLS only if its URL is https', () => {
   const certificate = { authorityFile: '/a', certificateFile: '/c', keyFile: '/k' };
   const storageOf = (...parameters: string[]) =>
-    planBox(readBox({ parameters, environment: {} }), { ...PLAN_OPTIONS, ring: undefined, certificate }).roles.at(-1);
+    planBox(loadBoxConfig({ parameters, environment: {} }), { ...PLAN_OPTIONS, ring: undefined, certificate }).roles.at(
+      -1,
+    );
   expect(storageOf('--https')?.heartbeatUrl).toBe('http://127.0.0.1:7/__heartbeat__');
   const own = storageOf('--https', '--listen', '192.168.1.9', '--storage-url', 'https://192.168.1.9:8000');
   expect(own?.heartbeatUrl).toBe('https://192.168.1.9:7/__heartbeat__');

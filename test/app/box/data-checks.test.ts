@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { openCassandraSecrets } from '../../../app/box/cassandra/secrets.ts';
-import { checkData, expectKeyring, expectRecords } from '../../../app/box/data-checks.ts';
+import { checkData, writeKeyringCanary, writeRecordsMarker } from '../../../app/box/data-checks.ts';
 import { openDataFolder } from '../../../app/box/data-folder.ts';
-import { startFailureOf } from '../../../app/box/start-errors.ts';
-import { sealSecrets } from '../../../app/services/dbwriter/commands/account-secrets.ts';
+import { toStartFailure } from '../../../app/box/start-errors.ts';
+import { encryptSecrets } from '../../../app/services/dbwriter/commands/account-secrets.ts';
 import { createKeyring, readKeyring } from '../../../app/services/dbwriter/keyring.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
@@ -33,7 +33,7 @@ async function start(store: 'sqlite' | 'cassandra' = 'sqlite', needsRecords = tr
     data.release();
     return [...data.notices, ...(await checkData(data, { store, keyring: await currentKeyring(), needsRecords }))];
   } catch (error) {
-    return startFailureOf(error) ?? error;
+    return toStartFailure(error) ?? error;
   }
 }
 const refusal = (text: string) => ({ exitCode: 78, message: expect.stringContaining(text) });
@@ -46,7 +46,11 @@ function execute(file: string, sql: string): void {
 
 async function addAccount(uid: string): Promise<void> {
   const secrets = { kA: Buffer.alloc(32), wrapWrapKb: Buffer.alloc(32), verifyHash: Buffer.alloc(32) };
-  const sealed = sealSecrets(secrets, { uid, generation: 1 }, { keyring: await currentKeyring(), random: randomBytes });
+  const sealed = encryptSecrets(
+    secrets,
+    { uid, generation: 1 },
+    { keyring: await currentKeyring(), random: randomBytes },
+  );
   execute(
     'accounts.sqlite',
     `CREATE TABLE IF NOT EXISTS accounts (uid, generation, sealedSecrets, deadAt); INSERT INTO accounts VALUES ('${uid}', 1, '${sealed}', NULL)`,
@@ -68,7 +72,7 @@ describe('with accounts in SQLite', () => {
   beforeEach(async () => {
     await addAccount('aa');
     execute('records.sqlite', 'CREATE TABLE users (uid); INSERT INTO users VALUES (1)');
-    expectRecords(at('records.sqlite'));
+    writeRecordsMarker(at('records.sqlite'));
   });
 
   test('a complete folder opens without a log line', async () => expect(await start()).toEqual([]));
@@ -148,7 +152,7 @@ describe('with accounts in Cassandra', () => {
     data.release();
     await openCassandraSecrets(data.secretsFolder, '127.0.0.1');
     mkdirSync(at('ring/data'), { recursive: true });
-    await expectKeyring(data, await currentKeyring());
+    await writeKeyringCanary(data, await currentKeyring());
   });
 
   test('a complete folder opens, also one of an earlier release', async () => {
@@ -175,7 +179,7 @@ describe('with accounts in Cassandra', () => {
 
 test('a full disk exits with 75, so that the supervisor tries again', () => {
   const error = Object.assign(new Error('full'), { code: 'ENOSPC', path: '/data/operators.json.0a1b2c.new' });
-  expect(startFailureOf(error)).toEqual({
+  expect(toStartFailure(error)).toEqual({
     exitCode: 75,
     message: '/data/operators.json cannot be used: the disk is full (ENOSPC); free some space',
   });

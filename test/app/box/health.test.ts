@@ -4,8 +4,8 @@ import fs from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, jest, test } from '@jest/globals';
 import { openDataFolder } from '../../../app/box/data-folder.ts';
-import { createHealth } from '../../../app/box/health.ts';
-import { healthChecksOf } from '../../../app/box/health-checks.ts';
+import { createHealthChecker } from '../../../app/box/health.ts';
+import { createHealthChecks } from '../../../app/box/health-checks.ts';
 import { createLogger } from '../../../app/platform/log.ts';
 import { withFakeTimers } from '../../support/fake-timers.ts';
 import { temporaryFile } from '../storage/sql/temporary.ts';
@@ -17,7 +17,7 @@ function healthOf(check: () => Promise<void>) {
     ['disk', check],
     ['keyring', async () => undefined],
   ]);
-  return { state, health: createHealth(checks, { log, now: () => state.now }) };
+  return { state, health: createHealthChecker(checks, { log, now: () => state.now }) };
 }
 
 test('any number of callers within two seconds cause one run of the checks', async () => {
@@ -68,7 +68,7 @@ test('the disk check fails when a database is on another disk, and that one is f
     bsize: 4096,
     bavail: path === data.sqliteFile ? 10 : 500_000,
   })) as unknown as typeof fs.statfs);
-  const checks = healthChecksOf({
+  const checks = createHealthChecks({
     plan: { roles: [], publicUrl: 'https://sync.example', tokensUrl: undefined },
     data,
     databases: [data.sqliteFile, data.recordsFile],

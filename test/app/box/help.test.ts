@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { afterEach, expect, jest, test } from '@jest/globals';
-import { readBox } from '../../../app/box/options.ts';
+import { loadBoxConfig } from '../../../app/box/options.ts';
 
 afterEach(() => {
   jest.restoreAllMocks();
@@ -14,6 +14,6 @@ test('the help lists every option with its default', () => {
   jest.spyOn(process, 'exit').mockImplementation(() => {
     throw new Error('the process ends');
   });
-  expect(() => readBox({ parameters: ['--help'], environment: {} })).toThrow('the process ends');
+  expect(() => loadBoxConfig({ parameters: ['--help'], environment: {} })).toThrow('the process ends');
   expect(printed.join('')).toBe(readFileSync('test/app/box/help.txt', 'utf8'));
 });

@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { pino } from 'pino';
 import { type DataFolder, openDataFolder } from '../../../app/box/data-folder.ts';
-import { followMove } from '../../../app/box/move.ts';
-import { readBox } from '../../../app/box/options.ts';
+import { migrateToCurrentUrl } from '../../../app/box/move.ts';
+import { loadBoxConfig } from '../../../app/box/options.ts';
 import { planBox } from '../../../app/box/roles.ts';
-import { readOwnAddresses } from '../../../app/box/storage-history.ts';
+import { readBuiltInNodeUrls } from '../../../app/box/storage-history.ts';
 import { createSigningSecret, withNodeSecret } from '../../../app/domain/assignments/signing-secret.ts';
-import { announceAddress, rememberAddress } from '../../../app/services/syncstorage/store/addresses.ts';
+import { addPendingAddress, saveCurrentAddress } from '../../../app/services/syncstorage/store/addresses.ts';
 import { openRecords } from '../../../app/services/syncstorage/store/database.ts';
 import type { Store } from '../../../app/storage/open.ts';
 import { addAccount, assignUser, findUser } from '../../support/stores.ts';
@@ -34,9 +34,14 @@ const inStore = async <Value>(step: (store: Store) => Promise<Value>) => {
 };
 const startAt = (url: string) => {
   const parameters = ['--production', '--smtp', 'mail.example', '--sender', 'a@example.org', '--url', url];
-  const plan = planBox(readBox({ parameters, environment: {} }), { ports: PORTS, data, release: '/', ring: undefined });
+  const plan = planBox(loadBoxConfig({ parameters, environment: {} }), {
+    ports: PORTS,
+    data,
+    release: '/',
+    ring: undefined,
+  });
   const log = pino({ level: 'warn' }, { write: (line: string) => void warnings.push(JSON.parse(line).msg) });
-  return followMove({ data, plan, log });
+  return migrateToCurrentUrl({ data, plan, log });
 };
 
 /** The folder of a box in development, with one user. */
@@ -46,7 +51,7 @@ beforeEach(async () => {
   data = await openDataFolder(join(temporary.folder, 'data'));
   writeFileSync(secretFile(), JSON.stringify(withNodeSecret(createSigningSecret(), { node: LOOPBACK, now: 1000 })));
   using records = openRecords(data.recordsFile);
-  rememberAddress(records, LOOPBACK);
+  saveCurrentAddress(records, LOOPBACK);
   await inStore(async (store) => {
     await store.addNode(service, { node: LOOPBACK, capacity: 1_000_000 });
     account = (await addAccount(store, 1)).uid;
@@ -72,11 +77,11 @@ test('a move that was killed after its first steps is completed under a third na
   const secrets = nodeSecrets()[LOOPBACK];
   {
     using records = openRecords(data.recordsFile);
-    announceAddress(records, FIRST);
+    addPendingAddress(records, FIRST);
   }
   writeFileSync(secretFile(), readFileSync(secretFile(), 'utf8').replace(LOOPBACK, FIRST));
   await startAt(SECOND);
-  expect([nodeSecrets(), readOwnAddresses(data.recordsFile)]).toEqual([{ [SECOND]: secrets }, [SECOND]]);
+  expect([nodeSecrets(), readBuiltInNodeUrls(data.recordsFile)]).toEqual([{ [SECOND]: secrets }, [SECOND]]);
   const user = await inStore((store) => findUser(store, `${account}@second.example`));
   expect(user).toMatchObject({ uid, node: SECOND, hasNode: true });
 });
@@ -90,7 +95,7 @@ test('a former address can be given to another storage server', async () => {
 
 test('a warning shows the settings of a merged node that do not apply', async () => {
   using records = openRecords(data.recordsFile);
-  rememberAddress(records, FIRST);
+  saveCurrentAddress(records, FIRST);
   await inStore(async (store) => {
     await store.updateNode(service, { node: LOOPBACK, capacity: 7, closed: true });
     await store.addNode(service, { node: FIRST, capacity: 100 });

@@ -3,9 +3,9 @@
 import { chmodSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { storageNodeOf } from '../../../app/box/built-in-storage.ts';
+import { resolveStorageNode } from '../../../app/box/built-in-storage.ts';
 import { openDataFolder } from '../../../app/box/data-folder.ts';
-import { readBox, type StartRequest } from '../../../app/box/options.ts';
+import { loadBoxConfig, type StartRequest } from '../../../app/box/options.ts';
 import { startWarnings } from '../../../app/box/start-warnings.ts';
 import { SecretUnavailable } from '../../../app/platform/secrets.ts';
 import { tempDir } from '../../support/temp-dir.ts';
@@ -26,11 +26,11 @@ function warningsOf(
     before = EMPTY_HISTORY,
   }: { readonly isStoragePortTaken: boolean; readonly before?: typeof EMPTY_HISTORY },
 ): readonly string[] {
-  const config = readBox(request);
+  const config = loadBoxConfig(request);
   const warnings = startWarnings(request, config, {
     publicUrl: config.BOX_PUBLIC_URL ?? 'http://127.0.0.1:9000',
     tokensUrl: config.BOX_TOKEN_URL ?? (config.BOX_PRODUCTION ? undefined : 'http://127.0.0.1:9002'),
-    storageNode: storageNodeOf(config, isStoragePortTaken ? 0 : 8000),
+    storageNode: resolveStorageNode(config, isStoragePortTaken ? 0 : 8000),
     isStoragePortTaken,
     storagePort: isStoragePortTaken || config.BOX_STORAGE_NODE !== undefined ? 0 : (config.BOX_STORAGE_PORT ?? 8000),
     storageBefore: before,

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, test } from '@jest/globals';
 import { readStorageHistory } from '../../../app/box/storage-history.ts';
-import { rememberAddress } from '../../../app/services/syncstorage/store/addresses.ts';
+import { saveCurrentAddress } from '../../../app/services/syncstorage/store/addresses.ts';
 import { openRecords } from '../../../app/services/syncstorage/store/database.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 import { openEmbedded } from '../storage/sql/temporary.ts';
@@ -27,7 +27,7 @@ test('returns an empty history for a new box and creates no files', () => {
 
 test('lists the most recent address last, even if it was used before', () => {
   const database = openRecords(files.recordsFile);
-  for (const address of [FIRST, SECOND, FIRST]) rememberAddress(database, address);
+  for (const address of [FIRST, SECOND, FIRST]) saveCurrentAddress(database, address);
   database.close();
   expect(readStorageHistory(files, nodeSecrets)).toMatchObject({ hasRecords: true, addresses: [SECOND, FIRST] });
 });

@@ -15,7 +15,7 @@ import { HOUR_MS } from '../../../app/platform/durations.ts';
 import { listeningPort } from '../../../app/platform/http-server.ts';
 import { writeSecretFile } from '../../../app/platform/secret-file.ts';
 import { createNodeCommands } from '../../../app/services/dbwriter/assignments/nodes.ts';
-import { callerOf, createDbwriterServer } from '../../../app/services/dbwriter/server.ts';
+import { createDbwriterServer, defineCaller } from '../../../app/services/dbwriter/server.ts';
 import { NODE_COMMANDS } from '../../../app/storage/commands/table.ts';
 import { type StorageNode, startStorageNode } from '../../support/storage-node.ts';
 import { SILENT } from '../../support/store-fixture.ts';
@@ -35,7 +35,7 @@ beforeAll(async () => {
   const commands = createNodeCommands({ store, accountsHost: 'accounts.example', now: Date.now });
   const app = createDbwriterServer({
     log: SILENT,
-    callers: { operator: callerOf(NODE_COMMANDS, { commands, secrets: PAIR }) },
+    callers: { operator: defineCaller(NODE_COMMANDS, { commands, secrets: PAIR }) },
     url: URL,
     ping: () => store.ping(),
     writesMax: 10,

@@ -2,7 +2,7 @@
 
 import { readdirSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
-import { knownNodeAddress, newNodeAddress, userAddress } from '../../../app/cli/assignments/node-address.ts';
+import { parseExistingNodeUrl, parseNewNodeUrl, parseUserAddress } from '../../../app/cli/assignments/node-address.ts';
 import { readEndpoint } from '../../../app/cli/options.ts';
 import { nodeCommands } from '../../../app/storage/commands/node-commands.ts';
 import { piclIdp } from '../../support/cli/picl-idp.ts';
@@ -15,7 +15,7 @@ test.each([
   ['http://127.0.0.1:8000', 'http://127.0.0.1:8000'],
   ['https://example.org/sync/', 'https://example.org/sync'],
 ])('normalizes %s to %s, which dbwriters accept', (text, address) => {
-  expect(newNodeAddress(text)).toBe(address);
+  expect(parseNewNodeUrl(text)).toBe(address);
   const input = { service: 'sync-1.5', node: address, capacity: 1 };
   expect(nodeCommands.addNode.input.safeParse(input).success).toBe(true);
 });
@@ -27,18 +27,18 @@ test.each([
   ['https://me@node1.example.org', 'It must have no user'],
   ['https://node1.example.org/?a=1', 'It must have no user, no query'],
   [`https://${'a'.repeat(60)}.org`, 'It has 72 characters, and must have 64 at most.'],
-])('rejects %s', (text, message) => expect(() => newNodeAddress(text)).toThrow(message));
+])('rejects %s', (text, message) => expect(() => parseNewNodeUrl(text)).toThrow(message));
 
 test.each([
   ['https://node1.example.org/', 'https://node1.example.org'],
   [' HTTPS://Node1.example.org:443 ', 'https://node1.example.org'],
   ['node1.example.org', 'node1.example.org'],
-])('normalizes the existing node %j to %s', (typed, address) => expect(knownNodeAddress(typed)).toBe(address));
+])('normalizes the existing node %j to %s', (typed, address) => expect(parseExistingNodeUrl(typed)).toBe(address));
 
 test.each(['ana', '@example.org', 'ana@', 'a b@example.org', `${'a'.repeat(255)}@b`])(
   'rejects the user address %j',
   (typed) => {
-    expect(() => userAddress(typed)).toThrow('It must be an email address');
+    expect(() => parseUserAddress(typed)).toThrow('It must be an email address');
   },
 );
 

@@ -89,7 +89,12 @@ async function follow(lines: number, unaskedMsMax: number, onLog = (_logged: rea
     logged.push(JSON.parse(line).reason ?? JSON.parse(line).msg);
     onLog(logged);
   };
-  const following = watchRotations({ reference, log: pino({}, { write: capture }), askEveryMs: 5, unaskedMsMax });
+  const following = watchRotations({
+    reference,
+    log: pino({}, { write: capture }),
+    pollIntervalMs: 5,
+    unreachableTimeoutMs: unaskedMsMax,
+  });
   await until(`${lines} log lines`, () => logged.length >= lines).finally(() => following.stop());
   return logged;
 }

@@ -6,7 +6,7 @@ import { describe, expect, test } from '@jest/globals';
 import { createTransport } from 'nodemailer';
 import { pino } from 'pino';
 import type { MailContext } from '../../../app/mail/mail.ts';
-import { messageOf } from '../../../app/mail/mailer.ts';
+import { toNodemailerMessage } from '../../../app/mail/mailer.ts';
 import { renderMail } from '../../../app/mail/render.ts';
 import { createMailboxes } from '../../../app/mail/sink/mailboxes.ts';
 import { createSmtpSink } from '../../../app/mail/sink/smtp.ts';
@@ -49,7 +49,7 @@ test.each([
   [`${'€'.repeat(243)}@example.org`, '€'.repeat(2048)],
 ])('no line of a mail on the wire has more than 998 bytes (%#)', async (to, resume) => {
   const transport = createTransport({ streamTransport: true, buffer: true });
-  const { message } = await transport.sendMail(messageOf(render({ resume, service: 's'.repeat(16) }, to)));
+  const { message } = await transport.sendMail(toNodemailerMessage(render({ resume, service: 's'.repeat(16) }, to)));
   const lengths = String(message)
     .split(/\r?\n/)
     .map((line) => Buffer.byteLength(line));

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { request } from 'undici';
 import { AddressRefused, createGuardedAgent, isPublicAddress } from '../../../app/platform/guarded-agent.ts';
 
-const LIMITS = { connectionsMax: 1, timeoutMs: 30_000, answerBytesMax: 1000 };
+const LIMITS = { connectionsMax: 1, timeoutMs: 30_000, responseBytesMax: 1000 };
 
 test.each([
   '0.0.0.0',

@@ -7,7 +7,7 @@ import { parse } from 'node:url';
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { parseHawkHeader, writeHawkHeader } from '../../../app/platform/hawk/header.ts';
-import { equalTexts, hawkMac, hawkPayloadHash, verifyHawkMac } from '../../../app/platform/hawk/mac.ts';
+import { hawkMac, hawkPayloadHash, timingSafeEqualStrings, verifyHawkMac } from '../../../app/platform/hawk/mac.ts';
 import { hawkNormalizedString } from '../../../app/platform/hawk/normalized.ts';
 
 const hapiHawk = createRequire(join(process.cwd(), 'package.json'))('@hapi/hawk') as {
@@ -111,8 +111,8 @@ describe('parseHawkHeader', () => {
     fc.assert(fc.property(fc.string(), (text) => void parseHawkHeader(`Hawk ${text}`))));
 });
 
-test('equalTexts compares length and content', () => {
-  expect(equalTexts('abc', 'abc')).toBe(true);
-  expect(equalTexts('abc', 'abd')).toBe(false);
-  expect(equalTexts('abc', 'abcd')).toBe(false);
+test('timingSafeEqualStrings compares length and content', () => {
+  expect(timingSafeEqualStrings('abc', 'abc')).toBe(true);
+  expect(timingSafeEqualStrings('abc', 'abd')).toBe(false);
+  expect(timingSafeEqualStrings('abc', 'abcd')).toBe(false);
 });

@@ -87,7 +87,7 @@ describe('a malformed request', () => {
 
   test("gets the service's custom response, with Content-Length in bytes", async () => {
     const malformedAnswer = { headers: () => ({ timestamp: '1' }), body: '{"message":"é"}' };
-    const { speak } = await startServer({ malformedAnswer });
+    const { speak } = await startServer({ malformedResponse: malformedAnswer });
     const received = await speak('?\r\n\r\n').closed;
     expect(received).toContain('timestamp: 1\r\ncontent-length: 16\r\n\r\n{"message":"é"}');
   });

@@ -3,9 +3,9 @@
 import { appendFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { DAY_MS } from '../../../app/platform/durations.ts';
-import { entriesOf, type JournalEntry } from '../../../app/storage/journal/entries.ts';
+import { type JournalEntry, toJournalEntries } from '../../../app/storage/journal/entries.ts';
 import { openJournal } from '../../../app/storage/journal/journal.ts';
-import { findStaleJournals, readSummary } from '../../../cli/cassandra/ring/restore/journals.ts';
+import { findStaleJournals, summarizeJournal } from '../../../cli/cassandra/ring/restore/journals.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../tools/moto/moto.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
@@ -40,9 +40,9 @@ test.each([
 ])('%s returns the entries of two writers at any age, without logins or emails', async (_kind, location) => {
   expect(await all(location)).toEqual([]);
   const details = { email: 'me@example.org', generation: 7 };
-  await openJournal(location).append(entriesOf([{ kind: 'login', uid, at: 1, details }]));
+  await openJournal(location).append(toJournalEntries([{ kind: 'login', uid, at: 1, details }]));
   for (const kind of ['verified', 'reset'] as const)
-    await openJournal(location).append(entriesOf([{ kind, uid, at: 2, details }]));
+    await openJournal(location).append(toJournalEntries([{ kind, uid, at: 2, details }]));
   expect(await all(location)).toEqual([
     { kind: 'verified', uid, at: 2 },
     { kind: 'reset', uid, at: 2, generation: 7 },
@@ -65,7 +65,7 @@ test.each([
 ])('whether a journal covers a backup when it %s', async (how, beats, backupDay, summary) => {
   const location = `file:${folder}/${how}`;
   await openJournal(location).append(beats.map((day) => ({ kind: 'heartbeat', at: day * DAY_MS })));
-  expect(await readSummary(location, { from: backupDay * DAY_MS, now: 60 * DAY_MS })).toEqual(
+  expect(await summarizeJournal(location, { from: backupDay * DAY_MS, now: 60 * DAY_MS })).toEqual(
     summary && { until: 50 * DAY_MS, deletions: 0, passwords: 0, ...summary },
   );
 });

@@ -19,7 +19,7 @@ import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
 import { CfnLogGroup } from 'aws-cdk-lib/aws-logs';
 import { CfnTopic } from 'aws-cdk-lib/aws-sns';
 import { type AssembledStack, readAssembly, stacksOf } from '../../../cli/assembly.ts';
-import { findGuardDuty, type GuardDutyResources } from '../../../cli/guardduty.ts';
+import { findGuardDutyResources, type GuardDutyResources } from '../../../cli/guardduty.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../tools/moto/moto.ts';
 import { type TestAssembly, writeAssembly } from '../../support/cli/assembly.ts';
 import { exporting, runDeletion, SMALL } from '../../support/stacks/small-environment.ts';
@@ -132,8 +132,8 @@ test("deletes GuardDuty's resources from the environment's VPC, but not from oth
     expect.stringMatching(/^small-us-east-1-data: deleted GuardDuty security group sg-\w+$/),
   ]);
   const ec2 = new EC2Client({ region: 'us-east-1' });
-  expect(await findGuardDuty(ec2, others)).toEqual(left);
-  expect(await findGuardDuty(ec2, own)).toEqual({ endpointIds: [], groupIds: [] });
+  expect(await findGuardDutyResources(ec2, others)).toEqual(left);
+  expect(await findGuardDutyResources(ec2, own)).toEqual({ endpointIds: [], groupIds: [] });
   ec2.destroy();
 });
 

@@ -2,13 +2,13 @@
 
 import { expect, test } from '@jest/globals';
 import { type AssembledStack, stacksOf } from '../../../cli/assembly.ts';
-import { lostResources, protectionText, retainedResources } from '../../../cli/destroy/plan.ts';
+import { findDeletionBlocker, lostResources, retainedResources } from '../../../cli/destroy/plan.ts';
 import { sharedStacks } from '../../support/topology/assembly.ts';
 
 const loadtest = stacksOf(sharedStacks(), 'loadtest');
 
 test('all stateful resources of loadtest are listed as lost, and none as retained', () => {
-  expect(protectionText(loadtest)).toBeUndefined();
+  expect(findDeletionBlocker(loadtest)).toBeUndefined();
   const lost = lostResources(loadtest);
   expect(lost).toContain(
     "6 x AWS::EC2::NetworkInterface: the instance's fixed IP address, which its peers and the Cassandra seed list use",
@@ -36,7 +36,7 @@ test('image parameters, certificate validation records and recoverable KMS keys 
 });
 
 test('prod cannot be destroyed, because it keeps data', () => {
-  expect(protectionText(stacksOf(sharedStacks(), 'prod'))).toMatch(
+  expect(findDeletionBlocker(stacksOf(sharedStacks(), 'prod'))).toMatch(
     /^(\d+) of \1 stacks have termination protection because the environment retains its data\. No picl-idp command disables it\.$/,
   );
 });

@@ -5,7 +5,7 @@ import { Resolver } from 'node:dns/promises';
 import { once } from 'node:events';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import packet, { type CaaData } from 'dns-packet';
-import { findCaa } from '../../../cli/doctor/caa.ts';
+import { checkCaaRecords } from '../../../cli/doctor/caa.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import { stackWith } from '../../support/stack-with.ts';
 import { europeanEnvironment } from '../../support/stacks/european-environment.ts';
@@ -49,7 +49,7 @@ afterAll(() => void server.close());
 
 function findingsWith(records: Zone, environment: Environment = europeanEnvironment()) {
   zone = records;
-  return findCaa({ environment, stacks }, (name) => resolver.resolveCaa(name));
+  return checkCaaRecords({ environment, stacks }, (name) => resolver.resolveCaa(name));
 }
 
 test.each<[string, Zone]>([

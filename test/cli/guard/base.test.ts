@@ -5,7 +5,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, describe, expect, test } from '@jest/globals';
 import { parseAccepted } from '../../../cli/guard/accepted.ts';
-import { findBase, readBase } from '../../../cli/guard/base.ts';
+import { findBase, readBaseSnapshots } from '../../../cli/guard/base.ts';
 import { SNAPSHOTS } from '../../../cli/guard/snapshot.ts';
 import { runIn, temporaryFolder } from '../../support/stacks/checkout.ts';
 
@@ -82,7 +82,7 @@ test.each([
   ['not templates', { [`${SNAPSHOTS}/qa/eu-west-1-data.json`]: '{}' }, 'qa/eu-west-1-data.json is not a template'],
 ])('snapshots that are %s are refused', (name, files, message) => {
   const root = repository(name);
-  expect(() => readBase(commit(root, files), root)).toThrow(message);
+  expect(() => readBaseSnapshots(commit(root, files), root)).toThrow(message);
 });
 
 describe('regions/accepted-changes.txt', () => {

@@ -5,7 +5,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { findBase } from '../../../cli/guard/base.ts';
-import { filesBelow, SNAPSHOTS, snapshotsOf } from '../../../cli/guard/snapshot.ts';
+import { createSnapshots, filesBelow, SNAPSHOTS } from '../../../cli/guard/snapshot.ts';
 import { copyFixtureRegions } from '../../fixtures/copy-regions.ts';
 import { checkout, type RunResult, runIn, temporaryFolder } from '../../support/stacks/checkout.ts';
 import { sharedStacks } from '../../support/topology/assembly.ts';
@@ -58,7 +58,7 @@ describe('snapshots', () => {
     'are created, updated or removed as needed, and other files are unchanged',
     () => {
       const kept = sharedStacks().filter((stack) => stack.environment === 'prod' || stack.environment === undefined);
-      for (const [path, snapshot] of snapshotsOf(kept)) {
+      for (const [path, snapshot] of createSnapshots(kept)) {
         mkdirSync(dirname(join(root, SNAPSHOTS, path)), { recursive: true });
         writeFileSync(join(root, SNAPSHOTS, path), snapshot);
       }

@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { beforeAll, expect, test } from '@jest/globals';
-import { commitsSince, committedSources } from '../../../cli/images/commits.ts';
+import { cleanSourceCommit, commitsSince } from '../../../cli/images/commits.ts';
 import { releaseLag } from '../../../cli/images/release-lag.ts';
 import { RELEASE_OF_SOURCES } from '../../../lib/machine/readable-settings.ts';
 import type { Environment, RecordedRelease } from '../../../regions/schema.ts';
@@ -45,15 +45,15 @@ test('counts only commits that change the contents of an image', () => {
 test('returns undefined for an unknown commit or outside a repository', () => {
   expect(commitsSince(root, 'a'.repeat(40))).toBeUndefined();
   expect(commitsSince('/', first)).toBeUndefined();
-  expect(committedSources('/')).toBeUndefined();
+  expect(cleanSourceCommit('/')).toBeUndefined();
 });
 
 test('reports HEAD unless image sources have uncommitted changes, ignoring docs', () => {
   const head = commit('app/other.ts');
   write('docs/page.md', 'changed');
-  expect(committedSources(root)).toBe(head);
+  expect(cleanSourceCommit(root)).toBe(head);
   write('app/new.ts', 'changed');
-  expect(committedSources(root)).toBeUndefined();
+  expect(cleanSourceCommit(root)).toBeUndefined();
 });
 
 test('reports release lag only for an environment that has a recorded image', () => {

@@ -1,7 +1,7 @@
 /** Tests which recorded images are kept when a new one is added. */
 
 import { expect, test } from '@jest/globals';
-import { withNewest } from '../../../cli/images/recorded-file.ts';
+import { addRecordedImage } from '../../../cli/images/recorded-file.ts';
 import { imagesOfNodes, type RecordedImage } from '../../../regions/baked-images.ts';
 import { PROD } from '../../support/construct-stack.ts';
 
@@ -19,23 +19,23 @@ const [one, two, three, four, five] = ['1', '2', '3', '4', '5'].map(imageOf) as 
 ];
 
 test('the newest comes first, and the last three are kept', () =>
-  expect(withNewest([four, three, two, one], five, [])).toEqual([five, four, three]));
+  expect(addRecordedImage([four, three, two, one], five, [])).toEqual([five, four, three]));
 
 test('an older image is kept while any region uses it', () =>
-  expect(withNewest([four, three, two, one], five, ['ami-10000001'])).toEqual([five, four, three, one]));
+  expect(addRecordedImage([four, three, two, one], five, ['ami-10000001'])).toEqual([five, four, three, one]));
 
 test('a new image replaces a record with the same content hash', () => {
   const again = { ...four, amis: { 'us-east-1': 'ami-0000000a' } };
-  expect(withNewest([four, three, two], again, [])).toEqual([again, three, two]);
+  expect(addRecordedImage([four, three, two], again, [])).toEqual([again, three, two]);
 });
 
 test('an image in use keeps its position when it is recorded again', () => {
   const again = { ...one, amis: { ...one.amis, 'eu-west-1': 'ami-0000000a' } };
-  expect(withNewest([two, one], again, ['ami-00000001'])).toEqual([two, again]);
+  expect(addRecordedImage([two, one], again, ['ami-00000001'])).toEqual([two, again]);
 });
 
 test('images of another account are dropped', () =>
-  expect(withNewest([{ ...two, owner: '444444444444' }, one], five, [])).toEqual([five, one]));
+  expect(addRecordedImage([{ ...two, owner: '444444444444' }, one], five, [])).toEqual([five, one]));
 
 test('nodes use the image that they pin, and otherwise the oldest of their region', () => {
   const pinned = new Map([['ring-1', 'ami-00000003']]);

@@ -2,14 +2,14 @@
 
 import { X509Certificate } from 'node:crypto';
 import { beforeEach, expect, test } from '@jest/globals';
-import { ringLoginSchema } from '../../../app/cassandra/admin/logins.ts';
+import { cassandraLoginSchema } from '../../../app/cassandra/admin/logins.ts';
 import { type NodeSecret, nodeSecretSchema } from '../../../app/cassandra/node/configuration/node-secret.ts';
 import {
   type CaRotationDeps,
-  prepareAuthorities,
-  promoteAuthorities,
-  readAuthorities,
-  retireAuthorities,
+  prepareCas,
+  promoteCas,
+  readCaSecrets,
+  retireCas,
 } from '../../../cli/keys/ca-rotation.ts';
 import type { DeclaredSecret } from '../../../cli/keys/declared-secrets.ts';
 import { openFileStore } from '../../../cli/keys/file-store.ts';
@@ -57,7 +57,7 @@ function described(text: string) {
 
 const deps = (): CaRotationDeps => ({
   ...{ secrets, store, environment: 'test', now: Date.now },
-  usedBy: async (node) => {
+  loadedCertificates: async (node) => {
     const secret = loaded.get(node);
     if (secret === undefined) return undefined;
     const use = (own: NodeSecret['clients'], authorities: string) => ({
@@ -76,7 +76,7 @@ const deps = (): CaRotationDeps => ({
 
 test('nodes trust each other at every step, whether or not they have loaded the newest secret', async () => {
   const stages: NodeSecret[] = [await nodeSecret('ring-1')];
-  for (const step of [prepareAuthorities, promoteAuthorities, retireAuthorities]) {
+  for (const step of [prepareCas, promoteCas, retireCas]) {
     await step(deps());
     stages.push(await nodeSecret('ring-1'));
     await reload('ring-1', 'ring-2');
@@ -93,7 +93,7 @@ test('nodes trust each other at every step, whether or not they have loaded the 
   }
   const [first, last] = [stages[0], stages.at(-1)] as [NodeSecret, NodeSecret];
   expect(isTrusted(first.internode.certificatePem, last.nodesAuthorityPem)).toBe(false);
-  const { authorityPem } = await store.read(named('ring-role/webhead'), ringLoginSchema);
+  const { authorityPem } = await store.read(named('ring-role/webhead'), cassandraLoginSchema);
   expect(authorityPem).toBe(last.clientsAuthorityPem);
 });
 
@@ -103,31 +103,31 @@ function isTrusted(certificatePem: string, authorityPem: string): boolean {
 }
 
 test('out-of-order steps are rejected and change nothing', async () => {
-  await expect(promoteAuthorities(deps())).rejects.toThrow('there is no next CA: run');
-  await prepareAuthorities(deps());
+  await expect(promoteCas(deps())).rejects.toThrow('there is no next CA: run');
+  await prepareCas(deps());
   written = [];
-  await expect(retireAuthorities(deps())).rejects.toThrow('the next CA has not been promoted');
-  await prepareAuthorities(deps());
+  await expect(retireCas(deps())).rejects.toThrow('the next CA has not been promoted');
+  await prepareCas(deps());
   expect(written).toEqual([]);
   await reload('ring-1', 'ring-2');
-  await promoteAuthorities(deps());
-  await expect(prepareAuthorities(deps())).rejects.toThrow('the previous CAs are still trusted');
+  await promoteCas(deps());
+  await expect(prepareCas(deps())).rejects.toThrow('the previous CAs are still trusted');
 });
 
 test('promote is rejected until all Cassandra nodes and service instances trust the next CA', async () => {
-  await prepareAuthorities(deps());
+  await prepareCas(deps());
   await reload('ring-1');
-  await expect(promoteAuthorities(deps())).rejects.toThrow('the newest secret is not yet loaded on ring-2');
+  await expect(promoteCas(deps())).rejects.toThrow('the newest secret is not yet loaded on ring-2');
   await reload('ring-2');
   oldInstances = ['i-1 in us-west-2'];
-  await expect(promoteAuthorities(deps())).rejects.toThrow('i-1 in us-west-2 (webhead) started before');
+  await expect(promoteCas(deps())).rejects.toThrow('i-1 in us-west-2 (webhead) started before');
   oldInstances = [];
-  await promoteAuthorities(deps());
-  await expect(retireAuthorities(deps())).rejects.toThrow('the newest secret is not yet loaded on ring-1, ring-2');
+  await promoteCas(deps());
+  await expect(retireCas(deps())).rejects.toThrow('the newest secret is not yet loaded on ring-1, ring-2');
 });
 
 test('an interrupted step resumes where it stopped', async () => {
-  await prepareAuthorities(deps());
+  await prepareCas(deps());
   await reload('ring-1', 'ring-2');
   let writes = 0;
   const dying = {
@@ -137,11 +137,11 @@ test('an interrupted step resumes where it stopped', async () => {
       if (writes === 3) throw new Error('stopped');
     },
   };
-  await expect(promoteAuthorities(dying)).rejects.toThrow('stopped');
+  await expect(promoteCas(dying)).rejects.toThrow('stopped');
   written = [];
-  await promoteAuthorities(deps());
+  await promoteCas(deps());
   expect(written).toEqual(['ring-node/ring-2']);
-  const steps = [...(await readAuthorities({ secrets, store })).values()].map(({ next, previousPem }) => [
+  const steps = [...(await readCaSecrets({ secrets, store })).values()].map(({ next, previousPem }) => [
     next === undefined,
     previousPem === undefined,
   ]);
@@ -153,6 +153,6 @@ test('an interrupted step resumes where it stopped', async () => {
 
 test('no secret is written while a password rotation is unfinished', async () => {
   pending = 'the newest password of webhead is not yet applied to Cassandra';
-  await expect(prepareAuthorities(deps())).rejects.toThrow(pending);
+  await expect(prepareCas(deps())).rejects.toThrow(pending);
   expect(written).toEqual([]);
 });

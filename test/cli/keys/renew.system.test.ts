@@ -19,7 +19,7 @@ import { declaredSecrets } from '../../../cli/keys/declared-secrets.ts';
 import { initKeys } from '../../../cli/keys/init.ts';
 import { type RenewOptions, renewCertificates } from '../../../cli/keys/renew.ts';
 import { openSecretStore } from '../../../cli/keys/secret-store.ts';
-import { environmentKeys } from '../../../cli/keys/target.ts';
+import { environmentKeysTarget } from '../../../cli/keys/target.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../tools/moto/moto.ts';
 import { smallEnvironment } from '../../support/cli/environment.ts';
@@ -56,7 +56,9 @@ beforeEach(() => {
 
 const nameOf = (secret: string) => `picl-idp/${environment.name}/${secret}`;
 const renew = (options: Partial<RenewOptions> = {}) =>
-  captureCommand((output) => renewCertificates(environmentKeys(environment), { json: false, ...options }, output));
+  captureCommand((output) =>
+    renewCertificates(environmentKeysTarget(environment), { json: false, ...options }, output),
+  );
 const examined = () =>
   certificatesCheck.run({ environment, stacks: [], fix: false, resolveNs: async () => [], contact: undefined });
 const inDays = (days: number) => new Date(Date.now() + days * DAY_MS).toISOString().slice(0, 10);
@@ -199,7 +201,7 @@ test(
       }),
     );
     ec2.destroy();
-    const { startedBefore } = environmentKeys(environment);
+    const { startedBefore } = environmentKeysTarget(environment);
     expect(await startedBefore('webhead', Date.now() + DAY_MS)).toEqual([`${instance?.InstanceId} in us-west-2`]);
     expect(await startedBefore('webhead', Date.now() - DAY_MS)).toEqual([]);
     expect(await startedBefore('dbwriter', Date.now() + DAY_MS)).toEqual([]);
@@ -219,6 +221,6 @@ test(
 );
 
 test('a single-instance environment has no certificates to renew', () =>
-  expect(() => environmentKeys(DEV)).toThrow(
+  expect(() => environmentKeysTarget(DEV)).toThrow(
     'environment: got dev, expected a two-region environment; a single instance generates its own secrets',
   ));

@@ -4,7 +4,11 @@ import { X509Certificate } from 'node:crypto';
 import { beforeEach, expect, test } from '@jest/globals';
 import { LoginRefused } from '../../../app/cassandra/admin/connect-error.ts';
 import type { CqlSession, OpenCqlSession } from '../../../app/cassandra/admin/cql-session.ts';
-import { type RingRole, ringLoginOf, ringLoginSchema } from '../../../app/cassandra/admin/logins.ts';
+import {
+  type CassandraRole,
+  cassandraLoginSchema,
+  loginFromSecretVersions,
+} from '../../../app/cassandra/admin/logins.ts';
 import { nodeSecretSchema } from '../../../app/cassandra/node/configuration/node-secret.ts';
 import { createNodeCertificate } from '../../../app/cli/keys/certificates.ts';
 import { DAY_MS } from '../../../app/platform/durations.ts';
@@ -88,9 +92,12 @@ function rotatorFor(known: Map<string, string>) {
     if (known.get(username) !== password) throw new LoginRefused(`refused ${username}`);
     return { close: async () => undefined } as CqlSession;
   };
-  const login = async (role: RingRole) => {
+  const login = async (role: CassandraRole) => {
     const secret = named(`ring-role/${role}`);
-    return ringLoginOf(await store.read(secret, ringLoginSchema), await store.readPrevious(secret, ringLoginSchema));
+    return loginFromSecretVersions(
+      await store.read(secret, cassandraLoginSchema),
+      await store.readPrevious(secret, cassandraLoginSchema),
+    );
   };
   const target = { named: 'prod', login, contact: { host: 'ring', port: 9042, certificateName: undefined } };
   return async ({ dryRun = false } = {}) => {
@@ -99,7 +106,8 @@ function rotatorFor(known: Map<string, string>) {
   };
 }
 
-const passwordOf = async (role: string) => (await store.read(named(`ring-role/${role}`), ringLoginSchema)).password;
+const passwordOf = async (role: string) =>
+  (await store.read(named(`ring-role/${role}`), cassandraLoginSchema)).password;
 const ROLES = ['operator', 'dbwriter', 'webhead', 'tokenserver'];
 const each = (state: string) => Object.fromEntries(ROLES.map((role) => [role, state]));
 const knownNow = async () =>
@@ -114,7 +122,7 @@ test('skips a role until its newest password is applied, so that the active pass
   expect(await passwordOf('webhead')).not.toBe(known.get('webhead'));
   known.set('webhead', await passwordOf('webhead'));
   expect(await renewPasswordsOf()).toEqual({ ...each('waits'), webhead: 'renewed' });
-  const before = await store.readPrevious(named('ring-role/dbwriter'), ringLoginSchema);
+  const before = await store.readPrevious(named('ring-role/dbwriter'), cassandraLoginSchema);
   expect(before?.password).toBe(known.get('dbwriter'));
 });
 

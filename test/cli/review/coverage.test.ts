@@ -2,9 +2,9 @@
 
 import { describe, expect, test } from '@jest/globals';
 import { type AssembledStack, stacksOf, type Template } from '../../../cli/assembly.ts';
-import { stacksBefore } from '../../../cli/guard/before-after.ts';
+import { reconstructBaseStacks } from '../../../cli/guard/before-after.ts';
 import type { Comparison } from '../../../cli/guard/compare.ts';
-import { parseSnapshots, snapshotsOf } from '../../../cli/guard/snapshot.ts';
+import { createSnapshots, parseSnapshots } from '../../../cli/guard/snapshot.ts';
 import { reviewedEnvironments } from '../../../cli/review/environments.ts';
 import { instanceChanges } from '../../../cli/review/instances.ts';
 import { otherChanges } from '../../../cli/review/others.ts';
@@ -125,9 +125,9 @@ test('a permissions boundary that all roles lose is one line', () => {
 
 describe('what a deploy applies outside the templates', () => {
   const readBack = (stacks: readonly AssembledStack[], after: readonly AssembledStack[], isRecorded: boolean) => {
-    const { stackSettings } = parseSnapshots(snapshotsOf(stacks));
+    const { stackSettings } = parseSnapshots(createSnapshots(stacks));
     const templates = new Map(stacks.map(({ name, template }) => [name, template]));
-    return stacksBefore(templates, after, isRecorded ? stackSettings : undefined);
+    return reconstructBaseStacks(templates, after, isRecorded ? stackSettings : undefined);
   };
 
   describe.each([

@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { readReleaseInputs, readReleaseInputsAt } from '../../../cli/release/inputs.ts';
 import { releasesAt } from '../../../cli/review/releases.ts';
-import { programChanges } from '../../../cli/review/sources.ts';
+import { diffReleaseInputs } from '../../../cli/review/sources.ts';
 import { recordedReleasesSchema } from '../../../regions/schema.ts';
 import { readsOf } from '../../releases/released.ts';
 
@@ -33,7 +33,7 @@ const pin = (fastify: string, jest: string) =>
   write('package-lock.json', {
     packages: { 'node_modules/fastify': { version: fastify }, 'node_modules/jest': { version: jest, dev: true } },
   });
-const changes = () => programChanges(readReleaseInputsAt(first, root), readReleaseInputs(root));
+const changes = () => diffReleaseInputs(readReleaseInputsAt(first, root), readReleaseInputs(root));
 
 beforeAll(() => {
   root = mkdtempSync(join(tmpdir(), 'picl-idp-sources-'));

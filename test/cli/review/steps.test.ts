@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from '@jest/globals';
 import { type AssembledStack, stacksOf } from '../../../cli/assembly.ts';
-import { stacksBefore } from '../../../cli/guard/before-after.ts';
+import { reconstructBaseStacks } from '../../../cli/guard/before-after.ts';
 import { readRecordedStates } from '../../../cli/review/recorded-images.ts';
 import { readEnvironments } from '../../../regions/environments.ts';
 import { FIXTURES } from '../../fixtures/environments.ts';
@@ -21,7 +21,7 @@ const BAKES =
 
 /** Reconstructs stacks from their templates alone, as for an older base commit. */
 const asSnapshots = (stacks: readonly AssembledStack[], after: readonly AssembledStack[]) =>
-  stacksBefore(new Map(stacks.map(({ name, template }) => [name, template])), after);
+  reconstructBaseStacks(new Map(stacks.map(({ name, template }) => [name, template])), after);
 
 const commandsIn = (sections: ReturnType<typeof sectionsOf>) =>
   (sections['How to deploy it'] ?? []).filter((line) => !/^(#|```)/.test(line));

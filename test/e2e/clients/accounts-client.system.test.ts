@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { makeBackedAssertion, makeBrowserIdKeyPair } from '../../../app/client/browserid.ts';
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { deriveTokenKeys } from '../../../app/client/onepw.ts';
-import { lastMailOf } from '../../../tools/prove/services/mailbox.ts';
+import { waitForLastEmail } from '../../../tools/prove/services/mailbox.ts';
 import { startBox, type TestBox } from '../../support/box.ts';
 import { openVerifier } from '../../support/browserid-library.ts';
 import { leakedSecrets } from '../../support/leaked-secrets.ts';
@@ -30,7 +30,7 @@ afterAll(async () => {
 const client = () => createAccountsClient({ url: box.accountsUrl });
 const address = () => `Own.${randomBytes(6).toString('hex')}@restmail.test`;
 const mailOf = async (email: string, count: number) => {
-  const mail = await lastMailOf(box.mailUrl, email, count);
+  const mail = await waitForLastEmail(box.mailUrl, email, count);
   const code = mail.headers['x-verify-code'] ?? mail.headers['x-recovery-code'] ?? mail.headers['x-unlock-code'] ?? '';
   if (code !== '') secrets.push(code);
   return { code, headers: mail.headers, html: mail.html };

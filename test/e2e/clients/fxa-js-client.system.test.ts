@@ -4,7 +4,7 @@ import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { lastMailOf, mailsOf } from '../../../tools/prove/services/mailbox.ts';
+import { waitForEmails, waitForLastEmail } from '../../../tools/prove/services/mailbox.ts';
 import { startBox, type TestBox } from '../../support/box.ts';
 import { leakedSecrets } from '../../support/leaked-secrets.ts';
 
@@ -82,7 +82,7 @@ describe.each(CLIENTS)('%s', (name) => {
       // The oldest client returns the unwrapping key only at login.
       const { keyFetchToken, unwrapBKey = '0'.repeat(64) } = first;
       await expect(client().accountKeys(keyFetchToken, unwrapBKey)).rejects.toMatchObject({ errno: 104 });
-      const mail = await lastMailOf(box.mailUrl, email);
+      const mail = await waitForLastEmail(box.mailUrl, email);
       expect(mail.headers['x-verify-code']).toBe(codeIn(mail.html, 'code'));
       await client().verifyCode(first.uid, codeIn(mail.html, 'code'));
       expect(await client().recoveryEmailStatus(first.sessionToken)).toMatchObject({ verified: true });
@@ -147,7 +147,7 @@ describe.each(CLIENTS)('%s', (name) => {
     async () => {
       const { passwordForgotToken } = await client().passwordForgotSendCode(inOtherCase, { service: 'sync' });
       await client().passwordForgotResendCode(inOtherCase, passwordForgotToken);
-      const mail = await lastMailOf(box.mailUrl, email, MAILS_UP_TO_RESET);
+      const mail = await waitForLastEmail(box.mailUrl, email, MAILS_UP_TO_RESET);
       expect(codeIn(mail.html, 'token')).toBe(passwordForgotToken);
       const code = codeIn(mail.html, 'code');
       await expect(client().passwordForgotVerifyCode('0'.repeat(32), passwordForgotToken)).rejects.toMatchObject({
@@ -194,7 +194,7 @@ describe.each(CLIENTS)('%s', (name) => {
 test('no addresses, tokens, keys, codes or passwords appear in the logs', async () => {
   const codes: string[] = [];
   for (const email of addresses)
-    for (const { headers } of await mailsOf(box.mailUrl, email, 0))
+    for (const { headers } of await waitForEmails(box.mailUrl, email, 0))
       codes.push(...['x-verify-code', 'x-recovery-code'].flatMap((name) => headers[name] ?? []));
   expect(codes.length).toBeGreaterThan(0);
   expect(box.logs()).toContain('/v1/account/create');

@@ -8,7 +8,7 @@ import { connect } from 'node:net';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { deriveTokenKeys } from '../../../app/client/onepw.ts';
-import { mailsOf } from '../../../tools/prove/services/mailbox.ts';
+import { waitForEmails } from '../../../tools/prove/services/mailbox.ts';
 import { bearerFetch } from '../../support/bearer-fetch.ts';
 import { startBox, type TestBox } from '../../support/box.ts';
 import { leakedSecrets } from '../../support/leaked-secrets.ts';
@@ -51,7 +51,7 @@ test(
   async () => {
     const email = address();
     const { uid, sessionToken } = await client().createAccount({ email, password: PASSWORD });
-    const [mail] = await mailsOf(box.mailUrl, email, 1);
+    const [mail] = await waitForEmails(box.mailUrl, email, 1);
     const code = mail?.headers['x-verify-code'] ?? '';
 
     const id = deriveTokenKeys('sessionToken', sessionToken).id;

@@ -11,8 +11,8 @@ import { type AccountsClient, createAccountsClient } from '../../../app/client/c
 import { deriveSyncKey } from '../../../app/client/scoped-keys.ts';
 import { SYNC_SCOPE } from '../../../app/domain/oauth/scopes.ts';
 import { createStorageReader } from '../../../app/services/syncstorage/store/reader.ts';
-import { hundredthsOf } from '../../../app/services/syncstorage/times.ts';
-import { mailsOf } from '../../../tools/prove/services/mailbox.ts';
+import { toSyncTime } from '../../../app/services/syncstorage/times.ts';
+import { waitForEmails } from '../../../tools/prove/services/mailbox.ts';
 import { startBox, type TestBox } from '../../support/box.ts';
 import { hasFirefox, startFirefox, type TestFirefox } from '../../support/firefox.ts';
 import { type RecordingForwarder, startRecordingForwarder } from '../../support/recording-forwarder.ts';
@@ -67,7 +67,7 @@ const BOOKMARK = { title: 'The tide tables', url: 'https://tides.example/lisbon'
   const storedGlobal = () => {
     const database = new DatabaseSync(join(box.dataFolder, 'records.sqlite'), { readOnly: true });
     const uid = Number(database.prepare('SELECT uid FROM users').get()?.['uid']);
-    const reader = createStorageReader(database, () => hundredthsOf(Date.now()));
+    const reader = createStorageReader(database, () => toSyncTime(Date.now()));
     const { payload = '{}' } = reader.record({ uid, collection: 'meta' }, 'global') ?? {};
     database.close();
     return JSON.parse(payload);
@@ -94,7 +94,7 @@ const BOOKMARK = { title: 'The tide tables', url: 'https://tides.example/lisbon'
       await page.locator('#to-sign-up').click();
       await page.locator('#sign-up [value=history]').click();
       await fill(page, 'sign-up', { email: EMAIL, newPassword: PASSWORD, again: PASSWORD });
-      const [mail] = await mailsOf(box.mailUrl, EMAIL, 1);
+      const [mail] = await waitForEmails(box.mailUrl, EMAIL, 1);
       const [link = ''] = /http:\S+verify_email\S+/.exec(JSON.stringify(mail)) ?? [];
       const mailed = await first.browser.newPage();
       await mailed.goto(link.replace(/[\\"<>].*$/, ''));
@@ -163,7 +163,7 @@ const BOOKMARK = { title: 'The tide tables', url: 'https://tides.example/lisbon'
       const { passwordForgotToken } = await client.sendForgotCode(EMAIL);
       let code = '';
       await until('the password reset email', async () => {
-        const mails = JSON.stringify(await mailsOf(box.mailUrl, EMAIL, 1));
+        const mails = JSON.stringify(await waitForEmails(box.mailUrl, EMAIL, 1));
         [, code = ''] = /complete_reset_password\S*?code=([0-9a-f]{32})/.exec(mails) ?? [];
         return code !== '';
       });

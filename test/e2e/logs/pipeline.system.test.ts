@@ -4,7 +4,7 @@ import '../../fixtures/mock-regions.ts';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { logsOfEnvironmentsCommand } from '../../../cli/logs/command.ts';
+import { environmentLogsCommand } from '../../../cli/logs/command.ts';
 import { type OpenSearch, startOpenSearch } from '../../../tools/opensearch/server.ts';
 import { createRandom } from '../../../tools/prove/workload/random.ts';
 import { createTestCa, unpackPrograms } from '../../app/host/log-agent/rig.ts';
@@ -60,7 +60,7 @@ const endRouter = async (router: number, signal: 'SIGTERM' | 'SIGKILL') => {
 beforeAll(async () => {
   await unpackPrograms();
   await startSearch();
-  await runInProcess([logsOfEnvironmentsCommand()], ['logs', 'init', 'prod', '--url', search?.url ?? '']);
+  await runInProcess([environmentLogsCommand()], ['logs', 'init', 'prod', '--url', search?.url ?? '']);
   const authority = await createTestCa();
   certificate = await authority.writeRouterSecret(folder);
   searchAddress = await startTcpBalancer(() => (search === undefined ? [] : [Number(new URL(search.url).port)]));

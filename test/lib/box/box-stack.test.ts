@@ -1,7 +1,7 @@
 /** Tests the single-instance stack's template: settings, network access, retained resources and cost. */
 
 import { expect, test } from '@jest/globals';
-import { storageNodeOf, storagePort } from '../../../app/box/built-in-storage.ts';
+import { resolveStorageNode, storagePort } from '../../../app/box/built-in-storage.ts';
 import { readBoxConfig } from '../../../app/box/config.ts';
 import { readAttachConfig } from '../../../app/host/boot/config.ts';
 import { asArray, asObject, resourcesOf, type StackResource, stacksOf } from '../../../cli/assembly.ts';
@@ -57,7 +57,7 @@ test("the Sync storage service uses the token server's domain", () => {
   const config = readBoxConfig(fileOf('box'));
   const before = { nodeSecrets: { kind: 'listed', nodes: {} }, hasRecords: false, addresses: [] } as const;
   expect(storagePort(config, before)).toBe(8000);
-  expect(storageNodeOf(config, 8000)).toBe('https://tokens.dev.idp.example.org');
+  expect(resolveStorageNode(config, 8000)).toBe('https://tokens.dev.idp.example.org');
 });
 
 test('the attach settings match the tags of the volume and the Elastic IP', () => {

@@ -3,7 +3,7 @@
  */
 
 import { describe, expect, test } from '@jest/globals';
-import { readRingNodeConfig } from '../../../app/cassandra/node/config.ts';
+import { readCassandraNodeConfig } from '../../../app/cassandra/node/config.ts';
 import { type AssembledStack, tagOf } from '../../../cli/assembly.ts';
 import type { IamRole } from '../../../cli/topology/roles.ts';
 import { LOADTEST, PROD, type Resource, resourcesIn } from '../../support/construct-stack.ts';
@@ -119,7 +119,7 @@ describe('every configured Cassandra node', () => {
   });
 
   test.each(ALL_NODES)('$label has valid settings', ({ node }) => {
-    expect(readRingNodeConfig(settingsOf(node)).RING_NODE_NAME).toBe(node.name);
+    expect(readCassandraNodeConfig(settingsOf(node)).RING_NODE_NAME).toBe(node.name);
   });
 
   test.each(ALL_NODES)('$label encrypts both volumes with the Cassandra KMS key', ({ node }) => {

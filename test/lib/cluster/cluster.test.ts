@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from '@jest/globals';
 import type { Stack } from 'aws-cdk-lib';
-import { scriptOf } from '../../../cli/topology/user-data.ts';
+import { extractScript } from '../../../cli/topology/user-data.ts';
 import { Cluster, type ClusterPlan } from '../../../lib/cluster/cluster.ts';
 import { allowed } from '../../../lib/machine/policy.ts';
 import { RegionNetwork } from '../../../lib/network/region-network.ts';
@@ -60,7 +60,7 @@ describe('instances', () => {
   test('have no public address', () => expect(template).not.toHaveProperty('NetworkInterfaces'));
 
   test('get their role and settings from a plain-text user data script', () => {
-    const script = scriptOf(template.UserData);
+    const script = extractScript(template.UserData);
     expect(script).toMatch(
       /^#!\/bin\/sh\nset -eu\ncat > \/etc\/picl-idp\/webhead\.env <<'END'\nAWS_REGION=us-east-1\n/,
     );

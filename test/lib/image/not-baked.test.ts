@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from '@jest/globals';
 import { type AssembledStack, resourcesOf } from '../../../cli/assembly.ts';
-import { snapshotsOf } from '../../../cli/guard/snapshot.ts';
+import { createSnapshots } from '../../../cli/guard/snapshot.ts';
 import { instanceGroups } from '../../../cli/instance-groups.ts';
 import { imagesOf } from '../../../lib/image/machine-image.ts';
 import { ringImage, serviceImage } from '../../../lib/image/start-image.ts';
@@ -29,8 +29,11 @@ describe('with an empty record', () => {
   const stacks = stacksAfter({ 'recorded-images': { service: [], ring: [] }, releases: {} }, 'prod');
 
   test('the snapshots differ from those after a bake only in image ids', () => {
-    const expected = [...snapshotsOf(baked)].map(([path, text]) => [path, text.replace(/ami-[0-9a-f]+/g, NOT_BAKED)]);
-    expect([...snapshotsOf(stacks)]).toEqual(expected);
+    const expected = [...createSnapshots(baked)].map(([path, text]) => [
+      path,
+      text.replace(/ami-[0-9a-f]+/g, NOT_BAKED),
+    ]);
+    expect([...createSnapshots(stacks)]).toEqual(expected);
   });
 
   test('exactly the stacks with a launch template reject a deploy', () => {

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from '@jest/globals';
 import { readLogRouterConfig } from '../../../app/services/log-router/config.ts';
-import { readUserData, scriptOf } from '../../../cli/topology/user-data.ts';
+import { extractScript, readUserData } from '../../../cli/topology/user-data.ts';
 import { type Environment, environmentSchema } from '../../../regions/schema.ts';
 import { LOADTEST, onlyIn, PROD, regionOf, resourcesIn } from '../../support/construct-stack.ts';
 import { sharedTopology, stackNamed } from '../../support/topology/assembly.ts';
@@ -22,7 +22,7 @@ const domain = onlyIn(east, DOMAIN);
 /** Returns the settings files of each router in the primary region. */
 const filesOf = (environment: Environment) =>
   resourcesIn(createLogsFixture(environment, regionOf(environment, 0)).logsStack, 'AWS::EC2::LaunchTemplate')
-    .map(({ Properties: { LaunchTemplateData: data } }) => readUserData(scriptOf(data.UserData) ?? ''))
+    .map(({ Properties: { LaunchTemplateData: data } }) => readUserData(extractScript(data.UserData) ?? ''))
     .map(({ files }) => files);
 
 describe('a router', () => {

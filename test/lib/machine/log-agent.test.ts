@@ -1,7 +1,7 @@
 /** Tests the logging units that user data starts. */
 
 import { expect, test } from '@jest/globals';
-import { scriptOf } from '../../../cli/topology/user-data.ts';
+import { extractScript } from '../../../cli/topology/user-data.ts';
 import { createMachineGroup } from '../../../lib/machine/machine-group.ts';
 import type { MachineRole } from '../../../lib/machine/machine-role.ts';
 import { SecurityGroup } from '../../../lib/network/security-group.ts';
@@ -27,7 +27,7 @@ function scriptIn(environment: Environment, role: MachineRole, units = IMAGE_WIT
     machinesMax: 1,
   });
   const { LaunchTemplateData: data } = onlyIn(stack, 'AWS::EC2::LaunchTemplate').Properties;
-  return scriptOf(data.UserData)?.split('\n').slice(2, -1);
+  return extractScript(data.UserData)?.split('\n').slice(2, -1);
 }
 
 const CLEANER = 'picl-idp-log-cleaner.timer';

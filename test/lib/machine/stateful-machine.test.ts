@@ -2,7 +2,7 @@
 
 import { expect, test } from '@jest/globals';
 import type { Stack } from 'aws-cdk-lib';
-import { scriptOf } from '../../../cli/topology/user-data.ts';
+import { extractScript } from '../../../cli/topology/user-data.ts';
 import { StatefulMachine, type StatefulMachineProps } from '../../../lib/machine/stateful-machine.ts';
 import { SecurityGroup } from '../../../lib/network/security-group.ts';
 import { DEV, IMAGE, onlyIn, regionOf, resourcesIn, stackIn } from '../../support/construct-stack.ts';
@@ -67,7 +67,7 @@ test('user data identifies the Elastic IP by its tag', () => {
   const { Properties } = onlyIn(stack, 'AWS::EC2::EIP');
   expect(Properties.Tags).toContainEqual({ Key: 'picl-idp:elastic-address', Value: 'dev/box' });
   const { LaunchTemplateData: data } = onlyIn(stack, 'AWS::EC2::LaunchTemplate').Properties;
-  expect(scriptOf(data.UserData)).toContain('ATTACH_ADDRESS_ALLOCATION_TAG=picl-idp:elastic-address=dev/box\n');
+  expect(extractScript(data.UserData)).toContain('ATTACH_ADDRESS_ALLOCATION_TAG=picl-idp:elastic-address=dev/box\n');
   expect(data.NetworkInterfaces[0].AssociatePublicIpAddress).toBe(true);
   expect(machine.elasticAddress).toMatch(/Token/);
 });

@@ -9,7 +9,7 @@ import {
   type StackResource,
   stacksOf,
 } from '../../../cli/assembly.ts';
-import { dollarsOf } from '../../../cli/cost/lines.ts';
+import { monthlyCost } from '../../../cli/cost/lines.ts';
 import { priceEnvironment } from '../../../cli/cost/price-environment.ts';
 import { declaredSecrets } from '../../../cli/keys/declared-secrets.ts';
 import { readTopology } from '../../../cli/topology/model.ts';
@@ -197,7 +197,7 @@ describe('with the key in KMS', () => {
   test('the cost estimate includes one dollar per key and region, plus signatures', () => {
     const { groups, unknown } = priceEnvironment(prod, { requestsPerSecond: 100 });
     const dollars = (what: string) =>
-      groups.flatMap(({ lines }) => lines.filter((line) => line.what === what).map(dollarsOf));
+      groups.flatMap(({ lines }) => lines.filter((line) => line.what === what).map(monthlyCost));
     const keysOfOthers = resourcesOf(prod, 'AWS::KMS::Key').length - 2;
     expect(dollars('key')).toEqual([keysOfOthers + 4]);
     // Ten certificates per second is 26.28 million per month, at $0.03 per 10,000.

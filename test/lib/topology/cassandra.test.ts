@@ -3,7 +3,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { asArray, asObject, stacksOf } from '../../../cli/assembly.ts';
 import { readCassandraNodes } from '../../../cli/topology/cassandra.ts';
-import type { Instances } from '../../../cli/topology/instances.ts';
+import type { ResolvedInstanceGroup } from '../../../cli/topology/instances.ts';
 import type { Topology } from '../../../cli/topology/model.ts';
 import { sharedStacks, sharedTopology } from '../../support/topology/assembly.ts';
 import { editUserData, resourceIn, withChangedStack } from '../../support/topology/changed.ts';
@@ -145,7 +145,7 @@ describe('the checks detect', () => {
 });
 
 /** Returns the literal value of an instance tag in the launch template. */
-function instanceTag({ launchData }: Instances, key: string): string | undefined {
+function instanceTag({ launchData }: ResolvedInstanceGroup, key: string): string | undefined {
   const tags = asArray(launchData['TagSpecifications'])
     .map(asObject)
     .filter(({ ResourceType: type }) => type === 'instance')

@@ -3,7 +3,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { keyOf, resourcesOf, stacksOf } from '../../../cli/assembly.ts';
 import { allowsPort } from '../../../cli/topology/flows.ts';
-import { type Instances, roleOfProfile } from '../../../cli/topology/instances.ts';
+import { type ResolvedInstanceGroup, roleOfProfile } from '../../../cli/topology/instances.ts';
 import type { Topology } from '../../../cli/topology/model.ts';
 import { type Endpoint, internetAccessOf } from '../../../cli/topology/network.ts';
 import { ENDPOINTS, type EndpointRow } from '../../../lib/network/endpoints.ts';
@@ -16,7 +16,7 @@ const HTTPS_PORT = 443;
 const topologies = ENVIRONMENTS.map(sharedTopology);
 
 interface Call {
-  readonly machines: Instances;
+  readonly machines: ResolvedInstanceGroup;
   readonly service: string;
   /** The service's endpoint in the instances' VPC, if any. */
   readonly endpoint: Endpoint | undefined;
@@ -62,8 +62,8 @@ const blockedCalls = (topology: Topology) =>
             typeof from === 'object' &&
             typeof to === 'object' &&
             allowsPort({ from, to, ...flow }, HTTPS_PORT) &&
-            from.bearers.some((member) => keyOf(member) === machines.key) &&
-            to.bearers.some((member) => keyOf(member) === keyOf(endpoint)),
+            from.attachedTo.some((member) => keyOf(member) === machines.key) &&
+            to.attachedTo.some((member) => keyOf(member) === keyOf(endpoint)),
         );
       })
       .map(describeCall),
@@ -121,7 +121,7 @@ test('Image Builder instances can reach the VPC endpoints that they need', () =>
     const iamRole = profile === undefined ? undefined : roleOfProfile(profile, loadtest.values);
     const role = loadtest.roles.find(({ key }) => iamRole !== undefined && key === keyOf(iamRole));
     if (role === undefined) throw new RangeError(`${keyOf(place)} has no IAM role in these stacks`);
-    const group = loadtest.groups.find(({ bearers }) => bearers.some((member) => keyOf(member) === keyOf(place)));
+    const group = loadtest.groups.find(({ attachedTo }) => attachedTo.some((member) => keyOf(member) === keyOf(place)));
     const network = group?.subnets[0]?.network;
     return loadtest.networks.endpoints
       .filter(
@@ -133,7 +133,7 @@ test('Image Builder instances can reach the VPC endpoints that they need', () =>
             ({ from, to }) =>
               from === group &&
               typeof to === 'object' &&
-              to.bearers.some((member) => keyOf(member) === keyOf(endpoint)),
+              to.attachedTo.some((member) => keyOf(member) === keyOf(endpoint)),
           ),
       )
       .map(({ service }) => `${place.id} calls ${service}`);

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from '@jest/globals';
 import { readBoxConfig } from '../../../app/box/config.ts';
-import { readRingNodeConfig } from '../../../app/cassandra/node/config.ts';
+import { readCassandraNodeConfig } from '../../../app/cassandra/node/config.ts';
 import { readAttachConfig } from '../../../app/host/boot/config.ts';
 import { readLogAgentConfig } from '../../../app/host/log-agent/config.ts';
 import { readMailSinkConfig } from '../../../app/mail/sink/config.ts';
@@ -13,9 +13,9 @@ import { readLogRouterConfig } from '../../../app/services/log-router/config.ts'
 import { readTokenserverConfig } from '../../../app/services/tokenserver/config.ts';
 import { readWebheadConfig } from '../../../app/services/webhead/config.ts';
 import { asArray, asObject, keyOf, type Properties, resourcesOf, stacksOf } from '../../../cli/assembly.ts';
-import type { Instances } from '../../../cli/topology/instances.ts';
+import type { ResolvedInstanceGroup } from '../../../cli/topology/instances.ts';
 import { readTopology, type Topology } from '../../../cli/topology/model.ts';
-import { readUserData, scriptOf } from '../../../cli/topology/user-data.ts';
+import { extractScript, readUserData } from '../../../cli/topology/user-data.ts';
 import { sharedStacks, sharedTopology } from '../../support/topology/assembly.ts';
 import { roleOf } from '../../support/topology/calls.ts';
 import { type Draft, editUserData, resourceIn, withChangedStack } from '../../support/topology/changed.ts';
@@ -38,7 +38,7 @@ const READERS: Readonly<
   'log-agent': { prefix: 'LOG_AGENT_', read: readLogAgentConfig },
   'log-router': { prefix: 'LOG_ROUTER_', read: readLogRouterConfig },
   'mail-sink': { prefix: 'MAIL_SINK_', read: readMailSinkConfig },
-  'ring-node': { prefix: 'RING_NODE_', read: readRingNodeConfig },
+  'ring-node': { prefix: 'RING_NODE_', read: readCassandraNodeConfig },
   tokenserver: { prefix: 'TOKENSERVER_', read: readTokenserverConfig },
   webhead: { prefix: 'WEBHEAD_', read: readWebheadConfig },
 };
@@ -78,7 +78,7 @@ const errorsOf = (read: () => unknown, key: string) => {
 };
 
 /** Lists the secrets that the instances' settings refer to. */
-const configuredSecrets = ({ userData: { files } }: Instances) =>
+const configuredSecrets = ({ userData: { files } }: ResolvedInstanceGroup) =>
   Object.values(files)
     .flatMap((settings) => Object.values(settings))
     .flatMap((value) => /^secretsmanager:(.+)$/.exec(value)?.[1] ?? []);
@@ -87,10 +87,10 @@ const configuredSecrets = ({ userData: { files } }: Instances) =>
  * Permissions come from the template but programs from the AMI, so an older release may lack the program that reads a
  * log certificate.
  */
-const isOfAbsentProgram = (secret: string, { userData: { units } }: Instances) =>
+const isOfAbsentProgram = (secret: string, { userData: { units } }: ResolvedInstanceGroup) =>
   /\/log-[a-z]+$/.test(secret) && !units.includes(`picl-idp-${secret.split('/').at(-1)}.service`);
 
-const secretsReadable = (topology: Topology, machines: Instances) =>
+const secretsReadable = (topology: Topology, machines: ResolvedInstanceGroup) =>
   roleOf(topology, machines)
     .statements.filter(({ actions }) => actions.includes('secretsmanager:GetSecretValue'))
     .flatMap(({ resources }) => resources)
@@ -125,7 +125,7 @@ const alarmActions = ({ stacks, values }: Topology) =>
     ),
   );
 
-const disksOf = ({ launchData }: Instances) =>
+const disksOf = ({ launchData }: ResolvedInstanceGroup) =>
   asArray(launchData['BlockDeviceMappings']).map((mapping) => asObject(asObject(mapping)['Ebs']));
 
 /** Lists instances and volumes without the environment tag, which `doctor` would count as outside the environment. */
@@ -143,7 +143,7 @@ const untaggedResources = (environment: string, { machines }: Topology) =>
     }),
   );
 
-const metadataOf = ({ launchData }: Instances): Properties => asObject(launchData['MetadataOptions']);
+const metadataOf = ({ launchData }: ResolvedInstanceGroup): Properties => asObject(launchData['MetadataOptions']);
 
 describe.each(ENVIRONMENTS)('in %s', (environment) => {
   const topology = sharedTopology(environment);
@@ -153,7 +153,7 @@ describe.each(ENVIRONMENTS)('in %s', (environment) => {
 
   test('every instance starts its role and logging units, if its release has them', () => {
     const agents = environment === 'dev' ? [] : ['picl-idp-log-agent.service'];
-    const wanted = ({ role, imageId }: Instances) => {
+    const wanted = ({ role, imageId }: ResolvedInstanceGroup) => {
       const all = [...agents, 'picl-idp-log-cleaner.service', `picl-idp-${role}.service`];
       return all.filter((unit) => releaseOf({ imageId }).units.includes(unit));
     };
@@ -316,10 +316,10 @@ describe('the checks', () => {
 
   test('read user data as lines or as one string, but not with a Ref', () => {
     const lines = ['#!/bin/sh', 'set -eu', ''];
-    expect(scriptOf({ 'Fn::Base64': { 'Fn::Join': ['\n', lines] } })).toBe('#!/bin/sh\nset -eu\n');
-    expect(scriptOf({ 'Fn::Base64': '#!/bin/sh\nset -eu\n' })).toBe('#!/bin/sh\nset -eu\n');
-    expect(scriptOf({ 'Fn::Base64': { 'Fn::Join': ['\n', ['#!/bin/sh', { Ref: 'Script' }]] } })).toBeUndefined();
-    expect(scriptOf(undefined)).toBeUndefined();
+    expect(extractScript({ 'Fn::Base64': { 'Fn::Join': ['\n', lines] } })).toBe('#!/bin/sh\nset -eu\n');
+    expect(extractScript({ 'Fn::Base64': '#!/bin/sh\nset -eu\n' })).toBe('#!/bin/sh\nset -eu\n');
+    expect(extractScript({ 'Fn::Base64': { 'Fn::Join': ['\n', ['#!/bin/sh', { Ref: 'Script' }]] } })).toBeUndefined();
+    expect(extractScript(undefined)).toBeUndefined();
   });
 
   test('reject user data with other commands or without a role', () => {

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from '@jest/globals';
 import { stacksOf } from '../../../cli/assembly.ts';
-import { allowsPort, endName, type Flow, INTERNET, unusedRules } from '../../../cli/topology/flows.ts';
+import { allowsPort, endpointName, type Flow, INTERNET, unusedRules } from '../../../cli/topology/flows.ts';
 import type { Topology } from '../../../cli/topology/model.ts';
 import { internetAccessOf } from '../../../cli/topology/network.ts';
 import { sharedStacks, sharedTopology } from '../../support/topology/assembly.ts';
@@ -18,23 +18,23 @@ const prod = sharedTopology('prod');
 const prodStacks = stacksOf(sharedStacks(), 'prod');
 
 const of = (environment: string) => (environment === 'prod' ? prod : sharedTopology(environment));
-const fromNames = (flows: readonly Flow[]) => [...new Set(flows.map(({ from }) => endName(from)))].sort();
-const toNames = (flows: readonly Flow[]) => [...new Set(flows.map(({ to }) => endName(to)))].sort();
+const fromNames = (flows: readonly Flow[]) => [...new Set(flows.map(({ from }) => endpointName(from)))].sort();
+const toNames = (flows: readonly Flow[]) => [...new Set(flows.map(({ to }) => endpointName(to)))].sort();
 const sourcesOf = ({ flows }: Topology, port: number, to: string) =>
-  fromNames(flows.filter((flow) => allowsPort(flow, port) && endName(flow.to) === to));
+  fromNames(flows.filter((flow) => allowsPort(flow, port) && endpointName(flow.to) === to));
 const destinationsOf = ({ flows }: Topology, from: string) =>
-  flows.filter((flow) => endName(flow.from) === from).map((flow) => `${endName(flow.to)} ${flow.fromPort}`);
+  flows.filter((flow) => endpointName(flow.from) === from).map((flow) => `${endpointName(flow.to)} ${flow.fromPort}`);
 const crossRegionFlows = ({ flows }: Topology) =>
   flows.filter(
     ({ from, to }) => typeof from === 'object' && typeof to === 'object' && from.stack.region !== to.stack.region,
   );
 const unattachedGroups = ({ groups }: Topology) =>
-  groups.filter(({ bearers }) => bearers.length === 0).map(({ name }) => name);
+  groups.filter(({ attachedTo }) => attachedTo.length === 0).map(({ name }) => name);
 const unused = ({ groups, flows }: Topology) => unusedRules(groups, flows).map(({ why, id }) => `${id}: ${why}`);
 const open = ({ groups }: Topology, port: number) =>
   groups.flatMap(({ name, rules }) =>
     rules
-      .filter(({ way, fromPort, toPort }) => way === 'in' && fromPort <= port && port <= toPort)
+      .filter(({ direction, fromPort, toPort }) => direction === 'in' && fromPort <= port && port <= toPort)
       .map(({ id }) => `${name}: ${id}`),
   );
 
@@ -123,7 +123,7 @@ test('only Cassandra replication, logs and load test email cross regions', () =>
     [
       ...new Set(
         crossRegionFlows(of(environment)).map(
-          (flow) => `${endName(flow.from)} -> ${endName(flow.to)} ${flow.fromPort}`,
+          (flow) => `${endpointName(flow.from)} -> ${endpointName(flow.to)} ${flow.fromPort}`,
         ),
       ),
     ].sort();
@@ -142,8 +142,8 @@ test('only Cassandra replication, logs and load test email cross regions', () =>
 test('the box accepts HTTP and HTTPS from the internet and has outbound HTTPS', () =>
   expect(
     of('dev')
-      .flows.filter(({ from, to }) => [endName(from), endName(to)].includes('the box'))
-      .map(({ from, to, fromPort }) => `${endName(from)} -> ${endName(to)} ${fromPort}`),
+      .flows.filter(({ from, to }) => [endpointName(from), endpointName(to)].includes('the box'))
+      .map(({ from, to, fromPort }) => `${endpointName(from)} -> ${endpointName(to)} ${fromPort}`),
   ).toEqual(['internet -> the box 443', 'internet -> the box 80', 'the box -> internet 443']));
 
 describe.each(['dev', 'loadtest', 'prod'])('in %s', (environment) => {

@@ -1,7 +1,7 @@
 /** Derives from IAM policies which AWS service endpoints each instance calls. */
 
 import { keyOf } from '../../../cli/assembly.ts';
-import type { Instances } from '../../../cli/topology/instances.ts';
+import type { ResolvedInstanceGroup } from '../../../cli/topology/instances.ts';
 import type { Topology } from '../../../cli/topology/model.ts';
 import type { IamRole, Statement } from '../../../cli/topology/roles.ts';
 
@@ -39,7 +39,7 @@ export function servicesCalled({ description, statements, managedPolicies }: Iam
 }
 
 /** Returns the instances' IAM role. @throws RangeError if it is not in these stacks. */
-export function roleOf({ roles }: Topology, { key, iamRole }: Instances): IamRole {
+export function roleOf({ roles }: Topology, { key, iamRole }: ResolvedInstanceGroup): IamRole {
   const role = roles.find((one) => iamRole !== undefined && one.key === keyOf(iamRole));
   if (role === undefined) throw new RangeError(`${key} has no IAM role in these stacks`);
   return role;

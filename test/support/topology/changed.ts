@@ -2,7 +2,7 @@
 
 import type { AssembledStack, Template, TemplateValue } from '../../../cli/assembly.ts';
 import { readTopology, type Topology } from '../../../cli/topology/model.ts';
-import { scriptOf } from '../../../cli/topology/user-data.ts';
+import { extractScript } from '../../../cli/topology/user-data.ts';
 
 /** A mutable resource. */
 interface DraftResource {
@@ -69,7 +69,7 @@ export function resourceIn(template: Draft, type: string, text: string): DraftRe
 export function editUserData(template: Draft, text: string, { from, to }: { from: string; to: string }): void {
   const { LaunchTemplateData: data } = resourceIn(template, 'AWS::EC2::LaunchTemplate', text).Properties;
   const launch = data as { UserData: TemplateValue };
-  const script = scriptOf(launch.UserData);
+  const script = extractScript(launch.UserData);
   if (script?.includes(from) !== true) throw new RangeError(`the user data of ${text} does not contain ${from}`);
   launch.UserData = { 'Fn::Base64': script.replace(from, to) };
 }

@@ -1,6 +1,6 @@
 /** Computes which Cassandra quorums survive an outage. */
 
-import type { RingNode } from '../../../cli/topology/cassandra.ts';
+import type { CassandraNodeLayout } from '../../../cli/topology/cassandra.ts';
 import { allowsPort } from '../../../cli/topology/flows.ts';
 import type { Topology } from '../../../cli/topology/model.ts';
 
@@ -28,7 +28,7 @@ interface Quorums {
  * @param flows the allowed connections. Two regions need internode flows to form a quorum together.
  */
 export function quorumsAfter(
-  nodes: readonly RingNode[],
+  nodes: readonly CassandraNodeLayout[],
   flows: Topology['flows'],
   { zones = [], regions = [], links = [] }: Outage,
 ): Readonly<Record<string, Quorums>> {
@@ -58,7 +58,11 @@ export function quorumsAfter(
   );
 }
 
-function canConnect(from: readonly RingNode[] = [], to: readonly RingNode[] = [], flows: Topology['flows']): boolean {
+function canConnect(
+  from: readonly CassandraNodeLayout[] = [],
+  to: readonly CassandraNodeLayout[] = [],
+  flows: Topology['flows'],
+): boolean {
   return from.every(({ group: here }) =>
     to.every(({ group: there }) =>
       flows.some((flow) => flow.from === here && flow.to === there && allowsPort(flow, STORAGE_PORT)),
@@ -66,7 +70,7 @@ function canConnect(from: readonly RingNode[] = [], to: readonly RingNode[] = []
   );
 }
 
-function replicasOf([first]: readonly RingNode[]): number {
+function replicasOf([first]: readonly CassandraNodeLayout[]): number {
   return first?.replicationFactor ?? 0;
 }
 

@@ -1,13 +1,13 @@
 /** Looks up the release in an instance group's AMI. */
 
-import type { Instances } from '../../../cli/topology/instances.ts';
+import type { ResolvedInstanceGroup } from '../../../cli/topology/instances.ts';
 import { RELEASE_OF_SOURCES } from '../../../lib/machine/readable-settings.ts';
 import { releaseIn } from '../../../regions/releases.ts';
 import type { RecordedRelease } from '../../../regions/schema.ts';
 import { fixtureEnvironments } from '../../fixtures/environments.ts';
 
 /** Images baked during a deploy contain the working tree's release. */
-export function releaseOf({ imageId }: Pick<Instances, 'imageId'>): RecordedRelease {
+export function releaseOf({ imageId }: Pick<ResolvedInstanceGroup, 'imageId'>): RecordedRelease {
   const { recordedImages, releases } = fixtureEnvironments();
   const images = [...recordedImages.service, ...recordedImages.ring];
   const recorded = images.find(({ amis }) => Object.values(amis).includes(imageId));

@@ -20,9 +20,9 @@ export function rulesOf({ groups }: Topology, stackName: string, description: st
   };
   return group.rules
     .map((rule) => {
-      const { way, protocol, fromPort, toPort } = rule;
+      const { direction, protocol, fromPort, toPort } = rule;
       const port = protocol === 'tcp' && fromPort === toPort ? fromPort : `${protocol} ${fromPort}-${toPort}`;
-      return `${way} ${port} ${way === 'in' ? 'from' : 'to'} ${peerOf(rule)}`;
+      return `${direction} ${port} ${direction === 'in' ? 'from' : 'to'} ${peerOf(rule)}`;
     })
     .sort();
 }

@@ -6,7 +6,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from '@jest/globals';
-import type { MeasuredRow } from '../../../tools/bench/measured-row.ts';
+import type { BenchmarkReport } from '../../../tools/bench/run-benchmark.ts';
 
 /** Allows for a busy host. The run is interrupted before the test itself times out. */
 const BRIEF_RUN_TIMEOUT_MS = 600_000;
@@ -21,7 +21,7 @@ export const ANY_NUMBER = expect.any(Number);
 export async function runBriefly(
   names: readonly string[],
   variables: Readonly<Record<string, string>> = {},
-): Promise<readonly MeasuredRow[]> {
+): Promise<readonly BenchmarkReport[]> {
   const folder = await mkdtemp(join(tmpdir(), 'picl-idp-test-'));
   const json = join(folder, 'rows.json');
   const program = ['--disable-warning=ExperimentalWarning', 'tools/bench/main.ts', '--brief', '--json', json, '--row'];

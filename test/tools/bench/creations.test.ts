@@ -2,12 +2,12 @@
 
 import { expect, test } from '@jest/globals';
 import { STATEMENTS } from '../../../app/storage/cassandra/statements.ts';
-import { createRecorder } from '../../../tools/bench/cassandra/creations.ts';
+import { createStatementRecorder } from '../../../tools/bench/cassandra/creations.ts';
 
 const names = new Map(Object.entries(STATEMENTS).map(([name, cql]) => [cql as string, name]));
 
 test('records the claim, directory entry, event, key fetch token and session with their consistency levels', async () => {
-  const record = createRecorder({ region: 'one', regions: ['one', 'two'] });
+  const record = createStatementRecorder({ region: 'one', regions: ['one', 'two'] });
   // The first creation in each hour also writes a row for that hour.
   await record();
   const sequence = await record();
@@ -27,7 +27,7 @@ test('records the claim, directory entry, event, key fetch token and session wit
 });
 
 test('two recordings share no email, account or token, so both can be applied', async () => {
-  const record = createRecorder({ region: 'one', regions: ['one', 'two'] });
+  const record = createStatementRecorder({ region: 'one', regions: ['one', 'two'] });
   const keysOf = async () => {
     const statements = (await record()).flat().filter(({ serialConsistency }) => serialConsistency !== undefined);
     return statements.flatMap(({ parameters }) =>

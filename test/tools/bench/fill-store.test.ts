@@ -3,7 +3,7 @@
 import { expect, test } from '@jest/globals';
 import { openHawkKey, storedTokenId } from '../../../app/domain/accounts/sealing.ts';
 import { liveSession } from '../../../app/storage/live-tokens.ts';
-import { filledEmail, fillStore } from '../../../tools/bench/fill-store.ts';
+import { fillStore, seededEmail } from '../../../tools/bench/fill-store.ts';
 import { REQUESTER } from '../../app/storage/records.ts';
 import { openEmbedded, temporaryFile } from '../../app/storage/sql/temporary.ts';
 
@@ -18,8 +18,8 @@ test('seeds the requested number of accounts, with live sessions whose Hawk keys
     expect(live?.account.verified).toBe(true);
     expect(openHawkKey(live?.token.sealedHawkKey ?? '', id).toString('hex')).toBe(key);
   }
-  expect(await store.accountByEmail(filledEmail(99), REQUESTER)).toBeDefined();
-  expect(await store.accountByEmail(filledEmail(100), REQUESTER)).toBeUndefined();
+  expect(await store.accountByEmail(seededEmail(99), REQUESTER)).toBeDefined();
+  expect(await store.accountByEmail(seededEmail(100), REQUESTER)).toBeUndefined();
   await store.close();
   await remove();
 });

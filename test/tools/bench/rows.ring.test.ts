@@ -2,17 +2,17 @@
 
 import { dirname } from 'node:path';
 import { beforeAll, expect, test } from '@jest/globals';
-import type { MeasuredRow } from '../../../tools/bench/measured-row.ts';
-import { CASSANDRA_ROWS } from '../../../tools/bench/rows.ts';
+import { CASSANDRA_BENCHMARKS } from '../../../tools/bench/all-benchmarks.ts';
+import type { BenchmarkReport } from '../../../tools/bench/run-benchmark.ts';
 import { CLUSTER_WAIT_TIMEOUT_MS, useTestCluster } from '../../../tools/prove/cluster/use-cluster.ts';
 import { describeRing } from '../../support/cassandra/describe-ring.ts';
 import { ANY_NUMBER, BRIEF_TEST_TIMEOUT_MS, runBriefly } from './brief-run.ts';
 
 /** Skips `ring.ready`, because the test run already starts a cluster the same way. */
-const names = CASSANDRA_ROWS.map(({ name }) => name).filter((name) => name !== 'ring.ready');
+const names = CASSANDRA_BENCHMARKS.map(({ name }) => name).filter((name) => name !== 'ring.ready');
 
 describeRing('on a real Cassandra cluster', () => {
-  let measured: readonly MeasuredRow[] = [];
+  let measured: readonly BenchmarkReport[] = [];
   beforeAll(async () => {
     const ring = await useTestCluster();
     // Release the cluster lock, because the benchmark acquires it itself.

@@ -1,17 +1,17 @@
 /** Smoke-tests every benchmark that does not need Cassandra, so that rarely run benchmarks keep working. */
 
 import { beforeAll, expect, test } from '@jest/globals';
-import type { MeasuredRow } from '../../../tools/bench/measured-row.ts';
-import { CASSANDRA_ROWS, ROWS } from '../../../tools/bench/rows.ts';
+import { BENCHMARKS, CASSANDRA_BENCHMARKS } from '../../../tools/bench/all-benchmarks.ts';
+import type { BenchmarkReport } from '../../../tools/bench/run-benchmark.ts';
 import { ANY_NUMBER, BRIEF_TEST_TIMEOUT_MS, runBriefly } from './brief-run.ts';
 
 // In CI, a missing prerequisite fails the test instead of skipping it.
-const missingPrerequisites = ({ missing }: (typeof ROWS)[number]) =>
+const missingPrerequisites = ({ missing }: (typeof BENCHMARKS)[number]) =>
   process.env['CI'] === 'true' ? [] : (missing?.() ?? []);
-const rows = ROWS.filter((row) => !CASSANDRA_ROWS.includes(row));
+const rows = BENCHMARKS.filter((row) => !CASSANDRA_BENCHMARKS.includes(row));
 const names = rows.filter((row) => missingPrerequisites(row).length === 0).map(({ name }) => name);
 
-let measured: readonly MeasuredRow[] = [];
+let measured: readonly BenchmarkReport[] = [];
 beforeAll(async () => {
   measured = await runBriefly(names);
 }, BRIEF_TEST_TIMEOUT_MS);

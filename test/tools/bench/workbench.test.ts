@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { afterEach, expect, test } from '@jest/globals';
 import { type ManagedProcess, manageProcess, timeCommand } from '../../../tools/bench/processes.ts';
-import { onWorkbench, openWorkbench, type Workbench } from '../../../tools/bench/workbench.ts';
+import { openWorkbench, type Workbench, withWorkbench } from '../../../tools/bench/workbench.ts';
 
 const started: ManagedProcess[] = [];
 afterEach(() => {
@@ -24,7 +24,7 @@ function onBench<Result>(
   run: (bench: Workbench) => Promise<Result>,
   { signal }: { readonly signal: AbortSignal } = new AbortController(),
 ): Promise<Result> {
-  return onWorkbench({ isBrief: false, progress: () => undefined, signal }, run);
+  return withWorkbench({ isBrief: false, progress: () => undefined, signal }, run);
 }
 
 const forever = () => new Promise<never>(() => undefined);
@@ -52,9 +52,9 @@ test('a finished benchmark kills its process trees and deletes its directory', a
 
 test('cleanups run in reverse order', async () => {
   const closed: string[] = [];
-  await onBench(async ({ atEnd }) => {
-    atEnd(() => closed.push('store'));
-    atEnd(() => closed.push('service'));
+  await onBench(async ({ addCleanup }) => {
+    addCleanup(() => closed.push('store'));
+    addCleanup(() => closed.push('service'));
   });
   expect(closed).toEqual(['service', 'store']);
 });
@@ -63,7 +63,7 @@ test('an interrupted benchmark rejects, and processes started afterwards are kil
   const interruption = new AbortController();
   const { promise: late, resolve } = Promise.withResolvers<ManagedProcess>();
   const row = onBench(async (bench) => {
-    bench.atEnd(() => setImmediate(() => resolve(shell(bench, 'sleep 1000'))));
+    bench.addCleanup(() => setImmediate(() => resolve(shell(bench, 'sleep 1000'))));
     interruption.abort();
     return forever();
   }, interruption);
@@ -77,11 +77,11 @@ test('a shared process starts once, outlives each benchmark, and fails the curre
   const options = { isBrief: true, progress: () => undefined, signal: new AbortController().signal };
   const common = await openWorkbench(options);
   const begin = (bench: Workbench) => shell(bench, 'sleep 1000');
-  const row = () => onWorkbench({ ...options, common }, async (bench) => bench.shared(begin));
+  const row = () => withWorkbench({ ...options, common }, async (bench) => bench.shared(begin));
   const first = await row();
   expect(await row()).toBe(first);
   expect(first.child.signalCode).toBeNull();
-  const next = onWorkbench({ ...options, common }, forever);
+  const next = withWorkbench({ ...options, common }, forever);
   first.child.kill('SIGTERM');
   await expect(next).rejects.toThrow('a shell exited with SIGTERM');
   await common.close();

@@ -24,7 +24,7 @@ function createContext() {
 
 test('a generator that exits successfully without its last line ends the run', async () => {
   const context = createContext();
-  const open = { leadSeconds: 0, generators: [{ name: 'i-1', run: async () => undefined }], probes: [] };
+  const open = { startupSeconds: 0, generators: [{ name: 'i-1', run: async () => undefined }], probes: [] };
   const target = { name: 'fake', accountsMax: 0, open: async () => open };
   const run = runLoadTest(target as never, { profile: 'smoke', scale: 0.01, faults: [] }, context);
   await expect(run).rejects.toThrow('generator i-1 was stopped before it had sent its share');

@@ -11,7 +11,7 @@ import { parseDuration, parseFaults } from '../../../tools/loadtest/options.ts';
 import { planSteps, readMix } from '../../../tools/loadtest/profiles.ts';
 import { runLoadTest } from '../../../tools/loadtest/run.ts';
 import { chooseTarget } from '../../../tools/loadtest/targets/choose.ts';
-import { checkDeletion } from '../../../tools/loadtest/targets/environment.ts';
+import { checkDeletionWindow } from '../../../tools/loadtest/targets/environment.ts';
 import { fixtureEnvironment } from '../../fixtures/environments.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
@@ -114,7 +114,7 @@ describe('targets', () => {
     ['2027-01-01T09:00Z', 17 * 3600, false],
     ['2027-01-01T09:00Z', 24 * 3600, true],
   ])('a deletion at 03:00 interrupts a run from %s of %d s: %s', (start, seconds, isInterrupted) => {
-    const check = expect(() => checkDeletion(fixtureEnvironment('loadtest'), Date.parse(start), seconds));
+    const check = expect(() => checkDeletionWindow(fixtureEnvironment('loadtest'), Date.parse(start), seconds));
     if (isInterrupted) check.toThrow('deletes itself from 03:00 to 09:00 UTC');
     else check.not.toThrow();
   });

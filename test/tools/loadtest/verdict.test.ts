@@ -2,8 +2,8 @@
 
 import { describe, expect, test } from '@jest/globals';
 import { createRecorder, type Recorder } from '../../../app/loadtest/recorder.ts';
-import { createMeasurements, periodsOf } from '../../../tools/loadtest/measurements.ts';
-import { type Load, planSteps } from '../../../tools/loadtest/profiles.ts';
+import { createMeasurements, splitIntoPeriods } from '../../../tools/loadtest/measurements.ts';
+import { type LoadOptions, planSteps } from '../../../tools/loadtest/profiles.ts';
 import type { Evidence } from '../../../tools/loadtest/verdict/evidence.ts';
 import { judgeRun } from '../../../tools/loadtest/verdict/judge.ts';
 
@@ -17,7 +17,7 @@ const lagOf = (ms: (at: number) => object) =>
   ]).flat();
 
 type Also = (recorder: Recorder) => void;
-type Changes = Partial<Evidence> & { also?: Also | undefined; load?: Partial<Load> };
+type Changes = Partial<Evidence> & { also?: Also | undefined; load?: Partial<LoadOptions> };
 
 /** One request of each kind a second, and what `also` records. The warm-up ends at 75 s. */
 function judge({ also, load, ...changes }: Changes = {}) {
@@ -35,7 +35,7 @@ function judge({ also, load, ...changes }: Changes = {}) {
   const result = judgeRun({
     ...{ scale: 0.01, isSoak: false, skipped: [], seededAccounts: 20_000, lag: lagOf(() => ({})), cost: COST },
     ...{ topology: { regions: 2, hasWitness: false }, measurements, faults },
-    periods: periodsOf(measurements, steps, faults),
+    periods: splitIntoPeriods(measurements, steps, faults),
     ...changes,
   });
   return { ...result, of: (id: number) => result.criteria.find((criterion) => criterion.id === id) };

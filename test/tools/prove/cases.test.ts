@@ -3,8 +3,8 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import { CASES, expectedResult, OPERATIONS } from '../../../tools/prove/cases.ts';
-import { regionFailuresPage } from '../../../tools/prove/cases-page.ts';
-import { ERRNOS, OPERATION_REQUESTS } from '../../../tools/prove/services/operation-requests.ts';
+import { renderRegionFailuresPage } from '../../../tools/prove/cases-page.ts';
+import { EXPECTED_ERRNOS, OPERATION_REQUESTS } from '../../../tools/prove/services/operation-requests.ts';
 
 const nameOf = ({ name }: { name: string }) => name;
 /** The cells of one operation, in the order of the cases. */
@@ -52,10 +52,10 @@ describe('the failure matrix', () => {
   test('has requests for each operation and an errno for each rejection', () => {
     expect(Object.keys(OPERATION_REQUESTS).sort()).toEqual(OPERATIONS.map(nameOf).sort());
     const refusals = OPERATIONS.filter(({ normalResult }) => normalResult === 'refused');
-    expect(Object.keys(ERRNOS).sort()).toEqual(refusals.map(nameOf).sort());
+    expect(Object.keys(EXPECTED_ERRNOS).sort()).toEqual(refusals.map(nameOf).sort());
   });
 });
 
 test('docs/region-failures.md is up to date (run npm run docs)', () => {
-  expect(readFileSync('docs/region-failures.md', 'utf8')).toBe(regionFailuresPage());
+  expect(readFileSync('docs/region-failures.md', 'utf8')).toBe(renderRegionFailuresPage());
 });

@@ -4,8 +4,8 @@ import { describe, expect, test } from '@jest/globals';
 import type { ScenarioEnvironment } from '../../../tools/prove/environment/environment.ts';
 import { runScenario } from '../../../tools/prove/run-scenario.ts';
 import type { Finding, FindingKind, Scenario } from '../../../tools/prove/scenario.ts';
-import { type Cell, cellFindings } from '../../../tools/prove/scenarios/cells.ts';
-import { loadFindings } from '../../../tools/prove/scenarios/load-findings.ts';
+import { checkLoad } from '../../../tools/prove/scenarios/load-findings.ts';
+import { cellFindings, type MatrixCell } from '../../../tools/prove/scenarios/matrix-cells.ts';
 import type { RequestOutcome } from '../../../tools/prove/services/client.ts';
 
 const brokenKinds = (findings: readonly Finding[]) => findings.filter(({ holds }) => !holds).map(({ kind }) => kind);
@@ -29,7 +29,7 @@ describe('the verdict of a scenario', () => {
   });
 });
 
-test.each<[string, Pick<Cell, 'wanted' | 'got'> & Partial<Cell>, FindingKind[]]>([
+test.each<[string, Pick<MatrixCell, 'wanted' | 'got'> & Partial<MatrixCell>, FindingKind[]]>([
   ['is served as expected', { wanted: 'served', got: 'served' }, []],
   ['is served after many tries', { wanted: 'served', got: 'served', isSlow: true }, ['performance']],
   ['gets its 503 late', { wanted: 'unavailable', got: 'unavailable', ms: 11_000 }, ['performance']],
@@ -38,7 +38,7 @@ test.each<[string, Pick<Cell, 'wanted' | 'got'> & Partial<Cell>, FindingKind[]]>
   ['is wrongly rejected', { wanted: 'served', got: 'refused with errno 110' }, ['safety']],
   ['is never served', { wanted: 'served', got: 'unavailable', isSlow: true }, ['safety', 'performance']],
 ])('findings broken by an operation that %s', (_what, cell, kinds) => {
-  const prompt: Cell = {
+  const prompt: MatrixCell = {
     case: 'cut',
     region: 'east',
     operation: 'sign up',
@@ -62,5 +62,5 @@ test.each<[string, RequestOutcome[], FindingKind[]]>([
     createdSessions: [],
     stop: async () => undefined,
   };
-  expect(brokenKinds(loadFindings(load, { from: 0, to: 2 }, { region: 'east', when: 'cut' }))).toEqual(kinds);
+  expect(brokenKinds(checkLoad(load, { from: 0, to: 2 }, { region: 'east', when: 'cut' }))).toEqual(kinds);
 });

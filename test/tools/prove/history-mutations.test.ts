@@ -10,10 +10,10 @@ import type {
   FinalAccount,
   FinalState,
   History,
+  ObservedAccount,
   Operation,
   ReadAccount,
   Rule,
-  SeenAccount,
   SessionUse,
   TokenUse,
 } from '../../../tools/prove/history/history.ts';
@@ -254,7 +254,7 @@ function refused<Kind extends 'create' | 'set-password'>(history: History, kind:
   );
 }
 
-function finalAccountOf({ final }: History, email: string): SeenAccount | undefined {
+function finalAccountOf({ final }: History, email: string): ObservedAccount | undefined {
   return final.accounts.find((end) => end.email === email)?.seen;
 }
 
@@ -341,7 +341,7 @@ function withFinalAccounts(
   return withFinal(history, { accounts });
 }
 
-function withSeen(history: History, email: string, changes: Partial<SeenAccount>): History {
+function withSeen(history: History, email: string, changes: Partial<ObservedAccount>): History {
   return withFinalAccounts(history, email, ({ seen }) => (seen === undefined ? {} : { seen: { ...seen, ...changes } }));
 }
 

@@ -7,12 +7,12 @@ import type {
   Delete,
   FinalAccount,
   History,
+  ObservedAccount,
   Operation,
   ReadAccount,
   Rule,
-  SeenAccount,
   SessionCreation,
-  SessionEnd,
+  SessionRevocation,
   SessionUse,
   SetPassword,
   TokenCreation,
@@ -31,7 +31,7 @@ const password = (generation: number) => ({
   generation,
   fields: { authSalt: `salt ${generation}`, sealedSecrets: `secrets ${generation}` },
 });
-const account = (uid: string, changes: Partial<SeenAccount> = {}): SeenAccount => ({
+const account = (uid: string, changes: Partial<ObservedAccount> = {}): ObservedAccount => ({
   uid,
   verified: false,
   generation: 1,
@@ -75,7 +75,7 @@ const set = (
 const read = (
   id: string,
   invokedAt: number,
-  seen: SeenAccount | undefined,
+  seen: ObservedAccount | undefined,
   changes: Partial<ReadAccount> = {},
 ): ReadAccount => ({
   ...at(id, invokedAt),
@@ -87,7 +87,7 @@ const opened = (id: string, invokedAt: number, changes: Partial<SessionCreation>
   ...{ kind: 'session-birth', storedId: 's1', uid: 'u1', generation: 1 },
   ...changes,
 });
-const ended = (id: string, invokedAt: number, changes: Partial<SessionEnd> = {}): SessionEnd => ({
+const ended = (id: string, invokedAt: number, changes: Partial<SessionRevocation> = {}): SessionRevocation => ({
   ...at(id, invokedAt),
   ...{ kind: 'session-death', storedId: 's1' },
   ...changes,
@@ -115,7 +115,7 @@ const taken = (id: string, invokedAt: number, storedId: string, changes: Partial
 });
 
 interface FinalOptions {
-  readonly seen?: SeenAccount;
+  readonly seen?: ObservedAccount;
   readonly west?: Partial<FinalAccount>;
   readonly both?: Partial<FinalAccount>;
   /** The tokens that are valid in the final state, in both regions or in the given one. */

@@ -4,7 +4,7 @@ import { expect, test } from '@jest/globals';
 import type { Properties } from '../../../cli/assembly.ts';
 import { createAuthorizer } from '../../../tools/rehearse/aws/authorizer.ts';
 import { parseAwsCall } from '../../../tools/rehearse/aws/call.ts';
-import type { EmulatedAccount } from '../../../tools/rehearse/world.ts';
+import type { EmulatedAccount } from '../../../tools/rehearse/types.ts';
 import { ACCOUNT, LINK, MACHINE, NETWORK, REGION, ROLE, registryWith } from './support/aws-fixtures.ts';
 
 const OUTSIDE = '52.40.0.9';
@@ -35,7 +35,7 @@ async function refusal({ role = ROLE, endpointPolicy, address = LINK.address }: 
   const moto = { call: () => Promise.reject(new Error('no such policy')) } as unknown as EmulatedAccount['moto'];
   const registry = registryWith({ ...NETWORK, ...role, 'vpce-1': declared });
   const authorizer = createAuthorizer({ account: ACCOUNT, registry, moto }, (line) => void output.push(line));
-  return { refusal: await authorizer.refusalOf(call, MACHINE, address), said: output };
+  return { refusal: await authorizer.checkAccess(call, MACHINE, address), said: output };
 }
 
 test('allows a call that the role permits if the endpoint has no policy or also permits it', async () => {

@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import type { CommandResult } from '../../../tools/rehearse/world.ts';
+import type { CommandResult } from '../../../tools/rehearse/types.ts';
 import { installAwsCli } from '../../support/aws-shell.ts';
 import { runInSandbox } from './support/run-in-sandbox.ts';
 

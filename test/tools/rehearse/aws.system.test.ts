@@ -33,9 +33,9 @@ import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../tools/moto
 import { createApiProxy } from '../../../tools/rehearse/aws/api-proxy.ts';
 import { createApiProxyDeps } from '../../../tools/rehearse/aws/aws.ts';
 import { type CallLog, createCallLog } from '../../../tools/rehearse/aws/call-log.ts';
-import { credentialsOf } from '../../../tools/rehearse/aws/credentials.ts';
+import { createInstanceCredentials } from '../../../tools/rehearse/aws/credentials.ts';
 import type { DeployedStack } from '../../../tools/rehearse/aws/deployment.ts';
-import type { CommandResult, TargetHealth } from '../../../tools/rehearse/world.ts';
+import type { CommandResult, TargetHealth } from '../../../tools/rehearse/types.ts';
 import { ACCOUNT, MACHINE, machinesWith, NETWORK, REGION, ROLE, registryWith } from './support/aws-fixtures.ts';
 
 const STACK = `loadtest-${REGION}-data`;
@@ -101,7 +101,7 @@ function asInstance() {
     AccessKeyId: accessKeyId,
     SecretAccessKey: secretAccessKey,
     Token: sessionToken,
-  } = credentialsOf(MACHINE, Date.now());
+  } = createInstanceCredentials(MACHINE, Date.now());
   return { region: REGION, endpoint, credentials: { accessKeyId, secretAccessKey, sessionToken }, maxAttempts: 1 };
 }
 

@@ -2,10 +2,15 @@
 
 import { expect, test } from '@jest/globals';
 import { type LoadBalancer, readLoadBalancers } from '../../../tools/rehearse/load-balancers/declared.ts';
-import { type Files, renderHaproxyConfig } from '../../../tools/rehearse/load-balancers/haproxy-config.ts';
+import { type HaproxyFiles, renderHaproxyConfig } from '../../../tools/rehearse/load-balancers/haproxy-config.ts';
 import { EAST, edgeRegistry } from './support/edge-fixtures.ts';
 
-const FILES: Files = { control: '/c', state: '/s', unreached: '/u', certificate: (port) => `/${port}.pem` };
+const FILES: HaproxyFiles = {
+  control: '/c',
+  state: '/s',
+  unreachableResponse: '/u',
+  certificate: (port) => `/${port}.pem`,
+};
 
 test('a load balancer gets an unreserved address in each of its subnets', () => {
   const [east] = readLoadBalancers(edgeRegistry());

@@ -2,17 +2,17 @@
 
 import { expect, test } from '@jest/globals';
 import { createConcurrencyLimiter } from '../../../tools/rehearse/instances/concurrency-limiter.ts';
-import type { Instance, Interface } from '../../../tools/rehearse/instances/instances.ts';
+import type { Instance, InstanceInterface } from '../../../tools/rehearse/instances/instances.ts';
 import {
   type ContainerState,
+  chooseInstanceName,
+  chooseLaunchSubnet,
   isUnhealthy,
-  nameOf,
   nextSteps,
-  subnetForNext,
 } from '../../../tools/rehearse/instances/plan.ts';
-import { nameServerOf } from '../../../tools/rehearse/instances/prepare.ts';
+import { vpcResolverAddress } from '../../../tools/rehearse/instances/prepare.ts';
 
-const FIRST: Interface = {
+const FIRST: InstanceInterface = {
   region: 'us-east-1',
   index: 0,
   subnetId: 'subnet-1',
@@ -21,7 +21,7 @@ const FIRST: Interface = {
   securityGroupIds: [],
   isPublic: false,
 };
-const SECONDARY: Interface = { ...FIRST, index: 1, address: '10.40.8.20', macAddress: '02:00:00:00:00:02' };
+const SECONDARY: InstanceInterface = { ...FIRST, index: 1, address: '10.40.8.20', macAddress: '02:00:00:00:00:02' };
 
 function instance(id: string, changes: Partial<Instance> = {}): Instance {
   return {
@@ -113,18 +113,20 @@ test('a replacement for ring-1 waits until its predecessor is removed', () => {
 
 test('adds the region to distinguish instances with the same name', () => {
   const tags = { 'picl-idp:role': 'log-router', 'picl-idp:machine': 'loadtest/log-router-1' };
-  expect(nameOf({ tags, region: 'us-west-2' }, new Set(['log-router-1.us-east-1']))).toBe('log-router-1.us-west-2');
+  expect(chooseInstanceName({ tags, region: 'us-west-2' }, new Set(['log-router-1.us-east-1']))).toBe(
+    'log-router-1.us-west-2',
+  );
 });
 
 test('launches in the first subnet with the fewest instances', () => {
-  expect(subnetForNext(['a', 'b', 'c'], ['a', 'c', 'a'])).toBe('b');
-  expect(subnetForNext(['a', 'b', 'c'], ['a'])).toBe('b');
-  expect(subnetForNext(['a', 'b'], [])).toBe('a');
+  expect(chooseLaunchSubnet(['a', 'b', 'c'], ['a', 'c', 'a'])).toBe('b');
+  expect(chooseLaunchSubnet(['a', 'b', 'c'], ['a'])).toBe('b');
+  expect(chooseLaunchSubnet(['a', 'b'], [])).toBe('a');
 });
 
 test('avoids failed zones unless all have failed', () => {
-  expect(subnetForNext(['a', 'b', 'c'], ['a', 'c'], (id) => id === 'b')).toBe('a');
-  expect(subnetForNext(['a', 'b'], ['a'], () => true)).toBe('b');
+  expect(chooseLaunchSubnet(['a', 'b', 'c'], ['a', 'c'], (id) => id === 'b')).toBe('a');
+  expect(chooseLaunchSubnet(['a', 'b'], ['a'], () => true)).toBe('b');
 });
 
 test('an instance is unhealthy if one of its target groups reports its ID or address as unhealthy', () => {
@@ -136,8 +138,8 @@ test('an instance is unhealthy if one of its target groups reports its ID or add
 });
 
 test('the VPC resolver is at the base address plus two', () => {
-  expect(nameServerOf('10.41.0.0/16')).toBe('10.41.0.2');
-  expect(() => nameServerOf('undefined')).toThrow('expected a CIDR block such as 10.40.0.0/16');
+  expect(vpcResolverAddress('10.41.0.0/16')).toBe('10.41.0.2');
+  expect(() => vpcResolverAddress('undefined')).toThrow('expected a CIDR block such as 10.40.0.0/16');
 });
 
 test('the limiter runs all ten tasks, at most three at a time', async () => {

@@ -2,7 +2,7 @@
 
 import '../../fixtures/mock-regions.ts';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { readMachineIdentity, readSubnetOf } from '../../../app/host/boot/metadata.ts';
+import { readInstanceIdentity, readSubnetOf } from '../../../app/host/boot/metadata.ts';
 import { type MetadataServer, startMetadata } from '../../../tools/rehearse/aws/metadata.ts';
 import { ACCOUNT, LINK, MACHINE, machinesWith, NETWORK, registryWith } from './support/aws-fixtures.ts';
 
@@ -29,7 +29,7 @@ async function read(path: string, token?: string): Promise<{ status: number; tex
 
 test('our client reads the instance identity and the subnet of an interface', async () => {
   const environment = { AWS_EC2_METADATA_SERVICE_ENDPOINT: url };
-  expect(await readMachineIdentity(environment)).toEqual({ instanceId: MACHINE.instanceId, zone: 'us-east-1a' });
+  expect(await readInstanceIdentity(environment)).toEqual({ instanceId: MACHINE.instanceId, zone: 'us-east-1a' });
   expect(await readSubnetOf(environment, LINK.macAddress)).toBe('10.40.8.0/24');
   expect(await readSubnetOf(environment, '02:00:00:00:00:01')).toBeUndefined();
 });

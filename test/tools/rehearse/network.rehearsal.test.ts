@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { accountAndRegionOf, stacksOf } from '../../../cli/assembly.ts';
-import { synthesizeNow } from '../../../cli/topology/synthesize-now.ts';
+import { synthesizeWorkingTree } from '../../../cli/topology/synthesize-now.ts';
 import { MOTO_START_TIMEOUT_MS, startMoto } from '../../../tools/moto/moto.ts';
 import { deploy } from '../../../tools/trial/deploy.ts';
 import { prepareAccount } from '../../../tools/trial/try-deploy.ts';
@@ -22,7 +22,7 @@ let found: Readonly<Record<string, unknown>>;
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'picl-idp-room-'));
-  const stacks = stacksOf(synthesizeNow(), 'loadtest');
+  const stacks = stacksOf(synthesizeWorkingTree(), 'loadtest');
   const moto = await startMoto({ accountId: accountAndRegionOf(stacks).account, managedPolicies: true });
   try {
     await prepareAccount(moto, stacks, [fixtureEnvironment('loadtest').publicZone]);

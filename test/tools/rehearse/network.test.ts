@@ -4,7 +4,7 @@ import { expect, test } from '@jest/globals';
 import { awsAddresses, endpointAddresses } from '../../../tools/rehearse/network/aws-addresses.ts';
 import { createHostBatcher, createSerialQueue, type NewHost } from '../../../tools/rehearse/network/change-queue.ts';
 import { readPeerings, readRegionNetworks } from '../../../tools/rehearse/network/declared.ts';
-import { scriptOf } from '../../../tools/rehearse/network/namespaces.ts';
+import { renderScript } from '../../../tools/rehearse/network/namespaces.ts';
 import { renderRuleset } from '../../../tools/rehearse/network/nftables.ts';
 import { diffRoutes, routerRoutes } from '../../../tools/rehearse/network/routes.ts';
 import { twoRegions } from './network/two-regions.ts';
@@ -90,7 +90,7 @@ test('unchanged routes produce no commands', () =>
   expect(diffRoutes(['route a', 'rule b'], ['rule b', 'route c'])).toEqual(['route del a', 'route add c']));
 
 test('rejects a namespace name with shell metacharacters', () =>
-  expect(() => scriptOf([{ namespace: 'x; true', ip: ['link'] }])).toThrow(RangeError));
+  expect(() => renderScript([{ namespace: 'x; true', ip: ['link'] }])).toThrow(RangeError));
 
 test('hosts added during a change are batched, and a rejected host does not fail the batch', async () => {
   const batches: (readonly string[])[] = [];

@@ -3,7 +3,7 @@
 import { describe, expect, test } from '@jest/globals';
 import type { Properties } from '../../../cli/assembly.ts';
 import { type AwsCall, parseAwsCall } from '../../../tools/rehearse/aws/call.ts';
-import { evaluatePolicy, type RequiredPermission, statementsOf } from '../../../tools/rehearse/aws/policy.ts';
+import { evaluatePolicy, parseStatements, type RequiredPermission } from '../../../tools/rehearse/aws/policy.ts';
 import { requiredPermissions } from '../../../tools/rehearse/aws/required-permissions.ts';
 import { ACCOUNT, REGION, registryWith } from './support/aws-fixtures.ts';
 
@@ -11,7 +11,7 @@ const INSTANCE = 'arn:aws:ec2:us-east-1:222222222222:instance/i-1';
 
 function verdict(statement: Properties, wanted: Partial<RequiredPermission>) {
   const document = { Statement: { Effect: 'Allow', Action: '*', Resource: '*', ...statement } };
-  return evaluatePolicy(statementsOf(document), { action: 'ec2:AttachVolume', resource: INSTANCE, ...wanted });
+  return evaluatePolicy(parseStatements(document), { action: 'ec2:AttachVolume', resource: INSTANCE, ...wanted });
 }
 
 describe('a policy', () => {
@@ -30,8 +30,10 @@ describe('a policy', () => {
         { Effect: 'Deny', NotAction: 'ec2:Describe*', Resource: '*' },
       ],
     });
-    expect(evaluatePolicy(statementsOf(document), { action: 'ec2:AttachVolume', resource: INSTANCE })).toBe('denied');
-    expect(evaluatePolicy(statementsOf(document), { action: 'ec2:DescribeVolumes', resource: '*' })).toBe('allowed');
+    expect(evaluatePolicy(parseStatements(document), { action: 'ec2:AttachVolume', resource: INSTANCE })).toBe(
+      'denied',
+    );
+    expect(evaluatePolicy(parseStatements(document), { action: 'ec2:DescribeVolumes', resource: '*' })).toBe('allowed');
   });
 
   test('evaluates tag conditions, and ignores values that are unknown', () => {
@@ -86,7 +88,7 @@ const registry = registryWith({
 const tagsOf = async (id: string) => ({ Name: `name of ${id}` });
 
 async function permissionsOf(call: AwsCall): Promise<readonly string[]> {
-  const wanted = await requiredPermissions(call, { account: ACCOUNT, registry, tagsOf });
+  const wanted = await requiredPermissions(call, { account: ACCOUNT, registry, readTags: tagsOf });
   return wanted.map(({ action, resource }) => `${action} ${resource}`);
 }
 

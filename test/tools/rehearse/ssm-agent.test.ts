@@ -1,7 +1,7 @@
 /** Tests when the emulated SSM Agent counts as online. */
 
 import { expect, test } from '@jest/globals';
-import { createAgents } from '../../../tools/rehearse/aws/ssm-agent.ts';
+import { createSsmAgents } from '../../../tools/rehearse/aws/ssm-agent.ts';
 import { MACHINE } from './support/aws-fixtures.ts';
 
 /** @param unreached the services that the instance cannot reach. */
@@ -13,9 +13,12 @@ async function offlineReason({
   missing?: readonly string[];
 }) {
   const logged: string[] = [];
-  const rights = { missing: async () => missing, refusalOf: async () => undefined };
+  const rights = { missing: async () => missing, checkAccess: async () => undefined };
   const run = async () => ({ code: 0, stdout: unreached.map((service) => `${service}\n`).join(''), stderr: '' });
-  const why = await createAgents({ run }, { rights, say: (line) => void logged.push(line) }).offlineReason(MACHINE);
+  const why = await createSsmAgents(
+    { run },
+    { authorizer: rights, say: (line) => void logged.push(line) },
+  ).offlineReason(MACHINE);
   expect(logged).toEqual(why === undefined ? [] : [`ring-1 is not registered with Systems Manager: ${why}`]);
   return why;
 }

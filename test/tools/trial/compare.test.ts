@@ -1,7 +1,7 @@
 /** Tests the comparison of declared and actual resource properties. */
 
 import { expect, test } from '@jest/globals';
-import { differencesOf } from '../../../tools/trial/compare.ts';
+import { findDifferences } from '../../../tools/trial/compare.ts';
 
 test('ignores IDs, defaults, list order and the case of property names', () => {
   const declared = {
@@ -22,12 +22,12 @@ test('ignores IDs, defaults, list order and the case of property names', () => {
     ],
     retentionInDays: 30,
   };
-  expect(differencesOf(declared, actual)).toEqual([]);
+  expect(findDifferences(declared, actual)).toEqual([]);
 });
 
 test('treats a JSON string and the equivalent object as equal', () =>
   expect(
-    differencesOf(
+    findDifferences(
       { Policy: { Version: '2012-10-17', Statement: [] } },
       { Policy: '{"Statement":[],"Version":"2012-10-17"}' },
     ),
@@ -35,19 +35,19 @@ test('treats a JSON string and the equivalent object as equal', () =>
 
 test('reports a changed value with its path', () =>
   expect(
-    differencesOf({ Ebs: { VolumeSize: 8, Encrypted: true } }, { Ebs: { VolumeSize: 12, Encrypted: true } }),
+    findDifferences({ Ebs: { VolumeSize: 8, Encrypted: true } }, { Ebs: { VolumeSize: 12, Encrypted: true } }),
   ).toEqual([{ path: 'Ebs.VolumeSize', declared: 8, actual: 12 }]));
 
 test('reports the missing items of a list', () =>
-  expect(differencesOf({ SubnetIds: ['subnet-1', 'subnet-2'] }, { SubnetIds: ['subnet-1'] })).toEqual([
+  expect(findDifferences({ SubnetIds: ['subnet-1', 'subnet-2'] }, { SubnetIds: ['subnet-1'] })).toEqual([
     { path: 'SubnetIds', declared: ['subnet-2'], actual: ['subnet-1'] },
   ]));
 
 test('reports a missing resource with an empty path', () =>
-  expect(differencesOf({ Size: 10 }, undefined)).toEqual([{ path: '', declared: { Size: 10 }, actual: undefined }]));
+  expect(findDifferences({ Size: 10 }, undefined)).toEqual([{ path: '', declared: { Size: 10 }, actual: undefined }]));
 
 test('compares a write-only property only if it is returned', () => {
   const writeOnly = ['Description'];
-  expect(differencesOf({ Rule: { Description: 'a' } }, { Rule: {} }, writeOnly)).toEqual([]);
-  expect(differencesOf({ Rule: { Description: 'a' } }, { Rule: { Description: 'b' } }, writeOnly)).toHaveLength(1);
+  expect(findDifferences({ Rule: { Description: 'a' } }, { Rule: {} }, writeOnly)).toEqual([]);
+  expect(findDifferences({ Rule: { Description: 'a' } }, { Rule: { Description: 'b' } }, writeOnly)).toHaveLength(1);
 });

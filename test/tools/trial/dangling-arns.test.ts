@@ -2,7 +2,7 @@
 
 import { expect, test } from '@jest/globals';
 import type { Properties, TemplateValue } from '../../../cli/assembly.ts';
-import { danglingArns } from '../../../tools/trial/dangling-arns.ts';
+import { findDanglingArns } from '../../../tools/trial/dangling-arns.ts';
 import { createResourceRegistry } from '../../../tools/trial/resource-registry.ts';
 import { stackWith } from '../../support/stack-with.ts';
 
@@ -15,7 +15,7 @@ created('AWS::SecretsManager::Secret', 'arn:secret', {
 created('AWS::Logs::LogGroup', '/idp/errors', { LogGroupName: '/idp/errors' });
 
 const findDangling = (...resources: readonly TemplateValue[]) =>
-  danglingArns({ declared: { Statement: [{ Resource: resources }] } }, registry);
+  findDanglingArns({ declared: { Statement: [{ Resource: resources }] } }, registry);
 
 test('accepts the ARNs of an existing queue, secret, secret replica and log group', () =>
   expect(

@@ -2,7 +2,7 @@
 
 import { expect, test } from '@jest/globals';
 import type { Properties } from '../../../cli/assembly.ts';
-import { reportJson, reportLines, type Trial, trialPassed } from '../../../tools/trial/report.ts';
+import { reportJson, reportLines, type TrialResult, trialPassed } from '../../../tools/trial/report.ts';
 import { type Coverage, createResourceRegistry, type Difference } from '../../../tools/trial/resource-registry.ts';
 import { stackWith } from '../../support/stack-with.ts';
 
@@ -50,7 +50,7 @@ test('lists errors and differences under their stack, and only counts skipped re
   });
 });
 
-function trialOf(differences: readonly Difference[], faults: Trial['faults']): Trial {
+function trialOf(differences: readonly Difference[], faults: TrialResult['faults']): TrialResult {
   const registry = createResourceRegistry();
   const one = (coverage: Coverage, type: string) => ({
     coverage,

@@ -5,9 +5,9 @@ import { type AssembledStack, asArray, asObject, resourcesOf, stacksOf } from '.
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../tools/moto/moto.ts';
 import { deploy } from '../../../tools/trial/deploy.ts';
 import { inspect } from '../../../tools/trial/inspect.ts';
-import type { Trial } from '../../../tools/trial/report.ts';
+import type { TrialResult } from '../../../tools/trial/report.ts';
 import type { Coverage } from '../../../tools/trial/resource-registry.ts';
-import { tryDeploy } from '../../../tools/trial/try-deploy.ts';
+import { runTrialDeployment } from '../../../tools/trial/try-deploy.ts';
 import { LOADTEST } from '../../support/construct-stack.ts';
 import { stackWith } from '../../support/stack-with.ts';
 import { sharedStacks } from '../../support/topology/assembly.ts';
@@ -24,15 +24,15 @@ afterAll(() => moto?.stop());
 test('a stack whose image is not baked is rejected, with the bake command', async () => {
   const stack = stackWith('prod-us-east-1-data', {});
   const unbaked = { ...stack, template: { ...stack.template, Rules: { ImageNotBaked: {} } } };
-  await expect(tryDeploy(moto, [unbaked], [])).rejects.toThrow(
+  await expect(runTrialDeployment(moto, [unbaked], [])).rejects.toThrow(
     /^images for prod-us-east-1-data are not baked yet.*npm run release -- bake/,
   );
 });
 
 describe('loadtest', () => {
-  let trial: Trial;
+  let trial: TrialResult;
   beforeAll(async () => {
-    trial = await tryDeploy(moto, stacksOf(sharedStacks(), 'loadtest'), [LOADTEST.publicZone]);
+    trial = await runTrialDeployment(moto, stacksOf(sharedStacks(), 'loadtest'), [LOADTEST.publicZone]);
   }, DEPLOY_TIMEOUT_MS);
 
   test('creates every resource as declared', () => {

@@ -4,7 +4,7 @@
  */
 
 import cassandra from 'cassandra-driver';
-import { ringLoginSchema } from '../../../app/cassandra/admin/logins.ts';
+import { cassandraLoginSchema } from '../../../app/cassandra/admin/logins.ts';
 import { readJsonSecret } from '../../../app/platform/secrets.ts';
 import type { Values } from '../../../app/storage/cassandra/client.ts';
 import type { CassandraStoreSettings } from '../../../app/storage/cassandra/driver.ts';
@@ -13,7 +13,7 @@ import { handleParentRequests } from '../parent-requests.ts';
 /** A consistency level, as the driver names it. */
 type Consistency = 'localQuorum' | 'eachQuorum' | 'all' | 'serial' | 'localSerial';
 
-export interface BareStatement {
+export interface CqlStatement {
   readonly cql: string;
   readonly parameters: Values;
   readonly consistency: Consistency;
@@ -25,9 +25,9 @@ export interface BareStatement {
  * The statements of one operation, grouped into steps. Steps run in order, and the statements within a step run
  * concurrently.
  */
-export type Sequence = readonly (readonly BareStatement[])[];
+export type Sequence = readonly (readonly CqlStatement[])[];
 
-export type BareCassandraWork =
+export type CassandraBaselineWork =
   | { readonly kind: 'connect'; readonly settings: CassandraStoreSettings }
   /** Runs the sequences round-robin for `ms`. */
   | { readonly kind: 'repeat'; readonly sequences: readonly Sequence[]; readonly inFlight: number; readonly ms: number }
@@ -36,10 +36,10 @@ export type BareCassandraWork =
 
 let client: cassandra.Client | undefined;
 
-handleParentRequests(async (work: BareCassandraWork) => ({ perSecond: await run(work) }));
+handleParentRequests(async (work: CassandraBaselineWork) => ({ perSecond: await run(work) }));
 
 /** Returns the number of sequences completed per second, or 0 for `connect`. */
-async function run(work: BareCassandraWork): Promise<number> {
+async function run(work: CassandraBaselineWork): Promise<number> {
   if (work.kind === 'connect') {
     client = await connect(work.settings);
     return 0;
@@ -47,9 +47,9 @@ async function run(work: BareCassandraWork): Promise<number> {
   const { sequences, inFlight } = work;
   const startedAt = performance.now();
   let count = 0;
-  const isOver = () => (work.kind === 'once' ? count >= sequences.length : performance.now() - startedAt >= work.ms);
+  const isDone = () => (work.kind === 'once' ? count >= sequences.length : performance.now() - startedAt >= work.ms);
   const worker = async () => {
-    while (!isOver()) {
+    while (!isDone()) {
       const sequence = sequences[count % sequences.length] ?? [];
       count += 1;
       for (const step of sequence) await Promise.all(step.map(execute));
@@ -60,19 +60,22 @@ async function run(work: BareCassandraWork): Promise<number> {
 }
 
 async function connect(settings: CassandraStoreSettings): Promise<cassandra.Client> {
-  const { username, password, authorityPem } = await readJsonSecret(settings.CASSANDRA_ROLE_SECRET, ringLoginSchema);
-  const connected = new cassandra.Client({
+  const { username, password, authorityPem } = await readJsonSecret(
+    settings.CASSANDRA_ROLE_SECRET,
+    cassandraLoginSchema,
+  );
+  const newClient = new cassandra.Client({
     contactPoints: [...settings.CASSANDRA_CONTACT_POINTS],
     localDataCenter: settings.CASSANDRA_DATA_CENTRE,
     authProvider: new cassandra.auth.PlainTextAuthProvider(username, password),
     sslOptions: { ca: [authorityPem], rejectUnauthorized: true },
     protocolOptions: { port: settings.CASSANDRA_PORT },
   });
-  await connected.connect();
-  return connected;
+  await newClient.connect();
+  return newClient;
 }
 
-async function execute({ cql, parameters, consistency, serialConsistency }: BareStatement): Promise<void> {
+async function execute({ cql, parameters, consistency, serialConsistency }: CqlStatement): Promise<void> {
   const levels = cassandra.types.consistencies;
   const result = await client?.execute(cql, parameters as cassandra.ArrayOrObject, {
     prepare: true,

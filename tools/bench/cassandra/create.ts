@@ -4,8 +4,8 @@ import { readPairSecrets } from '../../../app/platform/secrets.ts';
 import { createServiceCaller } from '../../../app/platform/service-call/caller.ts';
 import { COMMANDS } from '../../../app/storage/commands/table.ts';
 import { createRemoteWriter } from '../../../app/storage/remote/writer.ts';
-import { type Signer, signerOf } from '../signers.ts';
-import { newCreation } from './creations.ts';
+import { type HawkAccount, toHawkAccount } from '../hawk-accounts.ts';
+import { buildCreateAccountInput } from './creations.ts';
 
 const CALL_TIMEOUT_MS = 10_000;
 
@@ -22,23 +22,23 @@ export interface CreateLoad {
  * Creates the accounts, and returns the rate and each account's Hawk credentials.
  * @throws if any creation fails.
  */
-export async function createAll({
+export async function createAccounts({
   url,
   secret,
   creations,
   inFlight,
-}: CreateLoad): Promise<{ perSecond: number; signers: readonly Signer[] }> {
+}: CreateLoad): Promise<{ perSecond: number; signers: readonly HawkAccount[] }> {
   const secrets = await readPairSecrets(secret);
-  const calls = { connectionsMax: inFlight, callsMax: inFlight, timeoutMs: CALL_TIMEOUT_MS };
-  const caller = createServiceCaller({ url, secrets, ...calls });
+  const callLimits = { connectionsMax: inFlight, callsMax: inFlight, timeoutMs: CALL_TIMEOUT_MS };
+  const caller = createServiceCaller({ url, secrets, ...callLimits });
   const { createAccount } = createRemoteWriter(COMMANDS, { caller });
-  const inputs = Array.from({ length: creations }, newCreation);
+  const inputs = Array.from({ length: creations }, buildCreateAccountInput);
   const sessions: { email: string; sessionToken: string }[] = [];
   const worker = async () => {
     for (let input = inputs.pop(); input !== undefined; input = inputs.pop()) {
-      const created = await createAccount(input);
-      if (created.outcome !== 'created') throw new Error(`expected the outcome "created", got ${created.outcome}`);
-      sessions.push({ email: input.email, sessionToken: created.session.sessionToken });
+      const result = await createAccount(input);
+      if (result.outcome !== 'created') throw new Error(`expected the outcome "created", got ${result.outcome}`);
+      sessions.push({ email: input.email, sessionToken: result.session.sessionToken });
     }
   };
   const startedAt = performance.now();
@@ -48,5 +48,5 @@ export async function createAll({
     await caller.close();
   }
   const perSecond = (1000 * creations) / (performance.now() - startedAt);
-  return { perSecond, signers: sessions.map(signerOf) };
+  return { perSecond, signers: sessions.map(toHawkAccount) };
 }

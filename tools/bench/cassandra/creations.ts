@@ -12,13 +12,13 @@ import { createMicrosecondClock } from '../../../app/storage/cassandra/clock.ts'
 import { createConfirmations } from '../../../app/storage/cassandra/confirmation.ts';
 import { createCassandraStore } from '../../../app/storage/cassandra/store.ts';
 import type { CommandInput } from '../../../app/storage/commands/table.ts';
-import type { BareStatement, Sequence } from './bare-ring.ts';
+import type { CqlStatement, Sequence } from './bare-ring.ts';
 
 /** A limit that is never reached while recording. */
 const UNLIMITED = 1_000_000;
 
 /** Builds a sign-up that also requests keys, as browsers do. The password is already hashed. */
-export function newCreation(): CommandInput<'createAccount'> {
+export function buildCreateAccountInput(): CommandInput<'createAccount'> {
   const hex = (bytes: number) => randomBytes(bytes).toString('hex');
   return {
     email: `bench-${hex(8)}@example.org`,
@@ -36,7 +36,7 @@ export function newCreation(): CommandInput<'createAccount'> {
  * connection.
  * @param options.region the dbwriter's region.
  */
-export function createRecorder({
+export function createStatementRecorder({
   region,
   regions,
 }: {
@@ -68,7 +68,7 @@ export function createRecorder({
     log: pino({ level: 'silent' }),
   });
   return async () => {
-    const { outcome } = await commands.createAccount(newCreation());
+    const { outcome } = await commands.createAccount(buildCreateAccountInput());
     if (outcome !== 'created') throw new Error(`expected the outcome "created" while recording, got ${outcome}`);
     return recorder.take();
   };
@@ -76,20 +76,20 @@ export function createRecorder({
 
 /** A fake client that records statements. Concurrent statements are grouped into one step. */
 function recordingClient(regions: readonly string[]): { client: CassandraClient; take: () => Sequence } {
-  let steps: BareStatement[][] = [];
-  let current: BareStatement[] | undefined;
-  const record = async <Result>(statement: BareStatement, result: Result): Promise<Result> => {
-    if (current === undefined) {
-      current = [];
-      steps.push(current);
+  let steps: CqlStatement[][] = [];
+  let currentStep: CqlStatement[] | undefined;
+  const record = async <Result>(statement: CqlStatement, result: Result): Promise<Result> => {
+    if (currentStep === undefined) {
+      currentStep = [];
+      steps.push(currentStep);
     }
-    current.push(statement);
+    currentStep.push(statement);
     // Statements issued before the next event loop iteration join the same step.
     await new Promise((resolve) => setImmediate(resolve));
-    current = undefined;
+    currentStep = undefined;
     return result;
   };
-  const confirmed = {
+  const driverConsistency = {
     'each-quorum': 'eachQuorum',
     serial: 'serial',
     'local-serial': 'localSerial',
@@ -97,7 +97,7 @@ function recordingClient(regions: readonly string[]): { client: CassandraClient;
   } as const;
   const client: CassandraClient = {
     read: (cql, parameters, options) => {
-      const consistency = options?.confirmed === undefined ? 'localQuorum' : confirmed[options.confirmed];
+      const consistency = options?.confirmed === undefined ? 'localQuorum' : driverConsistency[options.confirmed];
       return record({ cql, parameters, consistency }, []);
     },
     write: (cql, parameters) => record({ cql, parameters, consistency: 'localQuorum' }, undefined),
@@ -113,9 +113,9 @@ function recordingClient(regions: readonly string[]): { client: CassandraClient;
   return {
     client,
     take: () => {
-      const taken = steps;
+      const recordedSteps = steps;
       steps = [];
-      return taken;
+      return recordedSteps;
     },
   };
 }

@@ -5,25 +5,25 @@
  */
 
 import { join } from 'node:path';
-import { median } from '../bench-row.ts';
-import { cpuTimeOf, createCpuMeter } from '../cpu-time.ts';
+import { SIGN_BODY } from '../accounts-benchmarks.ts';
+import { median } from '../benchmark.ts';
+import { createCpuMeter, readCpuMs } from '../cpu-time.ts';
 import type { Load } from '../generator.ts';
-import { SIGN_BODY } from '../service-rows.ts';
+import { createHawkAccounts } from '../hawk-accounts.ts';
 import { type Services, startServices } from '../services.ts';
-import { makeSigners } from '../signers.ts';
 import { startStorage } from '../storage/environment.ts';
 import { openTokenEnvironment } from '../token/environment.ts';
 import type { Workbench } from '../workbench.ts';
-import { expectOk, startGenerator, startLayeredServer } from '../workers.ts';
+import { checkedRate, startGenerator, startLayeredServer } from '../workers.ts';
 import { type Layer, type LayeredRoute, layersOf, OUR_LAYERS } from './routes.ts';
-import type { LayeredServer } from './server.ts';
+import type { LayeredServerOptions } from './server.ts';
 
 const WARM_UP_MS = 2500;
-const SLICE_MS = 600;
+const SAMPLE_MS = 600;
 const ROUNDS = 5;
 const COMPARISON_WARM_UP_MS = 8000;
 const COMPARISON_ROUNDS = 15;
-const SIGNERS = 4;
+const ACCOUNTS = 4;
 const STORAGE_USERS = 100;
 const CONNECTIONS = 10;
 
@@ -43,7 +43,7 @@ export interface RouteCosts {
 }
 
 /** The real service for a route, with the load to send and the settings that the partial servers need. */
-interface Target extends Omit<LayeredServer, 'route' | 'layers'> {
+interface Target extends Omit<LayeredServerOptions, 'route' | 'layers'> {
   readonly services: Services;
   readonly role: 'webhead' | 'tokenserver' | 'syncstorage';
   readonly load: Omit<Load, 'ms'>;
@@ -54,54 +54,54 @@ interface Target extends Omit<LayeredServer, 'route' | 'layers'> {
  * @returns the medians over all rounds.
  */
 export async function measureLayers(bench: Workbench, route: LayeredRoute): Promise<RouteCosts> {
-  const { services, role, load, ...settings } = await targetOf(bench, route);
+  const { services, role, load, ...settings } = await startTarget(bench, route);
   const generator = startGenerator(bench);
-  const ask = async (url: string, ms: number) => {
+  const runLoad = async (url: string, ms: number) => {
     const report = await generator.run({ ...load, url, ms: bench.ms(ms) });
-    expectOk(report);
+    checkedRate(report);
     return report;
   };
   const measureRelease = async (ms: number) => {
     const meter = createCpuMeter(services);
-    await meter.during(() => ask(load.url, ms));
+    await meter.during(() => runLoad(load.url, ms));
     return meter.perRequest()[role] ?? Number.NaN;
   };
   const startServer = async (layers: readonly Layer[]) => {
     const server = startLayeredServer(bench);
     const { url } = await server.run({ ...settings, route, layers });
     return async (ms: number) => {
-      const before = await cpuTimeOf(server.pid);
-      const { answered } = await ask(url, ms);
-      return ((await cpuTimeOf(server.pid)) - before) / answered;
+      const cpuMsBefore = await readCpuMs(server.pid);
+      const { answered: responseCount } = await runLoad(url, ms);
+      return ((await readCpuMs(server.pid)) - cpuMsBefore) / responseCount;
     };
   };
-  const steps = [];
+  const servers = [];
   for (const [index, layer] of layersOf(route).entries()) {
     bench.progress(`${route}: warming up ${layer}`);
     const measure = layer === 'release' ? measureRelease : await startServer(layersOf(route).slice(0, index + 1));
     await measure(WARM_UP_MS);
-    steps.push({ layer, measure, samplesMs: [] as number[] });
+    servers.push({ layer, measure, samplesMs: [] as number[] });
   }
   for (let round = 1; round <= bench.rounds(ROUNDS); round += 1) {
     bench.progress(`${route}: round ${round}`);
-    for (const { measure, samplesMs } of steps) samplesMs.push(await measure(SLICE_MS));
+    for (const { measure, samplesMs } of servers) samplesMs.push(await measure(SAMPLE_MS));
   }
-  const costs = steps.map(({ layer, samplesMs }) => ({ layer, totalUs: 1000 * median(samplesMs) }));
+  const costs = servers.map(({ layer, samplesMs }) => ({ layer, totalUs: 1000 * median(samplesMs) }));
 
   // The real service has more code to JIT-compile, and compilation counts as CPU time. This comparison therefore uses a
   // longer warm-up and more rounds.
   bench.progress(`${route}: comparing the release with the minimal server`);
-  const measureMinimal = steps[steps.findIndex(({ layer }) => layer === OUR_LAYERS[0]) - 1]?.measure;
+  const measureMinimal = servers[servers.findIndex(({ layer }) => layer === OUR_LAYERS[0]) - 1]?.measure;
   if (measureMinimal === undefined) throw new Error(`${route} has no minimal server`);
   for (const measure of [measureMinimal, measureRelease]) await measure(COMPARISON_WARM_UP_MS);
   const ratios: number[] = [];
   while (ratios.length < bench.rounds(COMPARISON_ROUNDS))
-    ratios.push((await measureRelease(SLICE_MS)) / (await measureMinimal(SLICE_MS)));
+    ratios.push((await measureRelease(SAMPLE_MS)) / (await measureMinimal(SAMPLE_MS)));
   return { costs, ratio: median(ratios) };
 }
 
 /** Formats one line per layer, and a final line that compares the real service with the minimal server. */
-export function layerLines({ costs, ratio }: RouteCosts): readonly string[] {
+export function formatLayerCosts({ costs, ratio }: RouteCosts): readonly string[] {
   const lines = costs.map(({ layer, totalUs }, index) => {
     const addedUs = totalUs - (costs[index - 1]?.totalUs ?? 0);
     return `  ${layer.padEnd(18)}${addedUs.toFixed(0).padStart(5)} µs   total ${totalUs.toFixed(0).padStart(5)} µs`;
@@ -109,43 +109,43 @@ export function layerLines({ costs, ratio }: RouteCosts): readonly string[] {
   return [...lines, `  our layers add ${(100 * (ratio - 1)).toFixed(0)} % to a minimal server with the same checks`];
 }
 
-function targetOf(bench: Workbench, route: LayeredRoute): Promise<Target> {
-  if (route === 'token.browserid') return tokenTarget(bench);
-  return route === 'storage.read' ? storageTarget(bench) : webheadTarget(bench, route);
+function startTarget(bench: Workbench, route: LayeredRoute): Promise<Target> {
+  if (route === 'token.browserid') return startTokenTarget(bench);
+  return route === 'storage.read' ? startStorageTarget(bench) : startWebheadTarget(bench, route);
 }
 
-async function webheadTarget(bench: Workbench, route: LayeredRoute): Promise<Target> {
+async function startWebheadTarget(bench: Workbench, route: LayeredRoute): Promise<Target> {
   const services = await startServices(bench, { parameters: ['--processes', '1'] });
   const url = services.url('webhead');
-  const common = { url, signers: await makeSigners(url, SIGNERS), connections: CONNECTIONS };
+  const baseLoad = { url, signers: await createHawkAccounts(url, ACCOUNTS), connections: CONNECTIONS };
   const target = { services, role: 'webhead', sqliteFile: join(bench.folder, 'accounts.sqlite') } as const;
   const path = route === 'status.poll' ? '/v1/recovery_email/status' : '/v1/certificate/sign';
-  if (route === 'status.poll') return { ...target, path, load: { ...common, method: 'GET', path } };
+  if (route === 'status.poll') return { ...target, path, load: { ...baseLoad, method: 'GET', path } };
   return {
     ...target,
     path,
     keysigner: { url: services.url('keysigner'), secret: services.secrets.webheadToKeysigner },
-    load: { ...common, method: 'POST', path, body: SIGN_BODY },
+    load: { ...baseLoad, method: 'POST', path, body: SIGN_BODY },
   };
 }
 
-async function tokenTarget(bench: Workbench): Promise<Target> {
-  const { serve, verification } = await openTokenEnvironment(bench);
-  const { services, sqliteFile, load } = await serve();
+async function startTokenTarget(bench: Workbench): Promise<Target> {
+  const { startServer, verification } = await openTokenEnvironment(bench);
+  const { services, sqliteFile, load } = await startServer();
   const issuerKey = JSON.stringify(verification('us', 0).document['public-key']);
   return { services, role: 'tokenserver', sqliteFile, issuerKey, path: '/1.0/sync/1.5', load: load({ ms: 0 }) };
 }
 
-async function storageTarget(bench: Workbench): Promise<Target> {
+async function startStorageTarget(bench: Workbench): Promise<Target> {
   const users = bench.count(STORAGE_USERS);
   const { services, url, file, request } = await startStorage(bench, { users, recordsEach: 100 });
-  const ready = Array.from({ length: users }, (_, index) => request('GET', index + 1, '/info/collections'));
+  const signedRequests = Array.from({ length: users }, (_, index) => request('GET', index + 1, '/info/collections'));
   return {
     services,
     role: 'syncstorage',
     sqliteFile: file,
     node: { url, secret: services.secrets.tokenSigning },
     path: '/1.5/:uid/info/collections',
-    load: { url, method: 'GET', ready, path: '', signers: [], connections: CONNECTIONS },
+    load: { url, method: 'GET', ready: signedRequests, path: '', signers: [], connections: CONNECTIONS },
   };
 }

@@ -4,15 +4,31 @@
  */
 
 /** The layers that any implementation of these routes needs. */
-const BASE = ['node:http', 'framework', 'response headers'] as const;
+const BASE_LAYERS = ['node:http', 'framework', 'response headers'] as const;
 /** The layers specific to our services. The last layer is the real service, from the release's bundle. */
 export const OUR_LAYERS = ['request id', 'metrics', 'draining hooks', 'logging', 'release'] as const;
 
 export const ROUTE_LAYERS = {
-  'status.poll': [...BASE, 'store read', 'Hawk', 'serialization', ...OUR_LAYERS],
-  'sign.end-to-end': [...BASE, 'store read', 'Hawk', 'validation', 'keysigner call', 'serialization', ...OUR_LAYERS],
-  'token.browserid': [...BASE, 'validation', 'key import', 'signatures', 'store read', 'serialization', ...OUR_LAYERS],
-  'storage.read': [...BASE, 'Hawk', 'store read', 'serialization', ...OUR_LAYERS],
+  'status.poll': [...BASE_LAYERS, 'store read', 'Hawk', 'serialization', ...OUR_LAYERS],
+  'sign.end-to-end': [
+    ...BASE_LAYERS,
+    'store read',
+    'Hawk',
+    'validation',
+    'keysigner call',
+    'serialization',
+    ...OUR_LAYERS,
+  ],
+  'token.browserid': [
+    ...BASE_LAYERS,
+    'validation',
+    'key import',
+    'signatures',
+    'store read',
+    'serialization',
+    ...OUR_LAYERS,
+  ],
+  'storage.read': [...BASE_LAYERS, 'Hawk', 'store read', 'serialization', ...OUR_LAYERS],
 } as const;
 
 export type LayeredRoute = keyof typeof ROUTE_LAYERS;

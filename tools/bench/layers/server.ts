@@ -13,7 +13,7 @@ import { storedTokenId } from '../../../app/domain/accounts/sealing.ts';
 import { createTokenSigner } from '../../../app/domain/assignments/service-token.ts';
 import { signingSecretSchema } from '../../../app/domain/assignments/signing-secret.ts';
 import { tokenPayload } from '../../../app/domain/assignments/token-payload.ts';
-import { attestedUser, readBackedAssertion } from '../../../app/domain/browserid/assertion.ts';
+import { readBackedAssertion, validateAndExtractUser } from '../../../app/domain/browserid/assertion.ts';
 import { clientPublicKey } from '../../../app/domain/browserid/public-key.ts';
 import { createSignatureVerifier } from '../../../app/domain/browserid/signatures.ts';
 import { importVerificationKey } from '../../../app/domain/browserid/verification-key.ts';
@@ -21,7 +21,7 @@ import { allClients } from '../../../app/domain/oauth/clients.ts';
 import { prepareDraining } from '../../../app/platform/draining.ts';
 import { parseHawkHeader } from '../../../app/platform/hawk/header.ts';
 import { createLogger } from '../../../app/platform/log.ts';
-import { identifyRequests } from '../../../app/platform/request-id.ts';
+import { assignRequestIds } from '../../../app/platform/request-id.ts';
 import { measureRequests } from '../../../app/platform/request-metrics.ts';
 import { readJsonSecret, readPairSecrets } from '../../../app/platform/secrets.ts';
 import { createServiceCaller } from '../../../app/platform/service-call/caller.ts';
@@ -31,7 +31,7 @@ import { createAuthentication } from '../../../app/services/syncstorage/authenti
 import { createNodeSecrets } from '../../../app/services/syncstorage/node-secrets.ts';
 import { jsonObject, LAST_MODIFIED, TIMESTAMP } from '../../../app/services/syncstorage/responses.ts';
 import { createStorageReader } from '../../../app/services/syncstorage/store/reader.ts';
-import { hundredthsOf, timeText } from '../../../app/services/syncstorage/times.ts';
+import { formatSyncTime, toSyncTime } from '../../../app/services/syncstorage/times.ts';
 import { registerHeaders as registerTokenHeaders } from '../../../app/services/tokenserver/headers.ts';
 import { registerHeaders } from '../../../app/services/webhead/headers.ts';
 import { createTokenAuthentication } from '../../../app/services/webhead/token-authentication.ts';
@@ -42,7 +42,7 @@ import { handleParentRequests } from '../parent-requests.ts';
 import { AUDIENCE } from '../token/users.ts';
 import type { Layer, LayeredRoute } from './routes.ts';
 
-export interface LayeredServer {
+export interface LayeredServerOptions {
   readonly route: LayeredRoute;
   readonly layers: readonly Layer[];
   readonly path: string;
@@ -62,21 +62,21 @@ export interface LayeredServer {
  */
 type Handler = (request: FastifyRequest) => Promise<object | string | undefined>;
 
-const EMPTY = '{}';
-const IDLE_MS_MAX = 86_400_000;
+const EMPTY_BODY = '{}';
+const SESSION_IDLE_MS = 86_400_000;
 const log = createLogger({ service: 'layers' });
 const now = Date.now;
 
-handleParentRequests(async (options: LayeredServer) => {
+handleParentRequests(async (options: LayeredServerOptions) => {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   if (options.layers.includes('framework')) await serve(server, url, options);
-  else server.on('request', (request, response) => request.resume().on('end', () => response.end(EMPTY)));
+  else server.on('request', (request, response) => request.resume().on('end', () => response.end(EMPTY_BODY)));
   return { url };
 });
 
-async function serve(server: Server, url: string, options: LayeredServer): Promise<void> {
+async function serve(server: Server, url: string, options: LayeredServerOptions): Promise<void> {
   const { route, layers, path } = options;
   const app = fastify({ serverFactory: (handler) => server.on('request', handler) });
   keepRawBody(app);
@@ -90,13 +90,13 @@ async function serve(server: Server, url: string, options: LayeredServer): Promi
   const serializes = layers.includes('serialization');
   app.all(path, async (request) => {
     const response = await handle(request);
-    return serializes ? response : EMPTY;
+    return serializes ? response : EMPTY_BODY;
   });
   await app.ready();
 }
 
-function addHooks(app: FastifyInstance, { route, layers }: LayeredServer): void {
-  if (layers.includes('request id')) identifyRequests(app);
+function addHooks(app: FastifyInstance, { route, layers }: LayeredServerOptions): void {
+  if (layers.includes('request id')) assignRequestIds(app);
   if (layers.includes('metrics')) measureRequests(app);
   if (layers.includes('draining hooks')) prepareDraining(app, { drainMs: 0 });
   if (layers.includes('logging'))
@@ -109,55 +109,58 @@ function addHooks(app: FastifyInstance, { route, layers }: LayeredServer): void 
     registerTokenHeaders(app, { cors: false, backoffPercent: 0, backoffSeconds: 0, now });
   else if (route === 'storage.read')
     app.addHook('onRequest', (_request, reply, done) => {
-      const time = timeText(hundredthsOf(now()));
+      const time = formatSyncTime(toSyncTime(now()));
       reply.header(TIMESTAMP, time).header(LAST_MODIFIED, time).type('application/json');
       done();
     });
   else registerHeaders(app, { corsOrigin: '*', now });
 }
 
-async function sessionHandler(publicUrl: string, { layers, sqliteFile, keysigner }: LayeredServer): Promise<Handler> {
+async function sessionHandler(
+  publicUrl: string,
+  { layers, sqliteFile, keysigner }: LayeredServerOptions,
+): Promise<Handler> {
   const reader = createSqlReader(openSqlite({ file: sqliteFile, readOnly: true }));
-  const settings = { publicUrl, sessionIdleMs: IDLE_MS_MAX, skewSeconds: undefined, now };
+  const settings = { publicUrl, sessionIdleMs: SESSION_IDLE_MS, skewSeconds: undefined, now };
   const tokens = createTokenAuthentication({ reader, clients: allClients([]), ...settings });
   const schema = z.object({ publicKey: clientPublicKey, duration: z.int() });
-  const client = keysigner === undefined ? undefined : await connectKeysigner(keysigner);
+  const keysignerClient = keysigner === undefined ? undefined : await connectKeysigner(keysigner);
   return async ({ headers: { authorization = '' }, method, url, body, rawBody }) => {
-    const asked = { authorization, method, url, clientAddress: '127.0.0.1' };
+    const hawkRequest = { authorization, method, url, clientAddress: '127.0.0.1' };
     if (!layers.includes('store read')) return undefined;
     if (!layers.includes('Hawk'))
-      return reader.sessionWithAccount(storedTokenId(parseHawkHeader(authorization)?.id ?? ''), asked);
-    const { uid, email, verified, generation, keysChangedAt } = (await tokens.session(asked)).live.account;
+      return reader.sessionWithAccount(storedTokenId(parseHawkHeader(authorization)?.id ?? ''), hawkRequest);
+    const { uid, email, verified, generation, keysChangedAt } = (await tokens.session(hawkRequest)).live.account;
     // A request without a body is a status poll. The remaining layers belong to certificate signing.
     if (rawBody === undefined) return { email, verified, emailVerified: verified, sessionVerified: verified };
-    tokens.payload(asked, { contentType: 'application/json', body: rawBody });
+    tokens.payload(hawkRequest, { contentType: 'application/json', body: rawBody });
     if (!layers.includes('validation')) return undefined;
     const { publicKey, duration: durationMs } = schema.parse(body);
     if (!layers.includes('keysigner call')) return undefined;
     const claims = { uid, email, generation, keysChangedAt, lastAuthAt: 0, deviceId: null, publicKey, durationMs };
-    const signed = await client?.signCertificate(claims);
+    const signed = await keysignerClient?.signCertificate(claims);
     if (signed?.outcome !== 'signed') throw new Error(`expected a certificate, got ${signed?.outcome}`);
     return { cert: signed.cert };
   };
 }
 
-async function connectKeysigner({ url, secret }: NonNullable<LayeredServer['keysigner']>) {
+async function connectKeysigner({ url, secret }: NonNullable<LayeredServerOptions['keysigner']>) {
   const secrets = await readPairSecrets(secret);
   const caller = createServiceCaller({ url, secrets, connectionsMax: 8, callsMax: 256, timeoutMs: 10_000 });
   return createKeysignerClient({ caller, certificateCaller: caller, signaturesMax: 256, now, log });
 }
 
-function tokenHandler({ layers, sqliteFile, issuerKey = '' }: LayeredServer): Handler {
+function tokenHandler({ layers, sqliteFile, issuerKey = '' }: LayeredServerOptions): Handler {
   const reader = createAssignmentReader(openSqlite({ file: sqliteFile, readOnly: true }));
   const { checkLater } = createSignatureVerifier();
   const sign = createTokenSigner('the secret of a storage node');
   return async ({ headers: { authorization = '' } }) => {
     if (!layers.includes('validation')) return undefined;
-    const backed = readBackedAssertion(authorization.slice('BrowserID '.length));
-    const { email, userKey } = attestedUser(backed, { audience: AUDIENCE, now: now() });
+    const backedAssertion = readBackedAssertion(authorization.slice('BrowserID '.length));
+    const { email, userKey } = validateAndExtractUser(backedAssertion, { audience: AUDIENCE, now: now() });
     if (!layers.includes('key import')) return undefined;
     if (!layers.includes('signatures')) return importVerificationKey(userKey);
-    const signed = { certificate: backed.certificate.signed, assertion: backed.assertion.signed };
+    const signed = { certificate: backedAssertion.certificate.signed, assertion: backedAssertion.assertion.signed };
     if (!(await checkLater({ issuerKeys: [issuerKey], userKey, ...signed }))) throw new Error('a signature is wrong');
     if (!layers.includes('store read')) return undefined;
     const { user } = await reader.findUser({ service: 'sync-1.5', email });
@@ -168,22 +171,22 @@ function tokenHandler({ layers, sqliteFile, issuerKey = '' }: LayeredServer): Ha
   };
 }
 
-function storageHandler({ layers, sqliteFile, node }: LayeredServer): Handler {
-  const reader = createStorageReader(new DatabaseSync(sqliteFile, { readOnly: true }), () => hundredthsOf(now()));
+function storageHandler({ layers, sqliteFile, node }: LayeredServerOptions): Handler {
+  const reader = createStorageReader(new DatabaseSync(sqliteFile, { readOnly: true }), () => toSyncTime(now()));
   const readSecret = () => readJsonSecret(node?.secret ?? '', signingSecretSchema);
   const secrets = createNodeSecrets({ nodes: [node?.url ?? ''], readSecret, now, log });
   const authenticate = createAuthentication({ secrets, now });
   // Like the real service, cache each user's collections until the user's data changes.
-  const known = new Map<number, { readonly modified: number; readonly text: string }>();
+  const collectionsCache = new Map<number, { readonly modified: number; readonly text: string }>();
   return async (request) => {
     if (!layers.includes('Hawk')) return undefined;
     const uid = await authenticate(request);
     if (!layers.includes('store read')) return undefined;
     const modified = reader.userModified(uid);
-    if (known.get(uid)?.modified !== modified) {
-      const text = jsonObject(reader.collections(uid).map(({ name, modified: time }) => [name, timeText(time)]));
-      known.set(uid, { modified, text });
+    if (collectionsCache.get(uid)?.modified !== modified) {
+      const text = jsonObject(reader.collections(uid).map(({ name, modified: time }) => [name, formatSyncTime(time)]));
+      collectionsCache.set(uid, { modified, text });
     }
-    return known.get(uid)?.text;
+    return collectionsCache.get(uid)?.text;
   };
 }

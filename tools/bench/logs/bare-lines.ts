@@ -6,9 +6,9 @@
 import { open } from 'node:fs/promises';
 import { Pool } from 'undici';
 import { handleParentRequests } from '../parent-requests.ts';
-import { makeLines } from './sample-lines.ts';
+import { generateLines } from './sample-lines.ts';
 
-export interface BareLines {
+export interface LogBaselineWork {
   readonly file: string;
   readonly searchUrl: string;
   readonly lines: number;
@@ -17,13 +17,13 @@ export interface BareLines {
 /** Roughly the router's batch sizes for writing and for indexing. */
 const WRITE_LINES = 128;
 const BULK_LINES = 2000;
-const CALLS = 4;
+const CONCURRENT_REQUESTS = 4;
 
 let pool: Pool | undefined;
 
-handleParentRequests(async ({ file, searchUrl, lines }: BareLines) => {
-  pool ??= new Pool(searchUrl, { connections: CALLS, pipelining: 1 });
-  const entries = makeLines('bare', lines).map(({ id, text }) => ({
+handleParentRequests(async ({ file, searchUrl, lines }: LogBaselineWork) => {
+  pool ??= new Pool(searchUrl, { connections: CONCURRENT_REQUESTS, pipelining: 1 });
+  const entries = generateLines('bare', lines).map(({ id, text }) => ({
     text: `${text}\n`,
     bulkEntry: `{"create":{"_index":"picl-idp-lines-2026.12.22","_id":"${id}"}}\n${text}\n`,
   }));
@@ -43,15 +43,15 @@ async function appendAll(path: string, entries: Entries): Promise<void> {
   await file.close();
 }
 
-async function sendAll(search: Pool, entries: Entries): Promise<void> {
+async function sendAll(openSearch: Pool, entries: Entries): Promise<void> {
   let start = 0;
   const send = async () => {
     while (start < entries.length) {
       const body = entries.slice(start, start + BULK_LINES).map(({ bulkEntry }) => bulkEntry);
       start += BULK_LINES;
-      const response = await search.request({ method: 'POST', path: '/_bulk', body: body.join('') });
+      const response = await openSearch.request({ method: 'POST', path: '/_bulk', body: body.join('') });
       await response.body.json();
     }
   };
-  await Promise.all(Array.from({ length: CALLS }, send));
+  await Promise.all(Array.from({ length: CONCURRENT_REQUESTS }, send));
 }

@@ -5,19 +5,19 @@ import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { createSegmentWriter } from '../../../app/platform/log-segments.ts';
 import { missingForCassandra } from '../../../cli/cassandra/jars.ts';
-import { linesTemplate } from '../../../cli/logs/template.ts';
+import { logIndexTemplate } from '../../../cli/logs/template.ts';
 import { createTestCa, makeFolders, startAgent, unpackPrograms } from '../../../test/app/host/log-agent/rig.ts';
 import { startOpenSearch } from '../../opensearch/server.ts';
-import type { BenchRow } from '../bench-row.ts';
+import type { Benchmark } from '../benchmark.ts';
 import type { Workbench } from '../workbench.ts';
 import { startRouter } from './router.ts';
-import { makeLines, type SampleLine } from './sample-lines.ts';
+import { generateLines, type SampleLine } from './sample-lines.ts';
 
-const CORE = 0;
+const ROUTER_CORE = 0;
 const LINES_PER_SECOND = 2000;
 const LINES = 60_000;
 /** Every nth line is sampled. */
-const PROBE_EVERY = 40;
+const SAMPLE_EVERY = 40;
 const WRITE_EVERY_MS = 10;
 const POLL_INTERVAL_MS = 100;
 /** Roughly the router's batching delay. */
@@ -29,30 +29,30 @@ const INDEX = `picl-idp-lines-${new Date().toISOString().slice(0, 10).replaceAll
  * Runs a log agent, the log router and a real OpenSearch on one host. For comparison, it also reports the lag of lines
  * sent directly to OpenSearch.
  */
-export const logsLag: BenchRow = {
+export const logsLag: Benchmark = {
   name: 'logs.lag',
   targetRatio: 10,
   lowerIsBetter: true,
   // Like Cassandra, OpenSearch needs Java and Maven.
   missing: missingForCassandra,
   run: async (bench) => {
-    const searchUrl = await startSearch(bench);
+    const searchUrl = await setUpOpenSearch(bench);
     const write = await startPipeline(bench, searchUrl);
     // Warm up the pipeline.
     await measureLag(bench, { searchUrl, write, prefix: 'first', lines: LINES / 4 });
     const value = await measureLag(bench, { searchUrl, write, prefix: 'whole', lines: LINES });
-    const bulks = sendBulks(searchUrl);
-    const baseline = await measureLag(bench, { searchUrl, write: bulks.write, prefix: 'bare', lines: LINES });
-    await bulks.end();
-    const details = [`lag of OpenSearch alone: ${baseline.toFixed(1)} s`];
+    const bulkSender = startBulkSender(searchUrl);
+    const directLag = await measureLag(bench, { searchUrl, write: bulkSender.write, prefix: 'bare', lines: LINES });
+    await bulkSender.end();
+    const details = [`lag of OpenSearch alone: ${directLag.toFixed(1)} s`];
     return { value, baseline: 1, ratio: value, unit: 's', details };
   },
 };
 
-async function startSearch(bench: Workbench): Promise<string> {
+async function setUpOpenSearch(bench: Workbench): Promise<string> {
   const { url, stop } = await startOpenSearch(join(bench.folder, 'search'));
-  bench.atEnd(stop);
-  await sendRequest(`${url}/_index_template/picl-idp-lines`, 'PUT', linesTemplate({ machines: 1 }));
+  bench.addCleanup(stop);
+  await sendRequest(`${url}/_index_template/picl-idp-lines`, 'PUT', logIndexTemplate({ machines: 1 }));
   // Create the index now, because an auto-created index is briefly unsearchable.
   await sendRequest(`${url}/${INDEX}`, 'PUT', {});
   return url;
@@ -65,11 +65,11 @@ async function startPipeline(bench: Workbench, searchUrl: string): Promise<(line
   const port = await startRouter(bench, {
     searchUrl,
     certificate: await ca.writeRouterSecret(bench.folder),
-    core: CORE,
+    core: ROUTER_CORE,
   });
   const folders = makeFolders(bench.folder);
   const agent = await startAgent({ folders, secret: await ca.writeAgentSecret(bench.folder), port });
-  bench.atEnd(() => agent.end('SIGKILL'));
+  bench.addCleanup(() => agent.end('SIGKILL'));
   const folder = join(folders.segments, 'webhead');
   await mkdir(folder);
   const onDropped = (lines: number) => bench.fail(new Error(`${lines} lines could not be written`));
@@ -78,23 +78,24 @@ async function startPipeline(bench: Workbench, searchUrl: string): Promise<(line
 }
 
 /** Sends lines directly to OpenSearch in periodic bulk requests. */
-function sendBulks(searchUrl: string) {
-  let rows: string[] = [];
-  const ending = new AbortController();
+function startBulkSender(searchUrl: string) {
+  let bulkEntries: string[] = [];
+  const stopController = new AbortController();
   const send = async () => {
-    while (!ending.signal.aborted) {
-      const body = rows.join('');
-      rows = [];
+    while (!stopController.signal.aborted) {
+      const body = bulkEntries.join('');
+      bulkEntries = [];
       if (body !== '') await sendRequest(`${searchUrl}/_bulk?filter_path=errors`, 'POST', body);
       await wait(BULK_EVERY_MS);
     }
   };
-  const sent = send();
+  const sendLoop = send();
   return {
-    write: ({ id, text }: SampleLine) => void rows.push(`{"create":{"_index":"${INDEX}","_id":"${id}"}}\n${text}\n`),
+    write: ({ id, text }: SampleLine) =>
+      void bulkEntries.push(`{"create":{"_index":"${INDEX}","_id":"${id}"}}\n${text}\n`),
     end: () => {
-      ending.abort();
-      return sent;
+      stopController.abort();
+      return sendLoop;
     },
   };
 }
@@ -108,15 +109,15 @@ interface Load {
 
 /** Writes lines at a fixed rate, and polls until all sampled lines are found. @returns the p99 lag in seconds */
 async function measureLag(bench: Workbench, { searchUrl, write, prefix, lines }: Load): Promise<number> {
-  const made = makeLines(prefix, bench.count(lines));
-  const wanted = new Map<string, number>();
+  const sampleLines = generateLines(prefix, bench.count(lines));
+  const pendingWriteTimes = new Map<string, number>();
   const lags: number[] = [];
   const writeAll = async () => {
     const startedAt = performance.now();
-    for (let next = 0; next < made.length; ) {
-      const due = Math.ceil(((performance.now() - startedAt) * LINES_PER_SECOND) / 1000);
-      for (const line of made.slice(next, due)) {
-        if (next % PROBE_EVERY === 0) wanted.set(line.id, performance.now());
+    for (let next = 0; next < sampleLines.length; ) {
+      const dueCount = Math.ceil(((performance.now() - startedAt) * LINES_PER_SECOND) / 1000);
+      for (const line of sampleLines.slice(next, dueCount)) {
+        if (next % SAMPLE_EVERY === 0) pendingWriteTimes.set(line.id, performance.now());
         write(line);
         next += 1;
       }
@@ -124,18 +125,18 @@ async function measureLag(bench: Workbench, { searchUrl, write, prefix, lines }:
     }
   };
   let isWritten = false;
-  const written = writeAll().then(() => {
+  const writeLoop = writeAll().then(() => {
     isWritten = true;
   });
-  while (!isWritten || wanted.size > 0) {
+  while (!isWritten || pendingWriteTimes.size > 0) {
     await wait(POLL_INTERVAL_MS);
-    for (const id of await findIds(searchUrl, [...wanted.keys()])) {
-      lags.push((performance.now() - (wanted.get(id) ?? Number.NaN)) / 1000);
-      wanted.delete(id);
+    for (const id of await findIds(searchUrl, [...pendingWriteTimes.keys()])) {
+      lags.push((performance.now() - (pendingWriteTimes.get(id) ?? Number.NaN)) / 1000);
+      pendingWriteTimes.delete(id);
     }
-    bench.progress(`${prefix}: ${lags.length} of ${Math.ceil(made.length / PROBE_EVERY)} lines found`);
+    bench.progress(`${prefix}: ${lags.length} of ${Math.ceil(sampleLines.length / SAMPLE_EVERY)} lines found`);
   }
-  await written;
+  await writeLoop;
   return lags.toSorted((left, right) => left - right)[Math.floor(QUANTILE * lags.length)] ?? Number.NaN;
 }
 

@@ -7,7 +7,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { envelope, type LogIdentities, openSender } from '../../../test/app/services/log-router/line-sender.ts';
 import { handleParentRequests } from '../parent-requests.ts';
-import { makeLines } from './sample-lines.ts';
+import { generateLines } from './sample-lines.ts';
 
 export interface LogLoad {
   readonly port: number;
@@ -25,58 +25,59 @@ export interface LogLoadReport {
 const SENDERS = 8;
 /** The maximum number of unacknowledged lines per sender. Real agents use the same RELP window. */
 const WINDOW_LINES = 128;
-const LINE_END = 10;
-const STORED = '{"create":{"status":201}}';
+const NEWLINE_BYTE = 10;
+const CREATED_ITEM = '{"create":{"status":201}}';
 
-let found = 0;
-let onFound = () => undefined as unknown;
-let loads = 0;
+let indexedCount = 0;
+let onIndexed = () => undefined as unknown;
+let runCount = 0;
 
-const search = createServer((request, response) => {
-  let rows = 0;
+const fakeOpenSearch = createServer((request, response) => {
+  let bodyLines = 0;
   request.on('data', (bytes: Buffer) => {
-    for (let at = bytes.indexOf(LINE_END); at !== -1; at = bytes.indexOf(LINE_END, at + 1)) rows += 1;
+    for (let offset = bytes.indexOf(NEWLINE_BYTE); offset !== -1; offset = bytes.indexOf(NEWLINE_BYTE, offset + 1))
+      bodyLines += 1;
   });
   request.on('end', () => {
     // A bulk request has two lines per document: the action and the source.
-    found += rows / 2;
-    response.end(`{"items":[${Array(rows / 2).fill(STORED)}]}`);
-    onFound();
+    indexedCount += bodyLines / 2;
+    response.end(`{"items":[${Array(bodyLines / 2).fill(CREATED_ITEM)}]}`);
+    onIndexed();
   });
 });
-await new Promise<void>((resolve) => search.listen(0, '127.0.0.1', resolve));
-const searchUrl = `http://127.0.0.1:${(search.address() as AddressInfo).port}`;
+await new Promise<void>((resolve) => fakeOpenSearch.listen(0, '127.0.0.1', resolve));
+const searchUrl = `http://127.0.0.1:${(fakeOpenSearch.address() as AddressInfo).port}`;
 
 handleParentRequests(async ({ port, identities, lines }: LogLoad): Promise<LogLoadReport> => {
   if (lines === 0) return { searchUrl, perSecond: 0 };
-  loads += 1;
-  const made = makeLines(`load${loads}`, lines).map(({ text }) => envelope(JSON.parse(text)));
+  runCount += 1;
+  const messages = generateLines(`load${runCount}`, lines).map(({ text }) => envelope(JSON.parse(text)));
   const senders = await Promise.all(Array.from({ length: SENDERS }, () => openSender(port, identities)));
-  const allFound = foundAfter(lines);
+  const allIndexed = waitForIndexed(lines);
   const startedAt = performance.now();
-  let sent = 0;
+  let totalSent = 0;
   for (const sender of senders) {
-    let own = 0;
+    let sentBySender = 0;
     const sendMore = () => {
-      const count = Math.min(WINDOW_LINES - (own - sender.acknowledged()), made.length - sent);
+      const count = Math.min(WINDOW_LINES - (sentBySender - sender.acknowledged()), messages.length - totalSent);
       if (count <= 0) return;
-      sender.send(made.slice(sent, sent + count));
-      own += count;
-      sent += count;
+      sender.send(messages.slice(totalSent, totalSent + count));
+      sentBySender += count;
+      totalSent += count;
     };
     sender.socket.on('data', sendMore);
     sendMore();
   }
-  await allFound;
+  await allIndexed;
   const perSecond = (1000 * lines) / (performance.now() - startedAt);
   for (const { socket } of senders) socket.destroy();
   return { searchUrl, perSecond };
 });
 
 /** Resolves after this many more lines have been indexed. */
-function foundAfter(lines: number): Promise<void> {
-  const wanted = found + lines;
+function waitForIndexed(lines: number): Promise<void> {
+  const targetCount = indexedCount + lines;
   return new Promise((resolve) => {
-    onFound = () => found >= wanted && resolve();
+    onIndexed = () => indexedCount >= targetCount && resolve();
   });
 }

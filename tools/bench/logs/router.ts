@@ -4,7 +4,7 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { logRouterSettings } from '../../../test/support/log-router.ts';
-import { bindToCore, COMPILE_CACHE, manageProcess } from '../processes.ts';
+import { COMPILE_CACHE, manageProcess, pinToCore } from '../processes.ts';
 import type { Workbench } from '../workbench.ts';
 
 interface RouterOptions {
@@ -24,7 +24,7 @@ export async function startRouter(bench: Workbench, { searchUrl, certificate, co
       env: { ...process.env, ...COMPILE_CACHE, ...settings },
     }),
   );
-  bindToCore(router, core);
+  pinToCore(router, core);
   const [{ listening }] = await once(router.child, 'message');
   return listening.relp;
 }

@@ -7,7 +7,7 @@ export interface SampleLine {
 }
 
 /** @param prefix the id prefix, which must be unique within a benchmark */
-export function makeLines(prefix: string, count: number): readonly SampleLine[] {
+export function generateLines(prefix: string, count: number): readonly SampleLine[] {
   const time = new Date().toISOString();
   return Array.from({ length: count }, (_, index) => {
     const id = `${prefix}-${index}`;

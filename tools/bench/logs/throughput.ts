@@ -3,11 +3,11 @@
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { makeIdentities } from '../../../test/app/services/log-router/line-sender.ts';
-import { type BenchRow, compareWithBaseline } from '../bench-row.ts';
-import { startBareLines, startLogLoad } from '../workers.ts';
+import { type Benchmark, compareWithBaseline } from '../benchmark.ts';
+import { startLogBaseline, startLogLoad } from '../workers.ts';
 import { startRouter } from './router.ts';
 
-const CORE = 0;
+const ROUTER_CORE = 0;
 const LOAD_CORE = availableParallelism() - 1;
 const LINES = 20_000;
 const ROUNDS = 7;
@@ -16,20 +16,20 @@ const ROUNDS = 7;
  * Runs one router on one core. The baseline appends the same lines to a file and bulk-indexes them on that core. The
  * target is about ten times a region's peak of 2,000 lines per second.
  */
-export const logsThroughput: BenchRow = {
+export const logsThroughput: Benchmark = {
   name: 'logs.throughput',
   targetRatio: 0.05,
   run: async (bench) => {
     const identities = await makeIdentities(bench.folder);
-    const load = startLogLoad(bench, LOAD_CORE);
-    const baselineWorker = startBareLines(bench, CORE);
+    const loadWorker = startLogLoad(bench, LOAD_CORE);
+    const baselineWorker = startLogBaseline(bench, ROUTER_CORE);
     // A run without lines only returns the URL of the worker's fake OpenSearch.
-    const { searchUrl } = await load.run({ port: 0, identities, lines: 0 });
-    const port = await startRouter(bench, { searchUrl, certificate: identities.reference, core: CORE });
+    const { searchUrl } = await loadWorker.run({ port: 0, identities, lines: 0 });
+    const port = await startRouter(bench, { searchUrl, certificate: identities.reference, core: ROUTER_CORE });
     const lines = bench.count(LINES);
     const measureBaseline = async () =>
       (await baselineWorker.run({ file: join(bench.folder, 'bare'), searchUrl, lines })).perSecond;
-    const measureRouter = async () => (await load.run({ port, identities, lines })).perSecond;
+    const measureRouter = async () => (await loadWorker.run({ port, identities, lines })).perSecond;
     // Warm up both.
     await measureBaseline();
     await measureRouter();

@@ -6,9 +6,9 @@
 import type { DatabaseSync } from 'node:sqlite';
 import { openRecords } from '../../../app/services/syncstorage/store/database.ts';
 import { handleParentRequests } from '../parent-requests.ts';
-import { makeRecords, type SampleRecord } from './records.ts';
+import { generateRecords, type SampleRecord } from './records.ts';
 
-export interface BareStorageWork {
+export interface SqliteBaselineWork {
   readonly file: string;
   /** The number of users. `users` and `records` must be the same in every request for one file. */
   readonly users: number;
@@ -19,21 +19,21 @@ export interface BareStorageWork {
 }
 
 /** The open database and its generated records, reused between requests. */
-let open:
+let cached:
   | { readonly file: string; readonly recordsByUser: RecordsByUser; readonly write: ReturnType<typeof prepareWrite> }
   | undefined;
 type RecordsByUser = readonly (readonly SampleRecord[])[];
 
-handleParentRequests(async ({ file, users, records, ms = 0 }: BareStorageWork) => {
-  if (open?.file !== file) {
-    const recordsByUser = Array.from({ length: users }, (_, user) => makeRecords(user * records, records));
-    open = { file, recordsByUser, write: prepareWrite(openRecords(file)) };
+handleParentRequests(async ({ file, users, records, ms = 0 }: SqliteBaselineWork) => {
+  if (cached?.file !== file) {
+    const recordsByUser = Array.from({ length: users }, (_, user) => generateRecords(user * records, records));
+    cached = { file, recordsByUser, write: prepareWrite(openRecords(file)) };
   }
   const startedAt = performance.now();
   let count = 0;
   while (count < users || performance.now() - startedAt < ms) {
     const user = count % users;
-    open.write(user + 1, open.recordsByUser[user] ?? []);
+    cached.write(user + 1, cached.recordsByUser[user] ?? []);
     count += 1;
   }
   return { perSecond: (1000 * count) / (performance.now() - startedAt) };

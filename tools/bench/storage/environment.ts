@@ -9,7 +9,7 @@ import { writeHawkHeader } from '../../../app/platform/hawk/header.ts';
 import { hawkMac } from '../../../app/platform/hawk/mac.ts';
 import { readJsonSecret } from '../../../app/platform/secrets.ts';
 import type { PresignedRequest } from '../generator.ts';
-import { LOOP_DELAY } from '../read-loop-delay.ts';
+import { LOOP_DELAY_MODULE } from '../read-loop-delay.ts';
 import { createDataFolder, type Services, startServices } from '../services.ts';
 import type { Workbench } from '../workbench.ts';
 import { fillRecords } from './fill-records.ts';
@@ -19,7 +19,7 @@ const TOKEN_SECONDS = 86_400;
 const SALT = 'a1b2c3';
 const NONCE = 'j4h3g2';
 
-export interface StorageService {
+export interface StorageUnderTest {
   readonly url: string;
   /** Path of the records database. */
   readonly file: string;
@@ -46,7 +46,7 @@ interface StorageOptions {
 export async function startStorage(
   bench: Workbench,
   { users, recordsEach, fill, reportsDelay = false }: StorageOptions,
-): Promise<StorageService> {
+): Promise<StorageUnderTest> {
   const folder = await mkdtemp(join(bench.folder, 'storage-'));
   await createDataFolder(folder);
   const file = join(folder, 'records.sqlite');
@@ -55,7 +55,7 @@ export async function startStorage(
   const services = await startServices(bench, {
     roles: ['syncstorage'],
     folder,
-    ...(reportsDelay ? { preload: LOOP_DELAY } : {}),
+    ...(reportsDelay ? { preload: LOOP_DELAY_MODULE } : {}),
   });
   const url = services.url('syncstorage');
   const { hostname: host, port } = new URL(url);
@@ -70,8 +70,8 @@ export async function startStorage(
     request: (method, uid, path, body) => {
       const token = sign({ node: url, uid, expires: ts + TOKEN_SECONDS, salt: SALT });
       const resource = `/1.5/${uid}${path}`;
-      const signed = { ts, nonce: NONCE, method, resource, host, port };
-      const mac = hawkMac(Buffer.from(token.key), signed);
+      const macInput = { ts, nonce: NONCE, method, resource, host, port };
+      const mac = hawkMac(Buffer.from(token.key), macInput);
       const headers = `authorization: ${writeHawkHeader({ id: token.id, ts, nonce: NONCE, mac })}\r\n`;
       return { path: resource, headers, ...(body === undefined ? {} : { body }) };
     },

@@ -1,17 +1,22 @@
 /** Bulk-loads Sync records of long-time users, for benchmarks of large databases. */
 
 import { openRecords } from '../../../app/services/syncstorage/store/database.ts';
-import { COLLECTION_NAMES, makeRecords } from './records.ts';
+import { COLLECTION_NAMES, generateRecords } from './records.ts';
 
 /** Each collection's share of a typical user's records. */
-const SHARES: Readonly<Record<string, number>> = { history: 0.7, bookmarks: 0.2, passwords: 0.05, forms: 0.05 };
+const COLLECTION_SHARES: Readonly<Record<string, number>> = {
+  history: 0.7,
+  bookmarks: 0.2,
+  passwords: 0.05,
+  forms: 0.05,
+};
 const BATCH_RECORDS = 10_000;
 const USERS_PER_TRANSACTION = 50;
 /**
  * Commits, and then flushes the file to disk with one synchronous write and a checkpoint. Otherwise the service's first
  * checkpoint would have to flush all the seeded data.
  */
-const FINISH =
+const COMMIT_AND_FLUSH =
   'COMMIT; PRAGMA synchronous = FULL; INSERT OR REPLACE INTO probe (id, filler) VALUES (1, randomblob(16)); PRAGMA wal_checkpoint(TRUNCATE)';
 
 /** Adds users with about `recordsEach` records each. The data is not durable until this function returns. */
@@ -26,19 +31,20 @@ export function fillRecords(
   const addRecord = database.prepare(
     'INSERT INTO records (collection, id, modified, sortindex, payload) VALUES (?, ?, ?, ?, ?)',
   );
-  const records = makeRecords(0, recordsEach);
-  const time = Math.floor(Date.now() / 10);
+  const records = generateRecords(0, recordsEach);
+  const nowCentiseconds = Math.floor(Date.now() / 10);
   for (let user = 0; user < users; user += 1) {
     if (user % USERS_PER_TRANSACTION === 0) database.exec(user === 0 ? 'BEGIN' : 'COMMIT; BEGIN');
-    addUser.run(user + 1, time);
+    addUser.run(user + 1, nowCentiseconds);
     for (const [index, name] of COLLECTION_NAMES.entries()) {
-      const number = user * COLLECTION_NAMES.length + index + 1;
-      addCollection.run(number, user + 1, name, time);
-      const own = records.slice(0, Math.max(1, Math.floor(recordsEach * (SHARES[name] ?? 0))));
-      for (const { id, sortindex, payload } of own) addRecord.run(number, id, time, sortindex, payload);
+      const collectionId = user * COLLECTION_NAMES.length + index + 1;
+      addCollection.run(collectionId, user + 1, name, nowCentiseconds);
+      const collectionRecords = records.slice(0, Math.max(1, Math.floor(recordsEach * (COLLECTION_SHARES[name] ?? 0))));
+      for (const { id, sortindex, payload } of collectionRecords)
+        addRecord.run(collectionId, id, nowCentiseconds, sortindex, payload);
     }
   }
-  database.exec(FINISH);
+  database.exec(COMMIT_AND_FLUSH);
   database.close();
 }
 
@@ -52,15 +58,23 @@ export function fillCollection(
 ): void {
   using database = openRecords(file);
   database.exec('PRAGMA synchronous = OFF; PRAGMA cache_size = -262144; BEGIN');
-  const time = Math.floor(Date.now() / 10);
-  const added = database.prepare('INSERT INTO collections (uid, name, modified) VALUES (?, ?, ?)').run(uid, name, time);
+  const nowCentiseconds = Math.floor(Date.now() / 10);
+  const insertedCollection = database
+    .prepare('INSERT INTO collections (uid, name, modified) VALUES (?, ?, ?)')
+    .run(uid, name, nowCentiseconds);
   const addRecord = database.prepare(
     'INSERT INTO records (collection, id, modified, sortindex, payload) VALUES (?, ?, ?, ?, ?)',
   );
-  for (let from = 0; from < records; from += BATCH_RECORDS) {
-    const batch = makeRecords(from, Math.min(BATCH_RECORDS, records - from));
+  for (let offset = 0; offset < records; offset += BATCH_RECORDS) {
+    const batch = generateRecords(offset, Math.min(BATCH_RECORDS, records - offset));
     for (const [index, { id, sortindex, payload }] of batch.entries())
-      addRecord.run(added.lastInsertRowid, id, time - records + from, index % 2 === 0 ? null : sortindex, payload);
+      addRecord.run(
+        insertedCollection.lastInsertRowid,
+        id,
+        nowCentiseconds - records + offset,
+        index % 2 === 0 ? null : sortindex,
+        payload,
+      );
   }
-  database.exec(FINISH);
+  database.exec(COMMIT_AND_FLUSH);
 }

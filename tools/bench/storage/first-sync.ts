@@ -3,43 +3,43 @@
  */
 
 import { LIMITS } from '../../../app/services/syncstorage/limits.ts';
-import type { StorageService } from './environment.ts';
-import { makeRecords } from './records.ts';
+import type { StorageUnderTest } from './environment.ts';
+import { generateRecords } from './records.ts';
 
 const COLLECTION = '/storage/history';
 
 /** Builds the request bodies that upload this many records. */
-export function uploadsOf(records: number): readonly string[] {
+export function buildUploadBodies(records: number): readonly string[] {
   const bodies: string[] = [];
-  for (let from = 0; from < records; from += LIMITS.max_post_records)
-    bodies.push(JSON.stringify(makeRecords(from, Math.min(LIMITS.max_post_records, records - from))));
+  for (let offset = 0; offset < records; offset += LIMITS.max_post_records)
+    bodies.push(JSON.stringify(generateRecords(offset, Math.min(LIMITS.max_post_records, records - offset))));
   return bodies;
 }
 
 /** Uploads the bodies in batches of the maximum size. */
-export async function uploadAll(service: StorageService, uid: number, bodies: readonly string[]): Promise<void> {
+export async function uploadAll(service: StorageUnderTest, uid: number, bodies: readonly string[]): Promise<void> {
   const uploadsInBatch = LIMITS.max_total_records / LIMITS.max_post_records;
   // `batch=true` starts a batch. The response contains the batch id for the following uploads.
   let batch = 'true';
   for (const [index, body] of bodies.entries()) {
-    const isLast = (index + 1) % uploadsInBatch === 0 || index === bodies.length - 1;
-    const path = `${COLLECTION}?batch=${batch}${isLast ? '&commit=true' : ''}`;
+    const isLastInBatch = (index + 1) % uploadsInBatch === 0 || index === bodies.length - 1;
+    const path = `${COLLECTION}?batch=${batch}${isLastInBatch ? '&commit=true' : ''}`;
     const response = JSON.parse(await sendRequest(service, 'POST', { uid, path, body })) as {
       batch: string;
       success: string[];
     };
     if (response.success.length === 0) throw new Error('an upload was rejected');
-    batch = isLast ? 'true' : encodeURIComponent(response.batch);
+    batch = isLastInBatch ? 'true' : encodeURIComponent(response.batch);
   }
 }
 
 /** Downloads all records in one response, as mobile clients do. @returns the response size */
-export async function readAll(service: StorageService, uid: number): Promise<number> {
+export async function readAll(service: StorageUnderTest, uid: number): Promise<number> {
   return (await sendRequest(service, 'GET', { uid, path: `${COLLECTION}?full=1` })).length;
 }
 
 async function sendRequest(
-  { url, request }: StorageService,
+  { url, request }: StorageUnderTest,
   method: 'GET' | 'POST',
   { uid, path, body }: { readonly uid: number; readonly path: string; readonly body?: string },
 ): Promise<string> {

@@ -28,20 +28,20 @@ export interface SampleRecord {
 }
 
 /** Deterministic: the same number always gives the same record. */
-function makeRecord(number: number): SampleRecord {
+function generateRecord(number: number): SampleRecord {
   const seed = digest(`record ${number}`);
   const length = CIPHERTEXT_BYTES_MIN + (seed.readUInt16LE(0) % CIPHERTEXT_BYTES_SPREAD);
-  const parts = Array.from({ length: Math.ceil(length / DIGEST_BYTES) }, (_, part) => digest(`${number} ${part}`));
+  const blocks = Array.from({ length: Math.ceil(length / DIGEST_BYTES) }, (_, block) => digest(`${number} ${block}`));
   const payload = JSON.stringify({
-    ciphertext: Buffer.concat(parts).subarray(0, length).toString('base64'),
+    ciphertext: Buffer.concat(blocks).subarray(0, length).toString('base64'),
     IV: seed.toString('base64', 0, 16),
     hmac: seed.toString('hex', 16, 48),
   });
   return { id: seed.toString('base64url', 48, 57), payload, sortindex: seed.readUInt16LE(2) };
 }
 
-export function makeRecords(from: number, count: number): readonly SampleRecord[] {
-  return Array.from({ length: count }, (_, index) => makeRecord(from + index));
+export function generateRecords(from: number, count: number): readonly SampleRecord[] {
+  return Array.from({ length: count }, (_, index) => generateRecord(from + index));
 }
 
 function digest(text: string): Buffer {

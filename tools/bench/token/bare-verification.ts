@@ -5,7 +5,7 @@
 
 import { registerHooks } from 'node:module';
 import { join } from 'node:path';
-import { attestedUser, readBackedAssertion } from '../../../app/domain/browserid/assertion.ts';
+import { readBackedAssertion, validateAndExtractUser } from '../../../app/domain/browserid/assertion.ts';
 import { createSignatureVerifier } from '../../../app/domain/browserid/signatures.ts';
 import { verifyByLibrary } from '../../../test/support/browserid-library.ts';
 import { handleParentRequests } from '../parent-requests.ts';
@@ -22,29 +22,30 @@ export interface Verification {
 }
 
 /** The published library lacks its built `libs/` bundles, so they resolve to this replacement. */
-const LIBS = join(import.meta.dirname, '../../../test/support/browserid-crypto-libs.cjs');
+const LIBS_REPLACEMENT = join(import.meta.dirname, '../../../test/support/browserid-crypto-libs.cjs');
 registerHooks({
-  resolve: (specifier, context, next) => next(/\/libs\/(?:all|minimal)$/.test(specifier) ? LIBS : specifier, context),
+  resolve: (specifier, context, next) =>
+    next(/\/libs\/(?:all|minimal)$/.test(specifier) ? LIBS_REPLACEMENT : specifier, context),
 });
 
 const { check } = createSignatureVerifier();
 
-handleParentRequests(async (request: Verification) => ({ perSecond: await verifyFor(request) }));
+handleParentRequests(async (request: Verification) => ({ perSecond: await measureVerificationRate(request) }));
 
-async function verifyFor({ by, assertions, audience, document, ms }: Verification): Promise<number> {
+async function measureVerificationRate({ by, assertions, audience, document, ms }: Verification): Promise<number> {
   const issuerKeys = [JSON.stringify(document['public-key'])];
-  const verifyOne = (assertion: string) => {
-    const backed = readBackedAssertion(assertion);
-    const { userKey } = attestedUser(backed, { audience, now: Date.now() });
-    const { certificate, assertion: own } = backed;
-    if (!check({ certificate: certificate.signed, assertion: own.signed, issuerKeys, userKey }))
+  const verifyWithOurCode = (assertion: string) => {
+    const backedAssertion = readBackedAssertion(assertion);
+    const { userKey } = validateAndExtractUser(backedAssertion, { audience, now: Date.now() });
+    const { certificate, assertion: userAssertion } = backedAssertion;
+    if (!check({ certificate: certificate.signed, assertion: userAssertion.signed, issuerKeys, userKey }))
       throw new Error('a valid assertion was rejected');
   };
   const startedAt = performance.now();
   let count = 0;
   while (performance.now() - startedAt < ms) {
     const assertion = assertions[count % assertions.length] ?? '';
-    if (by === 'us') verifyOne(assertion);
+    if (by === 'us') verifyWithOurCode(assertion);
     else await verifyByLibrary({ assertion, audience, document });
     count += 1;
   }

@@ -5,11 +5,11 @@
 
 import { join } from 'node:path';
 import type { Load } from '../generator.ts';
-import { LOOP_DELAY, readLoopDelay } from '../read-loop-delay.ts';
+import { LOOP_DELAY_MODULE, readLoopDelay } from '../read-loop-delay.ts';
 import { createDataFolder, type Services, startServices } from '../services.ts';
 import type { Workbench } from '../workbench.ts';
 import type { Verification } from './bare-verification.ts';
-import { AUDIENCE, CLIENT_STATE, fillUsers, NODE, startIssuer } from './users.ts';
+import { AUDIENCE, CLIENT_STATE, fillUsers, STORAGE_NODE_URL, startIssuer } from './users.ts';
 
 const DEFAULT_USERS = 1000;
 /** The number of users who send requests, spread across all users. */
@@ -38,7 +38,7 @@ export interface TokenServer {
 }
 
 interface TokenEnvironment {
-  serve(options?: ServerOptions): Promise<TokenServer>;
+  startServer(options?: ServerOptions): Promise<TokenServer>;
   /** Builds a request for the baseline verifier. */
   verification(by: Verification['by'], ms: number): Verification;
 }
@@ -46,16 +46,23 @@ interface TokenEnvironment {
 /** Starts a test issuer and returns a factory for token servers. All stop when the benchmark finishes. */
 export async function openTokenEnvironment(bench: Workbench): Promise<TokenEnvironment> {
   const issuer = await startIssuer();
-  bench.atEnd(issuer.close);
-  const assertionsOf = (users: number) => issuer.assertions(bench.count(ACTIVE_USERS), bench.count(users));
-  const assertions = assertionsOf(DEFAULT_USERS);
-  const parameters = ['--public-url', `http://${issuer.host}`, '--token-url', AUDIENCE, '--storage-node', NODE];
-  let servers = 0;
+  bench.addCleanup(issuer.close);
+  const createAssertions = (users: number) => issuer.assertions(bench.count(ACTIVE_USERS), bench.count(users));
+  const assertions = createAssertions(DEFAULT_USERS);
+  const parameters = [
+    '--public-url',
+    `http://${issuer.host}`,
+    '--token-url',
+    AUDIENCE,
+    '--storage-node',
+    STORAGE_NODE_URL,
+  ];
+  let serverCount = 0;
   return {
     verification: (by, ms) => ({ by, assertions, audience: AUDIENCE, document: issuer.document, ms: bench.ms(ms) }),
-    serve: async ({ users = DEFAULT_USERS, core, reportsDelay = false } = {}) => {
-      servers += 1;
-      const folder = join(bench.folder, `server-${servers}`);
+    startServer: async ({ users = DEFAULT_USERS, core, reportsDelay = false } = {}) => {
+      serverCount += 1;
+      const folder = join(bench.folder, `server-${serverCount}`);
       await createDataFolder(folder);
       const { progress } = bench;
       const file = join(folder, 'accounts.sqlite');
@@ -65,14 +72,14 @@ export async function openTokenEnvironment(bench: Workbench): Promise<TokenEnvir
         folder,
         parameters,
         core,
-        ...(reportsDelay ? { preload: LOOP_DELAY } : {}),
+        ...(reportsDelay ? { preload: LOOP_DELAY_MODULE } : {}),
       });
       const url = services.url('tokenserver');
-      const own = users === DEFAULT_USERS ? assertions : assertionsOf(users);
-      const ready = own.map((one) => ({
-        headers: `authorization: BrowserID ${one}\r\nx-client-state: ${CLIENT_STATE}\r\n`,
+      const serverAssertions = users === DEFAULT_USERS ? assertions : createAssertions(users);
+      const signedRequests = serverAssertions.map((assertion) => ({
+        headers: `authorization: BrowserID ${assertion}\r\nx-client-state: ${CLIENT_STATE}\r\n`,
       }));
-      const request = { url, ready, method: 'GET', path: '/1.0/sync/1.5', signers: [] } as const;
+      const request = { url, ready: signedRequests, method: 'GET', path: '/1.0/sync/1.5', signers: [] } as const;
       return {
         url,
         services,

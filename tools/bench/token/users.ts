@@ -11,12 +11,12 @@ import { serializedKeySchema } from '../../../app/domain/browserid/verification-
 import { type AssertionKey, createAssertionKey, makeAssertion } from '../../../app/loadtest/assertion-maker.ts';
 import { insertInBulk } from '../insert-in-bulk.ts';
 
-export const NODE = 'https://node1.example.org';
+export const STORAGE_NODE_URL = 'https://node1.example.org';
 export const AUDIENCE = 'https://tokens.example.org';
 export const CLIENT_STATE = 'ab'.repeat(16);
 const GENERATION = 1_700_000_000_000;
-const ASSERTION_MS = 86_400_000;
-const emailOf = (number: number, host: string) => `user${number}@${host}`;
+const ASSERTION_LIFETIME_MS = 86_400_000;
+const emailOf = (index: number, host: string) => `user${index}@${host}`;
 
 /** Fills a new store with one node and its users. */
 export function fillUsers(options: {
@@ -26,14 +26,14 @@ export function fillUsers(options: {
   readonly host: string;
   readonly progress: (text: string) => void;
 }): Promise<void> {
-  const { users, host, ...others } = options;
-  return insertInBulk({ ...others, count: users }, (number, insert) => {
+  const { users, host, ...bulkOptions } = options;
+  return insertInBulk({ ...bulkOptions, count: users }, (index, insert) => {
     const nodeLoad = { available: 0, current_load: users, capacity: users, downed: 0, backoff: 0 };
-    if (number === 0) insert('nodes', { service: 1, node: NODE, ...nodeLoad });
+    if (index === 0) insert('nodes', { service: 1, node: STORAGE_NODE_URL, ...nodeLoad });
     insert('users', {
       service: 1,
       nodeid: 1,
-      email: emailOf(number, host),
+      email: emailOf(index, host),
       client_state: CLIENT_STATE,
       generation: GENERATION,
       keys_changed_at: GENERATION,
@@ -74,7 +74,7 @@ export async function startIssuer(): Promise<Issuer> {
           issuer: host,
           audience: AUDIENCE,
           email: emailOf(Math.floor((index * users) / count), host),
-          expiresAt: Date.now() + ASSERTION_MS,
+          expiresAt: Date.now() + ASSERTION_LIFETIME_MS,
           claims: {
             'fxa-generation': GENERATION,
             'fxa-keysChangedAt': GENERATION,

@@ -14,39 +14,42 @@ type Chart = readonly [title: string, ...lines: Line[]];
 const [BLUE, GRAY, RED] = ['#3b82f6', '#7b8491', '#e5484d'];
 const COLORS = [BLUE, '#d97706', '#0d9f8f', '#a862ea', '#db5a9b', '#7c9a1e'];
 const TICK_SECONDS = [1, 5, 10, 30, 60, 120, 300, 600, 1800, 3600, 7200, 21_600, 86_400];
-const DECADES = [1, 10, 100, 1000, 10_000, 100_000];
+const LOG_AXIS_TICKS = [1, 10, 100, 1000, 10_000, 100_000];
 const AXIS = { stroke: GRAY, font: '12px system-ui', ticks: { show: false }, grid: { stroke: `${GRAY}26`, width: 1 } };
 
 const runs: readonly Run[] = JSON.parse(document.getElementById('runs')?.textContent ?? '[]');
 const requests = runs.flatMap((run) => run.timeline.requests);
 const sum = (values: Series) => values.reduce<number>((total, value) => total + (value ?? 0), 0);
-const highest = (values: Series) => values.reduce<number>((max, value) => Math.max(max, value ?? 0), 0) || 1;
-const end = highest(runs.flatMap((run) => [...run.timeline.at, ...run.steps.map((s) => s.startsAt + s.seconds)]));
-const ranked = (by: 'perSecond' | 'p50') => requests.toSorted((a, b) => sum(b[by]) - sum(a[by]));
-const names = (by: 'perSecond' | 'p50') => [...new Set(ranked(by).map(({ name }) => name))];
+const axisMax = (values: Series) => values.reduce<number>((max, value) => Math.max(max, value ?? 0), 0) || 1;
+const endSeconds = axisMax(
+  runs.flatMap((run) => [...run.timeline.at, ...run.steps.map((step) => step.startsAt + step.seconds)]),
+);
+const requestsRankedBy = (metric: 'perSecond' | 'p50') => requests.toSorted((a, b) => sum(b[metric]) - sum(a[metric]));
+const namesRankedBy = (metric: 'perSecond' | 'p50') => [...new Set(requestsRankedBy(metric).map(({ name }) => name))];
 /** The overview plots the four most frequent and the two slowest requests. */
-const overview = [...new Set([...names('perSecond').slice(0, 4), ...names('p50').slice(0, 2)])];
+const overviewNames = [...new Set([...namesRankedBy('perSecond').slice(0, 4), ...namesRankedBy('p50').slice(0, 2)])];
 const format = (value: number | null) => value?.toLocaleString('en-US', { maximumSignificantDigits: 4 }) ?? '';
-const clock = (s: number) => `${Math.floor(s / 60)}:${String(Math.floor(s % 60)).padStart(2, '0')}`;
+const formatTime = (seconds: number) =>
+  `${Math.floor(seconds / 60)}:${String(Math.floor(seconds % 60)).padStart(2, '0')}`;
 let plots: uPlot[] = [];
 
 /** Returns the rate, latency and error charts for the selected request, or the overview charts if none is selected. */
-function chartsOf({ timeline }: Run, selected?: string): Chart[] {
-  const request = (name: string) => timeline.requests.find((one) => one.name === name);
+function buildCharts({ timeline }: Run, selected?: string): Chart[] {
+  const findSeries = (name: string) => timeline.requests.find((series) => series.name === name);
   if (selected !== undefined) {
-    const percentiles = (['p50', 'p95', 'p99'] as const).map((p, i): Line => [p, request(selected)?.[p], COLORS[i]]);
+    const percentiles = (['p50', 'p95', 'p99'] as const).map((p, i): Line => [p, findSeries(selected)?.[p], COLORS[i]]);
     return [
-      ['Requests per second', [selected, request(selected)?.perSecond, BLUE]],
+      ['Requests per second', [selected, findSeries(selected)?.perSecond, BLUE]],
       ['Latency, ms (log scale)', ...percentiles],
-      ['Errors per second', [selected, request(selected)?.errorsPerSecond, RED]],
+      ['Errors per second', [selected, findSeries(selected)?.errorsPerSecond, RED]],
     ];
   }
-  const errors = timeline.at.map((_, i) => sum(timeline.requests.map((one) => one.errorsPerSecond[i] ?? null)));
-  const latencies = overview.map((name, i): Line => [name, request(name)?.p99, COLORS[i]]);
+  const errors = timeline.at.map((_, i) => sum(timeline.requests.map((series) => series.errorsPerSecond[i] ?? null)));
+  const latencies = overviewNames.map((name, i): Line => [name, findSeries(name)?.p99, COLORS[i]]);
   const lateness: Line = ['generator lateness', timeline.latenessP99, GRAY, [2, 3]];
-  const due: Line = ['due', timeline.duePerSecond, GRAY, [5, 4]];
+  const scheduled: Line = ['due', timeline.duePerSecond, GRAY, [5, 4]];
   return [
-    ['Scenarios per second', ['completed', timeline.completedPerSecond, BLUE], due],
+    ['Scenarios per second', ['completed', timeline.completedPerSecond, BLUE], scheduled],
     ['p99 of the busiest and slowest requests, ms (log scale)', ...latencies, lateness],
     ['Errors per second', ['all requests', errors, RED]],
   ];
@@ -56,7 +59,7 @@ function chartsOf({ timeline }: Run, selected?: string): Chart[] {
 function drawMarks(plot: uPlot, { steps, faults }: Run): void {
   const [{ ctx, bbox }, px] = [plot, uPlot.pxRatio];
   const mark = (name: string, from: number, to: number, color: string, top: number) => {
-    const [left = 0, right = 0] = [from, Math.min(to, end)].map((at) => plot.valToPos(at, 'x', true));
+    const [left = 0, right = 0] = [from, Math.min(to, endSeconds)].map((at) => plot.valToPos(at, 'x', true));
     const [height, textWidth] = [bbox.top + bbox.height - top, ctx.measureText(name).width + 5 * px];
     Object.assign(ctx, { fillStyle: color, globalAlpha: 0.1 });
     if (color === RED) ctx.fillRect(left, top, right - left, height);
@@ -69,14 +72,18 @@ function drawMarks(plot: uPlot, { steps, faults }: Run): void {
   ctx.save();
   Object.assign(ctx, { font: `${12 * px}px system-ui`, textAlign: 'left', textBaseline: 'top' });
   for (const { name, startsAt, seconds } of steps) mark(name, startsAt, startsAt + seconds, GRAY, 0);
-  for (const [i, f] of faults.entries()) mark(f.name, f.startsAt, f.endsAt ?? end, RED, 16 * px * (1 + (i % 2)));
+  for (const [i, fault] of faults.entries())
+    mark(fault.name, fault.startsAt, fault.endsAt ?? endSeconds, RED, 16 * px * (1 + (i % 2)));
   ctx.restore();
 }
 
-function drawPlot(host: HTMLElement, run: Run, [title, ...lines]: Chart, max: number, isLog: boolean): uPlot {
+function drawPlot(container: HTMLElement, run: Run, [title, ...lines]: Chart, max: number, isLog: boolean): uPlot {
   // A log scale has no zero, so it starts at 0.5 ms.
   const logScale: uPlot.Scale = { distr: 3, clamp: 0.5, range: [0.5, Math.max(10, max * 1.2)] };
-  const decades: uPlot.Axis = { splits: DECADES.filter((ms) => ms <= Math.max(10, max)), filter: (_, all) => all };
+  const logAxis: uPlot.Axis = {
+    splits: LOG_AXIS_TICKS.filter((ms) => ms <= Math.max(10, max)),
+    filter: (_, splits) => splits,
+  };
   // Draw steps, because each value covers a whole interval. A sloped line would show errors before the fault that
   // caused them.
   const paths = uPlot.paths.stepped?.({ align: 1, alignGaps: 1 });
@@ -85,39 +92,39 @@ function drawPlot(host: HTMLElement, run: Run, [title, ...lines]: Chart, max: nu
   });
   const options: uPlot.Options = {
     title,
-    width: host.clientWidth,
+    width: container.clientWidth,
     height: isLog ? 240 : 160,
     padding: [34, 24, 0, 0],
     cursor: { y: false, sync: { key: 'report' }, drag: { x: false, y: false } },
-    scales: { x: { time: false, range: [0, end] }, y: isLog ? logScale : { range: [0, max * 1.1] } },
+    scales: { x: { time: false, range: [0, endSeconds] }, y: isLog ? logScale : { range: [0, max * 1.1] } },
     axes: [
-      { ...AXIS, size: 28, gap: 8, space: 70, incrs: TICK_SECONDS, values: (_, ticks) => ticks.map(clock) },
-      { ...AXIS, size: 54, space: 22, values: (_, ticks) => ticks.map(format), ...(isLog && decades) },
+      { ...AXIS, size: 28, gap: 8, space: 70, incrs: TICK_SECONDS, values: (_, ticks) => ticks.map(formatTime) },
+      { ...AXIS, size: 54, space: 22, values: (_, ticks) => ticks.map(format), ...(isLog && logAxis) },
     ],
-    series: [{ label: 'time', value: (_, at) => (at === null ? '' : clock(at)) }, ...series],
+    series: [{ label: 'time', value: (_, at) => (at === null ? '' : formatTime(at)) }, ...series],
     hooks: { drawAxes: [(plot) => drawMarks(plot, run)] },
   };
   const { at } = run.timeline;
   // Append a point at the end of the last interval, so that the interval is drawn.
-  const times = at.length === 0 ? [] : [...at, (at.at(-1) ?? 0) + (at[1] ?? end) - (at[0] ?? 0)];
+  const times = at.length === 0 ? [] : [...at, (at.at(-1) ?? 0) + (at[1] ?? endSeconds) - (at[0] ?? 0)];
   const data = lines.map(([, values]) => times.map((_, i) => values?.[Math.min(i, at.length - 1)] ?? null));
-  return new uPlot(options, [times, ...data], host);
+  return new uPlot(options, [times, ...data], container);
 }
 
 function draw(selected?: string): void {
   for (const plot of plots) plot.destroy();
-  const charts = runs.map((run) => chartsOf(run, selected));
+  const charts = runs.map((run) => buildCharts(run, selected));
   const valuesOf = ([, ...lines]: Chart = ['']) => lines.flatMap(([, values]) => values ?? []);
-  const max = (row: number) => highest(charts.flatMap((rows) => valuesOf(rows[row])));
+  const sharedAxisMax = (row: number) => axisMax(charts.flatMap((rows) => valuesOf(rows[row])));
   plots = runs.flatMap((run, i) => {
-    const host = document.querySelectorAll<HTMLElement>('.plots').item(i);
-    return charts[i]?.map((chart, row) => drawPlot(host, run, chart, max(row), row === 1)) ?? [];
+    const container = document.querySelectorAll<HTMLElement>('.plots').item(i);
+    return charts[i]?.map((chart, row) => drawPlot(container, run, chart, sharedAxisMax(row), row === 1)) ?? [];
   });
 }
 
 const select = document.querySelector('select');
 if (select !== null) {
-  for (const name of names('perSecond').sort()) select.add(new Option(name, name));
+  for (const name of namesRankedBy('perSecond').sort()) select.add(new Option(name, name));
   select.addEventListener('change', () => draw(select.selectedIndex === 0 ? undefined : select.value));
   select.parentElement?.removeAttribute('hidden');
   addEventListener('resize', () => {

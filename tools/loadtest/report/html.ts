@@ -11,17 +11,17 @@ export type Content = Html | string | number | null | readonly Content[];
 export type Columns<Row> = Readonly<Record<string, (row: Row) => Content>>;
 type Pair<Row> = [key: string, rows: (Row | null)[]];
 
-const CHANGE = new Intl.NumberFormat('en-US', { style: 'percent', signDisplay: 'always' });
+const PERCENT_CHANGE_FORMAT = new Intl.NumberFormat('en-US', { style: 'percent', signDisplay: 'always' });
 
-export function html(parts: TemplateStringsArray, ...values: readonly Content[]): Html {
-  return { markup: String.raw({ raw: parts }, ...values.map(markupOf)) };
+export function html(strings: TemplateStringsArray, ...values: readonly Content[]): Html {
+  return { markup: String.raw({ raw: strings }, ...values.map(toMarkup)) };
 }
 
-function markupOf(value: Content): string {
+function toMarkup(value: Content): string {
   if (value === null) return '';
   if (typeof value === 'number') return formatNumber(value);
   if (typeof value === 'string') return value.replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
-  return 'markup' in value ? value.markup : value.map(markupOf).join('');
+  return 'markup' in value ? value.markup : value.map(toMarkup).join('');
 }
 
 export const runName = (index: number): string => (index === 0 ? 'Run A' : 'Run B');
@@ -29,7 +29,7 @@ export const runName = (index: number): string => (index === 0 ? 'Run A' : 'Run 
 /**
  * Matches the rows of the runs by key. Rows with the same key are matched in order. A run that lacks a row gets null.
  */
-export function pairUp<Row>(runs: readonly (readonly Row[])[], keyOf: (row: Row) => string): Pair<Row>[] {
+export function matchRowsByKey<Row>(runs: readonly (readonly Row[])[], keyOf: (row: Row) => string): Pair<Row>[] {
   const grouped = runs.map((rows) => Map.groupBy(rows, keyOf));
   return [...new Set(runs.flat().map(keyOf))].flatMap((key) => {
     const length = Math.max(...grouped.map((rows) => rows.get(key)?.length ?? 0));
@@ -39,30 +39,38 @@ export function pairUp<Row>(runs: readonly (readonly Row[])[], keyOf: (row: Row)
 
 /** Renders a table with one group of columns per run. Returns null if there are no rows. */
 export function table<Row>(caption: Content, runs: readonly (readonly Row[])[], columns: Columns<Row>): Html | null {
-  const [keyColumn, ...values] = Object.entries(columns);
-  const pairs = pairUp(runs, (row) => markupOf(keyColumn?.[1](row) ?? null));
+  const [keyColumn, ...valueColumns] = Object.entries(columns);
+  const pairs = matchRowsByKey(runs, (row) => toMarkup(keyColumn?.[1](row) ?? null));
   if (pairs.length === 0) return null;
-  const kinds = values.map(([, cell]) => (runs.flat().some((row) => typeof cell(row) === 'number') ? 'number' : ''));
-  const eachColumn = (cell: (column: (typeof values)[number], run: number, style: string) => Html) =>
-    runs.map((_, run) => values.map((column, i) => cell(column, run, `${kinds[i]}${i === 0 ? ' first' : ''}`)));
+  const columnClasses = valueColumns.map(([, renderCell]) =>
+    runs.flat().some((row) => typeof renderCell(row) === 'number') ? 'number' : '',
+  );
+  const mapRunColumns = (
+    renderCell: (column: (typeof valueColumns)[number], runIndex: number, className: string) => Html,
+  ) =>
+    runs.map((_, runIndex) =>
+      valueColumns.map((column, i) => renderCell(column, runIndex, `${columnClasses[i]}${i === 0 ? ' first' : ''}`)),
+    );
   const rows = pairs.map(([key, pair]) => {
-    const cells = eachColumn(([title, cell], run, style) => {
-      const [baseline, value] = [pair[0], pair[run]].map((row) => (row ? cell(row) : null));
-      const label = runs.length > 1 ? `${runName(run)}: ${title}` : title;
-      const differs = typeof value !== 'number' && markupOf(baseline ?? null) !== markupOf(value ?? null);
-      return html`<td class="${style}${value ? '' : ' none'}${differs ? ' differs' : ''}" data-label="${label}">${value ?? '–'}${change(baseline, value)}</td>`;
+    const cells = mapRunColumns(([title, renderCell], runIndex, className) => {
+      const [baseline, value] = [pair[0], pair[runIndex]].map((row) => (row ? renderCell(row) : null));
+      const label = runs.length > 1 ? `${runName(runIndex)}: ${title}` : title;
+      const differs = typeof value !== 'number' && toMarkup(baseline ?? null) !== toMarkup(value ?? null);
+      return html`<td class="${className}${value ? '' : ' none'}${differs ? ' differs' : ''}" data-label="${label}">${value ?? '–'}${renderChange(baseline, value)}</td>`;
     });
     return html`<tr><th scope="row">${{ markup: key }}</th>${cells}</tr>\n`;
   });
-  const groups = runs.map((_, run) => html`<th class="first run" colspan="${values.length}">${runName(run)}</th>`);
+  const runHeaders = runs.map(
+    (_, runIndex) => html`<th class="first run" colspan="${valueColumns.length}">${runName(runIndex)}</th>`,
+  );
   return html`<div class="scroll" tabindex="0"><table>${caption && html`<caption>${caption}</caption>`}
-<thead>${runs.length > 1 ? html`<tr><td></td>${groups}</tr>` : null}
-<tr><th scope="col">${keyColumn?.[0] ?? null}</th>${eachColumn(([title], _, style) => html`<th scope="col" class="${style}">${title}</th>`)}</tr></thead>
+<thead>${runs.length > 1 ? html`<tr><td></td>${runHeaders}</tr>` : null}
+<tr><th scope="col">${keyColumn?.[0] ?? null}</th>${mapRunColumns(([title], _, className) => html`<th scope="col" class="${className}">${title}</th>`)}</tr></thead>
 <tbody>${rows}</tbody></table></div>\n`;
 }
 
 /** Renders the relative change from run A to run B. Changes of up to 5 % are omitted as noise. */
-function change(from: unknown, to: unknown): Html | null {
+function renderChange(from: unknown, to: unknown): Html | null {
   if (typeof from !== 'number' || typeof to !== 'number' || Math.abs(to - from) <= Math.abs(from) / 20) return null;
-  return html`<small class="change">${from <= 0 ? 'from 0' : CHANGE.format(to / from - 1)}</small>`;
+  return html`<small class="change">${from <= 0 ? 'from 0' : PERCENT_CHANGE_FORMAT.format(to / from - 1)}</small>`;
 }

@@ -50,12 +50,12 @@ caption { padding: .4rem 0; font-weight: 600; text-align: left } .scroll tr { br
 export function renderReport(results: readonly LoadTestResult[]): string {
   if (results.length < 1 || results.length > 2)
     throw new RangeError(`a report shows 1 or 2 results, but got ${results.length}`);
-  const uplotFile = (name: string) => readFileSync(createRequire(SCRIPT).resolve(`uplot/${name}`), 'utf8');
-  const banner = { js: `/*! uPlot\n${uplotFile('LICENSE')}*/` };
+  const readUplotFile = (name: string) => readFileSync(createRequire(SCRIPT).resolve(`uplot/${name}`), 'utf8');
+  const banner = { js: `/*! uPlot\n${readUplotFile('LICENSE')}*/` };
   const { outputFiles } = buildSync({ entryPoints: [SCRIPT], bundle: true, minify: true, write: false, banner });
   const script = outputFiles.map(({ text }) => text).join('');
-  const style = uplotFile('dist/uPlot.min.css') + STYLE;
-  const hash = (text: string) => `'sha256-${createHash('sha256').update(text).digest('base64')}'`;
+  const style = readUplotFile('dist/uPlot.min.css') + STYLE;
+  const cspHash = (text: string) => `'sha256-${createHash('sha256').update(text).digest('base64')}'`;
   // Escape "<", so that no string in the data can close the script element or open an HTML comment.
   const data = JSON.stringify(results.map(({ timeline, steps, faults }) => ({ timeline, steps, faults }))).replaceAll(
     '<',
@@ -63,7 +63,7 @@ export function renderReport(results: readonly LoadTestResult[]): string {
   );
   return `<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">
-<meta http-equiv="Content-Security-Policy" content="default-src 'none'; script-src ${hash(script)}; style-src ${hash(style)}; base-uri 'none'; form-action 'none'">
+<meta http-equiv="Content-Security-Policy" content="default-src 'none'; script-src ${cspHash(script)}; style-src ${cspHash(style)}; base-uri 'none'; form-action 'none'">
 ${html`<title>Load test: ${results.map(({ target, verdict }) => `${target}, ${verdict}`).join(' vs. ')}</title>`.markup}<style>${style}</style></head>
 <body><main${results.length > 1 ? ' class="compared"' : ''}><h1>Load test report</h1>${sections(results).markup}</main>
 <script type="application/json" id="runs">${data}</script><script>${script}</script></body></html>\n`;

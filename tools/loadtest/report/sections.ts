@@ -4,27 +4,29 @@
  */
 
 import type { JudgedCriterion, LoadTestResult, Percentiles, RequestSummary, StepSummary, Verdict } from '../result.ts';
-import { type Columns, type Content, type Html, html, pairUp, runName, table } from './html.ts';
+import { type Columns, type Content, type Html, html, matchRowsByKey, runName, table } from './html.ts';
 
 type Runs = readonly LoadTestResult[];
 
-const SIGNS: Record<Verdict, string> = { pass: '✓', fail: '✕', invalid: '!', 'not-measurable': '–' };
+const VERDICT_ICONS: Record<Verdict, string> = { pass: '✓', fail: '✕', invalid: '!', 'not-measurable': '–' };
 
 const badge = (verdict: Verdict): Html =>
-  html`<b class="badge ${verdict}"><span aria-hidden="true">${SIGNS[verdict] ?? null}</span> ${verdict.replace('-', ' ')}</b>`;
+  html`<b class="badge ${verdict}"><span aria-hidden="true">${VERDICT_ICONS[verdict] ?? null}</span> ${verdict.replace('-', ' ')}</b>`;
 const section = (title: string, content: readonly (Html | null)[], whenEmpty = ''): Html =>
   html`<section><h2>${title}</h2>${content.some(Boolean) ? content : html`<p class="note">${whenEmpty}</p>`}</section>\n`;
 const sideBySide = (runs: Runs, content: (run: LoadTestResult) => Content): Html =>
   html`<div class="runs">${runs.map((run, i) => html`<div>${runs.length > 1 ? html`<p class="run">${runName(i)}</p>` : null}${content(run)}</div>`)}</div>`;
-const percentiles = <Row>(of: (row: Row) => Percentiles | null): Columns<Row> =>
-  Object.fromEntries((['p50', 'p95', 'p99', 'max'] as const).map((p) => [p, (row: Row) => of(row)?.[p] ?? null]));
+const percentileColumns = <Row>(getPercentiles: (row: Row) => Percentiles | null): Columns<Row> =>
+  Object.fromEntries(
+    (['p50', 'p95', 'p99', 'max'] as const).map((p) => [p, (row: Row) => getPercentiles(row)?.[p] ?? null]),
+  );
 
 /** The content of the page's `main` element. */
 export function sections(runs: Runs): Html {
-  return html`${sideBySide(runs, verdict)}${[criteria, plots, requests, errors, capacity, network, cost, setup].map((part) => part(runs))}`;
+  return html`${sideBySide(runs, verdictBanner)}${[criteriaSection, plotsSection, requestsSection, errorsSection, capacitySection, networkSection, costSection, setupSection].map((renderSection) => renderSection(runs))}`;
 }
 
-function verdict(run: LoadTestResult): Html {
+function verdictBanner(run: LoadTestResult): Html {
   const facts = Object.entries({
     Target: run.target,
     Profile: run.profile,
@@ -38,40 +40,42 @@ function verdict(run: LoadTestResult): Html {
 <dl>${facts.map(([name, value]) => html`<div><dt>${name}</dt><dd>${value}</dd></div>`)}</dl></div>`;
 }
 
-function criteria(runs: Runs): Html {
-  const judged = runs.flatMap((run) => run.criteria).filter(({ verdict }) => verdict !== 'not-measurable');
-  const rows = (isJudged: boolean) =>
-    runs.map((run) => run.criteria.filter((row) => judged.some(({ id }) => id === row.id) === isJudged));
-  const key = (row: JudgedCriterion) => html`<span class="id">${row.id}.</span> ${row.name}`;
-  const main = table('Measured in this test', rows(true), {
-    Criterion: key,
+function criteriaSection(runs: Runs): Html {
+  const measurable = runs.flatMap((run) => run.criteria).filter(({ verdict }) => verdict !== 'not-measurable');
+  const rows = (isMeasurable: boolean) =>
+    runs.map((run) => run.criteria.filter((row) => measurable.some(({ id }) => id === row.id) === isMeasurable));
+  const criterionLabel = (row: JudgedCriterion) => html`<span class="id">${row.id}.</span> ${row.name}`;
+  const measuredTable = table('Measured in this test', rows(true), {
+    Criterion: criterionLabel,
     Measured: (row) => row.measured,
     Target: (row) => row.target,
     Verdict: (row) => html`${badge(row.verdict)} <span class="note">${row.reason}</span>`,
   });
-  const others = table('Not measurable here', rows(false), {
-    Criterion: key,
+  const unmeasuredTable = table('Not measurable here', rows(false), {
+    Criterion: criterionLabel,
     Target: (row) => row.target,
     Reason: (row) => (row.measured === null ? row.reason : `${row.reason} (measured: ${row.measured})`),
   });
-  return section('Criteria', [html`<div class="criteria">${main}</div><div class="criteria quiet">${others}</div>`]);
+  return section('Criteria', [
+    html`<div class="criteria">${measuredTable}</div><div class="criteria quiet">${unmeasuredTable}</div>`,
+  ]);
 }
 
-function plots(runs: Runs): Html {
-  const fault = ({ name, startsAt, endsAt }: LoadTestResult['faults'][number]) =>
+function plotsSection(runs: Runs): Html {
+  const faultNote = ({ name, startsAt, endsAt }: LoadTestResult['faults'][number]) =>
     html`<p class="fault">Fault <b>${name}</b> from ${startsAt} s to ${endsAt === null ? 'the end' : [endsAt, ' s']}</p>`;
   const content = html`<noscript><p class="note">The plots need JavaScript. The tables have the totals of each step.</p></noscript>
 <label id="selector" hidden>Requests <select><option>Overview</option></select></label>
-${sideBySide(runs, (run) => html`<div class="plots"></div>${run.faults.map(fault)}`)}`;
+${sideBySide(runs, (run) => html`<div class="plots"></div>${run.faults.map(faultNote)}`)}`;
   return section('Over time', runs.some((run) => run.timeline.at.length) ? [content] : [], 'No timeline was recorded.');
 }
 
-function requests(runs: Runs): Html {
+function requestsSection(runs: Runs): Html {
   const allSteps = runs.map((run) => run.steps);
   const describe = (step: StepSummary, run: number) =>
     html`<span class="note">${runs.length > 1 ? `${runName(run)}: ` : null}${step.seconds} s from ${step.startsAt} s
 ${step.invalidReason === null ? null : [badge('invalid'), ' ', step.invalidReason]}</span>`;
-  const tables = pairUp(allSteps, (step) => step.name).map(([name, steps]) => {
+  const tables = matchRowsByKey(allSteps, (step) => step.name).map(([name, steps]) => {
     const caption = html`${name} ${steps.map((step, run) => step && describe(step, run))}`;
     const rows = steps.map((step) => step?.requests ?? []);
     const content = table(caption, rows, {
@@ -80,7 +84,7 @@ ${step.invalidReason === null ? null : [badge('invalid'), ' ', step.invalidReaso
       'Per s': (row) => row.perSecond,
       Failed: (row) => row.failed,
       Wrong: (row) => row.wrong,
-      ...percentiles((row: RequestSummary) => row.latency),
+      ...percentileColumns((row: RequestSummary) => row.latency),
     });
     return content ?? html`<p>${caption} No request completed.</p>`;
   });
@@ -88,13 +92,13 @@ ${step.invalidReason === null ? null : [badge('invalid'), ' ', step.invalidReaso
   return section('Requests by step', tables.length > 0 ? [note, ...tables] : [], 'No step ran.');
 }
 
-function errors(runs: Runs): Html {
+function errorsSection(runs: Runs): Html {
   const rows = runs.map((run) => run.errors);
   const content = table(null, rows, { Error: (row) => `${row.request}: ${row.error}`, Count: (row) => row.count });
   return section('Errors', [content && html`<div class="errors">${content}</div>`], 'No error was recorded.');
 }
 
-function capacity(runs: Runs): Html {
+function capacitySection(runs: Runs): Html {
   const rows = runs.map((run) => run.cpu);
   const tooFew = html`<b class="badge fail">too few</b>`;
   const content = table('CPU used in this test, and CPU that one prod region needs to serve the full load', rows, {
@@ -108,22 +112,25 @@ function capacity(runs: Runs): Html {
   return section('CPU by role', [content], 'CPU time was not measured on this target.');
 }
 
-function network(runs: Runs): Html {
-  const columns = { Samples: (row: { samples: number }) => row.samples, ...percentiles((row: Percentiles) => row) };
+function networkSection(runs: Runs): Html {
+  const columns = {
+    Samples: (row: { samples: number }) => row.samples,
+    ...percentileColumns((row: Percentiles) => row),
+  };
   const [lags, hops] = [runs.map((run) => run.replicationLag), runs.map((run) => (run.hop ? [run.hop] : []))];
   const lag = table('Replication lag, in ms', lags, { Direction: (row) => `${row.from} → ${row.to}`, ...columns });
   const hop = table('Hop from webhead to keysigner, in ms', hops, { Via: (row) => row.via, ...columns });
   return section('Replication and load balancer', [lag, hop], 'Neither was measured on this target.');
 }
 
-function cost(runs: Runs): Html {
+function costSection(runs: Runs): Html {
   const rows = runs.map((run) => run.cost?.groups ?? []);
   const onePercent = Math.max(1, ...rows.flat().map((row) => row.dollarsAMonth)) / 100;
   const totals = sideBySide(runs, ({ cost }) => {
     if (cost === null) return html`<p class="note">The cost was not estimated.</p>`;
-    const excess = cost.dollarsAMonth - cost.budgetDollarsAMonth;
+    const overBudget = cost.dollarsAMonth - cost.budgetDollarsAMonth;
     return html`<p><b class="total">$${cost.dollarsAMonth}</b> a month at ${cost.requestsPerSecond} requests a second:
-<b>$${Math.abs(excess)} ${excess > 0 ? 'over' : 'under'}</b> the budget of $${cost.budgetDollarsAMonth}.</p>`;
+<b>$${Math.abs(overBudget)} ${overBudget > 0 ? 'over' : 'under'}</b> the budget of $${cost.budgetDollarsAMonth}.</p>`;
   });
   const groups = table(null, rows, {
     Group: (row) => row.group,
@@ -134,17 +141,17 @@ function cost(runs: Runs): Html {
   return section('Estimated cost of prod', [totals, groups]);
 }
 
-function setup(runs: Runs): Html {
+function setupSection(runs: Runs): Html {
   const [generators, instances] = [runs.map((run) => run.generators), runs.map((run) => run.instances)];
-  const speeds = table('Generators', generators, {
+  const generatorTable = table('Generators', generators, {
     Name: (row) => row.name,
     CPU: (row) => row.cpu,
     'scrypt, ms': (row) => row.scryptMs,
     'RSA signatures per s': (row) => row.rsaSignaturesPerSecond,
   });
-  const sizes = table('Target', instances, {
+  const instanceTable = table('Target', instances, {
     Role: (row) => row.role,
     Instances: (row) => [row.count, ' × ', row.type],
   });
-  return section('Test setup', [speeds, sizes], 'No generator or instance was recorded.');
+  return section('Test setup', [generatorTable, instanceTable], 'No generator or instance was recorded.');
 }

@@ -2,17 +2,22 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import sdk from '@aws-sdk/client-auto-scaling';
-import { bounded, failed, using } from '../../../app/cli/aws.ts';
+import { timeoutOptions, withClient, wrapAwsError } from '../../../app/cli/aws.ts';
 import { stackName } from '../../../lib/names.ts';
 import { primaryRegion, servingRegions } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import { type Instance, retryFor } from './ssm-program.ts';
 import type { RunContext } from './target.ts';
 
-const LAUNCH_MS_MAX = 600_000;
+const LAUNCH_TIMEOUT_MS = 600_000;
 const REFRESH_POLL_MS = 5000;
 /** Matches the deploy's update policy in lib/cluster/cluster.ts, except that unchanged instances are also replaced. */
-const AS_A_DEPLOY = { MinHealthyPercentage: 100, MaxHealthyPercentage: 134, InstanceWarmup: 90, SkipMatching: false };
+const REFRESH_PREFERENCES = {
+  MinHealthyPercentage: 100,
+  MaxHealthyPercentage: 134,
+  InstanceWarmup: 90,
+  SkipMatching: false,
+};
 const STOP_ACTION = 'stop-generators';
 
 export interface GroupInstance extends Instance {
@@ -30,13 +35,13 @@ export interface Group {
   readonly instances: readonly GroupInstance[];
 }
 
-function call<Result>(
+function callAutoScaling<Result>(
   region: string,
-  what: string,
+  action: string,
   send: (client: sdk.AutoScaling) => Promise<Result>,
 ): Promise<Result> {
-  return using(new sdk.AutoScaling({ region }), send).catch((cause: unknown) => {
-    throw failed(`autoscaling:${what} failed in ${region}`, cause);
+  return withClient(new sdk.AutoScaling({ region }), send).catch((cause: unknown) => {
+    throw wrapAwsError(`autoscaling:${action} failed in ${region}`, cause);
   });
 }
 
@@ -47,12 +52,14 @@ function call<Result>(
 export async function readGroups(environment: Environment): Promise<readonly Group[]> {
   const groups: Group[] = [];
   for (const { name: region } of servingRegions(environment)) {
-    await call(region, 'DescribeAutoScalingGroups', async (client) => {
-      for await (const page of sdk.paginateDescribeAutoScalingGroups({ client }, {}, bounded())) {
+    await callAutoScaling(region, 'DescribeAutoScalingGroups', async (client) => {
+      for await (const page of sdk.paginateDescribeAutoScalingGroups({ client }, {}, timeoutOptions())) {
         for (const group of page.AutoScalingGroups ?? []) {
-          const [owner, member = ''] = group.Tags?.find(({ Key }) => Key === 'Name')?.Value?.split(' ') ?? [];
+          const [environmentName, serviceOrNode = ''] =
+            group.Tags?.find(({ Key }) => Key === 'Name')?.Value?.split(' ') ?? [];
           // `Status` is set only while a group is being deleted.
-          if (owner === environment.name && group.Status === undefined) groups.push(toGroup(group, region, member));
+          if (environmentName === environment.name && group.Status === undefined)
+            groups.push(toGroup(group, region, serviceOrNode));
         }
       }
     });
@@ -60,8 +67,8 @@ export async function readGroups(environment: Environment): Promise<readonly Gro
   return groups;
 }
 
-function toGroup(group: sdk.AutoScalingGroup, region: string, member: string): Group {
-  const role = member.replace(/^ring-\d+$/, 'cassandra').replace(/-\d+$/, '');
+function toGroup(group: sdk.AutoScalingGroup, region: string, serviceOrNode: string): Group {
+  const role = serviceOrNode.replace(/^ring-\d+$/, 'cassandra').replace(/-\d+$/, '');
   const instances = (group.Instances ?? [])
     .filter(({ LifecycleState }) => LifecycleState === 'InService')
     .map(({ InstanceId: instanceId = '', InstanceType: type = '', AvailabilityZone: zone = '' }) => ({
@@ -84,47 +91,49 @@ export async function startGenerators(
   { count, secondsMax }: { readonly count: number; readonly secondsMax: number },
   { defer, say, signal }: RunContext,
 ): Promise<readonly GroupInstance[]> {
-  const find = async () => {
-    const found = (await readGroups(environment)).find(({ role }) => role === 'generator');
-    if (found !== undefined) return found;
+  const findGeneratorGroup = async () => {
+    const group = (await readGroups(environment)).find(({ role }) => role === 'generator');
+    if (group !== undefined) return group;
     throw new Error(
       `the generators are not deployed: npx cdk deploy ${stackName(environment, primaryRegion(environment), 'generators')}`,
     );
   };
-  const { region, name: AutoScalingGroupName, desired } = await find();
+  const { region, name: AutoScalingGroupName, desired } = await findGeneratorGroup();
   const stopCommand = `aws autoscaling set-desired-capacity --region ${region} --auto-scaling-group-name ${AutoScalingGroupName} --desired-capacity 0`;
   if (desired > 0)
     throw new Error(`generators are running already. Unless another load test uses them: ${stopCommand}`);
   const setCapacity = (DesiredCapacity: number) =>
-    call(region, 'SetDesiredCapacity', (client) =>
-      client.setDesiredCapacity({ AutoScalingGroupName, DesiredCapacity }, bounded()),
+    callAutoScaling(region, 'SetDesiredCapacity', (client) =>
+      client.setDesiredCapacity({ AutoScalingGroupName, DesiredCapacity }, timeoutOptions()),
     );
   const action = { AutoScalingGroupName, ScheduledActionName: STOP_ACTION };
-  const StartTime = new Date(Date.now() + LAUNCH_MS_MAX + 1000 * secondsMax);
-  await call(region, 'PutScheduledUpdateGroupAction', (client) =>
-    client.putScheduledUpdateGroupAction({ ...action, StartTime, DesiredCapacity: 0 }, bounded()),
+  const StartTime = new Date(Date.now() + LAUNCH_TIMEOUT_MS + 1000 * secondsMax);
+  await callAutoScaling(region, 'PutScheduledUpdateGroupAction', (client) =>
+    client.putScheduledUpdateGroupAction({ ...action, StartTime, DesiredCapacity: 0 }, timeoutOptions()),
   );
   signal.throwIfAborted();
-  const raised = setCapacity(count);
+  const scaleOutRequest = setCapacity(count);
   defer(async () => {
     say('stopping the generators');
-    await raised.catch(() => undefined);
+    await scaleOutRequest.catch(() => undefined);
     await setCapacity(0).catch((cause: unknown) => {
       throw new Error(`the generators run until ${StartTime.toISOString()}, unless you stop them: ${stopCommand}`, {
         cause,
       });
     });
-    await call(region, 'DeleteScheduledAction', (client) => client.deleteScheduledAction(action, bounded()));
+    await callAutoScaling(region, 'DeleteScheduledAction', (client) =>
+      client.deleteScheduledAction(action, timeoutOptions()),
+    );
   });
   say(`starting ${count} generator ${count === 1 ? 'instance' : 'instances'}`);
-  await raised;
-  const inService = async () => {
-    const { instances } = await find();
+  await scaleOutRequest;
+  const requireInService = async () => {
+    const { instances } = await findGeneratorGroup();
     if (instances.length < count)
       throw new Error(`${instances.length} of ${count} generators are in service: see the group's activity`);
     return instances;
   };
-  return retryFor(inService, LAUNCH_MS_MAX, signal);
+  return retryFor(requireInService, LAUNCH_TIMEOUT_MS, signal);
 }
 
 /**
@@ -137,24 +146,24 @@ export async function refreshGroup(
   { defer }: RunContext,
 ) {
   signal.throwIfAborted();
-  const started = call(region, 'StartInstanceRefresh', (client) =>
-    client.startInstanceRefresh({ AutoScalingGroupName, Preferences: AS_A_DEPLOY }, bounded()),
+  const startRequest = callAutoScaling(region, 'StartInstanceRefresh', (client) =>
+    client.startInstanceRefresh({ AutoScalingGroupName, Preferences: REFRESH_PREFERENCES }, timeoutOptions()),
   );
   const readStatus = async () => {
-    const { InstanceRefreshId: id = '' } = await started;
-    const { InstanceRefreshes: all } = await call(region, 'DescribeInstanceRefreshes', (client) =>
-      client.describeInstanceRefreshes({ AutoScalingGroupName, InstanceRefreshIds: [id] }, bounded()),
+    const { InstanceRefreshId: id = '' } = await startRequest;
+    const { InstanceRefreshes: refreshes } = await callAutoScaling(region, 'DescribeInstanceRefreshes', (client) =>
+      client.describeInstanceRefreshes({ AutoScalingGroupName, InstanceRefreshIds: [id] }, timeoutOptions()),
     );
-    const status = all?.find(({ InstanceRefreshId }) => InstanceRefreshId === id)?.Status ?? 'Pending';
+    const status = refreshes?.find(({ InstanceRefreshId }) => InstanceRefreshId === id)?.Status ?? 'Pending';
     return ['Pending', 'InProgress', 'Baking'].includes(status) ? 'running' : status;
   };
   defer(async () => {
-    if ((await started.catch(() => undefined)) === undefined || (await readStatus()) !== 'running') return;
-    await call(region, 'CancelInstanceRefresh', (client) =>
-      client.cancelInstanceRefresh({ AutoScalingGroupName }, bounded()),
+    if ((await startRequest.catch(() => undefined)) === undefined || (await readStatus()) !== 'running') return;
+    await callAutoScaling(region, 'CancelInstanceRefresh', (client) =>
+      client.cancelInstanceRefresh({ AutoScalingGroupName }, timeoutOptions()),
     );
   });
-  await started;
+  await startRequest;
   for (let status = 'running'; status !== 'Successful'; status = await readStatus()) {
     if (status !== 'running') throw new Error(`the instance refresh of ${role} ended as ${status}`);
     await sleep(REFRESH_POLL_MS, undefined, { signal });

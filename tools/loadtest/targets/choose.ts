@@ -3,7 +3,7 @@
  * deployment) or `rehearsal` (the local emulation of AWS).
  */
 
-import { serviceUrlOf } from '../../../app/cli/options.ts';
+import { parseServiceUrl } from '../../../app/cli/options.ts';
 import { regionalName } from '../../../lib/names.ts';
 import { loadEnvironmentsWithoutImages } from '../../../regions/environments.ts';
 import { environmentTarget } from './environment.ts';
@@ -19,16 +19,16 @@ interface UrlOptions {
 /** @throws Error that lists the allowed values if `text` is not a known target. */
 export async function chooseTarget(text: string, { mailUrl, allowRemote }: UrlOptions): Promise<Target> {
   if (/^https?:$/.test(URL.parse(text)?.protocol ?? ''))
-    return urlTarget(serviceUrlOf(text), { mailUrl, isAllowed: (host) => allowRemote || isDisposable(host) });
+    return urlTarget(parseServiceUrl(text), { mailUrl, isAllowed: (host) => allowRemote || isDisposable(host) });
   if (mailUrl !== undefined) throw new Error(`--mail-url needs a URL as the target, got "${text}"`);
   if (text === 'box') return boxTarget();
   if (text === 'rehearsal') return rehearsalTarget();
   const environments = loadEnvironmentsWithoutImages();
   const environment = environments.find(({ name }) => name === text);
   if (environment !== undefined) return environmentTarget(environment);
-  const names = environments.filter(({ keepsData }) => !keepsData).map(({ name }) => name);
+  const disposableNames = environments.filter(({ keepsData }) => !keepsData).map(({ name }) => name);
   throw new Error(
-    `--target: got "${text}", allowed: ${['box', 'rehearsal', ...names].join(', ')}, or an http or https URL`,
+    `--target: got "${text}", allowed: ${['box', 'rehearsal', ...disposableNames].join(', ')}, or an http or https URL`,
   );
 }
 
@@ -38,7 +38,7 @@ function isDisposable(host: string): boolean {
     ({ keepsData, accountsName, tokensName, regions }) =>
       !keepsData &&
       [accountsName, tokensName].some(
-        (name) => name === host || regions.some((one) => regionalName(name, one) === host),
+        (name) => name === host || regions.some((region) => regionalName(name, region) === host),
       ),
   );
 }

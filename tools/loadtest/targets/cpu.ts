@@ -4,7 +4,7 @@
 
 import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { bounded, using } from '../../../app/cli/aws.ts';
+import { timeoutOptions, withClient } from '../../../app/cli/aws.ts';
 import { instanceTypeFacts } from '../../../regions/aws-facts.ts';
 import type { Group } from './auto-scaling.ts';
 import type { BusyCores, MeasureCpu } from './target.ts';
@@ -20,13 +20,13 @@ interface CpuCounter {
   readonly cpuMs: number;
 }
 
-export function cpuFromCounters(read: () => Promise<readonly CpuCounter[]>): MeasureCpu {
+export function cpuFromCounters(readCounters: () => Promise<readonly CpuCounter[]>): MeasureCpu {
   return async (seconds, signal) => {
-    const before = new Map((await read()).map(({ id, cpuMs }) => [id, cpuMs]));
+    const initialCpuMs = new Map((await readCounters()).map(({ id, cpuMs }) => [id, cpuMs]));
     await sleep(1000 * seconds, undefined, { signal });
-    return (await read()).map(({ id, role, cpuMs }) => ({
+    return (await readCounters()).map(({ id, role, cpuMs }) => ({
       role,
-      cores: (cpuMs - (before.get(id) ?? 0)) / 1000 / seconds,
+      cores: (cpuMs - (initialCpuMs.get(id) ?? 0)) / 1000 / seconds,
     }));
   };
 }
@@ -35,16 +35,16 @@ export function cpuFromCounters(read: () => Promise<readonly CpuCounter[]>): Mea
  * Reads the CPU counters of all descendants of `pid`. A process's role is its script name, except that the password
  * hashing process (stretcher) counts toward the HTTP service (webhead). Returns an empty list if /proc is unavailable.
  */
-export async function countersBelow(pid: number): Promise<readonly CpuCounter[]> {
-  const read = (path: string) => readFile(`/proc/${path}`, 'utf8').catch(() => '');
-  const children = (await read(`${pid}/task/${pid}/children`)).split(' ').filter(Boolean);
+export async function readDescendantCounters(pid: number): Promise<readonly CpuCounter[]> {
+  const readProcFile = (path: string) => readFile(`/proc/${path}`, 'utf8').catch(() => '');
+  const children = (await readProcFile(`${pid}/task/${pid}/children`)).split(' ').filter(Boolean);
   const counters = children.map(async (id) => {
-    const [command, stat] = await Promise.all([read(`${id}/cmdline`), read(`${id}/stat`)]);
+    const [command, stat] = await Promise.all([readProcFile(`${id}/cmdline`), readProcFile(`${id}/stat`)]);
     const role = /([\w-]+)\.js\0/.exec(command)?.[1]?.replace('stretcher', 'webhead');
-    const cpuMs = cpuMsOf(stat);
+    const cpuMs = parseCpuMs(stat);
     return [
       ...(role === undefined || Number.isNaN(cpuMs) ? [] : [{ id, role, cpuMs }]),
-      ...(await countersBelow(Number(id))),
+      ...(await readDescendantCounters(Number(id))),
     ];
   });
   return (await Promise.all(counters)).flat();
@@ -60,21 +60,21 @@ export function cpuFromCloudWatch(readGroups: () => Promise<readonly Group[]>): 
     await sleep(1000 * seconds, undefined, { signal });
     const { default: sdk } = await import('@aws-sdk/client-cloudwatch');
     const query = { Namespace: 'AWS/EC2', MetricName: 'CPUUtilization', StartTime, EndTime: new Date(), Period: 300 };
-    const busy: BusyCores[] = [];
+    const samples: BusyCores[] = [];
     for (const { region, instanceId, role, type } of (await readGroups()).flatMap(({ instances }) => instances)) {
       const Dimensions = [{ Name: 'InstanceId', Value: instanceId }];
-      const { Datapoints: points = [] } = await using(new sdk.CloudWatch({ region }), (client) =>
-        client.getMetricStatistics({ ...query, Dimensions, Statistics: ['Average'] }, bounded()),
+      const { Datapoints: points = [] } = await withClient(new sdk.CloudWatch({ region }), (client) =>
+        client.getMetricStatistics({ ...query, Dimensions, Statistics: ['Average'] }, timeoutOptions()),
       );
       const percent = points.reduce((sum, { Average = 0 }) => sum + Average, 0) / points.length;
-      if (points.length > 0) busy.push({ role, cores: (percent / 100) * instanceTypeFacts(type).vcpus });
+      if (points.length > 0) samples.push({ role, cores: (percent / 100) * instanceTypeFacts(type).vcpus });
     }
-    return busy;
+    return samples;
   };
 }
 
 /** Returns the total CPU time in the text of `/proc/PID/stat`, or NaN if the text is empty. */
-export function cpuMsOf(stat: string): number {
+export function parseCpuMs(stat: string): number {
   // Fields 11 and 12 are utime and stime. Counting starts after the process name, which can contain spaces.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return TICK_MS * (Number(fields[11]) + Number(fields[12]));

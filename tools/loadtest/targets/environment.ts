@@ -17,21 +17,28 @@ import type { FaultName } from '../faults.ts';
 import { formatDuration } from '../options.ts';
 import { type GroupInstance, readGroups, refreshGroup, startGenerators } from './auto-scaling.ts';
 import { cpuFromCloudWatch } from './cpu.ts';
-import { RELEASE, retryFor, runScript, ssmProgram } from './ssm-program.ts';
-import { type MeasureCpu, type Needs, type OpenTarget, type RunContext, seed, type Target } from './target.ts';
+import { RELEASE_DIR, retryFor, runScript, ssmProgram } from './ssm-program.ts';
+import {
+  type MeasureCpu,
+  type RunContext,
+  type RunningTarget,
+  type RunRequirements,
+  seed,
+  type Target,
+} from './target.ts';
 
 /** The services whose instances the `deploy` fault replaces. */
-const CLUSTERS = ['webhead', 'keysigner', 'dbwriter', 'tokenserver'];
+const DEPLOYED_SERVICES = ['webhead', 'keysigner', 'dbwriter', 'tokenserver'];
 /** A placeholder Sync storage node. Token servers return its URL to clients but never connect to it. */
 const STORAGE_NODE = 'https://storage.loadtest.invalid';
 /** Extra time for generators to prepare, finish their requests and check the new accounts. */
 const MARGIN_SECONDS = 600;
 /** The seeding timeout per account. It is generous, because Cassandra needs only a few ms. */
-const SEED_SECONDS_PER_ACCOUNT = 0.05;
+const SEED_TIMEOUT_SECONDS_PER_ACCOUNT = 0.05;
 const SEED_SECONDS_PER_ACCOUNT_EXPECTED = 0.002;
-const BOOT_MS_MAX = 300_000;
+const BOOT_TIMEOUT_MS = 300_000;
 /** A disposable environment deletes itself every night, and retries the deletion for this many hours. */
-const DELETION_HOURS = 6;
+const DELETION_WINDOW_HOURS = 6;
 
 /** `cut` partitions the regions, `lose` takes down the zone or region named in `place`, and `heal` reverts both. */
 type NetworkFault = { readonly command: 'cut' | 'heal' } | { readonly command: 'lose'; readonly place: string };
@@ -50,11 +57,11 @@ export function environmentTarget(environment: Environment, rehearsal?: Rehearsa
     throw new Error(
       `--target: ${name} has no generators; load it from this host with --target ${accountsUrl(environment)}`,
     );
-  const regions = servingRegions(environment).length;
+  const regionCount = servingRegions(environment).length;
   const isRehearsal = rehearsal !== undefined;
   return {
     name: isRehearsal ? `rehearsal of ${name}` : name,
-    topology: { regions, hasWitness: witnessRegion(environment) !== undefined },
+    topology: { regions: regionCount, hasWitness: witnessRegion(environment) !== undefined },
     hopVia: isRehearsal ? 'HAProxy' : 'ALB',
     accountsMax: isRehearsal ? 10_000 : Infinity,
     // In the rehearsal, every instance shares this host's cores.
@@ -62,63 +69,68 @@ export function environmentTarget(environment: Environment, rehearsal?: Rehearsa
     whyCannotInject: (fault) => {
       if (fault === 'deploy') return undefined;
       if (!isRehearsal) return 'only the rehearsal can break its network';
-      return regions < 2 && (fault === 'cut' || fault === 'lose-region') ? 'it has one region' : undefined;
+      return regionCount < 2 && (fault === 'cut' || fault === 'lose-region') ? 'it has one region' : undefined;
     },
-    open: async (needs, context) => {
-      const setupSeconds = MARGIN_SECONDS + needs.accounts * SEED_SECONDS_PER_ACCOUNT_EXPECTED;
-      if (!isRehearsal) checkDeletion(environment, Date.now(), setupSeconds + needs.seconds);
-      return openEnvironment(environment, needs, context, rehearsal);
+    open: async (requirements, context) => {
+      const setupSeconds = MARGIN_SECONDS + requirements.accounts * SEED_SECONDS_PER_ACCOUNT_EXPECTED;
+      if (!isRehearsal) checkDeletionWindow(environment, Date.now(), setupSeconds + requirements.seconds);
+      return openEnvironment(environment, requirements, context, rehearsal);
     },
   };
 }
 
 /** @throws Error if the nightly deletion is under way, or starts within `seconds` */
-export function checkDeletion({ name, lifetime }: Environment, now: number, seconds: number): void {
+export function checkDeletionWindow({ name, lifetime }: Environment, now: number, seconds: number): void {
   if (lifetime === undefined || !('deletedAtHour' in lifetime)) return;
-  const sinceLastMs = (now - lifetime.deletedAtHour * HOUR_MS) % (24 * HOUR_MS);
-  if (sinceLastMs >= DELETION_HOURS * HOUR_MS && sinceLastMs + 1000 * seconds < 24 * HOUR_MS) return;
-  const hour = (offset: number) => `${String((lifetime.deletedAtHour + offset) % 24).padStart(2, '0')}:00`;
+  const msSinceDeletionStart = (now - lifetime.deletedAtHour * HOUR_MS) % (24 * HOUR_MS);
+  if (msSinceDeletionStart >= DELETION_WINDOW_HOURS * HOUR_MS && msSinceDeletionStart + 1000 * seconds < 24 * HOUR_MS)
+    return;
+  const formatHour = (offset: number) => `${String((lifetime.deletedAtHour + offset) % 24).padStart(2, '0')}:00`;
   throw new Error(
-    `${name} deletes itself from ${hour(0)} to ${hour(DELETION_HOURS)} UTC, and this run needs about ${formatDuration(seconds)} with its setup. ` +
+    `${name} deletes itself from ${formatHour(0)} to ${formatHour(DELETION_WINDOW_HOURS)} UTC, and this run needs about ${formatDuration(seconds)} with its setup. ` +
       `Start later, shorten it with --for, or deploy lifetime: { kept: 'REASON' } in regions/${name}.ts`,
   );
 }
 
 async function openEnvironment(
   environment: Environment,
-  needs: Needs,
+  requirements: RunRequirements,
   context: RunContext,
   rehearsal?: Rehearsal,
-): Promise<OpenTarget> {
+): Promise<RunningTarget> {
   const primary = primaryRegion(environment);
   await requireAccount({ account: environment.account, region: primary.name });
   const readPrimaryGroups = async () => (await readGroups(environment)).filter(({ region }) => region === primary.name);
   const instances = (await readGroups(environment)).flatMap((group) => group.instances);
   // Prefer an instance in the region's first zone, because `lose-zone` never takes down that zone.
-  const instanceOf = (role: string, region = primary) => {
-    const own = instances.filter((one) => one.role === role && one.region === region.name);
-    const chosen = own.find(({ zone }) => zone === region.zones[0]?.name) ?? own[0];
+  const pickInstance = (role: string, region = primary) => {
+    const candidates = instances.filter((instance) => instance.role === role && instance.region === region.name);
+    const chosen = candidates.find(({ zone }) => zone === region.zones[0]?.name) ?? candidates[0];
     if (chosen === undefined)
       throw new Error(`${environment.name} has no ${role} in service in ${region.name}: deploy it first`);
     return chosen;
   };
   const storeProgram = (region: typeof primary, secondsMax: number) => {
     const properties = ['User=picl-idp-dbwriter', 'EnvironmentFile=/etc/picl-idp/dbwriter.env'];
-    return ssmProgram(instanceOf('dbwriter', region), { program: 'loadtest-store', properties, secondsMax }, context);
+    return ssmProgram(pickInstance('dbwriter', region), { program: 'loadtest-store', properties, secondsMax }, context);
   };
   const secret = secretReference(environment, 'loadtest-key/private');
-  await addStorageNode(environment, instanceOf('tokenserver'));
-  const seedSecondsMax = Math.ceil(MARGIN_SECONDS + needs.accounts * SEED_SECONDS_PER_ACCOUNT);
-  await seed(storeProgram(primary, seedSecondsMax), ['--secret', secret], needs.accounts, context);
+  await addStorageNode(environment, pickInstance('tokenserver'));
+  const seedSecondsMax = Math.ceil(MARGIN_SECONDS + requirements.accounts * SEED_TIMEOUT_SECONDS_PER_ACCOUNT);
+  await seed(storeProgram(primary, seedSecondsMax), ['--secret', secret], requirements.accounts, context);
 
-  const secondsMax = needs.seconds + MARGIN_SECONDS;
+  const secondsMax = requirements.seconds + MARGIN_SECONDS;
   const { instanceType = '', machinesMax = 1 } = twoRegionsOf(environment).generators ?? {};
   const { vcpus } = instanceTypeFacts(instanceType);
-  const count = Math.min(machinesMax, Math.ceil(needs.processes / vcpus));
+  const count = Math.min(machinesMax, Math.ceil(requirements.processes / vcpus));
   const generators = await startGenerators(environment, { count, secondsMax }, context);
-  const booted = `systemctl is-system-running --wait; ls ${RELEASE}/loadtest.js`;
-  await Promise.all(generators.map((one) => retryFor(() => runScript(one, booted), BOOT_MS_MAX, context.signal)));
-  const unit = {
+  const waitForBootScript = `systemctl is-system-running --wait; ls ${RELEASE_DIR}/loadtest.js`;
+  await Promise.all(
+    generators.map((instance) =>
+      retryFor(() => runScript(instance, waitForBootScript), BOOT_TIMEOUT_MS, context.signal),
+    ),
+  );
+  const generatorUnit = {
     program: 'loadtest',
     // The AWS SDK fails for a user without a home folder.
     properties: ['DynamicUser=yes', 'Environment=HOME=/tmp', `Environment=AWS_REGION=${primary.name}`],
@@ -132,23 +144,23 @@ async function openEnvironment(
       tokensUrl: tokensUrl(environment),
       mailUrl: `http://${internalName(environment, 'mail')}:${INBOX_PORT}`,
       storageHosts: [],
-      seeded: { secret, accounts: needs.accounts },
+      seeded: { secret, accounts: requirements.accounts },
       issuerKey: secret,
     },
-    leadSeconds: 20,
-    generators: Array.from({ length: Math.min(needs.processes, count * vcpus) }, (_, index) => {
+    startupSeconds: 20,
+    generators: Array.from({ length: Math.min(requirements.processes, count * vcpus) }, (_, index) => {
       const instance = generators[index % count] as GroupInstance;
-      return { name: `${instance.instanceId} (${instanceType})`, run: ssmProgram(instance, unit, context) };
+      return { name: `${instance.instanceId} (${instanceType})`, run: ssmProgram(instance, generatorUnit, context) };
     }),
     probes: (regions.length < 2 ? [] : regions).map((region) => (args, onLine) => {
-      const others = regions.filter((other) => other !== region).map(({ name }) => name);
+      const otherRegions = regions.filter((other) => other !== region).map(({ name }) => name);
       return storeProgram(region, secondsMax)(
-        ['probe', '--region', region.name, '--others', others.join(), ...args],
+        ['probe', '--region', region.name, '--others', otherRegions.join(), ...args],
         onLine,
       );
     }),
     instances: [...Map.groupBy([...instances, ...generators], ({ role, type }) => `${role} ${type}`).values()].flatMap(
-      (same) => same.slice(0, 1).map(({ role, type }) => ({ role, type, count: same.length })),
+      (matching) => matching.slice(0, 1).map(({ role, type }) => ({ role, type, count: matching.length })),
     ),
     measureCpu: rehearsal?.measureCpu ?? cpuFromCloudWatch(readPrimaryGroups),
     inject: async (fault, signal) => {
@@ -157,7 +169,7 @@ async function openEnvironment(
         await rehearsal?.breakNetwork(networkFault(fault, environment, [...instances, ...generators]));
         return;
       }
-      const groups = (await readPrimaryGroups()).filter(({ role }) => CLUSTERS.includes(role));
+      const groups = (await readPrimaryGroups()).filter(({ role }) => DEPLOYED_SERVICES.includes(role));
       await Promise.all(groups.map((group) => refreshGroup(group, signal, context)));
     },
   };
@@ -178,9 +190,9 @@ function networkFault(
     .zones.slice(1)
     .filter((zone) => !instancesIn(zone).some(({ role }) => role === 'generator'))
     .sort((left, right) => instancesIn(right).length - instancesIn(left).length);
-  const place = fault === 'lose-zone' ? fullestZone : servingRegions(environment)[1];
-  if (place === undefined) throw new Error('every zone but the first has a generator: use a smaller --scale');
-  return { command: 'lose', place: place.name };
+  const zoneOrRegion = fault === 'lose-zone' ? fullestZone : servingRegions(environment)[1];
+  if (zoneOrRegion === undefined) throw new Error('every zone but the first has a generator: use a smaller --scale');
+  return { command: 'lose', place: zoneOrRegion.name };
 }
 
 /** Registers the placeholder storage node, because token servers issue no tokens without a node. Idempotent. */
@@ -197,8 +209,12 @@ async function addStorageNode(environment: Environment, tokenServer: GroupInstan
       operatorSecret: secretReference(environment, 'operator-dbwriter'),
       signingSecret: secretReference(environment, 'token-signing'),
     };
-    const silent = { log: () => undefined, error: () => undefined };
-    await addNode(STORAGE_NODE, { ...options, service: SYNC_SERVICE, capacity: 999_999_999, json: false }, silent);
+    const silentOutput = { log: () => undefined, error: () => undefined };
+    await addNode(
+      STORAGE_NODE,
+      { ...options, service: SYNC_SERVICE, capacity: 999_999_999, json: false },
+      silentOutput,
+    );
   } finally {
     await session.close();
   }

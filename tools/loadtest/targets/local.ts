@@ -10,16 +10,16 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import * as z from 'zod';
 import { generateDsaPrivateKeyHex } from '../../../app/loadtest/assertion-maker.ts';
-import { measureSpeed } from '../../../app/loadtest/speed.ts';
+import { measureCpuSpeed } from '../../../app/loadtest/speed.ts';
 import { isLoopback, withoutBrackets } from '../../../app/platform/addresses.ts';
 import { NO_TOKEN_SERVER_PATH } from '../../../app/platform/no-token-server.ts';
 import { buildForStart } from '../../../cli/release/start-release.ts';
-import { countersBelow, cpuFromCounters } from './cpu.ts';
-import { type Needs, type Program, type RunContext, seed, type Target } from './target.ts';
+import { cpuFromCounters, readDescendantCounters } from './cpu.ts';
+import { type Program, type RunContext, type RunRequirements, seed, type Target } from './target.ts';
 
 const STDERR_CHARACTERS_MAX = 2000;
-const START_MS_MAX = 60_000;
-const STOP_MS_MAX = 40_000;
+const START_TIMEOUT_MS = 60_000;
+const STOP_TIMEOUT_MS = 40_000;
 /** Password hashes per second at the full load (scale 1). */
 const HASHES_PER_SECOND = 40;
 /** The default scale is chosen so that password hashing uses this fraction of the host's cores. */
@@ -30,7 +30,7 @@ const HASHING_SHARE = 0.1;
  */
 const BOX_SCALE_MAX = 0.2;
 
-const NO_FAULTS = () => 'only the rehearsal and environments on AWS can inject faults';
+const explainFaultsUnsupported = () => 'only the rehearsal and environments on AWS can inject faults';
 
 export function boxTarget(): Target {
   return {
@@ -40,32 +40,32 @@ export function boxTarget(): Target {
     // This many accounts can be seeded within seconds.
     accountsMax: 10_000,
     defaultScale: async () => {
-      const hashesPerSecond = (HASHING_SHARE * availableParallelism() * 1000) / (await measureSpeed()).scryptMs;
+      const hashesPerSecond = (HASHING_SHARE * availableParallelism() * 1000) / (await measureCpuSpeed()).scryptMs;
       return Math.min(BOX_SCALE_MAX, Number((hashesPerSecond / HASHES_PER_SECOND).toPrecision(1)));
     },
-    whyCannotInject: NO_FAULTS,
-    open: async (needs, context) => {
+    whyCannotInject: explainFaultsUnsupported,
+    open: async (requirements, context) => {
       const folder = await mkdtemp(join(tmpdir(), 'picl-idp-loadtest-'));
       context.defer(() => rm(folder, { recursive: true, force: true }));
-      const [data, secretFile] = [join(folder, 'data'), join(folder, 'seed.json')];
+      const [dataDir, secretFile] = [join(folder, 'data'), join(folder, 'seed.json')];
       await writeFile(secretFile, JSON.stringify({ x: generateDsaPrivateKeyHex() }), { mode: 0o600 });
       const secret = `file:${secretFile}`;
       context.say('starting a box');
-      const { pid, ...urls } = await startBox(data, context);
-      const store = localProgram('loadtest-store', context);
-      await seed(store, ['--secret', secret, '--data-dir', data], needs.accounts, context);
+      const { pid, ...urls } = await startBox(dataDir, context);
+      const storeProgram = localProgram('loadtest-store', context);
+      await seed(storeProgram, ['--secret', secret, '--data-dir', dataDir], requirements.accounts, context);
       return {
         plan: {
           ...urls,
           storageHosts: ['127.0.0.1'],
-          seeded: { secret, accounts: needs.accounts },
+          seeded: { secret, accounts: requirements.accounts },
           issuerKey: 'well-known',
         },
-        leadSeconds: 3,
-        generators: localGenerators(needs, context),
+        startupSeconds: 3,
+        generators: localGenerators(requirements, context),
         probes: [],
         instances: [],
-        measureCpu: cpuFromCounters(() => countersBelow(pid)),
+        measureCpu: cpuFromCounters(() => readDescendantCounters(pid)),
       };
     },
   };
@@ -79,31 +79,31 @@ interface UrlOptions {
 
 /** @throws Error if a host is not allowed. No request is sent to such a host. */
 export function urlTarget(accountsUrl: string, { mailUrl, isAllowed }: UrlOptions): Target {
-  const allowedHost = (url: string) => {
+  const requireAllowedHost = (url: string) => {
     const { hostname } = new URL(url);
     if (isLoopback(withoutBrackets(hostname)) || isAllowed(hostname)) return hostname;
     throw new Error(
       `${hostname} is neither loopback nor a name of an environment that keeps no data. If you own it, add --allow-remote`,
     );
   };
-  const hosts = [accountsUrl, ...(mailUrl === undefined ? [] : [mailUrl])].map(allowedHost);
+  const hosts = [accountsUrl, ...(mailUrl === undefined ? [] : [mailUrl])].map(requireAllowedHost);
   return {
     name: accountsUrl,
     topology: undefined,
     hopVia: "the target's internal network",
     accountsMax: 0,
     defaultScale: async () => 0.01,
-    whyCannotInject: NO_FAULTS,
-    open: async (needs, context) => {
+    whyCannotInject: explainFaultsUnsupported,
+    open: async (requirements, context) => {
       const tokensUrl = await discoverTokenServer(accountsUrl);
-      const storageHosts = [...hosts, ...(tokensUrl === undefined ? [] : [allowedHost(tokensUrl)]), '127.0.0.1'];
+      const storageHosts = [...hosts, ...(tokensUrl === undefined ? [] : [requireAllowedHost(tokensUrl)]), '127.0.0.1'];
       if (mailUrl === undefined)
         context.say('without --mail-url, sign-ups skip their email, which needs a development box');
       return {
         plan: { accountsUrl, tokensUrl, mailUrl, storageHosts },
         // Allow time for each generator to sign up its accounts before the load starts.
-        leadSeconds: 8,
-        generators: localGenerators(needs, context),
+        startupSeconds: 8,
+        generators: localGenerators(requirements, context),
         probes: [],
         instances: [],
         measureCpu: async () => [],
@@ -126,13 +126,13 @@ async function discoverTokenServer(accountsUrl: string): Promise<string | undefi
   }
 }
 
-function localGenerators({ processes }: Needs, context: RunContext) {
+function localGenerators({ processes }: RunRequirements, context: RunContext) {
   const length = Math.min(processes, Math.ceil(availableParallelism() / 2));
   return Array.from({ length }, () => ({ name: 'this host', run: localProgram('loadtest', context) }));
 }
 
 /** Spawns a bundled program from the same build that `npm start` uses, and registers a cleanup that stops it. */
-function start(name: string, args: readonly string[], { defer, signal }: RunContext) {
+function spawnProgram(name: string, args: readonly string[], { defer, signal }: RunContext) {
   signal.throwIfAborted();
   const program = join(buildForStart(join(import.meta.dirname, '../../..')).folder, `${name}.js`);
   const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', program, ...args], {
@@ -142,38 +142,38 @@ function start(name: string, args: readonly string[], { defer, signal }: RunCont
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
     stderr = (stderr + text).slice(-STDERR_CHARACTERS_MAX);
   });
-  const closed = new Promise<number | string | null>((resolve) => {
+  const exitStatus = new Promise<number | string | null>((resolve) => {
     child.once('close', (code, killedBy) => resolve(code ?? killedBy)).once('error', ({ message }) => resolve(message));
   });
   defer(async () => {
     child.kill();
-    const timer = setTimeout(() => child.kill('SIGKILL'), STOP_MS_MAX);
-    await closed;
+    const timer = setTimeout(() => child.kill('SIGKILL'), STOP_TIMEOUT_MS);
+    await exitStatus;
     clearTimeout(timer);
   });
   const failure = async () =>
-    (await closed) === 0 ? undefined : new Error(`${name} exited with ${await closed}: ${stderr.trim()}`);
+    (await exitStatus) === 0 ? undefined : new Error(`${name} exited with ${await exitStatus}: ${stderr.trim()}`);
   return { child, lines: createInterface({ input: child.stdout }), failure };
 }
 
 function localProgram(name: string, context: RunContext): Program {
   return async (args, onLine) => {
-    const { lines, failure } = start(name, args, context);
+    const { lines, failure } = spawnProgram(name, args, context);
     for await (const line of lines) onLine(line);
     const error = await failure();
     if (error !== undefined) throw error;
   };
 }
 
-async function startBox(data: string, context: RunContext) {
-  const ports = ['--port', '--mail-port', '--storage-port'].flatMap((option) => [option, '0']);
-  const { child, lines, failure } = start('box', ['--data', data, '--loadtest', ...ports], context);
-  const timer = setTimeout(() => child.kill(), START_MS_MAX);
+async function startBox(dataDir: string, context: RunContext) {
+  const portArgs = ['--port', '--mail-port', '--storage-port'].flatMap((option) => [option, '0']);
+  const { child, lines, failure } = spawnProgram('box', ['--data', dataDir, '--loadtest', ...portArgs], context);
+  const timer = setTimeout(() => child.kill(), START_TIMEOUT_MS);
   let tokensUrl: string | undefined;
   for await (const line of lines) {
-    const [word, url = '', mailUrl] = line.split(' ');
-    if (word === 'tokens') tokensUrl = new URL(url).origin;
-    if (word !== 'ready') continue;
+    const [keyword, url = '', mailUrl] = line.split(' ');
+    if (keyword === 'tokens') tokensUrl = new URL(url).origin;
+    if (keyword !== 'ready') continue;
     clearTimeout(timer);
     // Keep draining stdout: the box logs each request, and would block on a full pipe.
     lines.close();
@@ -181,5 +181,5 @@ async function startBox(data: string, context: RunContext) {
     return { pid: child.pid ?? 0, accountsUrl: url, mailUrl, tokensUrl };
   }
   clearTimeout(timer);
-  throw (await failure()) ?? new Error(`the box was not ready within ${START_MS_MAX / 1000} s`);
+  throw (await failure()) ?? new Error(`the box was not ready within ${START_TIMEOUT_MS / 1000} s`);
 }

@@ -11,7 +11,7 @@ import { loadEnvironment } from '../../../regions/environments.ts';
 import { sendConsoleRequest } from '../../rehearse/console/client.ts';
 import type { Status } from '../../rehearse/console/protocol.ts';
 import { RUNTIME_DIRECTORY, readPid } from '../../rehearse/console/runtime-directory.ts';
-import { cgroupOf } from '../../rehearse/instances/container.ts';
+import { cgroupPath } from '../../rehearse/instances/container.ts';
 import { nsenterArguments, SHARED_FOLDER } from '../../rehearse/sandbox.ts';
 import { sandboxEnvironment } from '../../rehearse/sandbox-environment.ts';
 import { cpuFromCounters } from './cpu.ts';
@@ -31,12 +31,12 @@ export async function rehearsalTarget(): Promise<Target> {
   return environmentTarget(environment, {
     breakNetwork: (fault) => sendConsoleRequest(fault, () => undefined),
     measureCpu: cpuFromCounters(async () => {
-      const { machines } = await readStatus();
-      const running = machines.filter(
+      const { machines: instances } = await readStatus();
+      const running = instances.filter(
         ({ region, pid }) => region === primaryRegion(environment).name && pid !== undefined,
       );
       return running.map(({ name, instanceId: id, role }) => {
-        const microseconds = /^usage_usec (\d+)/.exec(readFileSync(`${cgroupOf(name)}/cpu.stat`, 'utf8'))?.[1];
+        const microseconds = /^usage_usec (\d+)/.exec(readFileSync(`${cgroupPath(name)}/cpu.stat`, 'utf8'))?.[1];
         return { id, role: role.replace('ring-node', 'cassandra'), cpuMs: Number(microseconds) / 1000 };
       });
     }),

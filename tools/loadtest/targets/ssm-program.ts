@@ -9,13 +9,13 @@ import { runCommand } from '../../../cli/run-command.ts';
 import { systemClock } from '../../../cli/this-process.ts';
 import type { Program, RunContext } from './target.ts';
 
-export const RELEASE = '/opt/picl-idp/release';
-const NODE = '/opt/picl-idp/node/bin/node --disable-warning=ExperimentalWarning';
+export const RELEASE_DIR = '/opt/picl-idp/release';
+const NODE_COMMAND = '/opt/picl-idp/node/bin/node --disable-warning=ExperimentalWarning';
 /** The output to fetch per poll. In base64, it stays below Run Command's limit of 24,000 characters. */
 const CHUNK_BYTES = 17_000;
-const POLL_MS = 4000;
+const POLL_INTERVAL_MS = 4000;
 /** How long to retry a failed poll. The output is stored on the instance, so a failed poll loses nothing. */
-const UNREACHABLE_MS_MAX = 120_000;
+const POLL_RETRY_TIMEOUT_MS = 120_000;
 
 export interface Instance {
   readonly region: string;
@@ -42,48 +42,48 @@ export function ssmProgram(instance: Instance, unit: Unit, { defer, signal }: Ru
   return async (args, onLine) => {
     signal.throwIfAborted();
     const name = `${unit.program}-${randomBytes(4).toString('hex')}`;
-    const { out, err } = filesOf(name);
+    const { out, err } = outputPaths(name);
     const properties = [
       ...unit.properties,
       ...[`RuntimeMaxSec=${unit.secondsMax}`, 'RemainAfterExit=yes', 'LimitNOFILE=65536'],
       ...[`StandardOutput=file:${out}`, `StandardError=file:${err}`],
     ];
     // If this script cannot reach the instance, `RuntimeMaxSec` still stops the unit.
-    const stop = `systemctl stop ${name}; systemctl reset-failed ${name}; rm -f ${out} ${err}`;
+    const stopScript = `systemctl stop ${name}; systemctl reset-failed ${name}; rm -f ${out} ${err}`;
     const options = properties.map((property) => `--property=${property}`).join(' ');
-    const started = runScript(
+    const startCommand = runScript(
       instance,
-      `systemd-run --unit=${name} ${options} ${NODE} ${RELEASE}/${unit.program}.js ${args.join(' ')}`,
+      `systemd-run --unit=${name} ${options} ${NODE_COMMAND} ${RELEASE_DIR}/${unit.program}.js ${args.join(' ')}`,
     );
     defer(async () => {
       // Run Command does not preserve order, so wait for the start command before sending the stop command.
-      await started.catch(() => undefined);
-      await runScript(instance, stop).catch(() => undefined);
+      await startCommand.catch(() => undefined);
+      await runScript(instance, stopScript).catch(() => undefined);
     });
-    await started;
-    await follow(instance, name, onLine, signal);
+    await startCommand;
+    await followOutput(instance, name, onLine, signal);
   };
 }
 
-function filesOf(unit: string): { out: string; err: string } {
+function outputPaths(unit: string): { out: string; err: string } {
   return { out: `/var/tmp/${unit}.out`, err: `/var/tmp/${unit}.err` };
 }
 
 /** Calls `onLine` for each line of a unit's output until the unit exits. */
-async function follow(instance: Instance, name: string, onLine: (line: string) => void, signal: AbortSignal) {
-  const { out, err } = filesOf(name);
+async function followOutput(instance: Instance, name: string, onLine: (line: string) => void, signal: AbortSignal) {
+  const { out, err } = outputPaths(name);
   const decoder = new StringDecoder();
-  let [offset, partial] = [0, ''];
+  let [offset, partialLine] = [0, ''];
   for (;;) {
     // Read the state before the output. If the program had already exited, the output is then known to be complete.
     const script = `systemctl show --property=SubState --value ${name}; tail -c +${offset + 1} ${out} | head -c ${CHUNK_BYTES} | base64 -w0`;
-    const [state, encoded = ''] = (await retryFor(() => runScript(instance, script), UNREACHABLE_MS_MAX, signal)).split(
-      '\n',
-    );
+    const [state, encoded = ''] = (
+      await retryFor(() => runScript(instance, script), POLL_RETRY_TIMEOUT_MS, signal)
+    ).split('\n');
     const chunk = Buffer.from(encoded, 'base64');
     offset += chunk.length;
-    const lines = (partial + decoder.write(chunk)).split('\n');
-    partial = lines.pop() ?? '';
+    const lines = (partialLine + decoder.write(chunk)).split('\n');
+    partialLine = lines.pop() ?? '';
     for (const line of lines) onLine(line);
     if (chunk.length === CHUNK_BYTES) continue;
     if (state === 'exited') return;
@@ -91,20 +91,20 @@ async function follow(instance: Instance, name: string, onLine: (line: string) =
       const stderr = await runScript(instance, `tail -c 2000 ${err}`);
       throw new Error(`${name} failed on ${instance.instanceId}: ${stderr.trim() || 'it was stopped'}`);
     }
-    await sleep(POLL_MS, undefined, { signal });
+    await sleep(POLL_INTERVAL_MS, undefined, { signal });
   }
 }
 
 /**
  * Retries `attempt` until it succeeds.
- * @throws the last error once `msMax` has elapsed.
+ * @throws the last error once `timeoutMs` has elapsed.
  */
 export async function retryFor<Result>(
   attempt: () => Promise<Result>,
-  msMax: number,
+  timeoutMs: number,
   signal: AbortSignal,
 ): Promise<Result> {
-  for (const deadline = Date.now() + msMax; ; await sleep(POLL_MS, undefined, { signal })) {
+  for (const deadline = Date.now() + timeoutMs; ; await sleep(POLL_INTERVAL_MS, undefined, { signal })) {
     try {
       return await attempt();
     } catch (error) {

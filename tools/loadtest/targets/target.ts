@@ -25,7 +25,7 @@ export interface RunContext {
   defer(cleanup: () => Promise<unknown>): void;
 }
 
-export interface Needs {
+export interface RunRequirements {
   /** The number of accounts to seed. */
   readonly accounts: number;
   /** The requested number of generator processes. A target may provide fewer. */
@@ -44,17 +44,17 @@ export interface Target {
   defaultScale(): Promise<number>;
   /** Returns the reason why the target does not support this fault, or undefined if the fault is supported. */
   whyCannotInject(fault: FaultName): string | undefined;
-  open(needs: Needs, context: RunContext): Promise<OpenTarget>;
+  open(requirements: RunRequirements, context: RunContext): Promise<RunningTarget>;
 }
 
 /** Runs a bundled load test program, and calls `onLine` for each line of its output. Rejects if the program fails. */
 export type Program = (args: readonly string[], onLine: (line: string) => void) => Promise<void>;
 
 /** A target that is set up and ready to receive load. */
-export interface OpenTarget {
+export interface RunningTarget {
   readonly plan: Pick<Plan, 'accountsUrl' | 'tokensUrl' | 'mailUrl' | 'storageHosts' | 'seeded' | 'issuerKey'>;
   /** The time that generators take to start and prepare. */
-  readonly leadSeconds: number;
+  readonly startupSeconds: number;
   /** One entry for each load generator process. */
   readonly generators: readonly { readonly name: string; readonly run: Program }[];
   /** One replication lag probe for each region. The caller passes the duration as `--seconds`. */
@@ -65,9 +65,9 @@ export interface OpenTarget {
 }
 
 /** Runs `loadtest-store seed`, and shows its progress. */
-export async function seed(store: Program, args: readonly string[], accounts: number, context: RunContext) {
+export async function seed(storeProgram: Program, args: readonly string[], accounts: number, context: RunContext) {
   context.say(`seeding ${accounts.toLocaleString('en-US')} accounts`);
-  await store(['seed', '--count', String(accounts), ...args], (line) => {
+  await storeProgram(['seed', '--count', String(accounts), ...args], (line) => {
     const { done } = JSON.parse(line) as { done?: number };
     if (done !== undefined) context.progress(`seeded ${done.toLocaleString('en-US')}`);
   });

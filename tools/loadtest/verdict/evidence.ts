@@ -7,8 +7,8 @@ import type { InjectedFault } from '../faults.ts';
 import type { Measurements, Period } from '../measurements.ts';
 import type { LoadTestResult, Verdict } from '../result.ts';
 
-const SMALL = new Intl.NumberFormat('en-US', { maximumSignificantDigits: 3 });
-const LARGE = new Intl.NumberFormat('en-US', { maximumFractionDigits: 0 });
+const SMALL_NUMBER_FORMAT = new Intl.NumberFormat('en-US', { maximumSignificantDigits: 3 });
+const LARGE_NUMBER_FORMAT = new Intl.NumberFormat('en-US', { maximumFractionDigits: 0 });
 
 /** A replication lag sample, with `at` converted to seconds since the start of the run. */
 export type LagSample = Omit<ProbeSample, 'type' | 'arrived'> & { readonly arrived?: boolean };
@@ -49,7 +49,7 @@ export function notMeasurable(reason: string, measured: string | null = null): J
   return { measured, verdict: 'not-measurable', reasons: [reason] };
 }
 
-interface Findings {
+interface CheckResults {
   readonly measured: string;
   /** The periods that were measured. If any period is invalid, the verdict is `invalid`. */
   readonly periods: readonly Period[];
@@ -59,9 +59,11 @@ interface Findings {
   readonly limitations?: readonly (string | false)[];
 }
 
-export function conclude({ measured, periods, problems, limitations = [] }: Findings): Judgment {
-  const invalid = periods.flatMap(({ name, invalidReason }) => (invalidReason ? `${name}: ${invalidReason}` : []));
-  if (invalid.length > 0) return { measured, verdict: 'invalid', reasons: invalid };
+export function decideVerdict({ measured, periods, problems, limitations = [] }: CheckResults): Judgment {
+  const invalidReasons = periods.flatMap(({ name, invalidReason }) =>
+    invalidReason ? `${name}: ${invalidReason}` : [],
+  );
+  if (invalidReasons.length > 0) return { measured, verdict: 'invalid', reasons: invalidReasons };
   const failures = problems.filter((problem) => problem !== false);
   if (failures.length > 0) return { measured, verdict: 'fail', reasons: failures };
   return { measured, verdict: 'pass', reasons: limitations.filter((limitation) => limitation !== false) };
@@ -73,5 +75,5 @@ export function slicesOf(periods: readonly Period[]): readonly number[] {
 
 /** Rounds to three significant digits below 100, and to a whole number otherwise. */
 export function formatNumber(value: number): string {
-  return (Math.abs(value) < 100 ? SMALL : LARGE).format(value);
+  return (Math.abs(value) < 100 ? SMALL_NUMBER_FORMAT : LARGE_NUMBER_FORMAT).format(value);
 }

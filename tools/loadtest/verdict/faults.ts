@@ -9,7 +9,7 @@ import type { FaultName, InjectedFault } from '../faults.ts';
 import { countRequests, faultState, type Period } from '../measurements.ts';
 import { formatDuration } from '../options.ts';
 import {
-  conclude,
+  decideVerdict,
   type Evidence,
   FAILED_PERCENT_MAX,
   formatNumber,
@@ -32,15 +32,15 @@ interface FaultWindow {
 }
 
 /** Evaluates each injection of the named fault, and returns the worst result. */
-function judgeEach(name: FaultName, evidence: Evidence, judge: (window: FaultWindow) => Judgment): Judgment {
+function judgeWorstInjection(name: FaultName, evidence: Evidence, judge: (window: FaultWindow) => Judgment): Judgment {
   const { faults, measurements } = evidence;
   const { sliceSeconds } = measurements;
   const judgments = faults.flatMap((fault) => {
     if (fault.name !== name) return [];
-    const later = faults.filter(({ startsAt }) => startsAt > fault.startsAt);
-    const periods = evidence.periods.filter(({ slices: [first = 0] }) => {
-      const isLaterInPlace = later.some((other) => faultState(other, first, sliceSeconds) !== undefined);
-      return faultState(fault, first, sliceSeconds) === `during ${name}` && !isLaterInPlace;
+    const laterFaults = faults.filter(({ startsAt }) => startsAt > fault.startsAt);
+    const periods = evidence.periods.filter(({ slices: [firstSlice = 0] }) => {
+      const overlapsLaterFault = laterFaults.some((other) => faultState(other, firstSlice, sliceSeconds) !== undefined);
+      return faultState(fault, firstSlice, sliceSeconds) === `during ${name}` && !overlapsLaterFault;
     });
     const seconds = ((slicesOf(periods).at(-1) ?? -1) + 1) * sliceSeconds - fault.startsAt;
     if (seconds <= 0) return notMeasurable('another fault followed at once');
@@ -50,24 +50,26 @@ function judgeEach(name: FaultName, evidence: Evidence, judge: (window: FaultWin
       ? { ...judgment, reasons: [...judgment.reasons, `injected before the full load, in the step "${step.name}"`] }
       : judgment;
   });
-  const worst = ['fail', 'invalid', 'pass', 'not-measurable'].flatMap(
+  const worstFirst = ['fail', 'invalid', 'pass', 'not-measurable'].flatMap(
     (verdict) => judgments.find((judgment) => judgment.verdict === verdict) ?? [],
   );
-  return worst[0] ?? notMeasurable(`it needs --during TIME:${name}`);
+  return worstFirst[0] ?? notMeasurable(`it needs --during TIME:${name}`);
 }
 
 /** Returns the seconds from the start of the fault to the end of the last slice whose error rate exceeds the limit. */
 function recoverySeconds({ fault, periods }: FaultWindow, { measurements }: Evidence, requests?: readonly string[]) {
-  const last = slicesOf(periods).findLast(
+  const lastFailingSlice = slicesOf(periods).findLast(
     (slice) => countRequests(measurements.totals([slice]), requests).errorPercent > FAILED_PERCENT_MAX,
   );
-  return last === undefined ? 0 : Math.max(0, Math.ceil((last + 1) * measurements.sliceSeconds - fault.startsAt));
+  return lastFailingSlice === undefined
+    ? 0
+    : Math.max(0, Math.ceil((lastFailingSlice + 1) * measurements.sliceSeconds - fault.startsAt));
 }
 
 /**
  * Summarizes the final check of the accounts created during the run. An incorrect response counts as a lost account.
  */
-function audit({ measurements }: Evidence) {
+function summarizeAccountAudit({ measurements }: Evidence) {
   const { ok, wrong, count } = countRequests(measurements.totals(), [AUDIT_REQUEST]);
   return {
     measured: `${wrong} of ${ok + wrong} new accounts lost`,
@@ -76,7 +78,7 @@ function audit({ measurements }: Evidence) {
   };
 }
 
-function tooShort({ seconds }: FaultWindow, secondsMin: number): Judgment {
+function faultTooShort({ seconds }: FaultWindow, secondsMin: number): Judgment {
   return notMeasurable(
     `the fault lasted ${formatDuration(seconds)} without another fault; judging it needs more than ${secondsMin} s`,
   );
@@ -84,66 +86,66 @@ function tooShort({ seconds }: FaultWindow, secondsMin: number): Judgment {
 
 export function judgeZoneLoss(limits: Requirement & { kind: 'zone-loss' }, evidence: Evidence): Judgment {
   const { measurements } = evidence;
-  return judgeEach('lose-zone', evidence, (window) => {
-    if (window.seconds <= limits.recoverySecondsMax) return tooShort(window, limits.recoverySecondsMax);
+  return judgeWorstInjection('lose-zone', evidence, (window) => {
+    if (window.seconds <= limits.recoverySecondsMax) return faultTooShort(window, limits.recoverySecondsMax);
     const seconds = recoverySeconds(window, evidence);
     const periods = evidence.periods.filter((period) => period.isFaultFree || window.periods.includes(period));
     const { errorPercent } = countRequests(measurements.totals(slicesOf(periods)));
-    const accounts = audit(evidence);
-    return conclude({
-      measured: `errors for ${seconds} s, ${formatNumber(errorPercent)} % of the run failed, ${accounts.measured}`,
+    const accountAudit = summarizeAccountAudit(evidence);
+    return decideVerdict({
+      measured: `errors for ${seconds} s, ${formatNumber(errorPercent)} % of the run failed, ${accountAudit.measured}`,
       periods: window.periods,
       problems: [
         seconds > limits.recoverySecondsMax && 'the errors lasted too long',
         errorPercent > limits.failedPercentMax && 'too many requests failed',
-        accounts.problem,
+        accountAudit.problem,
       ],
-      limitations: [accounts.limitation],
+      limitations: [accountAudit.limitation],
     });
   });
 }
 
 export function judgeRegionLoss(limits: Requirement & { kind: 'region-loss' }, evidence: Evidence): Judgment {
-  return judgeEach('lose-region', evidence, (window) => {
-    if (window.seconds <= limits.recoverySecondsMax) return tooShort(window, limits.recoverySecondsMax);
+  return judgeWorstInjection('lose-region', evidence, (window) => {
+    if (window.seconds <= limits.recoverySecondsMax) return faultTooShort(window, limits.recoverySecondsMax);
     const requests = evidence.topology?.hasWitness ? [...LOCAL_REQUESTS, 'sign-up'] : LOCAL_REQUESTS;
     const seconds = recoverySeconds(window, evidence, requests);
-    const accounts = audit(evidence);
-    return conclude({
-      measured: `errors of ${requests.join(', ')} for ${seconds} s, ${accounts.measured}`,
+    const accountAudit = summarizeAccountAudit(evidence);
+    return decideVerdict({
+      measured: `errors of ${requests.join(', ')} for ${seconds} s, ${accountAudit.measured}`,
       periods: window.periods,
-      problems: [seconds > limits.recoverySecondsMax && 'the errors lasted too long', accounts.problem],
-      limitations: ['DNS failover not tested', accounts.limitation],
+      problems: [seconds > limits.recoverySecondsMax && 'the errors lasted too long', accountAudit.problem],
+      limitations: ['DNS failover not tested', accountAudit.limitation],
     });
   });
 }
 
 export function judgePartition(limits: Requirement & { kind: 'partition' }, evidence: Evidence): Judgment {
-  return judgeEach('cut', evidence, ({ fault: { startsAt, endsAt }, periods }) => {
+  return judgeWorstInjection('cut', evidence, ({ fault: { startsAt, endsAt }, periods }) => {
     if (endsAt === null) return notMeasurable('it needs a later TIME:heal in --during');
-    const writes = evidence.lag.filter(({ at }) => at >= startsAt && at <= endsAt);
-    if (writes.length === 0) return notMeasurable('the probe wrote nothing during the partition');
-    const seconds = writes.reduce((latest, { at, ms }) => Math.max(latest, at + ms / 1000 - endsAt), 0);
+    const probeWrites = evidence.lag.filter(({ at }) => at >= startsAt && at <= endsAt);
+    if (probeWrites.length === 0) return notMeasurable('the probe wrote nothing during the partition');
+    const seconds = probeWrites.reduce((latest, { at, ms }) => Math.max(latest, at + ms / 1000 - endsAt), 0);
     const isTooLong = seconds > 60 * limits.catchUpMinutesMax;
-    if (!isTooLong && writes.some(({ arrived }) => arrived === false))
+    if (!isTooLong && probeWrites.some(({ arrived }) => arrived === false))
       return notMeasurable(`the run ended ${formatDuration(seconds)} after the heal, before replication caught up`);
-    const accounts = audit(evidence);
-    return conclude({
-      measured: `caught up in ${formatDuration(seconds)}, ${accounts.measured}`,
+    const accountAudit = summarizeAccountAudit(evidence);
+    return decideVerdict({
+      measured: `caught up in ${formatDuration(seconds)}, ${accountAudit.measured}`,
       periods,
-      problems: [isTooLong && 'replication took too long to catch up', accounts.problem],
+      problems: [isTooLong && 'replication took too long to catch up', accountAudit.problem],
       limitations: [
         endsAt - startsAt < 60 * limits.minutes - 1 && `cut for ${formatDuration(endsAt - startsAt)}`,
-        accounts.limitation,
+        accountAudit.limitation,
       ],
     });
   });
 }
 
 export function judgeDeploy(evidence: Evidence): Judgment {
-  return judgeEach('deploy', evidence, ({ fault, periods }) => {
+  return judgeWorstInjection('deploy', evidence, ({ fault, periods }) => {
     const { count, errors, errorPercent } = countRequests(evidence.measurements.totals(slicesOf(periods)));
-    return conclude({
+    return decideVerdict({
       measured: `${errors} of ${formatNumber(count)} requests failed`,
       periods,
       problems: [errorPercent > FAILED_PERCENT_MAX && 'too many requests failed'],

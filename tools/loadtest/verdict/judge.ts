@@ -3,12 +3,19 @@
 import { CRITERIA, type Criterion } from '../../../regions/criteria.ts';
 import { formatDuration } from '../options.ts';
 import type { JudgedCriterion, LoadTestResult, Verdict } from '../result.ts';
-import { conclude, type Evidence, FAILED_PERCENT_MAX, formatNumber, type Judgment, notMeasurable } from './evidence.ts';
+import {
+  decideVerdict,
+  type Evidence,
+  FAILED_PERCENT_MAX,
+  formatNumber,
+  type Judgment,
+  notMeasurable,
+} from './evidence.ts';
 import { judgeDeploy, judgePartition, judgeRegionLoss, judgeZoneLoss } from './faults.ts';
 import { isLighterLoad, judgeErrors, judgeLag, judgeLatency, judgeRate } from './load.ts';
 
 /** These criteria do not depend on the load. */
-const WITHOUT_LOAD: readonly Criterion['kind'][] = ['accounts', 'cost'];
+const LOAD_INDEPENDENT_KINDS: readonly Criterion['kind'][] = ['accounts', 'cost'];
 
 /**
  * A run fails if any criterion fails. Otherwise, it is invalid if a load generator fell behind or if no
@@ -16,30 +23,32 @@ const WITHOUT_LOAD: readonly Criterion['kind'][] = ['accounts', 'cost'];
  */
 export function judgeRun(evidence: Evidence): Pick<LoadTestResult, 'verdict' | 'summary' | 'criteria'> {
   const { scale, periods } = evidence;
-  const atScale = scale === 1 ? '' : ` at scale ${scale}`;
+  const scaleSuffix = scale === 1 ? '' : ` at scale ${scale}`;
   const criteria = CRITERIA.map((criterion): JudgedCriterion => {
-    const [target, { measured, verdict, reasons }] = judge(criterion, evidence);
-    const scaled = verdict === 'pass' && criterion.kind !== 'cost' && atScale !== '' ? [atScale.trim()] : [];
-    const isLighter = verdict === 'pass' && !WITHOUT_LOAD.includes(criterion.kind) && isLighterLoad(evidence);
-    const lighter = isLighter ? ["with less traffic than the criteria's mix"] : [];
+    const [target, { measured, verdict, reasons }] = judgeCriterion(criterion, evidence);
+    const scaleCaveat =
+      verdict === 'pass' && criterion.kind !== 'cost' && scaleSuffix !== '' ? [scaleSuffix.trim()] : [];
+    const passedWithReducedMix =
+      verdict === 'pass' && !LOAD_INDEPENDENT_KINDS.includes(criterion.kind) && isLighterLoad(evidence);
+    const mixCaveat = passedWithReducedMix ? ["with less traffic than the criteria's mix"] : [];
     const { id, name } = criterion;
-    return { id, name, measured, target, verdict, reason: [...scaled, ...lighter, ...reasons].join('; ') };
+    return { id, name, measured, target, verdict, reason: [...scaleCaveat, ...mixCaveat, ...reasons].join('; ') };
   });
-  const count = (verdict: Verdict) => criteria.filter((one) => one.verdict === verdict).length;
-  const isInvalid = count('invalid') > 0 || periods.some(({ invalidReason }) => invalidReason !== null);
-  const isLoadJudged = CRITERIA.some(
-    ({ kind }, at) => !WITHOUT_LOAD.includes(kind) && criteria[at]?.verdict === 'pass',
+  const countVerdicts = (verdict: Verdict) => criteria.filter((criterion) => criterion.verdict === verdict).length;
+  const isInvalid = countVerdicts('invalid') > 0 || periods.some(({ invalidReason }) => invalidReason !== null);
+  const hasPassedLoadCriterion = CRITERIA.some(
+    ({ kind }, index) => !LOAD_INDEPENDENT_KINDS.includes(kind) && criteria[index]?.verdict === 'pass',
   );
-  const verdict = count('fail') > 0 ? 'fail' : isInvalid || !isLoadJudged ? 'invalid' : 'pass';
-  const words = { pass: 'passed', fail: 'failed', invalid: 'invalid', 'not-measurable': 'not measurable here' };
-  const counts = Object.entries(words).flatMap(([one, word]) =>
-    count(one as Verdict) ? `${count(one as Verdict)} ${word}` : [],
+  const verdict = countVerdicts('fail') > 0 ? 'fail' : isInvalid || !hasPassedLoadCriterion ? 'invalid' : 'pass';
+  const labels = { pass: 'passed', fail: 'failed', invalid: 'invalid', 'not-measurable': 'not measurable here' };
+  const counts = Object.entries(labels).flatMap(([outcome, label]) =>
+    countVerdicts(outcome as Verdict) ? `${countVerdicts(outcome as Verdict)} ${label}` : [],
   );
-  return { verdict, summary: `${verdict}${atScale}: ${counts.join(', ')}`, criteria };
+  return { verdict, summary: `${verdict}${scaleSuffix}: ${counts.join(', ')}`, criteria };
 }
 
 /** Returns a description of the criterion's threshold, and the result of evaluating the run against it. */
-function judge(criterion: Criterion, evidence: Evidence): readonly [string, Judgment] {
+function judgeCriterion(criterion: Criterion, evidence: Evidence): readonly [string, Judgment] {
   switch (criterion.kind) {
     case 'accounts':
       return [formatNumber(criterion.count), judgeAccounts(criterion.count, evidence)];
@@ -92,7 +101,7 @@ function judgeAccounts(count: number, { seededAccounts, scale }: Evidence): Judg
   if (seededAccounts === 0) return notMeasurable('this target is not seeded');
   const [measured, needed] = [formatNumber(seededAccounts), Math.round(count * Math.min(1, scale))];
   if (seededAccounts < needed) return notMeasurable(`this scale needs --accounts ${needed}`, measured);
-  return conclude({ measured, periods: [], problems: [] });
+  return decideVerdict({ measured, periods: [], problems: [] });
 }
 
 function judgeCost({ cost, topology }: Evidence): Judgment {
@@ -101,5 +110,5 @@ function judgeCost({ cost, topology }: Evidence): Judgment {
   const measured = `$${formatNumber(dollarsAMonth)} a month`;
   if (topology === undefined) return notMeasurable('the cost estimate applies to AWS, not to this target', measured);
   const problem = dollarsAMonth > budgetDollarsAMonth && `the budget is $${formatNumber(budgetDollarsAMonth)}`;
-  return conclude({ measured, periods: [], problems: [problem] });
+  return decideVerdict({ measured, periods: [], problems: [problem] });
 }

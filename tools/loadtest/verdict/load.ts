@@ -9,7 +9,7 @@ import { criteriaOf, type Requirement, type Traffic } from '../../../regions/cri
 import { countRequests, type Period, percentilesOf } from '../measurements.ts';
 import { formatDuration } from '../options.ts';
 import {
-  conclude,
+  decideVerdict,
   type Evidence,
   FAILED_PERCENT_MAX,
   formatNumber,
@@ -41,8 +41,8 @@ function faultFreePeriods({ periods }: Evidence, ...kinds: readonly Step['kind']
 export function isLighterLoad({ periods, scale, skipped }: Evidence): boolean {
   const rates = periods.find(({ step }) => step.kind === 'sustained')?.step.rates ?? {};
   return criteriaOf('rate').some(({ traffic, perSecond }) => {
-    const sent = TRAFFIC[traffic].scenarios.filter((name) => !skipped.includes(name));
-    return sent.reduce((sum, name) => sum + (rates[name] ?? 0), 0) < 0.999 * perSecond * scale;
+    const supportedScenarios = TRAFFIC[traffic].scenarios.filter((name) => !skipped.includes(name));
+    return supportedScenarios.reduce((sum, name) => sum + (rates[name] ?? 0), 0) < 0.999 * perSecond * scale;
   });
 }
 
@@ -57,10 +57,10 @@ export function judgeRate(criterion: Requirement & { kind: 'rate' }, evidence: E
     const { count, errors, errorPercent } = countRequests(totals, requests);
     // Count each sign-up once, without its `email` and `verify` requests.
     const { ok } = countRequests(totals, criterion.traffic === 'sign-up' ? ['sign-up'] : requests);
-    const planned = scenarios.reduce((sum, name) => sum + (periods[0]?.step.rates[name] ?? 0), 0);
+    const plannedRate = scenarios.reduce((sum, name) => sum + (periods[0]?.step.rates[name] ?? 0), 0);
     return {
       periods,
-      isSent: count > 0 && planned >= 0.999 * required.perSecond * scale,
+      isSent: count > 0 && plannedRate >= 0.999 * required.perSecond * scale,
       measured: `${formatNumber(ok / seconds)}/s${kind === 'burst' ? ' in the burst' : ''}`,
       problem: errorPercent > FAILED_PERCENT_MAX && `${errors} of ${count} requests failed in the ${kind} load`,
       limitation:
@@ -73,7 +73,7 @@ export function judgeRate(criterion: Requirement & { kind: 'rate' }, evidence: E
   if (!sustained.isSent) return notMeasurable('the mix sent less than the target at this scale', sustained.measured);
   const burst = criterion.burst && measure('burst', criterion.burst);
   const phases = burst?.isSent ? [sustained, burst] : [sustained];
-  return conclude({
+  return decideVerdict({
     measured: phases.map(({ measured }) => measured).join(', '),
     periods: phases.flatMap(({ periods }) => periods),
     problems: phases.map(({ problem }) => problem),
@@ -93,30 +93,36 @@ export function judgeLatency({ limits }: Requirement & { kind: 'latency' }, evid
   const periods = faultFreePeriods(evidence, 'sustained');
   if (periods.length === 0) return notMeasurable(NO_FAULT_FREE_PERIOD);
   const totals = evidence.measurements.totals(slicesOf(periods));
-  const lateness = percentilesOf(totals.lateness);
-  const rows = Object.entries(limits).map(([name, limit]) => {
+  const startDelay = percentilesOf(totals.lateness);
+  const latencies = Object.entries(limits).map(([name, limit]) => {
     const request = totals.requests.get(name);
     return { name, limit, latency: request === undefined ? null : percentilesOf(request.latency) };
   });
-  const measured = rows.flatMap(({ name, latency }) =>
-    latency === null ? [] : `${name} ${PERCENTILES.map((at) => formatNumber(latency[at])).join('/')}`,
+  const measured = latencies.flatMap(({ name, latency }) =>
+    latency === null ? [] : `${name} ${PERCENTILES.map((percentile) => formatNumber(latency[percentile])).join('/')}`,
   );
   if (measured.length === 0) return notMeasurable('no request with a latency limit succeeded');
-  const misses = rows.flatMap(({ name, limit, latency }) =>
-    PERCENTILES.flatMap((at) => {
-      const excess = (latency?.[at] ?? 0) - limit[at];
-      return excess > 0 ? { name: `${name} ${at}`, isExplained: excess <= (lateness?.[at] ?? 0) } : [];
+  const violations = latencies.flatMap(({ name, limit, latency }) =>
+    PERCENTILES.flatMap((percentile) => {
+      const excess = (latency?.[percentile] ?? 0) - limit[percentile];
+      return excess > 0
+        ? { name: `${name} ${percentile}`, isExplained: excess <= (startDelay?.[percentile] ?? 0) }
+        : [];
     }),
   );
-  const text = `${misses.map(({ name }) => name).join(', ')} over the limit`;
-  const judgment = conclude({
+  const violationMessage = `${violations.map(({ name }) => name).join(', ')} over the limit`;
+  const judgment = decideVerdict({
     measured: `${measured.join(', ')} ms`,
     periods,
-    problems: [misses.length > 0 && text],
-    limitations: rows.map(({ name, latency }) => latency === null && `without ${name}`),
+    problems: [violations.length > 0 && violationMessage],
+    limitations: latencies.map(({ name, latency }) => latency === null && `without ${name}`),
   });
-  return judgment.verdict === 'fail' && misses.every(({ isExplained }) => isExplained)
-    ? { ...judgment, verdict: 'invalid', reasons: [`${text}, but the generator's own delay could explain it`] }
+  return judgment.verdict === 'fail' && violations.every(({ isExplained }) => isExplained)
+    ? {
+        ...judgment,
+        verdict: 'invalid',
+        reasons: [`${violationMessage}, but the generator's own delay could explain it`],
+      }
     : judgment;
 }
 
@@ -128,24 +134,34 @@ export function judgeErrors({ failedPercentMax }: Requirement & { kind: 'errors'
   const { measurements } = evidence;
   const periods = faultFreePeriods(evidence, 'sustained', 'burst');
   const { count, errors, errorPercent } = countRequests(measurements.totals(slicesOf(periods)));
-  const all = measurements.totals();
-  const { wrong } = countRequests(all, [...all.requests.keys()]);
+  const runTotals = measurements.totals();
+  const { wrong } = countRequests(runTotals, [...runTotals.requests.keys()]);
   const measured = `${formatNumber(errorPercent)} % of ${formatNumber(count)} requests failed, ${wrong} wrong`;
   if (wrong > 0) return { measured, verdict: 'fail', reasons: [`${wrong} wrong responses`] };
   if (count === 0) return notMeasurable(periods.length === 0 ? NO_FAULT_FREE_PERIOD : 'no request was sent');
-  return conclude({ measured, periods, problems: [errorPercent > failedPercentMax && `${errors} requests failed`] });
+  return decideVerdict({
+    measured,
+    periods,
+    problems: [errorPercent > failedPercentMax && `${errors} requests failed`],
+  });
 }
 
 /** Returns the replication lag for each direction between regions, at full load without faults. */
 export function lagByDirection(evidence: Evidence) {
   const slices = new Set(slicesOf(faultFreePeriods(evidence, 'sustained', 'burst')));
   const samples = evidence.lag.filter(({ at }) => slices.has(Math.floor(at / evidence.measurements.sliceSeconds)));
-  return [...Map.groupBy(samples, ({ from, to }) => `${from} ${to}`).values()].flatMap((own) => {
+  return [...Map.groupBy(samples, ({ from, to }) => `${from} ${to}`).values()].flatMap((directionSamples) => {
     const histogram = createHistogram();
-    for (const { ms } of own) recordMs(histogram, ms);
-    const [first, percentiles] = [own[0], percentilesOf(histogram)];
+    for (const { ms } of directionSamples) recordMs(histogram, ms);
+    const [first, percentiles] = [directionSamples[0], percentilesOf(histogram)];
     if (first === undefined || percentiles === null) return [];
-    return { from: first.from, to: first.to, samples: own.length, ...percentiles, p999: percentileMs(histogram, 99.9) };
+    return {
+      from: first.from,
+      to: first.to,
+      samples: directionSamples.length,
+      ...percentiles,
+      p999: percentileMs(histogram, 99.9),
+    };
   });
 }
 
@@ -154,15 +170,21 @@ export function judgeLag(limits: Requirement & { kind: 'lag' }, evidence: Eviden
   const directions = lagByDirection(evidence);
   if (directions.length < 2) return notMeasurable('the probe has no samples without a fault in both directions');
   const percentiles = ['p50', 'p99', 'p999'] as const;
-  const texts = directions.map((lag) => `to ${lag.to} ${percentiles.map((at) => formatNumber(lag[at])).join('/')}`);
+  const summaries = directions.map(
+    (lag) => `to ${lag.to} ${percentiles.map((percentile) => formatNumber(lag[percentile])).join('/')}`,
+  );
   const periods = faultFreePeriods(evidence, 'sustained', 'burst');
   // Expect one sample per second. There are fewer if a deploy or a scale-in terminated the probe's instance.
   const seconds = slicesOf(periods).length * evidence.measurements.sliceSeconds;
-  const probed = Math.min(...directions.map(({ samples }) => samples));
-  return conclude({
-    measured: `${texts.join(', ')} ms`,
+  const probedSeconds = Math.min(...directions.map(({ samples }) => samples));
+  return decideVerdict({
+    measured: `${summaries.join(', ')} ms`,
     periods,
-    limitations: [probed < 0.9 * seconds && `probed for ${formatDuration(probed)} of ${formatDuration(seconds)}`],
-    problems: directions.map((lag) => percentiles.some((at) => lag[at] > limits[at]) && `too slow to ${lag.to}`),
+    limitations: [
+      probedSeconds < 0.9 * seconds && `probed for ${formatDuration(probedSeconds)} of ${formatDuration(seconds)}`,
+    ],
+    problems: directions.map(
+      (lag) => percentiles.some((percentile) => lag[percentile] > limits[percentile]) && `too slow to ${lag.to}`,
+    ),
   });
 }

@@ -3,7 +3,7 @@
 import { randomUUID } from 'node:crypto';
 import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
-import { markSeen, type VolumeConfig } from '../../../app/cassandra/node/configuration/volume.ts';
+import { recordLastSeenTime, type VolumeConfig } from '../../../app/cassandra/node/configuration/volume.ts';
 import { writeOrigin } from '../../../app/host/boot/origin.ts';
 import type { TestClusterDescription } from './plan.ts';
 
@@ -14,16 +14,16 @@ const COPY_OPTIONS = { recursive: true, preserveTimestamps: true };
 export async function takeBackup(volume: VolumeConfig, { backupsFolder }: TestClusterDescription): Promise<void> {
   // Record on the volume when the node was last a cluster member. On AWS, the node's sidecar process updates this
   // timestamp every minute.
-  await markSeen(volume.RING_NODE_DATA_FOLDER, Date.now());
+  await recordLastSeenTime(volume.RING_NODE_DATA_FOLDER, Date.now());
   await cp(volume.RING_NODE_DATA_FOLDER, join(backupsFolder, volume.RING_NODE_NAME, String(Date.now())), COPY_OPTIONS);
 }
 
 /** Restores a backup, as creating a volume from a snapshot and booting the instance would. */
-export async function copyBack(
-  backup: string,
+export async function restoreBackup(
+  backupId: string,
   volume: VolumeConfig,
   { backupsFolder }: TestClusterDescription,
 ): Promise<void> {
-  await cp(join(backupsFolder, volume.RING_NODE_NAME, backup), volume.RING_NODE_DATA_FOLDER, COPY_OPTIONS);
-  await writeOrigin(volume.RING_NODE_DATA_FOLDER, { volumeId: randomUUID(), snapshotId: backup });
+  await cp(join(backupsFolder, volume.RING_NODE_NAME, backupId), volume.RING_NODE_DATA_FOLDER, COPY_OPTIONS);
+  await writeOrigin(volume.RING_NODE_DATA_FOLDER, { volumeId: randomUUID(), snapshotId: backupId });
 }

@@ -6,8 +6,8 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
+  type CassandraNodeDescription,
   HINT_WINDOW_MS,
-  type RingNodeDescription,
   SMALL_SIZING,
 } from '../../../app/cassandra/node/configuration/description.ts';
 import { writeConfiguration } from '../../../app/cassandra/node/configuration/files.ts';
@@ -18,7 +18,7 @@ import { JAVA_ARGUMENTS_FILE, renderNode } from '../../../app/cassandra/node/con
 import { type VolumeConfig, validateVolume } from '../../../app/cassandra/node/configuration/volume.ts';
 import { readJsonSecret } from '../../../app/platform/secrets.ts';
 import { secretFile } from '../../../cli/keys/file-store.ts';
-import { everyRegion, initialToken, seedsOf, type TestClusterDescription, type TestNode } from './plan.ts';
+import { allRegions, initialToken, seedsOf, type TestClusterDescription, type TestNode } from './plan.ts';
 
 const JMX_PORT = 7199;
 
@@ -30,7 +30,7 @@ export interface ConfigureOptions {
 }
 
 /** Returns the volume settings that the `cassandra-node` program would receive on AWS. */
-export function volumeOf(
+export function volumeSettings(
   { name, dataCentre, rack }: TestNode,
   { description, folder }: Pick<ConfigureOptions, 'description' | 'folder'>,
 ): VolumeConfig {
@@ -56,10 +56,10 @@ export async function configureNode(
   const seeds = seedsOf(description).map((seed) => seed.address);
   const { name, address, dataCentre, rack } = node;
   const configurationFolder = join(folder, 'conf');
-  const volume = volumeOf(node, { description, folder });
-  const joins = await readJoinMode(volume.RING_NODE_DATA_FOLDER);
+  const volume = volumeSettings(node, { description, folder });
+  const joinMode = await readJoinMode(volume.RING_NODE_DATA_FOLDER);
   await validateVolume(volume, { now: Date.now(), claimVolume: false, thoughAway: false });
-  const described: RingNodeDescription = {
+  const nodeDescription: CassandraNodeDescription = {
     ...{ name, address, cluster: clusterName, dataCentre, rack, seeds },
     dataFolder: volume.RING_NODE_DATA_FOLDER,
     configurationFolder,
@@ -73,14 +73,14 @@ export async function configureNode(
     // On AWS, the management port accepts only local connections. Tests must reach it from outside the node's network
     // namespace.
     managementAddress: '0.0.0.0',
-    tokens: { given: [initialToken(everyRegion(description), name)] },
+    tokens: { given: [initialToken(allRegions(description), name)] },
     sizing: SMALL_SIZING,
     hintWindowMs: HINT_WINDOW_MS,
-    ...(joins === undefined ? {} : { joins }),
+    ...(joinMode === undefined ? {} : { joins: joinMode }),
   };
   const secret = await readJsonSecret(`file:${secretFile(secretsFolder, `ring-node/${name}`)}`, nodeSecretSchema);
   await mkdir(configurationFolder, { recursive: true });
-  const files = renderNode(described, secret, { now: Date.now() });
-  await writeConfiguration(configurationFolder, isolateIfRestored(files, joins));
+  const files = renderNode(nodeDescription, secret, { now: Date.now() });
+  await writeConfiguration(configurationFolder, isolateIfRestored(files, joinMode));
   return join(configurationFolder, JAVA_ARGUMENTS_FILE);
 }

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { pino } from 'pino';
 import { createManagementClient } from '../../../app/cassandra/node/management/client.ts';
-import { readRecords } from '../../../app/cassandra/node/repair/records.ts';
+import { readRepairRecords } from '../../../app/cassandra/node/repair/records.ts';
 import { createRepairScheduler } from '../../../app/cassandra/node/repair/scheduler.ts';
 import { HOUR_MS } from '../../../app/platform/durations.ts';
 import type { TestNode } from './plan.ts';
@@ -32,7 +32,7 @@ export async function runDailyPaxosRepair({ name, address, managementUrl: url }:
   const deadline = Date.now() + REPAIR_TIMEOUT_MS;
   try {
     // The scheduler writes the `decisions` record when the Paxos repair has finished.
-    while ((await readRecords(dataFolder))?.decisions === undefined) {
+    while ((await readRepairRecords(dataFolder))?.decisions === undefined) {
       if (Date.now() > deadline)
         throw new Error(`${name} did not finish its Paxos repair within ${REPAIR_TIMEOUT_MS} ms`);
       now += HOUR_MS;

@@ -5,12 +5,12 @@
  * @returns a function that acquires the lock and resolves to its release function.
  */
 export function createFifoLock(afterEach: () => Promise<void>): () => Promise<() => void> {
-  let free: Promise<void> = Promise.resolve();
+  let queueTail: Promise<void> = Promise.resolve();
   return async () => {
-    const { promise: ended, resolve: release } = Promise.withResolvers<void>();
-    const before = free;
-    free = before.then(() => ended).then(afterEach);
-    await before;
+    const { promise: released, resolve: release } = Promise.withResolvers<void>();
+    const previousHolders = queueTail;
+    queueTail = previousHolders.then(() => released).then(afterEach);
+    await previousHolders;
     return release;
   };
 }

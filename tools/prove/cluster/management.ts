@@ -38,25 +38,25 @@ async function callJmx<const Requests extends readonly JmxRequest<unknown>[]>(
   }
 }
 
-function calls(operation: string, parameters: readonly unknown[] = []): JmxRequest<unknown> {
+function storageServiceCall(operation: string, parameters: readonly unknown[] = []): JmxRequest<unknown> {
   return jmxExec(STORAGE_SERVICE, { operation, parameters }, z.unknown());
 }
 
 /** Reads a node's mode and its view of the cluster. @throws ManagementError on timeout. */
-export async function stateOf(node: TestNode) {
-  const state = jmxRead(STORAGE_SERVICE, {
+export async function readNodeState(node: TestNode) {
+  const request = jmxRead(STORAGE_SERVICE, {
     OperationMode: z.string(),
     NativeTransportRunning: z.boolean(),
     LiveNodes: z.array(z.string()),
     /** Cluster members by address. Peers can see a node as live before they learn that it has joined. */
     EndpointToHostId: z.record(z.string(), z.string()),
   });
-  const [answer] = await callJmx(node, [state], { timeoutMs: STATE_TIMEOUT_MS });
-  return answer;
+  const [nodeState] = await callJmx(node, [request], { timeoutMs: STATE_TIMEOUT_MS });
+  return nodeState;
 }
 
 /** Returns the addresses of the peers that a node sees as down. */
-export async function unreachableFor(node: TestNode): Promise<readonly string[]> {
+export async function readUnreachablePeers(node: TestNode): Promise<readonly string[]> {
   const [{ UnreachableNodes }] = await callJmx(node, [
     jmxRead(STORAGE_SERVICE, { UnreachableNodes: z.array(z.string()) }),
   ]);
@@ -64,11 +64,14 @@ export async function unreachableFor(node: TestNode): Promise<readonly string[]>
 }
 
 /** Waits until every node in `by` sees all the given nodes as down. @throws Error on timeout. */
-export async function untilUnreachable(of: readonly TestNode[], { by }: { by: readonly TestNode[] }): Promise<void> {
+export async function waitUntilSeenDown(
+  nodes: readonly TestNode[],
+  { by }: { by: readonly TestNode[] },
+): Promise<void> {
   const deadline = Date.now() + FAILURE_DETECTION_TIMEOUT_MS;
   for (;;) {
-    const views = await Promise.all(by.map(unreachableFor));
-    if (views.every((view) => of.every(({ address }) => view.includes(address)))) return;
+    const views = await Promise.all(by.map(readUnreachablePeers));
+    if (views.every((view) => nodes.every(({ address }) => view.includes(address)))) return;
     if (Date.now() > deadline)
       throw new Error(`the nodes were not marked down within ${FAILURE_DETECTION_TIMEOUT_MS} ms`);
     await wait(POLL_MS);
@@ -76,7 +79,7 @@ export async function untilUnreachable(of: readonly TestNode[], { by }: { by: re
 }
 
 /** Counts the peers for which a node has pending hints. */
-export async function hintsHeldBy(node: TestNode): Promise<number> {
+export async function countPendingHints(node: TestNode): Promise<number> {
   const [{ PendingHints }] = await callJmx(node, [jmxRead(HINTS_SERVICE, { PendingHints: z.array(z.unknown()) })]);
   return PendingHints.length;
 }
@@ -116,57 +119,62 @@ export async function simulateFullDisk(node: TestNode, isFull: boolean): Promise
 
 /** Disables gossip and CQL on a node, which simulates an outage faster than a restart. */
 export async function takeOffline(node: TestNode): Promise<void> {
-  await callJmx(node, [calls('stopNativeTransport()'), calls('stopGossiping()')]);
+  await callJmx(node, [storageServiceCall('stopNativeTransport()'), storageServiceCall('stopGossiping()')]);
 }
 
 /** Undoes `takeOffline`, without waiting until the others see the node. */
 export async function bringOnline(node: TestNode): Promise<void> {
-  await callJmx(node, [calls('startGossiping()'), calls('startNativeTransport()')]);
+  await callJmx(node, [storageServiceCall('startGossiping()'), storageServiceCall('startNativeTransport()')]);
 }
 
 /** Permanently removes the node from the cluster. Its process keeps running. */
 export async function decommission(node: TestNode): Promise<void> {
-  await callJmx(node, [calls('decommission(boolean)', [true])]);
+  await callJmx(node, [storageServiceCall('decommission(boolean)', [true])]);
 }
 
 /** Flushes a keyspace and runs a major compaction, which purges tombstones older than `gc_grace_seconds`. */
 export async function compact(node: TestNode, keyspace: string): Promise<void> {
-  await callJmx(node, [calls('forceKeyspaceFlush(java.lang.String,[Ljava.lang.String;)', [keyspace, []])]);
+  await callJmx(node, [storageServiceCall('forceKeyspaceFlush(java.lang.String,[Ljava.lang.String;)', [keyspace, []])]);
   const compaction = 'forceKeyspaceCompaction(boolean,java.lang.String,[Ljava.lang.String;)';
-  await callJmx(node, [calls(compaction, [false, keyspace, []])]);
+  await callJmx(node, [storageServiceCall(compaction, [false, keyspace, []])]);
 }
 
 /** Flushes keyspaces and snapshots them into `snapshots/NAME` under each table's directory. */
 export async function takeSnapshot(node: TestNode, name: string, keyspaces: readonly string[]): Promise<void> {
   await callJmx(node, [
-    calls('takeSnapshot(java.lang.String,java.util.Map,[Ljava.lang.String;)', [name, {}, keyspaces]),
+    storageServiceCall('takeSnapshot(java.lang.String,java.util.Map,[Ljava.lang.String;)', [name, {}, keyspaces]),
   ]);
 }
 
 /** Returns which of the given accounts are in a node's own SSTables. */
-export async function accountsOn(node: TestNode, emails: readonly string[]): Promise<readonly string[]> {
-  await callJmx(node, [calls('forceKeyspaceFlush(java.lang.String,[Ljava.lang.String;)', ['picl_claims', []])]);
+export async function findAccountsInSstables(node: TestNode, emails: readonly string[]): Promise<readonly string[]> {
+  await callJmx(node, [
+    storageServiceCall('forceKeyspaceFlush(java.lang.String,[Ljava.lang.String;)', ['picl_claims', []]),
+  ]);
   const table = 'org.apache.cassandra.db:type=Tables,keyspace=picl_claims,table=accounts';
-  const found: string[] = [];
+  const storedEmails: string[] = [];
   for (const email of emails) {
     const operation = { operation: 'getSSTablesForKey(java.lang.String)', parameters: [email] };
     const [files] = await callJmx(node, [jmxExec(table, operation, z.array(z.string()))]);
-    if (files.length > 0) found.push(email);
+    if (files.length > 0) storedEmails.push(email);
   }
-  return found;
+  return storedEmails;
 }
 
 /**
  * Configures Cassandra's auto repair, which is initially off in a test cluster.
- * @param every the minimum time between repairs, such as `60s`. Undefined disables auto repair.
+ * @param interval the minimum time between repairs, such as `60s`. Undefined disables auto repair.
  */
-export async function scheduleRepairs(node: TestNode, every: string | undefined): Promise<void> {
+export async function scheduleRepairs(node: TestNode, interval: string | undefined): Promise<void> {
   const call = (operation: string, value: unknown) =>
     jmxExec('org.apache.cassandra.db:type=AutoRepairService', { operation, parameters: ['full', value] }, z.unknown());
-  await callJmx(node, [call('setRepairMinInterval', every ?? '3d'), call('setAutoRepairEnabled', every !== undefined)]);
+  await callJmx(node, [
+    call('setRepairMinInterval', interval ?? '3d'),
+    call('setAutoRepairEnabled', interval !== undefined),
+  ]);
 }
 
 /** Toggles Cassandra's automatic Paxos repair, which completes uncommitted LWTs every few minutes. */
-export async function setPaxosAutoRepair(node: TestNode, isOn: boolean): Promise<void> {
-  await callJmx(node, [jmxWrite(STORAGE_SERVICE, 'PaxosAutoRepairsEnabled', isOn)]);
+export async function setPaxosAutoRepair(node: TestNode, enabled: boolean): Promise<void> {
+  await callJmx(node, [jmxWrite(STORAGE_SERVICE, 'PaxosAutoRepairsEnabled', enabled)]);
 }

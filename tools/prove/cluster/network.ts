@@ -4,73 +4,73 @@
  */
 
 import { execFileSync } from 'node:child_process';
-import { hubLinkAddresses, networkOf, type TestNode, type TestRegion } from './plan.ts';
+import { hubLinkAddresses, regionCidr, type TestNode, type TestRegion } from './plan.ts';
 
 export interface ClusterNetwork {
   /** Returns the command prefix that runs a program in a node's namespace. */
   within(node: TestNode): readonly string[];
   /** Drops all packets between two regions, in both directions, without an error to either side. */
-  cut(one: TestRegion, other: TestRegion): void;
-  heal(one: TestRegion, other: TestRegion): void;
+  cut(regionA: TestRegion, regionB: TestRegion): void;
+  heal(regionA: TestRegion, regionB: TestRegion): void;
 }
 
 /** Generous, because a timeout on a loaded host would leak namespaces. */
 const IP_TIMEOUT_MS = 60_000;
 
 /** Runs `ip`. @throws Error with its stderr. */
-function ip(...parameters: readonly string[]): string {
-  return execFileSync('ip', parameters, {
+function ip(...args: readonly string[]): string {
+  return execFileSync('ip', args, {
     encoding: 'utf8',
     timeout: IP_TIMEOUT_MS,
     stdio: ['ignore', 'pipe', 'pipe'],
   });
 }
 
-function nameOf(slot: number, part: string): string {
-  return `picl-${slot}-${part}`;
+function slotScopedName(slot: number, suffix: string): string {
+  return `picl-${slot}-${suffix}`;
 }
 
 /**
  * Creates a slot's network, which must not exist yet. The calling process can reach every node, even during a
  * partition.
  */
-export function makeNetwork(slot: number, regions: readonly TestRegion[]): ClusterNetwork {
-  const hub = nameOf(slot, 'hub');
-  const { hub: hubAddress, user: userAddress } = hubLinkAddresses(slot);
+export function createNetwork(slot: number, regions: readonly TestRegion[]): ClusterNetwork {
+  const hub = slotScopedName(slot, 'hub');
+  const { hub: hubAddress, user: hostAddress } = hubLinkAddresses(slot);
   ip('netns', 'add', hub);
   ip('-n', hub, 'link', 'set', 'lo', 'up');
   ip('netns', 'exec', hub, 'sh', '-c', 'echo 1 >/proc/sys/net/ipv4/ip_forward');
-  const userLink = nameOf(slot, 'user');
-  ip('link', 'add', userLink, 'type', 'veth', 'peer', 'name', 'user', 'netns', hub);
-  joinToHub({ hub, hubAddress, hubLink: 'user', address: userAddress, link: userLink, namespace: [] });
+  const hostLink = slotScopedName(slot, 'user');
+  ip('link', 'add', hostLink, 'type', 'veth', 'peer', 'name', 'user', 'netns', hub);
+  connectToHub({ hub, hubAddress, hubLink: 'user', address: hostAddress, link: hostLink, namespace: [] });
   for (const region of regions) {
-    ip('route', 'add', networkOf(region), 'via', hubAddress, 'dev', userLink, 'src', userAddress);
+    ip('route', 'add', regionCidr(region), 'via', hubAddress, 'dev', hostLink, 'src', hostAddress);
     for (const node of region.nodes) {
-      const namespace = nameOf(slot, node.name);
+      const namespace = slotScopedName(slot, node.name);
       ip('netns', 'add', namespace);
       ip('-n', namespace, 'link', 'set', 'lo', 'up');
       ip('link', 'add', node.name, 'netns', hub, 'type', 'veth', 'peer', 'name', 'hub', 'netns', namespace);
       const { address } = node;
-      joinToHub({ hub, hubAddress, hubLink: node.name, address, link: 'hub', namespace: ['-n', namespace] });
+      connectToHub({ hub, hubAddress, hubLink: node.name, address, link: 'hub', namespace: ['-n', namespace] });
       ip('-n', namespace, 'route', 'add', 'default', 'via', hubAddress, 'src', address);
     }
   }
-  const bothWays = (action: 'add' | 'del', one: TestRegion, other: TestRegion) => {
+  const changeBlackholeRules = (action: 'add' | 'del', regionA: TestRegion, regionB: TestRegion) => {
     for (const [from, to] of [
-      [one, other],
-      [other, one],
+      [regionA, regionB],
+      [regionB, regionA],
     ] as const) {
-      ip('-n', hub, 'rule', action, 'blackhole', 'from', networkOf(from), 'to', networkOf(to));
+      ip('-n', hub, 'rule', action, 'blackhole', 'from', regionCidr(from), 'to', regionCidr(to));
     }
   };
   return {
-    within: ({ name }) => ['ip', 'netns', 'exec', nameOf(slot, name)],
-    cut: (one, other) => bothWays('add', one, other),
-    heal: (one, other) => bothWays('del', one, other),
+    within: ({ name }) => ['ip', 'netns', 'exec', slotScopedName(slot, name)],
+    cut: (regionA, regionB) => changeBlackholeRules('add', regionA, regionB),
+    heal: (regionA, regionB) => changeBlackholeRules('del', regionA, regionB),
   };
 }
 
-interface Join {
+interface HubLink {
   readonly hub: string;
   readonly hubAddress: string;
   readonly hubLink: string;
@@ -81,7 +81,7 @@ interface Join {
 }
 
 /** Configures a point-to-point link, with a /32 address and route at each end. */
-function joinToHub({ hub, hubAddress, hubLink, address, link, namespace }: Join): void {
+function connectToHub({ hub, hubAddress, hubLink, address, link, namespace }: HubLink): void {
   ip('-n', hub, 'address', 'add', `${hubAddress}/32`, 'dev', hubLink);
   ip('-n', hub, 'link', 'set', hubLink, 'up');
   ip('-n', hub, 'route', 'add', `${address}/32`, 'dev', hubLink);
@@ -91,8 +91,8 @@ function joinToHub({ hub, hubAddress, hubLink, address, link, namespace }: Join)
 }
 
 /** Lists a slot's existing namespaces: one per node, plus the hub. */
-export function namespacesOf(slot: number): readonly string[] {
-  const prefix = nameOf(slot, '');
+export function listNamespaces(slot: number): readonly string[] {
+  const prefix = slotScopedName(slot, '');
   return ip('netns', 'list')
     .split('\n')
     .map((line) => line.split(' ')[0] ?? '')
@@ -101,7 +101,7 @@ export function namespacesOf(slot: number): readonly string[] {
 
 /** Kills the processes in a slot's namespaces and deletes the namespaces, which also removes their links and routes. */
 export function removeNetwork(slot: number): void {
-  for (const name of namespacesOf(slot)) {
+  for (const name of listNamespaces(slot)) {
     for (const pid of ip('netns', 'pids', name).split('\n').filter(Boolean)) kill(Number(pid));
     ip('netns', 'delete', name);
   }

@@ -6,13 +6,13 @@ import type { TestCluster } from './test-cluster.ts';
 
 /**
  * Backs up the serving nodes one after another.
- * @param between runs after the first node's backup.
+ * @param afterFirstNode runs after the first node's backup.
  * @returns the backup name for `picl-idp ring restore`.
  */
-export async function backUp(cluster: TestCluster, between?: () => Promise<unknown>): Promise<string> {
+export async function backUp(cluster: TestCluster, afterFirstNode?: () => Promise<unknown>): Promise<string> {
   for (const [index, node] of cluster.nodes.entries()) {
     await cluster.backup(node);
-    if (index === 0) await between?.();
+    if (index === 0) await afterFirstNode?.();
   }
   return backupSets(await ringFileTarget(cluster.file, { contact: undefined }).readBackups()).at(-1)?.name ?? '';
 }

@@ -7,11 +7,14 @@ import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Admission, admitNode } from '../../../app/cassandra/node/configuration/admit.ts';
 import { type JoinMode, markJoined } from '../../../app/cassandra/node/configuration/joining.ts';
-import { RELOAD_MS_MAX, reloadCertificates } from '../../../app/cassandra/node/configuration/running.ts';
-import { hasRows, StartRefused } from '../../../app/cassandra/node/configuration/volume.ts';
+import {
+  CERTIFICATE_RELOAD_TIMEOUT_MS,
+  reloadCertificates,
+} from '../../../app/cassandra/node/configuration/running.ts';
+import { hasCassandraData, StartRefused } from '../../../app/cassandra/node/configuration/volume.ts';
 import { createManagementClient } from '../../../app/cassandra/node/management/client.ts';
-import { copyBack, takeBackup } from './backups.ts';
-import { type ConfigureOptions, configureNode, volumeOf } from './configuration.ts';
+import { restoreBackup, takeBackup } from './backups.ts';
+import { type ConfigureOptions, configureNode, volumeSettings } from './configuration.ts';
 import type { ClusterNetwork } from './network.ts';
 import type { TestNode } from './plan.ts';
 import { waitUntilServing } from './wait-for-nodes.ts';
@@ -64,24 +67,24 @@ export function createNodeProcesses({ network, runFolder, ...configuration }: No
   const terminate = async (node: TestNode, signal: 'SIGTERM' | 'SIGKILL') => {
     const child = running.get(node.name)?.child;
     if (child === undefined) return;
-    const ended = once(child, 'exit');
+    const exited = once(child, 'exit');
     child.kill(signal);
     child.kill('SIGCONT');
     const timer = setTimeout(() => child.kill('SIGKILL'), STOP_TIMEOUT_MS);
-    await ended.finally(() => clearTimeout(timer));
+    await exited.finally(() => clearTimeout(timer));
   };
   const erase = async (node: TestNode) => {
     await terminate(node, 'SIGKILL');
     await rm(folderOf(node), { recursive: true, force: true });
   };
-  const signal = (node: TestNode, frozen: boolean) => {
-    const process = running.get(node.name);
-    if (process === undefined) throw new Error(`${node.name} is not running`);
-    process.child.kill(frozen ? 'SIGSTOP' : 'SIGCONT');
-    process.frozen = frozen;
+  const setFrozen = (node: TestNode, frozen: boolean) => {
+    const nodeProcess = running.get(node.name);
+    if (nodeProcess === undefined) throw new Error(`${node.name} is not running`);
+    nodeProcess.child.kill(frozen ? 'SIGSTOP' : 'SIGCONT');
+    nodeProcess.frozen = frozen;
   };
 
-  const volumeFor = (node: TestNode) => volumeOf(node, { ...configuration, folder: folderOf(node) });
+  const volumeFor = (node: TestNode) => volumeSettings(node, { ...configuration, folder: folderOf(node) });
   /** Records that the node has joined. On AWS, the node's sidecar process does this. */
   const recordJoin = async (node: TestNode) => {
     const throwIfAborted = () => {
@@ -102,9 +105,9 @@ export function createNodeProcesses({ network, runFolder, ...configuration }: No
     if (argumentsFile === undefined) return;
     const log = openSync(join(folder, 'log'), 'a');
     // `--pdeathsig` kills the node if the supervisor is killed.
-    const [command = '', ...before] = [...network.within(node), 'setpriv', '--pdeathsig', 'KILL', 'java'];
+    const [command = '', ...prefixArgs] = [...network.within(node), 'setpriv', '--pdeathsig', 'KILL', 'java'];
     // Java unpacks libraries into its temp directory, and leaves them there when it is killed.
-    const child = spawn(command, [...before, `-Djava.io.tmpdir=${folder}`, `@${argumentsFile}`], {
+    const child = spawn(command, [...prefixArgs, `-Djava.io.tmpdir=${folder}`, `@${argumentsFile}`], {
       cwd: folder,
       stdio: ['ignore', log, log],
     });
@@ -120,27 +123,27 @@ export function createNodeProcesses({ network, runFolder, ...configuration }: No
     admit: (node, mode) => admitNode(volumeFor(node), { mode, startCassandra: () => start(node) }),
     correct: async (node) => {
       await configureNode(node, { ...configuration, folder: folderOf(node) });
-      const management = createManagementClient({ url: node.managementUrl, timeoutMs: RELOAD_MS_MAX });
+      const management = createManagementClient({ url: node.managementUrl, timeoutMs: CERTIFICATE_RELOAD_TIMEOUT_MS });
       await reloadCertificates(management).finally(() => management.close());
     },
     stop: (node) => terminate(node, 'SIGTERM'),
     kill: (node) => terminate(node, 'SIGKILL'),
     erase,
     backup: async (node) => {
-      signal(node, true);
-      await takeBackup(volumeFor(node), configuration.description).finally(() => signal(node, false));
+      setFrozen(node, true);
+      await takeBackup(volumeFor(node), configuration.description).finally(() => setFrozen(node, false));
     },
     restore: async (node, backup) => {
       await erase(node);
-      await copyBack(backup, volumeFor(node), configuration.description);
+      await restoreBackup(backup, volumeFor(node), configuration.description);
     },
-    hasRows: (node) => hasRows(volumeFor(node).RING_NODE_DATA_FOLDER),
-    freeze: (node) => signal(node, true),
-    thaw: (node) => signal(node, false),
+    hasRows: (node) => hasCassandraData(volumeFor(node).RING_NODE_DATA_FOLDER),
+    freeze: (node) => setFrozen(node, true),
+    thaw: (node) => setFrozen(node, false),
     status: ({ name }) => {
-      const process = running.get(name);
-      if (process === undefined) return { name, state: 'stopped', pid: undefined };
-      return { name, state: process.frozen ? 'frozen' : 'running', pid: process.child.pid };
+      const nodeProcess = running.get(name);
+      if (nodeProcess === undefined) return { name, state: 'stopped', pid: undefined };
+      return { name, state: nodeProcess.frozen ? 'frozen' : 'running', pid: nodeProcess.child.pid };
     },
   };
 }

@@ -55,14 +55,14 @@ export interface TestClusterDescription {
 export const ACCOUNTS_HOST = 'accounts.example:9000';
 
 /** Maximum concurrent clusters per host. */
-export const SLOTS_MAX = 20;
+export const MAX_SLOTS = 20;
 /** The number of /24 networks reserved for each cluster. */
 const SLOT_WIDTH = 10;
 
 type RegionSpec = Pick<TestRegion, 'name' | 'holds'> & { readonly zones: readonly string[] };
 
 /** The regions that run services. */
-const SERVING: readonly RegionSpec[] = [
+const SERVING_REGIONS: readonly RegionSpec[] = [
   { name: 'us-east-1', holds: 'everything', zones: ['use1-az1', 'use1-az2', 'use1-az4'] },
   { name: 'us-west-2', holds: 'everything', zones: ['usw2-az1', 'usw2-az2', 'usw2-az3'] },
 ];
@@ -77,19 +77,19 @@ export function planRegions(
   slot: number,
   nodesPerRegion: number,
 ): Pick<TestClusterDescription, 'regions' | 'witness' | 'spares'> {
-  const regions = SERVING.map((place, index) =>
-    planRegion(place, {
+  const regions = SERVING_REGIONS.map((spec, index) =>
+    planRegion(spec, {
       network: slot * SLOT_WIDTH + index + 1,
       precedingNodes: index * nodesPerRegion,
       nodesPerRegion,
     }),
   );
-  const precedingNodes = SERVING.length * nodesPerRegion;
-  const network = slot * SLOT_WIDTH + SERVING.length + 1;
-  const spares = (regions[0]?.nodes ?? []).map((mate, index) => {
-    const address = mate.address.replace(/\d+$/, String(nodesPerRegion + index + 1));
+  const precedingNodes = SERVING_REGIONS.length * nodesPerRegion;
+  const network = slot * SLOT_WIDTH + SERVING_REGIONS.length + 1;
+  const spares = (regions[0]?.nodes ?? []).map((rackPeer, index) => {
+    const address = rackPeer.address.replace(/\d+$/, String(nodesPerRegion + index + 1));
     return {
-      ...mate,
+      ...rackPeer,
       // Spares are numbered after the serving nodes and the witness.
       name: `ring-${precedingNodes + index + 2}`,
       address,
@@ -104,7 +104,7 @@ function managementUrlOf(address: string): string {
   return `http://${address}:${MANAGEMENT_PORT}`;
 }
 
-interface RegionNumbers {
+interface RegionLayout {
   /** The third octet of the region's addresses. */
   readonly network: number;
   /** The number of nodes in earlier regions. */
@@ -114,7 +114,7 @@ interface RegionNumbers {
 
 function planRegion(
   { name, holds, zones }: RegionSpec,
-  { network, precedingNodes, nodesPerRegion }: RegionNumbers,
+  { network, precedingNodes, nodesPerRegion }: RegionLayout,
 ): TestRegion {
   const nodes = zones.slice(0, nodesPerRegion).map((rack, index): TestNode => {
     const address = `198.18.${network}.${index + 1}`;
@@ -139,7 +139,7 @@ export function seedsOf({ regions }: TestClusterDescription): readonly TestNode[
 }
 
 /** Returns all regions, including the witness and the spare nodes. */
-export function everyRegion({ regions, witness, spares }: TestClusterDescription): readonly TestRegion[] {
+export function allRegions({ regions, witness, spares }: TestClusterDescription): readonly TestRegion[] {
   return [...regions, witness].map((region) => ({
     ...region,
     nodes: [...region.nodes, ...spares.filter(({ dataCentre }) => dataCentre === region.name)],
@@ -147,7 +147,7 @@ export function everyRegion({ regions, witness, spares }: TestClusterDescription
 }
 
 /** Returns a region's CIDR block. */
-export function networkOf({ nodes }: TestRegion): string {
+export function regionCidr({ nodes }: TestRegion): string {
   return `${nodes[0]?.address.replace(/\d+$/, '0')}/24`;
 }
 
@@ -158,18 +158,19 @@ export function hubLinkAddresses(slot: number): { readonly hub: string; readonly
 }
 
 const TOKEN_RANGE = 2n ** 64n;
-const LEAST_TOKEN = -(2n ** 63n);
+const MIN_TOKEN = -(2n ** 63n);
 /** The token offset between regions, because no two nodes may have the same token. */
 const REGION_TOKEN_OFFSET = 1000n;
 
 /** Returns the node's single token. Tokens are evenly spaced within a region, with a small offset per region. */
 export function initialToken(regions: readonly TestRegion[], name: string): string {
   for (const [index, { nodes, replicationFactor: racks }] of regions.entries()) {
-    const place = nodes.findIndex((node) => node.name === name);
-    if (place < 0) continue;
+    const position = nodes.findIndex((node) => node.name === name);
+    if (position < 0) continue;
     // A spare's token is half the token range away from the other node in its rack.
-    const offset = (TOKEN_RANGE / BigInt(racks)) * BigInt(place % racks) + (place < racks ? 0n : TOKEN_RANGE / 2n + 1n);
-    const token = LEAST_TOKEN + (offset % TOKEN_RANGE) + REGION_TOKEN_OFFSET * BigInt(index + 1);
+    const offset =
+      (TOKEN_RANGE / BigInt(racks)) * BigInt(position % racks) + (position < racks ? 0n : TOKEN_RANGE / 2n + 1n);
+    const token = MIN_TOKEN + (offset % TOKEN_RANGE) + REGION_TOKEN_OFFSET * BigInt(index + 1);
     return String(token);
   }
   throw new RangeError(`the cluster has no node ${name}`);

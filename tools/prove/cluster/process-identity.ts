@@ -16,17 +16,17 @@ const START_TIME_FIELD = 19;
 
 /** @throws Error when there is no such process. */
 export function identityOf(pid: number): ProcessIdentity {
-  const startedAt = startTimeOf(pid);
+  const startedAt = readStartTime(pid);
   if (startedAt === undefined) throw new Error(`no process ${pid}`);
   return { pid, startedAt };
 }
 
 /** A zombie process counts as exited. */
 export function isAlive({ pid, startedAt }: ProcessIdentity): boolean {
-  return startTimeOf(pid) === startedAt;
+  return readStartTime(pid) === startedAt;
 }
 
-function startTimeOf(pid: number): string | undefined {
+function readStartTime(pid: number): string | undefined {
   if (process.platform !== 'linux') return '0';
   let stat: string;
   try {

@@ -1,7 +1,7 @@
 /** Changes the schema of a test cluster, using the operator role. */
 
 import { openCqlSession } from '../../../app/cassandra/admin/cql-session.ts';
-import { ringLoginSchema } from '../../../app/cassandra/admin/logins.ts';
+import { cassandraLoginSchema } from '../../../app/cassandra/admin/logins.ts';
 import { readJsonSecret } from '../../../app/platform/secrets.ts';
 import { awaitAgreement } from '../../../app/storage/cassandra/schema-agreement.ts';
 import { secretFile } from '../../../cli/keys/file-store.ts';
@@ -14,19 +14,19 @@ import type { TestClusterDescription } from './plan.ts';
  */
 export async function changeSchema(
   description: TestClusterDescription,
-  changes: readonly string[],
+  statements: readonly string[],
   { regions = description.regions }: Partial<Pick<TestClusterDescription, 'regions'>> = {},
 ): Promise<void> {
   const nodes = regions.flatMap((region) => region.nodes.map(({ address }) => address));
-  const [first] = description.regions.flatMap((region) => region.nodes);
-  if (first === undefined) throw new RangeError('the cluster has no nodes');
+  const [contactNode] = description.regions.flatMap((region) => region.nodes);
+  if (contactNode === undefined) throw new RangeError('the cluster has no nodes');
   const session = await openCqlSession(
-    { host: first.address, port: first.cqlPort, certificateName: undefined },
-    await readJsonSecret(`file:${secretFile(description.secretsFolder, 'ring-role/operator')}`, ringLoginSchema),
+    { host: contactNode.address, port: contactNode.cqlPort, certificateName: undefined },
+    await readJsonSecret(`file:${secretFile(description.secretsFolder, 'ring-role/operator')}`, cassandraLoginSchema),
   );
   try {
-    for (const change of changes) {
-      await session.change(change);
+    for (const statement of statements) {
+      await session.change(statement);
       await awaitAgreement(session, { nodes, ...systemClock });
     }
   } finally {

@@ -5,12 +5,12 @@ import { dirname } from 'node:path';
 import { openFileStore, secretFile } from '../../../cli/keys/file-store.ts';
 import { fillSecrets, generateSecretValue } from '../../../cli/keys/fill.ts';
 import { CLUSTER_FILE_ENVIRONMENT, clusterSecrets } from '../../../cli/keys/target.ts';
-import { everyRegion, type TestClusterDescription } from './plan.ts';
+import { allRegions, type TestClusterDescription } from './plan.ts';
 
 /** Creates all missing secrets. */
 export async function createClusterSecrets(description: TestClusterDescription): Promise<void> {
   const { secretsFolder: folder } = description;
-  const secrets = clusterSecrets(everyRegion(description).flatMap(({ nodes }) => nodes));
+  const secrets = clusterSecrets(allRegions(description).flatMap(({ nodes }) => nodes));
   for (const { name } of secrets) await mkdir(dirname(secretFile(folder, name)), { recursive: true, mode: 0o700 });
   const store = openFileStore(folder);
   const deps = {

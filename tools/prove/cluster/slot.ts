@@ -7,9 +7,9 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { basename, join } from 'node:path';
 import { lockForWriting } from '../../../app/storage/sql/dialect/sqlite.ts';
 import { removeNetwork } from './network.ts';
-import { SLOTS_MAX } from './plan.ts';
+import { MAX_SLOTS } from './plan.ts';
 
-const FOLDER = '/run/picl-idp-rings';
+const SLOTS_FOLDER = '/run/picl-idp-rings';
 /** Cleanup deletes a slot's run directory only if its name has this prefix. */
 export const RUN_FOLDER_PREFIX = 'picl-idp-ring-';
 
@@ -23,54 +23,54 @@ interface Slot {
  * Takes the first free slot, and cleans up all abandoned slots.
  * @throws Error if all slots are taken, with the last lock error as its cause.
  */
-export function takeSlot(runFolder: string): Slot {
-  mkdirSync(FOLDER, { recursive: true });
-  let taken: Slot | undefined;
+export function acquireSlot(runFolder: string): Slot {
+  mkdirSync(SLOTS_FOLDER, { recursive: true });
+  let acquired: Slot | undefined;
   let lockError: unknown;
-  for (let number = 0; number < SLOTS_MAX; number += 1) {
+  for (let slotNumber = 0; slotNumber < MAX_SLOTS; slotNumber += 1) {
     // After acquiring a slot, the loop continues only to clean up abandoned slots.
-    if (taken !== undefined && !existsSync(slotFile(number))) continue;
-    const unlock = lockOf(number);
+    if (acquired !== undefined && !existsSync(slotFile(slotNumber))) continue;
+    const unlock = tryLock(slotNumber);
     if (unlock instanceof Error) {
       lockError = unlock;
       continue;
     }
-    removeLeftovers(number);
-    if (taken !== undefined) {
+    removeLeftovers(slotNumber);
+    if (acquired !== undefined) {
       unlock();
       continue;
     }
-    writeFileSync(slotFile(number), runFolder);
+    writeFileSync(slotFile(slotNumber), runFolder);
     const release = () => {
-      removeLeftovers(number);
+      removeLeftovers(slotNumber);
       unlock();
     };
-    taken = { number, release };
+    acquired = { number: slotNumber, release };
   }
-  if (taken === undefined) throw new Error(`all ${SLOTS_MAX} test cluster slots are in use`, { cause: lockError });
-  return taken;
+  if (acquired === undefined) throw new Error(`all ${MAX_SLOTS} test cluster slots are in use`, { cause: lockError });
+  return acquired;
 }
 
-function slotFile(number: number): string {
-  return join(FOLDER, String(number));
+function slotFile(slotNumber: number): string {
+  return join(SLOTS_FOLDER, String(slotNumber));
 }
 
 /**
  * Returns the unlock function, or an error if the slot cannot be locked. The OS releases the lock when the process
  * exits, even on a crash.
  */
-function lockOf(number: number): (() => void) | Error {
+function tryLock(slotNumber: number): (() => void) | Error {
   try {
-    return lockForWriting(slotFile(number));
+    return lockForWriting(slotFile(slotNumber));
   } catch (error) {
     return error instanceof Error ? error : new Error(String(error));
   }
 }
 
-function removeLeftovers(number: number): void {
-  removeNetwork(number);
-  if (!existsSync(slotFile(number))) return;
-  const folder = readFileSync(slotFile(number), 'utf8');
+function removeLeftovers(slotNumber: number): void {
+  removeNetwork(slotNumber);
+  if (!existsSync(slotFile(slotNumber))) return;
+  const folder = readFileSync(slotFile(slotNumber), 'utf8');
   if (basename(folder).startsWith(RUN_FOLDER_PREFIX)) rmSync(folder, { recursive: true, force: true });
-  rmSync(slotFile(number));
+  rmSync(slotFile(slotNumber));
 }

@@ -13,12 +13,12 @@ import {
 import type { Admission } from '../../../app/cassandra/node/configuration/admit.ts';
 import { JOIN_MODES } from '../../../app/cassandra/node/configuration/joining.ts';
 import { ringFileTarget } from '../../../cli/cassandra/cluster/ring-file.ts';
-import { loginsOf } from '../../../cli/cassandra/cluster/target.ts';
+import { readAllLogins } from '../../../cli/cassandra/cluster/target.ts';
 import { fetchCassandra } from '../../../cli/cassandra/jars.ts';
-import { runner, systemClock } from '../../../cli/this-process.ts';
-import { type ClusterNetwork, makeNetwork } from './network.ts';
+import { processLabel, systemClock } from '../../../cli/this-process.ts';
+import { type ClusterNetwork, createNetwork } from './network.ts';
 import { createNodeProcesses, type NodeProcesses, type NodeStatus } from './node-processes.ts';
-import { ACCOUNTS_HOST, everyRegion, planRegions, type TestClusterDescription, type TestNode } from './plan.ts';
+import { ACCOUNTS_HOST, allRegions, planRegions, type TestClusterDescription, type TestNode } from './plan.ts';
 import { runFiles } from './run-files.ts';
 import { createClusterSecrets } from './secrets.ts';
 import { waitForGossip, waitUntilServing } from './wait-for-nodes.ts';
@@ -37,7 +37,7 @@ export interface SupervisedCluster {
    * Runs one of `NODE_ACTIONS` on a node.
    * @throws RangeError for an unknown node or action.
    */
-  act(nodeName: string, action: string): Promise<void>;
+  runAction(nodeName: string, action: string): Promise<void>;
   /**
    * Allows a node without data to join the cluster. If `mode` is the empty string, only reports whether the node is
    * waiting to join.
@@ -50,8 +50,8 @@ export interface SupervisedCluster {
    * Partitions two regions from each other.
    * @throws RangeError if a region is unknown, or the two are already partitioned.
    */
-  cut(one: string, other: string): void;
-  heal(one: string, other: string): void;
+  cut(regionA: string, regionB: string): void;
+  heal(regionA: string, regionB: string): void;
   /** Starts the witness (a tie-breaking node in a third region) and adds its replicas. Idempotent. */
   addWitness(): Promise<void>;
   /** Resets the cluster: heals partitions, restarts stopped nodes, replaces erased ones, and removes the witness. */
@@ -78,54 +78,55 @@ export async function superviseCluster({
   const description = planCluster({ slot, runFolder, nodesPerRegion });
   const jarsFolder = await fetchCassandra();
   await createClusterSecrets(description);
-  const network = makeNetwork(slot, everyRegion(description));
+  const network = createNetwork(slot, allRegions(description));
   const processes = createNodeProcesses({ network, runFolder, description, jarsFolder });
-  const all = everyRegion(description).flatMap(({ nodes }) => nodes);
-  const serving = description.regions.flatMap(({ nodes }) => nodes);
+  const allNodes = allRegions(description).flatMap(({ nodes }) => nodes);
+  const servingNodes = description.regions.flatMap(({ nodes }) => nodes);
   const links = createLinks(description, network);
   const witness = createWitness(description, { processes, reportProgress });
-  const seconds = stopwatch();
-  const nodeOf = (wanted: string) => {
-    const node = all.find(({ name }) => name === wanted);
-    if (node === undefined) throw new RangeError(`node must be in the cluster, got ${wanted}`);
+  const elapsed = stopwatch();
+  const findNode = (nodeName: string) => {
+    const node = allNodes.find(({ name }) => name === nodeName);
+    if (node === undefined) throw new RangeError(`node must be in the cluster, got ${nodeName}`);
     return node;
   };
   return {
     description,
     bringUp: async () => {
-      for (const node of serving) await processes.admit(node, 'new');
-      await startAndWait(serving, { processes, reportProgress });
+      for (const node of servingNodes) await processes.admit(node, 'new');
+      await startAndWait(servingNodes, { processes, reportProgress });
       const onProgress = ({ step, state }: StepProgress) => {
-        if (state === 'done') reportProgress(`${step}: after ${seconds()}`);
+        if (state === 'done') reportProgress(`${step}: after ${elapsed()}`);
       };
-      await bringUp(files.ring, onProgress);
+      await initializeSchema(files.ring, onProgress);
     },
-    act: async (nodeName, action) => {
-      const node = nodeOf(nodeName);
-      const known = NODE_ACTIONS.find((one) => one === action);
-      if (known === undefined) throw new RangeError(`action must be one of ${NODE_ACTIONS.join(', ')}, got ${action}`);
-      await processes[known](node);
+    runAction: async (nodeName, action) => {
+      const node = findNode(nodeName);
+      const validAction = NODE_ACTIONS.find((candidate) => candidate === action);
+      if (validAction === undefined)
+        throw new RangeError(`action must be one of ${NODE_ACTIONS.join(', ')}, got ${action}`);
+      await processes[validAction](node);
     },
     admit: (nodeName, mode) => {
-      const known = JOIN_MODES.find((one) => one === mode);
-      if (known === undefined && mode !== '')
+      const joinMode = JOIN_MODES.find((candidate) => candidate === mode);
+      if (joinMode === undefined && mode !== '')
         throw new RangeError(`join mode must be one of ${JOIN_MODES.join(', ')}, got ${mode}`);
-      return processes.admit(nodeOf(nodeName), known);
+      return processes.admit(findNode(nodeName), joinMode);
     },
-    restore: (nodeName, backup) => processes.restore(nodeOf(nodeName), backup),
+    restore: (nodeName, backup) => processes.restore(findNode(nodeName), backup),
     ...links,
     addWitness: witness.add,
     recover: async () => {
-      const have = await Promise.all(serving.map(processes.hasRows));
+      const hasData = await Promise.all(servingNodes.map(processes.hasRows));
       // If no node has data, the cluster was never started and needs no reset.
-      if (!have.includes(true)) return;
-      for (const [one, other] of links.cuts()) links.heal(one, other);
-      for (const node of all) if (processes.status(node).state === 'frozen') processes.thaw(node);
-      await replaceErased(serving, { processes, reportProgress });
-      await startAndWait(serving, { processes, reportProgress });
+      if (!hasData.includes(true)) return;
+      for (const [regionA, regionB] of links.cuts()) links.heal(regionA, regionB);
+      for (const node of allNodes) if (processes.status(node).state === 'frozen') processes.thaw(node);
+      await replaceErased(servingNodes, { processes, reportProgress });
+      await startAndWait(servingNodes, { processes, reportProgress });
       await witness.remove();
     },
-    nodes: () => all.map(processes.status),
+    nodes: () => allNodes.map(processes.status),
   };
 }
 
@@ -135,7 +136,7 @@ function planCluster({
   nodesPerRegion,
 }: Omit<SupervisedClusterOptions, 'reportProgress'>): TestClusterDescription {
   const files = runFiles(runFolder);
-  const { regions, ...others } = planRegions(slot, nodesPerRegion);
+  const { regions, ...witnessAndSpares } = planRegions(slot, nodesPerRegion);
   return {
     clusterName: `picl-idp-test-${slot}`,
     slot,
@@ -145,24 +146,24 @@ function planCluster({
     backupsFolder: join(runFolder, 'backups'),
     accountsHost: ACCOUNTS_HOST,
     regions: regions.map((region) => ({ ...region, journal: `file:${join(runFolder, `journal-${region.name}`)}` })),
-    ...others,
+    ...witnessAndSpares,
   };
 }
 
 function createWitness(description: TestClusterDescription, deps: StartOptions) {
   const { nodes } = description.witness;
-  const together = () => startAndWait([...description.regions.flatMap((one) => one.nodes), ...nodes], deps);
+  const startAllNodes = () => startAndWait([...description.regions.flatMap((region) => region.nodes), ...nodes], deps);
   let isMember = false;
   return {
     add: async () => {
       for (const node of nodes) await deps.processes.admit(node, 'rebuild');
-      await together();
+      await startAllNodes();
       isMember = true;
       await addReplicas(description);
     },
     remove: async () => {
       if (!isMember) return;
-      await together();
+      await startAllNodes();
       await removeReplicas(description);
       for (const node of nodes) await deps.processes.erase(node);
       isMember = false;
@@ -177,11 +178,11 @@ interface StartOptions {
 
 /** Replaces the nodes that a test left erased, streaming their data from the other nodes. */
 async function replaceErased(nodes: readonly TestNode[], deps: StartOptions): Promise<void> {
-  const have = await Promise.all(nodes.map((node) => deps.processes.hasRows(node)));
-  const erased = nodes.filter((_, index) => !have[index]);
+  const hasData = await Promise.all(nodes.map((node) => deps.processes.hasRows(node)));
+  const erased = nodes.filter((_, index) => !hasData[index]);
   if (erased.length === 0) return;
-  const others = nodes.filter((node) => !erased.includes(node));
-  await startAndWait(others, deps);
+  const intactNodes = nodes.filter((node) => !erased.includes(node));
+  await startAndWait(intactNodes, deps);
   for (const node of erased) {
     await deps.processes.admit(node, 'replace');
     await startAndWait([node], deps);
@@ -190,8 +191,8 @@ async function replaceErased(nodes: readonly TestNode[], deps: StartOptions): Pr
 
 /** Starts the stopped nodes and waits until all see each other. Fails if a node exits during startup. */
 async function startAndWait(nodes: readonly TestNode[], { processes, reportProgress }: StartOptions): Promise<void> {
-  const seconds = stopwatch();
-  const limits = (node: TestNode) => ({
+  const elapsed = stopwatch();
+  const waitOptions = (node: TestNode) => ({
     timeoutMs: START_TIMEOUT_MS,
     throwIfAborted: () => {
       if (processes.status(node).state === 'stopped') throw new Error(`${node.name} exited`);
@@ -201,12 +202,12 @@ async function startAndWait(nodes: readonly TestNode[], { processes, reportProgr
     nodes.map(async (node) => {
       const wasStopped = processes.status(node).state === 'stopped';
       await processes.start(node);
-      await waitUntilServing(node, limits(node));
-      if (wasStopped) reportProgress(`${node.name} in ${node.dataCentre} is serving after ${seconds()}`);
+      await waitUntilServing(node, waitOptions(node));
+      if (wasStopped) reportProgress(`${node.name} in ${node.dataCentre} is serving after ${elapsed()}`);
     }),
   );
   await waitForGossip(nodes, { timeoutMs: START_TIMEOUT_MS });
-  reportProgress(`all ${nodes.length} nodes see each other after ${seconds()}`);
+  reportProgress(`all ${nodes.length} nodes see each other after ${elapsed()}`);
 }
 
 function createLinks(
@@ -214,23 +215,23 @@ function createLinks(
   network: ClusterNetwork,
 ): Pick<SupervisedCluster, 'cut' | 'heal' | 'cuts'> {
   const cuts = new Map<string, readonly [string, string]>();
-  const regionOf = (name: string) => {
-    const region = everyRegion(description).find((one) => one.name === name);
+  const findRegion = (name: string) => {
+    const region = allRegions(description).find((candidate) => candidate.name === name);
     if (region === undefined) throw new RangeError(`region must be in the cluster, got ${name}`);
     return region;
   };
-  const keyOf = (one: string, other: string) => [one, other].sort().join(' ');
+  const pairKey = (regionA: string, regionB: string) => [regionA, regionB].sort().join(' ');
   return {
-    cut: (one, other) => {
-      if (one === other || cuts.has(keyOf(one, other)))
-        throw new RangeError(`${one} and ${other} are already partitioned, or are the same region`);
-      network.cut(regionOf(one), regionOf(other));
-      cuts.set(keyOf(one, other), [one, other]);
+    cut: (regionA, regionB) => {
+      if (regionA === regionB || cuts.has(pairKey(regionA, regionB)))
+        throw new RangeError(`${regionA} and ${regionB} are already partitioned, or are the same region`);
+      network.cut(findRegion(regionA), findRegion(regionB));
+      cuts.set(pairKey(regionA, regionB), [regionA, regionB]);
     },
-    heal: (one, other) => {
-      if (!cuts.has(keyOf(one, other))) return;
-      network.heal(regionOf(one), regionOf(other));
-      cuts.delete(keyOf(one, other));
+    heal: (regionA, regionB) => {
+      if (!cuts.has(pairKey(regionA, regionB))) return;
+      network.heal(findRegion(regionA), findRegion(regionB));
+      cuts.delete(pairKey(regionA, regionB));
     },
     cuts: () => [...cuts.values()],
   };
@@ -245,15 +246,15 @@ function stopwatch(): () => string {
  * Initializes roles, keyspaces and tables, as `picl-idp cluster init --ring` does.
  * @param file the cluster description. Its supervisor must be running.
  */
-async function bringUp(file: string, onProgress: InitializeOptions['onProgress']): Promise<void> {
+async function initializeSchema(file: string, onProgress: InitializeOptions['onProgress']): Promise<void> {
   const target = ringFileTarget(file, { contact: undefined });
   const { plan, contact } = target;
   const hosts = target.openHosts();
   const deps: InitializeOptions = {
     ...{ plan, contact, hosts, onProgress },
-    logins: await loginsOf(target),
+    logins: await readAllLogins(target),
     atOnce: plan.nodes.length,
-    runner: runner(),
+    runner: processLabel(),
     open: openCqlSession,
     clock: systemClock,
   };

@@ -22,7 +22,7 @@ export function supervisorClient(socket: string): SupervisorClient {
     // A new connection for each request: a busy supervisor may have closed a reused one without notice.
     const outgoing = request({ socketPath: socket, method, path, timeout: REQUEST_TIMEOUT_MS, agent: false });
     outgoing.once('timeout', () => outgoing.destroy(new Error(`no response within ${REQUEST_TIMEOUT_MS} ms`)));
-    const response = await responseOf(outgoing);
+    const response = await sendAndAwaitResponse(outgoing);
     const text = (await response.setEncoding('utf8').toArray()).join('');
     if (response.statusCode !== 200) throw new Error(`the cluster supervisor rejected ${method} ${path}: ${text}`);
     return text;
@@ -43,7 +43,7 @@ export function supervisorClient(socket: string): SupervisorClient {
     lock: async () => {
       // The supervisor responds when it grants the lock, and releases the lock when this connection closes.
       const outgoing = request({ socketPath: socket, path: '/turn', agent: false });
-      const response = await responseOf(outgoing);
+      const response = await sendAndAwaitResponse(outgoing);
       // The connection that holds the lock must not keep the process alive.
       response.socket.unref();
       response.on('error', () => undefined);
@@ -52,7 +52,7 @@ export function supervisorClient(socket: string): SupervisorClient {
   };
 }
 
-async function responseOf(outgoing: ClientRequest): Promise<IncomingMessage> {
+async function sendAndAwaitResponse(outgoing: ClientRequest): Promise<IncomingMessage> {
   outgoing.end();
   const [response] = await once(outgoing, 'response');
   return response;

@@ -39,24 +39,24 @@ export async function serveSupervisor(socket: string, deps: SupervisorDeps): Pro
 async function handle(request: IncomingMessage, response: ServerResponse, deps: SupervisorDeps): Promise<void> {
   const { cluster, acquireLock, status } = deps;
   const { pathname } = new URL(request.url ?? '/', 'http://supervisor');
-  const [kind = '', one = '', other = '', action = ''] = pathname.split('/').slice(1);
-  switch (`${request.method} ${kind}`) {
+  const [resource = '', target = '', actionOrPeer = '', argument = ''] = pathname.split('/').slice(1);
+  switch (`${request.method} ${resource}`) {
     case 'GET status':
       return send(response, 200, status());
     case 'GET turn':
       return holdLock(response, acquireLock);
     case 'POST nodes':
-      if (other === 'admit') return send(response, 200, { state: await cluster.admit(one, action) });
-      await (other === 'restore' ? cluster.restore(one, action) : cluster.act(one, other));
+      if (actionOrPeer === 'admit') return send(response, 200, { state: await cluster.admit(target, argument) });
+      await (actionOrPeer === 'restore' ? cluster.restore(target, argument) : cluster.runAction(target, actionOrPeer));
       return send(
         response,
         200,
-        cluster.nodes().find(({ name }) => name === one),
+        cluster.nodes().find(({ name }) => name === target),
       );
     case 'POST links':
-      if (action === 'cut') cluster.cut(one, other);
-      else if (action === 'heal') cluster.heal(one, other);
-      else throw new RangeError(`action must be cut or heal, got ${action}`);
+      if (argument === 'cut') cluster.cut(target, actionOrPeer);
+      else if (argument === 'heal') cluster.heal(target, actionOrPeer);
+      else throw new RangeError(`action must be cut or heal, got ${argument}`);
       return send(response, 200, { cuts: cluster.cuts() });
     case 'POST witness':
       await cluster.addWitness();

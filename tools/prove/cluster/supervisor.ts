@@ -9,7 +9,7 @@ import { explain } from '../../../app/cli/explain.ts';
 import { createFifoLock } from './fifo-lock.ts';
 import { isAlive } from './process-identity.ts';
 import { runFiles, type SupervisorRequest, type SupervisorStatus } from './run-files.ts';
-import { takeSlot } from './slot.ts';
+import { acquireSlot } from './slot.ts';
 import { superviseCluster } from './supervised-cluster.ts';
 import { serveSupervisor } from './supervisor-server.ts';
 
@@ -18,11 +18,15 @@ const OWNER_POLL_MS = 500;
 /** The only argument is the directory that contains request.json. */
 const [, , runFolder = ''] = process.argv;
 const files = runFiles(runFolder);
-const { owner, nodesPerRegion, begins }: SupervisorRequest = JSON.parse(readFileSync(files.request, 'utf8'));
+const {
+  owner,
+  nodesPerRegion,
+  begins: initialState,
+}: SupervisorRequest = JSON.parse(readFileSync(files.request, 'utf8'));
 writeFileSync(`${files.pid}.new`, String(process.pid));
 renameSync(`${files.pid}.new`, files.pid);
 /** The slot reserves an IP address range and network namespaces on this host. */
-const slot = takeSlot(runFolder);
+const slot = acquireSlot(runFolder);
 
 function exit(code: number): never {
   slot.release();
@@ -58,7 +62,7 @@ const status = (): SupervisorStatus => ({
 });
 await serveSupervisor(files.socket, { cluster, acquireLock, status });
 try {
-  if (begins === 'ready') await cluster.bringUp();
+  if (initialState === 'ready') await cluster.bringUp();
   phase = 'ready';
 } catch (error) {
   fail(error);

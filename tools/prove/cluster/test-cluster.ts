@@ -5,7 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { CassandraConnection } from '../../../app/box/cassandra/cluster.ts';
-import type { RingRole } from '../../../app/cassandra/admin/logins.ts';
+import type { CassandraRole } from '../../../app/cassandra/admin/logins.ts';
 import type { JoinMode } from '../../../app/cassandra/node/configuration/joining.ts';
 import type { StoreSettings } from '../../../app/storage/settings.ts';
 import { secretFile } from '../../../cli/keys/file-store.ts';
@@ -23,13 +23,13 @@ export interface TestCluster {
   /** The tie-breaking node in a third region. It runs only after `addWitness`. */
   readonly witness: TestNode;
   /** Returns the store settings for a role in a region. */
-  settings(region: string, role: RingRole): Extract<StoreSettings, { STORE: 'cassandra' }>;
+  settings(region: string, role: CassandraRole): Extract<StoreSettings, { STORE: 'cassandra' }>;
   /** Returns a region's connection settings in the form that the single-host deployment takes. */
   access(region: string): CassandraConnection;
   status(): Promise<SupervisorStatus>;
   /** Partitions two regions from each other. Both still reach the third, and this process reaches all nodes. */
-  cut(one: string, other: string): Promise<void>;
-  heal(one: string, other: string): Promise<void>;
+  cut(regionA: string, regionB: string): Promise<void>;
+  heal(regionA: string, regionB: string): Promise<void>;
   /** Sends SIGKILL to a node. */
   kill(node: TestNode): Promise<void>;
   /** Starts an empty node with the given join mode, without waiting for it. */
@@ -58,7 +58,7 @@ export interface TestCluster {
   /** Releases the cluster. The supervisor undoes any injected faults before the next user gets it. */
   close(): Promise<void>;
   /** Destroys the cluster and waits for the cleanup. Use it only on a cluster that this process started for itself. */
-  end(): Promise<void>;
+  destroy(): Promise<void>;
 }
 
 const POLL_MS = 50;
@@ -79,9 +79,9 @@ export async function acquireTestCluster(runFolder: string): Promise<TestCluster
   const nodes = regions.flatMap((region) => region.nodes);
   const [witness] = description.witness.nodes;
   if (witness === undefined) throw new RangeError(`${files.ring} names no witness`);
-  const act = ({ name }: TestNode, action: string) => supervisor.post(`/nodes/${name}/${action}`);
+  const runAction = ({ name }: TestNode, action: string) => supervisor.post(`/nodes/${name}/${action}`);
   const settings: TestCluster['settings'] = (region, role) =>
-    settingsOf(regionOf(regions, region), secretFile(secretsFolder, `ring-role/${role}`));
+    storeSettings(findRegion(regions, region), secretFile(secretsFolder, `ring-role/${role}`));
   return {
     file: files.ring,
     description,
@@ -89,13 +89,17 @@ export async function acquireTestCluster(runFolder: string): Promise<TestCluster
     witness,
     settings,
     access: (region) => {
-      const { CASSANDRA_CONTACT_POINTS: addresses, CASSANDRA_PORT: port, ...webhead } = settings(region, 'webhead');
+      const {
+        CASSANDRA_CONTACT_POINTS: addresses,
+        CASSANDRA_PORT: port,
+        ...webheadSettings
+      } = settings(region, 'webhead');
       return {
         contactPoints: addresses.join(','),
         port,
         dataCentre: region,
         roleSecrets: {
-          WEBHEAD: webhead.CASSANDRA_ROLE_SECRET,
+          WEBHEAD: webheadSettings.CASSANDRA_ROLE_SECRET,
           DBWRITER: settings(region, 'dbwriter').CASSANDRA_ROLE_SECRET,
           TOKENSERVER: settings(region, 'tokenserver').CASSANDRA_ROLE_SECRET,
         },
@@ -106,41 +110,41 @@ export async function acquireTestCluster(runFolder: string): Promise<TestCluster
       if (status === undefined) throw new Error('the test cluster is no longer running');
       return status;
     },
-    cut: (one, other) => supervisor.post(`/links/${one}/${other}/cut`),
-    heal: (one, other) => supervisor.post(`/links/${one}/${other}/heal`),
-    kill: (node) => act(node, 'kill'),
-    admit: (node, mode) => act(node, `admit/${mode}`),
-    erase: (node) => act(node, 'erase'),
-    backup: (node) => act(node, 'backup'),
-    freeze: (node) => act(node, 'freeze'),
-    thaw: (node) => act(node, 'thaw'),
-    correct: (node) => act(node, 'correct'),
-    stop: (node) => act(node, 'stop'),
-    startInBackground: (node) => act(node, 'start'),
+    cut: (regionA, regionB) => supervisor.post(`/links/${regionA}/${regionB}/cut`),
+    heal: (regionA, regionB) => supervisor.post(`/links/${regionA}/${regionB}/heal`),
+    kill: (node) => runAction(node, 'kill'),
+    admit: (node, mode) => runAction(node, `admit/${mode}`),
+    erase: (node) => runAction(node, 'erase'),
+    backup: (node) => runAction(node, 'backup'),
+    freeze: (node) => runAction(node, 'freeze'),
+    thaw: (node) => runAction(node, 'thaw'),
+    correct: (node) => runAction(node, 'correct'),
+    stop: (node) => runAction(node, 'stop'),
+    startInBackground: (node) => runAction(node, 'start'),
     start: async (node) => {
-      await act(node, 'start');
+      await runAction(node, 'start');
       const { state } = (await supervisor.status())?.nodes.find(({ name }) => name === node.name) ?? {};
       if (state === 'stopped') throw new Error(`${node.name} did not start: it has no data and must be admitted first`);
       await waitUntilServing(node, { timeoutMs: START_TIMEOUT_MS });
     },
-    waitUntilAllUp: (those = nodes) => waitForGossip(those, { timeoutMs: GOSSIP_TIMEOUT_MS }),
+    waitUntilAllUp: (expectedNodes = nodes) => waitForGossip(expectedNodes, { timeoutMs: GOSSIP_TIMEOUT_MS }),
     addWitness: () => supervisor.post('/witness'),
     folderOf: ({ name }) => join(dirname(files.ring), name),
     close: async () => release(),
-    end: async () => {
+    destroy: async () => {
       process.kill(Number(await readFile(files.pid, 'utf8')), 'SIGTERM');
       while (existsSync(runFolder)) await sleep(POLL_MS);
     },
   };
 }
 
-function regionOf(regions: readonly TestRegion[], name: string): TestRegion {
-  const region = regions.find((one) => one.name === name);
+function findRegion(regions: readonly TestRegion[], name: string): TestRegion {
+  const region = regions.find((candidate) => candidate.name === name);
   if (region !== undefined) return region;
-  throw new RangeError(`region must be one of ${regions.map((one) => one.name).join(', ')}, got ${name}`);
+  throw new RangeError(`region must be one of ${regions.map((candidate) => candidate.name).join(', ')}, got ${name}`);
 }
 
-function settingsOf({ name, nodes }: TestRegion, roleSecret: string) {
+function storeSettings({ name, nodes }: TestRegion, roleSecret: string) {
   return {
     STORE: 'cassandra',
     CASSANDRA_CONTACT_POINTS: nodes.map(({ address }) => address),

@@ -27,8 +27,9 @@ const POLL_MS = 200;
  * finishes. If PICL_IDP_RING is set, uses the running cluster in that directory instead.
  */
 export async function useTestCluster(): Promise<TestCluster> {
-  const given = process.env['PICL_IDP_RING'] || undefined;
-  const { runFolder, isNew } = given === undefined ? await ensureSharedCluster() : { runFolder: given, isNew: false };
+  const existingFolder = process.env['PICL_IDP_RING'] || undefined;
+  const { runFolder, isNew } =
+    existingFolder === undefined ? await ensureSharedCluster() : { runFolder: existingFolder, isNew: false };
   await waitUntilReady(runFolder, { printProgress: isNew });
   return acquireTestCluster(runFolder);
 }
@@ -75,7 +76,7 @@ interface RunFolder {
 
 /** Returns the test run's directory. The first caller creates it. */
 export function claimRunFolder(): RunFolder {
-  const owner = ownerOfRun();
+  const owner = findRunOwner();
   const runFolder = join(tmpdir(), `${RUN_FOLDER_PREFIX}${owner.pid}-${owner.startedAt}`);
   try {
     mkdirSync(runFolder, { mode: 0o700 });
@@ -87,7 +88,7 @@ export function claimRunFolder(): RunFolder {
 }
 
 /** Returns Jest's main process, which outlives its workers, or this process outside Jest. */
-function ownerOfRun(): ProcessIdentity {
+function findRunOwner(): ProcessIdentity {
   return identityOf(Number(process.env['PICL_IDP_TEST_RUN'] ?? process.pid));
 }
 
@@ -96,8 +97,8 @@ async function startSupervisor(runFolder: string, request: SupervisorRequest): P
   await writeFile(files.request, JSON.stringify(request));
   const log = openSync(files.log, 'a');
   const program = join(process.cwd(), 'tools/prove/cluster/supervisor.ts');
-  const parameters = ['--disable-warning=ExperimentalWarning', program, runFolder];
-  const supervisor = spawn(process.execPath, parameters, { detached: true, stdio: ['ignore', log, log] });
+  const args = ['--disable-warning=ExperimentalWarning', program, runFolder];
+  const supervisor = spawn(process.execPath, args, { detached: true, stdio: ['ignore', log, log] });
   closeSync(log);
   supervisor.unref();
 }
@@ -110,12 +111,12 @@ async function waitUntilReady(
   const files = runFiles(runFolder);
   const supervisor = supervisorClient(files.socket);
   const deadline = Date.now() + START_TIMEOUT_MS;
-  let printed = 0;
+  let printedLines = 0;
   for (;;) {
     const status = await supervisor.status();
-    for (const line of (printProgress && status?.progress.slice(printed)) || [])
+    for (const line of (printProgress && status?.progress.slice(printedLines)) || [])
       process.stderr.write(`cluster: ${line}\n`);
-    printed = status?.progress.length ?? printed;
+    printedLines = status?.progress.length ?? printedLines;
     if (status?.phase === 'ready') return;
     if (status?.phase === 'failed' || Date.now() > deadline) {
       const log = await readFile(files.log, 'utf8').catch(() => '');

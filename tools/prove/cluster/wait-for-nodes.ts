@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ManagementError } from '../../../app/cassandra/node/management/client.ts';
-import { stateOf } from './management.ts';
+import { readNodeState } from './management.ts';
 import type { TestNode } from './plan.ts';
 
 const POLL_MS = 250;
@@ -10,7 +10,7 @@ const POLL_MS = 250;
 /** Reads a node's state, or returns undefined if it does not respond. */
 async function tryReadState(node: TestNode) {
   try {
-    return await stateOf(node);
+    return await readNodeState(node);
   } catch (error) {
     if (error instanceof ManagementError) return undefined;
     throw error;
@@ -48,21 +48,21 @@ export async function waitForGossip(
 ): Promise<void> {
   const deadline = Date.now() + timeoutMs;
   for (;;) {
-    const problems = await Promise.all(nodes.map((node) => unseenBy(node, nodes)));
-    const found = problems.filter((problem) => problem !== undefined);
-    if (found.length === 0) return;
+    const results = await Promise.all(nodes.map((node) => findGossipProblem(node, nodes)));
+    const failures = results.filter((problem) => problem !== undefined);
+    if (failures.length === 0) return;
     throwIfAborted?.();
-    if (Date.now() > deadline) throw new Error(`not all nodes are up after ${timeoutMs} ms: ${found.join('; ')}`);
+    if (Date.now() > deadline) throw new Error(`not all nodes are up after ${timeoutMs} ms: ${failures.join('; ')}`);
     await sleep(POLL_MS);
   }
 }
 
-async function unseenBy(node: TestNode, nodes: readonly TestNode[]): Promise<string | undefined> {
+async function findGossipProblem(node: TestNode, nodes: readonly TestNode[]): Promise<string | undefined> {
   const state = await tryReadState(node);
   if (state === undefined) return `${node.name} does not respond`;
   if (!state.NativeTransportRunning) return `${node.name} is not serving CQL`;
   const { LiveNodes: alive, EndpointToHostId: members } = state;
-  const unseen = nodes.filter(({ address }) => !alive.includes(address) || !Object.hasOwn(members, address));
-  if (unseen.length === 0) return undefined;
-  return `${node.name} does not see ${unseen.map(({ name }) => name).join(', ')}`;
+  const missingPeers = nodes.filter(({ address }) => !alive.includes(address) || !Object.hasOwn(members, address));
+  if (missingPeers.length === 0) return undefined;
+  return `${node.name} does not see ${missingPeers.map(({ name }) => name).join(', ')}`;
 }

@@ -4,7 +4,7 @@
  */
 
 import { type Replication, replicationOf, systemReplication } from '../../../app/cassandra/admin/cluster-plan.ts';
-import { dataCentresClause } from '../../../app/cassandra/admin/replication.ts';
+import { networkTopologyClause } from '../../../app/cassandra/admin/replication.ts';
 import { SYSTEM_KEYSPACES } from '../../../app/cassandra/admin/steps/system-keyspaces.ts';
 import { decommission } from './management.ts';
 import type { TestClusterDescription } from './plan.ts';
@@ -15,7 +15,7 @@ import { changeSchema } from './schema.ts';
  * overlaps every earlier quorum of four out of six.
  */
 export function addReplicas(description: TestClusterDescription): Promise<void> {
-  return replicate(description, [...description.regions, description.witness]);
+  return setReplication(description, [...description.regions, description.witness]);
 }
 
 /**
@@ -24,17 +24,20 @@ export function addReplicas(description: TestClusterDescription): Promise<void> 
  */
 export async function removeReplicas(description: TestClusterDescription): Promise<void> {
   for (const node of description.witness.nodes) await decommission(node);
-  await replicate(description, description.regions);
+  await setReplication(description, description.regions);
 }
 
-function replicate(description: TestClusterDescription, regions: TestClusterDescription['regions']): Promise<void> {
+function setReplication(
+  description: TestClusterDescription,
+  regions: TestClusterDescription['regions'],
+): Promise<void> {
   const plan = { name: description.clusterName, dataCentres: regions, nodes: regions.flatMap(({ nodes }) => nodes) };
   const keyspaces: readonly (readonly [string, Replication])[] = [
     ...SYSTEM_KEYSPACES.map((name) => [name, systemReplication(plan)] as const),
     ['picl_claims', replicationOf(plan, 'picl_claims')],
   ];
-  const changes = keyspaces.map(
-    ([name, replication]) => `ALTER KEYSPACE ${name} WITH replication = ${dataCentresClause(replication)}`,
+  const statements = keyspaces.map(
+    ([name, replication]) => `ALTER KEYSPACE ${name} WITH replication = ${networkTopologyClause(replication)}`,
   );
-  return changeSchema(description, changes, { regions });
+  return changeSchema(description, statements, { regions });
 }

@@ -5,11 +5,11 @@ import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
-import { everyRegion, type TestNode } from '../cluster/plan.ts';
+import { allRegions, type TestNode } from '../cluster/plan.ts';
 import type { ScenarioContext } from '../scenario.ts';
 
 /** Prefix of command output in progress messages. */
-export const COMMAND_MARK = '> ';
+export const COMMAND_OUTPUT_PREFIX = '> ';
 
 interface CommandOptions {
   /** Extra nodes to include in the cluster plan. @default - none */
@@ -28,21 +28,21 @@ export async function runOperatorCommand(
   command: string,
   { extraNodes = [], interruptAt }: CommandOptions = {},
 ): Promise<number> {
-  const planned = [...cluster.nodes, ...extraNodes].map(({ name }) => name);
-  const regions = everyRegion(cluster.description)
-    .map((region) => ({ ...region, nodes: region.nodes.filter(({ name }) => planned.includes(name)) }))
+  const plannedNames = [...cluster.nodes, ...extraNodes].map(({ name }) => name);
+  const regions = allRegions(cluster.description)
+    .map((region) => ({ ...region, nodes: region.nodes.filter(({ name }) => plannedNames.includes(name)) }))
     .filter(({ nodes }) => nodes.length > 0);
   const file = `${cluster.file}.planned`;
   await writeFile(file, JSON.stringify({ ...cluster.description, regions }));
-  const begunAt = performance.now();
+  const startedAt = performance.now();
   const program = ['--disable-warning=ExperimentalWarning', 'cli/picl-idp.ts'];
   const child = spawn(process.execPath, [...program, ...command.split(' '), '--ring', file]);
   createInterface({ input: child.stdout }).on('line', (line) => {
-    progress(`${COMMAND_MARK}${line}`);
+    progress(`${COMMAND_OUTPUT_PREFIX}${line}`);
     if (interruptAt !== undefined && line.includes(interruptAt) && !child.killed) child.kill('SIGINT');
   });
   const [stderr, [code]] = await Promise.all([text(child.stderr), once(child, 'close')]);
   if (interruptAt === undefined ? code !== 0 : !child.killed)
     throw new Error(`picl-idp ${command} exited with ${code}: ${stderr}`);
-  return Math.round((performance.now() - begunAt) / 1000);
+  return Math.round((performance.now() - startedAt) / 1000);
 }

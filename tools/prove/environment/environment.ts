@@ -7,16 +7,16 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { pino } from 'pino';
 import { openStore, type Store } from '../../../app/storage/open.ts';
 import { fenceAndPrint } from '../../../cli/cassandra/region/fence.ts';
-import { hintsHeldBy } from '../cluster/management.ts';
+import { countPendingHints } from '../cluster/management.ts';
 import type { TestCluster } from '../cluster/test-cluster.ts';
 import { type Services, startServices } from '../services/services.ts';
 import type { Random } from '../workload/random.ts';
 import { realClock, type Testbed } from '../workload/testbed.ts';
 import { withRetries } from '../workload/with-retries.ts';
-import { createKilling, type Killing, type KillingOptions } from './killing.ts';
-import { type Operator, openOperator } from './operator.ts';
+import { createNodeKiller, type NodeKiller, type NodeKillerOptions } from './node-killer.ts';
+import { type OperatorSession, openOperatorSession } from './operator.ts';
 import { openWithShortTtls, type ShortTtlStore } from './short-ttls.ts';
-import { type Witness, witnessOf } from './witness.ts';
+import { createWitnessControl, type Witness } from './witness.ts';
 
 export interface ScenarioEnvironment {
   readonly cluster: TestCluster;
@@ -37,7 +37,7 @@ export interface ScenarioEnvironment {
    * Returns a region's raw CQL session with the operator role. It reads at LOCAL_QUORUM and never consults the other
    * region.
    */
-  operatorSession(region: string): Operator;
+  operatorSession(region: string): OperatorSession;
   /** Opens a region's store again, as a starting service does, and queries it. */
   startStore(region: string): Promise<void>;
   /**
@@ -46,7 +46,7 @@ export interface ScenarioEnvironment {
    */
   runRegionCommand(verb: 'fence' | 'unfence'): Promise<void>;
   /** Starts killing nodes in both regions. */
-  startKilling(random: Random): Killing;
+  startKilling(random: Random): NodeKiller;
   /** Returns the dbwriters and webheads of both regions, starting them on first use. */
   services(): Promise<Services>;
   /** Heals all partitions, starts all nodes, and waits until they see each other and all hints are delivered. */
@@ -55,36 +55,36 @@ export interface ScenarioEnvironment {
 }
 
 export const SESSION_IDLE_MS = 28 * 86_400_000;
-const SILENT = pino({ level: 'silent' });
-const QUIET = { log: () => undefined, error: () => undefined };
+const SILENT_LOGGER = pino({ level: 'silent' });
+const SILENT_OUTPUT = { log: () => undefined, error: () => undefined };
 /** Services poll for fences every two seconds, and are guaranteed to see one within five. */
 const FENCE_PROPAGATION_MS = 5000;
 const HINTS_TIMEOUT_MS = 180_000;
 const POLL_MS = 500;
-const PROBES_MAX = 3;
+const MAX_PING_ATTEMPTS = 3;
 
-type ScenarioEnvironmentOptions = Pick<KillingOptions, 'killsMax'> & { readonly cluster: TestCluster };
+type ScenarioEnvironmentOptions = Pick<NodeKillerOptions, 'killsMax'> & { readonly cluster: TestCluster };
 
 export async function openEnvironment({
   cluster,
-  ...killing
+  ...killOptions
 }: ScenarioEnvironmentOptions): Promise<ScenarioEnvironment> {
-  const [first, second] = new Set(cluster.nodes.map(({ dataCentre }) => dataCentre));
-  if (first === undefined || second === undefined)
+  const [firstRegion, secondRegion] = new Set(cluster.nodes.map(({ dataCentre }) => dataCentre));
+  if (firstRegion === undefined || secondRegion === undefined)
     throw new RangeError('fault-injection tests need a cluster with two regions');
   const operators = new Map([
-    [first, await openOperator(cluster, first)],
-    [second, await openOperator(cluster, second)],
+    [firstRegion, await openOperatorSession(cluster, firstRegion)],
+    [secondRegion, await openOperatorSession(cluster, secondRegion)],
   ]);
-  const operatorSession = (region: string): Operator => {
+  const operatorSession = (region: string): OperatorSession => {
     const operator = operators.get(region);
-    if (operator === undefined) throw new RangeError(`region must be ${first} or ${second}, got ${region}`);
+    if (operator === undefined) throw new RangeError(`region must be ${firstRegion} or ${secondRegion}, got ${region}`);
     return operator;
   };
   const stores = new Map<string, Promise<Store>>();
   let services: Promise<Services> | undefined;
 
-  const open = (region: string, { aheadMs = 0 } = {}): Store =>
+  const openRegionStore = (region: string, { aheadMs = 0 } = {}): Store =>
     openStore({
       settings: {
         ...cluster.settings(region, 'dbwriter'),
@@ -97,43 +97,46 @@ export async function openEnvironment({
       migrate: false,
       sessionIdleMs: SESSION_IDLE_MS,
       now: () => Date.now() + aheadMs,
-      log: SILENT,
+      log: SILENT_LOGGER,
     });
   const openAndPing = async (region: string, aheadMs: number): Promise<Store> => {
-    const opened = open(region, { aheadMs });
-    await withRetries(() => opened.ping());
-    return opened;
+    const regionStore = openRegionStore(region, { aheadMs });
+    await withRetries(() => regionStore.ping());
+    return regionStore;
   };
   const store: ScenarioEnvironment['store'] = (region, { aheadMs = 0 } = {}) => {
     const name = `${region} ${aheadMs}`;
-    const opened = stores.get(name) ?? openAndPing(region, aheadMs);
-    stores.set(name, opened);
-    return opened;
+    const regionStore = stores.get(name) ?? openAndPing(region, aheadMs);
+    stores.set(name, regionStore);
+    return regionStore;
   };
 
-  const short = new Map<string, Promise<ShortTtlStore>>();
+  const shortTtlStores = new Map<string, Promise<ShortTtlStore>>();
   const shortTtlStore = (region: string): Promise<ShortTtlStore> => {
-    const opened = short.get(region) ?? openWithShortTtls(cluster, { region, sessionIdleMs: SESSION_IDLE_MS });
-    short.set(region, opened);
-    return opened;
+    const regionStore =
+      shortTtlStores.get(region) ?? openWithShortTtls(cluster, { region, sessionIdleMs: SESSION_IDLE_MS });
+    shortTtlStores.set(region, regionStore);
+    return regionStore;
   };
 
-  const witness = witnessOf(cluster, operatorSession(first));
+  const witness = createWitnessControl(cluster, operatorSession(firstRegion));
   return {
     cluster,
-    regions: [first, second],
+    regions: [firstRegion, secondRegion],
     operatorSession,
     witness,
     store,
     shortTtlStore,
     testbed: async (random) => {
-      const regions = await Promise.all([first, second].map(async (name) => ({ name, store: await store(name) })));
+      const regions = await Promise.all(
+        [firstRegion, secondRegion].map(async (name) => ({ name, store: await store(name) })),
+      );
       return { regions, clock: realClock, random };
     },
     startStore: async (region) => {
-      const opened = open(region);
+      const regionStore = openRegionStore(region);
       // Retry the ping, just as the health check of a starting service is retried.
-      await withRetries(() => opened.ping(), { triesMax: PROBES_MAX }).finally(() => opened.close());
+      await withRetries(() => regionStore.ping(), { triesMax: MAX_PING_ATTEMPTS }).finally(() => regionStore.close());
     },
     runRegionCommand: async (verb) => {
       const options = {
@@ -144,12 +147,15 @@ export async function openEnvironment({
         assembly: '',
         reason: 'npm run prove',
       };
-      await fenceAndPrint({ region: second, verb }, options, { output: QUIET, ask: async () => undefined });
+      await fenceAndPrint({ region: secondRegion, verb }, options, {
+        output: SILENT_OUTPUT,
+        ask: async () => undefined,
+      });
       await wait(FENCE_PROPAGATION_MS);
     },
-    startKilling: createKilling(cluster, { regions: [first, second], ...killing }),
+    startKilling: createNodeKiller(cluster, { regions: [firstRegion, secondRegion], ...killOptions }),
     services: () => {
-      services ??= startServices(cluster, [first, second]);
+      services ??= startServices(cluster, [firstRegion, secondRegion]);
       return services;
     },
     recover: async (progress) => {
@@ -158,8 +164,8 @@ export async function openEnvironment({
     },
     close: async () => {
       await (await services)?.stop();
-      for (const opened of stores.values()) await (await opened).close();
-      for (const opened of short.values()) await (await opened).store.close();
+      for (const regionStore of stores.values()) await (await regionStore).close();
+      for (const opened of shortTtlStores.values()) await (await opened).store.close();
       for (const operator of operators.values()) await operator.close();
     },
   };
@@ -167,26 +173,26 @@ export async function openEnvironment({
 
 async function recoverCluster(cluster: TestCluster, progress: (text: string) => void): Promise<void> {
   const { cuts, nodes } = await cluster.status();
-  for (const [one, other] of cuts) await cluster.heal(one, other);
+  for (const [regionA, regionB] of cuts) await cluster.heal(regionA, regionB);
   const stateOf = (name: string) => nodes.find((node) => node.name === name)?.state;
   for (const node of cluster.nodes) if (stateOf(node.name) === 'frozen') await cluster.thaw(node);
-  const missing = cluster.nodes.filter(({ name }) => stateOf(name) === 'stopped');
-  if (missing.length > 0) progress(`starting ${missing.map(({ name }) => name).join(', ')}`);
-  await Promise.all(missing.map((node) => cluster.start(node)));
+  const stoppedNodes = cluster.nodes.filter(({ name }) => stateOf(name) === 'stopped');
+  if (stoppedNodes.length > 0) progress(`starting ${stoppedNodes.map(({ name }) => name).join(', ')}`);
+  await Promise.all(stoppedNodes.map((node) => cluster.start(node)));
   await cluster.waitUntilAllUp();
-  await hintsDelivered(cluster, progress);
+  await waitForHintDelivery(cluster, progress);
 }
 
 /** Waits until all hints are delivered. @throws Error on timeout. */
-export async function hintsDelivered(cluster: TestCluster, progress: (text: string) => void): Promise<void> {
+export async function waitForHintDelivery(cluster: TestCluster, progress: (text: string) => void): Promise<void> {
   const deadline = Date.now() + HINTS_TIMEOUT_MS;
   for (;;) {
-    const held = await Promise.all(cluster.nodes.map(hintsHeldBy));
-    const left = held.reduce((sum, count) => sum + count, 0);
-    if (left === 0) return;
+    const hintCounts = await Promise.all(cluster.nodes.map(countPendingHints));
+    const pendingCount = hintCounts.reduce((sum, count) => sum + count, 0);
+    if (pendingCount === 0) return;
     if (Date.now() > deadline)
-      throw new Error(`hints for ${left} nodes are still pending after ${HINTS_TIMEOUT_MS} ms`);
-    progress(`waiting for hint delivery to ${left} nodes`);
+      throw new Error(`hints for ${pendingCount} nodes are still pending after ${HINTS_TIMEOUT_MS} ms`);
+    progress(`waiting for hint delivery to ${pendingCount} nodes`);
     await wait(POLL_MS);
   }
 }

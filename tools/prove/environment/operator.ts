@@ -7,7 +7,7 @@ import type cassandraDriver from 'cassandra-driver';
 import { closableClient } from '../../../app/storage/cassandra/closable-client.ts';
 import type { TestCluster } from '../cluster/test-cluster.ts';
 
-export interface Operator {
+export interface OperatorSession {
   /** Runs an idempotent statement, retrying while the cluster is busy. @returns the driver's raw rows. */
   execute(cql: string, parameters?: readonly unknown[]): Promise<readonly Readonly<Record<string, unknown>>[]>;
   close(): Promise<void>;
@@ -17,29 +17,29 @@ const RECONNECT_MS = 2000;
 const READ_TIMEOUT_MS = 30_000;
 /** On a two-core host, the cluster can be unresponsive for this long while nodes are being killed. */
 const RETRY_TIMEOUT_MS = 120_000;
-const BETWEEN_TRIES_MS = 250;
+const RETRY_DELAY_MS = 250;
 /**
  * How long the driver waits for schema agreement. Live nodes agree within this time, and full agreement is impossible
  * while nodes are down.
  */
-const AGREEMENT_SECONDS_MAX = 1;
+const SCHEMA_AGREEMENT_SECONDS = 1;
 
 /** Connects to a region as operator. */
-export async function openOperator(cluster: TestCluster, region: string): Promise<Operator> {
+export async function openOperatorSession(cluster: TestCluster, region: string): Promise<OperatorSession> {
   const { default: cassandra } = await import('cassandra-driver');
   const file = join(cluster.description.secretsFolder, 'ring-role/operator.json');
-  const login = () => JSON.parse(readFileSync(file, 'utf8')) as Record<string, string>;
-  const { authorityPem } = login();
+  const readCredentials = () => JSON.parse(readFileSync(file, 'utf8')) as Record<string, string>;
+  const { authorityPem } = readCredentials();
   const nodes = cluster.nodes.filter(({ dataCentre }) => dataCentre === region);
   const { client, close } = closableClient(cassandra, {
     contactPoints: nodes.map(({ address }) => address),
     localDataCenter: region,
-    protocolOptions: { port: nodes[0]?.cqlPort ?? 0, maxSchemaAgreementWaitSeconds: AGREEMENT_SECONDS_MAX },
+    protocolOptions: { port: nodes[0]?.cqlPort ?? 0, maxSchemaAgreementWaitSeconds: SCHEMA_AGREEMENT_SECONDS },
     // Read for each connection, because some scenarios rotate the password.
     authProvider: Object.defineProperty(
-      new cassandra.auth.PlainTextAuthProvider(login()['username'] ?? '', ''),
+      new cassandra.auth.PlainTextAuthProvider(readCredentials()['username'] ?? '', ''),
       'password',
-      { get: () => login()['password'] },
+      { get: () => readCredentials()['password'] },
     ),
     policies: { reconnection: new cassandra.policies.reconnection.ConstantReconnectionPolicy(RECONNECT_MS) },
     sslOptions: { ca: [authorityPem ?? ''], rejectUnauthorized: true },
@@ -54,8 +54,8 @@ export async function openOperator(cluster: TestCluster, region: string): Promis
         try {
           return (await client.execute(cql, [...parameters], { isIdempotent: true })).rows;
         } catch (error) {
-          if (!isBusy(error, cassandra) || Date.now() > deadline) throw error;
-          await wait(BETWEEN_TRIES_MS);
+          if (!isTransient(error, cassandra) || Date.now() > deadline) throw error;
+          await wait(RETRY_DELAY_MS);
         }
       }
     },
@@ -64,7 +64,7 @@ export async function openOperator(cluster: TestCluster, region: string): Promis
 }
 
 /** Whether an error is transient, as opposed to a rejected statement. */
-function isBusy(error: unknown, { errors, types }: typeof cassandraDriver): boolean {
+function isTransient(error: unknown, { errors, types }: typeof cassandraDriver): boolean {
   const { overloaded, readTimeout, writeTimeout, unavailableException, isBootstrapping } = types.responseErrorCodes;
   const codes = [overloaded, readTimeout, writeTimeout, unavailableException, isBootstrapping];
   if (error instanceof errors.ResponseError) return codes.includes(error.code);

@@ -8,13 +8,13 @@ import { createCassandraStore } from '../../../app/storage/cassandra/store.ts';
 import type { Store } from '../../../app/storage/open.ts';
 import type { TestCluster } from '../cluster/test-cluster.ts';
 import { withRetries } from '../workload/with-retries.ts';
-import type { Operator } from './operator.ts';
+import type { OperatorSession } from './operator.ts';
 
 /**
  * The longest TTL after scaling. It applies to the markers of revoked tokens, and all other TTLs shrink by the same
  * factor.
  */
-export const LONGEST_MS = 10_000;
+export const LONGEST_TTL_MS = 10_000;
 
 export interface ShortTtlStore {
   readonly store: Store;
@@ -27,18 +27,18 @@ export async function openWithShortTtls(
   {
     region,
     sessionIdleMs,
-    longestMs = LONGEST_MS,
+    longestMs = LONGEST_TTL_MS,
   }: { readonly region: string; readonly sessionIdleMs: number; readonly longestMs?: number },
 ): Promise<ShortTtlStore> {
   const settings = cluster.settings(region, 'dbwriter');
-  const { client: own, confirmations } = await withRetries(() =>
+  const { client: realClient, confirmations } = await withRetries(() =>
     connectCassandra({ settings, now: Date.now, log: pino({ level: 'silent' }) }),
   );
   const client: CassandraClient = {
-    ...own,
-    write: (cql, values, options) => own.write(cql, shortened(values, longestMs), options),
+    ...realClient,
+    write: (cql, values, options) => realClient.write(cql, scaleTtl(values, longestMs), options),
     // `decide` is a conditional write (LWT).
-    decide: (cql, values, scope) => own.decide(cql, shortened(values, longestMs), scope),
+    decide: (cql, values, scope) => realClient.decide(cql, scaleTtl(values, longestMs), scope),
   };
   const store = createCassandraStore({
     client,
@@ -51,7 +51,7 @@ export async function openWithShortTtls(
 }
 
 /** Scales a statement's `seconds` parameter, which is its TTL. 0 means no expiry. */
-function shortened(values: Values, longestMs: number): Values {
+function scaleTtl(values: Values, longestMs: number): Values {
   if (!('seconds' in values) || values.seconds === 0) return values;
   return { ...values, seconds: Math.ceil((Number(values.seconds) * longestMs) / 1000 / REVOCATION_SECONDS) };
 }
@@ -63,23 +63,23 @@ function shortened(values: Values, longestMs: number): Values {
 const TABLES = ['picl_claims.accounts', 'picl.account_emails', 'picl.sessions', 'picl.one_time_tokens'];
 
 /** Lowers `gc_grace_seconds`, so that tombstones can be purged within seconds. */
-export async function shortenGrace(operator: Operator, graceSeconds: number) {
-  const before: { readonly table: string; readonly seconds: number }[] = [];
+export async function shortenGcGrace(operator: OperatorSession, graceSeconds: number) {
+  const originalValues: { readonly table: string; readonly seconds: number }[] = [];
   for (const table of TABLES) {
     const [row] = await operator.execute(
       'SELECT gc_grace_seconds FROM system_schema.tables WHERE keyspace_name = ? AND table_name = ?',
       table.split('.'),
     );
-    before.push({ table, seconds: Number(row?.['gc_grace_seconds']) });
+    originalValues.push({ table, seconds: Number(row?.['gc_grace_seconds']) });
   }
-  const set = async (table: string, seconds: number) => {
+  const setGcGrace = async (table: string, seconds: number) => {
     await operator.execute(`ALTER TABLE ${table} WITH gc_grace_seconds = ${seconds}`);
   };
-  for (const { table } of before) await set(table, graceSeconds);
+  for (const { table } of originalValues) await setGcGrace(table, graceSeconds);
   return {
-    before,
+    before: originalValues,
     restore: async () => {
-      for (const { table, seconds } of before) await set(table, seconds);
+      for (const { table, seconds } of originalValues) await setGcGrace(table, seconds);
     },
   };
 }

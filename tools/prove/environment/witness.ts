@@ -4,11 +4,15 @@
  */
 
 import type { Replication } from '../../../app/cassandra/admin/cluster-plan.ts';
-import { dataCentresClause, describeReplication, readReplication } from '../../../app/cassandra/admin/replication.ts';
+import {
+  describeReplication,
+  networkTopologyClause,
+  readReplication,
+} from '../../../app/cassandra/admin/replication.ts';
 import type { TestCluster } from '../cluster/test-cluster.ts';
-import type { Operator } from './operator.ts';
+import type { OperatorSession } from './operator.ts';
 
-const CLAIMS = 'picl_claims';
+const CLAIMS_KEYSPACE = 'picl_claims';
 
 export interface Witness {
   /**
@@ -23,25 +27,25 @@ export interface Witness {
   leave(): Promise<void>;
 }
 
-export function witnessOf(cluster: TestCluster, operator: Operator): Witness {
+export function createWitnessControl(cluster: TestCluster, operator: OperatorSession): Witness {
   const { witness } = cluster;
-  const replicas = async (): Promise<Replication> => {
-    const found = await readReplication({ read: operator.execute }, CLAIMS);
-    if (found?.strategy !== 'data-centres') throw new Error(`${CLAIMS} ${describeReplication(found)}`);
-    return found.replicas;
+  const readReplicas = async (): Promise<Replication> => {
+    const current = await readReplication({ read: operator.execute }, CLAIMS_KEYSPACE);
+    if (current?.strategy !== 'data-centres') throw new Error(`${CLAIMS_KEYSPACE} ${describeReplication(current)}`);
+    return current.replicas;
   };
-  const replicate = (wanted: Replication) =>
-    operator.execute(`ALTER KEYSPACE ${CLAIMS} WITH replication = ${dataCentresClause(wanted)}`);
+  const setReplicas = (replication: Replication) =>
+    operator.execute(`ALTER KEYSPACE ${CLAIMS_KEYSPACE} WITH replication = ${networkTopologyClause(replication)}`);
   let isStarted = false;
   return {
     join: async () => {
       if (!isStarted) await cluster.addWitness();
-      else await replicate({ ...(await replicas()), [witness.dataCentre]: 1 });
+      else await setReplicas({ ...(await readReplicas()), [witness.dataCentre]: 1 });
       isStarted = true;
     },
     leave: async () => {
-      const { [witness.dataCentre]: part, ...others } = await replicas();
-      if (part !== undefined) await replicate(others);
+      const { [witness.dataCentre]: witnessReplicas, ...otherReplicas } = await readReplicas();
+      if (witnessReplicas !== undefined) await setReplicas(otherReplicas);
     },
   };
 }

@@ -12,10 +12,10 @@ import {
   type Rule,
   type Violation,
 } from './history.ts';
-import { type AccountLog, namesOf, passwordWritesOf, removalsOf } from './split.ts';
+import { type AccountLog, findPasswordWrites, findRemovals, operationIds } from './split.ts';
 import { isBefore, mayPrecede, readableFrom } from './timing.ts';
 
-export function claimViolations(log: AccountLog, history: History): readonly Violation[] {
+export function accountViolations(log: AccountLog, history: History): readonly Violation[] {
   return [
     ...lostAccounts(log),
     ...resurrectedAccounts(log),
@@ -35,17 +35,17 @@ function lostAccounts(log: AccountLog): readonly Violation[] {
   if (finalStates.length === 0) return [];
   const acknowledged = [...creates, ...verifies, ...passwordChanges].filter(({ outcome }) => outcome === 'ok');
   const lost = new Map<string, readonly AccountWrite[]>();
-  for (const [uid, own] of Map.groupBy(acknowledged, (one) => one.uid)) {
+  for (const [uid, accountWrites] of Map.groupBy(acknowledged, (write) => write.uid)) {
     const isLost = finalStates.some(({ seen }) => seen?.uid !== uid);
-    if (isLost && removalsOf(log, uid).length === 0) lost.set(uid, own);
+    if (isLost && findRemovals(log, uid).length === 0) lost.set(uid, accountWrites);
   }
-  return [...lost].map(([uid, own]) => {
-    const holder = finalStates.find(({ seen }) => seen !== undefined && seen.uid !== uid)?.seen;
-    if (holder === undefined)
-      return violation(log, 'lost-write', own, `account ${uid} of ${email} is missing but was never deleted`);
-    const others = creates.filter((one) => one.uid === holder.uid);
-    const text = `${email} was given to both ${uid} and ${holder.uid}, although the first was never deleted`;
-    return violation(log, 'duplicate-claim', [...own, ...others], text);
+  return [...lost].map(([uid, accountWrites]) => {
+    const currentAccount = finalStates.find(({ seen }) => seen !== undefined && seen.uid !== uid)?.seen;
+    if (currentAccount === undefined)
+      return violation(log, 'lost-write', accountWrites, `account ${uid} of ${email} is missing but was never deleted`);
+    const rivalCreates = creates.filter((write) => write.uid === currentAccount.uid);
+    const text = `${email} was given to both ${uid} and ${currentAccount.uid}, although the first was never deleted`;
+    return violation(log, 'duplicate-claim', [...accountWrites, ...rivalCreates], text);
   });
 }
 
@@ -86,7 +86,7 @@ function replacedAndVerified(log: AccountLog): readonly Violation[] {
     if (create.outcome !== 'ok' || create.replacesUid === undefined) return [];
     const replaced = create.replacesUid;
     const verified = verifies.filter(({ uid, outcome }) => uid === replaced && outcome === 'ok');
-    const isDeleted = deletes.some((one) => one.uid === replaced && mayHaveHappened(one));
+    const isDeleted = deletes.some((write) => write.uid === replaced && mayHaveHappened(write));
     if (verified.length === 0 || isDeleted) return [];
     const text = `account ${replaced} was verified but ${create.uid} replaced it as unverified`;
     return [violation(log, 'replaced-and-verified', [...verified, create], text)];
@@ -94,19 +94,19 @@ function replacedAndVerified(log: AccountLog): readonly Violation[] {
 }
 
 function differingRegions(log: AccountLog): readonly Violation[] {
-  const [first, ...others] = log.finalStates;
-  return others.flatMap((other) => {
-    if (first === undefined || describe(first) === describe(other)) return [];
+  const [first, ...otherStates] = log.finalStates;
+  return otherStates.flatMap((other) => {
+    if (first === undefined || describeAccount(first) === describeAccount(other)) return [];
     const uids = [first, other].map(({ seen }) => seen?.uid);
     const writes = [...log.creates, ...log.passwordChanges, ...log.verifies, ...log.deletes].filter(
-      (one) => uids.includes(one.uid) && mayHaveHappened(one),
+      (write) => uids.includes(write.uid) && mayHaveHappened(write),
     );
-    const text = `${first.region} has ${describe(first)}, ${other.region} has ${describe(other)}`;
+    const text = `${first.region} has ${describeAccount(first)}, ${other.region} has ${describeAccount(other)}`;
     return [violation(log, 'regions-differ', writes, text)];
   });
 }
 
-function describe({ seen }: FinalAccount): string {
+function describeAccount({ seen }: FinalAccount): string {
   if (seen === undefined) return 'no account';
   const { uid, verified, generation, fields } = seen;
   return `${uid}, ${verified ? 'verified' : 'unverified'}, generation ${generation}, ${JSON.stringify(fields)}`;
@@ -117,9 +117,9 @@ function unusableAccounts(log: AccountLog): readonly Violation[] {
   return log.finalStates.flatMap(({ seen, region, inDirectory, opens }) => {
     if (seen === undefined) return [];
     const { uid } = seen;
-    const writes = passwordWritesOf(log, uid);
+    const writes = findPasswordWrites(log, uid);
     const violations: Violation[] = [];
-    if (!writes.some((one) => one.kind === 'create' && mayHaveHappened(one)))
+    if (!writes.some((write) => write.kind === 'create' && mayHaveHappened(write)))
       violations.push(
         violation(log, 'from-nobody', writes, `account ${uid} exists in ${region} but was never created`),
       );
@@ -136,45 +136,47 @@ function unusableAccounts(log: AccountLog): readonly Violation[] {
 /** Every rejection needs a cause: another operation that may have taken effect before the rejection was returned. */
 function unexplainedRejections(log: AccountLog): readonly Violation[] {
   const { creates, verifies, passwordChanges, deletes } = log;
-  const refused = [...creates, ...verifies, ...passwordChanges, ...deletes].filter(
+  const rejected = [...creates, ...verifies, ...passwordChanges, ...deletes].filter(
     ({ outcome }) => outcome === 'refused',
   );
-  return refused.flatMap((one) =>
-    causesOf(log, one).some((cause) => mayPrecede(cause, one))
+  return rejected.flatMap((write) =>
+    findPossibleCauses(log, write).some((cause) => mayPrecede(cause, write))
       ? []
       : [
           violation(
             log,
             'refused-without-reason',
-            [one],
-            `${one.kind} of ${one.uid} was rejected without a conflicting operation`,
+            [write],
+            `${write.kind} of ${write.uid} was rejected without a conflicting operation`,
           ),
         ],
   );
 }
 
 /** Returns the writes that could explain why a write was rejected. */
-function causesOf(log: AccountLog, refused: AccountWrite): readonly AccountWrite[] {
+function findPossibleCauses(log: AccountLog, rejected: AccountWrite): readonly AccountWrite[] {
   const { creates, verifies, passwordChanges } = log;
-  const done = (all: readonly AccountWrite[]) => all.filter((one) => one !== refused && mayHaveHappened(one));
-  if (refused.kind === 'create') return done(creates);
-  const { uid } = refused;
-  const own = (all: readonly AccountWrite[]) => done(all).filter((one) => one.uid === uid);
+  const otherAppliedWrites = (writes: readonly AccountWrite[]) =>
+    writes.filter((write) => write !== rejected && mayHaveHappened(write));
+  if (rejected.kind === 'create') return otherAppliedWrites(creates);
+  const { uid } = rejected;
+  const forThisAccount = (writes: readonly AccountWrite[]) =>
+    otherAppliedWrites(writes).filter((write) => write.uid === uid);
   // A write counts as its own cause if the account may not have existed yet, because "unknown account" is then a valid
   // response.
-  const creation = creates.find((one) => one.uid === uid);
-  const isCertain = creation?.outcome === 'ok' && isBefore(creation, refused);
-  const causes = [...removalsOf(log, uid), ...(isCertain ? [] : [refused])];
-  switch (refused.kind) {
+  const creation = creates.find((write) => write.uid === uid);
+  const definitelyExisted = creation?.outcome === 'ok' && isBefore(creation, rejected);
+  const causes = [...findRemovals(log, uid), ...(definitelyExisted ? [] : [rejected])];
+  switch (rejected.kind) {
     case 'verify':
       return causes;
     case 'set-password': {
-      const seen = passwordWritesOf(log, uid).find(({ password }) => password.generation === refused.seenGeneration);
-      const isSeenCertain = seen?.outcome === 'ok' && isBefore(seen, refused);
-      return [...causes, ...own(passwordChanges), ...(isSeenCertain ? [] : [refused])];
+      const seen = findPasswordWrites(log, uid).find(({ password }) => password.generation === rejected.seenGeneration);
+      const generationWasCommitted = seen?.outcome === 'ok' && isBefore(seen, rejected);
+      return [...causes, ...forThisAccount(passwordChanges), ...(generationWasCommitted ? [] : [rejected])];
     }
     case 'delete':
-      return [...causes, ...own(verifies)];
+      return [...causes, ...forThisAccount(verifies)];
   }
 }
 
@@ -183,8 +185,8 @@ function readsAfterDeletion(log: AccountLog, history: History): readonly Violati
   return log.reads.flatMap((read) => {
     const { seen, region, outcome } = read;
     if (outcome !== 'ok' || seen === undefined) return [];
-    const removals = removalsOf(log, seen.uid).filter(
-      (one) => one.outcome === 'ok' && readableFrom(one, region, history) < read.invokedAt,
+    const removals = findRemovals(log, seen.uid).filter(
+      (write) => write.outcome === 'ok' && readableFrom(write, region, history) < read.invokedAt,
     );
     if (removals.length === 0) return [];
     return [
@@ -205,7 +207,7 @@ function missingReads(log: AccountLog): readonly Violation[] {
   return reads.flatMap((read) => {
     if (read.outcome !== 'ok' || read.seen !== undefined) return [];
     const existing = acknowledged.filter(
-      (one) => isBefore(one, read) && !removalsOf(log, one.uid).some((removal) => mayPrecede(removal, read)),
+      (write) => isBefore(write, read) && !findRemovals(log, write.uid).some((removal) => mayPrecede(removal, read)),
     );
     if (existing.length === 0) return [];
     return [violation(log, 'standing-account-missing', [...existing, read], `no account was found in ${read.region}`)];
@@ -218,5 +220,5 @@ function violation(
   operations: readonly { readonly id: string }[],
   text: string,
 ): Violation {
-  return { rule, subject: email, operations: namesOf(operations), text };
+  return { rule, subject: email, operations: operationIds(operations), text };
 }

@@ -31,7 +31,7 @@ interface Attempt {
 }
 
 /** The values that one password change writes. The checker uses them to detect fields mixed from two changes. */
-export interface PasswordMark {
+export interface PasswordFingerprint {
   readonly generation: number;
   /** All password fields, by name. Their combination is unique to one change. */
   readonly fields: Readonly<Record<string, string>>;
@@ -47,7 +47,7 @@ export interface Create extends AccountAttempt {
   /** The unverified account that this one was to replace. */
   readonly replacesUid: string | undefined;
   readonly verified: boolean;
-  readonly password: PasswordMark;
+  readonly password: PasswordFingerprint;
 }
 export interface Verify extends AccountAttempt {
   readonly kind: 'verify';
@@ -56,7 +56,7 @@ export interface SetPassword extends AccountAttempt {
   readonly kind: 'set-password';
   /** The generation (password version) that the client read. The write is conditional on it. */
   readonly seenGeneration: number;
-  readonly password: PasswordMark;
+  readonly password: PasswordFingerprint;
 }
 export interface Delete extends AccountAttempt {
   readonly kind: 'delete';
@@ -65,7 +65,7 @@ export interface Delete extends AccountAttempt {
 export interface ReadAccount extends Attempt {
   readonly kind: 'read-account';
   readonly email: string;
-  readonly seen: SeenAccount | undefined;
+  readonly seen: ObservedAccount | undefined;
 }
 
 interface TokenAttempt extends Attempt {
@@ -76,7 +76,7 @@ export interface SessionCreation extends TokenAttempt {
   readonly uid: string;
   readonly generation: number;
 }
-export interface SessionEnd extends TokenAttempt {
+export interface SessionRevocation extends TokenAttempt {
   readonly kind: 'session-death';
 }
 /** A request signed with the session. `refused` means that the session was rejected as invalid. */
@@ -100,14 +100,14 @@ export interface TokenUse extends TokenAttempt {
 
 export type AccountWrite = Create | Verify | SetPassword | Delete;
 type AccountOperation = AccountWrite | ReadAccount;
-type TokenOperation = SessionCreation | SessionEnd | SessionUse | TokenCreation | TokenUse;
+type TokenOperation = SessionCreation | SessionRevocation | SessionUse | TokenCreation | TokenUse;
 export type Operation = AccountOperation | TokenOperation;
 
-export interface SeenAccount {
+export interface ObservedAccount {
   readonly uid: string;
   readonly verified: boolean;
   readonly generation: number;
-  /** As in {@link PasswordMark}. */
+  /** As in {@link PasswordFingerprint}. */
   readonly fields: Readonly<Record<string, string>>;
 }
 
@@ -124,7 +124,7 @@ export interface FinalState {
 export interface FinalAccount {
   readonly region: string;
   readonly email: string;
-  readonly seen: SeenAccount | undefined;
+  readonly seen: ObservedAccount | undefined;
   /** Whether the account is found by its uid. */
   readonly inDirectory: boolean;
   /** Whether the stored password fields would pass a login. */

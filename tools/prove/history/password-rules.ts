@@ -7,28 +7,28 @@ import {
   type FinalAccount,
   type History,
   mayHaveHappened,
+  type ObservedAccount,
   type Rule,
-  type SeenAccount,
   type Violation,
 } from './history.ts';
-import { type AccountLog, namesOf, passwordWritesOf } from './split.ts';
+import { type AccountLog, findPasswordWrites, operationIds } from './split.ts';
 import { readableFrom } from './timing.ts';
 
 export function passwordViolations(log: AccountLog, history: History): readonly Violation[] {
   return [
-    ...setsTwice(log),
+    ...conflictingChanges(log),
     ...log.reads.flatMap((read) => (read.seen === undefined ? [] : wrongFields(log, read.seen, [read]))),
     ...log.finalStates.flatMap(({ seen }) => (seen === undefined ? [] : wrongFields(log, seen, []))),
-    ...log.finalStates.flatMap((final) => lostSets(log, final)),
+    ...log.finalStates.flatMap((final) => lostChanges(log, final)),
     ...nonMonotonicReads(log, history),
   ];
 }
 
 /** At most one password change per observed generation may be acknowledged. */
-function setsTwice(log: AccountLog): readonly Violation[] {
+function conflictingChanges(log: AccountLog): readonly Violation[] {
   const acknowledged = log.passwordChanges.filter(({ outcome }) => outcome === 'ok');
   const byGeneration = Map.groupBy(acknowledged, ({ uid, seenGeneration }) => `${uid} at generation ${seenGeneration}`);
-  return [...byGeneration].flatMap(([what, passwordChanges]) =>
+  return [...byGeneration].flatMap(([accountAndGeneration, passwordChanges]) =>
     passwordChanges.length < 2
       ? []
       : [
@@ -36,40 +36,42 @@ function setsTwice(log: AccountLog): readonly Violation[] {
             log,
             'password-set-twice',
             passwordChanges,
-            `${passwordChanges.length} passwords were set for ${what}`,
+            `${passwordChanges.length} passwords were set for ${accountAndGeneration}`,
           ),
         ],
   );
 }
 
 /** Observed password fields must all come from one change that may have been applied. */
-function wrongFields(log: AccountLog, seen: SeenAccount, by: readonly { id: string }[]): readonly Violation[] {
-  const writes = passwordWritesOf(log, seen.uid);
+function wrongFields(log: AccountLog, seen: ObservedAccount, reads: readonly { id: string }[]): readonly Violation[] {
+  const writes = findPasswordWrites(log, seen.uid);
   const seenFields = Object.entries({ ...seen.fields, generation: String(seen.generation) });
-  const has = ({ password }: (typeof writes)[number], name: string, value: string) =>
+  const wroteField = ({ password }: (typeof writes)[number], name: string, value: string) =>
     (name === 'generation' ? String(password.generation) : password.fields[name]) === value;
-  const whole = writes.filter((write) => seenFields.every(([name, value]) => has(write, name, value)));
-  if (whole.some(mayHaveHappened)) return [];
-  if (whole.length > 0)
-    return [violation(log, 'from-nobody', [...whole, ...by], `${seen.uid} has the password of a failed change`)];
-  const partly = writes.filter((write) => seenFields.some(([name, value]) => has(write, name, value)));
-  const isMixed = seenFields.every(([name, value]) => partly.some((write) => has(write, name, value)));
+  const fullMatches = writes.filter((write) => seenFields.every(([name, value]) => wroteField(write, name, value)));
+  if (fullMatches.some(mayHaveHappened)) return [];
+  if (fullMatches.length > 0)
+    return [
+      violation(log, 'from-nobody', [...fullMatches, ...reads], `${seen.uid} has the password of a failed change`),
+    ];
+  const partialMatches = writes.filter((write) => seenFields.some(([name, value]) => wroteField(write, name, value)));
+  const isMixed = seenFields.every(([name, value]) => partialMatches.some((write) => wroteField(write, name, value)));
   return [
     isMixed
       ? violation(
           log,
           'mixed-password',
-          [...partly, ...by],
-          `${seen.uid} mixes fields of ${partly.length} password changes`,
+          [...partialMatches, ...reads],
+          `${seen.uid} mixes fields of ${partialMatches.length} password changes`,
         )
-      : violation(log, 'from-nobody', [...partly, ...by], `${seen.uid} has a password that was never set`),
+      : violation(log, 'from-nobody', [...partialMatches, ...reads], `${seen.uid} has a password that was never set`),
   ];
 }
 
-function lostSets(log: AccountLog, { seen, region }: FinalAccount): readonly Violation[] {
+function lostChanges(log: AccountLog, { seen, region }: FinalAccount): readonly Violation[] {
   if (seen === undefined) return [];
-  const own = log.passwordChanges.filter(({ uid, outcome }) => uid === seen.uid && outcome === 'ok');
-  const lost = own.filter(({ password: { generation, fields } }) => {
+  const acknowledged = log.passwordChanges.filter(({ uid, outcome }) => uid === seen.uid && outcome === 'ok');
+  const lost = acknowledged.filter(({ password: { generation, fields } }) => {
     if (generation !== seen.generation) return generation > seen.generation;
     return Object.entries(fields).some(([name, value]) => seen.fields[name] !== value);
   });
@@ -83,7 +85,7 @@ interface Observation {
   readonly region: string;
   readonly invokedAt: number;
   readonly completedAt: number;
-  readonly seen: SeenAccount;
+  readonly seen: ObservedAccount;
 }
 
 /**
@@ -95,26 +97,31 @@ function nonMonotonicReads(log: AccountLog, history: History): readonly Violatio
   const observations: readonly Observation[] = log.reads.flatMap((read) =>
     read.outcome === 'ok' && read.seen !== undefined ? [{ ...read, seen: read.seen }] : [],
   );
-  const own = observations.filter(
+  const localReads = observations.filter(
     ({ seen, region, invokedAt }) => invokedAt > visibleFrom(log, seen.uid, { region, history }),
   );
   const [invokedAt, completedAt] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY];
-  const ends: readonly Observation[] = log.finalStates.flatMap(({ region, seen }) =>
+  const finalObservations: readonly Observation[] = log.finalStates.flatMap(({ region, seen }) =>
     seen === undefined ? [] : [{ id: `the end in ${region}`, region, invokedAt, completedAt, seen }],
   );
-  const places = Map.groupBy(own, ({ region, seen }) => `${region} ${seen.uid}`);
-  const among = [...places.values()].flatMap((same) =>
-    same.flatMap((observation) => regressions(log, same, observation)),
+  const byRegionAndUid = Map.groupBy(localReads, ({ region, seen }) => `${region} ${seen.uid}`);
+  const regionalViolations = [...byRegionAndUid.values()].flatMap((group) =>
+    group.flatMap((observation) => regressions(log, group, observation)),
   );
-  const before = Map.groupBy(observations, ({ seen }) => seen.uid);
-  return [...among, ...ends.flatMap((end) => regressions(log, before.get(end.seen.uid) ?? [], end))];
+  const byUid = Map.groupBy(observations, ({ seen }) => seen.uid);
+  return [
+    ...regionalViolations,
+    ...finalObservations.flatMap((finalObservation) =>
+      regressions(log, byUid.get(finalObservation.seen.uid) ?? [], finalObservation),
+    ),
+  ];
 }
 
 /** Returns the time from which an account must be readable in a region, based on its earliest acknowledged write. */
 function visibleFrom(log: AccountLog, uid: string, { region, history }: { region: string; history: History }): number {
-  const acknowledged = [...passwordWritesOf(log, uid), ...log.verifies.filter((one) => one.uid === uid)];
+  const acknowledged = [...findPasswordWrites(log, uid), ...log.verifies.filter((write) => write.uid === uid)];
   return Math.min(
-    ...acknowledged.filter(({ outcome }) => outcome === 'ok').map((one) => readableFrom(one, region, history)),
+    ...acknowledged.filter(({ outcome }) => outcome === 'ok').map((write) => readableFrom(write, region, history)),
   );
 }
 
@@ -150,5 +157,5 @@ function violation(
   operations: readonly { readonly id: string }[],
   text: string,
 ): Violation {
-  return { rule, subject: email, operations: namesOf(operations), text };
+  return { rule, subject: email, operations: operationIds(operations), text };
 }

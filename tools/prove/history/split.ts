@@ -14,7 +14,7 @@ import {
   type Operation,
   type ReadAccount,
   type SessionCreation,
-  type SessionEnd,
+  type SessionRevocation,
   type SessionUse,
   type SetPassword,
   type TokenCreation,
@@ -35,7 +35,7 @@ export interface AccountLog {
 export interface TokenLog {
   readonly storedId: string;
   readonly creations: readonly (SessionCreation | TokenCreation)[];
-  readonly signOuts: readonly SessionEnd[];
+  readonly signOuts: readonly SessionRevocation[];
   readonly uses: readonly SessionUse[];
   readonly consumptions: readonly TokenUse[];
   readonly finalStates: readonly FinalToken[];
@@ -47,31 +47,31 @@ export interface SplitHistory {
 }
 
 export function splitHistory({ operations, final }: History): SplitHistory {
-  const byEmail = Map.groupBy(operations.filter(isOfAccount), ({ email }) => email);
+  const byEmail = Map.groupBy(operations.filter(isAccountOperation), ({ email }) => email);
   const finalsByEmail = Map.groupBy(final.accounts, ({ email }) => email);
-  const byToken = Map.groupBy(operations.filter(isOfToken), ({ storedId }) => storedId);
+  const byToken = Map.groupBy(operations.filter(isTokenOperation), ({ storedId }) => storedId);
   const finalsByToken = Map.groupBy(final.tokens, ({ storedId }) => storedId);
   return {
     accounts: [...new Set([...byEmail.keys(), ...finalsByEmail.keys()])].map((email) => {
-      const own = byEmail.get(email) ?? [];
+      const group = byEmail.get(email) ?? [];
       return {
         email,
-        creates: ofKind(own, 'create'),
-        verifies: ofKind(own, 'verify'),
-        passwordChanges: ofKind(own, 'set-password'),
-        deletes: ofKind(own, 'delete'),
-        reads: ofKind(own, 'read-account'),
+        creates: filterByKind(group, 'create'),
+        verifies: filterByKind(group, 'verify'),
+        passwordChanges: filterByKind(group, 'set-password'),
+        deletes: filterByKind(group, 'delete'),
+        reads: filterByKind(group, 'read-account'),
         finalStates: finalsByEmail.get(email) ?? [],
       };
     }),
     tokens: [...new Set([...byToken.keys(), ...finalsByToken.keys()])].map((storedId) => {
-      const own = byToken.get(storedId) ?? [];
+      const group = byToken.get(storedId) ?? [];
       return {
         storedId,
-        creations: [...ofKind(own, 'session-birth'), ...ofKind(own, 'token-birth')],
-        signOuts: ofKind(own, 'session-death'),
-        uses: ofKind(own, 'session-use'),
-        consumptions: ofKind(own, 'token-use'),
+        creations: [...filterByKind(group, 'session-birth'), ...filterByKind(group, 'token-birth')],
+        signOuts: filterByKind(group, 'session-death'),
+        uses: filterByKind(group, 'session-use'),
+        consumptions: filterByKind(group, 'token-use'),
         finalStates: finalsByToken.get(storedId) ?? [],
       };
     }),
@@ -79,36 +79,36 @@ export function splitHistory({ operations, final }: History): SplitHistory {
 }
 
 /** Returns the operations that may have removed an account: deletions, and creates that replace it. */
-export function removalsOf({ creates, deletes }: AccountLog, uid: string): readonly AccountWrite[] {
+export function findRemovals({ creates, deletes }: AccountLog, uid: string): readonly AccountWrite[] {
   return [
-    ...deletes.filter((one) => one.uid === uid),
+    ...deletes.filter((operation) => operation.uid === uid),
     ...creates.filter(({ replacesUid }) => replacesUid === uid),
   ].filter(mayHaveHappened);
 }
 
 /** Returns an account's create and password changes, regardless of outcome. */
-export function passwordWritesOf(
+export function findPasswordWrites(
   { creates, passwordChanges }: AccountLog,
   uid: string,
 ): readonly (Create | SetPassword)[] {
-  return [...creates, ...passwordChanges].filter((one) => one.uid === uid);
+  return [...creates, ...passwordChanges].filter((operation) => operation.uid === uid);
 }
 
-export function namesOf(operations: readonly { readonly id: string }[]): readonly string[] {
+export function operationIds(operations: readonly { readonly id: string }[]): readonly string[] {
   return operations.map(({ id }) => id);
 }
 
-function ofKind<Kind extends Operation['kind']>(
+function filterByKind<Kind extends Operation['kind']>(
   operations: readonly Operation[],
   kind: Kind,
 ): readonly Extract<Operation, { kind: Kind }>[] {
-  return operations.filter((one): one is Extract<Operation, { kind: Kind }> => one.kind === kind);
+  return operations.filter((operation): operation is Extract<Operation, { kind: Kind }> => operation.kind === kind);
 }
 
-function isOfAccount(operation: Operation): operation is Extract<Operation, { email: string }> {
+function isAccountOperation(operation: Operation): operation is Extract<Operation, { email: string }> {
   return 'email' in operation;
 }
 
-function isOfToken(operation: Operation): operation is Extract<Operation, { storedId: string }> {
+function isTokenOperation(operation: Operation): operation is Extract<Operation, { storedId: string }> {
   return 'storedId' in operation;
 }

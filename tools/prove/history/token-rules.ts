@@ -14,7 +14,14 @@ import {
   type TokenUse,
   type Violation,
 } from './history.ts';
-import { type AccountLog, namesOf, passwordWritesOf, removalsOf, type SplitHistory, type TokenLog } from './split.ts';
+import {
+  type AccountLog,
+  findPasswordWrites,
+  findRemovals,
+  operationIds,
+  type SplitHistory,
+  type TokenLog,
+} from './split.ts';
 import { isBefore, mayPrecede, readableFrom } from './timing.ts';
 
 /** An operation that revokes or consumes a token. */
@@ -40,21 +47,23 @@ export function tokenViolations({ accounts, tokens }: SplitHistory, history: His
     ...tokens.flatMap((log) => {
       const creation = log.creations.find(mayHaveHappened);
       if (creation === undefined) return neverCreated(log);
-      const lifecycle = lifecycleOf(log, creation, { account: byUid.get(creation.uid), competingTokens });
-      return [...usedTwice(log), ...uses(lifecycle, history), ...finalStateViolations(lifecycle, history)];
+      const lifecycle = buildLifecycle(log, creation, { account: byUid.get(creation.uid), competingTokens });
+      return [...usedTwice(log), ...useViolations(lifecycle, history), ...finalStateViolations(lifecycle, history)];
     }),
-    ...severalAlive(tokens, competingTokens),
+    ...multipleValidInGroup(tokens, competingTokens),
   ];
 }
 
 function neverCreated(log: TokenLog): readonly Violation[] {
-  const taken = [...log.uses, ...log.consumptions].filter(({ outcome }) => outcome === 'ok');
+  const accepted = [...log.uses, ...log.consumptions].filter(({ outcome }) => outcome === 'ok');
   const { storedId, finalStates, creations } = log;
-  if (taken.length === 0 && !finalStates.some(({ usable }) => usable)) return [];
-  return [violation(storedId, 'from-nobody', [...creations, ...taken], 'a token that was never created was accepted')];
+  if (accepted.length === 0 && !finalStates.some(({ usable }) => usable)) return [];
+  return [
+    violation(storedId, 'from-nobody', [...creations, ...accepted], 'a token that was never created was accepted'),
+  ];
 }
 
-function lifecycleOf(
+function buildLifecycle(
   log: TokenLog,
   creation: SessionCreation | TokenCreation,
   {
@@ -63,15 +72,15 @@ function lifecycleOf(
   }: { account: AccountLog | undefined; competingTokens: ReadonlyMap<string, readonly TokenCreation[]> },
 ): TokenLifecycle {
   const { uid, generation } = creation;
-  const same =
+  const group =
     creation.kind === 'token-birth' ? (competingTokens.get(creation.newestOf ?? creation.storedId) ?? []) : [];
-  const others = same.filter((one) => one !== creation && mayHaveHappened(one));
-  const ofAccount =
+  const otherTokens = group.filter((operation) => operation !== creation && mayHaveHappened(operation));
+  const accountRevocations =
     account === undefined
       ? []
       : [
-          ...account.passwordChanges.filter((set) => set.uid === uid && set.password.generation > generation),
-          ...removalsOf(account, uid),
+          ...account.passwordChanges.filter((change) => change.uid === uid && change.password.generation > generation),
+          ...findRemovals(account, uid),
         ];
   return {
     log,
@@ -79,34 +88,43 @@ function lifecycleOf(
     possibleRevocations: [
       ...log.signOuts,
       ...log.consumptions,
-      ...ofAccount,
-      ...others.filter((one) => isBefore(creation, one)),
+      ...accountRevocations,
+      ...otherTokens.filter((operation) => isBefore(creation, operation)),
     ].filter(mayHaveHappened),
-    competingTokens: others.filter((one) => !isBefore(one, creation)),
-    passwordWrite: account && passwordWritesOf(account, uid).find(({ password }) => password.generation === generation),
+    competingTokens: otherTokens.filter((operation) => !isBefore(operation, creation)),
+    passwordWrite:
+      account && findPasswordWrites(account, uid).find(({ password }) => password.generation === generation),
   };
 }
 
 /** A one-time token may be consumed at most once per region. */
 function usedTwice({ storedId, consumptions }: TokenLog): readonly Violation[] {
-  const taken = Map.groupBy(
+  const accepted = Map.groupBy(
     consumptions.filter(({ outcome }) => outcome === 'ok'),
     ({ region }) => region,
   );
-  return [...taken].flatMap(([region, own]) =>
-    own.length < 2
+  return [...accepted].flatMap(([region, inRegion]) =>
+    inRegion.length < 2
       ? []
-      : [violation(storedId, 'token-used-twice', own, `a one-time token was used ${own.length} times in ${region}`)],
+      : [
+          violation(
+            storedId,
+            'token-used-twice',
+            inRegion,
+            `a one-time token was used ${inRegion.length} times in ${region}`,
+          ),
+        ],
   );
 }
 
-function uses(lifecycle: TokenLifecycle, history: History): readonly Violation[] {
+function useViolations(lifecycle: TokenLifecycle, history: History): readonly Violation[] {
   const { log } = lifecycle;
   return [...log.uses, ...log.consumptions].flatMap((use) => {
-    if (use.outcome === 'refused') return wasDefinitelyValid(lifecycle, use) ? [refusedUse(lifecycle, use)] : [];
+    if (use.outcome === 'refused') return wasDefinitelyValid(lifecycle, use) ? [wrongRejection(lifecycle, use)] : [];
     if (use.outcome !== 'ok') return [];
     const revocations = lifecycle.possibleRevocations.filter(
-      (one) => one !== use && one.outcome === 'ok' && readableFrom(one, use.region, history) < use.invokedAt,
+      (operation) =>
+        operation !== use && operation.outcome === 'ok' && readableFrom(operation, use.region, history) < use.invokedAt,
     );
     if (revocations.length === 0) return [];
     const text = `a revoked token was accepted in ${use.region}`;
@@ -124,14 +142,16 @@ function wasDefinitelyValid(
 ): boolean {
   if (creation.outcome !== 'ok' || !isBefore(creation, use) || isExpired(creation, use.completedAt)) return false;
   if (passwordWrite !== undefined && !(passwordWrite.outcome === 'ok' && isBefore(passwordWrite, use))) return false;
-  return ![...possibleRevocations, ...competingTokens].some((one) => one !== use && mayPrecede(one, use));
+  return ![...possibleRevocations, ...competingTokens].some(
+    (operation) => operation !== use && mayPrecede(operation, use),
+  );
 }
 
-function isExpired(creation: SessionCreation | TokenCreation, at: number): boolean {
-  return creation.kind === 'token-birth' && creation.expiresAt <= at;
+function isExpired(creation: SessionCreation | TokenCreation, time: number): boolean {
+  return creation.kind === 'token-birth' && creation.expiresAt <= time;
 }
 
-function refusedUse({ log, creation }: TokenLifecycle, use: SessionUse | TokenUse): Violation {
+function wrongRejection({ log, creation }: TokenLifecycle, use: SessionUse | TokenUse): Violation {
   const text = `a token created in ${creation.region} and never revoked was rejected in ${use.region}`;
   return violation(log.storedId, 'valid-token-refused', [creation, use], text);
 }
@@ -142,42 +162,50 @@ function finalStateViolations(
   { final }: History,
 ): readonly Violation[] {
   const { storedId } = log;
-  const dead = possibleRevocations.filter(({ outcome }) => outcome === 'ok');
-  const isWhole = creation.outcome === 'ok' && (passwordWrite === undefined || passwordWrite.outcome === 'ok');
-  const isLeft = isWhole && possibleRevocations.length + competingTokens.length === 0 && !isExpired(creation, final.at);
+  const acknowledgedRevocations = possibleRevocations.filter(({ outcome }) => outcome === 'ok');
+  const wasCreated = creation.outcome === 'ok' && (passwordWrite === undefined || passwordWrite.outcome === 'ok');
+  const mustBeValid =
+    wasCreated && possibleRevocations.length + competingTokens.length === 0 && !isExpired(creation, final.at);
   return log.finalStates.flatMap(({ region, usable }) => {
-    if (usable && dead.length > 0)
-      return [violation(storedId, 'dead-token-alive', [creation, ...dead], `a revoked token is valid in ${region}`)];
-    if (!usable && isLeft)
+    if (usable && acknowledgedRevocations.length > 0)
+      return [
+        violation(
+          storedId,
+          'dead-token-alive',
+          [creation, ...acknowledgedRevocations],
+          `a revoked token is valid in ${region}`,
+        ),
+      ];
+    if (!usable && mustBeValid)
       return [violation(storedId, 'lost-write', [creation], `a token that was never revoked is missing in ${region}`)];
     return [];
   });
 }
 
 /** At most one token per `newestOf` group is valid in the final state. */
-function severalAlive(
+function multipleValidInGroup(
   tokens: readonly TokenLog[],
   competingTokens: ReadonlyMap<string, readonly TokenCreation[]>,
 ): readonly Violation[] {
-  const usableIn = new Map(
+  const validRegionsByToken = new Map(
     tokens.map(({ storedId, finalStates }) => [
       storedId,
       finalStates.filter(({ usable }) => usable).map(({ region }) => region),
     ]),
   );
   return [...competingTokens].flatMap(([newestOf, creations]) => {
-    const alive = creations.flatMap((creation) =>
-      (usableIn.get(creation.storedId) ?? []).map((region) => ({ id: creation.id, region })),
+    const validTokens = creations.flatMap((creation) =>
+      (validRegionsByToken.get(creation.storedId) ?? []).map((region) => ({ id: creation.id, region })),
     );
-    return [...Map.groupBy(alive, ({ region }) => region)].flatMap(([region, own]) =>
-      own.length < 2
+    return [...Map.groupBy(validTokens, ({ region }) => region)].flatMap(([region, inRegion]) =>
+      inRegion.length < 2
         ? []
         : [
             violation(
               newestOf,
               'dead-token-alive',
-              own,
-              `${own.length} mutually exclusive tokens are valid in ${region}`,
+              inRegion,
+              `${inRegion.length} mutually exclusive tokens are valid in ${region}`,
             ),
           ],
     );
@@ -190,5 +218,5 @@ function violation(
   operations: readonly { readonly id: string }[],
   text: string,
 ): Violation {
-  return { rule, subject, operations: namesOf(operations), text };
+  return { rule, subject, operations: operationIds(operations), text };
 }

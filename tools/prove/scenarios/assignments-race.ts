@@ -9,7 +9,7 @@ import { createAssignmentCommands } from '../../../app/services/dbwriter/assignm
 import type { AssignmentWriter } from '../../../app/storage/commands/table.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import type { Store } from '../../../app/storage/open.ts';
-import { hintsDelivered } from '../environment/environment.ts';
+import { waitForHintDelivery } from '../environment/environment.ts';
 import { expectZero, type Scenario, type ScenarioContext, scaled } from '../scenario.ts';
 import { createRandom } from '../workload/random.ts';
 import { withRetries } from '../workload/with-retries.ts';
@@ -19,7 +19,7 @@ const CONCURRENCY = 24;
 const SMALL_SCALE_CONCURRENCY = 2;
 const RACERS_PER_REGION = 2;
 const SERVICE = 'sync-1.5';
-const NODES = 4;
+const STORAGE_NODES = 4;
 /**
  * The total capacity of the storage nodes relative to demand. It is tight, so that writers also compete for capacity.
  */
@@ -41,37 +41,37 @@ export const assignmentsRace: Scenario = {
     const { environment, scale, seed, runName, progress } = context;
     const users = scaled(USERS, scale, { atLeast: 30 });
     const stores = await Promise.all(environment.regions.map((region) => environment.store(region)));
-    const capacity = Math.ceil((CAPACITY_FACTOR * 2 * users) / NODES);
-    await addNodes(stores[0], { runName, capacity });
-    const killing = environment.startKilling(createRandom(seed));
+    const capacity = Math.ceil((CAPACITY_FACTOR * 2 * users) / STORAGE_NODES);
+    await replaceStorageNodes(stores[0], { runName, capacity });
+    const nodeKiller = environment.startKilling(createRandom(seed));
     const acknowledged: AssignmentResponse[] = [];
     let unanswered = 0;
     const commands = stores.map((store) => createAssignmentCommands(store));
-    const racers = commands.flatMap((one) => Array.from({ length: RACERS_PER_REGION }, () => one));
+    const racers = commands.flatMap((writer) => Array.from({ length: RACERS_PER_REGION }, () => writer));
     const race = async (email: string, generation: number, clientState: string) => {
-      const responses = await Promise.all(racers.map((one) => assign(one, { email, generation, clientState })));
+      const responses = await Promise.all(racers.map((writer) => assign(writer, { email, generation, clientState })));
       for (const response of responses) {
         if (response === undefined) unanswered += 1;
         else acknowledged.push({ email, clientState, ...response });
       }
     };
-    const emails = Array.from({ length: users }, (_, number) => `${runName}-${number}@race.example`);
-    let done = 0;
+    const emails = Array.from({ length: users }, (_, index) => `${runName}-${index}@race.example`);
+    let completed = 0;
     await forEachConcurrent(emails, { atOnce: scale < 1 ? SMALL_SCALE_CONCURRENCY : CONCURRENCY }, async (email) => {
       await race(email, 1, 'aa');
       // Every second user then changes keys, and all devices send the new ones at once.
-      if (done % 2 === 0) await race(email, 2, 'bb');
-      done += 1;
-      progress(`${done} of ${users} users`);
-    }).finally(() => killing.stop());
+      if (completed % 2 === 0) await race(email, 2, 'bb');
+      completed += 1;
+      progress(`${completed} of ${users} users`);
+    }).finally(() => nodeKiller.stop());
     await environment.cluster.waitUntilAllUp();
-    await hintsDelivered(environment.cluster, progress);
-    const known = await readAll(stores, emails, progress);
-    const objections = { ...contradictions(acknowledged), ...finalViolations(acknowledged, known) };
+    await waitForHintDelivery(environment.cluster, progress);
+    const finalAssignments = await readFinalAssignments(stores, emails, progress);
+    const violations = { ...countContradictions(acknowledged), ...finalViolations(acknowledged, finalAssignments) };
     const attempts = acknowledged.length + unanswered;
-    const total = Object.values(objections).reduce((sum, count) => sum + count, 0);
+    const total = Object.values(violations).reduce((sum, count) => sum + count, 0);
     return {
-      tried: `${attempts} sign-ins of ${users} users from both regions at once, ${killing.kills()} nodes killed`,
+      tried: `${attempts} sign-ins of ${users} users from both regions at once, ${nodeKiller.kills()} nodes killed`,
       findings: [
         {
           kind: 'safety',
@@ -85,26 +85,28 @@ export const assignmentsRace: Scenario = {
           found: `${acknowledged.length} of ${attempts}`,
           holds: acknowledged.length > attempts / 2,
         },
-        ...Object.entries(objections).map(([what, count]) => expectZero(what, count)),
-        expectZero('storage nodes over capacity', overfull(known, capacity)),
+        ...Object.entries(violations).map(([what, count]) => expectZero(what, count)),
+        expectZero('storage nodes over capacity', countOverfullNodes(finalAssignments, capacity)),
       ],
       value: total,
       unit: 'objections',
       limit: attempts,
-      details: { users, unanswered, objections },
+      details: { users, unanswered, objections: violations },
     };
   },
 };
 
 /** Closes the existing storage nodes to new users, and adds this run's storage nodes. */
-async function addNodes(
+async function replaceStorageNodes(
   store: Store | undefined,
   { runName, capacity }: { runName: string; capacity: number },
 ): Promise<void> {
   if (store === undefined) throw new RangeError('the scenario needs a store');
   for (const { node } of await withRetries(() => store.nodesOf(SERVICE)))
     await withRetries(() => store.updateNode(SERVICE, { node, closed: true }));
-  const nodes = Array.from({ length: NODES }, (_, number) => `https://${runName}-${number}.example`.toLowerCase());
+  const nodes = Array.from({ length: STORAGE_NODES }, (_, index) =>
+    `https://${runName}-${index}.example`.toLowerCase(),
+  );
   for (const node of nodes) await withRetries(() => store.addNode(SERVICE, { node, capacity }));
 }
 
@@ -130,50 +132,62 @@ async function assign(
   }
 }
 
-async function readAll(stores: readonly Store[], emails: readonly string[], progress: ScenarioContext['progress']) {
-  const known = new Map<string, readonly (Omit<AssignmentResponse, 'email'> | undefined)[]>();
+async function readFinalAssignments(
+  stores: readonly Store[],
+  emails: readonly string[],
+  progress: ScenarioContext['progress'],
+) {
+  const finalAssignments = new Map<string, readonly (Omit<AssignmentResponse, 'email'> | undefined)[]>();
   await forEachConcurrent(emails, { atOnce: CONCURRENCY }, async (email) => {
     const user = { service: SERVICE, email };
-    known.set(
+    finalAssignments.set(
       email,
       await Promise.all(
         stores.map(async (store) => (await withRetries(() => store.confirmedUser(user, REQUESTER))).user),
       ),
     );
-    progress(`${known.size} of ${emails.length} users read at the end`);
+    progress(`${finalAssignments.size} of ${emails.length} users read at the end`);
   });
-  return known;
+  return finalAssignments;
 }
 
 /** Counts responses that contradict each other. */
-function contradictions(responses: readonly AssignmentResponse[]): Readonly<Record<string, number>> {
+function countContradictions(responses: readonly AssignmentResponse[]): Readonly<Record<string, number>> {
   const byState = Map.groupBy(responses, ({ email, clientState }) => `${email} ${clientState}`);
   const byUid = Map.groupBy(responses, ({ uid }) => uid);
-  const isMany = (all: readonly AssignmentResponse[], of: (one: AssignmentResponse) => unknown) =>
-    new Set(all.map(of)).size > 1;
+  const hasDifferentValues = (
+    group: readonly AssignmentResponse[],
+    select: (response: AssignmentResponse) => unknown,
+  ) => new Set(group.map(select)).size > 1;
   return {
-    'users with two live assignments': [...byState.values()].filter((all) => isMany(all, ({ uid }) => uid)).length,
-    'numbers that two users were given': [...byUid.values()].filter((all) => isMany(all, ({ email }) => email)).length,
+    'users with two live assignments': [...byState.values()].filter((group) =>
+      hasDifferentValues(group, ({ uid }) => uid),
+    ).length,
+    'numbers that two users were given': [...byUid.values()].filter((group) =>
+      hasDifferentValues(group, ({ email }) => email),
+    ).length,
   };
 }
 
 /** Counts responses that contradict the final state. */
 function finalViolations(
   responses: readonly AssignmentResponse[],
-  known: Awaited<ReturnType<typeof readAll>>,
+  finalAssignments: Awaited<ReturnType<typeof readFinalAssignments>>,
 ): Readonly<Record<string, number>> {
-  const isLost = ([email, all]: [string, readonly AssignmentResponse[]]) => {
-    const [last] = [...all].sort((one, other) => (one.clientState < other.clientState ? 1 : -1));
-    const inRegions = known.get(email) ?? [];
+  const isLost = ([email, group]: [string, readonly AssignmentResponse[]]) => {
+    const [last] = [...group].sort((left, right) => (left.clientState < right.clientState ? 1 : -1));
+    const inRegions = finalAssignments.get(email) ?? [];
     // A key change whose response was lost may have superseded the last acknowledged assignment.
     return inRegions.some(
       (user) => user === undefined || (user.clientState === last?.clientState && user.uid !== last.uid),
     );
   };
-  const differs = [...known.values()].filter((users) => new Set(users.map((user) => user?.uid)).size > 1);
+  const divergentUsers = [...finalAssignments.values()].filter(
+    (users) => new Set(users.map((user) => user?.uid)).size > 1,
+  );
   return {
     'assignments that were told and lost': [...Map.groupBy(responses, ({ email }) => email)].filter(isLost).length,
-    'users whom the regions know with different numbers': differs.length,
+    'users whom the regions know with different numbers': divergentUsers.length,
   };
 }
 
@@ -181,7 +195,10 @@ function finalViolations(
  * Counts the storage nodes that have more users than their capacity. It counts users instead of uids, because a key
  * change gives a user a second uid on the same node, even if that node is full.
  */
-function overfull(known: Awaited<ReturnType<typeof readAll>>, capacity: number): number {
-  const nodes = [...known.values()].flatMap(([user]) => user?.node ?? []);
+function countOverfullNodes(
+  finalAssignments: Awaited<ReturnType<typeof readFinalAssignments>>,
+  capacity: number,
+): number {
+  const nodes = [...finalAssignments.values()].flatMap(([user]) => user?.node ?? []);
   return [...Map.groupBy(nodes, (node) => node).values()].filter((users) => users.length > capacity).length;
 }

@@ -4,37 +4,37 @@
  */
 
 import { SESSION_IDLE_MS } from '../environment/environment.ts';
-import type { Operator } from '../environment/operator.ts';
+import type { OperatorSession } from '../environment/operator.ts';
 import { type Scenario, type ScenarioContext, scaled } from '../scenario.ts';
 import { raceForClaims } from '../workload/claims.ts';
 import { withRetries } from '../workload/with-retries.ts';
-import { countsOf, findingsOf, progressFindings, runWhileKilling } from './history-scenario.ts';
+import { checkGuarantees, countOperations, progressFindings, runWhileKillingNodes } from './history-scenario.ts';
 
 const CREATES = 100_000;
 const CONCURRENCY = 32;
 const SMALL_SCALE_CONCURRENCY = 1;
-const MINUTES_MAX = 120;
+const TIMEOUT_MINUTES = 120;
 /** The batch size of the janitor, the store's periodic cleanup job. */
 const JANITOR_ROWS = 200;
-const COUNTED_SLICES = 64n;
+const TOKEN_RANGES = 64n;
 
 export const claimsRace: Scenario = {
   name: 'claims.race',
   maxRatio: 0,
   run: async (context) => {
     const { scale, runName, progress } = context;
-    const wanted = scaled(CREATES, scale, { atLeast: 200 });
-    const deadline = performance.now() + MINUTES_MAX * 60_000;
+    const targetCreates = scaled(CREATES, scale, { atLeast: 200 });
+    const deadline = performance.now() + TIMEOUT_MINUTES * 60_000;
     let [emails, creates] = [0, 0];
-    const recorded = await runWhileKilling(
+    const recorded = await runWhileKillingNodes(
       context,
-      async (testbed, killed) => {
+      async (testbed, hasEnoughKills) => {
         const races = await raceForClaims(testbed, {
           atOnce: scale < 1 ? SMALL_SCALE_CONCURRENCY : CONCURRENCY,
           name: runName,
           shouldContinue: (attempted) => {
-            progress(`${attempted} of ${wanted} creates`);
-            return (attempted < wanted || !killed()) && performance.now() < deadline;
+            progress(`${attempted} of ${targetCreates} creates`);
+            return (attempted < targetCreates || !hasEnoughKills()) && performance.now() < deadline;
           },
         });
         ({ emails, creates } = races);
@@ -42,8 +42,8 @@ export const claimsRace: Scenario = {
       },
       () => runJanitor(context),
     );
-    const { history, kills, ...converged } = recorded;
-    const { findings, violations, violationDetails } = findingsOf(history, {
+    const { history, kills, ...convergence } = recorded;
+    const { findings, violations, violationDetails } = checkGuarantees(history, {
       'emails given to two accounts': ['duplicate-claim'],
       'accounts with no working password': ['nobody-can-log-in', 'mixed-password'],
       'accounts missing from the uid index after the janitor ran': ['claim-without-directory'],
@@ -53,14 +53,19 @@ export const claimsRace: Scenario = {
     return {
       tried: `${creates} concurrent creates of ${emails} emails from both regions, ${kills} nodes killed`,
       findings: [
-        { kind: 'performance', what: 'creates attempted', found: `${creates} of ${wanted}`, holds: creates >= wanted },
+        {
+          kind: 'performance',
+          what: 'creates attempted',
+          found: `${creates} of ${targetCreates}`,
+          holds: creates >= targetCreates,
+        },
         ...progressFindings(history.operations),
         ...findings,
       ],
       value: violations.length,
       unit: 'objections',
       limit: creates,
-      details: { counts: countsOf(history), kills, ...converged, objections: violationDetails },
+      details: { counts: countOperations(history), kills, ...convergence, objections: violationDetails },
     };
   },
 };
@@ -72,27 +77,27 @@ export const claimsRace: Scenario = {
 async function runJanitor({ environment, progress }: ScenarioContext): Promise<void> {
   const [region] = environment.regions;
   const store = await environment.store(region);
-  const calls = Math.ceil((await countClaims(environment.operatorSession(region))) / JANITOR_ROWS) + 2;
+  const batches = Math.ceil((await countAccounts(environment.operatorSession(region))) / JANITOR_ROWS) + 2;
   const options = {
     sessionIdleMs: SESSION_IDLE_MS,
     deadRowsRetentionMs: 0,
     eventsRetentionMs: 0,
     rowsMax: JANITOR_ROWS,
   };
-  for (let call = 1; call <= calls; call += 1) {
-    progress(`janitor batch ${call} of ${calls}`);
+  for (let batch = 1; batch <= batches; batch += 1) {
+    progress(`janitor batch ${batch} of ${batches}`);
     await withRetries(() => store.prune({ ...options, now: Date.now() }));
   }
 }
 
 /** Counts by token range, because one COUNT over tens of thousands of rows times out. */
-async function countClaims(operator: Operator): Promise<number> {
-  const slice = 2n ** 64n / COUNTED_SLICES;
+async function countAccounts(operator: OperatorSession): Promise<number> {
+  const rangeSize = 2n ** 64n / TOKEN_RANGES;
   let count = 0;
-  for (let from = -(2n ** 63n); from < 2n ** 63n; from += slice) {
+  for (let from = -(2n ** 63n); from < 2n ** 63n; from += rangeSize) {
     const [row] = await operator.execute(
       `SELECT COUNT(*) AS count FROM picl_claims.accounts
-        WHERE token(normalized_email) >= ${from} AND token(normalized_email) <= ${from + slice - 1n}`,
+        WHERE token(normalized_email) >= ${from} AND token(normalized_email) <= ${from + rangeSize - 1n}`,
     );
     count += Number(row?.['count']);
   }

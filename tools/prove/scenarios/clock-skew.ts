@@ -21,11 +21,11 @@ import { createRandom, type Random } from '../workload/random.ts';
 import { createRecorder } from '../workload/recorder.ts';
 import { type Clock, realClock } from '../workload/testbed.ts';
 
-const AHEAD_MS = 600_000;
+const CLOCK_SKEW_MS = 600_000;
 const ROUNDS = 100;
 const CONCURRENCY = 4;
 /** Time allowed for replication. A write in the other region before that would be concurrent instead of later. */
-const REPLICATED_MS = 1000;
+const REPLICATION_WAIT_MS = 1000;
 
 /** The two writers and the account that they change. The writers may be in the same region or in different regions. */
 interface Writers {
@@ -42,7 +42,7 @@ const CHANGES: Readonly<Record<string, Change>> = {
   'a session that was ended later': async ({ ahead, later, account, random }) => {
     const session = await createSession(ahead, account);
     await ahead.store.touchSession(session.storedId, { lastAccessAt: ahead.testbed.clock.time(), userAgent: 'ahead' });
-    await replicated();
+    await waitForReplication();
     await later.store.killSession(session.storedId, { deadAt: Date.now() });
     await ahead.store.touchSession(session.storedId, {
       lastAccessAt: ahead.testbed.clock.time() + 1,
@@ -52,43 +52,52 @@ const CHANGES: Readonly<Record<string, Change>> = {
   },
   'a device that was renamed later': async ({ ahead, later, account, random }) => {
     const device = await createDevice(ahead, account, random);
-    await ahead.store.updateDevice({ ...keyOf(device), name: 'ahead' });
-    await replicated();
-    await later.store.updateDevice({ ...keyOf(device), name: 'later' });
-    const [found] = await later.store.devicesOf(account);
-    return found?.device.name === 'later';
+    await ahead.store.updateDevice({ ...deviceKey(device), name: 'ahead' });
+    await waitForReplication();
+    await later.store.updateDevice({ ...deviceKey(device), name: 'later' });
+    const [listed] = await later.store.devicesOf(account);
+    return listed?.device.name === 'later';
   },
   'a device that was destroyed later': async ({ ahead, later, account, random }) => {
     const device = await createDevice(ahead, account, random);
-    await ahead.store.updateDevice({ ...keyOf(device), name: 'ahead' });
-    await replicated();
+    await ahead.store.updateDevice({ ...deviceKey(device), name: 'ahead' });
+    await waitForReplication();
     await later.store.killDevice(device, { deadAt: Date.now() });
-    const left = await later.store.devicesOf(account);
-    return left.length === 0 && !(await isSessionUsable(later, device.sessionStoredId));
+    const remainingDevices = await later.store.devicesOf(account);
+    return remainingDevices.length === 0 && !(await isSessionUsable(later, device.sessionStoredId));
   },
   'a password that was set later': async ({ ahead, later, account, random }) => {
     await setPassword(ahead, account);
-    const seen = await later.store.confirmedAccount(account, later.requester);
-    if (seen === undefined) return false;
-    const { fingerprint, ...password } = newPassword({ uid: account.uid, generation: seen.generation + 1 }, random);
-    const set = await later.store.setPassword(account, { seenGeneration: seen.generation, password, events: [] });
-    const now = await later.store.confirmedAccount(account, later.requester);
-    return set === 'set' && now?.generation === fingerprint.generation && now.authSalt === password.authSalt;
+    const current = await later.store.confirmedAccount(account, later.requester);
+    if (current === undefined) return false;
+    const { fingerprint, ...password } = newPassword({ uid: account.uid, generation: current.generation + 1 }, random);
+    const outcome = await later.store.setPassword(account, {
+      seenGeneration: current.generation,
+      password,
+      events: [],
+    });
+    const updated = await later.store.confirmedAccount(account, later.requester);
+    return (
+      outcome === 'set' && updated?.generation === fingerprint.generation && updated.authSalt === password.authSalt
+    );
   },
   'an account that was deleted later, and made anew': async ({ ahead, later, account }) => {
     await setPassword(ahead, account);
     const deleted = await later.store.deleteAccount(account, { deadAt: Date.now(), onlyUnverified: false, events: [] });
-    const { account: next, outcome } = await createAccount(later, { email: account.email, replacesUid: undefined });
-    const found = await later.store.accountByEmail(account.email, later.requester);
-    const byUid = await later.store.accountByUid(next.uid, later.requester);
-    return deleted === 'deleted' && outcome === 'ok' && found?.uid === next.uid && byUid?.uid === next.uid;
+    const { account: recreated, outcome } = await createAccount(later, {
+      email: account.email,
+      replacesUid: undefined,
+    });
+    const byEmail = await later.store.accountByEmail(account.email, later.requester);
+    const byUid = await later.store.accountByUid(recreated.uid, later.requester);
+    return deleted === 'deleted' && outcome === 'ok' && byEmail?.uid === recreated.uid && byUid?.uid === recreated.uid;
   },
   'a one-time token that a later one replaces': async ({ ahead, later, account }) => {
     const kind = 'accountResetToken';
     const { normalizedEmail } = account;
     const [first, second] = [newToken(account, kind, ahead.testbed), newToken(account, kind, later.testbed)];
     await ahead.store.createOneTimeToken(first, { normalizedEmail });
-    await replicated();
+    await waitForReplication();
     await later.store.createOneTimeToken(second, { normalizedEmail });
     return (await isTokenUsable(later, kind, second.storedId)) && !(await isTokenUsable(later, kind, first.storedId));
   },
@@ -98,15 +107,15 @@ const CHANGES: Readonly<Record<string, Change>> = {
       hits,
       windowStartedAt: now,
       blockedUntil: 0,
-      expiresAt: now + AHEAD_MS,
+      expiresAt: now + CLOCK_SKEW_MS,
     });
-    const before = ahead.testbed.clock.time();
-    await ahead.store.changeLimit(key, { now: before, change: () => recordAt(before, 1) });
+    const skewedNow = ahead.testbed.clock.time();
+    await ahead.store.changeLimit(key, { now: skewedNow, change: () => recordAt(skewedNow, 1) });
     const now = Date.now();
     await later.store.changeLimit(key, { now, change: () => recordAt(now, 2) });
-    const left = await later.store.changeLimit(key, { now, change: (record) => record });
+    const counter = await later.store.changeLimit(key, { now, change: (record) => record });
     // Rate limit counters are per region, so this check does not wait for replication.
-    return left?.hits === 2;
+    return counter?.hits === 2;
   },
 };
 
@@ -116,15 +125,15 @@ export const clockSkew: Scenario = {
   run: async ({ environment, scale, seed, runName, progress }) => {
     const rounds = scaled(ROUNDS, scale, { atLeast: 4 });
     const random = createRandom(seed);
-    const lost = new Map(Object.keys(CHANGES).map((what) => [what, 0]));
+    const lostCounts = new Map(Object.keys(CHANGES).map((what) => [what, 0]));
     const changes = Array.from({ length: rounds }, (_, round) => round).flatMap((round) =>
       Object.entries(CHANGES).map(([what, change]) => ({ what, change, round })),
     );
-    let begun = 0;
+    let startedCount = 0;
     await forEachConcurrent(changes, { atOnce: CONCURRENCY }, async ({ what, change, round }) => {
-      const email = `${runName}-${begun}@example.org`;
-      begun += 1;
-      progress(`${begun} of ${changes.length} changes`);
+      const email = `${runName}-${startedCount}@example.org`;
+      startedCount += 1;
+      progress(`${startedCount} of ${changes.length} changes`);
       const aheadRegion = random.pick(environment.regions);
       const createWriter = async (region: string, aheadMs: number) => {
         const store = await environment.store(region, { aheadMs });
@@ -138,25 +147,25 @@ export const clockSkew: Scenario = {
           requester: { clientAddress: email },
         };
       };
-      const ahead = await createWriter(aheadRegion, AHEAD_MS);
+      const ahead = await createWriter(aheadRegion, CLOCK_SKEW_MS);
       const later = await createWriter(round % 2 === 0 ? aheadRegion : random.pick(environment.regions), 0);
       const { account } = await createAccount(ahead, { email, replacesUid: undefined });
-      if (!(await change({ ahead, later, account, random }))) lost.set(what, (lost.get(what) ?? 0) + 1);
+      if (!(await change({ ahead, later, account, random }))) lostCounts.set(what, (lostCounts.get(what) ?? 0) + 1);
     });
-    const total = [...lost.values()].reduce((sum, count) => sum + count, 0);
+    const total = [...lostCounts.values()].reduce((sum, count) => sum + count, 0);
     return {
-      tried: `${changes.length} changes after those of a writer whose clock is ${AHEAD_MS / 60_000} minutes ahead, half of them in the same region`,
-      findings: [...lost].map(([what, count]) => expectZero(`${what}: lost`, count)),
+      tried: `${changes.length} changes after those of a writer whose clock is ${CLOCK_SKEW_MS / 60_000} minutes ahead, half of them in the same region`,
+      findings: [...lostCounts].map(([what, count]) => expectZero(`${what}: lost`, count)),
       value: total,
       unit: 'later changes lost',
       limit: changes.length,
-      details: { lost: Object.fromEntries(lost) },
+      details: { lost: Object.fromEntries(lostCounts) },
     };
   },
 };
 
-function replicated(): Promise<void> {
-  return realClock.pause(REPLICATED_MS);
+function waitForReplication(): Promise<void> {
+  return realClock.pause(REPLICATION_WAIT_MS);
 }
 
 async function createSession(
@@ -191,6 +200,6 @@ async function createDevice(
   return device;
 }
 
-function keyOf({ uid, id, sessionStoredId }: DeviceRecord) {
+function deviceKey({ uid, id, sessionStoredId }: DeviceRecord) {
   return { uid, id, sessionStoredId };
 }

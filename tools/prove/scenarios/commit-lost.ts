@@ -6,7 +6,7 @@
 
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
 import { runDailyPaxosRepair } from '../cluster/daily-repair.ts';
-import { accountsOn, disableHints, enableHints, setPaxosAutoRepair } from '../cluster/management.ts';
+import { disableHints, enableHints, findAccountsInSstables, setPaxosAutoRepair } from '../cluster/management.ts';
 import type { TestNode } from '../cluster/plan.ts';
 import type { Outcome } from '../history/history.ts';
 import { resultFromFindings, type Scenario, type ScenarioContext, scaled } from '../scenario.ts';
@@ -17,20 +17,20 @@ import { realClock } from '../workload/testbed.ts';
 import { withRetries } from '../workload/with-retries.ts';
 
 /** The number of lost commits to provoke at full scale. */
-const WANTED = 20;
-const CUTS_MAX = 30;
+const TARGET_LOST_COMMITS = 20;
+const MAX_PARTITIONS = 30;
 /** Enough concurrent sign-ups that a partition catches some between accept and commit. */
 const CONCURRENCY = 48;
-const BEFORE_CUT_MS = 1000;
+const BEFORE_PARTITION_MS = 1000;
 /**
  * The duration of each partition. It exceeds the internode message timeout, so Cassandra drops the messages that TCP
  * retransmits afterwards.
  */
-const CUT_MS = 4000;
+const PARTITION_MS = 4000;
 /** The wait after a partition, which gives TCP time to retransmit. */
-const HEALED_MS = 5000;
+const AFTER_PARTITION_MS = 5000;
 const RECLAIM_CONCURRENCY = 4;
-const TRIES_MAX = 20;
+const MAX_ATTEMPTS = 20;
 
 /** An account's ownership of an email address, which a sign-up writes with an LWT. */
 interface Claim {
@@ -47,46 +47,51 @@ export const commitLost: Scenario = {
   run: async (context) => {
     const { environment, scale, progress } = context;
     const { cluster, regions } = environment;
-    const signUp = await signUpOf(context);
-    const wanted = scaled(WANTED, scale, { atLeast: 4 });
+    const signUp = await createSignUp(context);
+    const targetCount = scaled(TARGET_LOST_COMMITS, scale, { atLeast: 4 });
     const uncommitted: Claim[] = [];
-    let cuts = 0;
+    let partitions = 0;
     try {
       // Disable hints and automatic Paxos repair, which would deliver the commits before the daily repair does.
       // Production cannot rely on either in every outage.
       for (const node of cluster.nodes) await Promise.all([disableHints(node), setPaxosAutoRepair(node, false)]);
-      const ofOneRegion = (claims: readonly Claim[]) =>
-        heldByFewer(claims, {
+      const findMissingInSecondRegion = (claims: readonly Claim[]) =>
+        findUnderReplicated(claims, {
           minReplicas: 1,
           nodes: cluster.nodes.filter(({ dataCentre }) => dataCentre === regions[1]),
         });
-      for (; uncommitted.length < wanted && cuts < CUTS_MAX; cuts += 1) {
-        uncommitted.push(...(await ofOneRegion(await signUpDuringPartition(context, { signUp, cut: cuts }))));
-        progress(`${uncommitted.length} of ${wanted} claims have lost their commit`);
+      for (; uncommitted.length < targetCount && partitions < MAX_PARTITIONS; partitions += 1) {
+        uncommitted.push(
+          ...(await findMissingInSecondRegion(await signUpDuringPartition(context, { signUp, cut: partitions }))),
+        );
+        progress(`${uncommitted.length} of ${targetCount} claims have lost their commit`);
       }
       // A second LWT on a row completes the first, so the two checks use separate halves of the claims.
-      const claimedAgain = await ofOneRegion(uncommitted.filter((_, at) => at % 2 === 0));
-      const givenTwice = await countDuplicateClaims(claimedAgain, { signUp, environment });
-      const before = await ofOneRegion(uncommitted.filter((_, at) => at % 2 === 1));
+      const claimedAgain = await findMissingInSecondRegion(uncommitted.filter((_, index) => index % 2 === 0));
+      const duplicateCount = await countDuplicateClaims(claimedAgain, { signUp, environment });
+      const missingBeforeRepair = await findMissingInSecondRegion(uncommitted.filter((_, index) => index % 2 === 1));
       for (const node of cluster.nodes) await runDailyPaxosRepair(node);
-      const after = await heldByFewer(before, { minReplicas: cluster.nodes.length / 2 + 1, nodes: cluster.nodes });
+      const missingAfterRepair = await findUnderReplicated(missingBeforeRepair, {
+        minReplicas: cluster.nodes.length / 2 + 1,
+        nodes: cluster.nodes,
+      });
       return {
-        tried: `${cuts} partitions during sign-ups in ${regions[0]}, without hints: ${uncommitted.length} acknowledged accounts were in no SSTable of ${regions[1]}`,
+        tried: `${partitions} partitions during sign-ups in ${regions[0]}, without hints: ${uncommitted.length} acknowledged accounts were in no SSTable of ${regions[1]}`,
         ...resultFromFindings([
           {
             kind: 'safety',
             what: `emails claimed again in ${regions[1]}, and first accounts lost as a result`,
-            found: `${claimedAgain.length} and ${givenTwice}`,
-            holds: claimedAgain.length > 0 && givenTwice === 0,
+            found: `${claimedAgain.length} and ${duplicateCount}`,
+            holds: claimedAgain.length > 0 && duplicateCount === 0,
           },
           {
             kind: 'safety',
             what: 'other accounts on fewer than a quorum of nodes, before and after the daily repair',
-            found: `${before.length} and ${after.length}`,
-            holds: before.length > 0 && after.length === 0,
+            found: `${missingBeforeRepair.length} and ${missingAfterRepair.length}`,
+            holds: missingBeforeRepair.length > 0 && missingAfterRepair.length === 0,
           },
         ]),
-        details: { cuts, left: after },
+        details: { cuts: partitions, left: missingAfterRepair },
       };
     } finally {
       await Promise.all(cluster.nodes.flatMap((node) => [enableHints(node), setPaxosAutoRepair(node, true)]));
@@ -94,7 +99,7 @@ export const commitLost: Scenario = {
   },
 };
 
-async function signUpOf({ environment, seed, runName }: ScenarioContext): Promise<SignUp> {
+async function createSignUp({ environment, seed, runName }: ScenarioContext): Promise<SignUp> {
   const testbed = await environment.testbed(createRandom(seed));
   const recorder = createRecorder(testbed.clock, runName);
   return async (name, email) => {
@@ -113,23 +118,23 @@ async function signUpDuringPartition(
   let isRunning = true;
   const clients = Promise.all(
     Array.from({ length: CONCURRENCY }, async (_, client) => {
-      let last: readonly Claim[] = [];
-      for (let number = 0; isRunning; number += 1) {
-        const { outcome, ...claim } = await signUp(regions[0], `${runName}-${cut}-${client}-${number}@example.org`);
-        if (outcome === 'ok') last = [claim];
+      let lastAcknowledged: readonly Claim[] = [];
+      for (let sequence = 0; isRunning; sequence += 1) {
+        const { outcome, ...claim } = await signUp(regions[0], `${runName}-${cut}-${client}-${sequence}@example.org`);
+        if (outcome === 'ok') lastAcknowledged = [claim];
       }
-      return last;
+      return lastAcknowledged;
     }),
   );
   // Defer client errors until the partition has healed.
-  const ended = clients.catch(() => undefined);
-  await realClock.pause(BEFORE_CUT_MS);
+  const clientsSettled = clients.catch(() => undefined);
+  await realClock.pause(BEFORE_PARTITION_MS);
   await cluster.cut(...regions).finally(() => {
     isRunning = false;
   });
-  await Promise.all([ended, realClock.pause(CUT_MS)]);
+  await Promise.all([clientsSettled, realClock.pause(PARTITION_MS)]);
   await cluster.heal(...regions);
-  await realClock.pause(HEALED_MS);
+  await realClock.pause(AFTER_PARTITION_MS);
   await cluster.waitUntilAllUp();
   return (await clients).flat();
 }
@@ -138,13 +143,15 @@ async function signUpDuringPartition(
  * Returns the claims that fewer than `minReplicas` of the nodes store. It inspects SSTables, because a CQL read would
  * trigger read repair.
  */
-async function heldByFewer(
+async function findUnderReplicated(
   claims: readonly Claim[],
   { minReplicas, nodes }: { readonly minReplicas: number; readonly nodes: readonly TestNode[] },
 ): Promise<readonly Claim[]> {
   const emails = claims.map(({ email }) => email);
-  const held = await Promise.all(nodes.map((node) => accountsOn(node, emails)));
-  return claims.filter(({ email }) => held.filter((own) => own.includes(email)).length < minReplicas);
+  const emailsByNode = await Promise.all(nodes.map((node) => findAccountsInSstables(node, emails)));
+  return claims.filter(
+    ({ email }) => emailsByNode.filter((nodeEmails) => nodeEmails.includes(email)).length < minReplicas,
+  );
 }
 
 /** Claims each email again in the second region. @returns how many were not rejected, or now have another account. */
@@ -154,14 +161,14 @@ async function countDuplicateClaims(
 ): Promise<number> {
   const [, region] = environment.regions;
   const store = await environment.store(region);
-  let given = 0;
+  let duplicates = 0;
   await forEachConcurrent(claims, { atOnce: RECLAIM_CONCURRENCY }, async ({ email, uid }) => {
     let outcome: Outcome = 'unknown';
-    for (let tries = 0; tries < TRIES_MAX && outcome !== 'ok' && outcome !== 'refused'; tries += 1)
+    for (let tries = 0; tries < MAX_ATTEMPTS && outcome !== 'ok' && outcome !== 'refused'; tries += 1)
       ({ outcome } = await signUp(region, email));
     // An attempt with an unknown outcome may have won and caused the later rejection, so check the uid too.
     const account = await withRetries(() => store.sealedAccountByEmail(email, { clientAddress: email }));
-    if (outcome !== 'refused' || account?.uid !== uid) given += 1;
+    if (outcome !== 'refused' || account?.uid !== uid) duplicates += 1;
   });
-  return given;
+  return duplicates;
 }

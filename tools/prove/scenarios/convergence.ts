@@ -4,21 +4,21 @@
  */
 
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
-import type { Operator } from '../environment/operator.ts';
+import type { OperatorSession } from '../environment/operator.ts';
 import { expectZero, type Finding, type ScenarioContext } from '../scenario.ts';
 import { type Load, storedIdOf } from '../services/load.ts';
-import { newEmail } from '../services/operation-requests.ts';
+import { signUpEmail } from '../services/operation-requests.ts';
 import { realClock } from '../workload/testbed.ts';
-import type { Cell, PreparedCase } from './cells.ts';
+import type { MatrixCell, PreparedCase } from './matrix-cells.ts';
 
 const READ_CONCURRENCY = 32;
-const BETWEEN_ROUNDS_MS = 250;
+const POLL_MS = 250;
 export const CONVERGENCE_TIMEOUT_MS = 120_000;
 
 interface PartitionActivity {
   readonly load: Load;
   /** The results of the operations that the scenario tested during the partition. */
-  readonly cells: readonly Cell[];
+  readonly cells: readonly MatrixCell[];
   /** The accounts and tokens that those operations used. */
   readonly prepared: readonly PreparedCase[];
   /** The interval of the partition. */
@@ -26,7 +26,7 @@ interface PartitionActivity {
 }
 
 /** A row written in one region that must eventually reach the other. */
-interface Stored {
+interface ExpectedRow {
   readonly cql: string;
   readonly key: string;
   /** Whether the row must also have `dead_at` set. */
@@ -40,39 +40,46 @@ const FIND_CLAIM = 'SELECT uid FROM picl_claims.accounts WHERE normalized_email 
 /**
  * Lists the writes that a region acknowledged during the partition, from the background load and the tested operations.
  */
-function storedIn(region: string, { load, cells, prepared, faultInterval }: PartitionActivity): readonly Stored[] {
-  const served = (operation: Cell['operation']) =>
-    prepared.filter((one) =>
+function listAcknowledgedWrites(
+  region: string,
+  { load, cells, prepared, faultInterval }: PartitionActivity,
+): readonly ExpectedRow[] {
+  const casesWithSuccessful = (operation: MatrixCell['operation']) =>
+    prepared.filter((preparedCase) =>
       cells.some(
         (cell) =>
           cell.operation === operation &&
           cell.got === 'served' &&
           cell.region === region &&
-          cell.case === one.name &&
-          cell.region === one.region,
+          cell.case === preparedCase.name &&
+          cell.region === preparedCase.region,
       ),
     );
   const createdSessions = load.createdSessions.filter(
-    (one) => one.region === region && one.at >= faultInterval.from && one.at < faultInterval.to,
+    (session) => session.region === region && session.at >= faultInterval.from && session.at < faultInterval.to,
   );
   return [
     ...createdSessions.map(({ storedId: key }) => ({ cql: FIND_SESSION, key, isDead: false })),
-    ...served('sign out').map(({ fixtures: { spareToken } }) => ({
+    ...casesWithSuccessful('sign out').map(({ fixtures: { spareToken } }) => ({
       cql: FIND_SESSION,
       key: storedIdOf('sessionToken', spareToken),
       isDead: true,
     })),
-    ...served('fetch keys, once').map(({ fixtures: { keyFetchToken } }) => ({
+    ...casesWithSuccessful('fetch keys, once').map(({ fixtures: { keyFetchToken } }) => ({
       cql: FIND_TOKEN,
       key: storedIdOf('keyFetchToken', keyFetchToken),
       isDead: true,
     })),
-    ...served('sign up').map(({ fixtures }) => ({ cql: FIND_CLAIM, key: newEmail(fixtures), isDead: false })),
+    ...casesWithSuccessful('sign up').map(({ fixtures }) => ({
+      cql: FIND_CLAIM,
+      key: signUpEmail(fixtures),
+      isDead: false,
+    })),
   ];
 }
 
 /** Waits until each region has the other's writes. @returns the seconds that the slower direction took. */
-export async function converged(
+export async function waitForConvergence(
   { environment, progress }: ScenarioContext,
   activity: PartitionActivity,
 ): Promise<{ seconds: number; findings: readonly Finding[] }> {
@@ -80,11 +87,11 @@ export async function converged(
   const directions = await Promise.all(
     environment.regions.map(async (from, index) => {
       const to = environment.regions[1 - index] ?? '';
-      const stored = storedIn(from, activity);
-      const { ms, missing } = await untilStored(environment.operatorSession(to), stored, {
+      const expectedRows = listAcknowledgedWrites(from, activity);
+      const { ms, missing } = await waitForRows(environment.operatorSession(to), expectedRows, {
         timeoutMs: CONVERGENCE_TIMEOUT_MS,
       });
-      const found = `${missing} missing of ${stored.length} rows, after ${Math.round(ms)} ms`;
+      const found = `${missing} missing of ${expectedRows.length} rows, after ${Math.round(ms)} ms`;
       return {
         ms,
         finding: { ...expectZero(`writes made in ${from} during the outage reached ${to}`, missing), found },
@@ -101,22 +108,22 @@ export async function converged(
  * Polls until all rows are readable or the timeout expires.
  * @returns the elapsed ms, and the number of rows still missing.
  */
-async function untilStored(
-  reader: Pick<Operator, 'execute'>,
-  stored: readonly Stored[],
+async function waitForRows(
+  reader: Pick<OperatorSession, 'execute'>,
+  expectedRows: readonly ExpectedRow[],
   { timeoutMs }: { timeoutMs: number },
 ): Promise<{ ms: number; missing: number }> {
   const startedAt = realClock.now();
   const ms = () => realClock.now() - startedAt;
-  let open = stored;
+  let pending = expectedRows;
   for (;;) {
-    const left: Stored[] = [];
-    await forEachConcurrent(open, { atOnce: READ_CONCURRENCY }, async (one) => {
-      const [row] = await reader.execute(one.cql, [one.key]);
-      if (row === undefined || (one.isDead && Number(row['dead_at'] ?? 0) === 0)) left.push(one);
+    const stillMissing: ExpectedRow[] = [];
+    await forEachConcurrent(pending, { atOnce: READ_CONCURRENCY }, async (expected) => {
+      const [row] = await reader.execute(expected.cql, [expected.key]);
+      if (row === undefined || (expected.isDead && Number(row['dead_at'] ?? 0) === 0)) stillMissing.push(expected);
     });
-    if (left.length === 0 || ms() > timeoutMs) return { ms: ms(), missing: left.length };
-    open = left;
-    await realClock.pause(BETWEEN_ROUNDS_MS);
+    if (stillMissing.length === 0 || ms() > timeoutMs) return { ms: ms(), missing: stillMissing.length };
+    pending = stillMissing;
+    await realClock.pause(POLL_MS);
   }
 }

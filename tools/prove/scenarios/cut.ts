@@ -6,21 +6,21 @@
  * is tested before and after the second region is fenced (declared lost by an operator).
  */
 
-import { untilUnreachable } from '../cluster/management.ts';
+import { waitUntilSeenDown } from '../cluster/management.ts';
 import { type Finding, type Scenario, type ScenarioContext, scaled } from '../scenario.ts';
-import { clientIn, observeRequest } from '../services/client.ts';
+import { observeRequest, regionClient } from '../services/client.ts';
 import { type Load, startLoad, summarizeLoad } from '../services/load.ts';
 import { realClock } from '../workload/testbed.ts';
-import { type Cell, cellFindings, prepareCases, tryCases } from './cells.ts';
-import { CONVERGENCE_TIMEOUT_MS, converged } from './convergence.ts';
-import { loadFindings } from './load-findings.ts';
+import { CONVERGENCE_TIMEOUT_MS, waitForConvergence } from './convergence.ts';
+import { checkLoad } from './load-findings.ts';
+import { cellFindings, type MatrixCell, prepareCases, testCaseInRegions } from './matrix-cells.ts';
 
 /** Minimum duration of the partition at full scale. */
-const CUT_SECONDS = 180;
+const PARTITION_SECONDS = 180;
 const WARMUP_MS = 5000;
 const RESPONSE_LIMIT_MS = 5000;
 /** Time for the fence to replicate to the fenced region and be read by its services. */
-const FENCE_READ_MS = 5000;
+const FENCE_PROPAGATION_MS = 5000;
 /** The name of the matrix case with neither a witness nor a fence. */
 const WITHOUT_WITNESS = 'cut';
 
@@ -31,34 +31,34 @@ export const cut: Scenario = {
   run: async (context) => {
     const { environment, runName } = context;
     const { regions, witness } = environment;
-    const [, other] = regions;
+    const [, secondRegion] = regions;
     const load = await startLoad(await environment.services(), { regions, name: runName });
     await realClock.pause(scaled(WARMUP_MS, context.scale, { atLeast: 1000 }));
-    const before = summarizeLoad(load, { from: 0, to: realClock.now() });
+    const warmUpSummary = summarizeLoad(load, { from: 0, to: realClock.now() });
 
-    const alone = await runPartition(context, load, { unfenced: WITHOUT_WITNESS, fenced: 'cut, fenced' });
+    const withoutWitness = await runPartition(context, load, { unfenced: WITHOUT_WITNESS, fenced: 'cut, fenced' });
     await environment.runRegionCommand('unfence');
     await witness.join();
-    const prepared = await prepareCases(context, [{ name: 'itself fenced', region: other }]);
-    const witnessed = await runPartition(context, load, { unfenced: 'cut, witness', fenced: 'cut, witness, fenced' });
-    await realClock.pause(FENCE_READ_MS);
-    const ownFence = await tryCases(context, prepared, 'itself fenced');
+    const prepared = await prepareCases(context, [{ name: 'itself fenced', region: secondRegion }]);
+    const withWitness = await runPartition(context, load, { unfenced: 'cut, witness', fenced: 'cut, witness, fenced' });
+    await realClock.pause(FENCE_PROPAGATION_MS);
+    const fencedRegionCells = await testCaseInRegions(context, prepared, 'itself fenced');
     await environment.runRegionCommand('unfence');
     await load.stop();
-    const cells = [...alone.cells, ...witnessed.cells, ...ownFence];
+    const cells = [...withoutWitness.cells, ...withWitness.cells, ...fencedRegionCells];
     return {
-      tried: `regions partitioned under load for ${alone.seconds} s without a witness and ${witnessed.seconds} s with one, each before and after a fence: ${cells.length} matrix cells`,
-      findings: [...cellFindings(cells), ...alone.findings, ...witnessed.findings],
-      value: Math.max(alone.convergedSeconds, witnessed.convergedSeconds),
+      tried: `regions partitioned under load for ${withoutWitness.seconds} s without a witness and ${withWitness.seconds} s with one, each before and after a fence: ${cells.length} matrix cells`,
+      findings: [...cellFindings(cells), ...withoutWitness.findings, ...withWitness.findings],
+      value: Math.max(withoutWitness.convergedSeconds, withWitness.convergedSeconds),
       unit: 's to converge after the heal',
       limit: CONVERGENCE_TIMEOUT_MS / 1000,
-      details: { cells, before, alone: alone.seconds, witnessed: witnessed.seconds },
+      details: { cells, before: warmUpSummary, alone: withoutWitness.seconds, witnessed: withWitness.seconds },
     };
   },
 };
 
 interface PartitionResult {
-  readonly cells: readonly Cell[];
+  readonly cells: readonly MatrixCell[];
   readonly findings: readonly Finding[];
   /** Duration of the partition. */
   readonly seconds: number;
@@ -76,33 +76,33 @@ async function runPartition(
 ): Promise<PartitionResult> {
   const { environment, scale } = context;
   const { cluster, regions } = environment;
-  const [one, other] = regions;
+  const [firstRegion, secondRegion] = regions;
   const prepared = await prepareCases(context, [
     ...regions.map((region) => ({ name: unfenced, region })),
-    { name: fenced, region: one },
+    { name: fenced, region: firstRegion },
   ]);
   const from = realClock.now();
-  await cluster.cut(one, other);
+  await cluster.cut(firstRegion, secondRegion);
   const earlyFindings = await checkEarlyLatency(context, unfenced);
   if (unfenced === WITHOUT_WITNESS) await waitForDetection(context);
-  const cells = [...(await tryCases(context, prepared, unfenced))];
+  const cells = [...(await testCaseInRegions(context, prepared, unfenced))];
   await environment.runRegionCommand('fence');
-  cells.push(...(await tryCases(context, prepared, fenced)));
-  const healAt = from + 1000 * scaled(CUT_SECONDS, scale, { atLeast: 1 });
+  cells.push(...(await testCaseInRegions(context, prepared, fenced)));
+  const healAt = from + 1000 * scaled(PARTITION_SECONDS, scale, { atLeast: 1 });
   await realClock.pause(Math.max(0, healAt - realClock.now()));
   const faultInterval = { from, to: realClock.now() };
-  await cluster.heal(one, other);
-  const after = await converged(context, { load, cells, prepared, faultInterval });
+  await cluster.heal(firstRegion, secondRegion);
+  const convergence = await waitForConvergence(context, { load, cells, prepared, faultInterval });
   await cluster.waitUntilAllUp();
   return {
     cells,
     findings: [
       ...earlyFindings,
-      ...regions.flatMap((region) => loadFindings(load, faultInterval, { region, when: unfenced })),
-      ...after.findings,
+      ...regions.flatMap((region) => checkLoad(load, faultInterval, { region, when: unfenced })),
+      ...convergence.findings,
     ],
     seconds: Math.round((faultInterval.to - faultInterval.from) / 1000),
-    convergedSeconds: after.seconds,
+    convergedSeconds: convergence.seconds,
   };
 }
 
@@ -110,18 +110,21 @@ async function runPartition(
  * Until the failure detector notices the partition, cross-region requests must wait for a timeout. Checks that both
  * regions still respond promptly.
  */
-async function checkEarlyLatency({ environment, runName }: ScenarioContext, when: string): Promise<readonly Finding[]> {
+async function checkEarlyLatency(
+  { environment, runName }: ScenarioContext,
+  caseName: string,
+): Promise<readonly Finding[]> {
   const services = await environment.services();
   const results = await Promise.all(
     environment.regions.map((region) =>
       observeRequest(() =>
-        clientIn(services, region).login({ email: `${runName}-hesitant-${region}@example.org`, password: 'none' }),
+        regionClient(services, region).login({ email: `${runName}-hesitant-${region}@example.org`, password: 'none' }),
       ),
     ),
   );
   return results.map(({ outcome, ms }, index) => ({
     kind: 'performance',
-    what: `${environment.regions[index]} responds promptly to a cross-region request in the first seconds of "${when}"`,
+    what: `${environment.regions[index]} responds promptly to a cross-region request in the first seconds of "${caseName}"`,
     found: `${outcome} in ${Math.round(ms)} ms`,
     holds: ms <= RESPONSE_LIMIT_MS && outcome !== 'unreachable',
   }));
@@ -134,9 +137,9 @@ async function checkEarlyLatency({ environment, runName }: ScenarioContext, when
 async function waitForDetection({ environment: { cluster, regions }, progress }: ScenarioContext): Promise<void> {
   progress('waiting for Cassandra to detect the partition');
   const nodesOf = (region: string) => cluster.nodes.filter(({ dataCentre }) => dataCentre === region);
-  const [one, other] = regions.map(nodesOf);
+  const [firstNodes, secondNodes] = regions.map(nodesOf);
   await Promise.all([
-    untilUnreachable(one ?? [], { by: other ?? [] }),
-    untilUnreachable(other ?? [], { by: one ?? [] }),
+    waitUntilSeenDown(firstNodes ?? [], { by: secondNodes ?? [] }),
+    waitUntilSeenDown(secondNodes ?? [], { by: firstNodes ?? [] }),
   ]);
 }

@@ -3,10 +3,10 @@
  * extra node is down when it is removed, and the other two are running.
  */
 
-import { untilUnreachable } from '../cluster/management.ts';
+import { waitUntilSeenDown } from '../cluster/management.ts';
 import { runOperatorCommand } from '../environment/commands.ts';
 import type { Scenario } from '../scenario.ts';
-import { createUnreadAccounts, underLoad } from './topology-change.ts';
+import { createUnreadAccounts, runUnderLoad } from './topology-change.ts';
 
 export const grow: Scenario = {
   name: 'grow',
@@ -15,17 +15,18 @@ export const grow: Scenario = {
   run: async (context) => {
     const { cluster, regions } = context.environment;
     const { spares } = cluster.description;
-    const former = cluster.nodes.filter(({ dataCentre }) => dataCentre === regions[0]);
-    const replicasOn = await createUnreadAccounts(context);
-    return underLoad(context, async () => {
-      const add = (options = {}) => runOperatorCommand(context, 'ring add --yes', { extraNodes: spares, ...options });
+    const originalNodes = cluster.nodes.filter(({ dataCentre }) => dataCentre === regions[0]);
+    const checkReplicas = await createUnreadAccounts(context);
+    return runUnderLoad(context, async () => {
+      const addNodes = (options = {}) =>
+        runOperatorCommand(context, 'ring add --yes', { extraNodes: spares, ...options });
       // Interrupt the command while a node is joining, and then run it again to resume.
-      const added = (await add({ interruptAt: 'it is JOINING' })) + (await add());
-      const grown = await replicasOn([...former, ...spares]);
-      const left: number[] = [];
+      const addSeconds = (await addNodes({ interruptAt: 'it is JOINING' })) + (await addNodes());
+      const replicasAfterGrowth = await checkReplicas([...originalNodes, ...spares]);
+      const removeSeconds: number[] = [];
       for (const [index, node] of spares.entries()) {
-        if (index === 0) await cluster.erase(node).then(() => untilUnreachable([node], { by: cluster.nodes }));
-        left.push(
+        if (index === 0) await cluster.erase(node).then(() => waitUntilSeenDown([node], { by: cluster.nodes }));
+        removeSeconds.push(
           await runOperatorCommand(context, `ring remove --node ${node.name} --yes`, {
             extraNodes: spares.slice(index),
           }),
@@ -33,8 +34,8 @@ export const grow: Scenario = {
         await cluster.erase(node);
       }
       return {
-        tried: `${spares.length} nodes added in ${added} s with one interruption, and removed in ${left.join(', ')} s`,
-        findings: [grown, await replicasOn(former)],
+        tried: `${spares.length} nodes added in ${addSeconds} s with one interruption, and removed in ${removeSeconds.join(', ')} s`,
+        findings: [replicasAfterGrowth, await checkReplicas(originalNodes)],
       };
     });
   },

@@ -1,25 +1,25 @@
 /** Measures replication lag: the time from a write's acknowledgement until the other region can read it. */
 
 import type { AccountStore } from '../../../app/storage/ports.ts';
-import type { Operator } from '../environment/operator.ts';
+import type { OperatorSession } from '../environment/operator.ts';
 import { newSession } from '../workload/operations.ts';
 import type { Random } from '../workload/random.ts';
 import { type Clock, realClock } from '../workload/testbed.ts';
 import { withRetries } from '../workload/with-retries.ts';
 
 /** A write that is not readable after this time counts as lost. */
-const LAG_MS_MAX = 60_000;
+const LAG_TIMEOUT_MS = 60_000;
 const POLL_EVERY_MS = 1;
 const FIND_SESSION = 'SELECT stored_id FROM picl.sessions WHERE stored_id = ?';
 
 /** Writes a session and polls for it in the other region. @returns the lag in ms; 0 if the first read finds it. */
-export async function sessionLag({
+export async function measureSessionLag({
   store,
   reader,
   random,
 }: {
   store: Pick<AccountStore, 'createSession'>;
-  reader: Pick<Operator, 'execute'>;
+  reader: Pick<OperatorSession, 'execute'>;
   random: Random;
 }): Promise<number> {
   const owner = { uid: random.hex(16), normalizedEmail: 'lag@example.org', generation: 1 };
@@ -32,12 +32,13 @@ export async function sessionLag({
  * Polls until the condition is true, and returns the ms until the successful poll began.
  * @throws Error on timeout.
  */
-export async function msUntil(isTrue: () => Promise<boolean>, { now, pause }: Clock): Promise<number> {
-  const from = now();
+export async function msUntil(condition: () => Promise<boolean>, { now, pause }: Clock): Promise<number> {
+  const startedAt = now();
   for (;;) {
     const polledAt = now();
-    if (await isTrue()) return polledAt - from;
-    if (polledAt - from > LAG_MS_MAX) throw new Error(`a write was not read in another region after ${LAG_MS_MAX} ms`);
+    if (await condition()) return polledAt - startedAt;
+    if (polledAt - startedAt > LAG_TIMEOUT_MS)
+      throw new Error(`a write was not read in another region after ${LAG_TIMEOUT_MS} ms`);
     await pause(POLL_EVERY_MS);
   }
 }

@@ -4,20 +4,20 @@
  */
 
 import type { Finding } from '../scenario.ts';
-import { FAILED_SHARE_MAX, type Load, summarizeLoad } from '../services/load.ts';
+import { type Load, MAX_FAILED_SHARE, summarizeLoad } from '../services/load.ts';
 
 /**
  * The number of failed requests that is always tolerated. In a small sample, a single failure would exceed the allowed
  * rate.
  */
-const FAILED_MAX = 3;
+const TOLERATED_FAILURES = 3;
 
 interface Interval {
   readonly from: number;
   readonly to: number;
 }
 
-interface Subject {
+interface Scope {
   /** The clients' home region. */
   readonly region: string;
   /** The name of the fault. */
@@ -28,10 +28,16 @@ interface Subject {
  * Checks that some requests succeeded and none was rejected. The load uses only valid credentials, so a request may
  * time out but must never be rejected.
  */
-export function loadSafety({ results }: Pick<Load, 'results'>, time: Interval, { region, when }: Subject): Finding {
-  const own = results.filter(({ home, sentAt }) => home === region && sentAt >= time.from && sentAt < time.to);
-  const served = own.filter(({ outcome }) => outcome === 'served').length;
-  const rejected = own.filter(({ outcome }) => outcome === 'refused').length;
+export function checkNoRejections(
+  { results }: Pick<Load, 'results'>,
+  interval: Interval,
+  { region, when }: Scope,
+): Finding {
+  const regionResults = results.filter(
+    ({ home, sentAt }) => home === region && sentAt >= interval.from && sentAt < interval.to,
+  );
+  const served = regionResults.filter(({ outcome }) => outcome === 'served').length;
+  const rejected = regionResults.filter(({ outcome }) => outcome === 'refused').length;
   return {
     kind: 'safety',
     what: `valid requests of clients of ${region} during "${when}"`,
@@ -41,16 +47,21 @@ export function loadSafety({ results }: Pick<Load, 'results'>, time: Interval, {
 }
 
 /** Checks that no request was rejected, and that the share of failed requests is within the threshold. */
-export function loadFindings(load: Load, time: Interval, { region, when }: Subject): readonly Finding[] {
-  const { asked, failed, endings, msMax } = summarizeLoad(load, time, region);
-  const list = Object.entries(endings).map(([outcome, count]) => `${count} ${outcome}`);
+export function checkLoad(load: Load, interval: Interval, { region, when }: Scope): readonly Finding[] {
+  const {
+    asked: requestCount,
+    failed,
+    endings: failuresByOutcome,
+    msMax: slowestMs,
+  } = summarizeLoad(load, interval, region);
+  const failureDescriptions = Object.entries(failuresByOutcome).map(([outcome, count]) => `${count} ${outcome}`);
   return [
-    loadSafety(load, time, { region, when }),
+    checkNoRejections(load, interval, { region, when }),
     {
       kind: 'performance',
       what: `polls, logins and signs in ${region} that failed during "${when}"`,
-      found: [`${failed} of ${asked}, slowest ${msMax} ms`, ...list].join('; '),
-      holds: failed <= Math.max(FAILED_MAX, asked * FAILED_SHARE_MAX),
+      found: [`${failed} of ${requestCount}, slowest ${slowestMs} ms`, ...failureDescriptions].join('; '),
+      holds: failed <= Math.max(TOLERATED_FAILURES, requestCount * MAX_FAILED_SHARE),
     },
   ];
 }

@@ -9,14 +9,14 @@ interface Percentiles {
 }
 
 /** Uses the nearest-rank method. Percentiles of an empty list are NaN. */
-export function percentilesOf(values: readonly number[]): Percentiles {
+export function computePercentiles(values: readonly number[]): Percentiles {
   const sorted = [...values].sort((left, right) => left - right);
-  const at = (share: number) => sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)] ?? Number.NaN;
-  return { p50: at(0.5), p99: at(0.99), p999: at(0.999), max: at(1), count: sorted.length };
+  const quantile = (share: number) => sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)] ?? Number.NaN;
+  return { p50: quantile(0.5), p99: quantile(0.99), p999: quantile(0.999), max: quantile(1), count: sorted.length };
 }
 
 /** Formats percentiles for display. */
-export function percentilesText({ p50, p99, p999, max, count }: Percentiles): string {
-  const [half, most, nearly, all] = [p50, p99, p999, max].map((ms) => ms.toFixed(1));
-  return `p50 ${half}, p99 ${most}, p99.9 ${nearly}, max ${all} ms over ${count} samples`;
+export function formatPercentiles({ p50, p99, p999, max, count }: Percentiles): string {
+  const [p50Text, p99Text, p999Text, maxText] = [p50, p99, p999, max].map((ms) => ms.toFixed(1));
+  return `p50 ${p50Text}, p99 ${p99Text}, p99.9 ${p999Text}, max ${maxText} ms over ${count} samples`;
 }

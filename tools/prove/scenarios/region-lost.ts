@@ -8,17 +8,17 @@
  * - A fence is an operator's declaration that the region is lost. Without it, unknown tokens get a 503.
  */
 
-import { untilUnreachable } from '../cluster/management.ts';
+import { waitUntilSeenDown } from '../cluster/management.ts';
 import { type Scenario, scaled } from '../scenario.ts';
 import { type Load, type LoadSummary, startLoad, summarizeLoad } from '../services/load.ts';
 import { realClock } from '../workload/testbed.ts';
-import { type Cell, cellFindings, prepareCases, tryCases } from './cells.ts';
-import { converged } from './convergence.ts';
-import { loadSafety } from './load-findings.ts';
+import { waitForConvergence } from './convergence.ts';
+import { checkNoRejections } from './load-findings.ts';
+import { cellFindings, type MatrixCell, prepareCases, testCaseInRegions } from './matrix-cells.ts';
 
 const WARMUP_MS = 5000;
 /** The maximum share of requests that may fail. It is above zero because a client fails over only after an error. */
-const FAILED_SHARE_MAX = 0.05;
+const MAX_FAILED_SHARE = 0.05;
 const FAILOVER_LIMIT_MS = 5000;
 
 export const regionLost: Scenario = {
@@ -33,94 +33,97 @@ export const regionLost: Scenario = {
     await witness.join();
     // These are names of matrix cases. For example, 'lost, witness' means that the region is lost and a witness is
     // up.
-    const cases = ['lost, witness', 'lost', 'lost, fenced', 'lost, witness, fenced'];
-    const prepared = await prepareCases(
+    const caseNames = ['lost, witness', 'lost', 'lost, fenced', 'lost, witness, fenced'];
+    const preparedCases = await prepareCases(
       context,
-      cases.map((name) => ({ name, region: survivor })),
+      caseNames.map((name) => ({ name, region: survivor })),
     );
     const load = await startLoad(services, { regions, name: runName, failoverRegion: () => survivor });
     await realClock.pause(scaled(WARMUP_MS, context.scale, { atLeast: 1000 }));
 
-    const nodes = cluster.nodes.filter(({ dataCentre }) => dataCentre === lostRegion);
+    const lostNodes = cluster.nodes.filter(({ dataCentre }) => dataCentre === lostRegion);
     const lostAt = realClock.now();
-    await Promise.all([...nodes.map((node) => cluster.kill(node)), services.kill(lostRegion)]);
+    await Promise.all([...lostNodes.map((node) => cluster.kill(node)), services.kill(lostRegion)]);
     progress('waiting for Cassandra to detect the loss');
-    await untilUnreachable(nodes, { by: cluster.nodes.filter(({ dataCentre }) => dataCentre === survivor) });
-    const cells: Cell[] = [];
-    const tryAll = async (name: string) => cells.push(...(await tryCases(context, prepared, name)));
-    await tryAll('lost, witness');
+    await waitUntilSeenDown(lostNodes, { by: cluster.nodes.filter(({ dataCentre }) => dataCentre === survivor) });
+    const cells: MatrixCell[] = [];
+    const testCase = async (name: string) => cells.push(...(await testCaseInRegions(context, preparedCases, name)));
+    await testCase('lost, witness');
     await witness.leave();
-    await tryAll('lost');
+    await testCase('lost');
     const fencedAt = realClock.now();
     await environment.runRegionCommand('fence');
-    await tryAll('lost, fenced');
+    await testCase('lost, fenced');
     await witness.join();
-    await tryAll('lost, witness, fenced');
+    await testCase('lost, witness, fenced');
     const faultInterval = { from: lostAt, to: realClock.now() };
 
     progress(`restarting ${lostRegion}`);
-    await Promise.all(nodes.map((node) => cluster.start(node)));
+    await Promise.all(lostNodes.map((node) => cluster.start(node)));
     await cluster.waitUntilAllUp();
-    const after = await converged(context, { load, cells, prepared, faultInterval });
+    const convergence = await waitForConvergence(context, { load, cells, prepared: preparedCases, faultInterval });
     await environment.runRegionCommand('unfence');
     await load.stop();
-    const all = summarizeLoad(load, faultInterval);
-    const firstGood = firstGoodAfter(load, { lostRegion, lostAt });
+    const loadSummary = summarizeLoad(load, faultInterval);
+    const failoverMs = measureFailoverMs(load, { lostRegion, lostAt });
     return {
       tried: `all Cassandra nodes and services of ${lostRegion} killed under load; its clients fail over to ${survivor} after their first error: ${cells.length} matrix cells`,
       findings: [
         ...cellFindings(cells),
-        ...regions.map((region) => loadSafety(load, faultInterval, { region, when: 'region lost' })),
+        ...regions.map((region) => checkNoRejections(load, faultInterval, { region, when: 'region lost' })),
         {
           kind: 'performance',
           what: `first successful response to a client of ${lostRegion}`,
-          found: `${Math.round(firstGood)} ms after the kill`,
-          holds: firstGood <= FAILOVER_LIMIT_MS,
+          found: `${Math.round(failoverMs)} ms after the kill`,
+          holds: failoverMs <= FAILOVER_LIMIT_MS,
         },
         {
           kind: 'performance',
           what: `clients of ${survivor}, before the fence and after`,
-          ...served(load, { home: survivor, fencedAt, ...faultInterval }),
+          ...checkFailureRate(load, { home: survivor, fencedAt, ...faultInterval }),
         },
         {
           kind: 'performance',
           what: `clients of ${lostRegion}, before the fence and after`,
-          ...served(load, { home: lostRegion, fencedAt, ...faultInterval }),
+          ...checkFailureRate(load, { home: lostRegion, fencedAt, ...faultInterval }),
         },
-        ...after.findings,
+        ...convergence.findings,
       ],
-      value: (100 * all.failed) / all.asked,
+      value: (100 * loadSummary.failed) / loadSummary.asked,
       unit: '% of requests failed',
-      limit: 100 * FAILED_SHARE_MAX,
-      details: { cells, all, firstGoodMs: firstGood, convergedSeconds: after.seconds },
+      limit: 100 * MAX_FAILED_SHARE,
+      details: { cells, all: loadSummary, firstGoodMs: failoverMs, convergedSeconds: convergence.seconds },
     };
   },
 };
 
 /** Returns the ms from the loss of a region until one of its clients first got a successful response. */
-function firstGoodAfter({ results }: Load, { lostRegion, lostAt }: { lostRegion: string; lostAt: number }): number {
-  const good = results.filter(
+function measureFailoverMs({ results }: Load, { lostRegion, lostAt }: { lostRegion: string; lostAt: number }): number {
+  const successes = results.filter(
     ({ home, outcome, sentAt }) => home === lostRegion && outcome === 'served' && sentAt > lostAt,
   );
-  return Math.min(...good.map(({ sentAt, ms }) => sentAt + ms - lostAt));
+  return Math.min(...successes.map(({ sentAt, ms }) => sentAt + ms - lostAt));
 }
 
 /**
  * Checks the failure rate of the clients from one home region, before and after the fence. Returns the observed
  * counts (`found`) and whether the check passed (`holds`).
  */
-function served(
+function checkFailureRate(
   load: Load,
   { home, from, to, fencedAt }: { home: string; from: number; to: number; fencedAt: number },
 ) {
-  const [before, after] = [
+  const [beforeFence, afterFence] = [
     summarizeLoad(load, { from, to: fencedAt }, home),
     summarizeLoad(load, { from: fencedAt, to }, home),
   ];
-  const text = ({ asked, failed, endings }: LoadSummary) =>
-    [`${failed} of ${asked} failed`, ...Object.entries(endings).map(([outcome, count]) => `${count} ${outcome}`)].join(
-      ', ',
-    );
-  const holds = [before, after].every(({ asked, failed }) => asked > 0 && failed <= asked * FAILED_SHARE_MAX);
-  return { found: `${text(before)}; ${text(after)}`, holds };
+  const formatSummary = ({ asked: requestCount, failed, endings: failuresByOutcome }: LoadSummary) =>
+    [
+      `${failed} of ${requestCount} failed`,
+      ...Object.entries(failuresByOutcome).map(([outcome, count]) => `${count} ${outcome}`),
+    ].join(', ');
+  const passed = [beforeFence, afterFence].every(
+    ({ asked: requestCount, failed }) => requestCount > 0 && failed <= requestCount * MAX_FAILED_SHARE,
+  );
+  return { found: `${formatSummary(beforeFence)}; ${formatSummary(afterFence)}`, holds: passed };
 }

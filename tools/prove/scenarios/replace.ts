@@ -6,25 +6,25 @@
 import { runOperatorCommand } from '../environment/commands.ts';
 import type { Scenario } from '../scenario.ts';
 import { createRandom } from '../workload/random.ts';
-import { createUnreadAccounts, underLoad } from './topology-change.ts';
+import { createUnreadAccounts, runUnderLoad } from './topology-change.ts';
 
 export const replace: Scenario = {
   name: 'replace',
   maxRatio: 0,
   run: async (context) => {
     const { cluster } = context.environment;
-    const lost = createRandom(context.seed).pick(cluster.nodes);
-    const replicasOn = await createUnreadAccounts(context);
-    return underLoad(context, async () => {
-      await cluster.erase(lost);
-      const command = `ring replace --node ${lost.name} --yes`;
+    const lostNode = createRandom(context.seed).pick(cluster.nodes);
+    const checkReplicas = await createUnreadAccounts(context);
+    return runUnderLoad(context, async () => {
+      await cluster.erase(lostNode);
+      const command = `ring replace --node ${lostNode.name} --yes`;
       // Interrupt the command while the node is joining, and then run it again to resume.
       const seconds =
         (await runOperatorCommand(context, command, { interruptAt: 'it is JOINING' })) +
         (await runOperatorCommand(context, command));
       return {
-        tried: `${lost.name} killed and erased, then replaced in ${seconds} s with one interruption`,
-        findings: [await replicasOn(cluster.nodes.filter(({ dataCentre }) => dataCentre === lost.dataCentre))],
+        tried: `${lostNode.name} killed and erased, then replaced in ${seconds} s with one interruption`,
+        findings: [await checkReplicas(cluster.nodes.filter(({ dataCentre }) => dataCentre === lostNode.dataCentre))],
       };
     });
   },

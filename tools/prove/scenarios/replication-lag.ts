@@ -10,11 +10,11 @@ import { createAccount, setPassword } from '../workload/operations.ts';
 import { createRandom } from '../workload/random.ts';
 import { createRecorder } from '../workload/recorder.ts';
 import { realClock } from '../workload/testbed.ts';
-import { msUntil, sessionLag } from './lag.ts';
-import { percentilesOf, percentilesText } from './percentiles.ts';
+import { measureSessionLag, msUntil } from './lag.ts';
+import { computePercentiles, formatPercentiles } from './percentiles.ts';
 
 const SESSIONS_EACH_WAY = 5000;
-const CLAIMS_EACH_WAY = 250;
+const LWTS_EACH_WAY = 250;
 const CONCURRENCY = 4;
 /**
  * The limit for the p99.9 lag. Netflix used the same bound for a million records across two regions, but this test has
@@ -28,47 +28,47 @@ export const replicationLag: Scenario = {
   thresholdKind: 'performance',
   run: async (context) => {
     const { environment, scale } = context;
-    const [one, other] = environment.regions;
-    const sessions = scaled(SESSIONS_EACH_WAY, scale, { atLeast: 100 });
-    const claims = scaled(CLAIMS_EACH_WAY, scale, { atLeast: 20 });
+    const [firstRegion, secondRegion] = environment.regions;
+    const sessionCount = scaled(SESSIONS_EACH_WAY, scale, { atLeast: 100 });
+    const lwtCount = scaled(LWTS_EACH_WAY, scale, { atLeast: 20 });
     const directions = [
-      { from: one, to: other },
-      { from: other, to: one },
+      { from: firstRegion, to: secondRegion },
+      { from: secondRegion, to: firstRegion },
     ];
-    const plain: number[] = [];
-    const conditional: number[] = [];
+    const allSessionLags: number[] = [];
+    const allLwtLags: number[] = [];
     const details: Record<string, unknown> = {};
     for (const direction of directions) {
-      const lags = await sessionLags(context, direction, sessions);
-      plain.push(...lags);
-      const claimed = await claimLags(context, direction, claims);
-      conditional.push(...claimed);
+      const lags = await measureSessionLags(context, direction, sessionCount);
+      allSessionLags.push(...lags);
+      const lwtLags = await measureLwtLags(context, direction, lwtCount);
+      allLwtLags.push(...lwtLags);
       details[`${direction.from} to ${direction.to}`] = {
-        sessions: percentilesOf(lags),
-        claims: percentilesOf(claimed),
+        sessions: computePercentiles(lags),
+        claims: computePercentiles(lwtLags),
       };
     }
-    const [ofPlain, ofConditional] = [percentilesOf(plain), percentilesOf(conditional)];
+    const [sessionPercentiles, lwtPercentiles] = [computePercentiles(allSessionLags), computePercentiles(allLwtLags)];
     return {
-      tried: `${plain.length} sessions written at LOCAL_QUORUM and ${conditional.length} passwords set at SERIAL, half each way, read at LOCAL_QUORUM in the other region`,
+      tried: `${allSessionLags.length} sessions written at LOCAL_QUORUM and ${allLwtLags.length} passwords set at SERIAL, half each way, read at LOCAL_QUORUM in the other region`,
       findings: [
         {
           kind: 'safety',
           what: 'lag of sessions',
-          found: percentilesText(ofPlain),
-          holds: plain.length === 2 * sessions,
+          found: formatPercentiles(sessionPercentiles),
+          holds: allSessionLags.length === 2 * sessionCount,
         },
         {
           kind: 'performance',
           what: 'lag of password changes',
-          found: percentilesText(ofConditional),
-          holds: conditional.length > claims,
+          found: formatPercentiles(lwtPercentiles),
+          holds: allLwtLags.length > lwtCount,
         },
       ],
-      value: ofPlain.p999,
+      value: sessionPercentiles.p999,
       unit: 'ms, p99.9 of sessions',
       limit: LIMIT_MS,
-      details: { ...details, sessions: ofPlain, claims: ofConditional },
+      details: { ...details, sessions: sessionPercentiles, claims: lwtPercentiles },
     };
   },
 };
@@ -78,7 +78,7 @@ interface Direction {
   readonly to: string;
 }
 
-async function sessionLags(
+async function measureSessionLags(
   { environment, seed, progress }: ScenarioContext,
   { from, to }: Direction,
   count: number,
@@ -86,7 +86,7 @@ async function sessionLags(
   const [store, reader, random] = [await environment.store(from), environment.operatorSession(to), createRandom(seed)];
   const lags: number[] = [];
   await forEachConcurrent(Array(count).keys(), { atOnce: CONCURRENCY }, async () => {
-    lags.push(await sessionLag({ store, reader, random }));
+    lags.push(await measureSessionLag({ store, reader, random }));
     progress(`${lags.length} of ${count} sessions from ${from} to ${to}`);
   });
   return lags;
@@ -94,7 +94,7 @@ async function sessionLags(
 
 const READ_GENERATION = 'SELECT generation FROM picl_claims.accounts WHERE normalized_email = ?';
 
-async function claimLags(
+async function measureLwtLags(
   { environment, seed, runName, progress }: ScenarioContext,
   { from, to }: Direction,
   count: number,
@@ -105,16 +105,16 @@ async function claimLags(
   if (region === undefined) throw new RangeError(`no region ${from}`);
   const recorder = createRecorder(realClock, 'lag');
   const lags: number[] = [];
-  await forEachConcurrent(Array(count).keys(), { atOnce: CONCURRENCY }, async (number) => {
-    const email = `${runName}-${from}-${number}@example.org`;
+  await forEachConcurrent(Array(count).keys(), { atOnce: CONCURRENCY }, async (index) => {
+    const email = `${runName}-${from}-${index}@example.org`;
     const user = { region, recorder, testbed, requester: { clientAddress: email } };
     const { account, outcome } = await createAccount(user, { email, replacesUid: undefined });
     if (outcome !== 'ok' || (await setPassword(user, account)) !== 'ok') return;
-    const isRead = async () => {
+    const isReplicated = async () => {
       const [row] = await reader.execute(READ_GENERATION, [email]);
       return Number(row?.['generation']) > account.generation;
     };
-    lags.push(await msUntil(isRead, realClock));
+    lags.push(await msUntil(isReplicated, realClock));
     progress(`${lags.length} of ${count} passwords from ${from} to ${to}`);
   });
   return lags;

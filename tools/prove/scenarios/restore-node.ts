@@ -3,12 +3,12 @@
  * before it serves reads.
  */
 
-import { stateOf } from '../cluster/management.ts';
+import { readNodeState } from '../cluster/management.ts';
 import { backUp } from '../cluster/nightly-backup.ts';
 import { runOperatorCommand } from '../environment/commands.ts';
 import { expectZero, type Scenario } from '../scenario.ts';
 import { createRandom } from '../workload/random.ts';
-import { createUnreadAccounts, underLoad } from './topology-change.ts';
+import { createUnreadAccounts, runUnderLoad } from './topology-change.ts';
 
 export const restoreNode: Scenario = {
   name: 'restore.node',
@@ -18,27 +18,27 @@ export const restoreNode: Scenario = {
     const { cluster } = context.environment;
     const node = createRandom(context.seed).pick(cluster.nodes);
     const backup = await backUp(cluster);
-    const replicasOn = await createUnreadAccounts(context);
-    return underLoad(context, async () => {
+    const checkReplicas = await createUnreadAccounts(context);
+    return runUnderLoad(context, async () => {
       const command = `ring restore --node ${node.name} --backup ${backup} --yes`;
       // Interrupt the command during the node's repair, to check that the node is still isolated. A second run
       // resumes the restore.
-      const before = await runOperatorCommand(context, command, {
+      const firstRunSeconds = await runOperatorCommand(context, command, {
         interruptAt: `system_auth of ${node.name} is compared`,
       });
-      const views = await Promise.all(cluster.nodes.filter((other) => other !== node).map(stateOf));
+      const peerStates = await Promise.all(cluster.nodes.filter((other) => other !== node).map(readNodeState));
       const findings = [
         expectZero(
           'peers that saw the node as up during its repair',
-          views.filter(({ LiveNodes }) => LiveNodes.includes(node.address)).length,
+          peerStates.filter(({ LiveNodes }) => LiveNodes.includes(node.address)).length,
         ),
         expectZero(
           'CQL ports open on the node during its repair',
-          Number((await stateOf(node)).NativeTransportRunning),
+          Number((await readNodeState(node)).NativeTransportRunning),
         ),
-        await replicasOn(cluster.nodes.filter(({ dataCentre }) => dataCentre === node.dataCentre)),
+        await checkReplicas(cluster.nodes.filter(({ dataCentre }) => dataCentre === node.dataCentre)),
       ];
-      const seconds = before + (await runOperatorCommand(context, command));
+      const seconds = firstRunSeconds + (await runOperatorCommand(context, command));
       return { tried: `${node.name} restored in ${seconds} s with one interruption`, findings };
     });
   },

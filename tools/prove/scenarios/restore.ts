@@ -15,8 +15,14 @@ import {
   type ScenarioContext,
   scaled,
 } from '../scenario.ts';
-import { clientIn, observeRequest, retryRequest } from '../services/client.ts';
-import { makeAccount, makeUnverified, NEXT_PASSWORD, PASSWORD, requestForgotCode } from '../services/fixtures.ts';
+import { observeRequest, regionClient, retryRequest } from '../services/client.ts';
+import {
+  createUnverifiedAccount,
+  createVerifiedAccount,
+  NEXT_PASSWORD,
+  PASSWORD,
+  requestForgotCode,
+} from '../services/fixtures.ts';
 import type { Services } from '../services/services.ts';
 import { realClock } from '../workload/testbed.ts';
 import { createUnreadAccounts } from './topology-change.ts';
@@ -39,13 +45,13 @@ export const restore: Scenario = {
     const { cluster, regions } = environment;
     const extraNodes = [cluster.witness];
     const services = await environment.services();
-    const witnessAdded = await runOperatorCommand(context, 'ring add --yes', { extraNodes });
-    const replicasOn = await createUnreadAccounts(context);
+    const addWitnessSeconds = await runOperatorCommand(context, 'ring add --yes', { extraNodes });
+    const checkReplicas = await createUnreadAccounts(context);
     const accountSets: AccountSet[] = [];
     const backup = await backUp(cluster, async () => {
-      for (let number = 0; number < scaled(ACCOUNT_SETS, scale, { atLeast: 2 }); number += 1)
+      for (let index = 0; index < scaled(ACCOUNT_SETS, scale, { atLeast: 2 }); index += 1)
         accountSets.push(
-          await createAccountSet(services, clientIn(services, regions[number % 2] ?? ''), `${runName}-${number}`),
+          await createAccountSet(services, regionClient(services, regions[index % 2] ?? ''), `${runName}-${index}`),
         );
     });
     // Rotate the Cassandra role passwords, so that the backup has outdated ones.
@@ -53,12 +59,12 @@ export const restore: Scenario = {
     await runOperatorCommand(context, 'cluster init', { extraNodes });
     for (const accountSet of accountSets) await changeAfterBackup(accountSet);
     const highestGeneration = Math.max(
-      ...(await Promise.all(accountSets.map(({ changed }) => generationOf(changed.email, context)))),
+      ...(await Promise.all(accountSets.map(({ changed }) => readGeneration(changed.email, context)))),
     );
     await environment.operatorSession(regions[0]).execute('TRUNCATE picl_claims.accounts');
 
     const attacker = startAttacker(accountSets);
-    const { seconds, initOutcome } = await restoreWithStops(context, backup).finally(attacker.stop);
+    const { seconds, initOutcome } = await restoreWithInterruptions(context, backup).finally(attacker.stop);
     const findings: Finding[] = [
       expectZero(
         `requests with revoked credentials that succeeded during the restore, out of ${attacker.tries.length}`,
@@ -70,22 +76,22 @@ export const restore: Scenario = {
         found: initOutcome,
         holds: initOutcome === 'refused',
       },
-      await replicasOn(cluster.nodes.filter(({ dataCentre }) => dataCentre === regions[0])),
-      await replicasOn(extraNodes),
+      await checkReplicas(cluster.nodes.filter(({ dataCentre }) => dataCentre === regions[0])),
+      await checkReplicas(extraNodes),
     ];
     const checks = [];
     for (const accounts of accountSets)
       checks.push(...Object.entries(await checkAccounts(accounts, { services, highestGeneration, context })));
-    for (const [what, all] of Map.groupBy(checks, ([what]) => what))
-      findings.push(expectZero(what, all.filter(([, holds]) => !holds).length));
-    const witnessRemoved = await runOperatorCommand(context, `ring remove --node ${cluster.witness.name} --yes`, {
+    for (const [label, results] of Map.groupBy(checks, ([label]) => label))
+      findings.push(expectZero(label, results.filter(([, passed]) => !passed).length));
+    const removeWitnessSeconds = await runOperatorCommand(context, `ring remove --node ${cluster.witness.name} --yes`, {
       extraNodes,
     });
     await cluster.erase(cluster.witness);
     return {
       tried: `all accounts truncated, then seven nodes restored in ${seconds} s with two interruptions; ${accountSets.length} changes of each kind since the backup`,
       ...resultFromFindings(findings),
-      details: { seconds, witnessAdded, witnessRemoved },
+      details: { seconds, witnessAdded: addWitnessSeconds, witnessRemoved: removeWitnessSeconds },
     };
   },
 };
@@ -94,7 +100,7 @@ export const restore: Scenario = {
  * Interrupts the restore twice, tries `cluster init` on the partly restored cluster, and then completes the
  * restore.
  */
-async function restoreWithStops(context: ScenarioContext, backup: string) {
+async function restoreWithInterruptions(context: ScenarioContext, backup: string) {
   const extraNodes = [context.environment.cluster.witness];
   const command = `ring restore --all --backup ${backup} --yes`;
   let seconds = 0;
@@ -109,14 +115,14 @@ async function restoreWithStops(context: ScenarioContext, backup: string) {
 
 /** Creates one account for each kind of change that follows the backup. */
 async function createAccountSet(services: Services, client: AccountsClient, key: string) {
-  const account = (name: string) => makeAccount(client, `${name}-${key}@example.org`);
+  const account = (name: string) => createVerifiedAccount(client, `${name}-${key}@example.org`);
   return {
     client,
     unchanged: await account('steady'),
     signedOut: await account('signed-out'),
     changed: await account('changed'),
     deleted: await account('deleted'),
-    verified: await makeUnverified(services, client, `verified-${key}@example.org`),
+    verified: await createUnverifiedAccount(services, client, `verified-${key}@example.org`),
   };
 }
 
@@ -134,7 +140,7 @@ function startAttacker(accountSets: readonly AccountSet[]) {
   /** Whether each attempt succeeded. */
   const tries: boolean[] = [];
   let isRunning = true;
-  const trying = accountSets.slice(0, 2).map(async ({ client, signedOut, changed, deleted }) => {
+  const attackLoops = accountSets.slice(0, 2).map(async ({ client, signedOut, changed, deleted }) => {
     const attempts: readonly (() => Promise<unknown>)[] = [
       () => client.emailStatus(signedOut.sessionToken),
       ...[changed, deleted].map(
@@ -151,7 +157,7 @@ function startAttacker(accountSets: readonly AccountSet[]) {
   });
   const stop = () => {
     isRunning = false;
-    return Promise.all(trying);
+    return Promise.all(attackLoops);
   };
   return { tries, stop };
 }
@@ -185,12 +191,12 @@ async function checkAccounts(
     ...checks,
     'users who could not sign in after a password reset': (await login(changed, NEXT_PASSWORD)).outcome === 'served',
     'generations after a reset that do not exceed all earlier ones':
-      (await generationOf(changed.email, context)) > highestGeneration,
+      (await readGeneration(changed.email, context)) > highestGeneration,
   };
 }
 
 /** Returns the highest generation (password version) that any region has for an account. */
-async function generationOf(email: string, { environment }: ScenarioContext): Promise<number> {
+async function readGeneration(email: string, { environment }: ScenarioContext): Promise<number> {
   const cql = 'SELECT generation FROM picl_claims.accounts WHERE normalized_email = ?';
   const rows = await Promise.all(
     environment.regions.map((region) => environment.operatorSession(region).execute(cql, [email])),

@@ -2,9 +2,9 @@
 
 import { rollAndPrint } from '../../../cli/cassandra/ring/roll/command.ts';
 import { expectZero, type Scenario, scaled } from '../scenario.ts';
-import { FAILED_SHARE_MAX, startLoad, summarizeLoad } from '../services/load.ts';
+import { MAX_FAILED_SHARE, startLoad, summarizeLoad } from '../services/load.ts';
 import { realClock } from '../workload/testbed.ts';
-import { loadFindings } from './load-findings.ts';
+import { checkLoad } from './load-findings.ts';
 
 const WARMUP_MS = 5000;
 
@@ -19,10 +19,10 @@ export const roll: Scenario = {
     const from = realClock.now();
     // A scaled-down run restarts fewer nodes, but at least one per region.
     const nodes = regions.flatMap((region) => {
-      const own = cluster.nodes.filter(({ dataCentre }) => dataCentre === region);
-      return own.slice(0, scaled(own.length, scale, { atLeast: 1 }));
+      const regionNodes = cluster.nodes.filter(({ dataCentre }) => dataCentre === region);
+      return regionNodes.slice(0, scaled(regionNodes.length, scale, { atLeast: 1 }));
     });
-    const before = await processes(cluster);
+    const pidsBefore = await readNodePids(cluster);
     const output = { log: progress, error: progress };
     const options = { ring: cluster.file, yes: true, dryRun: false, json: false };
     const selections =
@@ -32,27 +32,27 @@ export const roll: Scenario = {
     }
     const faultInterval = { from, to: realClock.now() };
     await load.stop();
-    const after = await processes(cluster);
-    const all = summarizeLoad(load, faultInterval);
+    const pidsAfter = await readNodePids(cluster);
+    const loadSummary = summarizeLoad(load, faultInterval);
     const seconds = Math.round((faultInterval.to - faultInterval.from) / 1000);
     return {
       tried: `rolling restart of ${nodes.length} Cassandra nodes in ${seconds} s, with load in both regions`,
       findings: [
         expectZero(
           'nodes that were not restarted',
-          nodes.filter(({ name }) => before.get(name) === after.get(name)).length,
+          nodes.filter(({ name }) => pidsBefore.get(name) === pidsAfter.get(name)).length,
         ),
-        ...regions.flatMap((region) => loadFindings(load, faultInterval, { region, when: 'roll' })),
+        ...regions.flatMap((region) => checkLoad(load, faultInterval, { region, when: 'roll' })),
       ],
-      value: (100 * all.failed) / all.asked,
+      value: (100 * loadSummary.failed) / loadSummary.asked,
       unit: '% of requests failed',
-      limit: 100 * FAILED_SHARE_MAX,
-      details: { all, seconds, nodes: nodes.length },
+      limit: 100 * MAX_FAILED_SHARE,
+      details: { all: loadSummary, seconds, nodes: nodes.length },
     };
   },
 };
 
-async function processes({
+async function readNodePids({
   status,
 }: {
   status(): Promise<{ nodes: readonly { name: string; pid: number | undefined }[] }>;

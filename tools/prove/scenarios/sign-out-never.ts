@@ -7,12 +7,12 @@
 import type { AccountsClient } from '../../../app/client/client.ts';
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
 import { expectZero, type Scenario, type ScenarioContext, scaled } from '../scenario.ts';
-import { clientIn, observeRequest, type RequestResult } from '../services/client.ts';
+import { observeRequest, type RequestResult, regionClient } from '../services/client.ts';
 import type { Services } from '../services/services.ts';
 import { createRandom } from '../workload/random.ts';
 import { realClock } from '../workload/testbed.ts';
-import { sessionLag } from './lag.ts';
-import { percentilesOf, percentilesText } from './percentiles.ts';
+import { measureSessionLag } from './lag.ts';
+import { computePercentiles, formatPercentiles } from './percentiles.ts';
 
 const CLIENTS = 300;
 const CONCURRENCY = 4;
@@ -33,9 +33,9 @@ const SLACK_MS = 100;
  * queued.
  */
 const UNAVAILABLE_PER_THOUSAND_MAX = 2;
-const UNAVAILABLE_MAX = 3;
+const MIN_TOLERATED_UNAVAILABLE = 3;
 /** Interval between lag samples. */
-const LAG_EVERY_MS = 100;
+const LAG_SAMPLE_INTERVAL_MS = 100;
 
 /** Observations from all clients. */
 interface Observations {
@@ -59,31 +59,35 @@ export const signOutNever: Scenario = {
     const services = await environment.services();
     const clients = scaled(CLIENTS, scale, { atLeast: 8 });
     const observations: Observations = { wrong: [], hops: new Map(), revoked: [], unavailable: 0 };
-    const hopOf = (number: number, into: Observations) => {
-      const [from = '', to = ''] = number % 2 === 0 ? environment.regions : environment.regions.toReversed();
-      return hop({ services, from, to, email: `${runName}-${number}@example.org`, observations: into });
+    const runClient = (index: number, collector: Observations) => {
+      const [from = '', to = ''] = index % 2 === 0 ? environment.regions : environment.regions.toReversed();
+      return switchRegions({ services, from, to, email: `${runName}-${index}@example.org`, observations: collector });
     };
     // Warm up the JIT compilers with two clients. Only their wrong responses count.
-    for (const number of [clients, clients + 1]) await hopOf(number, { ...observations, hops: new Map(), revoked: [] });
+    for (const number of [clients, clients + 1])
+      await runClient(number, { ...observations, hops: new Map(), revoked: [] });
     const sampling = sampleLag(context);
-    let hopped = 0;
+    let completed = 0;
     await forEachConcurrent(
       Array(clients).keys(),
       { atOnce: scaled(CONCURRENCY, scale, { atLeast: 1 }) },
-      async (number) => {
-        await hopOf(number, observations);
-        hopped += 1;
-        progress(`${hopped} of ${clients} clients switched regions`);
+      async (index) => {
+        await runClient(index, observations);
+        completed += 1;
+        progress(`${completed} of ${clients} clients switched regions`);
       },
     );
-    const lag = percentilesOf(await sampling.stop());
-    const revoked = percentilesOf(observations.revoked);
+    const lag = computePercentiles(await sampling.stop());
+    const revocationDelays = computePercentiles(observations.revoked);
     const acceptedLimitMs = LAG_FACTOR * lag.max + SLACK_MS;
-    const tooLate = observations.revoked.filter((ms) => ms > acceptedLimitMs).length;
-    const hops = [...observations.hops.values()].reduce((sum, count) => sum + count, 0);
-    const unavailableMax = Math.max(UNAVAILABLE_MAX, Math.floor((hops * UNAVAILABLE_PER_THOUSAND_MAX) / 1000));
+    const lateRevocations = observations.revoked.filter((ms) => ms > acceptedLimitMs).length;
+    const checkCount = [...observations.hops.values()].reduce((sum, count) => sum + count, 0);
+    const unavailableMax = Math.max(
+      MIN_TOLERATED_UNAVAILABLE,
+      Math.floor((checkCount * UNAVAILABLE_PER_THOUSAND_MAX) / 1000),
+    );
     return {
-      tried: `${clients} clients, each with ${hops / clients} requests to the other region right after sign-up, login, password change or sign-out`,
+      tried: `${clients} clients, each with ${checkCount / clients} requests to the other region right after sign-up, login, password change or sign-out`,
       findings: [
         expectZero('valid tokens and passwords that were rejected', observations.wrong.length),
         expectZero(
@@ -104,26 +108,26 @@ export const signOutNever: Scenario = {
         },
         {
           kind: 'performance',
-          what: `revoked tokens and passwords accepted after more than ${Math.ceil(acceptedLimitMs)} ms, with a lag of ${percentilesText(lag)}`,
-          found: `${tooLate}; last accepted ${percentilesText(revoked)}`,
-          holds: tooLate === 0,
+          what: `revoked tokens and passwords accepted after more than ${Math.ceil(acceptedLimitMs)} ms, with a lag of ${formatPercentiles(lag)}`,
+          found: `${lateRevocations}; last accepted ${formatPercentiles(revocationDelays)}`,
+          holds: lateRevocations === 0,
         },
       ],
-      value: observations.wrong.length + tooLate,
+      value: observations.wrong.length + lateRevocations,
       unit: 'wrong responses',
-      limit: hops,
+      limit: checkCount,
       details: {
         hops: Object.fromEntries(observations.hops),
         wrong: observations.wrong.slice(0, 50),
         lag,
-        revoked,
+        revoked: revocationDelays,
         unavailable: observations.unavailable,
       },
     };
   },
 };
 
-interface Hop {
+interface RegionSwitch {
   readonly services: Services;
   readonly from: string;
   readonly to: string;
@@ -132,50 +136,61 @@ interface Hop {
 }
 
 /** Changes an account in one region, and checks the effect of each change in the other region immediately. */
-async function hop({ services, from, to, email, observations }: Hop): Promise<void> {
-  const here = clientIn(services, from);
-  const there = clientIn(services, to);
-  const judge = (what: string, region: string, { outcome, errno }: RequestResult<unknown>) => {
+async function switchRegions({ services, from, to, email, observations }: RegionSwitch): Promise<void> {
+  const homeClient = regionClient(services, from);
+  const remoteClient = regionClient(services, to);
+  const recordErrors = (what: string, region: string, { outcome, errno }: RequestResult<unknown>) => {
     if (outcome === 'unavailable' || outcome === 'unreachable') observations.unavailable += 1;
     if (outcome === 'refused') observations.wrong.push(`${what}: errno ${errno} in ${region} for ${email}`);
   };
-  const expect = (what: string, result: RequestResult<unknown>) => {
+  const recordRemoteResult = (what: string, result: RequestResult<unknown>) => {
     observations.hops.set(what, (observations.hops.get(what) ?? 0) + 1);
-    judge(what, to, result);
+    recordErrors(what, to, result);
   };
-  const begin = async <Value>(what: string, send: () => Promise<Value>): Promise<Value | undefined> => {
+  const sendAtHome = async <Value>(what: string, send: () => Promise<Value>): Promise<Value | undefined> => {
     const result = await observeRequest(send);
-    judge(what, from, result);
+    recordErrors(what, from, result);
     return result.value;
   };
-  const account = await begin('sign-up', () =>
-    here.createAccount({ email, password: PASSWORD, preVerified: true, keys: true }),
+  const account = await sendAtHome('sign-up', () =>
+    homeClient.createAccount({ email, password: PASSWORD, preVerified: true, keys: true }),
   );
   if (account === undefined) return;
   const { sessionToken, keyFetchToken = '', unwrapBkey } = account;
-  expect('status after sign-up', await observeRequest(() => there.emailStatus(sessionToken)));
-  expect('keys after sign-up', await observeRequest(() => there.fetchKeys({ keyFetchToken, unwrapBkey })));
-  expect('login after sign-up', await observeRequest(() => there.login({ email, password: PASSWORD })));
+  recordRemoteResult('status after sign-up', await observeRequest(() => remoteClient.emailStatus(sessionToken)));
+  recordRemoteResult(
+    'keys after sign-up',
+    await observeRequest(() => remoteClient.fetchKeys({ keyFetchToken, unwrapBkey })),
+  );
+  recordRemoteResult(
+    'login after sign-up',
+    await observeRequest(() => remoteClient.login({ email, password: PASSWORD })),
+  );
 
-  const second = await begin('login', () => here.login({ email, password: PASSWORD }));
-  if (second === undefined) return;
-  expect('status after login', await observeRequest(() => there.emailStatus(second.sessionToken)));
-  const ended = await observeRequest(() => here.destroySession(second.sessionToken));
-  judge('sign-out', from, ended);
-  if (ended.outcome === 'served')
-    observations.revoked.push(await lastAcceptedMs(() => there.sessionStatus(second.sessionToken)));
+  const secondSession = await sendAtHome('login', () => homeClient.login({ email, password: PASSWORD }));
+  if (secondSession === undefined) return;
+  recordRemoteResult(
+    'status after login',
+    await observeRequest(() => remoteClient.emailStatus(secondSession.sessionToken)),
+  );
+  const signOut = await observeRequest(() => homeClient.destroySession(secondSession.sessionToken));
+  recordErrors('sign-out', from, signOut);
+  if (signOut.outcome === 'served')
+    observations.revoked.push(await lastAcceptedMs(() => remoteClient.sessionStatus(secondSession.sessionToken)));
 
-  const next = await begin('password change', () => changePassword(here, { email, sessionToken }));
-  if (next === undefined) return;
-  const [oldToken, oldPassword, status, login] = await Promise.all([
-    lastAcceptedMs(() => there.sessionStatus(sessionToken)),
-    lastAcceptedMs(() => there.login({ email, password: PASSWORD })),
-    observeRequest(() => there.emailStatus(next)),
-    observeRequest(() => there.login({ email, password: NEXT_PASSWORD })),
+  const newSessionToken = await sendAtHome('password change', () =>
+    changePassword(homeClient, { email, sessionToken }),
+  );
+  if (newSessionToken === undefined) return;
+  const [oldTokenMs, oldPasswordMs, status, login] = await Promise.all([
+    lastAcceptedMs(() => remoteClient.sessionStatus(sessionToken)),
+    lastAcceptedMs(() => remoteClient.login({ email, password: PASSWORD })),
+    observeRequest(() => remoteClient.emailStatus(newSessionToken)),
+    observeRequest(() => remoteClient.login({ email, password: NEXT_PASSWORD })),
   ]);
-  observations.revoked.push(oldToken, oldPassword);
-  expect('status after password change', status);
-  expect('login after password change', login);
+  observations.revoked.push(oldTokenMs, oldPasswordMs);
+  recordRemoteResult('status after password change', status);
+  recordRemoteResult('login after password change', login);
 }
 
 /** @returns the session that came with the new password. */
@@ -218,8 +233,8 @@ function sampleLag({ environment, seed }: ScenarioContext): { stop(): Promise<re
     for (let round = 0; !stopped; round += 1) {
       const [from, to] = round % 2 === 0 ? environment.regions : [...environment.regions].reverse();
       const reader = environment.operatorSession(to ?? '');
-      lags.push(await sessionLag({ store: await environment.store(from ?? ''), reader, random }));
-      await realClock.pause(LAG_EVERY_MS);
+      lags.push(await measureSessionLag({ store: await environment.store(from ?? ''), reader, random }));
+      await realClock.pause(LAG_SAMPLE_INTERVAL_MS);
     }
   })();
   sampling.catch(() => undefined);

@@ -4,9 +4,9 @@
  */
 
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
-import { accountsOn } from '../cluster/management.ts';
+import { findAccountsInSstables } from '../cluster/management.ts';
 import type { TestNode } from '../cluster/plan.ts';
-import { hintsDelivered } from '../environment/environment.ts';
+import { waitForHintDelivery } from '../environment/environment.ts';
 import { expectZero, type Finding, type ScenarioContext, type ScenarioResult, scaled } from '../scenario.ts';
 import { startLoad, summarizeLoad } from '../services/load.ts';
 import { readFinalState } from '../workload/final-state.ts';
@@ -15,11 +15,11 @@ import { createAccount } from '../workload/operations.ts';
 import { createRandom } from '../workload/random.ts';
 import { createRecorder } from '../workload/recorder.ts';
 import { realClock } from '../workload/testbed.ts';
-import { findingsOf, progressFindings } from './history-scenario.ts';
+import { checkGuarantees, progressFindings } from './history-scenario.ts';
 
 const UNREAD_ACCOUNTS = 1000;
 const CONCURRENCY = 8;
-const LAG_MS_MAX = 30_000;
+const MAX_LAG_MS = 30_000;
 /** Slows the workload by this factor, to leave CPU for starting nodes. */
 const SLOWDOWN_FACTOR = 10;
 
@@ -34,8 +34,8 @@ export async function createUnreadAccounts({ environment, seed, runName, scale }
   await forEachConcurrent(
     Array(scaled(UNREAD_ACCOUNTS, scale, { atLeast: 20 })).keys(),
     { atOnce: CONCURRENCY },
-    async (number) => {
-      const email = `${runName}-${number}@resting.example`;
+    async (index) => {
+      const email = `${runName}-${index}@resting.example`;
       const user = {
         region: testbed.random.pick(testbed.regions),
         recorder,
@@ -45,22 +45,24 @@ export async function createUnreadAccounts({ environment, seed, runName, scale }
       if ((await createAccount(user, { email, replacesUid: undefined })).outcome === 'ok') emails.push(email);
     },
   );
-  await hintsDelivered(environment.cluster, () => undefined);
+  await waitForHintDelivery(environment.cluster, () => undefined);
   return async (nodes: readonly TestNode[]): Promise<Finding> => {
-    const held = await Promise.all(nodes.map((node) => accountsOn(node, emails)));
-    const racks = new Set(nodes.map(({ rack }) => rack)).size;
-    const wrong = emails.filter((email) => held.filter((own) => own.includes(email)).length !== racks);
+    const emailsByNode = await Promise.all(nodes.map((node) => findAccountsInSstables(node, emails)));
+    const rackCount = new Set(nodes.map(({ rack }) => rack)).size;
+    const misreplicated = emails.filter(
+      (email) => emailsByNode.filter((nodeEmails) => nodeEmails.includes(email)).length !== rackCount,
+    );
     return {
       kind: 'safety',
-      what: `accounts that are not on exactly ${racks} of ${nodes.length} nodes`,
-      found: `${wrong.length} of ${emails.length}; the nodes have ${held.map(({ length }) => length).join(', ')}`,
-      holds: wrong.length === 0 && held.every(({ length }) => length > 0),
+      what: `accounts that are not on exactly ${rackCount} of ${nodes.length} nodes`,
+      found: `${misreplicated.length} of ${emails.length}; the nodes have ${emailsByNode.map(({ length }) => length).join(', ')}`,
+      holds: misreplicated.length === 0 && emailsByNode.every(({ length }) => length > 0),
     };
   };
 }
 
 /** Runs HTTP load and a recorded account workload for the duration of `work`, and then checks the history. */
-export async function underLoad(
+export async function runUnderLoad(
   { environment, seed, runName, scale, progress }: ScenarioContext,
   work: () => Promise<Pick<ScenarioResult, 'tried' | 'findings'>>,
 ): Promise<ScenarioResult> {
@@ -69,7 +71,7 @@ export async function underLoad(
   const clock = { ...testbed.clock, pause: (ms: number) => testbed.clock.pause(SLOWDOWN_FACTOR * ms) };
   let isWorking = true;
   const from = realClock.now();
-  const [operations, { tried, findings: own }] = await Promise.all([
+  const [operations, { tried: description, findings: workFindings }] = await Promise.all([
     runMixedWorkload(
       { ...testbed, clock },
       { accountsAtOnce: scaled(2, scale, { atLeast: 1 }), name: runName, shouldContinue: () => isWorking },
@@ -79,23 +81,23 @@ export async function underLoad(
       return load.stop();
     }),
   ]);
-  await hintsDelivered(environment.cluster, progress);
+  await waitForHintDelivery(environment.cluster, progress);
   const final = await readFinalState(testbed, { operations, atOnce: CONCURRENCY });
-  const { findings, violations, violationDetails } = findingsOf(
-    { operations, final, lagMsMax: LAG_MS_MAX },
+  const { findings, violations, violationDetails } = checkGuarantees(
+    { operations, final, lagMsMax: MAX_LAG_MS },
     { 'acknowledged writes that were lost': ['lost-write'], 'stale reads': ['dead-token-alive', 'generation-fell'] },
   );
   const requests = summarizeLoad(load, { from, to: realClock.now() });
-  const refused = load.results.filter(({ outcome }) => outcome === 'refused').length;
+  const rejectedCount = load.results.filter(({ outcome }) => outcome === 'refused').length;
   return {
-    tried: `${tried}, during ${operations.length} operations and ${requests.asked} requests, of which ${requests.failed} failed`,
+    tried: `${description}, during ${operations.length} operations and ${requests.asked} requests, of which ${requests.failed} failed`,
     findings: [
-      ...own,
+      ...workFindings,
       ...progressFindings(operations),
       ...findings,
-      expectZero('valid passwords and sessions that were rejected', refused),
+      expectZero('valid passwords and sessions that were rejected', rejectedCount),
     ],
-    value: violations.length + refused,
+    value: violations.length + rejectedCount,
     unit: 'objections',
     limit: operations.length,
     details: { requests, objections: violationDetails },

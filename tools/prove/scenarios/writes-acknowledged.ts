@@ -5,13 +5,13 @@
 
 import { type Scenario, scaled } from '../scenario.ts';
 import { runMixedWorkload } from '../workload/mixed.ts';
-import { countsOf, findingsOf, progressFindings, runWhileKilling } from './history-scenario.ts';
+import { checkGuarantees, countOperations, progressFindings, runWhileKillingNodes } from './history-scenario.ts';
 
-const SECONDS = 600;
-const ACCOUNTS_AT_ONCE = 30;
-const ACCOUNTS_AT_ONCE_SMALL = 2;
+const DURATION_SECONDS = 600;
+const CONCURRENT_ACCOUNTS = 30;
+const SMALL_SCALE_CONCURRENT_ACCOUNTS = 2;
 /** Hard limit, in case nodes recover slowly. */
-const MINUTES_MAX = 90;
+const TIMEOUT_MINUTES = 90;
 
 export const writesAcknowledged: Scenario = {
   name: 'writes.acknowledged',
@@ -19,20 +19,20 @@ export const writesAcknowledged: Scenario = {
   run: async (context) => {
     const { scale, runName, progress } = context;
     const startedAt = performance.now();
-    const earliestEnd = startedAt + 1000 * scaled(SECONDS, scale, { atLeast: 20 });
-    const deadline = startedAt + MINUTES_MAX * 60_000;
-    const { history, kills, ...converged } = await runWhileKilling(context, (testbed, killed) =>
+    const earliestEnd = startedAt + 1000 * scaled(DURATION_SECONDS, scale, { atLeast: 20 });
+    const deadline = startedAt + TIMEOUT_MINUTES * 60_000;
+    const { history, kills, ...convergence } = await runWhileKillingNodes(context, (testbed, hasEnoughKills) =>
       runMixedWorkload(testbed, {
-        accountsAtOnce: scale < 1 ? ACCOUNTS_AT_ONCE_SMALL : ACCOUNTS_AT_ONCE,
+        accountsAtOnce: scale < 1 ? SMALL_SCALE_CONCURRENT_ACCOUNTS : CONCURRENT_ACCOUNTS,
         name: runName,
         shouldContinue: (operations) => {
           progress(`${operations} operations`);
           const now = performance.now();
-          return (now < earliestEnd || !killed()) && now < deadline;
+          return (now < earliestEnd || !hasEnoughKills()) && now < deadline;
         },
       }),
     );
-    const { findings, violations, violationDetails } = findingsOf(history, {
+    const { findings, violations, violationDetails } = checkGuarantees(history, {
       'acknowledged writes that were lost': ['lost-write'],
       'revoked tokens that are valid after convergence': ['dead-token-alive'],
       'generations that decreased': ['generation-fell'],
@@ -40,18 +40,18 @@ export const writesAcknowledged: Scenario = {
       'password changes that both succeeded on one generation': ['password-set-twice'],
       'one-time tokens used twice in a region': ['token-used-twice'],
     });
-    const { length } = history.operations;
+    const { length: operationCount } = history.operations;
     return {
-      tried: `${length} concurrent operations from both regions on ${emailsOf(history.operations)} emails, ${kills} nodes killed`,
+      tried: `${operationCount} concurrent operations from both regions on ${countEmails(history.operations)} emails, ${kills} nodes killed`,
       findings: [...progressFindings(history.operations), ...findings],
       value: violations.length,
       unit: 'objections',
-      limit: length,
-      details: { counts: countsOf(history), kills, ...converged, objections: violationDetails },
+      limit: operationCount,
+      details: { counts: countOperations(history), kills, ...convergence, objections: violationDetails },
     };
   },
 };
 
-function emailsOf(operations: readonly object[]): number {
-  return new Set(operations.flatMap((one) => ('email' in one ? [one.email] : []))).size;
+function countEmails(operations: readonly object[]): number {
+  return new Set(operations.flatMap((operation) => ('email' in operation ? [operation.email] : []))).size;
 }

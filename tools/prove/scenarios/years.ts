@@ -24,7 +24,7 @@ import {
 import { renewCertificates } from '../cluster/secrets.ts';
 import { runOperatorCommand } from '../environment/commands.ts';
 import { SESSION_IDLE_MS } from '../environment/environment.ts';
-import { openWithShortTtls, shortenGrace } from '../environment/short-ttls.ts';
+import { openWithShortTtls, shortenGcGrace } from '../environment/short-ttls.ts';
 import {
   expectZero,
   type Finding,
@@ -33,31 +33,31 @@ import {
   type ScenarioContext,
   scaled,
 } from '../scenario.ts';
-import { type CohortUser, makeCohort, runPlannedActions } from '../workload/cohort.ts';
+import { type CohortUser, createCohort, runPlannedActions } from '../workload/cohort.ts';
 import { readFinalState } from '../workload/final-state.ts';
-import { isSessionUsable, isTokenUsable, openToken, takeToken } from '../workload/operations.ts';
+import { consumeToken, isSessionUsable, issueToken, isTokenUsable } from '../workload/operations.ts';
 import { createRandom } from '../workload/random.ts';
 import { createRecorder, type Recorder } from '../workload/recorder.ts';
 import { realClock, type Testbed } from '../workload/testbed.ts';
 import { createUserResources, readUserResources } from '../workload/user-resources.ts';
 import { withRetries } from '../workload/with-retries.ts';
-import { findingsOf, progressFindings } from './history-scenario.ts';
+import { checkGuarantees, progressFindings } from './history-scenario.ts';
 
 const YEARS = 10;
 const YEAR_MS = 170_000;
 const DAY_SECONDS = 86_400;
-const OF_EACH_FATE = 10;
+const USERS_PER_BEHAVIOR = 10;
 const CONCURRENCY = 8;
-const LAG_MS_MAX = 30_000;
+const MAX_LAG_MS = 30_000;
 /**
  * The interval between rounds of user activity. Each round also runs one batch of the janitor, the store's cleanup job.
  */
 const ROUND_MS = 5000;
-const STEP_ROWS = 100;
+const JANITOR_BATCH_ROWS = 100;
 
 /** Converts production seconds to simulated ms. */
-const shortened = (seconds: number) => (seconds * YEAR_MS) / (365 * DAY_SECONDS);
-const GRACE_SECONDS = Math.ceil(shortened(10 * DAY_SECONDS) / 1000);
+const toSimulatedMs = (seconds: number) => (seconds * YEAR_MS) / (365 * DAY_SECONDS);
+const GRACE_SECONDS = Math.ceil(toSimulatedMs(10 * DAY_SECONDS) / 1000);
 
 interface Simulation {
   readonly testbed: Testbed;
@@ -79,11 +79,11 @@ export const years: Scenario = {
   run: async (context) => {
     const { environment, seed, runName, scale } = context;
     const { cluster } = environment;
-    const clocks = { sessionIdleMs: SESSION_IDLE_MS, longestMs: shortened(REVOCATION_SECONDS) };
+    const ttlOptions = { sessionIdleMs: SESSION_IDLE_MS, longestMs: toSimulatedMs(REVOCATION_SECONDS) };
     const regions = await Promise.all(
       environment.regions.map(async (name) => ({
         name,
-        ...(await openWithShortTtls(cluster, { region: name, ...clocks })),
+        ...(await openWithShortTtls(cluster, { region: name, ...ttlOptions })),
       })),
     );
     const testbed = { regions, clock: realClock, random: createRandom(seed) };
@@ -96,35 +96,36 @@ export const years: Scenario = {
       storageUids: new Map(),
       tokens: new Map(),
     };
-    const graces = await shortenGrace(environment.operatorSession(environment.regions[0]), GRACE_SECONDS);
-    const stops = regions.map((region) => startBackgroundActivity(region, simulation));
-    const count = scaled(YEARS, scale, { atLeast: 3 });
+    const gcGrace = await shortenGcGrace(environment.operatorSession(environment.regions[0]), GRACE_SECONDS);
+    const stopFunctions = regions.map((region) => startBackgroundActivity(region, simulation));
+    const yearCount = scaled(YEARS, scale, { atLeast: 3 });
     try {
-      const begunAt = Date.now();
-      let returned = 0;
-      for (let year = 1; year <= count; year += 1) {
+      const startedAt = Date.now();
+      let resurrectedSessions = 0;
+      for (let year = 1; year <= yearCount; year += 1) {
         await simulateYear(year, simulation, {
           ...context,
           progress: (text) => context.progress(`year ${year}: ${text}`),
         });
-        await realClock.pause(Math.max(0, begunAt + year * YEAR_MS - Date.now()));
-        returned += await countUsable(simulation.revokedUsers, testbed);
+        await realClock.pause(Math.max(0, startedAt + year * YEAR_MS - Date.now()));
+        resurrectedSessions += await countValidSessions(simulation.revokedUsers, testbed);
       }
-      for (const { client, store } of regions.slice(0, 1)) await scanOnce(createJanitor(client, store), context);
+      for (const { client, store } of regions.slice(0, 1))
+        await runFullJanitorScan(createJanitor(client, store), context);
       const findings = [
-        expectZero('revoked sessions that were valid at the end of any year', returned),
+        expectZero('revoked sessions that were valid at the end of any year', resurrectedSessions),
         ...(await checkAccountsAndSessions(simulation, context)),
         ...(await checkResources(simulation)),
       ];
       return {
-        tried: `${count} years of ${YEAR_MS / 1000} s, each with one node missing all revocations and another node lost; certificates rotated every 2 years, passwords every 3`,
+        tried: `${yearCount} years of ${YEAR_MS / 1000} s, each with one node missing all revocations and another node lost; certificates rotated every 2 years, passwords every 3`,
         ...resultFromFindings(findings),
         details: { operations: simulation.recorder.operations.length },
       };
     } finally {
-      await Promise.all(stops.map((stop) => stop()));
+      await Promise.all(stopFunctions.map((stop) => stop()));
       await Promise.allSettled(cluster.nodes.map((node) => scheduleRepairs(node, undefined)));
-      await graces.restore();
+      await gcGrace.restore();
       for (const { store } of regions) await store.close();
     }
   },
@@ -136,25 +137,25 @@ async function simulateYear(
   context: ScenarioContext,
 ): Promise<void> {
   const { cluster } = context.environment;
-  const members = await makeCohort(testbed, {
+  const members = await createCohort(testbed, {
     name: `${context.runName}-${year}`,
-    usersPerBehavior: OF_EACH_FATE,
+    usersPerBehavior: USERS_PER_BEHAVIOR,
     recorder,
   });
   cohorts.push({ createdAt: Date.now(), members });
   await forEachConcurrent(members, { atOnce: CONCURRENCY }, async (member) => {
-    const own = stores.find((store) => store === member.user.region.store);
-    if (own !== undefined) storageUids.set(member, await createUserResources(member, own));
+    const homeStore = stores.find((store) => store === member.user.region.store);
+    if (homeStore !== undefined) storageUids.set(member, await createUserResources(member, homeStore));
   });
   // Create the tokens last, because their one-month TTL is only seconds here.
   await forEachConcurrent(members, { atOnce: CONCURRENCY }, async (member) => {
-    tokens.set(member, await openToken(member.user, member.account, 'keyFetchToken'));
+    tokens.set(member, await issueToken(member.user, member.account, 'keyFetchToken'));
   });
   const offlineNode = testbed.random.pick(cluster.nodes);
   const onlineNodes = cluster.nodes.filter((node) => node !== offlineNode);
   await Promise.all([takeOffline(offlineNode), ...onlineNodes.map(disableHints)]);
   await forEachConcurrent(members, { atOnce: CONCURRENCY }, async (member) => {
-    await takeToken(member.user, 'keyFetchToken', tokens.get(member) ?? '');
+    await consumeToken(member.user, 'keyFetchToken', tokens.get(member) ?? '');
   });
   revokedUsers.push(...(await runPlannedActions(members)));
   await realClock.pause(1000 * GRACE_SECONDS);
@@ -162,9 +163,9 @@ async function simulateYear(
   await Promise.all([bringOnline(offlineNode), ...onlineNodes.map(enableHints)]);
   await cluster.waitUntilAllUp();
   // The worst case: this leaves only one node in the region that has the revocations.
-  const lost = testbed.random.pick(onlineNodes.filter(({ dataCentre }) => dataCentre === offlineNode.dataCentre));
-  await cluster.erase(lost);
-  await runOperatorCommand(context, `ring replace --node ${lost.name} --yes`);
+  const lostNode = testbed.random.pick(onlineNodes.filter(({ dataCentre }) => dataCentre === offlineNode.dataCentre));
+  await cluster.erase(lostNode);
+  await runOperatorCommand(context, `ring replace --node ${lostNode.name} --yes`);
   // Production repairs every three days. A repair takes longer than three simulated days, so repair each node once per
   // simulated year.
   await Promise.all(cluster.nodes.map((node) => scheduleRepairs(node, `${YEAR_MS / 1000}s`)));
@@ -178,21 +179,34 @@ async function simulateYear(
 
 function janitorOptions() {
   // Shift the janitor's clock, so that a deleted account can be purged after the scaled retention.
-  const now = Date.now() + 1000 * DELETED_ACCOUNT_SECONDS - shortened(DELETED_ACCOUNT_SECONDS);
-  return { now, rowsMax: STEP_ROWS, sessionIdleMs: SESSION_IDLE_MS, deadRowsRetentionMs: 0, eventsRetentionMs: 0 };
+  const now = Date.now() + 1000 * DELETED_ACCOUNT_SECONDS - toSimulatedMs(DELETED_ACCOUNT_SECONDS);
+  return {
+    now,
+    rowsMax: JANITOR_BATCH_ROWS,
+    sessionIdleMs: SESSION_IDLE_MS,
+    deadRowsRetentionMs: 0,
+    eventsRetentionMs: 0,
+  };
 }
 
 /**
  * Runs one full janitor scan with all nodes up. In production, a scan finishes within days. The background scans of
  * this scenario can take simulated years, because a node is often down and other scenarios have filled the cluster.
  */
-async function scanOnce(step: ReturnType<typeof createJanitor>, { environment }: ScenarioContext): Promise<void> {
+async function runFullJanitorScan(
+  runBatch: ReturnType<typeof createJanitor>,
+  { environment }: ScenarioContext,
+): Promise<void> {
   const [row] = await environment
     .operatorSession(environment.regions[0])
     .execute('SELECT count(*) FROM picl_claims.accounts');
   // Two extra batches cover the random start and the wraparound.
-  for (let left = Number(row?.['count']) + 2 * STEP_ROWS; left > 0; left -= STEP_ROWS)
-    await withRetries(() => step(janitorOptions()));
+  for (
+    let remainingRows = Number(row?.['count']) + 2 * JANITOR_BATCH_ROWS;
+    remainingRows > 0;
+    remainingRows -= JANITOR_BATCH_ROWS
+  )
+    await withRetries(() => runBatch(janitorOptions()));
 }
 
 /**
@@ -204,7 +218,7 @@ function startBackgroundActivity(
   { cohorts }: Simulation,
 ): () => Promise<void> {
   let isRunning = true;
-  const live = async () => {
+  const runLoop = async () => {
     while (isRunning) {
       for (const { behavior, user, session } of cohorts.flatMap(({ members }) => members))
         if (behavior === 'comes often' && user.region.name === name)
@@ -213,15 +227,15 @@ function startBackgroundActivity(
       await realClock.pause(ROUND_MS);
     }
   };
-  const living = live();
+  const loop = runLoop();
   return () => {
     isRunning = false;
-    return living;
+    return loop;
   };
 }
 
 /** Counts valid sessions, once per region. */
-async function countUsable(members: readonly CohortUser[], testbed: Testbed): Promise<number> {
+async function countValidSessions(members: readonly CohortUser[], testbed: Testbed): Promise<number> {
   let usable = 0;
   for (const region of testbed.regions)
     await forEachConcurrent(members, { atOnce: CONCURRENCY }, async ({ user, session }) => {
@@ -235,18 +249,22 @@ async function checkAccountsAndSessions(
   { environment }: ScenarioContext,
 ): Promise<readonly Finding[]> {
   const operator = environment.operatorSession(environment.regions[0]);
-  const rowsOf = async (cql: string, keys: readonly string[]) => {
+  const countRows = async (cql: string, keys: readonly string[]) => {
     let rows = 0;
     for (const key of keys) rows += (await operator.execute(cql, [key])).length;
     return rows;
   };
   const olderThan = (seconds: number) =>
-    cohorts.filter(({ createdAt }) => Date.now() - createdAt > shortened(seconds)).flatMap(({ members }) => members);
-  const regulars = olderThan(0).filter(({ behavior }) => behavior === 'comes often');
-  const past = olderThan(REVOCATION_SECONDS + SESSION_SECONDS).filter(({ behavior }) => behavior !== 'comes often');
-  const gone = past.filter((member) => member.behavior === 'leaves' && revokedUsers.includes(member));
+    cohorts
+      .filter(({ createdAt }) => Date.now() - createdAt > toSimulatedMs(seconds))
+      .flatMap(({ members }) => members);
+  const activeUsers = olderThan(0).filter(({ behavior }) => behavior === 'comes often');
+  const expiredUsers = olderThan(REVOCATION_SECONDS + SESSION_SECONDS).filter(
+    ({ behavior }) => behavior !== 'comes often',
+  );
+  const deletedUsers = expiredUsers.filter((member) => member.behavior === 'leaves' && revokedUsers.includes(member));
   // The checker does not model TTLs, so pass only the account operations.
-  const operations = recorder.operations.filter((one) => 'email' in one);
+  const operations = recorder.operations.filter((operation) => 'email' in operation);
   const final = await readFinalState(testbed, { operations, atOnce: CONCURRENCY });
   const guarantees = {
     'accounts that were lost, reappeared, or have the wrong password': [
@@ -255,29 +273,31 @@ async function checkAccountsAndSessions(
       'mixed-password',
     ],
   } as const;
-  const rounds = await operator.execute(
+  const repairHistory = await operator.execute(
     'SELECT repair_start_ts, repair_finish_ts FROM system_distributed.auto_repair_history',
   );
-  const repairs = rounds.filter((row) => Number(row['repair_finish_ts']) > Number(row['repair_start_ts'])).length;
+  const repairs = repairHistory.filter(
+    (row) => Number(row['repair_finish_ts']) > Number(row['repair_start_ts']),
+  ).length;
   return [
     ...progressFindings(recorder.operations),
-    ...findingsOf({ operations, final, lagMsMax: LAG_MS_MAX }, guarantees).findings,
+    ...checkGuarantees({ operations, final, lagMsMax: MAX_LAG_MS }, guarantees).findings,
     expectZero(
-      `active sessions lost in a region, out of ${regulars.length}`,
-      testbed.regions.length * regulars.length - (await countUsable(regulars, testbed)),
+      `active sessions lost in a region, out of ${activeUsers.length}`,
+      testbed.regions.length * activeUsers.length - (await countValidSessions(activeUsers, testbed)),
     ),
     expectZero(
-      `expired sessions that still have a row, out of ${past.length}`,
-      await rowsOf(
+      `expired sessions that still have a row, out of ${expiredUsers.length}`,
+      await countRows(
         'SELECT stored_id FROM picl.sessions WHERE stored_id = ?',
-        past.map(({ session }) => session),
+        expiredUsers.map(({ session }) => session),
       ),
     ),
     expectZero(
-      `deleted users whose email is still stored, out of ${gone.length}`,
-      await rowsOf(
+      `deleted users whose email is still stored, out of ${deletedUsers.length}`,
+      await countRows(
         'SELECT uid FROM picl_claims.accounts WHERE normalized_email = ?',
-        gone.map(({ account }) => account.normalizedEmail),
+        deletedUsers.map(({ account }) => account.normalizedEmail),
       ),
     ),
     {
@@ -290,24 +310,25 @@ async function checkAccountsAndSessions(
 }
 
 async function checkResources({ stores, storageUids, tokens, revokedUsers }: Simulation): Promise<readonly Finding[]> {
-  const wrong = { storageUids: storageUids.size - new Set(storageUids.values()).size, devices: 0, tokens: 0 };
+  const errorCounts = { storageUids: storageUids.size - new Set(storageUids.values()).size, devices: 0, tokens: 0 };
   for (const store of stores)
-    await forEachConcurrent(storageUids, { atOnce: CONCURRENCY }, async ([member, given]) => {
+    await forEachConcurrent(storageUids, { atOnce: CONCURRENCY }, async ([member, assignedUid]) => {
       const { behavior, user, account } = member;
       const { storageUid, devices } = await readUserResources(account, store);
-      if (storageUid !== given) wrong.storageUids += 1;
+      if (storageUid !== assignedUid) errorCounts.storageUids += 1;
       if (
         behavior === 'comes often'
           ? devices !== 1
           : behavior === 'signs out' && revokedUsers.includes(member) && devices > 0
       )
-        wrong.devices += 1;
+        errorCounts.devices += 1;
       const reader = { ...user, region: { ...user.region, store } };
-      if (await withRetries(() => isTokenUsable(reader, 'keyFetchToken', tokens.get(member) ?? ''))) wrong.tokens += 1;
+      if (await withRetries(() => isTokenUsable(reader, 'keyFetchToken', tokens.get(member) ?? '')))
+        errorCounts.tokens += 1;
     });
   return [
-    expectZero(`storage node uids that were lost or duplicated, out of ${storageUids.size}`, wrong.storageUids),
-    expectZero('active devices that were lost, and signed-out devices that are still listed', wrong.devices),
-    expectZero('used tokens that can be used again', wrong.tokens),
+    expectZero(`storage node uids that were lost or duplicated, out of ${storageUids.size}`, errorCounts.storageUids),
+    expectZero('active devices that were lost, and signed-out devices that are still listed', errorCounts.devices),
+    expectZero('used tokens that can be used again', errorCounts.tokens),
   ];
 }

@@ -3,7 +3,7 @@
  * `gc_grace_seconds` and all TTLs. Deleted data must not be resurrected.
  */
 
-import { dataCentresClause } from '../../../app/cassandra/admin/replication.ts';
+import { networkTopologyClause } from '../../../app/cassandra/admin/replication.ts';
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
 import { purgeDeletedAccount } from '../../../app/storage/cassandra/deleted-accounts.ts';
 import { DELETED_ACCOUNT_SECONDS } from '../../../app/storage/cassandra/lifetimes.ts';
@@ -14,43 +14,43 @@ import {
   disableHints,
   enableHints,
   takeOffline,
-  untilUnreachable,
+  waitUntilSeenDown,
 } from '../cluster/management.ts';
 import type { TestNode } from '../cluster/plan.ts';
 import { changeSchema } from '../cluster/schema.ts';
 import type { TestCluster } from '../cluster/test-cluster.ts';
-import { hintsDelivered, type ScenarioEnvironment } from '../environment/environment.ts';
-import type { Operator } from '../environment/operator.ts';
-import { LONGEST_MS, shortenGrace } from '../environment/short-ttls.ts';
+import { type ScenarioEnvironment, waitForHintDelivery } from '../environment/environment.ts';
+import type { OperatorSession } from '../environment/operator.ts';
+import { LONGEST_TTL_MS, shortenGcGrace } from '../environment/short-ttls.ts';
 import type { Operation } from '../history/history.ts';
 import { expectZero, type Finding, type Scenario, type ScenarioContext, scaled } from '../scenario.ts';
 import { readFinalState } from '../workload/final-state.ts';
 import {
+  consumeToken,
   createAccount,
   deleteAccount,
-  endSession,
-  openSession,
-  openToken,
+  issueSession,
+  issueToken,
+  revokeSession,
   type SimulatedUser,
   setPassword,
-  takeToken,
 } from '../workload/operations.ts';
 import { createRandom } from '../workload/random.ts';
 import { createRecorder } from '../workload/recorder.ts';
 import { realClock, type Testbed } from '../workload/testbed.ts';
-import { findingsOf, progressFindings } from './history-scenario.ts';
+import { checkGuarantees, progressFindings } from './history-scenario.ts';
 
 const ACCOUNTS = 500;
 const CONCURRENCY = 8;
 const READ_CONCURRENCY = 16;
 const GRACE_SECONDS = 1;
-const LAG_MS_MAX = 30_000;
+const MAX_LAG_MS = 30_000;
 const KEYSPACES = ['picl', 'picl_claims'];
 /**
  * A control keyspace that uses plain DELETEs. Its rows must reappear, which shows that the tombstones were really
  * purged.
  */
-const CONTROL = 'prove_control';
+const CONTROL_KEYSPACE = 'prove_control';
 const CONTROL_ROWS = 50;
 
 export const zombie: Scenario = {
@@ -63,20 +63,20 @@ export const zombie: Scenario = {
     const operator = environment.operatorSession(regions[0]);
     const testbed = await environment.testbed(random);
     const accounts = scaled(ACCOUNTS, scale, { atLeast: 16 });
-    const users = populate(testbed, { accounts, name: runName, shortTtlStore: environment.shortTtlStore });
-    const control = await makeControl(cluster, operator);
+    const users = createPopulation(testbed, { accounts, name: runName, shortTtlStore: environment.shortTtlStore });
+    const control = await createControlRows(cluster, operator);
     progress('creating accounts, sessions and tokens');
     await users.create();
 
     // Every replica must have the rows first; otherwise there would be nothing to resurrect.
-    await hintsDelivered(cluster, progress);
+    await waitForHintDelivery(cluster, progress);
     // Stop one node per region, so that a quorum in either region can include a stale replica.
     const staleNodes = regions.map((region) =>
       random.pick(cluster.nodes.filter(({ dataCentre }) => dataCentre === region)),
     );
     const freshNodes = cluster.nodes.filter((node) => !staleNodes.includes(node));
     await Promise.all(staleNodes.map((node) => cluster.stop(node)));
-    const graces = await shortenGrace(operator, GRACE_SECONDS);
+    const gcGrace = await shortenGcGrace(operator, GRACE_SECONDS);
     let purgedEarly = 0;
     try {
       await Promise.all(freshNodes.map(disableHints));
@@ -86,24 +86,24 @@ export const zombie: Scenario = {
       purgedEarly = await users.purgeDeleted();
       await Promise.all(freshNodes.map(disableHints));
       // Wait for twice the grace period plus the longest TTL, so that compaction can purge every tombstone.
-      await realClock.pause(2000 * GRACE_SECONDS + LONGEST_MS);
-      for (const keyspace of [...KEYSPACES, CONTROL]) {
+      await realClock.pause(2000 * GRACE_SECONDS + LONGEST_TTL_MS);
+      for (const keyspace of [...KEYSPACES, CONTROL_KEYSPACE]) {
         progress(`purging tombstones in ${keyspace}`);
         await Promise.all(freshNodes.map((node) => compact(node, keyspace)));
       }
     } finally {
-      await graces.restore();
+      await gcGrace.restore();
       await Promise.all(freshNodes.map(enableHints));
     }
     progress('restarting the stale nodes');
     await Promise.all(staleNodes.map((node) => cluster.start(node)));
     await cluster.waitUntilAllUp();
 
-    const read = await readWithStaleNodes(context, { testbed, freshNodes, operations: users.operations });
+    const readFindings = await readWithStaleNodes(context, { testbed, freshNodes, operations: users.operations });
     progress('purging deleted accounts');
     const purged = await users.purgeDeleted();
     const findings = [
-      ...read,
+      ...readFindings,
       ...(await checkFinalState(testbed, { operations: users.operations, when: 'after deleted accounts were purged' })),
       expectZero('deleted accounts that were purged while a replica had missed the deletion', purgedEarly),
       expectZero('deleted accounts that were not purged once all replicas were up', users.deleted().length - purged),
@@ -111,7 +111,7 @@ export const zombie: Scenario = {
     const resurrectedRows = await control.countResurrected();
     await control.drop();
     // The observed value of each finding starts with its number of violations.
-    const broken = findings.reduce((sum, { found }) => sum + Number.parseInt(found, 10), 0);
+    const violationCount = findings.reduce((sum, { found }) => sum + Number.parseInt(found, 10), 0);
     return {
       tried: `${accounts} accounts with sessions and tokens, deleted or revoked while one node per region was down past hints, tombstone grace and TTLs; read with and without the third node`,
       findings: [
@@ -124,10 +124,10 @@ export const zombie: Scenario = {
           holds: resurrectedRows > 0,
         },
       ],
-      value: broken,
+      value: violationCount,
       unit: 'returned',
       limit: users.operations.length,
-      details: { sleepers: staleNodes.map(({ name }) => name), graces: graces.before },
+      details: { sleepers: staleNodes.map(({ name }) => name), graces: gcGrace.before },
     };
   },
 };
@@ -141,16 +141,16 @@ interface PopulateOptions extends Pick<ScenarioEnvironment, 'shortTtlStore'> {
  * Creates accounts in groups of four: one is deleted, one gets a new password, one has its tokens revoked, and one is
  * unchanged.
  */
-function populate(testbed: Testbed, { accounts, name, shortTtlStore }: PopulateOptions) {
+function createPopulation(testbed: Testbed, { accounts, name, shortTtlStore }: PopulateOptions) {
   const recorder = createRecorder(testbed.clock, name);
-  const lives: {
+  const population: {
     user: SimulatedUser;
-    account: Parameters<typeof openSession>[1];
+    account: Parameters<typeof issueSession>[1];
     sessions: string[];
     token: string;
   }[] = [];
   const kind = 'keyFetchToken';
-  const deleted = () => lives.filter((_life, number) => number % 4 === 0);
+  const deleted = () => population.filter((_entry, index) => index % 4 === 0);
   return {
     operations: recorder.operations as readonly Operation[],
     deleted,
@@ -161,17 +161,17 @@ function populate(testbed: Testbed, { accounts, name, shortTtlStore }: PopulateO
     purgeDeleted: async () => {
       // Pretend that twice the retention period has passed.
       const now = Date.now() + 2000 * DELETED_ACCOUNT_SECONDS;
-      let gone = 0;
+      let purgedCount = 0;
       await forEachConcurrent(deleted(), { atOnce: CONCURRENCY }, async ({ user, account: { normalizedEmail } }) => {
         const { client } = await shortTtlStore(user.region.name);
         // Fails while a replica is down.
-        if ((await catchUnavailable(purgeDeletedAccount(client, { normalizedEmail, now }))) === true) gone += 1;
+        if ((await catchUnavailable(purgeDeletedAccount(client, { normalizedEmail, now }))) === true) purgedCount += 1;
       });
-      return gone;
+      return purgedCount;
     },
     create: () =>
-      forEachConcurrent(Array(accounts).keys(), { atOnce: CONCURRENCY }, async (number) => {
-        const email = `${name}-${number}@example.org`;
+      forEachConcurrent(Array(accounts).keys(), { atOnce: CONCURRENCY }, async (index) => {
+        const email = `${name}-${index}@example.org`;
         const user: SimulatedUser = {
           region: testbed.random.pick(testbed.regions),
           recorder,
@@ -179,22 +179,22 @@ function populate(testbed: Testbed, { accounts, name, shortTtlStore }: PopulateO
           requester: { clientAddress: email },
         };
         const { account } = await createAccount(user, { email, replacesUid: undefined });
-        const sessions = [await openSession(user, account), await openSession(user, account)];
-        lives.push({ user, account, sessions, token: await openToken(user, account, kind) });
+        const sessions = [await issueSession(user, account), await issueSession(user, account)];
+        population.push({ user, account, sessions, token: await issueToken(user, account, kind) });
       }),
     remove: async () => {
       await forEachConcurrent(
-        lives.entries(),
+        population.entries(),
         { atOnce: CONCURRENCY },
-        async ([number, { user, account, sessions, token }]) => {
+        async ([index, { user, account, sessions, token }]) => {
           // Delete with scaled TTLs, which expire before the stale nodes return. Only accounts need this: sessions and
           // tokens expire before their revocation markers.
           const { store } = await shortTtlStore(user.region.name);
-          if (number % 4 === 0) await deleteAccount({ ...user, region: { ...user.region, store } }, account);
-          if (number % 4 === 1) await setPassword(user, account);
-          if (number % 4 !== 2) return;
-          for (const storedId of sessions) await endSession(user, storedId);
-          await takeToken(user, kind, token);
+          if (index % 4 === 0) await deleteAccount({ ...user, region: { ...user.region, store } }, account);
+          if (index % 4 === 1) await setPassword(user, account);
+          if (index % 4 !== 2) return;
+          for (const storedId of sessions) await revokeSession(user, storedId);
+          await consumeToken(user, kind, token);
         },
       );
     },
@@ -211,19 +211,21 @@ async function readWithStaleNodes(
   }: { testbed: Testbed; freshNodes: readonly TestNode[]; operations: readonly Operation[] },
 ): Promise<readonly Finding[]> {
   // Taking one up-to-date node per region offline forces every quorum to include the stale node.
-  const third = regions.flatMap((region) => freshNodes.filter(({ dataCentre }) => dataCentre === region).slice(0, 1));
+  const nodesToDisable = regions.flatMap((region) =>
+    freshNodes.filter(({ dataCentre }) => dataCentre === region).slice(0, 1),
+  );
   const read = (when: string) => {
     progress(`reading all data ${when}`);
     return checkFinalState(testbed, { operations, when });
   };
-  const readAlone = async () => {
-    await Promise.all(third.map(takeOffline));
-    await untilUnreachable(third, { by: cluster.nodes.filter((node) => !third.includes(node)) });
+  const readWithStaleQuorum = async () => {
+    await Promise.all(nodesToDisable.map(takeOffline));
+    await waitUntilSeenDown(nodesToDisable, { by: cluster.nodes.filter((node) => !nodesToDisable.includes(node)) });
     return read('with one other node in each region');
   };
-  const alone = await readAlone().finally(() => Promise.all(third.map(bringOnline)));
+  const staleQuorumFindings = await readWithStaleQuorum().finally(() => Promise.all(nodesToDisable.map(bringOnline)));
   await cluster.waitUntilAllUp();
-  return [...alone, ...(await read('with all nodes'))];
+  return [...staleQuorumFindings, ...(await read('with all nodes'))];
 }
 
 async function checkFinalState(
@@ -231,8 +233,8 @@ async function checkFinalState(
   { operations, when }: { readonly operations: readonly Operation[]; readonly when: string },
 ): Promise<readonly Finding[]> {
   const final = await readFinalState(testbed, { operations, atOnce: READ_CONCURRENCY });
-  const { findings } = findingsOf(
-    { operations, final, lagMsMax: LAG_MS_MAX },
+  const { findings } = checkGuarantees(
+    { operations, final, lagMsMax: MAX_LAG_MS },
     {
       'deleted accounts that returned, and other writes that were lost': ['lost-write', 'duplicate-claim'],
       'revoked sessions and used tokens that returned': ['dead-token-alive'],
@@ -242,28 +244,28 @@ async function checkFinalState(
 }
 
 /** Creates the control rows. */
-async function makeControl(cluster: TestCluster, operator: Operator) {
+async function createControlRows(cluster: TestCluster, operator: OperatorSession) {
   const replicas = cluster.description.regions.map(({ name, replicationFactor }) => [name, replicationFactor] as const);
   await changeSchema(cluster.description, [
-    `CREATE KEYSPACE IF NOT EXISTS ${CONTROL} WITH replication = ${dataCentresClause(Object.fromEntries(replicas))}`,
-    `CREATE TABLE IF NOT EXISTS ${CONTROL}.rows (id int PRIMARY KEY, value text) WITH gc_grace_seconds = ${GRACE_SECONDS}`,
+    `CREATE KEYSPACE IF NOT EXISTS ${CONTROL_KEYSPACE} WITH replication = ${networkTopologyClause(Object.fromEntries(replicas))}`,
+    `CREATE TABLE IF NOT EXISTS ${CONTROL_KEYSPACE}.rows (id int PRIMARY KEY, value text) WITH gc_grace_seconds = ${GRACE_SECONDS}`,
   ]);
-  const each = async (cql: string, values: (id: number) => readonly unknown[]) => {
+  const executeForEachRow = async (cql: string, values: (id: number) => readonly unknown[]) => {
     for (let id = 0; id < CONTROL_ROWS; id += 1) await operator.execute(cql, values(id));
   };
-  await each(`INSERT INTO ${CONTROL}.rows (id, value) VALUES (?, ?)`, (id) => [id, 'there']);
+  await executeForEachRow(`INSERT INTO ${CONTROL_KEYSPACE}.rows (id, value) VALUES (?, ?)`, (id) => [id, 'there']);
   return {
-    remove: () => each(`DELETE FROM ${CONTROL}.rows WHERE id = ?`, (id) => [id]),
+    remove: () => executeForEachRow(`DELETE FROM ${CONTROL_KEYSPACE}.rows WHERE id = ?`, (id) => [id]),
     countResurrected: async () => {
-      const found = new Set<number>();
+      const existingIds = new Set<number>();
       for (let id = 0; id < CONTROL_ROWS; id += 1) {
-        const rows = await operator.execute(`SELECT id FROM ${CONTROL}.rows WHERE id = ?`, [id]);
-        if (rows.length > 0) found.add(id);
+        const rows = await operator.execute(`SELECT id FROM ${CONTROL_KEYSPACE}.rows WHERE id = ?`, [id]);
+        if (rows.length > 0) existingIds.add(id);
       }
-      return found.size;
+      return existingIds.size;
     },
     drop: async () => {
-      await operator.execute(`DROP KEYSPACE IF EXISTS ${CONTROL}`);
+      await operator.execute(`DROP KEYSPACE IF EXISTS ${CONTROL_KEYSPACE}`);
     },
   };
 }

@@ -31,15 +31,15 @@ export interface RequestResult<Value> {
 }
 
 /** A client of one region's services, which never retries. */
-export function clientIn(services: Pick<Services, 'urlOf'>, region: string): AccountsClient {
-  return clientOf(() => services.urlOf(region));
+export function regionClient(services: Pick<Services, 'urlOf'>, region: string): AccountsClient {
+  return createSwitchingClient(() => services.urlOf(region));
 }
 
-/** Creates a client that can switch regions between requests. @param urlNow returns the URL for the next request. */
-export function clientOf(urlNow: () => string): AccountsClient {
+/** Creates a client that can switch regions between requests. @param currentUrl returns the URL for the next request. */
+export function createSwitchingClient(currentUrl: () => string): AccountsClient {
   return createAccountsClient({
     url: PUBLIC_URL,
-    fetch: (input, init) => fetch(String(input).replace(PUBLIC_URL, urlNow()), init),
+    fetch: (input, init) => fetch(String(input).replace(PUBLIC_URL, currentUrl()), init),
     retriesMax: 0,
     timeoutMs: REQUEST_TIMEOUT_MS,
   });
@@ -68,10 +68,13 @@ export async function beginPasswordChange(
 
 export async function observeRequest<Value>(send: () => Promise<Value>): Promise<RequestResult<Value>> {
   const sentAt = realClock.now();
-  const toResult = (outcome: RequestOutcome, rest: { value?: Value; errno?: number } = {}): RequestResult<Value> => ({
+  const toResult = (
+    outcome: RequestOutcome,
+    response: { value?: Value; errno?: number } = {},
+  ): RequestResult<Value> => ({
     outcome,
-    errno: rest.errno,
-    value: rest.value,
+    errno: response.errno,
+    value: response.value,
     ms: realClock.now() - sentAt,
     sentAt,
   });
@@ -88,12 +91,12 @@ export async function observeRequest<Value>(send: () => Promise<Value>): Promise
 
 /**
  * Retries a setup request while the services are unavailable.
- * @param repeated handles an attempt that failed but was applied anyway. If a retry is rejected with its `errno`, the
+ * @param ifAlreadyApplied handles an attempt that failed but was applied anyway. If a retry is rejected with its `errno`, the
  * result comes from its `fallback`.
  */
 export async function retryRequest<Value>(
   send: () => Promise<Value>,
-  repeated?: { readonly errno: number; readonly fallback: () => Promise<Value> },
+  ifAlreadyApplied?: { readonly errno: number; readonly fallback: () => Promise<Value> },
 ): Promise<Value> {
   const deadline = realClock.now() + 60_000;
   for (let attempt = 1; ; attempt += 1) {
@@ -101,7 +104,8 @@ export async function retryRequest<Value>(
       return await send();
     } catch (error) {
       const errno = error instanceof AccountsError ? error.errno : undefined;
-      if (repeated !== undefined && attempt > 1 && errno === repeated.errno) return retryRequest(repeated.fallback);
+      if (ifAlreadyApplied !== undefined && attempt > 1 && errno === ifAlreadyApplied.errno)
+        return retryRequest(ifAlreadyApplied.fallback);
       const isTransient = error instanceof NetworkError || errno === ERRNO_UNAVAILABLE;
       if (!isTransient || realClock.now() > deadline) throw error;
       await realClock.pause(250);
@@ -110,7 +114,7 @@ export async function retryRequest<Value>(
 }
 
 /** Signs up, with retries. Logs in if an earlier attempt has already created the account. */
-export function retryAccountRequest(
+export function signUpWithRetries(
   client: AccountsClient,
   account: { readonly email: string; readonly password: string; readonly preVerified?: boolean },
 ): Promise<{ readonly uid: string; readonly sessionToken: string }> {

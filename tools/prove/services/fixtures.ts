@@ -1,8 +1,8 @@
 /** Creates the accounts, tokens and codes that the region failure tests need, before a fault is injected. */
 
 import type { AccountsClient } from '../../../app/client/client.ts';
-import { retryAccountRequest, retryRequest } from './client.ts';
-import { lastMailOf, mailsOf, type ReceivedMail } from './mailbox.ts';
+import { retryRequest, signUpWithRetries } from './client.ts';
+import { type ReceivedMail, waitForEmails, waitForLastEmail } from './mailbox.ts';
 import type { Services } from './services.ts';
 
 export const PASSWORD = 'a password for the proof';
@@ -49,7 +49,7 @@ export async function createMatrixFixtures(
   client: AccountsClient,
   key: string,
 ): Promise<MatrixFixtures> {
-  const account = (name: string) => makeAccount(client, `${name}-${key}@example.org`);
+  const account = (name: string) => createVerifiedAccount(client, `${name}-${key}@example.org`);
   const [
     unchanged,
     unverified,
@@ -60,10 +60,10 @@ export async function createMatrixFixtures(
     toLock,
     locked,
     outdated,
-    guesser,
+    wrongCodeAccount,
   ] = await Promise.all([
     account('steady'),
-    makeUnverified(services, client, `unverified-${key}@example.org`),
+    createUnverifiedAccount(services, client, `unverified-${key}@example.org`),
     account('changing'),
     account('forgetful'),
     account('resetting'),
@@ -75,7 +75,7 @@ export async function createMatrixFixtures(
   ]);
   const login = ({ email }: Account, keys = false) =>
     retryRequest(() => client.login({ email, password: PASSWORD, keys }));
-  const [spare, signedOut, forgotten, accountResetToken, unlockCode, guessable] = await Promise.all([
+  const [spareSession, signedOut, resetCode, accountResetToken, unlockCode, wrongCodeReset] = await Promise.all([
     login(unchanged, true),
     login(unchanged),
     requestForgotCode(services, client, withResetCode.email),
@@ -84,8 +84,8 @@ export async function createMatrixFixtures(
       const { forgotToken, code } = await requestForgotCode(services, client, withResetToken.email);
       return client.verifyForgotCode(forgotToken, code);
     }),
-    lock(services, client, locked),
-    retryRequest(() => client.sendForgotCode(guesser.email)),
+    lockAndGetUnlockCode(services, client, locked),
+    retryRequest(() => client.sendForgotCode(wrongCodeAccount.email)),
   ]);
   await retryRequest(() => client.destroySession(signedOut.sessionToken), {
     errno: ERRNO_INVALID_TOKEN,
@@ -98,29 +98,33 @@ export async function createMatrixFixtures(
   return {
     key,
     unchanged,
-    spareToken: spare.sessionToken,
-    keyFetchToken: spare.keyFetchToken ?? '',
-    unwrapBkey: spare.unwrapBkey,
+    spareToken: spareSession.sessionToken,
+    keyFetchToken: spareSession.keyFetchToken ?? '',
+    unwrapBkey: spareSession.unwrapBkey,
     unverified,
     toChangePassword,
-    withResetCode: { ...withResetCode, ...forgotten },
+    withResetCode: { ...withResetCode, ...resetCode },
     withResetToken: { ...withResetToken, accountResetToken },
     toDelete,
     toLock,
     locked: { ...locked, code: unlockCode },
     signedOutToken: signedOut.sessionToken,
     outdatedToken: outdated.sessionToken,
-    wrongForgotToken: guessable.passwordForgotToken,
+    wrongForgotToken: wrongCodeReset.passwordForgotToken,
   };
 }
 
-export async function makeAccount(client: AccountsClient, email: string): Promise<Account> {
-  const { uid, sessionToken } = await retryAccountRequest(client, { email, password: PASSWORD, preVerified: true });
+export async function createVerifiedAccount(client: AccountsClient, email: string): Promise<Account> {
+  const { uid, sessionToken } = await signUpWithRetries(client, { email, password: PASSWORD, preVerified: true });
   return { email, uid, sessionToken };
 }
 
-export async function makeUnverified({ mailUrl }: Pick<Services, 'mailUrl'>, client: AccountsClient, email: string) {
-  const { uid, sessionToken } = await retryAccountRequest(client, { email, password: PASSWORD });
+export async function createUnverifiedAccount(
+  { mailUrl }: Pick<Services, 'mailUrl'>,
+  client: AccountsClient,
+  email: string,
+) {
+  const { uid, sessionToken } = await signUpWithRetries(client, { email, password: PASSWORD });
   const mail = await waitForMailContaining(uid, { mailUrl, email });
   return { email, uid, sessionToken, code: mail.headers['x-verify-code'] ?? '' };
 }
@@ -131,7 +135,7 @@ export async function requestForgotCode({ mailUrl }: Pick<Services, 'mailUrl'>, 
   return { forgotToken: passwordForgotToken, code: mail.headers['x-recovery-code'] ?? '' };
 }
 
-async function lock(
+async function lockAndGetUnlockCode(
   { mailUrl }: Pick<Services, 'mailUrl'>,
   client: AccountsClient,
   { email }: Account,
@@ -141,7 +145,7 @@ async function lock(
     fallback: async () => undefined,
   });
   await retryRequest(() => client.sendUnlockCode(email));
-  const mail = await lastMailOf(mailUrl, email);
+  const mail = await waitForLastEmail(mailUrl, email);
   return mail.headers['x-unlock-code'] ?? '';
 }
 
@@ -153,7 +157,7 @@ async function waitForMailContaining(
   { mailUrl, email }: { mailUrl: string; email: string },
 ): Promise<ReceivedMail> {
   for (let count = 1; ; count += 1) {
-    const mail = (await mailsOf(mailUrl, email, count)).find(({ text }) => text.includes(id));
+    const mail = (await waitForEmails(mailUrl, email, count)).find(({ text }) => text.includes(id));
     if (mail !== undefined) return mail;
   }
 }

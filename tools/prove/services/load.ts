@@ -7,25 +7,25 @@ import type { AccountsClient, BrowserIdPublicKey } from '../../../app/client/cli
 import { deriveTokenKeys } from '../../../app/client/onepw.ts';
 import { storedTokenId } from '../../../app/domain/accounts/sealing.ts';
 import { HOUR_MS } from '../../../app/platform/durations.ts';
-import { clientOf, observeRequest, type RequestResult, retryAccountRequest } from './client.ts';
+import { createSwitchingClient, observeRequest, type RequestResult, signUpWithRetries } from './client.ts';
 import { PASSWORD } from './fixtures.ts';
 import type { Services } from './services.ts';
 
 const CLIENTS_PER_REGION = 5;
 const REQUESTS_PER_SECOND = 10;
 /** New requests are skipped while this many are in flight. */
-const IN_FLIGHT_MAX = 50;
+const MAX_IN_FLIGHT = 50;
 /**
  * The share of requests that may fail even when all their dependencies are up, because seven Cassandra nodes overload a
  * two-core host.
  */
-export const FAILED_SHARE_MAX = 0.005;
+export const MAX_FAILED_SHARE = 0.005;
 const PUBLIC_KEY: BrowserIdPublicKey = { algorithm: 'RS', n: '1'.repeat(617), e: '65537' };
 /** The request mix, per ten requests. */
-const KINDS = [...Array<'poll'>(7).fill('poll'), ...Array<'login'>(2).fill('login'), 'sign'] as const;
+const REQUEST_MIX = [...Array<'poll'>(7).fill('poll'), ...Array<'login'>(2).fill('login'), 'sign'] as const;
 
 interface LoadResult extends Omit<RequestResult<unknown>, 'value'> {
-  readonly kind: (typeof KINDS)[number];
+  readonly kind: (typeof REQUEST_MIX)[number];
   /** The region in which the client started. `targetRegion` differs from it after a failover. */
   readonly home: string;
   readonly targetRegion: string;
@@ -63,9 +63,7 @@ export async function startLoad(
   const createdSessions: { storedId: string; region: string; at: number }[] = [];
   const users = await Promise.all(
     regions.flatMap((home) =>
-      Array.from({ length: CLIENTS_PER_REGION }, (_, number) =>
-        createUser(services, home, `${name}-${home}-${number}`),
-      ),
+      Array.from({ length: CLIENTS_PER_REGION }, (_, index) => createUser(services, home, `${name}-${home}-${index}`)),
     ),
   );
   let inFlight = 0;
@@ -92,9 +90,9 @@ export async function startLoad(
   const timer = setInterval(
     () => {
       const user = users[tick % users.length];
-      const kind = KINDS[Math.floor(tick / users.length) % KINDS.length];
+      const kind = REQUEST_MIX[Math.floor(tick / users.length) % REQUEST_MIX.length];
       tick += 1;
-      if (user === undefined || kind === undefined || inFlight >= IN_FLIGHT_MAX) return;
+      if (user === undefined || kind === undefined || inFlight >= MAX_IN_FLIGHT) return;
       const sending = send(user, kind).finally(() => pending.delete(sending));
       pending.add(sending);
     },
@@ -113,8 +111,8 @@ export async function startLoad(
 async function createUser(services: Services, home: string, name: string): Promise<LoadUser> {
   const email = `${name}@example.org`;
   const user = { home, targetRegion: home };
-  const client = clientOf(() => services.urlOf(user.targetRegion));
-  const { sessionToken } = await retryAccountRequest(client, { email, password: PASSWORD, preVerified: true });
+  const client = createSwitchingClient(() => services.urlOf(user.targetRegion));
+  const { sessionToken } = await signUpWithRetries(client, { email, password: PASSWORD, preVerified: true });
   return Object.assign(user, { email, sessionToken, client });
 }
 
@@ -151,14 +149,16 @@ export function summarizeLoad(
   home?: string,
 ): LoadSummary {
   const inInterval = results.filter(
-    (one) => one.sentAt >= from && one.sentAt < to && (home === undefined || one.home === home),
+    (result) => result.sentAt >= from && result.sentAt < to && (home === undefined || result.home === home),
   );
   const failed = inInterval.filter(({ outcome }) => outcome !== 'served');
-  const endings = Map.groupBy(failed, ({ kind, outcome, errno }) => `${kind} ${outcome} ${errno ?? ''}`.trim());
+  const failuresByOutcome = Map.groupBy(failed, ({ kind, outcome, errno }) =>
+    `${kind} ${outcome} ${errno ?? ''}`.trim(),
+  );
   return {
     asked: inInterval.length,
     failed: failed.length,
-    endings: Object.fromEntries([...endings].map(([outcome, all]) => [outcome, all.length])),
+    endings: Object.fromEntries([...failuresByOutcome].map(([outcome, group]) => [outcome, group.length])),
     msMax: Math.round(Math.max(0, ...inInterval.map(({ ms }) => ms))),
   };
 }

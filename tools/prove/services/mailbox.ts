@@ -9,7 +9,7 @@ export interface ReceivedMail {
 }
 
 /** Waits until a mailbox has at least `count` emails. */
-export async function mailsOf(mailUrl: string, email: string, count: number): Promise<readonly ReceivedMail[]> {
+export async function waitForEmails(mailUrl: string, email: string, count: number): Promise<readonly ReceivedMail[]> {
   const [localPart = ''] = email.split('@');
   const deadline = Date.now() + 10_000;
   for (;;) {
@@ -22,8 +22,8 @@ export async function mailsOf(mailUrl: string, email: string, count: number): Pr
 }
 
 /** Waits for `count` emails and returns the newest. */
-export async function lastMailOf(mailUrl: string, email: string, count = 1): Promise<ReceivedMail> {
-  const mail = (await mailsOf(mailUrl, email, count)).at(-1);
+export async function waitForLastEmail(mailUrl: string, email: string, count = 1): Promise<ReceivedMail> {
+  const mail = (await waitForEmails(mailUrl, email, count)).at(-1);
   if (mail === undefined) throw new Error('no email');
   return mail;
 }

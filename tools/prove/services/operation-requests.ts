@@ -29,7 +29,7 @@ const TOKEN_BYTES = 32;
 const UID_BYTES = 16;
 const CODE_BYTES = 16;
 
-const random = (bytes: number) => randomBytes(bytes).toString('hex');
+const randomHex = (bytes: number) => randomBytes(bytes).toString('hex');
 
 /** Sends the requests of each operation. An operation named "be refused: ..." is expected to throw the API's error. */
 export const OPERATION_REQUESTS: Readonly<Record<OperationName, OperationRequest>> = {
@@ -61,7 +61,7 @@ export const OPERATION_REQUESTS: Readonly<Record<OperationName, OperationRequest
   },
   'read the feed of events': ({ store }) => store.eventsAfter(undefined, 10),
   'start a service': ({ startStore }) => startStore(),
-  'sign up': ({ client, fixtures }) => client.createAccount({ email: newEmail(fixtures), password: PASSWORD }),
+  'sign up': ({ client, fixtures }) => client.createAccount({ email: signUpEmail(fixtures), password: PASSWORD }),
   'verify an e-mail': ({ client, fixtures: { unverified } }) => client.verifyEmail(unverified),
   'finish a password change': ({ client, fixtures: { toChangePassword } }) =>
     client.changePassword({ email: toChangePassword.email, oldPassword: PASSWORD, newPassword: 'a later password' }),
@@ -81,23 +81,23 @@ export const OPERATION_REQUESTS: Readonly<Record<OperationName, OperationRequest
   'be refused: a session from before a password change': ({ client, fixtures: { outdatedToken } }) =>
     client.sessionStatus(outdatedToken),
   'be refused: a wrong code of a mail': ({ client, fixtures: { wrongForgotToken } }) =>
-    client.verifyForgotCode(wrongForgotToken, random(CODE_BYTES)),
+    client.verifyForgotCode(wrongForgotToken, randomHex(CODE_BYTES)),
   'be refused: a wrong password': ({ client, fixtures: { unchanged } }) =>
     client.login({ email: unchanged.email, password: 'not the password' }),
   'be refused: an e-mail that nobody has': ({ client, fixtures: { key } }) =>
     client.login({ email: `nobody-${key}@example.org`, password: PASSWORD }),
-  'be refused: a token that this region does not know': ({ client }) => client.sessionStatus(random(TOKEN_BYTES)),
+  'be refused: a token that this region does not know': ({ client }) => client.sessionStatus(randomHex(TOKEN_BYTES)),
   'be refused: a uid that this region does not know': ({ client }) =>
-    client.verifyEmail({ uid: random(UID_BYTES), code: random(CODE_BYTES) }),
+    client.verifyEmail({ uid: randomHex(UID_BYTES), code: randomHex(CODE_BYTES) }),
 };
 
 /** Returns the email for the sign-up operation. */
-export function newEmail({ key }: MatrixFixtures): string {
+export function signUpEmail({ key }: MatrixFixtures): string {
   return `new-${key}@example.org`;
 }
 
 /** The expected errno of each rejection. */
-export const ERRNOS: Readonly<Partial<Record<OperationName, number>>> = {
+export const EXPECTED_ERRNOS: Readonly<Partial<Record<OperationName, number>>> = {
   'be refused: an e-mail that a verified account has': 101,
   'be refused: a session that was signed out': 110,
   'be refused: a session from before a password change': 110,
@@ -109,7 +109,7 @@ export const ERRNOS: Readonly<Partial<Record<OperationName, number>>> = {
 };
 
 /** The errno that a retry gets if the previous attempt returned 503 but was applied anyway. */
-export const REPEATED_ERRNOS: Readonly<Partial<Record<OperationName, number>>> = {
+export const ALREADY_APPLIED_ERRNOS: Readonly<Partial<Record<OperationName, number>>> = {
   'sign out': 110,
   'fetch keys, once': 110,
   'finish a password change': 103,

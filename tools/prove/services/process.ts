@@ -28,7 +28,7 @@ interface ServiceProcessOptions {
   readonly log: number;
 }
 
-export function serviceProcess({ program, settings, probeUrl, log }: ServiceProcessOptions): ServiceProcess {
+export function createServiceProcess({ program, settings, probeUrl, log }: ServiceProcessOptions): ServiceProcess {
   let child: ChildProcess | undefined;
   const terminate = async (signal: NodeJS.Signals) => {
     if (child !== undefined) await stopProcess(child, signal, STOP_TIMEOUT_MS);
@@ -38,7 +38,7 @@ export function serviceProcess({ program, settings, probeUrl, log }: ServiceProc
       if (child !== undefined && isRunning(child)) return;
       const env = Object.fromEntries(Object.entries(settings).map(([name, value]) => [name, String(value)]));
       child = forkService(join(ROOT, program), { HOME: process.env['HOME'], ...env }, { stdout: log, stderr: log });
-      const isHealthy = async () => (await statusOf(probeUrl)) === 200;
+      const isHealthy = async () => (await fetchStatus(probeUrl)) === 200;
       if (!(await becomesReady(child, isHealthy, READY_TIMEOUT_MS))) throw new Error(`${program} did not become ready`);
     },
     kill: () => terminate('SIGKILL'),
@@ -47,7 +47,7 @@ export function serviceProcess({ program, settings, probeUrl, log }: ServiceProc
 }
 
 /** Returns the HTTP status, or 0 if there is no response. */
-function statusOf(url: string): Promise<number> {
+function fetchStatus(url: string): Promise<number> {
   return new Promise((resolve) => {
     const request = get(url, { agent: false, timeout: 2000 }, (response) => {
       response.resume();

@@ -12,8 +12,8 @@ import { findPorts } from '../../../app/box/ports.ts';
 import type { Role } from '../../../app/box/roles.ts';
 import { buildPages } from '../../../cli/release/pages.ts';
 import type { TestCluster } from '../cluster/test-cluster.ts';
-import { type ServiceProcess, serviceProcess } from './process.ts';
-import { planRegion } from './settings.ts';
+import { createServiceProcess, type ServiceProcess } from './process.ts';
+import { planRegionServices } from './settings.ts';
 
 export interface Services {
   readonly mailUrl: string;
@@ -42,33 +42,39 @@ export async function startServices(cluster: TestCluster, regions: readonly stri
   const data = await openDataFolder(join(folder, 'data'));
   buildPages({ root: ROOT, folder: join(folder, 'pages') });
   const log = openSync(join(folder, 'log'), 'a');
-  const shared = await findPorts({ mailHttp: 0, mailSmtp: 0, keysigner: 0, tokenserver: 0, syncstorage: undefined });
-  const webheads = new Map<string, number>();
+  const sharedPorts = await findPorts({
+    mailHttp: 0,
+    mailSmtp: 0,
+    keysigner: 0,
+    tokenserver: 0,
+    syncstorage: undefined,
+  });
+  const webheadPorts = new Map<string, number>();
   const processes = new Map<string, readonly ServiceProcess[]>();
-  const start = ({ name, settings, heartbeatUrl }: Role) =>
-    serviceProcess({ program: PROGRAMS[name], settings, probeUrl: heartbeatUrl, log });
+  const toProcess = ({ name, settings, heartbeatUrl }: Role) =>
+    createServiceProcess({ program: PROGRAMS[name], settings, probeUrl: heartbeatUrl, log });
   for (const region of regions) {
-    const ports = { ...shared, ...(await findPorts({ dbwriter: 0, webhead: 0 })) };
-    const roles = planRegion({ cluster, region, ports, data, folder });
+    const ports = { ...sharedPorts, ...(await findPorts({ dbwriter: 0, webhead: 0 })) };
+    const roles = planRegionServices({ cluster, region, ports, data, folder });
     const isShared = ({ name }: Role) => name === 'mail-sink' || name === 'keysigner';
-    if (processes.size === 0) processes.set('all regions', roles.filter(isShared).map(start));
-    processes.set(region, roles.filter((role) => !isShared(role)).map(start));
-    webheads.set(region, ports.webhead);
+    if (processes.size === 0) processes.set('all regions', roles.filter(isShared).map(toProcess));
+    processes.set(region, roles.filter((role) => !isShared(role)).map(toProcess));
+    webheadPorts.set(region, ports.webhead);
   }
-  const all = [...processes.values()].flat();
+  const allProcesses = [...processes.values()].flat();
   const startMissing = async () => {
-    await Promise.all(all.map((one) => one.start()));
+    await Promise.all(allProcesses.map((service) => service.start()));
   };
   await startMissing();
   return {
-    mailUrl: `${LOOPBACK}:${shared.mailHttp}`,
-    urlOf: (region) => `${LOOPBACK}:${webheads.get(region)}`,
+    mailUrl: `${LOOPBACK}:${sharedPorts.mailHttp}`,
+    urlOf: (region) => `${LOOPBACK}:${webheadPorts.get(region)}`,
     kill: async (region) => {
-      await Promise.all((processes.get(region) ?? []).map((one) => one.kill()));
+      await Promise.all((processes.get(region) ?? []).map((service) => service.kill()));
     },
     startMissing,
     stop: async () => {
-      for (const one of [...all].reverse()) await one.stop();
+      for (const service of [...allProcesses].reverse()) await service.stop();
       closeSync(log);
       data.release();
       await rm(folder, { recursive: true, force: true });

@@ -4,7 +4,7 @@
  */
 
 import type { DataFolder } from '../../../app/box/data-folder.ts';
-import { readBox } from '../../../app/box/options.ts';
+import { loadBoxConfig } from '../../../app/box/options.ts';
 import type { BoxPorts } from '../../../app/box/ports.ts';
 import { planBox, type Role } from '../../../app/box/roles.ts';
 import { ACCOUNTS_HOST } from '../cluster/plan.ts';
@@ -14,7 +14,7 @@ import type { TestCluster } from '../cluster/test-cluster.ts';
 export const PUBLIC_URL = `http://${ACCOUNTS_HOST}`;
 
 /** Overrides of the box's settings. */
-const ownSettings = (
+const settingOverrides = (
   region: string,
   { description }: TestCluster,
 ): Readonly<Partial<Record<Role['name'], Role['settings']>>> => ({
@@ -40,13 +40,13 @@ interface RegionOptions {
   readonly folder: string;
 }
 
-export function planRegion({ cluster, region, folder, ...options }: RegionOptions): readonly Role[] {
+export function planRegionServices({ cluster, region, folder, ...options }: RegionOptions): readonly Role[] {
   const parameters = ['--data', folder, '--public-url', PUBLIC_URL, '--processes', '1'];
-  const box = readBox({ parameters, environment: {} });
+  const box = loadBoxConfig({ parameters, environment: {} });
   const { roles } = planBox(box, { ...options, release: folder, ring: cluster.access(region) });
-  const own = ownSettings(region, cluster);
+  const overrides = settingOverrides(region, cluster);
   // No scenario calls the token server.
   return roles
     .filter(({ name }) => name !== 'tokenserver')
-    .map((role) => ({ ...role, settings: { ...role.settings, ...own[role.name] } }));
+    .map((role) => ({ ...role, settings: { ...role.settings, ...overrides[role.name] } }));
 }

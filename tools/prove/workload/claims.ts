@@ -5,7 +5,7 @@
 
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
 import type { Operation } from '../history/history.ts';
-import { createAccount, deleteAccount, readAccount, type SimulatedUser, verify } from './operations.ts';
+import { createAccount, deleteAccount, readAccount, type SimulatedUser, verifyAccount } from './operations.ts';
 import { createRecorder } from './recorder.ts';
 import type { Testbed, TestbedRegion } from './testbed.ts';
 
@@ -18,7 +18,7 @@ const RACERS_PER_REGION_MAX = 2;
  * `replaced`: each client replaces any unverified account that it finds.
  * `verified`, `deleted`: like `replaced`, but each client then verifies or deletes its account.
  */
-const KINDS = ['free', 'replaced', 'verified', 'deleted'] as const;
+const RACE_KINDS = ['free', 'replaced', 'verified', 'deleted'] as const;
 
 interface ClaimRaces {
   readonly operations: readonly Operation[];
@@ -36,31 +36,31 @@ export async function raceForClaims(
 ): Promise<ClaimRaces> {
   const recorder = createRecorder(testbed.clock, name);
   let [emails, creates] = [0, 0];
-  function* nextEmails() {
+  function* generateRaces() {
     while (shouldContinue(creates)) {
-      const kind = KINDS[emails % KINDS.length] ?? 'free';
+      const kind = RACE_KINDS[emails % RACE_KINDS.length] ?? 'free';
       const racersPerRegion = 1 + (emails % RACERS_PER_REGION_MAX);
       emails += 1;
       creates += racersPerRegion * testbed.regions.length;
       yield { email: `${name}-${emails}@race.example`, kind, racersPerRegion };
     }
   }
-  await forEachConcurrent(nextEmails(), { atOnce }, async ({ email, kind, racersPerRegion }) => {
+  await forEachConcurrent(generateRaces(), { atOnce }, async ({ email, kind, racersPerRegion }) => {
     const racers = testbed.regions.flatMap((region) => Array.from({ length: racersPerRegion }, () => region));
-    const userOf = (region: TestbedRegion, number: number): SimulatedUser => ({
+    const createUser = (region: TestbedRegion, index: number): SimulatedUser => ({
       region,
       recorder,
       testbed,
-      requester: { clientAddress: `${email} ${number}` },
+      requester: { clientAddress: `${email} ${index}` },
     });
-    await Promise.all(racers.map((region, number) => race(userOf(region, number), { email, kind })));
+    await Promise.all(racers.map((region, index) => race(createUser(region, index), { email, kind })));
   });
   return { operations: recorder.operations, emails, creates };
 }
 
 async function race(
   user: SimulatedUser,
-  { email, kind }: { email: string; kind: (typeof KINDS)[number] },
+  { email, kind }: { email: string; kind: (typeof RACE_KINDS)[number] },
 ): Promise<void> {
   const { clock, random } = user.testbed;
   await clock.pause(random.below(START_SPREAD_MS));
@@ -68,11 +68,11 @@ async function race(
     await createAccount(user, { email, replacesUid: undefined });
     return;
   }
-  const holder = await readAccount(user, email);
-  if (holder?.verified === true) return;
-  const { account, outcome } = await createAccount(user, { email, replacesUid: holder?.uid });
+  const existingAccount = await readAccount(user, email);
+  if (existingAccount?.verified === true) return;
+  const { account, outcome } = await createAccount(user, { email, replacesUid: existingAccount?.uid });
   // Continue after an unknown outcome too, because the account may exist.
   if (outcome !== 'ok' && outcome !== 'unknown') return;
-  if (kind === 'verified') await verify(user, account);
+  if (kind === 'verified') await verifyAccount(user, account);
   if (kind === 'deleted') await deleteAccount(user, account);
 }

@@ -7,35 +7,35 @@ import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts'
 import {
   createAccount,
   deleteAccount,
-  endSession,
-  openSession,
+  issueSession,
+  revokeSession,
   type SimulatedUser,
   setPassword,
-  verify,
+  verifyAccount,
 } from './operations.ts';
 import type { Recorder } from './recorder.ts';
 import type { Testbed } from './testbed.ts';
 
-const FATES = ['leaves', 'changes password', 'signs out', 'comes often', 'never comes again'] as const;
+const BEHAVIORS = ['leaves', 'changes password', 'signs out', 'comes often', 'never comes again'] as const;
 const CONCURRENCY = 4;
 
 export interface CohortUser {
-  readonly behavior: (typeof FATES)[number];
+  readonly behavior: (typeof BEHAVIORS)[number];
   readonly user: SimulatedUser;
-  readonly account: Parameters<typeof openSession>[1];
+  readonly account: Parameters<typeof issueSession>[1];
   /** The session's stored id. */
   readonly session: string;
 }
 
 /** Creates a cohort, and returns the users whose account and session were acknowledged. */
-export async function makeCohort(
+export async function createCohort(
   testbed: Testbed,
   { name, usersPerBehavior, recorder }: { name: string; usersPerBehavior: number; recorder: Recorder },
 ): Promise<readonly CohortUser[]> {
   const members: CohortUser[] = [];
-  const fates = FATES.flatMap((behavior) => Array<typeof behavior>(usersPerBehavior).fill(behavior));
-  await forEachConcurrent(fates.entries(), { atOnce: CONCURRENCY }, async ([number, behavior]) => {
-    const email = `${name}-${number}@example.org`;
+  const behaviors = BEHAVIORS.flatMap((behavior) => Array<typeof behavior>(usersPerBehavior).fill(behavior));
+  await forEachConcurrent(behaviors.entries(), { atOnce: CONCURRENCY }, async ([index, behavior]) => {
+    const email = `${name}-${index}@example.org`;
     const user = {
       region: testbed.random.pick(testbed.regions),
       recorder,
@@ -44,9 +44,11 @@ export async function makeCohort(
     };
     const { account, outcome } = await createAccount(user, { email, replacesUid: undefined });
     if (outcome !== 'ok') return;
-    await verify(user, account);
-    const session = await openSession(user, account);
-    const creation = recorder.operations.findLast((one) => 'storedId' in one && one.storedId === session);
+    await verifyAccount(user, account);
+    const session = await issueSession(user, account);
+    const creation = recorder.operations.findLast(
+      (operation) => 'storedId' in operation && operation.storedId === session,
+    );
     if (creation?.outcome === 'ok') members.push({ behavior, user, account, session });
   });
   return members;
@@ -67,5 +69,5 @@ export async function runPlannedActions(members: readonly CohortUser[]): Promise
 function runPlannedAction({ behavior, user, account, session }: CohortUser) {
   if (behavior === 'leaves') return deleteAccount(user, account);
   if (behavior === 'changes password') return setPassword(user, account);
-  return behavior === 'signs out' ? endSession(user, session) : undefined;
+  return behavior === 'signs out' ? revokeSession(user, session) : undefined;
 }

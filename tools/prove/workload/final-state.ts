@@ -10,17 +10,17 @@ import type {
   TokenCreation,
 } from '../history/history.ts';
 import { isSessionUsable, isTokenUsable, type UnrecordedUser } from './operations.ts';
-import { canLogIn, seenOf } from './passwords.ts';
+import { canLogIn, toObservedAccount } from './passwords.ts';
 import type { Testbed, TestbedRegion } from './testbed.ts';
 import { withRetries } from './with-retries.ts';
 
 /** Poll interval for rows on which the regions disagree. */
-const BETWEEN_READS_MS = 500;
+const POLL_MS = 500;
 
 interface FinalStateOptions {
   readonly operations: readonly Operation[];
   readonly atOnce: number;
-  readonly onProgress?: (read: number, all: number) => void;
+  readonly onProgress?: (read: number, total: number) => void;
 }
 
 /** An account (by email) or a token to read. */
@@ -28,7 +28,7 @@ type Subject = { readonly email: string } | { readonly creation: SessionCreation
 
 /** @throws StoreUnavailable if a region cannot be read completely. */
 export function readFinalState(testbed: Testbed, { operations, ...options }: FinalStateOptions): Promise<FinalState> {
-  return readSubjects(testbed, { subjects: subjectsOf(operations), ...options });
+  return readSubjects(testbed, { subjects: listSubjects(operations), ...options });
 }
 
 /**
@@ -40,22 +40,24 @@ export async function readConvergedState(
   { operations, timeoutMs, ...options }: FinalStateOptions & { readonly timeoutMs: number },
 ): Promise<{ final: FinalState; differedAtFirst: number; convergedMs: number }> {
   const { now, pause } = testbed.clock;
-  const subjects = subjectsOf(operations);
+  const subjects = listSubjects(operations);
   let final = await readSubjects(testbed, { subjects, ...options });
   const startedAt = now();
-  let open = subjects.filter(differsIn(final));
-  const differedAtFirst = open.length;
-  while (open.length > 0 && now() - startedAt < timeoutMs) {
-    await pause(BETWEEN_READS_MS);
-    final = merge(final, await readSubjects(testbed, { subjects: open, ...options }));
-    open = open.filter(differsIn(final));
+  let divergent = subjects.filter(differsIn(final));
+  const differedAtFirst = divergent.length;
+  while (divergent.length > 0 && now() - startedAt < timeoutMs) {
+    await pause(POLL_MS);
+    final = merge(final, await readSubjects(testbed, { subjects: divergent, ...options }));
+    divergent = divergent.filter(differsIn(final));
   }
   return { final, differedAtFirst, convergedMs: differedAtFirst === 0 ? 0 : now() - startedAt };
 }
 
-function subjectsOf(operations: readonly Operation[]): readonly Subject[] {
-  const emails = new Set(operations.flatMap((one) => ('email' in one ? [one.email] : [])));
-  const creations = operations.filter((one) => one.kind === 'session-birth' || one.kind === 'token-birth');
+function listSubjects(operations: readonly Operation[]): readonly Subject[] {
+  const emails = new Set(operations.flatMap((operation) => ('email' in operation ? [operation.email] : [])));
+  const creations = operations.filter(
+    (operation) => operation.kind === 'session-birth' || operation.kind === 'token-birth',
+  );
   return [...[...emails].map((email) => ({ email })), ...creations.map((creation) => ({ creation }))];
 }
 
@@ -68,8 +70,8 @@ async function readSubjects(
   const reads = testbed.regions.flatMap((region) => subjects.map((subject) => ({ region, subject })));
   await forEachConcurrent(reads, { atOnce }, async ({ region, subject }) => {
     const read = async () => {
-      if ('email' in subject) accounts.push(await finalAccount(region, subject.email));
-      else tokens.push(await finalToken({ region, testbed }, subject.creation));
+      if ('email' in subject) accounts.push(await readFinalAccount(region, subject.email));
+      else tokens.push(await readFinalToken({ region, testbed }, subject.creation));
     };
     await withRetries(read, { pause: testbed.clock.pause });
     onProgress?.(accounts.length + tokens.length, reads.length);
@@ -79,11 +81,12 @@ async function readSubjects(
 
 /** Returns a predicate for whether the regions disagree on a subject. */
 function differsIn({ accounts, tokens }: FinalState): (subject: Subject) => boolean {
-  const accountsOf = Map.groupBy(accounts, ({ email }) => email);
-  const tokensOf = Map.groupBy(tokens, ({ storedId }) => storedId);
+  const accountsByEmail = Map.groupBy(accounts, ({ email }) => email);
+  const tokensById = Map.groupBy(tokens, ({ storedId }) => storedId);
   return (subject) => {
-    const ends = 'email' in subject ? accountsOf.get(subject.email) : tokensOf.get(subject.creation.storedId);
-    return new Set(ends?.map(({ region, ...end }) => JSON.stringify(end))).size > 1;
+    const regionStates =
+      'email' in subject ? accountsByEmail.get(subject.email) : tokensById.get(subject.creation.storedId);
+    return new Set(regionStates?.map(({ region, ...state }) => JSON.stringify(state))).size > 1;
   };
 }
 
@@ -97,28 +100,28 @@ function merge(before: FinalState, after: FinalState): FinalState {
   };
 }
 
-async function finalToken(
-  place: Pick<UnrecordedUser, 'region' | 'testbed'>,
+async function readFinalToken(
+  context: Pick<UnrecordedUser, 'region' | 'testbed'>,
   creation: SessionCreation | TokenCreation,
 ): Promise<FinalToken> {
   const { storedId } = creation;
-  const reader: UnrecordedUser = { ...place, requester: { clientAddress: storedId } };
+  const reader: UnrecordedUser = { ...context, requester: { clientAddress: storedId } };
   const usable =
     creation.kind === 'session-birth'
       ? await isSessionUsable(reader, storedId)
       : await isTokenUsable(reader, creation.tokenKind, storedId);
-  return { region: place.region.name, storedId, usable };
+  return { region: context.region.name, storedId, usable };
 }
 
-async function finalAccount({ name, store }: TestbedRegion, email: string): Promise<FinalAccount> {
+async function readFinalAccount({ name, store }: TestbedRegion, email: string): Promise<FinalAccount> {
   const requester = { clientAddress: email };
   const account = await store.sealedAccountByEmail(email, requester);
-  const found = account === undefined ? undefined : await store.sealedAccountByUid(account.uid, requester);
+  const accountByUid = account === undefined ? undefined : await store.sealedAccountByUid(account.uid, requester);
   return {
     region: name,
     email,
-    seen: seenOf(account),
-    inDirectory: found !== undefined,
+    seen: toObservedAccount(account),
+    inDirectory: accountByUid !== undefined,
     opens: account !== undefined && canLogIn(account),
   };
 }

@@ -7,17 +7,17 @@ import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts'
 import type { OneTimeTokenKind, SealedAccountRecord } from '../../../app/storage/records.ts';
 import type { Operation } from '../history/history.ts';
 import {
+  consumeToken,
   createAccount,
   deleteAccount,
-  endSession,
-  openSession,
-  openToken,
+  issueSession,
+  issueToken,
   readAccount,
+  revokeSession,
   type SimulatedUser,
   setPassword,
-  takeToken,
   useSession,
-  verify,
+  verifyAccount,
 } from './operations.ts';
 import { createRecorder } from './recorder.ts';
 import type { Testbed } from './testbed.ts';
@@ -25,13 +25,13 @@ import type { Testbed } from './testbed.ts';
 const CLIENTS_PER_ACCOUNT = 3;
 /** After this many actions the workload moves to a new email, which keeps the linearizability search small. */
 const ACTIONS_PER_CLIENT = 40;
-const BETWEEN_ACTIONS_MS = 40;
-const KINDS: readonly OneTimeTokenKind[] = ['keyFetchToken', 'passwordChangeToken', 'accountResetToken'];
+const MEAN_PAUSE_MS = 40;
+const TOKEN_KINDS: readonly OneTimeTokenKind[] = ['keyFetchToken', 'passwordChangeToken', 'accountResetToken'];
 
 /** Concurrent attempts to consume each one-time token. */
-const TAKERS = 3;
+const CONCURRENT_CONSUMERS = 3;
 /** Pick among this many recent tokens or sessions, because most older ones are revoked. */
-const REMEMBERED = 6;
+const RECENT_COUNT = 6;
 
 /** Relative weights of the actions. */
 const WEIGHTS = {
@@ -45,7 +45,9 @@ const WEIGHTS = {
   'take-token': 16,
 } as const;
 type Action = keyof typeof WEIGHTS;
-const ACTIONS = Object.entries(WEIGHTS).flatMap(([action, share]) => Array<Action>(share).fill(action as Action));
+const WEIGHTED_ACTIONS = Object.entries(WEIGHTS).flatMap(([action, weight]) =>
+  Array<Action>(weight).fill(action as Action),
+);
 
 /** State shared by the clients of one account. */
 interface AccountState {
@@ -67,37 +69,37 @@ export async function runMixedWorkload(
   }: { accountsAtOnce: number; name: string; shouldContinue: (operations: number) => boolean },
 ): Promise<readonly Operation[]> {
   const recorder = createRecorder(testbed.clock, name);
-  let households = 0;
-  function* nextHouseholds(): Generator<AccountState> {
+  let accountCount = 0;
+  function* generateAccounts(): Generator<AccountState> {
     while (shouldContinue(recorder.operations.length)) {
-      households += 1;
-      yield { email: `${name}-${households}@life.example`, sessions: [], tokens: [] };
+      accountCount += 1;
+      yield { email: `${name}-${accountCount}@life.example`, sessions: [], tokens: [] };
     }
   }
-  await forEachConcurrent(nextHouseholds(), { atOnce: accountsAtOnce }, async (accountState) => {
-    const runClient = async (member: number) => {
-      const requester = { clientAddress: `${accountState.email} ${member}` };
+  await forEachConcurrent(generateAccounts(), { atOnce: accountsAtOnce }, async (accountState) => {
+    const runClient = async (clientIndex: number) => {
+      const requester = { clientAddress: `${accountState.email} ${clientIndex}` };
       for (let actions = 0; actions < ACTIONS_PER_CLIENT && shouldContinue(recorder.operations.length); actions += 1) {
         const region = testbed.random.pick(testbed.regions);
-        await takeAction({ region, recorder, testbed, requester }, accountState);
-        await testbed.clock.pause(testbed.random.below(2 * BETWEEN_ACTIONS_MS));
+        await runRandomAction({ region, recorder, testbed, requester }, accountState);
+        await testbed.clock.pause(testbed.random.below(2 * MEAN_PAUSE_MS));
       }
     };
-    await Promise.all(Array.from({ length: CLIENTS_PER_ACCOUNT }, (_, member) => runClient(member)));
+    await Promise.all(Array.from({ length: CLIENTS_PER_ACCOUNT }, (_, clientIndex) => runClient(clientIndex)));
   });
   return recorder.operations;
 }
 
-async function takeAction(user: SimulatedUser, accountState: AccountState): Promise<void> {
+async function runRandomAction(user: SimulatedUser, accountState: AccountState): Promise<void> {
   const account = await readAccount(user, accountState.email);
   if (account === undefined) {
     await createAccount(user, { email: accountState.email, replacesUid: undefined });
     return;
   }
-  await takeActionOn(user, { accountState, account, action: user.testbed.random.pick(ACTIONS) });
+  await runAction(user, { accountState, account, action: user.testbed.random.pick(WEIGHTED_ACTIONS) });
 }
 
-async function takeActionOn(
+async function runAction(
   user: SimulatedUser,
   { accountState, account, action }: { accountState: AccountState; account: SealedAccountRecord; action: Action },
 ): Promise<void> {
@@ -108,29 +110,29 @@ async function takeActionOn(
       await setPassword(user, account);
       return;
     case 'verify':
-      await verify(user, account);
+      await verifyAccount(user, account);
       return;
     case 'delete':
       await deleteAccount(user, account);
       return;
     case 'open-session':
-      sessions.push(await openSession(user, account));
+      sessions.push(await issueSession(user, account));
       return;
     case 'end-session':
-      if (sessions.length > 0) await endSession(user, random.pick(sessions.slice(-REMEMBERED)));
+      if (sessions.length > 0) await revokeSession(user, random.pick(sessions.slice(-RECENT_COUNT)));
       return;
     case 'use-session':
-      if (sessions.length > 0) await useSession(user, random.pick(sessions.slice(-REMEMBERED)));
+      if (sessions.length > 0) await useSession(user, random.pick(sessions.slice(-RECENT_COUNT)));
       return;
     case 'open-token': {
-      const kind = random.pick(KINDS);
-      tokens.push({ kind, storedId: await openToken(user, account, kind) });
+      const kind = random.pick(TOKEN_KINDS);
+      tokens.push({ kind, storedId: await issueToken(user, account, kind) });
       return;
     }
     case 'take-token': {
       if (tokens.length === 0) return;
-      const { kind, storedId } = random.pick(tokens.slice(-REMEMBERED));
-      await Promise.all(Array.from({ length: TAKERS }, () => takeToken(user, kind, storedId)));
+      const { kind, storedId } = random.pick(tokens.slice(-RECENT_COUNT));
+      await Promise.all(Array.from({ length: CONCURRENT_CONSUMERS }, () => consumeToken(user, kind, storedId)));
       return;
     }
   }

@@ -19,14 +19,14 @@ import type {
   Outcome,
   ReadAccount,
   SessionCreation,
-  SessionEnd,
+  SessionRevocation,
   SessionUse,
   SetPassword,
   TokenCreation,
   TokenUse,
   Verify,
 } from '../history/history.ts';
-import { newPassword, seenOf } from './passwords.ts';
+import { newPassword, toObservedAccount } from './passwords.ts';
 import type { Recorder } from './recorder.ts';
 import type { Testbed, TestbedRegion } from './testbed.ts';
 
@@ -34,7 +34,7 @@ const UID_BYTES = 16;
 const ID_BYTES = 32;
 const SEALED_KEY_BYTES = 48;
 /** How long the checker expects a one-time token to stay valid. Every kind of one-time token lives longer than this. */
-const TOKEN_LIFE_MS = 14 * 60_000;
+const TOKEN_LIFETIME_MS = 14 * 60_000;
 
 export interface SimulatedUser {
   readonly region: TestbedRegion;
@@ -47,7 +47,7 @@ export interface SimulatedUser {
 /** A user whose reads are not recorded. */
 export type UnrecordedUser = Omit<SimulatedUser, 'recorder'>;
 
-type Owner = Pick<SealedAccountRecord, 'uid' | 'normalizedEmail' | 'generation'>;
+type AccountRef = Pick<SealedAccountRecord, 'uid' | 'normalizedEmail' | 'generation'>;
 
 export async function readAccount(user: SimulatedUser, email: string): Promise<SealedAccountRecord | undefined> {
   const { region, recorder, requester } = user;
@@ -56,7 +56,7 @@ export async function readAccount(user: SimulatedUser, email: string): Promise<S
     { kind: 'read-account', region: region.name, email, seen: undefined },
     async () => {
       account = await region.store.sealedAccountByEmail(email, requester);
-      return { outcome: 'ok', seen: seenOf(account) };
+      return { outcome: 'ok', seen: toObservedAccount(account) };
     },
   );
   return account;
@@ -98,18 +98,21 @@ export async function createAccount(
   return { account, outcome };
 }
 
-export function verify({ region, recorder }: SimulatedUser, { uid, normalizedEmail }: Owner): Promise<Outcome> {
+export function verifyAccount(
+  { region, recorder }: SimulatedUser,
+  { uid, normalizedEmail }: AccountRef,
+): Promise<Outcome> {
   const invocation = { kind: 'verify', region: region.name, email: normalizedEmail, uid } as const;
   return recorder.record<Verify>(invocation, async () => {
-    const marked = await region.store.markVerified({ uid, normalizedEmail }, { unlock: false, events: [] });
-    return { outcome: marked === 'unknown-account' ? 'refused' : 'ok' };
+    const result = await region.store.markVerified({ uid, normalizedEmail }, { unlock: false, events: [] });
+    return { outcome: result === 'unknown-account' ? 'refused' : 'ok' };
   });
 }
 
 /** Sets a new password, provided that the account's generation (password version) has not changed since it was read. */
 export function setPassword(
   { region, recorder, testbed }: SimulatedUser,
-  { uid, normalizedEmail, generation: seenGeneration }: Owner,
+  { uid, normalizedEmail, generation: seenGeneration }: AccountRef,
 ): Promise<Outcome> {
   const generation = Math.max(testbed.clock.time(), seenGeneration + 1);
   const { fingerprint, ...password } = newPassword({ uid, generation }, testbed.random);
@@ -121,26 +124,26 @@ export function setPassword(
     seenGeneration,
   } as const;
   return recorder.record<SetPassword>({ ...invocation, password: fingerprint }, async () => {
-    const set = await region.store.setPassword({ uid, normalizedEmail }, { seenGeneration, password, events: [] });
-    return { outcome: set === 'set' ? 'ok' : 'refused' };
+    const result = await region.store.setPassword({ uid, normalizedEmail }, { seenGeneration, password, events: [] });
+    return { outcome: result === 'set' ? 'ok' : 'refused' };
   });
 }
 
 export function deleteAccount(
   { region, recorder, testbed }: SimulatedUser,
-  { uid, normalizedEmail }: Owner,
+  { uid, normalizedEmail }: AccountRef,
 ): Promise<Outcome> {
   const invocation = { kind: 'delete', region: region.name, email: normalizedEmail, uid } as const;
   return recorder.record<Delete>(invocation, async () => {
     const options = { deadAt: testbed.clock.time(), onlyUnverified: false, events: [] };
-    const deleted = await region.store.deleteAccount({ uid, normalizedEmail }, options);
-    return { outcome: deleted === 'deleted' ? 'ok' : 'refused' };
+    const result = await region.store.deleteAccount({ uid, normalizedEmail }, options);
+    return { outcome: result === 'deleted' ? 'ok' : 'refused' };
   });
 }
 
 /** Builds a new session record. */
 export function newSession(
-  { uid, generation }: Pick<Owner, 'uid' | 'generation'>,
+  { uid, generation }: Pick<AccountRef, 'uid' | 'generation'>,
   { clock, random }: Pick<Testbed, 'clock' | 'random'>,
 ): SessionRecord {
   const now = clock.time();
@@ -161,7 +164,7 @@ export function newSession(
 }
 
 /** @returns the session's stored id, even if the write failed. */
-export async function openSession({ region, recorder, testbed }: SimulatedUser, owner: Owner): Promise<string> {
+export async function issueSession({ region, recorder, testbed }: SimulatedUser, owner: AccountRef): Promise<string> {
   const { uid, generation, normalizedEmail } = owner;
   const session = newSession(owner, testbed);
   const { storedId } = session;
@@ -173,8 +176,8 @@ export async function openSession({ region, recorder, testbed }: SimulatedUser, 
   return storedId;
 }
 
-export function endSession({ region, recorder, testbed }: SimulatedUser, storedId: string): Promise<Outcome> {
-  return recorder.record<SessionEnd>({ kind: 'session-death', region: region.name, storedId }, async () => {
+export function revokeSession({ region, recorder, testbed }: SimulatedUser, storedId: string): Promise<Outcome> {
+  return recorder.record<SessionRevocation>({ kind: 'session-death', region: region.name, storedId }, async () => {
     await region.store.killSession(storedId, { deadAt: testbed.clock.time() });
     return { outcome: 'ok' };
   });
@@ -191,13 +194,13 @@ export async function isSessionUsable(
   { region, requester, testbed }: UnrecordedUser,
   storedId: string,
 ): Promise<boolean> {
-  const found = await region.store.sessionWithAccount(storedId, requester);
-  return liveSession(found, { now: testbed.clock.time(), idleMsMax: DAY_MS }) !== undefined;
+  const stored = await region.store.sessionWithAccount(storedId, requester);
+  return liveSession(stored, { now: testbed.clock.time(), idleMsMax: DAY_MS }) !== undefined;
 }
 
 /** Builds a new one-time token record. */
 export function newToken(
-  { uid, generation }: Pick<Owner, 'uid' | 'generation'>,
+  { uid, generation }: Pick<AccountRef, 'uid' | 'generation'>,
   kind: OneTimeTokenKind,
   { clock, random }: Pick<Testbed, 'clock' | 'random'>,
 ): OneTimeTokenRecord {
@@ -215,9 +218,9 @@ export function newToken(
 }
 
 /** @returns the token's stored id, even if the write failed. */
-export async function openToken(
+export async function issueToken(
   { region, recorder, testbed }: SimulatedUser,
-  owner: Owner,
+  owner: AccountRef,
   kind: OneTimeTokenKind,
 ): Promise<string> {
   const { uid, generation, normalizedEmail } = owner;
@@ -225,7 +228,7 @@ export async function openToken(
   const { storedId } = token;
   // A new token supersedes the account's older tokens of the same kind, except for key fetch tokens.
   const newestOf = kind === 'keyFetchToken' ? undefined : `${kind} of ${uid}`;
-  const expiresAt = testbed.clock.now() + TOKEN_LIFE_MS;
+  const expiresAt = testbed.clock.now() + TOKEN_LIFETIME_MS;
   const invocation = { kind: 'token-birth', region: region.name, storedId, uid, generation } as const;
   await recorder.record<TokenCreation>({ ...invocation, tokenKind: kind, newestOf, expiresAt }, async () => {
     await region.store.createOneTimeToken(token, { normalizedEmail });
@@ -235,12 +238,12 @@ export async function openToken(
 }
 
 /** Checks that a one-time token is valid and then consumes it, as the real services do. */
-export function takeToken(user: SimulatedUser, kind: OneTimeTokenKind, storedId: string): Promise<Outcome> {
+export function consumeToken(user: SimulatedUser, kind: OneTimeTokenKind, storedId: string): Promise<Outcome> {
   const { region, recorder, testbed } = user;
   return recorder.record<TokenUse>({ kind: 'token-use', region: region.name, storedId }, async () => {
     if (!(await isTokenUsable(user, kind, storedId))) return { outcome: 'refused' };
-    const taken = await region.store.takeOneTimeToken(kind, storedId, { deadAt: testbed.clock.time() });
-    return { outcome: taken ? 'ok' : 'refused' };
+    const wasConsumed = await region.store.takeOneTimeToken(kind, storedId, { deadAt: testbed.clock.time() });
+    return { outcome: wasConsumed ? 'ok' : 'refused' };
   });
 }
 
@@ -249,6 +252,6 @@ export async function isTokenUsable(
   kind: OneTimeTokenKind,
   storedId: string,
 ): Promise<boolean> {
-  const found = await region.store.oneTimeTokenWithAccount(kind, storedId, requester);
-  return liveOneTimeToken(found, { now: testbed.clock.time() }) !== undefined;
+  const stored = await region.store.oneTimeTokenWithAccount(kind, storedId, requester);
+  return liveOneTimeToken(stored, { now: testbed.clock.time() }) !== undefined;
 }

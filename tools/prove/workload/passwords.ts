@@ -13,14 +13,14 @@ import {
 } from '../../../app/domain/accounts/sealing.ts';
 import type { NewPassword } from '../../../app/storage/ports.ts';
 import type { SealedAccountRecord } from '../../../app/storage/records.ts';
-import type { PasswordMark, SeenAccount } from '../history/history.ts';
+import type { ObservedAccount, PasswordFingerprint } from '../history/history.ts';
 import type { Random } from './random.ts';
 
 const VERIFY_HASH_BYTES = 32;
 const KEYRING: SealingKeyring = { currentKeyId: 'prove', keys: new Map([['prove', Buffer.alloc(32, 7)]]) };
 
 interface WorkloadPassword extends NewPassword {
-  readonly fingerprint: PasswordMark;
+  readonly fingerprint: PasswordFingerprint;
 }
 
 /**
@@ -31,39 +31,39 @@ export function newPassword({ uid, generation }: { uid: Hex; generation: number 
   const verifyHash = random.hex(VERIFY_HASH_BYTES);
   const sealedSecrets = sealWithKeyring(Buffer.from(verifyHash, 'hex'), {
     keyring: KEYRING,
-    context: contextOf({ uid, generation }),
+    context: encryptionContext({ uid, generation }),
     random: (bytes) => Buffer.from(random.hex(bytes), 'hex'),
   });
   const password = {
     generation,
     keysChangedAt: generation,
-    verifierVersion: versionOf(verifyHash),
-    authSalt: saltOf(verifyHash),
+    verifierVersion: deriveVersion(verifyHash),
+    authSalt: deriveSalt(verifyHash),
     sealedSecrets,
   };
-  return { ...password, fingerprint: { generation, fields: fieldsOf(password) } };
+  return { ...password, fingerprint: { generation, fields: recordedFields(password) } };
 }
 
 /** Extracts the account fields that a history records. */
-export function seenOf(account: SealedAccountRecord | undefined): SeenAccount | undefined {
+export function toObservedAccount(account: SealedAccountRecord | undefined): ObservedAccount | undefined {
   if (account === undefined) return undefined;
   const { uid, verified, generation } = account;
-  return { uid, verified, generation, fields: fieldsOf(account) };
+  return { uid, verified, generation, fields: recordedFields(account) };
 }
 
 /** Whether an account's secrets decrypt and match its salt and verifier version, as a login requires. */
 export function canLogIn(account: SealedAccountRecord): boolean {
   try {
-    const opened = openWithKeyring(account.sealedSecrets, { keyring: KEYRING, context: contextOf(account) });
-    const verifyHash = opened.toString('hex');
-    return account.authSalt === saltOf(verifyHash) && account.verifierVersion === versionOf(verifyHash);
+    const plaintext = openWithKeyring(account.sealedSecrets, { keyring: KEYRING, context: encryptionContext(account) });
+    const verifyHash = plaintext.toString('hex');
+    return account.authSalt === deriveSalt(verifyHash) && account.verifierVersion === deriveVersion(verifyHash);
   } catch (error) {
     if (error instanceof SealBroken) return false;
     throw error;
   }
 }
 
-function fieldsOf(password: NewPassword): Readonly<Record<string, string>> {
+function recordedFields(password: NewPassword): Readonly<Record<string, string>> {
   return {
     keysChangedAt: String(password.keysChangedAt),
     verifierVersion: String(password.verifierVersion),
@@ -73,14 +73,14 @@ function fieldsOf(password: NewPassword): Readonly<Record<string, string>> {
   };
 }
 
-function contextOf({ uid, generation }: { uid: Hex; generation: number }): string {
+function encryptionContext({ uid, generation }: { uid: Hex; generation: number }): string {
   return `secrets:${uid}:${generation}`;
 }
 
-function saltOf(verifyHash: Hex): Hex {
+function deriveSalt(verifyHash: Hex): Hex {
   return hash('sha256', verifyHash, 'hex');
 }
 
-function versionOf(verifyHash: Hex): 1 | 2 {
+function deriveVersion(verifyHash: Hex): 1 | 2 {
   return Number.parseInt(verifyHash.slice(-1), 16) % 2 === 0 ? 1 : 2;
 }

@@ -7,8 +7,8 @@ import type { Operation, Outcome } from '../history/history.ts';
 import type { Clock } from './testbed.ts';
 
 /** The fields of an operation that are known before it runs. */
-type Invocation<One extends Operation> = One extends Operation
-  ? Omit<One, 'id' | 'invokedAt' | 'completedAt' | 'outcome'>
+type Invocation<Op extends Operation> = Op extends Operation
+  ? Omit<Op, 'id' | 'invokedAt' | 'completedAt' | 'outcome'>
   : never;
 
 export interface Recorder {
@@ -17,30 +17,30 @@ export interface Recorder {
    * Runs an operation and records it. StoreUnavailable becomes an outcome; other errors are rethrown.
    * @param run returns the outcome and any observed values.
    */
-  record<One extends Operation>(
-    asked: Invocation<One>,
-    run: () => Promise<{ readonly outcome: Outcome } & Partial<Invocation<One>>>,
+  record<Op extends Operation>(
+    invocation: Invocation<Op>,
+    run: () => Promise<{ readonly outcome: Outcome } & Partial<Invocation<Op>>>,
   ): Promise<Outcome>;
 }
 
 export function createRecorder({ now }: Pick<Clock, 'now'>, name: string): Recorder {
   const operations: Operation[] = [];
-  let asked = 0;
+  let sequence = 0;
   return {
     operations,
-    record: async (known, run) => {
-      asked += 1;
-      const id = `${name}-${asked} ${known.kind} in ${known.region}`;
+    record: async (invocation, run) => {
+      sequence += 1;
+      const id = `${name}-${sequence} ${invocation.kind} in ${invocation.region}`;
       const invokedAt = now();
-      const result = await run().catch(outcomeOf);
+      const result = await run().catch(errorToOutcome);
       // These fields form a valid operation, but the compiler cannot verify that across the union.
-      operations.push({ ...known, ...result, id, invokedAt, completedAt: now() } as unknown as Operation);
+      operations.push({ ...invocation, ...result, id, invokedAt, completedAt: now() } as unknown as Operation);
       return result.outcome;
     },
   };
 }
 
-function outcomeOf(error: unknown): { readonly outcome: Outcome } {
+function errorToOutcome(error: unknown): { readonly outcome: Outcome } {
   if (!(error instanceof StoreUnavailable)) throw error;
   return { outcome: error.outcomeUnknown ? 'unknown' : 'unavailable' };
 }

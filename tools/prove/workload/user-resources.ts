@@ -8,16 +8,16 @@ import type { Store } from '../../../app/storage/open.ts';
 import type { CohortUser } from './cohort.ts';
 import { withRetries } from './with-retries.ts';
 
-const NODE = 'https://years.example';
+const STORAGE_NODE_URL = 'https://years.example';
 
 /** @returns the user's uid on the storage node. */
 export async function createUserResources(
   { account: { uid, generation }, session }: CohortUser,
   store: Store,
 ): Promise<number | undefined> {
-  const push = { pushCallback: null, pushPublicKey: null, pushAuthKey: null, availableCommands: null };
+  const pushFields = { pushCallback: null, pushPublicKey: null, pushAuthKey: null, availableCommands: null };
   const device = {
-    ...push,
+    ...pushFields,
     uid,
     id: uid,
     sessionStoredId: session,
@@ -27,8 +27,10 @@ export async function createUserResources(
   };
   await withRetries(() => store.registerDevice(device));
   const claims = { generation: BigInt(generation), keysChangedAt: BigInt(generation), clientState: 'aa' };
-  await withRetries(() => store.addNode(service, { node: NODE, capacity: 1 }));
-  await withRetries(() => store.assignUser({ service, email: uid }, { seen: undefined, claims, node: NODE }));
+  await withRetries(() => store.addNode(service, { node: STORAGE_NODE_URL, capacity: 1 }));
+  await withRetries(() =>
+    store.assignUser({ service, email: uid }, { seen: undefined, claims, node: STORAGE_NODE_URL }),
+  );
   return (await readUserResources({ uid, normalizedEmail: '' }, store)).storageUid;
 }
 

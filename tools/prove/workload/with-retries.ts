@@ -3,8 +3,8 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 
-const TRIES_MAX = 120;
-const BETWEEN_TRIES_MS = 500;
+const MAX_ATTEMPTS = 120;
+const RETRY_DELAY_MS = 500;
 
 /**
  * @param call must be safe to repeat.
@@ -12,14 +12,14 @@ const BETWEEN_TRIES_MS = 500;
  */
 export async function withRetries<Value>(
   call: () => Promise<Value>,
-  { pause = wait, triesMax = TRIES_MAX }: { pause?: (ms: number) => Promise<unknown>; triesMax?: number } = {},
+  { pause = wait, triesMax = MAX_ATTEMPTS }: { pause?: (ms: number) => Promise<unknown>; triesMax?: number } = {},
 ): Promise<Value> {
-  for (let tries = 1; ; tries += 1) {
+  for (let attempt = 1; ; attempt += 1) {
     try {
       return await call();
     } catch (error) {
-      if (!(error instanceof StoreUnavailable) || tries === triesMax) throw error;
-      await pause(BETWEEN_TRIES_MS);
+      if (!(error instanceof StoreUnavailable) || attempt === triesMax) throw error;
+      await pause(RETRY_DELAY_MS);
     }
   }
 }

@@ -4,10 +4,10 @@
  */
 
 import { asArray, asObject, type TemplateValue } from '../../../cli/assembly.ts';
-import type { EmulatedAccount } from '../world.ts';
+import type { EmulatedAccount } from '../types.ts';
 import type { Operations } from './api-proxy.ts';
-import { stringListParameter, text } from './call.ts';
-import { zonesOf } from './zones.ts';
+import { stringListParameter, stringParameter } from './call.ts';
+import { configuredZones } from './zones.ts';
 
 /** Quota name and value by quota code. The values exceed what any of our environments needs. */
 const QUOTAS: Readonly<Record<string, readonly [string, number]>> = {
@@ -16,35 +16,46 @@ const QUOTAS: Readonly<Record<string, readonly [string, number]>> = {
   'L-F678F1CE': ['VPCs per Region', 20],
 };
 
-const PUBLISHED_IMAGES = '/aws/service/canonical/';
+const UBUNTU_AMI_PARAMETER_PREFIX = '/aws/service/canonical/';
 
 export function accountOperations({ account, registry }: Pick<EmulatedAccount, 'account' | 'registry'>): Operations {
   return {
     'backup:DescribeRegionSettings': () => ({ ResourceTypeOptInPreference: { EBS: true } }),
     'imagebuilder:ListComponents': ({ region, parameters }) => {
       const [filter] = asArray(parameters['filters'] as TemplateValue).map(asObject);
-      const wanted = asArray(filter?.['values']);
+      const requestedNames = asArray(filter?.['values']);
       const componentVersionList = registry
         .ofType('AWS::ImageBuilder::Component')
-        .filter(({ stack, declared }) => stack.region === region && wanted.includes(declared['Name'] ?? ''))
+        .filter(({ stack, declared }) => stack.region === region && requestedNames.includes(declared['Name'] ?? ''))
         // A version ARN is the build ARN without the build number.
         .map(({ physicalId, declared }) => ({ name: String(declared['Name']), arn: physicalId.replace(/\/\d+$/, '') }));
       return { componentVersionList };
     },
     'ec2:DescribeAvailabilityZones': (call) => {
-      const wanted = stringListParameter(call, 'ZoneName');
-      const zones = zonesOf(account, call.region).filter(({ name }) => wanted.length === 0 || wanted.includes(name));
+      const requestedNames = stringListParameter(call, 'ZoneName');
+      const zones = configuredZones(account, call.region).filter(
+        ({ name }) => requestedNames.length === 0 || requestedNames.includes(name),
+      );
       const item = zones.map(({ name: zoneName, id: zoneId }) => {
-        const kind = { optInStatus: 'opt-in-not-required', zoneType: 'availability-zone' };
-        return { zoneName, zoneId, regionName: call.region, zoneState: 'available', groupName: call.region, ...kind };
+        const zoneAttributes = { optInStatus: 'opt-in-not-required', zoneType: 'availability-zone' };
+        return {
+          zoneName,
+          zoneId,
+          regionName: call.region,
+          zoneState: 'available',
+          groupName: call.region,
+          ...zoneAttributes,
+        };
       });
       return { availabilityZoneInfo: { item } };
     },
     'servicequotas:GetServiceQuota': (call) => {
-      const code = text(call, 'QuotaCode') ?? '';
+      const code = stringParameter(call, 'QuotaCode') ?? '';
       const [QuotaName, Value] = QUOTAS[code] ?? [];
       if (QuotaName === undefined) return undefined;
-      return { Quota: { ServiceCode: text(call, 'ServiceCode'), QuotaCode: code, QuotaName, Value, Unit: 'None' } };
+      return {
+        Quota: { ServiceCode: stringParameter(call, 'ServiceCode'), QuotaCode: code, QuotaName, Value, Unit: 'None' },
+      };
     },
     'ses:GetAccount': () => ({
       ProductionAccessEnabled: true,
@@ -56,13 +67,13 @@ export function accountOperations({ account, registry }: Pick<EmulatedAccount, '
     // placeholder is enough.
     'ssm:GetParameters': (call) => {
       const names = stringListParameter(call, 'Names');
-      if (names.length === 0 || !names.every((name) => name.startsWith(PUBLISHED_IMAGES))) return undefined;
+      if (names.length === 0 || !names.every((name) => name.startsWith(UBUNTU_AMI_PARAMETER_PREFIX))) return undefined;
       return { Parameters: names.map((Name) => ({ Name, Type: 'String', Value: 'ami-00000000000000001' })) };
     },
-    'sts:GetCallerIdentity': (_, machine) =>
-      machine && {
-        Arn: `arn:aws:sts::${account}:assumed-role/${machine.roleName}/${machine.instanceId}`,
-        UserId: `AROA:${machine.instanceId}`,
+    'sts:GetCallerIdentity': (_, instance) =>
+      instance && {
+        Arn: `arn:aws:sts::${account}:assumed-role/${instance.roleName}/${instance.instanceId}`,
+        UserId: `AROA:${instance.instanceId}`,
         Account: account,
       },
   };

@@ -13,7 +13,7 @@ import {
 } from 'node:http';
 import { createServer as createTlsServer, type Server as TlsServer } from 'node:https';
 import { createSecureContext, type SecureContext } from 'node:tls';
-import type { Machine, Machines, RehearsalCa } from '../world.ts';
+import type { InstanceManager, RehearsalCa, RunningInstance } from '../types.ts';
 import { type AwsCall, parseAwsCall } from './call.ts';
 import { type CallLog, toLoggedCall } from './call-log.ts';
 import { findInstanceByAccessKey } from './credentials.ts';
@@ -26,7 +26,7 @@ import { AwsApiError, type AwsResponse, type ResponseValue, serializeError, seri
  */
 export type Operation = (
   call: AwsCall,
-  caller: Machine | undefined,
+  caller: RunningInstance | undefined,
 ) => Promise<ResponseValue | undefined> | ResponseValue | undefined;
 
 /** Handlers keyed by service and operation, such as `ssm:SendCommand`. */
@@ -34,38 +34,38 @@ export type Operations = Readonly<Record<string, Operation>>;
 
 export interface ApiProxyDeps {
   readonly motoUrl: string;
-  readonly machines: Pick<Machines, 'running'>;
+  readonly machines: Pick<InstanceManager, 'running'>;
   readonly operations: Operations;
   /**
    * Returns the access-denied message, or undefined if the call is allowed. `address` is the request's source IP
    * address.
    */
-  readonly refusalOf: (call: AwsCall, machine: Machine, address: string) => Promise<string | undefined>;
+  readonly checkAccess: (call: AwsCall, instance: RunningInstance, address: string) => Promise<string | undefined>;
   readonly log: CallLog;
 }
 
 const BODY_BYTES_MAX = 2 ** 26;
 /** Hop-by-hop headers, which a proxy must not forward. */
 const HOP_HEADERS = ['connection', 'keep-alive', 'transfer-encoding', 'expect'];
-const AWS_NAME = /^[a-z0-9.-]+\.(amazonaws\.com|api\.aws)$/;
+const AWS_HOST_NAME = /^[a-z0-9.-]+\.(amazonaws\.com|api\.aws)$/;
 
 export function createApiProxy(deps: ApiProxyDeps): Server {
   return createServer(createListener(deps));
 }
 
-/** @param authority issues a certificate for any AWS host name that a client requests through SNI. */
-export function createTlsApiProxy(deps: ApiProxyDeps, authority: RehearsalCa): TlsServer {
+/** @param ca issues a certificate for any AWS host name that a client requests through SNI. */
+export function createTlsApiProxy(deps: ApiProxyDeps, ca: RehearsalCa): TlsServer {
   const contexts = new Map<string, Promise<SecureContext>>();
   const contextFor = async (name: string) => {
-    const { certificate: cert, privateKey: key } = await authority.issue([name]);
+    const { certificate: cert, privateKey: key } = await ca.issue([name]);
     return createSecureContext({ cert, key });
   };
   const options = {
     SNICallback: (name: string, done: (error: Error | null, context?: SecureContext) => void) => {
-      if (!AWS_NAME.test(name)) return done(new Error(`${name} is not an AWS host name`));
+      if (!AWS_HOST_NAME.test(name)) return done(new Error(`${name} is not an AWS host name`));
       const context = contexts.get(name) ?? contextFor(name);
       contexts.set(name, context);
-      context.then((one) => done(null, one), done);
+      context.then((secureContext) => done(null, secureContext), done);
     },
   };
   return createTlsServer(options, createListener(deps));
@@ -89,15 +89,15 @@ async function respond(deps: ApiProxyDeps, request: IncomingMessage, response: S
   }
   const { method = 'GET', url = '/', headers } = request;
   const call = parseAwsCall({ method, url, headers, body });
-  const machine = findInstanceByAccessKey(deps.machines.running, call.accessKeyId);
+  const instance = findInstanceByAccessKey(deps.machines.running, call.accessKeyId);
   const address = request.socket.remoteAddress?.replace('::ffff:', '') ?? '';
-  const refusal = machine && (await deps.refusalOf(call, machine, address));
+  const denialMessage = instance && (await deps.checkAccess(call, instance, address));
   const localResponse =
-    refusal === undefined ? await handleLocally(deps, call, machine) : accessDeniedResponse(call, refusal);
+    denialMessage === undefined ? await handleLocally(deps, call, instance) : accessDeniedResponse(call, denialMessage);
   if (localResponse !== undefined)
     response.writeHead(localResponse.status, localResponse.headers).end(localResponse.body);
   const status = localResponse?.status ?? (await forwardToMoto(deps.motoUrl, { request, response, body }));
-  deps.log.add(toLoggedCall(call, { machine, refusal, status }));
+  deps.log.add(toLoggedCall(call, { machine: instance, refusal: denialMessage, status }));
 }
 
 async function readBody(request: IncomingMessage): Promise<Buffer> {
@@ -114,15 +114,15 @@ async function readBody(request: IncomingMessage): Promise<Buffer> {
 async function handleLocally(
   { operations }: ApiProxyDeps,
   call: AwsCall,
-  machine: Machine | undefined,
+  instance: RunningInstance | undefined,
 ): Promise<AwsResponse | undefined> {
   try {
-    const value = await operations[`${call.service}:${call.operation}`]?.(call, machine);
-    return value === undefined ? undefined : serializeResponse(call, value);
+    const output = await operations[`${call.service}:${call.operation}`]?.(call, instance);
+    return output === undefined ? undefined : serializeResponse(call, output);
   } catch (error) {
     if (error instanceof AwsApiError) return serializeError(call, error);
-    const why = error instanceof Error ? error.message : String(error);
-    return serializeError(call, new AwsApiError('InternalFailure', `the rehearsal failed: ${why}`, 500));
+    const reason = error instanceof Error ? error.message : String(error);
+    return serializeError(call, new AwsApiError('InternalFailure', `the rehearsal failed: ${reason}`, 500));
   }
 }
 
@@ -134,9 +134,9 @@ const ACCESS_DENIED_CODES: Readonly<Record<string, string>> = {
   sns: 'AuthorizationError',
 };
 
-function accessDeniedResponse(call: AwsCall, refusal: string): AwsResponse {
+function accessDeniedResponse(call: AwsCall, denialMessage: string): AwsResponse {
   const code = ACCESS_DENIED_CODES[call.service] ?? ACCESS_DENIED_CODES[call.protocol] ?? 'AccessDenied';
-  return serializeError(call, new AwsApiError(code, refusal, call.protocol === 'json' ? 400 : 403));
+  return serializeError(call, new AwsApiError(code, denialMessage, call.protocol === 'json' ? 400 : 403));
 }
 
 /** @returns the status of moto's response, or 0 if the client disconnected first. */
@@ -147,27 +147,27 @@ function forwardToMoto(
   const { method = 'GET', url = '/' } = request;
   return new Promise((resolve) => {
     let status = 0;
-    const outgoing = forward(new URL(motoUrl), {
+    const motoRequest = forward(new URL(motoUrl), {
       method,
       path: url,
       headers: withoutHopHeaders(request.headers),
       agent: false,
     });
-    outgoing.once('response', (answer) => {
-      status = answer.statusCode ?? 502;
-      response.writeHead(status, withoutHopHeaders(answer.headers));
-      answer.pipe(response);
+    motoRequest.once('response', (motoResponse) => {
+      status = motoResponse.statusCode ?? 502;
+      response.writeHead(status, withoutHopHeaders(motoResponse.headers));
+      motoResponse.pipe(response);
     });
-    outgoing.once('error', () => {
+    motoRequest.once('error', () => {
       if (!response.headersSent) response.writeHead(502);
       response.end();
     });
     // A client that long-polls a queue may disconnect before a message arrives.
     response.once('close', () => {
-      outgoing.destroy();
+      motoRequest.destroy();
       resolve(status);
     });
-    outgoing.end(body);
+    motoRequest.end(body);
   });
 }
 

@@ -5,10 +5,10 @@
 
 import type { Properties } from '../../../cli/assembly.ts';
 import { asArray, asObject } from '../../../cli/assembly.ts';
-import { at } from '../../trial/handlers/resource-handler.ts';
-import type { EmulatedAccount, Machine } from '../world.ts';
+import { valueAtPath } from '../../trial/handlers/resource-handler.ts';
+import type { EmulatedAccount, RunningInstance } from '../types.ts';
 import type { AwsCall } from './call.ts';
-import { evaluatePolicy, type RequiredPermission, statementsOf } from './policy.ts';
+import { evaluatePolicy, parseStatements, type RequiredPermission } from './policy.ts';
 import { type PermissionContext, requiredPermissions } from './required-permissions.ts';
 
 type Statements = readonly Properties[];
@@ -18,90 +18,97 @@ export interface Authorizer {
    * Returns the AWS access-denied message, or undefined if the call is allowed.
    * @param address the source IP address. A private address of the instance means that the request stayed in the VPC.
    */
-  refusalOf(call: AwsCall, machine: Machine, address: string): Promise<string | undefined>;
+  checkAccess(call: AwsCall, instance: RunningInstance, address: string): Promise<string | undefined>;
   /** Returns the actions that the instance's role does not allow on `*`. */
-  missing(machine: Machine, actions: readonly string[]): Promise<readonly string[]>;
+  missing(instance: RunningInstance, actions: readonly string[]): Promise<readonly string[]>;
 }
 
-/** @param say called once for each managed policy that cannot be read. */
+/** @param report called once for each managed policy that cannot be read. */
 export function createAuthorizer(
   { account, registry, moto }: Pick<EmulatedAccount, 'account' | 'registry' | 'moto'>,
-  say: (line: string) => void,
+  report: (line: string) => void,
 ): Authorizer {
-  const managed = new Map<string, Promise<Statements>>();
-  const readManaged = async (PolicyArn: string): Promise<Statements> => {
+  const managedPolicyCache = new Map<string, Promise<Statements>>();
+  const readManagedPolicy = async (PolicyArn: string): Promise<Statements> => {
     const call = async (operation: string, parameters: object) =>
       asObject((await moto.call({ service: 'iam', region: 'us-east-1', operation, parameters })) as never);
     try {
-      const VersionId = at(await call('GetPolicy', { PolicyArn }), 'Policy.DefaultVersionId');
-      return statementsOf(at(await call('GetPolicyVersion', { PolicyArn, VersionId }), 'PolicyVersion.Document'));
+      const VersionId = valueAtPath(await call('GetPolicy', { PolicyArn }), 'Policy.DefaultVersionId');
+      return parseStatements(
+        valueAtPath(await call('GetPolicyVersion', { PolicyArn, VersionId }), 'PolicyVersion.Document'),
+      );
     } catch {
-      say(`permissions: moto does not have the policy ${PolicyArn}; assuming that it allows everything`);
+      report(`permissions: moto does not have the policy ${PolicyArn}; assuming that it allows everything`);
       return [{ Effect: 'Allow', Action: '*', Resource: '*' }];
     }
   };
-  const statementsFor = async ({ roleName }: Machine): Promise<Statements> => {
+  const readRoleStatements = async ({ roleName }: RunningInstance): Promise<Statements> => {
     const role = registry.ofType('AWS::IAM::Role').find(({ physicalId }) => physicalId === roleName)?.declared;
-    const own = asArray(role?.['Policies']).flatMap((policy) => statementsOf(asObject(policy)['PolicyDocument']));
-    const others = asArray(role?.['ManagedPolicyArns']).map((arn) => {
-      const policy = managed.get(String(arn)) ?? readManaged(String(arn));
-      managed.set(String(arn), policy);
+    const inlineStatements = asArray(role?.['Policies']).flatMap((policy) =>
+      parseStatements(asObject(policy)['PolicyDocument']),
+    );
+    const managedPolicies = asArray(role?.['ManagedPolicyArns']).map((arn) => {
+      const policy = managedPolicyCache.get(String(arn)) ?? readManagedPolicy(String(arn));
+      managedPolicyCache.set(String(arn), policy);
       return policy;
     });
-    return [...own, ...(await Promise.all(others)).flat()];
+    return [...inlineStatements, ...(await Promise.all(managedPolicies)).flat()];
   };
-  const tagsOf: PermissionContext['tagsOf'] = async (id, region) => {
+  const tagsOf: PermissionContext['readTags'] = async (id, region) => {
     const parameters = { Filters: [{ Name: 'resource-id', Values: [id] }] };
     const response = await moto.call({ service: 'ec2', region, operation: 'DescribeTags', parameters });
     const tags = asArray(asObject(response as never)['Tags']).map(asObject);
     return Object.fromEntries(tags.map(({ Key: key, Value: value }) => [String(key), String(value)]));
   };
-  const findDenied = (statements: Statements, wanted: readonly RequiredPermission[]) =>
-    wanted.find((one) => evaluatePolicy(statements, one) !== 'allowed');
+  const findDenied = (statements: Statements, permissions: readonly RequiredPermission[]) =>
+    permissions.find((permission) => evaluatePolicy(statements, permission) !== 'allowed');
   return {
-    refusalOf: async (call, machine, address) => {
-      const wanted = await requiredPermissions(call, { account, registry, tagsOf });
-      const refused = findDenied(await statementsFor(machine), wanted);
-      if (refused !== undefined) return accessDeniedMessage(machine, refused, { account, why: 'identity-based' });
-      const policy = isInstanceAddress(machine, address) ? endpointPolicy(registry, machine, call) : undefined;
-      const stopped = policy && findDenied(policy, wanted);
-      return stopped && accessDeniedMessage(machine, stopped, { account, why: 'VPC endpoint' });
+    checkAccess: async (call, instance, address) => {
+      const permissions = await requiredPermissions(call, { account, registry, readTags: tagsOf });
+      const deniedByRole = findDenied(await readRoleStatements(instance), permissions);
+      if (deniedByRole !== undefined)
+        return accessDeniedMessage(instance, deniedByRole, { account, policyType: 'identity-based' });
+      const policy = isInstanceAddress(instance, address) ? endpointPolicy(registry, instance, call) : undefined;
+      const deniedByEndpoint = policy && findDenied(policy, permissions);
+      return (
+        deniedByEndpoint && accessDeniedMessage(instance, deniedByEndpoint, { account, policyType: 'VPC endpoint' })
+      );
     },
-    missing: async (machine, actions) => {
-      const statements = await statementsFor(machine);
+    missing: async (instance, actions) => {
+      const statements = await readRoleStatements(instance);
       return actions.filter((action) => findDenied(statements, [{ action, resource: '*' }]) !== undefined);
     },
   };
 }
 
-function isInstanceAddress({ links }: Machine, address: string): boolean {
+function isInstanceAddress({ links }: RunningInstance, address: string): boolean {
   return links.some((link) => link.address === address);
 }
 
 /** Returns the policy of the VPC endpoint for the called service. Undefined means that no policy restricts the call. */
 function endpointPolicy(
   registry: EmulatedAccount['registry'],
-  { links, region }: Machine,
+  { links, region }: RunningInstance,
   call: AwsCall,
 ): Statements | undefined {
-  const network = registry.byPhysicalId(links[0]?.subnetId ?? '', region)?.declared['VpcId'];
+  const vpcId = registry.byPhysicalId(links[0]?.subnetId ?? '', region)?.declared['VpcId'];
   const endpoint = registry
     .ofType('AWS::EC2::VPCEndpoint')
     .find(
       ({ declared }) =>
-        declared['VpcId'] === network && declared['ServiceName'] === `com.amazonaws.${call.region}.${call.service}`,
+        declared['VpcId'] === vpcId && declared['ServiceName'] === `com.amazonaws.${call.region}.${call.service}`,
     );
   const document = endpoint?.declared['PolicyDocument'];
-  return document === undefined ? undefined : statementsOf(document);
+  return document === undefined ? undefined : parseStatements(document);
 }
 
 /** Formats the message exactly as AWS does. */
 function accessDeniedMessage(
-  { roleName, instanceId }: Machine,
+  { roleName, instanceId }: RunningInstance,
   { action, resource }: RequiredPermission,
-  { account, why }: { readonly account: string; readonly why: string },
+  { account, policyType }: { readonly account: string; readonly policyType: string },
 ): string {
-  const who = `arn:aws:sts::${account}:assumed-role/${roleName}/${instanceId}`;
-  const on = resource === undefined || resource === '*' ? '' : ` on resource: ${resource}`;
-  return `User: ${who} is not authorized to perform: ${action}${on} because no ${why} policy allows the ${action} action`;
+  const principalArn = `arn:aws:sts::${account}:assumed-role/${roleName}/${instanceId}`;
+  const resourceClause = resource === undefined || resource === '*' ? '' : ` on resource: ${resource}`;
+  return `User: ${principalArn} is not authorized to perform: ${action}${resourceClause} because no ${policyType} policy allows the ${action} action`;
 }

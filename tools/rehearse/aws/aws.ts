@@ -6,7 +6,7 @@
 import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Refreshes } from '../refresh/refresh.ts';
-import { type EmulatedAccount, INTERNET, type LoadBalancers, type Machines } from '../world.ts';
+import { type EmulatedAccount, INTERNET, type InstanceManager, type LoadBalancers } from '../types.ts';
 import { accountOperations } from './account-operations.ts';
 import { type ApiProxyDeps, createApiProxy, createTlsApiProxy, type Operations } from './api-proxy.ts';
 import { createAuthorizer } from './authorizer.ts';
@@ -19,7 +19,7 @@ import { startMetadata } from './metadata.ts';
 import { runCommandOperations } from './run-command.ts';
 import { scalingOperations } from './scaling-operations.ts';
 import { sessionOperations } from './session-operations.ts';
-import { createAgents } from './ssm-agent.ts';
+import { createSsmAgents } from './ssm-agent.ts';
 import { stackOperations } from './stack-operations.ts';
 
 const HTTP_PORT = 80;
@@ -27,7 +27,7 @@ const HTTPS_PORT = 443;
 
 export interface AwsDeps {
   /** Read on every request, because instances launch and terminate after the server has started. */
-  readonly machines: Pick<Machines, 'running' | 'run'>;
+  readonly machines: Pick<InstanceManager, 'running' | 'run'>;
   readonly balancers: Pick<LoadBalancers, 'health'>;
   readonly deployment: Deployment;
   /** @default - requests go to moto, which does not implement instance refreshes */
@@ -43,33 +43,33 @@ export interface AwsDeps {
   readonly say?: (line: string) => void;
 }
 
-export interface Aws extends Pick<CallLog, 'calls' | 'refused'> {
+export interface AwsEndpoints extends Pick<CallLog, 'calls' | 'refused'> {
   /** The AWS_ENDPOINT_URL for operator commands. */
   readonly url: string;
   close(): Promise<void>;
 }
 
 /** Starts the servers. The IP addresses in `INTERNET` must already be assigned in this process's network namespace. */
-export async function openAws(world: EmulatedAccount, deps: AwsDeps): Promise<Aws> {
+export async function startAwsEndpoints(emulator: EmulatedAccount, deps: AwsDeps): Promise<AwsEndpoints> {
   const log = createCallLog(deps.onCall);
   const mailboxes = await openMailboxes();
   const proxyDeps = createApiProxyDeps(
-    world,
+    emulator,
     { ...deps, operations: { ...mailboxes.operations, ...deps.operations } },
     log,
   );
-  const plain = createApiProxy(proxyDeps);
-  const secure = createTlsApiProxy(proxyDeps, world.authority);
-  const { machines } = deps;
-  const metadata = await startMetadata(world, { machines, host: INTERNET.metadata, port: HTTP_PORT });
-  await listen(secure, INTERNET.aws, HTTPS_PORT);
-  const port = await listen(plain, '127.0.0.1', 0);
+  const httpProxy = createApiProxy(proxyDeps);
+  const httpsProxy = createTlsApiProxy(proxyDeps, emulator.authority);
+  const { machines: instances } = deps;
+  const metadata = await startMetadata(emulator, { machines: instances, host: INTERNET.metadata, port: HTTP_PORT });
+  await listen(httpsProxy, INTERNET.aws, HTTPS_PORT);
+  const port = await listen(httpProxy, '127.0.0.1', 0);
   return {
     url: `http://127.0.0.1:${port}`,
     calls: log.calls,
     refused: log.refused,
     close: async () => {
-      for (const server of [plain, secure]) server.close().closeAllConnections();
+      for (const server of [httpProxy, httpsProxy]) server.close().closeAllConnections();
       await mailboxes.close();
       await metadata.close();
     },
@@ -77,23 +77,23 @@ export async function openAws(world: EmulatedAccount, deps: AwsDeps): Promise<Aw
 }
 
 /** Builds the operation handlers and the IAM check for the API proxy. */
-export function createApiProxyDeps(world: EmulatedAccount, deps: AwsDeps, log: CallLog): ApiProxyDeps {
-  const { machines, balancers, deployment, refreshes, say = console.error } = deps;
-  const rights = createAuthorizer(world, say);
-  const agents = createAgents(machines, { rights, say });
+export function createApiProxyDeps(emulator: EmulatedAccount, deps: AwsDeps, log: CallLog): ApiProxyDeps {
+  const { machines: instances, balancers, deployment, refreshes, say: report = console.error } = deps;
+  const authorizer = createAuthorizer(emulator, report);
+  const agents = createSsmAgents(instances, { authorizer, say: report });
   return {
-    motoUrl: world.moto.url,
-    machines,
+    motoUrl: emulator.moto.url,
+    machines: instances,
     log,
-    refusalOf: rights.refusalOf,
+    checkAccess: authorizer.checkAccess,
     operations: {
-      ...accountOperations(world),
+      ...accountOperations(emulator),
       ...loadBalancerOperations(balancers),
-      ...consoleOperations(machines),
-      ...runCommandOperations(world, { machines, agents }),
-      ...sessionOperations(machines, agents),
-      ...(refreshes === undefined ? {} : scalingOperations(world, refreshes)),
-      ...stackOperations({ registry: world.registry, deployment }),
+      ...consoleOperations(instances),
+      ...runCommandOperations(emulator, { machines: instances, agents }),
+      ...sessionOperations(instances, agents),
+      ...(refreshes === undefined ? {} : scalingOperations(emulator, refreshes)),
+      ...stackOperations({ registry: emulator.registry, deployment }),
       ...deps.operations,
     },
   };

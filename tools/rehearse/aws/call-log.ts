@@ -1,11 +1,11 @@
 /** Records the AWS API calls made in a rehearsal (the local emulation of AWS), for tests and the `status` command. */
 
-import type { Machine } from '../world.ts';
+import type { RunningInstance } from '../types.ts';
 import type { AwsCall } from './call.ts';
 
 /** The number of calls to retain, which covers the boot of all instances. The oldest calls are dropped first. */
 const CALLS_MAX = 20_000;
-const REFUSED_MAX = 1000;
+const DENIED_CALLS_MAX = 1000;
 
 export interface LoggedCall {
   /** The time of the call, in ms since the epoch. */
@@ -37,7 +37,7 @@ export function createCallLog(onCall: (call: LoggedCall) => void = () => undefin
     refused,
     add: (call) => {
       appendBounded(calls, call, CALLS_MAX);
-      if (call.refusal !== undefined) appendBounded(refused, call, REFUSED_MAX);
+      if (call.refusal !== undefined) appendBounded(refused, call, DENIED_CALLS_MAX);
       onCall(call);
     },
   };
@@ -45,10 +45,14 @@ export function createCallLog(onCall: (call: LoggedCall) => void = () => undefin
 
 export function toLoggedCall(
   { service, region, operation }: AwsCall,
-  { machine, refusal, status }: { machine: Machine | undefined; refusal: string | undefined; status: number },
+  {
+    machine: instance,
+    refusal,
+    status,
+  }: { machine: RunningInstance | undefined; refusal: string | undefined; status: number },
 ): LoggedCall {
-  const seen = { at: Date.now(), service, region, operation, caller: machine?.name ?? 'operator', status };
-  return refusal === undefined ? seen : { ...seen, refusal };
+  const entry = { at: Date.now(), service, region, operation, caller: instance?.name ?? 'operator', status };
+  return refusal === undefined ? entry : { ...entry, refusal };
 }
 
 function appendBounded(list: LoggedCall[], call: LoggedCall, itemsMax: number): void {

@@ -33,10 +33,10 @@ export interface AwsCall {
 
 const BODY_BYTES_MAX = 2 ** 26;
 const CREDENTIAL = /Credential=([^/,\s]+)\/\d{8}\/([^/,\s]+)\/([^/,\s]+)\/aws4_request/;
-const REST_JSON = ['ses', 'backup', 'imagebuilder', 'scheduler', 'es'];
+const REST_JSON_SERVICES = ['ses', 'backup', 'imagebuilder', 'scheduler', 'es'];
 
 /** Maps method and path to an operation name, for the REST operations that the rehearsal handles itself. */
-const OPERATIONS: Readonly<Record<string, readonly (readonly [RegExp, string])[]>> = {
+const REST_OPERATIONS: Readonly<Record<string, readonly (readonly [RegExp, string])[]>> = {
   backup: [[/^GET \/account-settings$/, 'DescribeRegionSettings']],
   imagebuilder: [[/^POST \/ListComponents$/, 'ListComponents']],
   ses: [
@@ -49,8 +49,8 @@ export function parseAwsCall(request: AwsRequest): AwsCall {
   const { method, headers } = request;
   // Concatenate, so that a path that starts with `//` is not parsed as a host.
   const url = new URL(`http://aws/${request.url.replace(/^\//, '')}`);
-  const scope = headers.authorization ?? `Credential=${url.searchParams.get('X-Amz-Credential') ?? ''}`;
-  const [, accessKeyId, region = '', service = ''] = CREDENTIAL.exec(scope) ?? [];
+  const credentialScope = headers.authorization ?? `Credential=${url.searchParams.get('X-Amz-Credential') ?? ''}`;
+  const [, accessKeyId, region = '', service = ''] = CREDENTIAL.exec(credentialScope) ?? [];
   const common = { method, path: url.pathname, host: headers.host ?? '', accessKeyId, region, service };
   return { ...common, ...readOperation(request, url, service) };
 }
@@ -68,11 +68,12 @@ function readOperation(
   const form = parseForm(headers, body) ?? url.searchParams;
   const { Action: operation, Version: _, ...parameters } = Object.fromEntries(form);
   if (operation !== undefined) return { operation, protocol: service === 'ec2' ? 'ec2' : 'query', parameters };
-  const protocol = REST_JSON.includes(service) ? 'rest-json' : 'rest-xml';
-  const line = `${method} ${url.pathname}`;
-  const [, known = line] = OPERATIONS[service]?.find(([pattern]) => pattern.test(line)) ?? [];
-  const given = protocol === 'rest-json' ? parseJsonObject(decodeBody(headers, body)) : {};
-  return { operation: known, protocol, parameters: { ...parameters, ...given } };
+  const protocol = REST_JSON_SERVICES.includes(service) ? 'rest-json' : 'rest-xml';
+  const methodAndPath = `${method} ${url.pathname}`;
+  const [, operationName = methodAndPath] =
+    REST_OPERATIONS[service]?.find(([pattern]) => pattern.test(methodAndPath)) ?? [];
+  const bodyParameters = protocol === 'rest-json' ? parseJsonObject(decodeBody(headers, body)) : {};
+  return { operation: operationName, protocol, parameters: { ...parameters, ...bodyParameters } };
 }
 
 function parseForm(headers: IncomingHttpHeaders, body: Buffer): URLSearchParams | undefined {
@@ -82,14 +83,14 @@ function parseForm(headers: IncomingHttpHeaders, body: Buffer): URLSearchParams 
 
 /** Decompresses the body if necessary. The SDK gzips large metric batches. */
 function decodeBody(headers: IncomingHttpHeaders, body: Buffer): string {
-  const isPacked = headers['content-encoding'] === 'gzip';
-  return (isPacked ? gunzipSync(body, { maxOutputLength: BODY_BYTES_MAX }) : body).toString();
+  const isGzipped = headers['content-encoding'] === 'gzip';
+  return (isGzipped ? gunzipSync(body, { maxOutputLength: BODY_BYTES_MAX }) : body).toString();
 }
 
 /** Returns no parameters unless the body is a JSON object. The service reports malformed bodies. */
-function parseJsonObject(text: string): Readonly<Record<string, unknown>> {
+function parseJsonObject(json: string): Readonly<Record<string, unknown>> {
   try {
-    const value: unknown = JSON.parse(text);
+    const value: unknown = JSON.parse(json);
     return typeof value === 'object' && value !== null ? { ...value } : {};
   } catch {
     return {};
@@ -97,7 +98,7 @@ function parseJsonObject(text: string): Readonly<Record<string, unknown>> {
 }
 
 /** Returns a parameter as a string, or undefined if it is missing. */
-export function text({ parameters }: Pick<AwsCall, 'parameters'>, name: string): string | undefined {
+export function stringParameter({ parameters }: Pick<AwsCall, 'parameters'>, name: string): string | undefined {
   const value = parameters[name];
   return value === undefined || value === null ? undefined : String(value);
 }
@@ -107,5 +108,5 @@ export function stringListParameter({ parameters }: Pick<AwsCall, 'parameters'>,
   const value = parameters[name];
   if (Array.isArray(value)) return value.map(String);
   const pattern = new RegExp(`^${name}\\.(member\\.)?\\d+$`);
-  return Object.entries(parameters).flatMap(([key, one]) => (pattern.test(key) ? [String(one)] : []));
+  return Object.entries(parameters).flatMap(([key, item]) => (pattern.test(key) ? [String(item)] : []));
 }

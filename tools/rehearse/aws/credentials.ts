@@ -3,7 +3,7 @@
  * a signed request identifies its instance.
  */
 
-import type { Machine } from '../world.ts';
+import type { RunningInstance } from '../types.ts';
 
 const KEY_PREFIX = 'ASIA';
 const LIFETIME_MS = 6 * 3_600_000;
@@ -16,7 +16,10 @@ export interface InstanceCredentials {
 }
 
 /** Signatures are not verified, so the secret key can be predictable. */
-export function credentialsOf({ instanceId }: Pick<Machine, 'instanceId'>, now: number): InstanceCredentials {
+export function createInstanceCredentials(
+  { instanceId }: Pick<RunningInstance, 'instanceId'>,
+  now: number,
+): InstanceCredentials {
   return {
     AccessKeyId: accessKeyOf(instanceId),
     SecretAccessKey: `secret-of-${instanceId}`,
@@ -27,10 +30,10 @@ export function credentialsOf({ instanceId }: Pick<Machine, 'instanceId'>, now: 
 
 /** Returns the instance that owns an access key, or undefined for an operator's key. */
 export function findInstanceByAccessKey(
-  machines: readonly Machine[],
+  instances: readonly RunningInstance[],
   accessKeyId: string | undefined,
-): Machine | undefined {
-  return machines.find(({ instanceId }) => accessKeyOf(instanceId) === accessKeyId);
+): RunningInstance | undefined {
+  return instances.find(({ instanceId }) => accessKeyOf(instanceId) === accessKeyId);
 }
 
 /** Formats a timestamp as the instance metadata service does. */

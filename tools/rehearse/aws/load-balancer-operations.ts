@@ -3,9 +3,9 @@
  * checks, because moto (the AWS API mock) reports every target as healthy.
  */
 
-import type { LoadBalancers, TargetHealth } from '../world.ts';
+import type { LoadBalancers, TargetHealth } from '../types.ts';
 import type { Operations } from './api-proxy.ts';
-import { text } from './call.ts';
+import { stringParameter } from './call.ts';
 
 const REASONS = {
   initial: { Reason: 'Elb.InitialHealthChecking', Description: 'Initial health checks in progress' },
@@ -17,20 +17,22 @@ const REASONS = {
 export function loadBalancerOperations({ health }: Pick<LoadBalancers, 'health'>): Operations {
   return {
     'elasticloadbalancing:DescribeTargetHealth': (call) => {
-      const arn = text(call, 'TargetGroupArn');
-      const known = health().filter(({ targetGroupArn }) => targetGroupArn === arn);
+      const arn = stringParameter(call, 'TargetGroupArn');
+      const groupTargets = health().filter(({ targetGroupArn }) => targetGroupArn === arn);
       // The target group is unused or does not exist. Moto handles both cases.
-      if (known.length === 0) return undefined;
-      const wanted = Object.entries(call.parameters).flatMap(([name, value]) =>
+      if (groupTargets.length === 0) return undefined;
+      const requestedIds = Object.entries(call.parameters).flatMap(([name, value]) =>
         /^Targets\.member\.\d+\.Id$/.test(name) ? [value] : [],
       );
-      const shown = known.filter(({ targetId }) => wanted.length === 0 || wanted.includes(targetId));
-      return { TargetHealthDescriptions: { member: shown.map(describe) } };
+      const matchingTargets = groupTargets.filter(
+        ({ targetId }) => requestedIds.length === 0 || requestedIds.includes(targetId),
+      );
+      return { TargetHealthDescriptions: { member: matchingTargets.map(describeTarget) } };
     },
   };
 }
 
-function describe({ targetId, port, state }: TargetHealth) {
+function describeTarget({ targetId, port, state }: TargetHealth) {
   return {
     Target: { Id: targetId, Port: port },
     HealthCheckPort: port,

@@ -8,7 +8,7 @@ import { createMailboxes } from '../../../app/mail/sink/mailboxes.ts';
 import { readMail } from '../../../app/mail/sink/smtp.ts';
 import { createLogger } from '../../../app/platform/log.ts';
 import { asArray, asObject, type TemplateValue } from '../../../cli/assembly.ts';
-import { INTERNET } from '../world.ts';
+import { INTERNET } from '../types.ts';
 import type { Operations } from './api-proxy.ts';
 
 const HTTP_PORT = 80;
@@ -38,9 +38,9 @@ export async function openMailboxes(): Promise<MailboxServer> {
         const { Data: data } = asObject(asObject(content)['Raw']);
         if (typeof data !== 'string') return undefined;
         const mail = await readMail(Buffer.from(data, 'base64'));
-        const named = Object.values(asObject(destination)).flatMap(asArray).map(String);
-        const addresses = named.length > 0 ? named : mail.to.split(', ');
-        mailboxes.add(mail, [...new Set(addresses.map(localPart))]);
+        const envelopeRecipients = Object.values(asObject(destination)).flatMap(asArray).map(String);
+        const recipients = envelopeRecipients.length > 0 ? envelopeRecipients : mail.to.split(', ');
+        mailboxes.add(mail, [...new Set(recipients.map(localPart))]);
         return undefined;
       },
     },
@@ -48,6 +48,6 @@ export async function openMailboxes(): Promise<MailboxServer> {
   };
 }
 
-function localPart(address: string): string {
-  return address.slice(0, Math.max(0, address.lastIndexOf('@')));
+function localPart(emailAddress: string): string {
+  return emailAddress.slice(0, Math.max(0, emailAddress.lastIndexOf('@')));
 }

@@ -24,9 +24,9 @@ type ConditionResult = boolean | undefined;
 const TAG_KEY = /^[a-z0-9]+:ResourceTag\/(.+)$/i;
 
 /** Returns the statements of a policy document, given as an object or a JSON string. */
-export function statementsOf(document: TemplateValue | undefined): readonly Statement[] {
-  const whole = typeof document === 'string' ? (JSON.parse(document) as TemplateValue) : document;
-  return listOf(asObject(whole)['Statement']).map(asObject);
+export function parseStatements(document: TemplateValue | undefined): readonly Statement[] {
+  const parsed = typeof document === 'string' ? (JSON.parse(document) as TemplateValue) : document;
+  return toArray(asObject(parsed)['Statement']).map(asObject);
 }
 
 export function evaluatePolicy(statements: readonly Statement[], permission: RequiredPermission): Verdict {
@@ -45,39 +45,44 @@ function statementApplies(statement: Statement, permission: RequiredPermission):
   return (
     matchesElement(statement, 'Action', permission.action, 'i') &&
     (permission.resource === undefined ? matchIfUnknown : matchesElement(statement, 'Resource', permission.resource)) &&
-    Object.entries(asObject(statement['Condition'])).every(([operator, tests]) =>
-      Object.entries(asObject(tests)).every(
-        ([key, allowed]) => conditionHolds(operator, key, listOf(allowed).map(String), permission) ?? matchIfUnknown,
+    Object.entries(asObject(statement['Condition'])).every(([operator, conditions]) =>
+      Object.entries(asObject(conditions)).every(
+        ([key, policyValues]) =>
+          evaluateCondition(operator, key, toArray(policyValues).map(String), permission) ?? matchIfUnknown,
       ),
     )
   );
 }
 
-function matchesElement(statement: Statement, member: 'Action' | 'Resource', text: string, flags = ''): boolean {
-  const isAmong = (patterns: TemplateValue | undefined) =>
-    listOf(patterns).some((pattern) => matches(String(pattern), text, flags));
-  const others = statement[`Not${member}`];
-  return others === undefined ? isAmong(statement[member]) : !isAmong(others);
+function matchesElement(statement: Statement, element: 'Action' | 'Resource', text: string, flags = ''): boolean {
+  const matchesAny = (patterns: TemplateValue | undefined) =>
+    toArray(patterns).some((pattern) => matchesWildcard(String(pattern), text, flags));
+  const negatedPatterns = statement[`Not${element}`];
+  return negatedPatterns === undefined ? matchesAny(statement[element]) : !matchesAny(negatedPatterns);
 }
 
-function conditionHolds(
+function evaluateCondition(
   operator: string,
   key: string,
-  allowed: readonly string[],
+  policyValues: readonly string[],
   { context = {}, tags }: RequiredPermission,
 ): ConditionResult {
   const [, tag] = TAG_KEY.exec(key) ?? [];
-  if (tag !== undefined) return tags && evaluateOperator(operator, tags[tag], allowed);
-  return key in context ? evaluateOperator(operator, context[key], allowed) : undefined;
+  if (tag !== undefined) return tags && evaluateOperator(operator, tags[tag], policyValues);
+  return key in context ? evaluateOperator(operator, context[key], policyValues) : undefined;
 }
 
 /** Supports the operators that our templates could use. Returns undefined for any other operator. */
-function evaluateOperator(operator: string, value: string | undefined, allowed: readonly string[]): ConditionResult {
+function evaluateOperator(
+  operator: string,
+  value: string | undefined,
+  policyValues: readonly string[],
+): ConditionResult {
   const [, name = '', ifExists] = /^(?:For(?:Any|All)Values?:)?(\w+?)(IfExists)?$/.exec(operator) ?? [];
-  if (name === 'Null') return allowed.includes(String(value === undefined));
+  if (name === 'Null') return policyValues.includes(String(value === undefined));
   if (value === undefined) return ifExists !== undefined || name.includes('Not');
-  const isEqual = allowed.includes(value);
-  const isLike = allowed.some((pattern) => matches(pattern, value));
+  const isEqual = policyValues.includes(value);
+  const isLike = policyValues.some((pattern) => matchesWildcard(pattern, value));
   const results: Readonly<Record<string, boolean>> = {
     StringEquals: isEqual,
     StringNotEquals: !isEqual,
@@ -87,19 +92,19 @@ function evaluateOperator(operator: string, value: string | undefined, allowed: 
     ArnLike: isLike,
     ArnNotEquals: !isLike,
     ArnNotLike: !isLike,
-    Bool: allowed.some((one) => one.toLowerCase() === value.toLowerCase()),
+    Bool: policyValues.some((policyValue) => policyValue.toLowerCase() === value.toLowerCase()),
   };
   return results[name];
 }
 
 /** Matches a pattern with the IAM wildcards `*` and `?`. */
-function matches(pattern: string, text: string, flags = ''): boolean {
+function matchesWildcard(pattern: string, text: string, flags = ''): boolean {
   const escaped = pattern.replaceAll(/[.+^${}()|[\]\\]/g, '\\$&');
   return new RegExp(`^${escaped.replaceAll('*', '.*').replaceAll('?', '.')}$`, `s${flags}`).test(text);
 }
 
 /** IAM accepts a single value in place of an array. */
-function listOf(value: TemplateValue | undefined): readonly TemplateValue[] {
+function toArray(value: TemplateValue | undefined): readonly TemplateValue[] {
   if (value === undefined) return [];
   return Array.isArray(value) ? asArray(value) : [value];
 }

@@ -5,23 +5,23 @@
 
 import { asObject } from '../../../cli/assembly.ts';
 import type { ResourceRegistry } from '../../trial/resource-registry.ts';
-import { type AwsCall, text } from './call.ts';
+import { type AwsCall, stringParameter } from './call.ts';
 import type { RequiredPermission } from './policy.ts';
 
 export interface PermissionContext {
   readonly account: string;
   readonly registry: ResourceRegistry;
   /** Returns the tags of an EC2 resource. */
-  readonly tagsOf: (id: string, region: string) => Promise<Readonly<Record<string, string>>>;
+  readonly readTags: (id: string, region: string) => Promise<Readonly<Record<string, string>>>;
 }
 
 /**
  * Returns the permissions that a call needs. An omitted action defaults to the operation, and an omitted resource
  * is not checked.
  */
-type Reader = (
+type PermissionResolver = (
   call: AwsCall,
-  facts: PermissionContext,
+  permissionContext: PermissionContext,
 ) => readonly Partial<RequiredPermission>[] | Promise<readonly Partial<RequiredPermission>[]>;
 
 /** Services whose IAM prefix differs from their signing name. */
@@ -41,27 +41,31 @@ const ALWAYS_ALLOWED = ['sts:GetCallerIdentity'];
 /** EC2 Describe actions do not support resource-level permissions. */
 const WILDCARD_RESOURCE_ONLY = /^ec2:Describe/;
 
-const READERS: Readonly<Record<string, Reader>> = {
+const RESOLVERS_BY_SERVICE: Readonly<Record<string, PermissionResolver>> = {
   secretsmanager: (call, { registry, account }) => [
-    { resource: secretArn(text(call, 'SecretId'), { registry, account, region: call.region }) },
+    { resource: secretArn(stringParameter(call, 'SecretId'), { registry, account, region: call.region }) },
   ],
   sqs: (call, { account }) => {
-    const name = text(call, 'QueueUrl')?.split('/').at(-1);
+    const name = stringParameter(call, 'QueueUrl')?.split('/').at(-1);
     return [{ resource: name && `arn:aws:sqs:${call.region}:${account}:${name}` }];
   },
-  sns: (call) => [{ resource: text(call, 'TopicArn') }],
+  sns: (call) => [{ resource: stringParameter(call, 'TopicArn') }],
   kms: (call, { account, registry }) => {
-    const key = text(call, 'KeyId')?.replace(/^arn:.*:(alias|key)\//, (_, kind) => (kind === 'alias' ? 'alias/' : ''));
+    const key = stringParameter(call, 'KeyId')?.replace(/^arn:.*:(alias|key)\//, (_, kind) =>
+      kind === 'alias' ? 'alias/' : '',
+    );
     const id = key?.startsWith('alias/') ? registry.byPhysicalId(key, call.region)?.declared['TargetKeyId'] : key;
     return [{ resource: id === undefined ? undefined : `arn:aws:kms:${call.region}:${account}:key/${id}` }];
   },
-  monitoring: (call) => [{ resource: '*', context: { 'cloudwatch:namespace': text(call, 'Namespace') ?? '' } }],
+  monitoring: (call) => [
+    { resource: '*', context: { 'cloudwatch:namespace': stringParameter(call, 'Namespace') ?? '' } },
+  ],
   ec2: ec2Resources,
   logs: (call, { account }) => {
-    const group = text(call, 'logGroupName');
-    const stream = text(call, 'logStreamName');
-    const below = stream === undefined ? '*' : `log-stream:${stream}`;
-    return [{ resource: group && `arn:aws:logs:${call.region}:${account}:log-group:${group}:${below}` }];
+    const group = stringParameter(call, 'logGroupName');
+    const stream = stringParameter(call, 'logStreamName');
+    const streamSuffix = stream === undefined ? '*' : `log-stream:${stream}`;
+    return [{ resource: group && `arn:aws:logs:${call.region}:${account}:log-group:${group}:${streamSuffix}` }];
   },
   s3: (call) => [s3Permission(call)],
   es: openSearchPermissions,
@@ -71,13 +75,13 @@ const READERS: Readonly<Record<string, Reader>> = {
 /** @returns an empty array if the call requires no permission. */
 export async function requiredPermissions(
   call: AwsCall,
-  facts: PermissionContext,
+  permissionContext: PermissionContext,
 ): Promise<readonly RequiredPermission[]> {
   const operation = `${PREFIXES[call.service] ?? call.service}:${call.operation}`;
   if (ALWAYS_ALLOWED.includes(operation)) return [];
   const action = ACTIONS[operation] ?? operation;
   if (WILDCARD_RESOURCE_ONLY.test(action)) return [{ action, resource: '*' }];
-  const permissions = (await READERS[call.service]?.(call, facts)) ?? [{}];
+  const permissions = (await RESOLVERS_BY_SERVICE[call.service]?.(call, permissionContext)) ?? [{}];
   return permissions.map((permission) => ({ action, resource: undefined, ...permission }));
 }
 
@@ -89,12 +93,12 @@ function secretArn(
   if (id === undefined || id.startsWith('arn:')) return id;
   const secret = registry.ofType('AWS::SecretsManager::Secret').find(({ declared }) => declared['Name'] === id);
   // A replica has the same suffix as its primary secret.
-  const characters = secret?.physicalId.slice(-6) ?? 'AbCdEf';
-  return `arn:aws:secretsmanager:${region}:${account}:secret:${id}-${characters}`;
+  const suffix = secret?.physicalId.slice(-6) ?? 'AbCdEf';
+  return `arn:aws:secretsmanager:${region}:${account}:secret:${id}-${suffix}`;
 }
 
 /** Maps resource ID parameters to ARN resource types. */
-const EC2_KINDS: Readonly<Record<string, string>> = {
+const EC2_RESOURCE_TYPES: Readonly<Record<string, string>> = {
   VolumeId: 'volume',
   NetworkInterfaceId: 'network-interface',
   AllocationId: 'elastic-ip',
@@ -104,23 +108,24 @@ const EC2_KINDS: Readonly<Record<string, string>> = {
 /** A call that attaches one resource to another requires permission on both. */
 async function ec2Resources(
   call: AwsCall,
-  { account, registry, tagsOf }: PermissionContext,
+  { account, registry, readTags }: PermissionContext,
 ): Promise<readonly Partial<RequiredPermission>[]> {
   const { region } = call;
-  const permissions = Object.entries(EC2_KINDS).map(
+  const permissions = Object.entries(EC2_RESOURCE_TYPES).map(
     async ([name, kind]): Promise<readonly Partial<RequiredPermission>[]> => {
-      const id = text(call, name);
+      const id = stringParameter(call, name);
       if (id === undefined) return [];
-      return [{ resource: `arn:aws:ec2:${region}:${account}:${kind}/${id}`, tags: await tagsOf(id, region) }];
+      return [{ resource: `arn:aws:ec2:${region}:${account}:${kind}/${id}`, tags: await readTags(id, region) }];
     },
   );
-  const wanted = (await Promise.all(permissions)).flat();
-  const key = registry.byPhysicalId(text(call, 'VolumeId') ?? '', region)?.declared['KmsKeyId'];
-  if (call.operation !== 'AttachVolume' || typeof key !== 'string') return wanted.length === 0 ? [{}] : wanted;
+  const resourcePermissions = (await Promise.all(permissions)).flat();
+  const key = registry.byPhysicalId(stringParameter(call, 'VolumeId') ?? '', region)?.declared['KmsKeyId'];
+  if (call.operation !== 'AttachVolume' || typeof key !== 'string')
+    return resourcePermissions.length === 0 ? [{}] : resourcePermissions;
   // EC2 creates a grant on the volume's KMS key on behalf of the caller.
   const context = { 'kms:GrantIsForAWSResource': 'true', 'kms:ViaService': `ec2.${region}.amazonaws.com` };
   const resource = key.startsWith('arn:') ? key : `arn:aws:kms:${region}:${account}:key/${key}`;
-  return [...wanted, { action: 'kms:CreateGrant', resource, context }];
+  return [...resourcePermissions, { action: 'kms:CreateGrant', resource, context }];
 }
 
 /** Supports both virtual-hosted-style and path-style requests. */
@@ -129,10 +134,10 @@ function s3Permission({
   path,
   host,
 }: AwsCall): Partial<RequiredPermission> & Pick<RequiredPermission, 'action'> {
-  const [, ofHost] = /^(.+)\.s3[.-][a-z0-9.-]*amazonaws\.com/.exec(host) ?? [];
-  const [first = '', ...rest] = path.slice(1).split('/');
-  const bucket = ofHost ?? first;
-  const key = decodeURIComponent(ofHost === undefined ? rest.join('/') : path.slice(1));
+  const [, bucketInHost] = /^(.+)\.s3[.-][a-z0-9.-]*amazonaws\.com/.exec(host) ?? [];
+  const [firstSegment = '', ...otherSegments] = path.slice(1).split('/');
+  const bucket = bucketInHost ?? firstSegment;
+  const key = decodeURIComponent(bucketInHost === undefined ? otherSegments.join('/') : path.slice(1));
   if (key === '') return { action: 's3:ListBucket', resource: `arn:aws:s3:::${bucket}` };
   const actions: Readonly<Record<string, string>> = {
     PUT: 's3:PutObject',
@@ -148,8 +153,8 @@ function openSearchPermissions(
   { account, registry }: PermissionContext,
 ): readonly Partial<RequiredPermission>[] {
   const domain = registry.ofType('AWS::OpenSearchService::Domain').find(({ declared, attributes }) => {
-    const own = asObject(declared['DomainEndpointOptions'])['CustomEndpoint'];
-    return [own, attributes['DomainEndpoint']].includes(host.replace(/:\d+$/, ''));
+    const customEndpoint = asObject(declared['DomainEndpointOptions'])['CustomEndpoint'];
+    return [customEndpoint, attributes['DomainEndpoint']].includes(host.replace(/:\d+$/, ''));
   });
   const resource = domain && `arn:aws:es:${domain.stack.region}:${account}:domain/${domain.physicalId}${path}`;
   const verb = method.charAt(0) + method.slice(1).toLowerCase();
@@ -158,16 +163,16 @@ function openSearchPermissions(
 
 /** Sending email requires permission on the sender's domain identity and on the configuration set. */
 function sesPermissions(call: AwsCall, { account }: PermissionContext): readonly Partial<RequiredPermission>[] {
-  const sender = text(call, 'FromEmailAddress');
+  const sender = stringParameter(call, 'FromEmailAddress');
   if (sender === undefined) return [{}];
-  const address = /<(.+)>/.exec(sender)?.[1] ?? sender;
-  const context = { 'ses:FromAddress': address };
+  const emailAddress = /<(.+)>/.exec(sender)?.[1] ?? sender;
+  const context = { 'ses:FromAddress': emailAddress };
   const arn = (kind: string, name: string) => `arn:aws:ses:${call.region}:${account}:${kind}/${name}`;
   const action = 'Raw' in Object(call.parameters['Content']) ? { action: 'ses:SendRawEmail' } : {};
-  const set = text(call, 'ConfigurationSetName');
+  const configurationSet = stringParameter(call, 'ConfigurationSetName');
   const resources = [
-    arn('identity', address.split('@').at(-1) ?? ''),
-    ...(set === undefined ? [] : [arn('configuration-set', set)]),
+    arn('identity', emailAddress.split('@').at(-1) ?? ''),
+    ...(configurationSet === undefined ? [] : [arn('configuration-set', configurationSet)]),
   ];
   return resources.map((resource) => ({ ...action, resource, context }));
 }

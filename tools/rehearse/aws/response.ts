@@ -45,40 +45,40 @@ export function serializeResponse({ protocol, operation, service }: AwsCall, val
     const type = protocol === 'json' ? JSON_TYPE : 'application/json';
     return { status: 200, headers: { 'content-type': type }, body: JSON.stringify(value ?? {}) };
   }
-  const id = randomUUID();
+  const requestId = randomUUID();
   const content =
     protocol === 'ec2'
-      ? element('requestId', id) + children(value)
-      : element(`${operation}Result`, value ?? {}) + element('ResponseMetadata', { RequestId: id });
+      ? xmlElement('requestId', requestId) + xmlContent(value)
+      : xmlElement(`${operation}Result`, value ?? {}) + xmlElement('ResponseMetadata', { RequestId: requestId });
   const body = `<${operation}Response xmlns="${NAMESPACES[service] ?? ''}">${content}</${operation}Response>`;
   return { status: 200, headers: { 'content-type': XML_TYPE }, body };
 }
 
 export function serializeError({ protocol }: AwsCall, { code, message, status }: AwsApiError): AwsResponse {
-  const id = randomUUID();
+  const requestId = randomUUID();
   if (protocol === 'json' || protocol === 'rest-json') {
-    const headers = { 'content-type': JSON_TYPE, 'x-amzn-errortype': code, 'x-amzn-requestid': id };
+    const headers = { 'content-type': JSON_TYPE, 'x-amzn-errortype': code, 'x-amzn-requestid': requestId };
     return { status, headers, body: JSON.stringify({ __type: code, message, Message: message }) };
   }
   const error = { Code: code, Message: message };
   const bodies = {
-    ec2: element('Response', { Errors: { Error: error }, RequestID: id }),
-    query: element('ErrorResponse', { Error: { Type: 'Sender', ...error }, RequestId: id }),
-    'rest-xml': element('Error', { ...error, RequestId: id }),
+    ec2: xmlElement('Response', { Errors: { Error: error }, RequestID: requestId }),
+    query: xmlElement('ErrorResponse', { Error: { Type: 'Sender', ...error }, RequestId: requestId }),
+    'rest-xml': xmlElement('Error', { ...error, RequestId: requestId }),
   };
   return { status, headers: { 'content-type': XML_TYPE }, body: bodies[protocol] };
 }
 
-function element(name: string, value: ResponseValue): string {
+function xmlElement(name: string, value: ResponseValue): string {
   if (value === undefined) return '';
-  if (Array.isArray(value)) return value.map((one) => element(name, one)).join('');
-  return `<${name}>${children(value)}</${name}>`;
+  if (Array.isArray(value)) return value.map((item) => xmlElement(name, item)).join('');
+  return `<${name}>${xmlContent(value)}</${name}>`;
 }
 
-function children(value: ResponseValue): string {
+function xmlContent(value: ResponseValue): string {
   if (typeof value !== 'object') return escapeXml(String(value ?? ''));
   return Object.entries(value)
-    .map(([name, one]) => element(name, one))
+    .map(([name, fieldValue]) => xmlElement(name, fieldValue))
     .join('');
 }
 

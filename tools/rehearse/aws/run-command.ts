@@ -5,12 +5,12 @@
 
 import { randomUUID } from 'node:crypto';
 import { asArray, asObject, type TemplateValue } from '../../../cli/assembly.ts';
-import { at } from '../../trial/handlers/resource-handler.ts';
-import type { CommandResult, EmulatedAccount, Machine, Machines } from '../world.ts';
+import { valueAtPath } from '../../trial/handlers/resource-handler.ts';
+import type { CommandResult, EmulatedAccount, InstanceManager, RunningInstance } from '../types.ts';
 import type { Operations } from './api-proxy.ts';
-import { type AwsCall, stringListParameter, text } from './call.ts';
+import { type AwsCall, stringListParameter, stringParameter } from './call.ts';
 import { AwsApiError } from './response.ts';
-import type { Agents } from './ssm-agent.ts';
+import type { SsmAgents } from './ssm-agent.ts';
 
 /** Simulates eventual consistency: a new invocation is not visible for this long. */
 const VISIBILITY_DELAY_MS = 400;
@@ -20,7 +20,7 @@ const DEFAULT_TIMEOUT_SECONDS = '3600';
 const STDOUT_CHARACTERS_MAX = 24_000;
 const STDERR_CHARACTERS_MAX = 8_000;
 /** The exit code of coreutils `timeout`. */
-const TIMED_OUT = 124;
+const EXIT_TIMED_OUT = 124;
 const SHELL_SCRIPT = 'AWS-RunShellScript';
 
 interface Invocation {
@@ -32,24 +32,28 @@ interface Invocation {
 }
 
 interface RunCommandDeps {
-  readonly machines: Pick<Machines, 'running' | 'run'>;
-  readonly agents: Agents;
+  readonly machines: Pick<InstanceManager, 'running' | 'run'>;
+  readonly agents: SsmAgents;
 }
 
 export function runCommandOperations(
   { account, registry }: Pick<EmulatedAccount, 'account' | 'registry'>,
-  { machines, agents }: RunCommandDeps,
+  { machines: instances, agents }: RunCommandDeps,
 ): Operations {
   const invocations = new Map<string, Invocation>();
-  const begin = (commandId: string, machine: Machine, { documentName, script, secondsMax }: Script) => {
-    const { instanceId } = machine;
+  const startInvocation = (
+    commandId: string,
+    instance: RunningInstance,
+    { documentName, script, timeoutSeconds }: Script,
+  ) => {
+    const { instanceId } = instance;
     const invocation: Invocation = { commandId, instanceId, documentName, requestedAt: Date.now() };
     invocations.set(`${commandId} ${instanceId}`, invocation);
     const [oldest] = invocations.keys();
     if (invocations.size > COMMANDS_MAX && oldest !== undefined) invocations.delete(oldest);
-    machines.run(instanceId, script, secondsMax).then(
-      (ended) => {
-        invocation.result = ended;
+    instances.run(instanceId, script, timeoutSeconds).then(
+      (result) => {
+        invocation.result = result;
       },
       (error: unknown) => {
         invocation.result = { code: -1, stdout: '', stderr: String(error) };
@@ -60,67 +64,79 @@ export function runCommandOperations(
     'ssm:SendCommand': async (call) => {
       const script = readScript(call, registry);
       const InstanceIds = instanceIds(call);
-      const found = InstanceIds.map((id) => machines.running.find(({ instanceId }) => instanceId === id));
-      for (const machine of found) {
+      const targetInstances = InstanceIds.map((id) => instances.running.find(({ instanceId }) => instanceId === id));
+      for (const instance of targetInstances) {
         // AWS returns the same error for an unknown instance and for an unregistered agent.
-        if (machine === undefined || (await agents.offlineReason(machine)) !== undefined) {
+        if (instance === undefined || (await agents.offlineReason(instance)) !== undefined) {
           const message = `Instances [[${InstanceIds.join(', ')}]] not in a valid state for account ${account}`;
           throw new AwsApiError('InvalidInstanceId', message);
         }
       }
       const CommandId = randomUUID();
-      for (const machine of found) if (machine !== undefined) begin(CommandId, machine, script);
+      for (const machine of targetInstances) if (machine !== undefined) startInvocation(CommandId, machine, script);
       const { documentName: DocumentName } = script;
       const RequestedDateTime = Date.now() / 1000;
       return { Command: { CommandId, DocumentName, InstanceIds, RequestedDateTime, Status: 'Pending' } };
     },
     'ssm:GetCommandInvocation': (call) => {
-      const invocation = invocations.get(`${text(call, 'CommandId')} ${text(call, 'InstanceId')}`);
+      const invocation = invocations.get(
+        `${stringParameter(call, 'CommandId')} ${stringParameter(call, 'InstanceId')}`,
+      );
       if (invocation === undefined || Date.now() - invocation.requestedAt < VISIBILITY_DELAY_MS) {
         throw new AwsApiError('InvocationDoesNotExist', 'The command ID and managed node ID do not match.');
       }
-      return describe(invocation);
+      return describeInvocation(invocation);
     },
   };
 }
 
 function instanceIds(call: AwsCall): readonly string[] {
   const targets = asArray(call.parameters['Targets'] as TemplateValue).map(asObject);
-  const named = targets.filter(({ Key: key }) => key === 'InstanceIds').flatMap(({ Values: ids }) => asArray(ids));
-  if (named.length < targets.length)
+  const targetIds = targets.filter(({ Key: key }) => key === 'InstanceIds').flatMap(({ Values: ids }) => asArray(ids));
+  if (targetIds.length < targets.length)
     throw new AwsApiError('InvalidTarget', 'the rehearsal supports only instance IDs as targets');
-  return [...stringListParameter(call, 'InstanceIds'), ...named.map(String)];
+  return [...stringListParameter(call, 'InstanceIds'), ...targetIds.map(String)];
 }
 
 interface Script {
   readonly documentName: string;
   readonly script: string;
-  readonly secondsMax: number;
+  readonly timeoutSeconds: number;
 }
 
 /** Extracts the script from an AWS-RunShellScript request or from a document that the templates define. */
 function readScript(call: AwsCall, registry: EmulatedAccount['registry']): Script {
-  const documentName = text(call, 'DocumentName') ?? '';
+  const documentName = stringParameter(call, 'DocumentName') ?? '';
   if (documentName === SHELL_SCRIPT) {
-    const given = asObject(call.parameters['Parameters'] as TemplateValue);
-    const [seconds = DEFAULT_TIMEOUT_SECONDS] = asArray(given['executionTimeout']);
-    return { documentName, script: asArray(given['commands']).join('\n'), secondsMax: Number(seconds) };
+    const parameters = asObject(call.parameters['Parameters'] as TemplateValue);
+    const [seconds = DEFAULT_TIMEOUT_SECONDS] = asArray(parameters['executionTimeout']);
+    return { documentName, script: asArray(parameters['commands']).join('\n'), timeoutSeconds: Number(seconds) };
   }
-  const own = registry.byPhysicalId(documentName, call.region)?.declared['Content'];
-  const steps = asArray(asObject(own)['mainSteps']).map((step) => asObject(asObject(step)['inputs']));
+  const documentContent = registry.byPhysicalId(documentName, call.region)?.declared['Content'];
+  const steps = asArray(asObject(documentContent)['mainSteps']).map((step) => asObject(asObject(step)['inputs']));
   if (steps.length === 0)
     throw new AwsApiError('InvalidDocument', `Document with name ${documentName} does not exist.`);
   const script = steps.flatMap((inputs) => asArray(inputs['runCommand'])).join('\n');
-  return { documentName, script, secondsMax: Number(at(steps, '0.timeoutSeconds') ?? DEFAULT_TIMEOUT_SECONDS) };
+  return {
+    documentName,
+    script,
+    timeoutSeconds: Number(valueAtPath(steps, '0.timeoutSeconds') ?? DEFAULT_TIMEOUT_SECONDS),
+  };
 }
 
-function describe({ commandId: CommandId, instanceId: InstanceId, documentName: DocumentName, result }: Invocation) {
-  const about = { CommandId, InstanceId, DocumentName };
-  if (result === undefined) return { ...about, Status: 'InProgress', StatusDetails: 'InProgress', ResponseCode: -1 };
-  const failure = result.code === TIMED_OUT ? 'TimedOut' : 'Failed';
+function describeInvocation({
+  commandId: CommandId,
+  instanceId: InstanceId,
+  documentName: DocumentName,
+  result,
+}: Invocation) {
+  const commonFields = { CommandId, InstanceId, DocumentName };
+  if (result === undefined)
+    return { ...commonFields, Status: 'InProgress', StatusDetails: 'InProgress', ResponseCode: -1 };
+  const failure = result.code === EXIT_TIMED_OUT ? 'TimedOut' : 'Failed';
   const Status = result.code === 0 ? 'Success' : failure;
   return {
-    ...about,
+    ...commonFields,
     Status,
     StatusDetails: Status === 'TimedOut' ? 'ExecutionTimedOut' : Status,
     ResponseCode: result.code,

@@ -4,12 +4,12 @@
  */
 
 import { asArray, asObject } from '../../../cli/assembly.ts';
-import { at } from '../../trial/handlers/resource-handler.ts';
+import { valueAtPath } from '../../trial/handlers/resource-handler.ts';
 import { readGroups } from '../instances/auto-scaling.ts';
 import type { Refresh, Refreshes } from '../refresh/refresh.ts';
-import type { EmulatedAccount } from '../world.ts';
+import type { EmulatedAccount } from '../types.ts';
 import type { Operations } from './api-proxy.ts';
-import { type AwsCall, text } from './call.ts';
+import { type AwsCall, stringParameter } from './call.ts';
 import { AwsApiError } from './response.ts';
 
 const ACTIVITIES_MAX = 100;
@@ -17,17 +17,18 @@ const ACTIVITIES_MAX = 100;
 export function scalingOperations({ moto }: Pick<EmulatedAccount, 'moto'>, refreshes: Refreshes): Operations {
   const groupRefOf = (call: AwsCall) => ({
     region: call.region,
-    groupName: text(call, 'AutoScalingGroupName') ?? '',
+    groupName: stringParameter(call, 'AutoScalingGroupName') ?? '',
   });
   return {
     'autoscaling:StartInstanceRefresh': (call) => {
-      const preference = (name: string, otherwise: number) => Number(text(call, `Preferences.${name}`) ?? otherwise);
+      const preference = (name: string, defaultValue: number) =>
+        Number(stringParameter(call, `Preferences.${name}`) ?? defaultValue);
       try {
         const { id } = refreshes.start(groupRefOf(call), {
           minHealthyPercentage: preference('MinHealthyPercentage', 90),
           maxHealthyPercentage: preference('MaxHealthyPercentage', 100),
           warmUpSeconds: preference('InstanceWarmup', 0),
-          skipMatching: text(call, 'Preferences.SkipMatching') === 'true',
+          skipMatching: stringParameter(call, 'Preferences.SkipMatching') === 'true',
         });
         return { InstanceRefreshId: id };
       } catch (error) {
@@ -43,8 +44,10 @@ export function scalingOperations({ moto }: Pick<EmulatedAccount, 'moto'>, refre
     },
     'autoscaling:DescribeInstanceRefreshes': (call) => {
       const { region, groupName } = groupRefOf(call);
-      const own = refreshes.all.filter((one) => one.region === region && one.groupName === groupName);
-      return { InstanceRefreshes: { member: own.map(describe) } };
+      const groupRefreshes = refreshes.all.filter(
+        (refresh) => refresh.region === region && refresh.groupName === groupName,
+      );
+      return { InstanceRefreshes: { member: groupRefreshes.map(describeRefresh) } };
     },
     'autoscaling:DescribeScalingActivities': async (call) => {
       const { region, groupName } = groupRefOf(call);
@@ -60,16 +63,16 @@ export function scalingOperations({ moto }: Pick<EmulatedAccount, 'moto'>, refre
         operation: 'DescribeInstances',
         parameters: { Filters },
       });
-      const instances = asArray(asObject(response as never)['Reservations']).flatMap((one) =>
-        asArray(asObject(one)['Instances']),
+      const instances = asArray(asObject(response as never)['Reservations']).flatMap((reservation) =>
+        asArray(asObject(reservation)['Instances']),
       );
-      const activities = instances.flatMap((one) => activitiesOf(asObject(one), groupName));
+      const activities = instances.flatMap((instance) => instanceActivities(asObject(instance), groupName));
       return { Activities: { member: activities.sort(newestFirst).slice(0, ACTIVITIES_MAX) } };
     },
   };
 }
 
-function describe({ id, groupName, status, startedAt, endedAt, percentageComplete }: Refresh) {
+function describeRefresh({ id, groupName, status, startedAt, endedAt, percentageComplete }: Refresh) {
   return {
     InstanceRefreshId: id,
     AutoScalingGroupName: groupName,
@@ -80,25 +83,33 @@ function describe({ id, groupName, status, startedAt, endedAt, percentageComplet
   };
 }
 
-type Activity = ReturnType<typeof activityOf>;
+type Activity = ReturnType<typeof createActivity>;
 
-function newestFirst(one: Activity, other: Activity): number {
-  return other.StartTime.localeCompare(one.StartTime);
+function newestFirst(a: Activity, b: Activity): number {
+  return b.StartTime.localeCompare(a.StartTime);
 }
 
-function activitiesOf(instance: ReturnType<typeof asObject>, groupName: string): readonly Activity[] {
+function instanceActivities(instance: ReturnType<typeof asObject>, groupName: string): readonly Activity[] {
   const id = String(instance['InstanceId']);
-  const launched = activityOf(`Launching a new EC2 instance: ${id}`, groupName, String(instance['LaunchTime']));
+  const launched = createActivity(`Launching a new EC2 instance: ${id}`, groupName, String(instance['LaunchTime']));
   // The termination time is part of the reason, such as "User initiated (2026-12-22 15:41:42 UTC)".
   const [, date, time] = /\((\S+) (\S+) UTC\)/.exec(String(instance['StateTransitionReason'])) ?? [];
-  const isGone = at(instance, 'State.Name') === 'terminated' && date !== undefined;
-  return isGone ? [launched, activityOf(`Terminating EC2 instance: ${id}`, groupName, `${date}T${time}Z`)] : [launched];
+  const isTerminated = valueAtPath(instance, 'State.Name') === 'terminated' && date !== undefined;
+  return isTerminated
+    ? [launched, createActivity(`Terminating EC2 instance: ${id}`, groupName, `${date}T${time}Z`)]
+    : [launched];
 }
 
 /** The cause of an activity is not tracked. */
-function activityOf(Description: string, AutoScalingGroupName: string, time: string) {
-  const at = new Date(time).toISOString();
+function createActivity(Description: string, AutoScalingGroupName: string, time: string) {
+  const timestamp = new Date(time).toISOString();
   const ActivityId = `${Description.split(' ').at(-1)}-${Description.split(' ')[0]?.toLowerCase()}`;
-  const ended = { StatusCode: 'Successful', Progress: 100, StartTime: at, EndTime: at };
-  return { ActivityId, AutoScalingGroupName, Description, Cause: 'The rehearsal does not record causes.', ...ended };
+  const completion = { StatusCode: 'Successful', Progress: 100, StartTime: timestamp, EndTime: timestamp };
+  return {
+    ActivityId,
+    AutoScalingGroupName,
+    Description,
+    Cause: 'The rehearsal does not record causes.',
+    ...completion,
+  };
 }

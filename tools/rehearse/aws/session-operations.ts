@@ -4,26 +4,26 @@
  */
 
 import { randomUUID } from 'node:crypto';
-import type { Machines } from '../world.ts';
+import type { InstanceManager } from '../types.ts';
 import type { Operations } from './api-proxy.ts';
-import { text } from './call.ts';
+import { stringParameter } from './call.ts';
 import { AwsApiError } from './response.ts';
-import type { Agents } from './ssm-agent.ts';
+import type { SsmAgents } from './ssm-agent.ts';
 
 /** The prefix that the plugin expects before the instance name. */
 export const STREAM_PREFIX = 'rehearsal:';
 
-export function sessionOperations(machines: Pick<Machines, 'running'>, agents: Agents): Operations {
+export function sessionOperations(instances: Pick<InstanceManager, 'running'>, agents: SsmAgents): Operations {
   return {
     'ssm:StartSession': async (call) => {
-      const target = text(call, 'Target');
-      const machine = machines.running.find(({ instanceId }) => instanceId === target);
-      if (machine === undefined || (await agents.offlineReason(machine)) !== undefined) {
+      const target = stringParameter(call, 'Target');
+      const instance = instances.running.find(({ instanceId }) => instanceId === target);
+      if (instance === undefined || (await agents.offlineReason(instance)) !== undefined) {
         throw new AwsApiError('TargetNotConnected', `${target} is not connected.`);
       }
       const SessionId = `operator-${randomUUID()}`;
-      return { SessionId, TokenValue: SessionId, StreamUrl: STREAM_PREFIX + machine.name };
+      return { SessionId, TokenValue: SessionId, StreamUrl: STREAM_PREFIX + instance.name };
     },
-    'ssm:TerminateSession': (call) => ({ SessionId: text(call, 'SessionId') }),
+    'ssm:TerminateSession': (call) => ({ SessionId: stringParameter(call, 'SessionId') }),
   };
 }

@@ -3,67 +3,74 @@
  * Systems Manager and has the required permissions.
  */
 
-import type { Machine, Machines } from '../world.ts';
+import type { InstanceManager, RunningInstance } from '../types.ts';
 import type { Authorizer } from './authorizer.ts';
 
 /** IAM actions that the agent needs for registration, Run Command and sessions. */
-const ACTIONS = [
+const REQUIRED_ACTIONS = [
   'ssm:UpdateInstanceInformation',
   'ssmmessages:CreateControlChannel',
   'ssmmessages:CreateDataChannel',
   'ssmmessages:OpenControlChannel',
   'ssmmessages:OpenDataChannel',
 ];
-const CONNECT_SECONDS_MAX = 3;
+const CONNECT_TIMEOUT_SECONDS = 3;
 /**
  * How long a successful connectivity check is cached: long enough for a series of commands, and short enough to notice
  * a lost route.
  */
 const CONNECTIVITY_CACHE_MS = 30_000;
 
-export interface Agents {
+export interface SsmAgents {
   /** Returns the reason why the instance's agent is offline, or undefined if it is online. */
-  offlineReason(machine: Machine): Promise<string | undefined>;
+  offlineReason(instance: RunningInstance): Promise<string | undefined>;
 }
 
-/** @param say receives the reason why an agent is offline, which AWS does not report. */
-export function createAgents(
-  machines: Pick<Machines, 'run'>,
-  { rights, say }: { readonly rights: Authorizer; readonly say: (line: string) => void },
-): Agents {
+/** @param report receives the reason why an agent is offline, which AWS does not report. */
+export function createSsmAgents(
+  instances: Pick<InstanceManager, 'run'>,
+  { authorizer, say: report }: { readonly authorizer: Authorizer; readonly say: (line: string) => void },
+): SsmAgents {
   /** Expiry of the last successful connectivity check by instance ID, in ms since the epoch. */
-  const reachedUntil = new Map<string, number>();
-  const findOfflineReason = async (machine: Machine): Promise<string | undefined> => {
-    const missing = await rights.missing(machine, ACTIONS);
-    if (missing.length > 0) return `its role ${machine.roleName} lacks ${missing.join(', ')}`;
-    if ((reachedUntil.get(machine.instanceId) ?? 0) > Date.now()) return undefined;
-    const unreached = await findUnreachableServices(machines, machine);
+  const reachableUntil = new Map<string, number>();
+  const findOfflineReason = async (instance: RunningInstance): Promise<string | undefined> => {
+    const missing = await authorizer.missing(instance, REQUIRED_ACTIONS);
+    if (missing.length > 0) return `its role ${instance.roleName} lacks ${missing.join(', ')}`;
+    if ((reachableUntil.get(instance.instanceId) ?? 0) > Date.now()) return undefined;
+    const unreachableServices = await findUnreachableServices(instances, instance);
     // Current agents need only one messaging endpoint: they fall back from ssmmessages to ec2messages.
-    if (!unreached.includes('ssm') && unreached.length < 2) {
-      reachedUntil.set(machine.instanceId, Date.now() + CONNECTIVITY_CACHE_MS);
+    if (!unreachableServices.includes('ssm') && unreachableServices.length < 2) {
+      reachableUntil.set(instance.instanceId, Date.now() + CONNECTIVITY_CACHE_MS);
       return undefined;
     }
-    return `it cannot reach port 443 of ${unreached.map((service) => hostOf(service, machine)).join(', ')}`;
+    return `it cannot reach port 443 of ${unreachableServices.map((service) => endpointHost(service, instance)).join(', ')}`;
   };
   return {
-    offlineReason: async (machine) => {
-      const why = await findOfflineReason(machine).catch((error: unknown) => String(error));
-      if (why !== undefined) say(`${machine.name} is not registered with Systems Manager: ${why}`);
-      return why;
+    offlineReason: async (instance) => {
+      const reason = await findOfflineReason(instance).catch((error: unknown) => String(error));
+      if (reason !== undefined) report(`${instance.name} is not registered with Systems Manager: ${reason}`);
+      return reason;
     },
   };
 }
 
-function hostOf(service: string, { region }: Machine): string {
+function endpointHost(service: string, { region }: RunningInstance): string {
   return `${service}.${region}.amazonaws.com`;
 }
 
 /** Opens a TCP connection to each endpoint from the instance, which exercises DNS, routes and security groups. */
-async function findUnreachableServices(machines: Pick<Machines, 'run'>, machine: Machine): Promise<readonly string[]> {
+async function findUnreachableServices(
+  instances: Pick<InstanceManager, 'run'>,
+  instance: RunningInstance,
+): Promise<readonly string[]> {
   const attempts = ['ssm', 'ssmmessages', 'ec2messages'].map((service) => {
-    const open = `exec 3<>/dev/tcp/${hostOf(service, machine)}/443`;
-    return `{ timeout ${CONNECT_SECONDS_MAX} bash -c '${open}' 2>/dev/null || echo ${service}; } &`;
+    const connectCommand = `exec 3<>/dev/tcp/${endpointHost(service, instance)}/443`;
+    return `{ timeout ${CONNECT_TIMEOUT_SECONDS} bash -c '${connectCommand}' 2>/dev/null || echo ${service}; } &`;
   });
-  const { stdout } = await machines.run(machine.instanceId, `${attempts.join('\n')}\nwait`, CONNECT_SECONDS_MAX * 3);
+  const { stdout } = await instances.run(
+    instance.instanceId,
+    `${attempts.join('\n')}\nwait`,
+    CONNECT_TIMEOUT_SECONDS * 3,
+  );
   return stdout.split('\n').filter((line) => line !== '');
 }

@@ -6,7 +6,7 @@
 import type { ResourceRegistry } from '../../trial/resource-registry.ts';
 import { DELETE_COMPLETE } from '../stack-steps.ts';
 import type { Operations } from './api-proxy.ts';
-import { type AwsCall, text } from './call.ts';
+import { type AwsCall, stringParameter } from './call.ts';
 import type { DeployedStack, Deployment, StackEvent } from './deployment.ts';
 import { AwsApiError, type ResponseValue } from './response.ts';
 
@@ -19,45 +19,48 @@ export function stackOperations({ registry, deployment }: StackDeps): Operations
   const activeStacks = ({ region }: AwsCall) =>
     deployment.stacks.filter((stack) => stack.region === region && stack.status !== DELETE_COMPLETE);
   /** Finds a stack by name or ARN. A deleted stack is found only by ARN. */
-  const find = (call: AwsCall) => {
-    const name = text(call, 'StackName');
+  const findStack = (call: AwsCall) => {
+    const name = stringParameter(call, 'StackName');
     return deployment.stacks.find(({ id }) => id === name) ?? activeStacks(call).find((stack) => stack.name === name);
   };
   /** Wraps a handler for one stack. Requests for unknown stacks go to moto, which also produces the not-found error. */
   const withStack = (handle: (stack: DeployedStack, call: AwsCall) => ResponseValue | Promise<ResponseValue>) => {
     return (call: AwsCall) => {
-      const stack = find(call);
+      const stack = findStack(call);
       return stack && handle(stack, call);
     };
   };
-  const resources = (stack: DeployedStack) =>
+  const describeResources = (stack: DeployedStack) =>
     registry.resources
-      .filter((one) => one.stack.name === stack.name && stack.status !== DELETE_COMPLETE)
-      .map((one) => ({
+      .filter((resource) => resource.stack.name === stack.name && stack.status !== DELETE_COMPLETE)
+      .map((resource) => ({
         StackName: stack.name,
         StackId: stack.id,
-        LogicalResourceId: one.id,
-        PhysicalResourceId: one.physicalId,
-        ResourceType: one.resource.Type,
+        LogicalResourceId: resource.id,
+        PhysicalResourceId: resource.physicalId,
+        ResourceType: resource.resource.Type,
         ResourceStatus: 'CREATE_COMPLETE',
-        Timestamp: timeOf(stack.createdAt),
-        LastUpdatedTimestamp: timeOf(stack.createdAt),
+        Timestamp: toIsoTime(stack.createdAt),
+        LastUpdatedTimestamp: toIsoTime(stack.createdAt),
       }));
   return {
     'cloudformation:DescribeStacks': (call) => {
-      if (text(call, 'StackName') === undefined) return { Stacks: { member: activeStacks(call).map(describe) } };
-      const stack = find(call);
-      return stack && { Stacks: { member: [describe(stack)] } };
+      if (stringParameter(call, 'StackName') === undefined)
+        return { Stacks: { member: activeStacks(call).map(describeStack) } };
+      const stack = findStack(call);
+      return stack && { Stacks: { member: [describeStack(stack)] } };
     },
-    'cloudformation:ListStacks': (call) => ({ StackSummaries: { member: activeStacks(call).map(describe) } }),
-    'cloudformation:DescribeStackResources': withStack((stack) => ({ StackResources: { member: resources(stack) } })),
+    'cloudformation:ListStacks': (call) => ({ StackSummaries: { member: activeStacks(call).map(describeStack) } }),
+    'cloudformation:DescribeStackResources': withStack((stack) => ({
+      StackResources: { member: describeResources(stack) },
+    })),
     'cloudformation:ListStackResources': withStack((stack) => ({
-      StackResourceSummaries: { member: resources(stack) },
+      StackResourceSummaries: { member: describeResources(stack) },
     })),
     'cloudformation:DescribeStackResource': withStack((stack, call) => {
-      const id = text(call, 'LogicalResourceId');
-      const found = resources(stack).find((one) => one.LogicalResourceId === id);
-      if (found !== undefined) return { StackResourceDetail: found };
+      const id = stringParameter(call, 'LogicalResourceId');
+      const detail = describeResources(stack).find((resource) => resource.LogicalResourceId === id);
+      if (detail !== undefined) return { StackResourceDetail: detail };
       throw new AwsApiError('ValidationError', `Resource ${id} does not exist for stack ${stack.name}`);
     }),
     'cloudformation:DescribeStackEvents': withStack((stack) => ({
@@ -73,27 +76,31 @@ export function stackOperations({ registry, deployment }: StackDeps): Operations
       return { Exports: { member: exports } };
     },
     'cloudformation:DeleteStack': withStack((stack) =>
-      stack.status === DELETE_COMPLETE ? {} : accepted(deployment.delete(stack)),
+      stack.status === DELETE_COMPLETE ? {} : toEmptyResponse(deployment.delete(stack)),
     ),
-    'cloudformation:CancelUpdateStack': withStack((stack) => accepted(deployment.cancelUpdate(stack))),
-    'cloudformation:ContinueUpdateRollback': withStack((stack) => accepted(deployment.continueRollback(stack))),
+    'cloudformation:CancelUpdateStack': withStack((stack) => toEmptyResponse(deployment.cancelUpdate(stack))),
+    'cloudformation:ContinueUpdateRollback': withStack((stack) => toEmptyResponse(deployment.continueRollback(stack))),
   };
 }
 
 /** Returns an empty response if the request is accepted, and converts a rejection to a ValidationError. */
-async function accepted(request: Promise<void>): Promise<ResponseValue> {
+async function toEmptyResponse(request: Promise<void>): Promise<ResponseValue> {
   await request.catch((error: unknown) => {
     throw new AwsApiError('ValidationError', error instanceof Error ? error.message : String(error));
   });
   return {};
 }
 
-function describe({ name, id, status, reason, createdAt, outputs }: DeployedStack) {
-  const member = outputs.map((one) => ({ OutputKey: one.name, OutputValue: one.value, ExportName: one.exportName }));
+function describeStack({ name, id, status, reason, createdAt, outputs }: DeployedStack) {
+  const member = outputs.map((output) => ({
+    OutputKey: output.name,
+    OutputValue: output.value,
+    ExportName: output.exportName,
+  }));
   return {
     StackId: id,
     StackName: name,
-    CreationTime: timeOf(createdAt),
+    CreationTime: toIsoTime(createdAt),
     StackStatus: status,
     StackStatusReason: reason,
     DisableRollback: false,
@@ -111,10 +118,10 @@ function describeEvent(stack: DeployedStack, event: StackEvent, index: number) {
     ResourceType: event.type,
     ResourceStatus: event.status,
     ResourceStatusReason: event.reason,
-    Timestamp: timeOf(event.at),
+    Timestamp: toIsoTime(event.at),
   };
 }
 
-function timeOf(milliseconds: number): string {
+function toIsoTime(milliseconds: number): string {
   return new Date(milliseconds).toISOString();
 }

@@ -7,12 +7,12 @@ import type { Zone } from '../../../regions/schema.ts';
  * Returns the zones that any environment uses in a region, sorted by name. Zone IDs differ between accounts, so the
  * given account takes precedence.
  */
-export function zonesOf(account: string, region: string): readonly Zone[] {
+export function configuredZones(account: string, region: string): readonly Zone[] {
   // Sort the given account last, so that its zones overwrite the others in the map below.
   const zones = loadEnvironments()
     .environments.toSorted((a, b) => Number(a.account === account) - Number(b.account === account))
     .flatMap(({ regions }) => regions)
     .filter(({ name }) => name === region)
-    .flatMap((one) => one.zones);
+    .flatMap((regionConfig) => regionConfig.zones);
   return [...new Map(zones.map((zone) => [zone.name, zone])).values()].sort((a, b) => a.name.localeCompare(b.name));
 }

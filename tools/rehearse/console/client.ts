@@ -11,12 +11,12 @@ import { RUNTIME_DIRECTORY } from './runtime-directory.ts';
 /** @throws Error if no rehearsal is running or the request fails. */
 export async function sendConsoleRequest(request: ConsoleRequest, onLine: (line: string) => void): Promise<unknown> {
   const socket = connect(join(RUNTIME_DIRECTORY, SOCKET));
-  const failed = new Promise<never>((_, reject) => {
+  const connectionFailure = new Promise<never>((_, reject) => {
     socket.once('error', (cause) =>
       reject(new Error('no rehearsal is running: start one with npm run rehearse', { cause })),
     );
   });
-  const answered = (async () => {
+  const result = (async () => {
     socket.write(`${JSON.stringify(request)}\n`);
     for await (const line of createInterface({ input: socket })) {
       const response = JSON.parse(line) as ConsoleResponse;
@@ -27,7 +27,7 @@ export async function sendConsoleRequest(request: ConsoleRequest, onLine: (line:
     throw new Error('the rehearsal exited before responding');
   })();
   try {
-    return await Promise.race([answered, failed]);
+    return await Promise.race([result, connectionFailure]);
   } finally {
     socket.destroy();
   }

@@ -6,37 +6,37 @@ import type { LoggedCall } from '../aws/call-log.ts';
 import { INTER_REGION_DELAY_MS } from '../network/network.ts';
 import type { Rehearsal } from '../rehearsal.ts';
 import { signUp } from '../sign-up.ts';
-import type { Machine, TargetHealth } from '../world.ts';
+import type { RunningInstance, TargetHealth } from '../types.ts';
 import { checkFlows } from './flows.ts';
 import type { InstanceStatus, Status } from './protocol.ts';
-import type { Commands } from './server.ts';
+import type { CommandHandler } from './server.ts';
 
 interface CommandsDeps {
   readonly rehearsal: Rehearsal;
   readonly environment: Environment;
   /** The rehearsal's image directories by SSM parameter name. A deploy adds entries. */
   readonly images: Map<string, string>;
-  readonly stacksIn: (assembly: string) => readonly AssembledStack[];
+  readonly readStacks: (assembly: string) => readonly AssembledStack[];
   /** Returns the startup progress. */
   readonly progress: () => Pick<Status, 'isReady' | 'step'>;
 }
 
-export function createCommands({ rehearsal, environment, images, stacksIn, progress }: CommandsDeps): Commands {
-  const { network, machines, balancers, names, aws, operator, stacks } = rehearsal;
+export function createCommands({ rehearsal, environment, images, readStacks, progress }: CommandsDeps): CommandHandler {
+  const { network, machines: instances, balancers, dns, aws, operator, stacks } = rehearsal;
   // The injected network faults: a cut link between the regions, its latency, and the disconnected regions and
   // zones.
   const state = { isCut: false, delayMs: INTER_REGION_DELAY_MS, lost: new Set<string>() };
-  return async (request, say) => {
+  return async (request, report) => {
     switch (request.command) {
       case 'status':
         return {
           environment: environment.name,
           ...progress(),
-          machines: machines.running.map((machine) => statusOf(machine, balancers.health())),
+          machines: instances.running.map((instance) => instanceStatus(instance, balancers.health())),
           isCut: state.isCut,
           delayMs: state.delayMs,
           lost: [...state.lost],
-          refused: aws.refused.map(callText),
+          refused: aws.refused.map(formatDeniedCall),
           operatorEnvironment: operator.environment,
         } satisfies Status;
       case 'flows':
@@ -44,16 +44,16 @@ export function createCommands({ rehearsal, environment, images, stacksIn, progr
       case 'kill':
       case 'stop':
       case 'start':
-        return machines[request.command](request.machine);
+        return instances[request.command](request.machine);
       case 'cut':
         state.isCut = true;
         return network.cut();
       case 'backup':
-        return machines.backUp();
+        return instances.backUp();
       case 'heal':
-        for (const place of state.lost) {
-          await network.bringBack(place);
-          names.bringBack(place);
+        for (const regionOrZone of state.lost) {
+          await network.reconnect(regionOrZone);
+          dns.reconnect(regionOrZone);
         }
         state.lost.clear();
         state.isCut = false;
@@ -63,33 +63,33 @@ export function createCommands({ rehearsal, environment, images, stacksIn, progr
         return network.delay(request.milliseconds);
       case 'lose':
         await network.lose(request.place);
-        names.lose(request.place);
+        dns.lose(request.place);
         state.lost.add(request.place);
         return undefined;
       case 'near':
-        return names.near(request.region);
+        return dns.near(request.region);
       case 'sign-up':
-        names.near(request.region);
-        return signUp({ environment, operator }, say);
+        dns.near(request.region);
+        return signUp({ environment, operator }, report);
       case 'deploy':
         if (!progress().isReady) throw new Error('the rehearsal is still starting: deploy when it is ready');
         for (const [parameter, folder] of Object.entries(request.images)) images.set(parameter, folder);
         return stacks.deploy(
-          stacksIn(request.assembly).filter(({ region }) => region === (request.region ?? region)),
-          say,
+          readStacks(request.assembly).filter(({ region }) => region === (request.region ?? region)),
+          report,
         );
     }
   };
 }
 
-function callText({ caller, service, operation, refusal }: LoggedCall): string {
-  return `${caller}: ${service}:${operation}, ${refusal}`;
+function formatDeniedCall({ caller, service, operation, refusal: denialMessage }: LoggedCall): string {
+  return `${caller}: ${service}:${operation}, ${denialMessage}`;
 }
 
-function statusOf(machine: Machine, health: readonly TargetHealth[]): InstanceStatus {
-  const { name, region, zone, role, instanceId, links, pid } = machine;
-  const ids = [instanceId, ...links.map(({ address }) => address)];
-  const states = health.filter(({ targetId }) => ids.includes(targetId)).map(({ state }) => state);
-  const worst = (['unhealthy', 'initial', 'healthy'] as const).find((one) => states.includes(one));
-  return { name, instanceId, region, zone, role, address: links[0]?.address ?? '', health: worst, pid };
+function instanceStatus(instance: RunningInstance, health: readonly TargetHealth[]): InstanceStatus {
+  const { name, region, zone, role, instanceId, links, pid } = instance;
+  const targetIds = [instanceId, ...links.map(({ address }) => address)];
+  const states = health.filter(({ targetId }) => targetIds.includes(targetId)).map(({ state }) => state);
+  const worstHealth = (['unhealthy', 'initial', 'healthy'] as const).find((state) => states.includes(state));
+  return { name, instanceId, region, zone, role, address: links[0]?.address ?? '', health: worstHealth, pid };
 }

@@ -20,27 +20,27 @@ const LOG_COMMAND = [
 
 /**
  * Runs the command and adopts its exit code.
- * @param place an instance name, `operator` or `client`.
+ * @param target an instance name, `operator` or `client`.
  */
-export async function enter(place: string, command: readonly string[]): Promise<void> {
-  const { machines, operatorEnvironment } = (await sendConsoleRequest(
+export async function execInRehearsal(target: string, command: readonly string[]): Promise<void> {
+  const { machines: instances, operatorEnvironment } = (await sendConsoleRequest(
     { command: 'status' },
     () => undefined,
   )) as Status;
   const enterSandbox = ['nsenter', ...nsenterArguments(readPid()), `--wdns=${process.cwd()}`];
   const argv = command.length > 0 ? command : SHELL;
-  if (place === 'operator' || place === 'client') {
+  if (target === 'operator' || target === 'client') {
     const { AWS_ACCESS_KEY_ID: _, AWS_SECRET_ACCESS_KEY: __, ...clientEnvironment } = operatorEnvironment;
-    await run([...enterSandbox, ...argv], place === 'operator' ? operatorEnvironment : clientEnvironment);
+    await run([...enterSandbox, ...argv], target === 'operator' ? operatorEnvironment : clientEnvironment);
     return;
   }
-  const name = resolveInstanceName([...machines.map((machine) => machine.name), 'operator', 'client'], place);
-  const pid = machines.find((machine) => machine.name === name)?.pid;
+  const name = resolveInstanceName([...instances.map((instance) => instance.name), 'operator', 'client'], target);
+  const pid = instances.find((instance) => instance.name === name)?.pid;
   await run([...enterSandbox, 'nsenter', '--target', String(pid), '--all', ...argv], {});
 }
 
-export function followLogs(machine: string): Promise<void> {
-  return enter(machine, LOG_COMMAND);
+export function followLogs(instanceName: string): Promise<void> {
+  return execInRehearsal(instanceName, LOG_COMMAND);
 }
 
 async function run([program = '', ...parameters]: readonly string[], environment: NodeJS.ProcessEnv): Promise<void> {

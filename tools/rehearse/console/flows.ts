@@ -5,7 +5,7 @@
 
 import { readTopology } from '../../../cli/topology/model.ts';
 import { readLoadBalancers } from '../load-balancers/declared.ts';
-import { tryFlows, wrongAttempts } from '../network/flows.ts';
+import { findViolations, probeFlows } from '../network/flows.ts';
 import type { Rehearsal } from '../rehearsal.ts';
 import { DELETE_COMPLETE } from '../stack-steps.ts';
 
@@ -18,21 +18,23 @@ export interface FlowCheckResult {
   readonly unanswered: readonly string[];
 }
 
-export async function checkFlows({ world, machines, stacks }: Rehearsal): Promise<FlowCheckResult> {
+export async function checkFlows({ emulator, machines: instances, stacks }: Rehearsal): Promise<FlowCheckResult> {
   const activeStacks = stacks.stacks
     .filter(({ status }) => status !== DELETE_COMPLETE)
     .map(({ assembled }) => assembled);
-  const hosts = [...machines.running, ...readLoadBalancers(world.registry)];
-  const attempts = await tryFlows(world.registry, readTopology(activeStacks).flows, { hosts });
-  const allowed = Map.groupBy(
+  const hosts = [...instances.running, ...readLoadBalancers(emulator.registry)];
+  const attempts = await probeFlows(emulator.registry, readTopology(activeStacks).flows, { hosts });
+  const attemptsByAllowedFlow = Map.groupBy(
     attempts.filter(({ isMeant }) => isMeant),
     ({ from, to, port }) => `${from} to ${to}, port ${port}`,
   );
   return {
     tried: attempts.length,
-    wrong: wrongAttempts(attempts).map(
+    wrong: findViolations(attempts).map(
       ({ host, to, address, port, outcome }) => `${host} to ${to} at ${address}:${port} is ${outcome}`,
     ),
-    unanswered: [...allowed].filter(([, all]) => !all.some(({ outcome }) => outcome === 'open')).map(([flow]) => flow),
+    unanswered: [...attemptsByAllowedFlow]
+      .filter(([, flowAttempts]) => !flowAttempts.some(({ outcome }) => outcome === 'open'))
+      .map(([flow]) => flow),
   };
 }

@@ -5,48 +5,50 @@
 
 import type { InstanceStatus, Status } from './protocol.ts';
 
-const COLUMN = 24;
-const MARKS = { healthy: '●', initial: '◐', unhealthy: '✗', none: '·' } as const;
+const COLUMN_WIDTH = 24;
+const HEALTH_SYMBOLS = { healthy: '●', initial: '◐', unhealthy: '✗', none: '·' } as const;
 
 export function renderStatus(status: Status): readonly string[] {
-  const { environment, isReady, step, machines, isCut, delayMs, lost, refused } = status;
-  const regions = [...Map.groupBy(machines, ({ region }) => region)].sort(([one], [other]) => one.localeCompare(other));
+  const { environment, isReady, step, machines: instances, isCut, delayMs, lost, refused: deniedCalls } = status;
+  const regions = [...Map.groupBy(instances, ({ region }) => region)].sort(([a], [b]) => a.localeCompare(b));
   const link = isCut ? '══╳══ cut' : `═════ ${delayMs} ms`;
   const state = isReady ? 'ready' : `at "${step}"`;
   return [
-    `${environment}: ${state}, ${machines.length} instances${regions.length > 1 ? `; between the regions ${link}` : ''}`,
-    ...regions.flatMap(([region, own]) => ['', ...regionLines(region, own, lost)]),
+    `${environment}: ${state}, ${instances.length} instances${regions.length > 1 ? `; between the regions ${link}` : ''}`,
+    ...regions.flatMap(([region, regionInstances]) => ['', ...regionLines(region, regionInstances, lost)]),
     '',
-    `${MARKS.healthy} healthy  ${MARKS.initial} initializing  ${MARKS.unhealthy} unhealthy  ${MARKS.none} no load balancer`,
-    ...(refused.length === 0 ? [] : ['', 'API calls denied to instances:', ...refused.map((one) => `  ${one}`)]),
+    `${HEALTH_SYMBOLS.healthy} healthy  ${HEALTH_SYMBOLS.initial} initializing  ${HEALTH_SYMBOLS.unhealthy} unhealthy  ${HEALTH_SYMBOLS.none} no load balancer`,
+    ...(deniedCalls.length === 0
+      ? []
+      : ['', 'API calls denied to instances:', ...deniedCalls.map((call) => `  ${call}`)]),
   ];
 }
 
 /** Returns a one-line progress summary for use during startup. */
-export function renderProgress(machines: readonly InstanceStatus[]): string {
-  const waiting = machines.filter(({ health }) => health === 'initial' || health === 'unhealthy');
-  return `instances: ${machines.length} running, ${waiting.length} not yet healthy`;
+export function renderProgress(instances: readonly InstanceStatus[]): string {
+  const notHealthy = instances.filter(({ health }) => health === 'initial' || health === 'unhealthy');
+  return `instances: ${instances.length} running, ${notHealthy.length} not yet healthy`;
 }
 
-function regionLines(region: string, machines: readonly InstanceStatus[], lost: readonly string[]): readonly string[] {
-  const zones = [...new Set(machines.map(({ zone }) => zone))].sort();
+function regionLines(region: string, instances: readonly InstanceStatus[], lost: readonly string[]): readonly string[] {
+  const zones = [...new Set(instances.map(({ zone }) => zone))].sort();
   const columns = zones.map((zone) =>
-    machines
-      .filter((one) => one.zone === zone)
-      .map(machineText)
+    instances
+      .filter((instance) => instance.zone === zone)
+      .map(formatInstance)
       .sort(),
   );
   const height = Math.max(...columns.map(({ length }) => length));
-  const title = (place: string) => (lost.includes(place) ? `${place} LOST` : place);
+  const title = (regionOrZone: string) => (lost.includes(regionOrZone) ? `${regionOrZone} LOST` : regionOrZone);
   return [
     title(region),
-    `  ${zones.map((zone) => title(zone).padEnd(COLUMN)).join('')}`.trimEnd(),
+    `  ${zones.map((zone) => title(zone).padEnd(COLUMN_WIDTH)).join('')}`.trimEnd(),
     ...Array.from({ length: height }, (_, row) =>
-      `  ${columns.map((column) => (column[row] ?? '').padEnd(COLUMN)).join('')}`.trimEnd(),
+      `  ${columns.map((column) => (column[row] ?? '').padEnd(COLUMN_WIDTH)).join('')}`.trimEnd(),
     ),
   ];
 }
 
-function machineText({ name, region, health }: InstanceStatus): string {
-  return `${MARKS[health ?? 'none']} ${name.replace(`.${region}`, '')}`;
+function formatInstance({ name, region, health }: InstanceStatus): string {
+  return `${HEALTH_SYMBOLS[health ?? 'none']} ${name.replace(`.${region}`, '')}`;
 }

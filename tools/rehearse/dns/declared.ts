@@ -8,7 +8,7 @@ import type { ResourceRegistry } from '../../trial/resource-registry.ts';
 import { type LoadBalancer, readLoadBalancers } from '../load-balancers/declared.ts';
 import { endpointAddresses } from '../network/aws-addresses.ts';
 import { readRegionNetworks } from '../network/declared.ts';
-import { searchLink } from '../opensearch/declared.ts';
+import { openSearchInterface } from '../opensearch/declared.ts';
 
 /** Names are lowercase and have no trailing dot. */
 export interface DnsRecord {
@@ -23,7 +23,7 @@ export interface DnsRecord {
   readonly alias: { readonly name: string; readonly needsTargets: boolean } | undefined;
   /** The region of a record that uses latency routing. */
   readonly region: string | undefined;
-  readonly checkId: string | undefined;
+  readonly healthCheckId: string | undefined;
 }
 
 export interface PrivateZone {
@@ -34,7 +34,7 @@ export interface PrivateZone {
 }
 
 export interface DnsConfig {
-  readonly networks: readonly { readonly region: string; readonly range: string; readonly zones: Zones }[];
+  readonly networks: readonly { readonly region: string; readonly range: string; readonly zones: SubnetZones }[];
   readonly privateZones: readonly PrivateZone[];
   readonly records: readonly DnsRecord[];
   readonly balancers: readonly LoadBalancer[];
@@ -49,17 +49,17 @@ export interface DnsConfig {
 }
 
 /** The CIDR block and Availability Zone of each subnet. */
-type Zones = readonly { readonly range: string; readonly zone: string }[];
+type SubnetZones = readonly { readonly range: string; readonly zone: string }[];
 
 /** The TTL that Route 53 uses for alias records. */
-const ALIAS_SECONDS = 60;
+const ALIAS_TTL_SECONDS = 60;
 
 export function readDnsConfig(registry: ResourceRegistry): DnsConfig {
   const networks = readRegionNetworks(registry);
   return {
     networks: networks.map(({ region, range, subnets }) => ({ region, range, zones: subnets })),
     privateZones: registry.ofType('AWS::Route53::HostedZone').flatMap(({ physicalId, declared }) => {
-      const regions = asArray(declared['VPCs']).map((one) => String(asObject(one)['VPCRegion']));
+      const regions = asArray(declared['VPCs']).map((vpc) => String(asObject(vpc)['VPCRegion']));
       return regions.length === 0 ? [] : [{ id: physicalId, name: normalizeDnsName(declared['Name']), regions }];
     }),
     records: registry.ofType('AWS::Route53::RecordSet').map(({ declared }) => readRecord(declared)),
@@ -70,7 +70,7 @@ export function readDnsConfig(registry: ResourceRegistry): DnsConfig {
     }),
     domains: registry.ofType('AWS::OpenSearchService::Domain').map((domain) => ({
       name: normalizeDnsName(domain.attributes['DomainEndpoint']),
-      address: searchLink(registry, domain).address,
+      address: openSearchInterface(registry, domain).address,
     })),
   };
 }
@@ -81,19 +81,19 @@ export function normalizeDnsName(name: unknown): string {
 
 function readRecord(declared: Properties): DnsRecord {
   const { AliasTarget: alias, Region: region, HealthCheckId: checkId } = declared;
-  const { DNSName: target, EvaluateTargetHealth: evaluates } = asObject(alias);
+  const { DNSName: target, EvaluateTargetHealth: evaluateTargetHealth } = asObject(alias);
   return {
     zoneId: String(declared['HostedZoneId']),
     name: normalizeDnsName(declared['Name']),
     type: String(declared['Type']),
-    seconds: Number(declared['TTL'] ?? ALIAS_SECONDS),
+    seconds: Number(declared['TTL'] ?? ALIAS_TTL_SECONDS),
     values: asArray(declared['ResourceRecords']).map(String),
     alias:
       alias === undefined
         ? undefined
         : // The AWS console and some tools add a `dualstack.` prefix, which resolves to the same load balancer.
-          { name: normalizeDnsName(target).replace(/^dualstack\./, ''), needsTargets: evaluates === true },
+          { name: normalizeDnsName(target).replace(/^dualstack\./, ''), needsTargets: evaluateTargetHealth === true },
     region: typeof region === 'string' ? region : undefined,
-    checkId: typeof checkId === 'string' ? checkId : undefined,
+    healthCheckId: typeof checkId === 'string' ? checkId : undefined,
   };
 }

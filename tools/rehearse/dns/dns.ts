@@ -7,7 +7,7 @@ import { asArray, asObject } from '../../../cli/assembly.ts';
 import { covers } from '../../../cli/topology/cidr.ts';
 import type { Moto } from '../../moto/moto.ts';
 import type { LoadBalancer } from '../load-balancers/declared.ts';
-import { type EmulatedAccount, INTERNET, type LoadBalancers } from '../world.ts';
+import { type EmulatedAccount, INTERNET, type LoadBalancers } from '../types.ts';
 import { type DnsConfig, type DnsRecord, normalizeDnsName, readDnsConfig } from './declared.ts';
 import { startHealthChecks } from './health-checks.ts';
 import { startNtpServer } from './ntp.ts';
@@ -15,7 +15,7 @@ import { type ResolvedRecord, type RoutingState, resolveQuery } from './resolver
 import { startNameServer } from './server.ts';
 
 const PORT = 53;
-const ZONE_SECONDS = 172_800;
+const NS_TTL_SECONDS = 172_800;
 
 export interface Dns {
   /** Reloads records, zones and health checks after stacks have been created or deleted. */
@@ -23,8 +23,8 @@ export interface Dns {
   /** Sets the region with the lowest latency for internet clients. */
   near(region: string): void;
   /** Removes the addresses in a failed region or zone from load balancer DNS names, as AWS does. */
-  lose(place: string): void;
-  bringBack(place: string): void;
+  lose(regionOrZone: string): void;
+  reconnect(regionOrZone: string): void;
   close(): Promise<void>;
 }
 
@@ -33,46 +33,46 @@ export async function startDns(
   { balancers }: { readonly balancers: Pick<LoadBalancers, 'health'> },
 ): Promise<Dns> {
   const delegations = await readDelegations(moto);
-  let names = readAll();
+  let dnsConfig = loadDnsConfig();
   let nearest: string | undefined;
   const lostPlaces = new Set<string>();
   const routingState: RoutingState = {
     get nearestRegion() {
-      return nearest ?? names.networks[0]?.region ?? '';
+      return nearest ?? dnsConfig.networks[0]?.region ?? '';
     },
-    isHealthy: (id) => checks.isHealthy(id),
+    isHealthy: (id) => healthChecks.isHealthy(id),
     hasHealthyTargets: (balancer) => hasHealthyTargets(balancer, balancers),
     lostPlaces,
   };
   const resolvePublic = (name: string) =>
-    resolveQuery(names, { name, type: 'A' }, undefined, routingState)?.find(({ type }) => type === 'A')?.value;
-  const checks = await startHealthChecks(moto, resolvePublic);
+    resolveQuery(dnsConfig, { name, type: 'A' }, undefined, routingState)?.find(({ type }) => type === 'A')?.value;
+  const healthChecks = await startHealthChecks(moto, resolvePublic);
   const server = await startNameServer(INTERNET.names, PORT, (question, clientAddress) => {
-    const region = names.networks.find(({ range }) => covers(range, clientAddress))?.region;
-    const found = resolveQuery(names, question, region, routingState);
-    return found && shuffled(found);
+    const region = dnsConfig.networks.find(({ range }) => covers(range, clientAddress))?.region;
+    const records = resolveQuery(dnsConfig, question, region, routingState);
+    return records && shuffled(records);
   });
-  const time = await startNtpServer();
+  const ntpServer = await startNtpServer();
   return {
     refresh: async () => {
-      names = readAll();
-      await checks.refresh();
+      dnsConfig = loadDnsConfig();
+      await healthChecks.refresh();
     },
     near: (region) => {
-      const regions = names.networks.map((network) => network.region);
+      const regions = dnsConfig.networks.map((network) => network.region);
       if (!regions.includes(region)) throw new RangeError(`got "${region}", allowed: ${regions.join(', ')}`);
       nearest = region;
     },
-    lose: (place) => void lostPlaces.add(place),
-    bringBack: (place) => void lostPlaces.delete(place),
+    lose: (regionOrZone) => void lostPlaces.add(regionOrZone),
+    reconnect: (regionOrZone) => void lostPlaces.delete(regionOrZone),
     close: async () => {
-      checks.close();
+      healthChecks.close();
       await server.close();
-      await time.close();
+      await ntpServer.close();
     },
   };
 
-  function readAll(): DnsConfig {
+  function loadDnsConfig(): DnsConfig {
     const declared = readDnsConfig(registry);
     return { ...declared, records: [...declared.records, ...delegations] };
   }
@@ -80,30 +80,30 @@ export async function startDns(
 
 /** Returns the NS records of the public zones, which exist before the first deployment. */
 async function readDelegations(moto: Moto): Promise<readonly DnsRecord[]> {
-  const listed = await moto.call({
+  const response = await moto.call({
     service: 'route53',
     region: 'us-east-1',
     operation: 'ListHostedZones',
     parameters: {},
   });
-  const zones = asArray(asObject(listed as never)['HostedZones']).map(asObject);
+  const zones = asArray(asObject(response as never)['HostedZones']).map(asObject);
   const publicZones = zones.filter(({ Config: config }) => asObject(config)['PrivateZone'] !== true);
-  return Promise.all(publicZones.map(({ Id: id }) => delegationOf(moto, String(id).replace('/hostedzone/', ''))));
+  return Promise.all(publicZones.map(({ Id: id }) => readDelegation(moto, String(id).replace('/hostedzone/', ''))));
 }
 
 /** Returns the NS record that delegates a public zone. */
-async function delegationOf(moto: Moto, Id: string): Promise<DnsRecord> {
+async function readDelegation(moto: Moto, Id: string): Promise<DnsRecord> {
   const call = { service: 'route53', region: 'us-east-1', operation: 'GetHostedZone', parameters: { Id } };
   const { HostedZone: zone, DelegationSet: delegation } = asObject((await moto.call(call)) as never);
   return {
     zoneId: Id,
     name: normalizeDnsName(asObject(zone)['Name']),
     type: 'NS',
-    seconds: ZONE_SECONDS,
+    seconds: NS_TTL_SECONDS,
     values: asArray(asObject(delegation)['NameServers']).map(String),
     alias: undefined,
     region: undefined,
-    checkId: undefined,
+    healthCheckId: undefined,
   };
 }
 
@@ -111,15 +111,17 @@ async function delegationOf(moto: Moto, Id: string): Promise<DnsRecord> {
 function hasHealthyTargets({ groups }: LoadBalancer, balancers: Pick<LoadBalancers, 'health'>): boolean {
   const byGroup = Map.groupBy(balancers.health(), ({ targetGroupArn }) => targetGroupArn);
   const targets = groups.flatMap(({ arn }) => {
-    const own = byGroup.get(arn);
-    return own === undefined ? [] : [own];
+    const groupTargets = byGroup.get(arn);
+    return groupTargets === undefined ? [] : [groupTargets];
   });
-  return targets.length > 0 && targets.every((own) => own.some(({ state }) => state === 'healthy'));
+  return targets.length > 0 && targets.every((groupTargets) => groupTargets.some(({ state }) => state === 'healthy'));
 }
 
 /** Shuffles the addresses as AWS does, because clients use the first one. */
 function shuffled(answers: readonly ResolvedRecord[]): readonly ResolvedRecord[] {
   const cnames = answers.filter(({ type }) => type === 'CNAME');
-  const others = answers.filter(({ type }) => type !== 'CNAME').map((record) => ({ record, sortKey: Math.random() }));
-  return [...cnames, ...others.sort((a, b) => a.sortKey - b.sortKey).map(({ record }) => record)];
+  const otherRecords = answers
+    .filter(({ type }) => type !== 'CNAME')
+    .map((record) => ({ record, sortKey: Math.random() }));
+  return [...cnames, ...otherRecords.sort((a, b) => a.sortKey - b.sortKey).map(({ record }) => record)];
 }

@@ -14,7 +14,7 @@ const RESPONSE_TIMEOUT_MS = 6000;
 /** Route 53 is global, but moto requires a region. */
 const REGION = 'us-east-1';
 /** How often the health check configuration is reloaded. */
-const READ_EVERY_MS = 2000;
+const RELOAD_INTERVAL_MS = 2000;
 
 export interface HealthChecks {
   /** A new or unknown check is healthy until it reaches its failure threshold. */
@@ -39,28 +39,28 @@ interface Check {
 
 export async function startHealthChecks(moto: Moto, resolve: Resolve): Promise<HealthChecks> {
   const checks = new Map<string, Check>();
-  const read = async () => {
+  const reloadChecks = async () => {
     const call = { service: 'route53', region: REGION, operation: 'ListHealthChecks', parameters: {} };
-    const all = asArray(asObject((await moto.call(call)) as never)['HealthChecks']).map(asObject);
-    const ids = new Set(all.map(({ Id: id }) => String(id)));
+    const descriptions = asArray(asObject((await moto.call(call)) as never)['HealthChecks']).map(asObject);
+    const ids = new Set(descriptions.map(({ Id: id }) => String(id)));
     for (const id of checks.keys()) if (!ids.has(id)) checks.delete(id);
-    for (const { Id: id, HealthCheckConfig: config } of all) {
-      const known = checks.get(String(id)) ?? {
+    for (const { Id: id, HealthCheckConfig: config } of descriptions) {
+      const check = checks.get(String(id)) ?? {
         isPassing: true,
         contraryProbes: 0,
         nextAt: 0,
         isProbing: false,
         config: {},
       };
-      known.config = asObject(config);
-      checks.set(String(id), known);
+      check.config = asObject(config);
+      checks.set(String(id), check);
     }
   };
   const runCheck = async (check: Check) => {
-    const { RequestInterval: seconds = 30, FailureThreshold: threshold = 3 } = check.config;
+    const { RequestInterval: intervalSeconds = 30, FailureThreshold: threshold = 3 } = check.config;
     check.isProbing = true;
     // Shorten the interval to speed up failover tests. The response timeout stays the same as in Route 53.
-    check.nextAt = Date.now() + (Number(seconds) * 1000) / HEALTH_CHECK_SPEEDUP;
+    check.nextAt = Date.now() + (Number(intervalSeconds) * 1000) / HEALTH_CHECK_SPEEDUP;
     const passed = await probe(check.config, resolve);
     check.isProbing = false;
     check.contraryProbes = passed === check.isPassing ? 0 : check.contraryProbes + 1;
@@ -69,12 +69,12 @@ export async function startHealthChecks(moto: Moto, resolve: Resolve): Promise<H
     check.contraryProbes = 0;
   };
 
-  await read();
-  let readAt = Date.now();
+  await reloadChecks();
+  let lastReloadAt = Date.now();
   const timer = setInterval(() => {
-    if (Date.now() - readAt >= READ_EVERY_MS) {
-      readAt = Date.now();
-      read().catch((error) => console.error(`Route 53 health checks: ${error}`));
+    if (Date.now() - lastReloadAt >= RELOAD_INTERVAL_MS) {
+      lastReloadAt = Date.now();
+      reloadChecks().catch((error) => console.error(`Route 53 health checks: ${error}`));
     }
     for (const check of checks.values()) if (!check.isProbing && check.nextAt <= Date.now()) void runCheck(check);
   }, 100);
@@ -86,17 +86,17 @@ export async function startHealthChecks(moto: Moto, resolve: Resolve): Promise<H
       const { Inverted: isInverted = false, Disabled: isDisabled = false } = check.config;
       return (isDisabled === true || check.isPassing) !== isInverted;
     },
-    refresh: read,
+    refresh: reloadChecks,
     close: () => clearInterval(timer),
   };
 }
 
 /** Sends one probe. Like Route 53, it does not validate certificates and treats a redirect as success. */
 async function probe(config: Properties, resolve: Resolve): Promise<boolean> {
-  const { Type: type, FullyQualifiedDomainName: name, IPAddress: literal, Port: port, ResourcePath: path } = config;
+  const { Type: type, FullyQualifiedDomainName: name, IPAddress: ipAddress, Port: port, ResourcePath: path } = config;
   if (type !== 'HTTPS' && type !== 'HTTP') throw new RangeError(`health check: got ${type}, allowed: HTTPS, HTTP`);
-  const host = String(name ?? literal);
-  const address = typeof literal === 'string' ? literal : resolve(host);
+  const host = String(name ?? ipAddress);
+  const address = typeof ipAddress === 'string' ? ipAddress : resolve(host);
   if (address === undefined) return false;
   const options = {
     host: address,

@@ -6,7 +6,7 @@
 import { covers } from '../../../cli/topology/cidr.ts';
 import { ACME_HOST_NAMES } from '../acme-ca.ts';
 import type { LoadBalancer } from '../load-balancers/declared.ts';
-import { INTERNET, publicAddressOf } from '../world.ts';
+import { INTERNET, publicAddressOf } from '../types.ts';
 import { type DnsConfig, type DnsRecord, normalizeDnsName } from './declared.ts';
 
 export interface DnsQuery {
@@ -34,7 +34,7 @@ export interface RoutingState {
 }
 
 /** The maximum length of a CNAME chain. A longer chain is treated as a configuration error. */
-const ALIASES_MAX = 8;
+const MAX_CNAME_DEPTH = 8;
 const AWS_TTL_SECONDS = 60;
 
 /**
@@ -42,88 +42,89 @@ const AWS_TTL_SECONDS = 60;
  * @returns undefined if the name does not exist (NXDOMAIN), or an empty array if it has no record of this type.
  */
 export function resolveQuery(
-  names: DnsConfig,
+  config: DnsConfig,
   query: DnsQuery,
   region: string | undefined,
   state: RoutingState,
   depth = 0,
 ): readonly ResolvedRecord[] | undefined {
-  if (depth > ALIASES_MAX) return undefined;
+  if (depth > MAX_CNAME_DEPTH) return undefined;
   const { name, type } = query;
-  const external = resolveExternalName(names, name, region, state);
-  if (external !== undefined) {
-    return type === 'A' ? external.map((value) => ({ name, type, seconds: AWS_TTL_SECONDS, value })) : [];
+  const externalAddresses = resolveExternalName(config, name, region, state);
+  if (externalAddresses !== undefined) {
+    return type === 'A' ? externalAddresses.map((value) => ({ name, type, seconds: AWS_TTL_SECONDS, value })) : [];
   }
-  const records = visibleRecords(names, name, region);
-  const named = records.filter((record) => record.name === name);
+  const records = visibleRecords(config, name, region);
+  const matchingRecords = records.filter((record) => record.name === name);
   // A name without records still exists if one of its subdomains has records.
-  if (named.length === 0) return records.some((record) => record.name.endsWith(`.${name}`)) ? [] : undefined;
-  const other = named.find((record) => record.type === 'CNAME');
-  if (other !== undefined && type !== 'CNAME') {
-    const [value = ''] = other.values;
+  if (matchingRecords.length === 0) return records.some((record) => record.name.endsWith(`.${name}`)) ? [] : undefined;
+  const cname = matchingRecords.find((record) => record.type === 'CNAME');
+  if (cname !== undefined && type !== 'CNAME') {
+    const [value = ''] = cname.values;
     const target = { name: normalizeDnsName(value), type };
-    const link = { name, type: 'CNAME', seconds: other.seconds, value };
-    return [link, ...(resolveQuery(names, target, region, state, depth + 1) ?? [])];
+    const cnameRecord = { name, type: 'CNAME', seconds: cname.seconds, value };
+    return [cnameRecord, ...(resolveQuery(config, target, region, state, depth + 1) ?? [])];
   }
   const chosen = applyLatencyRouting(
-    names,
-    named.filter((record) => record.type === type),
+    config,
+    matchingRecords.filter((record) => record.type === type),
     region ?? state.nearestRegion,
     state,
   );
   return chosen.flatMap(({ alias, seconds, values }) => {
-    const found = alias === undefined ? values : (resolveExternalName(names, alias.name, region, state) ?? []);
-    return found.map((value) => ({ name, type, seconds, value }));
+    const resolvedValues =
+      alias === undefined ? values : (resolveExternalName(config, alias.name, region, state) ?? []);
+    return resolvedValues.map((value) => ({ name, type, seconds, value }));
   });
 }
 
 /**
  * Returns the records of the most specific private zone that covers the name in this VPC, or else the public records.
  */
-function visibleRecords(names: DnsConfig, name: string, region: string | undefined): readonly DnsRecord[] {
-  const [zone] = names.privateZones
-    .filter((one) => region !== undefined && one.regions.includes(region))
-    .filter((one) => name === one.name || name.endsWith(`.${one.name}`))
-    .sort((one, other) => other.name.length - one.name.length);
-  if (zone !== undefined) return names.records.filter(({ zoneId }) => zoneId === zone.id);
-  const isPrivate = new Set(names.privateZones.map(({ id }) => id));
-  return names.records.filter(({ zoneId }) => !isPrivate.has(zoneId));
+function visibleRecords(config: DnsConfig, name: string, region: string | undefined): readonly DnsRecord[] {
+  const [zone] = config.privateZones
+    .filter((privateZone) => region !== undefined && privateZone.regions.includes(region))
+    .filter((privateZone) => name === privateZone.name || name.endsWith(`.${privateZone.name}`))
+    .sort((a, b) => b.name.length - a.name.length);
+  if (zone !== undefined) return config.records.filter(({ zoneId }) => zoneId === zone.id);
+  const privateZoneIds = new Set(config.privateZones.map(({ id }) => id));
+  return config.records.filter(({ zoneId }) => !privateZoneIds.has(zoneId));
 }
 
 /**
  * Applies latency routing by picking the nearest healthy region. If none is healthy, Route 53 treats all as healthy.
  */
 function applyLatencyRouting(
-  names: DnsConfig,
+  config: DnsConfig,
   records: readonly DnsRecord[],
-  nearest: string,
+  nearestRegion: string,
   state: RoutingState,
 ): readonly DnsRecord[] {
   if (records.every(({ region }) => region === undefined)) return records;
-  const isWell = ({ checkId, alias }: DnsRecord) => {
-    const balancer = names.balancers.find(({ dnsName }) => dnsName.toLowerCase() === alias?.name);
+  const isRecordHealthy = ({ healthCheckId, alias }: DnsRecord) => {
+    const balancer = config.balancers.find(({ dnsName }) => dnsName.toLowerCase() === alias?.name);
     const hasTargets = !alias?.needsTargets || balancer === undefined || state.hasHealthyTargets(balancer);
-    return hasTargets && (checkId === undefined || state.isHealthy(checkId));
+    return hasTargets && (healthCheckId === undefined || state.isHealthy(healthCheckId));
   };
-  const healthy = records.filter(isWell);
+  const healthy = records.filter(isRecordHealthy);
   const candidates = healthy.length > 0 ? healthy : records;
-  const first = candidates.find(({ region }) => region === nearest) ?? candidates[0];
-  return first === undefined ? [] : [first];
+  const selected = candidates.find(({ region }) => region === nearestRegion) ?? candidates[0];
+  return selected === undefined ? [] : [selected];
 }
 
 /** Resolves names outside our zones: the public CA, AWS APIs, load balancers, OpenSearch domains and instances. */
 function resolveExternalName(
-  names: DnsConfig,
+  config: DnsConfig,
   name: string,
   region: string | undefined,
   state: RoutingState,
 ): readonly string[] | undefined {
   if (ACME_HOST_NAMES.includes(name)) return [INTERNET.authority];
-  const balancer = names.balancers.find(({ dnsName }) => dnsName.toLowerCase() === name);
-  if (balancer !== undefined) return balancerAddresses(names, balancer, state);
-  const domain = names.domains.find((one) => one.name === name);
+  const balancer = config.balancers.find(({ dnsName }) => dnsName.toLowerCase() === name);
+  if (balancer !== undefined) return balancerAddresses(config, balancer, state);
+  const domain = config.domains.find((candidate) => candidate.name === name);
   if (domain !== undefined) return [domain.address];
-  const endpoint = names.endpoints.find((one) => one.region === region && one.name === name);
+  const endpoint = config.endpoints.find((candidate) => candidate.region === region && candidate.name === name);
   if (endpoint !== undefined) return endpoint.addresses;
   const [, ...octets] = /^ip-(\d+)-(\d+)-(\d+)-(\d+)\.(?:ec2|[a-z0-9-]+\.compute)\.internal$/.exec(name) ?? [];
   if (octets.length > 0 && region !== undefined) return [octets.join('.')];
@@ -132,8 +133,8 @@ function resolveExternalName(
 }
 
 /** AWS removes a failed zone's address from a load balancer's DNS name, unless no address would remain. */
-function balancerAddresses(names: DnsConfig, { links, region }: LoadBalancer, state: RoutingState): readonly string[] {
-  const zones = names.networks.find((one) => one.region === region)?.zones ?? [];
+function balancerAddresses(config: DnsConfig, { links, region }: LoadBalancer, state: RoutingState): readonly string[] {
+  const zones = config.networks.find((network) => network.region === region)?.zones ?? [];
   const isAvailable = (address: string) =>
     !zones.some(({ range, zone }) => state.lostPlaces.has(zone) && covers(range, address));
   const available = links.filter(({ address }) => isAvailable(address));

@@ -19,20 +19,20 @@ export interface NameServer {
   close(): Promise<void>;
 }
 
-export async function startNameServer(address: string, port: number, find: Lookup): Promise<NameServer> {
+export async function startNameServer(address: string, port: number, lookup: Lookup): Promise<NameServer> {
   const udp = createSocket('udp4');
   udp.on('message', (message, client) => {
-    const reply = replyTo(message, client.address, find);
+    const reply = replyTo(message, client.address, lookup);
     if (reply !== undefined) udp.send(packet.encode(reply), client.port, client.address);
   });
-  const tcp = createServer((connection) => serve(connection, find));
+  const tcp = createServer((connection) => serveTcpConnection(connection, lookup));
   udp.bind(port, address);
   tcp.listen(port, address);
   await Promise.all([once(udp, 'listening'), once(tcp, 'listening')]);
   return { close: () => close(udp, tcp) };
 }
 
-function serve(connection: Connection, find: Lookup): void {
+function serveTcpConnection(connection: Connection, lookup: Lookup): void {
   let received = Buffer.alloc(0);
   connection.setTimeout(IDLE_TIMEOUT_MS, () => connection.destroy());
   connection.on('error', () => connection.destroy());
@@ -41,7 +41,7 @@ function serve(connection: Connection, find: Lookup): void {
     // Each TCP message has a two-byte length prefix.
     while (received.length >= 2 && received.length >= 2 + received.readUInt16BE()) {
       const end = 2 + received.readUInt16BE();
-      const reply = replyTo(received.subarray(2, end), connection.remoteAddress ?? '', find);
+      const reply = replyTo(received.subarray(2, end), connection.remoteAddress ?? '', lookup);
       received = received.subarray(end);
       if (reply === undefined) return void connection.destroy();
       connection.write(packet.streamEncode(reply));
@@ -50,13 +50,13 @@ function serve(connection: Connection, find: Lookup): void {
 }
 
 /** @returns undefined if the message is not a valid query. */
-function replyTo(message: Buffer, clientAddress: string, find: Lookup): Packet | undefined {
-  const query = decoded(message);
+function replyTo(message: Buffer, clientAddress: string, lookup: Lookup): Packet | undefined {
+  const query = tryDecode(message);
   const question = query?.questions?.[0];
   if (query === undefined || question === undefined || query.type !== 'query') return undefined;
   const { name, type } = question;
-  const responses = find({ name: name.toLowerCase(), type }, clientAddress);
-  const usesEdns = query.additionals?.some((one) => one.type === 'OPT');
+  const records = lookup({ name: name.toLowerCase(), type }, clientAddress);
+  const usesEdns = query.additionals?.some((record) => record.type === 'OPT');
   return {
     type: 'response',
     id: query.id ?? 0,
@@ -64,10 +64,12 @@ function replyTo(message: Buffer, clientAddress: string, find: Lookup): Packet |
       packet.AUTHORITATIVE_ANSWER |
       packet.RECURSION_AVAILABLE |
       (query.flag_rd ? packet.RECURSION_DESIRED : 0) |
-      (responses === undefined ? NXDOMAIN : 0),
+      (records === undefined ? NXDOMAIN : 0),
     questions: [question],
     // Preserve the letter case of the queried name.
-    answers: (responses ?? []).map((one) => recordOf(one.name === name.toLowerCase() ? { ...one, name } : one)),
+    answers: (records ?? []).map((record) =>
+      toDnsAnswer(record.name === name.toLowerCase() ? { ...record, name } : record),
+    ),
     additionals: usesEdns
       ? [
           {
@@ -85,7 +87,7 @@ function replyTo(message: Buffer, clientAddress: string, find: Lookup): Packet |
   };
 }
 
-function decoded(message: Buffer): DecodedPacket | undefined {
+function tryDecode(message: Buffer): DecodedPacket | undefined {
   try {
     return packet.decode(message);
   } catch {
@@ -93,21 +95,21 @@ function decoded(message: Buffer): DecodedPacket | undefined {
   }
 }
 
-function recordOf({ name, type, seconds: ttl, value }: ResolvedRecord): DnsAnswer {
-  const head = { name, ttl, class: 'IN' as const };
+function toDnsAnswer({ name, type, seconds: ttl, value }: ResolvedRecord): DnsAnswer {
+  const commonFields = { name, ttl, class: 'IN' as const };
   switch (type) {
     case 'MX': {
       const [preference, exchange = ''] = value.split(' ');
-      return { ...head, type, data: { preference: Number(preference), exchange } };
+      return { ...commonFields, type, data: { preference: Number(preference), exchange } };
     }
     // Route 53 quotes TXT values and splits long ones into several strings.
     case 'TXT':
-      return { ...head, type, data: [...value.matchAll(/"([^"]*)"/g)].map(([, part = '']) => part) };
+      return { ...commonFields, type, data: [...value.matchAll(/"([^"]*)"/g)].map(([, part = '']) => part) };
     case 'A':
     case 'AAAA':
     case 'CNAME':
     case 'NS':
-      return { ...head, type, data: value.replace(/\.$/, '') };
+      return { ...commonFields, type, data: value.replace(/\.$/, '') };
     default:
       throw new RangeError(`record ${name}: got ${type}, allowed: A, AAAA, CNAME, MX, NS, TXT`);
   }

@@ -7,9 +7,9 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { baseCommand, copyHostSettings, REMOVE_HOST_SETTINGS } from './base.ts';
 import type { HostSettings } from './host-settings.ts';
-import { addCacheEntry, findInCache, rootOf, touchCacheEntry } from './image-cache.ts';
+import { addCacheEntry, cachedRootPath, findInCache, touchCacheEntry } from './image-cache.ts';
 import { type Action, chainHashes, hashOf, type ImagePlan, type Step } from './image-plan.ts';
-import { run } from './run.ts';
+import { runBuildCommand } from './run.ts';
 
 export interface BuildContext {
   readonly assembly: string;
@@ -20,11 +20,11 @@ export interface BuildContext {
   readonly buildsByHash: Map<string, Promise<void>>;
 }
 
-const IN_ROOT = resolve('tools/rehearse/images/in-root.sh');
-const BOOT = resolve('tools/rehearse/images/boot.sh');
+const CHROOT_SCRIPT = resolve('tools/rehearse/images/in-root.sh');
+const BOOT_SCRIPT = resolve('tools/rehearse/images/boot.sh');
 const SANDBOX_SCRIPT = resolve('tools/rehearse/sandbox.sh');
 /** The timeout for helper commands. Image Builder steps have their own timeouts. */
-const COMMAND_SECONDS_MAX = 900;
+const COMMAND_TIMEOUT_SECONDS = 900;
 /**
  * Directories of downloaded files that do not change between releases. A step reuses the files if their digests match.
  */
@@ -49,26 +49,26 @@ const STEP_ENVIRONMENT = {
 
 /** Returns an image's cache key, which covers all build and test steps. */
 export function imageHash({ steps }: Pick<ImagePlan, 'steps'>): string {
-  return lastOf(chainHashes(hashOf([baseCommand(''), REMOVE_HOST_SETTINGS]), steps));
+  return lastHash(chainHashes(hashOf([baseCommand(''), REMOVE_HOST_SETTINGS]), steps));
 }
 
 /** Builds an image, then boots it in a container to run its test steps. */
 export async function buildImage(context: BuildContext, plan: ImagePlan): Promise<void> {
-  const what = `${plan.kind} image`;
-  const building = plan.steps.filter(({ phase }) => phase === 'build');
-  const firstReleaseStep = building.findIndex(({ actions }) => actions.some(({ action }) => action === 'S3Download'));
-  const baseSteps = building.slice(0, Math.max(firstReleaseStep, 0));
+  const label = `${plan.kind} image`;
+  const buildSteps = plan.steps.filter(({ phase }) => phase === 'build');
+  const firstReleaseStep = buildSteps.findIndex(({ actions }) => actions.some(({ action }) => action === 'S3Download'));
+  const baseSteps = buildSteps.slice(0, Math.max(firstReleaseStep, 0));
   await buildOnce(context, imageHash(plan), async (root) => {
-    await copy(context, { from: await buildBaseLayer(context, baseSteps), to: root, what });
-    for (const step of building.slice(baseSteps.length)) await build(context, { root, step, what });
-    await runInRoot(context, {
+    await copy(context, { from: await buildBaseLayer(context, baseSteps), to: root, label });
+    for (const step of buildSteps.slice(baseSteps.length)) await runBuildStep(context, { root, step, label });
+    await runInChroot(context, {
       root,
-      what,
+      label,
       name: 'settings',
       script: REMOVE_HOST_SETTINGS,
-      secondsMax: COMMAND_SECONDS_MAX,
+      secondsMax: COMMAND_TIMEOUT_SECONDS,
     });
-    for (const step of plan.steps) if (step.phase === 'test') await test(context, { root, step, what });
+    for (const step of plan.steps) if (step.phase === 'test') await runTestStep(context, { root, step, label });
   });
 }
 
@@ -78,57 +78,58 @@ export async function buildImage(context: BuildContext, plan: ImagePlan): Promis
  */
 async function buildBaseLayer(context: BuildContext, steps: readonly Step[]): Promise<string> {
   const { folder, host } = context;
-  const base = hashOf([baseCommand(''), host.caCertificates, host.apt]);
-  const hash = lastOf([base, ...chainHashes(base, steps)]);
-  const what = 'images';
+  const baseHash = hashOf([baseCommand(''), host.caCertificates, host.apt]);
+  const hash = lastHash([baseHash, ...chainHashes(baseHash, steps)]);
+  const label = 'images';
   await buildOnce(context, hash, async (root) => {
     if (steps.length === 0) return bootstrapDebian(context, root);
-    await copy(context, { from: await buildBaseLayer(context, []), to: root, what });
-    for (const step of steps) await build(context, { root, step, what });
+    await copy(context, { from: await buildBaseLayer(context, []), to: root, label });
+    for (const step of steps) await runBuildStep(context, { root, step, label });
   });
-  return rootOf(folder, hash);
+  return cachedRootPath(folder, hash);
 }
 
 async function bootstrapDebian(context: BuildContext, root: string): Promise<void> {
   const { onProgress, host } = context;
-  const what = 'images';
-  onProgress(`${what}: Debian`);
-  const log = logOf(context, what, 'debian');
-  await run({
-    what,
+  const label = 'images';
+  onProgress(`${label}: Debian`);
+  const log = logPath(context, label, 'debian');
+  await runBuildCommand({
+    label,
     command: [...KILL_WITH_PARENT, ...baseCommand(root)],
     environment: process.env,
-    secondsMax: COMMAND_SECONDS_MAX,
+    secondsMax: COMMAND_TIMEOUT_SECONDS,
     log,
   });
   copyHostSettings(root, host);
   const script = 'update-ca-certificates';
-  await runInRoot(context, { root, what, name: 'settings', script, secondsMax: COMMAND_SECONDS_MAX });
+  await runInChroot(context, { root, label, name: 'settings', script, secondsMax: COMMAND_TIMEOUT_SECONDS });
 }
 
 /** Builds a root file system unless it is cached or already being built. */
-function buildOnce(context: BuildContext, hash: string, make: (root: string) => Promise<void>): Promise<void> {
+function buildOnce(context: BuildContext, hash: string, buildRoot: (root: string) => Promise<void>): Promise<void> {
   const { folder, buildsByHash } = context;
-  const made =
-    buildsByHash.get(hash) ?? (touchCacheEntry(folder, hash) ? Promise.resolve() : addCacheEntry(folder, hash, make));
-  buildsByHash.set(hash, made);
-  return made;
+  const pendingBuild =
+    buildsByHash.get(hash) ??
+    (touchCacheEntry(folder, hash) ? Promise.resolve() : addCacheEntry(folder, hash, buildRoot));
+  buildsByHash.set(hash, pendingBuild);
+  return pendingBuild;
 }
 
 interface StepOptions {
   readonly root: string;
   readonly step: Step;
   /** A label for messages, such as `service image`. */
-  readonly what: string;
+  readonly label: string;
 }
 
-async function build(context: BuildContext, { root, step, what }: StepOptions): Promise<void> {
-  context.onProgress(`${what}: ${step.name}`);
+async function runBuildStep(context: BuildContext, { root, step, label }: StepOptions): Promise<void> {
+  context.onProgress(`${label}: ${step.name}`);
   for (const action of step.actions) {
-    if (action.action === 'S3Download') await placeAsset(context, { root, what, ...action });
+    if (action.action === 'S3Download') await copyReleaseAsset(context, { root, label, ...action });
     else {
-      await reuseDownloads(context, { root, what, ...action });
-      await runInRoot(context, { root, what, name: step.name, ...action });
+      await reuseDownloads(context, { root, label, ...action });
+      await runInChroot(context, { root, label, name: step.name, ...action });
     }
   }
 }
@@ -136,14 +137,14 @@ async function build(context: BuildContext, { root, step, what }: StepOptions): 
 /** Copies the downloads that a script refers to from an earlier image, if one has them. */
 async function reuseDownloads(
   context: BuildContext,
-  { root, what, script }: { root: string; what: string; script: string },
+  { root, label, script }: { root: string; label: string; script: string },
 ): Promise<void> {
-  for (const path of DOWNLOADS.filter((one) => script.includes(one) && !existsSync(join(root, one)))) {
+  for (const path of DOWNLOADS.filter((download) => script.includes(download) && !existsSync(join(root, download)))) {
     const from = findInCache(context.folder, path);
     const to = join(root, path);
     if (from === undefined) continue;
     mkdirSync(dirname(to), { recursive: true });
-    await copy(context, { from, to, what });
+    await copy(context, { from, to, label });
   }
 }
 
@@ -151,59 +152,59 @@ async function reuseDownloads(
  * Copies the application release into the image. On AWS the release is a zip file, but the cloud assembly holds it as a
  * directory. The install step accepts both.
  */
-async function placeAsset(
+async function copyReleaseAsset(
   context: BuildContext,
-  { root, what, asset, destination }: { root: string; what: string } & Extract<Action, { action: 'S3Download' }>,
+  { root, label, asset, destination }: { root: string; label: string } & Extract<Action, { action: 'S3Download' }>,
 ): Promise<void> {
   const from = join(context.assembly, `asset.${asset}`);
   if (!existsSync(from)) throw new Error(`${from} is missing; run "npm run synth" to create the assembly`);
-  await copy(context, { from, to: join(root, destination.replace(/\.zip$/, '')), what });
+  await copy(context, { from, to: join(root, destination.replace(/\.zip$/, '')), label });
 }
 
 async function copy(
   context: BuildContext,
-  { from, to, what }: { from: string; to: string; what: string },
+  { from, to, label }: { from: string; to: string; label: string },
 ): Promise<void> {
   const command = ['cp', '--archive', '--reflink=auto', from, to] as const;
-  const log = logOf(context, what, 'copy');
-  await run({ what, command, environment: process.env, secondsMax: COMMAND_SECONDS_MAX, log });
+  const log = logPath(context, label, 'copy');
+  await runBuildCommand({ label, command, environment: process.env, secondsMax: COMMAND_TIMEOUT_SECONDS, log });
 }
 
 interface ScriptOptions {
   readonly root: string;
-  readonly what: string;
+  readonly label: string;
   readonly name: string;
   readonly script: string;
   readonly secondsMax: number;
 }
 
-async function runInRoot(
+async function runInChroot(
   context: BuildContext,
-  { root, what, name, script, secondsMax }: ScriptOptions,
+  { root, label, name, script, secondsMax }: ScriptOptions,
 ): Promise<void> {
   const file = writeScript(root, script);
   const environment = { ...context.host.environment, ...STEP_ENVIRONMENT };
-  const command = [IN_ROOT, root, file] as const;
-  await run({
-    what: `${what}: ${name}`,
+  const command = [CHROOT_SCRIPT, root, file] as const;
+  await runBuildCommand({
+    label: `${label}: ${name}`,
     command,
     environment,
     secondsMax,
-    log: logOf(context, what, name),
+    log: logPath(context, label, name),
   });
 }
 
 /** Boots the image in a container without network access and runs a test step in it. */
-async function test(context: BuildContext, { root, step, what }: StepOptions): Promise<void> {
-  context.onProgress(`${what}: ${step.name}`);
+async function runTestStep(context: BuildContext, { root, step, label }: StepOptions): Promise<void> {
+  context.onProgress(`${label}: ${step.name}`);
   for (const action of step.actions) {
     if (action.action !== 'ExecuteBash')
       throw new RangeError(`step ${step.name}: downloads are not allowed in the test phase`);
     const file = writeScript(root, action.script);
-    const command = [SANDBOX_SCRIPT, dirname(root), BOOT, root, file] as const;
-    const log = logOf(context, what, step.name);
-    await run({
-      what: `${what}: ${step.name}`,
+    const command = [SANDBOX_SCRIPT, dirname(root), BOOT_SCRIPT, root, file] as const;
+    const log = logPath(context, label, step.name);
+    await runBuildCommand({
+      label: `${label}: ${step.name}`,
       command,
       environment: process.env,
       secondsMax: action.secondsMax,
@@ -219,11 +220,11 @@ function writeScript(root: string, script: string): string {
   return file;
 }
 
-function logOf({ folder }: BuildContext, what: string, name: string): string {
-  return join(folder, 'logs', `${what}-${name}.log`.replaceAll(' ', '-'));
+function logPath({ folder }: BuildContext, label: string, name: string): string {
+  return join(folder, 'logs', `${label}-${name}.log`.replaceAll(' ', '-'));
 }
 
-function lastOf(hashes: readonly string[]): string {
+function lastHash(hashes: readonly string[]): string {
   const last = hashes.at(-1);
   if (last === undefined) throw new RangeError('an image needs at least one step');
   return last;

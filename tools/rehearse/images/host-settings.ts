@@ -16,7 +16,7 @@ export interface HostSettings {
   readonly apt: readonly string[];
 }
 
-const BUNDLE = '/etc/ssl/certs/ca-certificates.crt';
+const SYSTEM_CA_BUNDLE = '/etc/ssl/certs/ca-certificates.crt';
 /** The certificates that Debian ships, one per file. */
 const DEBIAN_CA_DIRECTORY = '/usr/share/ca-certificates';
 /** Environment variables that point to a CA bundle. */
@@ -25,16 +25,18 @@ const FORWARDED_VARIABLE = /^((https?|all|no)_proxy|npm_config_(registry|proxy|h
 const APT_SETTING = /^Acquire::(https?::|Check-Date|Check-Valid-Until|ForceIPv[46])/;
 
 export function readHostSettings(environment: NodeJS.ProcessEnv): HostSettings {
-  const bundles = [BUNDLE, ...CA_BUNDLE_VARIABLES.map((name) => environment[name] ?? '')].filter((path) =>
+  const bundles = [SYSTEM_CA_BUNDLE, ...CA_BUNDLE_VARIABLES.map((name) => environment[name] ?? '')].filter((path) =>
     existsSync(path),
   );
-  const shipped = existsSync(DEBIAN_CA_DIRECTORY)
+  const debianFileNames = existsSync(DEBIAN_CA_DIRECTORY)
     ? readdirSync(DEBIAN_CA_DIRECTORY, { recursive: true, encoding: 'utf8' })
     : [];
-  const files = shipped.filter((name) => name.endsWith('.crt')).map((name) => join(DEBIAN_CA_DIRECTORY, name));
+  const debianCaFiles = debianFileNames
+    .filter((name) => name.endsWith('.crt'))
+    .map((name) => join(DEBIAN_CA_DIRECTORY, name));
   const apt = execFileSync('apt-config', ['dump', '--format', '%F "%v";%n'], { encoding: 'utf8' });
   return {
-    caCertificates: findCustomCas(bundles.map(readText), files.map(readText)),
+    caCertificates: findCustomCas(bundles.map(readText), debianCaFiles.map(readText)),
     environment: Object.fromEntries(
       Object.entries(environment).flatMap(([name, value]) =>
         FORWARDED_VARIABLE.test(name) && value !== undefined ? [[name, value]] : [],
@@ -44,15 +46,15 @@ export function readHostSettings(environment: NodeJS.ProcessEnv): HostSettings {
   };
 }
 
-/** Returns the distinct certificates that are in `texts` but not in `known`. */
-export function findCustomCas(texts: readonly string[], known: readonly string[]): readonly string[] {
-  const others = new Set(known.flatMap(certificatesIn));
-  return [...new Set(texts.flatMap(certificatesIn))].filter((one) => !others.has(one));
+/** Returns the distinct certificates that are in `pems` but not in `knownPems`. */
+export function findCustomCas(pems: readonly string[], knownPems: readonly string[]): readonly string[] {
+  const knownCertificates = new Set(knownPems.flatMap(parseCertificates));
+  return [...new Set(pems.flatMap(parseCertificates))].filter((certificate) => !knownCertificates.has(certificate));
 }
 
-function certificatesIn(text: string): readonly string[] {
-  const found = text.matchAll(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g);
-  return [...found].map(([certificate]) => `${certificate.replaceAll('\r', '')}\n`);
+function parseCertificates(text: string): readonly string[] {
+  const matches = text.matchAll(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g);
+  return [...matches].map(([certificate]) => `${certificate.replaceAll('\r', '')}\n`);
 }
 
 function readText(path: string): string {

@@ -23,14 +23,14 @@ import { promisify } from 'node:util';
  */
 const MAX_ENTRIES = 12;
 /** How long to wait for the lock. This exceeds the time that another process needs for a build on a slow host. */
-const LOCK_SECONDS_MAX = 1_800;
+const LOCK_TIMEOUT_SECONDS = 1_800;
 /** How long to wait for the lock before printing a notice. */
 const WAIT_NOTICE_DELAY_MS = 1_000;
 const TEMP_PREFIX = 'aside-';
 const HASH = /^[0-9a-f]{64}$/;
 
 /** Returns the path of the root file system for a hash, whether or not it exists. */
-export function rootOf(folder: string, hash: string): string {
+export function cachedRootPath(folder: string, hash: string): string {
   return join(folder, hash, 'root');
 }
 
@@ -38,7 +38,7 @@ export function rootOf(folder: string, hash: string): string {
 export function findInCache(folder: string, path: string): string | undefined {
   return entriesByLastUse(folder)
     .map((entry) => join(entry, 'root', path))
-    .find((one) => existsSync(one));
+    .find((candidate) => existsSync(candidate));
 }
 
 /**
@@ -57,26 +57,28 @@ export function touchCacheEntry(folder: string, hash: string): boolean {
 export async function addCacheEntry(
   folder: string,
   hash: string,
-  make: (root: string) => Promise<void>,
+  build: (root: string) => Promise<void>,
 ): Promise<void> {
   const tempDirectory = mkdtempSync(join(folder, TEMP_PREFIX));
   try {
-    await make(join(tempDirectory, 'root'));
+    await build(join(tempDirectory, 'root'));
     renameSync(tempDirectory, join(folder, hash));
   } finally {
     await remove(tempDirectory);
   }
 }
 
-/** Takes an exclusive lock, removes partial builds, runs `make`, and then evicts the least recently used entries. */
-export async function withBuildLock(folder: string, make: () => Promise<void>, onWait: () => void): Promise<void> {
+/** Takes an exclusive lock, removes partial builds, runs `build`, and then evicts the least recently used entries. */
+export async function withBuildLock(folder: string, build: () => Promise<void>, onWait: () => void): Promise<void> {
   mkdirSync(folder, { recursive: true });
   const unlock = await lock(join(folder, 'lock'), onWait);
   try {
     await Promise.all(globSync(join(folder, `${TEMP_PREFIX}*`)).map(remove));
-    await make();
-    const surplus = entriesByLastUse(folder).slice(MAX_ENTRIES);
-    await Promise.all((surplus.length === 0 ? [] : surplus.filter(isUnmounted())).map(remove));
+    await build();
+    const evictionCandidates = entriesByLastUse(folder).slice(MAX_ENTRIES);
+    await Promise.all(
+      (evictionCandidates.length === 0 ? [] : evictionCandidates.filter(createUnmountedFilter())).map(remove),
+    );
   } finally {
     unlock();
   }
@@ -87,20 +89,24 @@ export async function withBuildLock(folder: string, make: () => Promise<void>, o
  * @returns a function that releases the lock.
  */
 async function lock(path: string, onWait: () => void): Promise<() => void> {
-  const lockHolder = spawn('flock', ['--wait', String(LOCK_SECONDS_MAX), path, 'sh', '-c', 'echo locked && exec cat'], {
-    stdio: ['pipe', 'pipe', 'inherit'],
-  });
-  const waiting = setTimeout(onWait, WAIT_NOTICE_DELAY_MS);
+  const lockHolder = spawn(
+    'flock',
+    ['--wait', String(LOCK_TIMEOUT_SECONDS), path, 'sh', '-c', 'echo locked && exec cat'],
+    {
+      stdio: ['pipe', 'pipe', 'inherit'],
+    },
+  );
+  const noticeTimer = setTimeout(onWait, WAIT_NOTICE_DELAY_MS);
   try {
     await new Promise((resolve, reject) => {
       lockHolder.stdout.once('data', resolve);
       lockHolder.once('error', reject);
       lockHolder.once('exit', () =>
-        reject(new Error(`timed out after ${LOCK_SECONDS_MAX} s waiting for the lock ${path}`)),
+        reject(new Error(`timed out after ${LOCK_TIMEOUT_SECONDS} s waiting for the lock ${path}`)),
       );
     });
   } finally {
-    clearTimeout(waiting);
+    clearTimeout(noticeTimer);
   }
   return () => lockHolder.stdin.end();
 }
@@ -110,14 +116,14 @@ function entriesByLastUse(folder: string): readonly string[] {
   return readdirSync(folder)
     .filter((name) => HASH.test(name))
     .map((name) => join(folder, name))
-    .sort((one, other) => statSync(other).mtimeMs - statSync(one).mtimeMs);
+    .sort((a, b) => statSync(b).mtimeMs - statSync(a).mtimeMs);
 }
 
 /**
  * Returns a predicate that is true for entries that no process has mounted. It checks every process, because a
  * rehearsal mounts its images in a private mount namespace.
  */
-function isUnmounted(): (entry: string) => boolean {
+function createUnmountedFilter(): (entry: string) => boolean {
   const mounts = globSync('/proc/[0-9]*/mountinfo').map((path) => {
     try {
       return readFileSync(path, 'utf8');

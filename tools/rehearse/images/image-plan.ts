@@ -37,9 +37,9 @@ export interface ImagePlan {
   readonly steps: readonly Step[];
 }
 
-const IMAGE = 'AWS::ImageBuilder::Image';
+const IMAGE_RESOURCE_TYPE = 'AWS::ImageBuilder::Image';
 /** Image Builder's default step timeout. */
-const STEP_SECONDS_MAX = 7_200;
+const DEFAULT_STEP_TIMEOUT_SECONDS = 7_200;
 const PHASES: Readonly<Record<string, Step['phase']>> = { build: 'build', validate: 'build', test: 'test' };
 
 interface Document {
@@ -57,10 +57,10 @@ interface DocumentStep {
  * @throws RangeError if a document uses an unsupported feature.
  */
 export function readImagePlans(stacks: readonly AssembledStack[]): readonly ImagePlan[] {
-  const plans = resourcesOf(stacks, IMAGE).map(readImagePlan);
-  return [...Map.groupBy(plans, ({ steps }) => JSON.stringify(steps)).values()].flatMap((equal) => {
-    const [first] = equal;
-    const parameters = [...new Set(equal.flatMap((one) => one.parameters))];
+  const plans = resourcesOf(stacks, IMAGE_RESOURCE_TYPE).map(readImagePlan);
+  return [...Map.groupBy(plans, ({ steps }) => JSON.stringify(steps)).values()].flatMap((identicalPlans) => {
+    const [first] = identicalPlans;
+    const parameters = [...new Set(identicalPlans.flatMap((plan) => plan.parameters))];
     return first === undefined ? [] : [{ ...first, parameters }];
   });
 }
@@ -68,9 +68,9 @@ export function readImagePlans(stacks: readonly AssembledStack[]): readonly Imag
 /**
  * Returns a cache key (64 hex digits) for the root file system after each step. Each key also covers all earlier steps.
  */
-export function chainHashes(base: string, steps: readonly Step[]): readonly string[] {
+export function chainHashes(baseHash: string, steps: readonly Step[]): readonly string[] {
   const hashes: string[] = [];
-  for (const step of steps) hashes.push(hashOf([hashes.at(-1) ?? base, step]));
+  for (const step of steps) hashes.push(hashOf([hashes.at(-1) ?? baseHash, step]));
   return hashes;
 }
 
@@ -83,13 +83,13 @@ function readImagePlan(image: StackResource): ImagePlan {
   const recipe = referencedProperties(image, properties['ImageRecipeArn']);
   const distribution = referencedProperties(image, properties['DistributionConfigurationArn']);
   const parameters = asArray(distribution['Distributions'])
-    .flatMap((one) => asArray(asObject(one)['SsmParameterConfigurations']))
-    .map((one) => String(asObject(one)['ParameterName']));
+    .flatMap((regional) => asArray(asObject(regional)['SsmParameterConfigurations']))
+    .map((configuration) => String(asObject(configuration)['ParameterName']));
   const steps = asArray(recipe['Components'])
     .map(asObject)
     .flatMap((component) => {
       const { Data: data } = referencedProperties(image, component['ComponentArn']);
-      return readDocument(JSON.parse(String(data)), valuesOf(component['Parameters']));
+      return readDocument(JSON.parse(String(data)), readParameterValues(component['Parameters']));
     });
   // A parameter name ends in /image/KIND/HASH.
   return { kind: parameters[0]?.split('/').at(-2) ?? image.id, parameters, steps };
@@ -98,16 +98,20 @@ function readImagePlan(image: StackResource): ImagePlan {
 function readDocument({ name, phases }: Document, values: ReadonlyMap<string, string>): readonly Step[] {
   const shortName = name.replace(/^picl-idp-/, '');
   return phases.map((phase) => {
-    const known = PHASES[phase.name];
-    if (known === undefined)
+    const localPhase = PHASES[phase.name];
+    if (localPhase === undefined)
       throw new RangeError(`phase of ${name}: got ${phase.name}, allowed: build, validate, test`);
-    return { name: shortName, phase: known, actions: phase.steps.flatMap((step) => readActions(name, step, values)) };
+    return {
+      name: shortName,
+      phase: localPhase,
+      actions: phase.steps.flatMap((step) => readActions(name, step, values)),
+    };
   });
 }
 
 function readActions(
   document: string,
-  { action, timeoutSeconds: secondsMax = STEP_SECONDS_MAX, inputs }: DocumentStep,
+  { action, timeoutSeconds: secondsMax = DEFAULT_STEP_TIMEOUT_SECONDS, inputs }: DocumentStep,
   values: ReadonlyMap<string, string>,
 ): readonly Action[] {
   switch (action) {
@@ -118,7 +122,7 @@ function readActions(
     case 'S3Download':
       return (inputs as readonly { source: string; destination: string }[]).map(({ source, destination }) => ({
         action,
-        asset: assetOf(substitute(source, values)),
+        asset: parseAssetHash(substitute(source, values)),
         destination: substitute(destination, values),
       }));
     default:
@@ -127,7 +131,7 @@ function readActions(
 }
 
 /** Extracts an asset's hash from its S3 URL. The CDK uses the hash as the object name. */
-function assetOf(source: string): string {
+function parseAssetHash(source: string): string {
   const [, hash] = /^s3:\/\/[^/]+\/([0-9a-f]{64})\.zip$/.exec(source) ?? [];
   if (hash === undefined) throw new RangeError(`download: got ${source}, expected an asset: s3://BUCKET/HASH.zip`);
   return hash;
@@ -142,7 +146,7 @@ function substitute(text: string, values: ReadonlyMap<string, string>): string {
   });
 }
 
-function valuesOf(parameters: TemplateValue | undefined): ReadonlyMap<string, string> {
+function readParameterValues(parameters: TemplateValue | undefined): ReadonlyMap<string, string> {
   return new Map(
     asArray(parameters)
       .map(asObject)

@@ -7,7 +7,7 @@ import { resolve } from 'node:path';
 import type { AssembledStack } from '../../../cli/assembly.ts';
 import { buildImage, imageHash } from './build-image.ts';
 import { readHostSettings } from './host-settings.ts';
-import { rootOf, touchCacheEntry, withBuildLock } from './image-cache.ts';
+import { cachedRootPath, touchCacheEntry, withBuildLock } from './image-cache.ts';
 import { readImagePlans } from './image-plan.ts';
 
 export interface ImagesOptions {
@@ -31,17 +31,19 @@ export async function prepareImages(
 ): Promise<ReadonlyMap<string, string>> {
   const folder = resolve(options.folder);
   const plans = readImagePlans(stacks).map((plan) => ({ ...plan, hash: imageHash(plan) }));
-  const missing = plans.filter(({ hash }) => !touchCacheEntry(folder, hash));
-  if (missing.length > 0) {
+  const uncachedPlans = plans.filter(({ hash }) => !touchCacheEntry(folder, hash));
+  if (uncachedPlans.length > 0) {
     const buildMissing = async () => {
       const context = { ...options, folder, host: readHostSettings(process.env), buildsByHash: new Map() };
       // Wait for every build to settle before releasing the lock.
-      const results = await Promise.allSettled(missing.map((plan) => buildImage(context, plan)));
-      for (const one of results) if (one.status === 'rejected') throw one.reason;
+      const results = await Promise.allSettled(uncachedPlans.map((plan) => buildImage(context, plan)));
+      for (const result of results) if (result.status === 'rejected') throw result.reason;
     };
     await withBuildLock(folder, buildMissing, () =>
       options.onProgress('images: waiting for another rehearsal to finish building'),
     );
   }
-  return new Map(plans.flatMap(({ parameters, hash }) => parameters.map((name) => [name, rootOf(folder, hash)])));
+  return new Map(
+    plans.flatMap(({ parameters, hash }) => parameters.map((name) => [name, cachedRootPath(folder, hash)])),
+  );
 }

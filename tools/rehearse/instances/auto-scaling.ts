@@ -4,9 +4,9 @@
  */
 
 import * as z from 'zod';
-import type { EmulatedAccount, LoadBalancers, Network } from '../world.ts';
-import { groupOf, type Instance } from './instances.ts';
-import { isUnhealthy, subnetForNext } from './plan.ts';
+import type { EmulatedAccount, LoadBalancers, Network } from '../types.ts';
+import { autoScalingGroupName, type Instance } from './instances.ts';
+import { chooseLaunchSubnet, isUnhealthy } from './plan.ts';
 
 const groupsSchema = z.object({
   AutoScalingGroups: z.array(
@@ -31,17 +31,19 @@ type Group = z.infer<typeof groupsSchema>['AutoScalingGroups'][number];
 export async function replaceInstance(
   { moto, network }: Pick<EmulatedAccount, 'moto'> & { readonly network: Pick<Network, 'isLost'> },
   instance: Instance,
-  all: readonly Instance[],
+  allInstances: readonly Instance[],
 ): Promise<void> {
   const { id, region, tags } = instance;
-  const name = groupOf(tags);
-  const [group] = name === undefined ? [] : await readGroups({ moto }, region, [name]);
+  const groupName = autoScalingGroupName(tags);
+  const [group] = groupName === undefined ? [] : await readGroups({ moto }, region, [groupName]);
   if (group === undefined) {
     await moto.call({ service: 'ec2', region, operation: 'TerminateInstances', parameters: { InstanceIds: [id] } });
     return;
   }
-  const others = all.filter((one) => one.id !== id && groupOf(one.tags) === name);
-  await startInNextSubnet({ moto, network }, { region, group, others }, async () => {
+  const groupInstances = allInstances.filter(
+    (candidate) => candidate.id !== id && autoScalingGroupName(candidate.tags) === groupName,
+  );
+  await launchInEmptiestSubnet({ moto, network }, { region, group, groupInstances }, async () => {
     const parameters = { InstanceId: id, ShouldDecrementDesiredCapacity: false };
     await moto.call({ service: 'autoscaling', region, operation: 'TerminateInstanceInAutoScalingGroup', parameters });
   });
@@ -51,23 +53,27 @@ export async function replaceInstance(
  * Runs `start`, which launches an instance, and directs that instance to the subnet with the fewest instances. Moto
  * always uses a group's first subnet, so the subnets are reordered temporarily.
  */
-export async function startInNextSubnet(
+export async function launchInEmptiestSubnet(
   { moto, network }: Pick<EmulatedAccount, 'moto'> & { readonly network: Pick<Network, 'isLost'> },
-  { region, group, others }: { readonly region: string; readonly group: Group; readonly others: readonly Instance[] },
+  {
+    region,
+    group,
+    groupInstances,
+  }: { readonly region: string; readonly group: Group; readonly groupInstances: readonly Instance[] },
   start: () => Promise<void>,
 ): Promise<void> {
   const { AutoScalingGroupName, VPCZoneIdentifier } = group;
   const subnets = VPCZoneIdentifier.split(',');
-  const next = subnetForNext(
+  const targetSubnet = chooseLaunchSubnet(
     subnets,
-    others.flatMap(({ interfaces: [first] }) => first?.subnetId ?? []),
+    groupInstances.flatMap(({ interfaces: [primaryInterface] }) => primaryInterface?.subnetId ?? []),
     (subnetId) => network.isLost(subnetId),
   );
   const setSubnets = (identifier: string) => {
     const parameters = { AutoScalingGroupName, VPCZoneIdentifier: identifier };
     return moto.call({ service: 'autoscaling', region, operation: 'UpdateAutoScalingGroup', parameters });
   };
-  await setSubnets([next, ...subnets.filter((one) => one !== next)].join(','));
+  await setSubnets([targetSubnet, ...subnets.filter((subnet) => subnet !== targetSubnet)].join(','));
   try {
     await start();
   } finally {
@@ -85,16 +91,16 @@ export async function findUnhealthyInstances(
   instances: readonly Instance[],
   bootedAt: (instance: Instance) => number,
 ): Promise<readonly Instance[]> {
-  const health = balancers.health().filter(({ state }) => state === 'unhealthy');
-  const arns = health.map(({ targetGroupArn: arn }) => arn);
-  const suspects = instances.filter((instance) => isUnhealthy(instance, arns, health));
+  const unhealthyTargets = balancers.health().filter(({ state }) => state === 'unhealthy');
+  const arns = unhealthyTargets.map(({ targetGroupArn: arn }) => arn);
+  const candidates = instances.filter((instance) => isUnhealthy(instance, arns, unhealthyTargets));
   const unhealthy: Instance[] = [];
-  for (const instance of suspects) {
-    const name = groupOf(instance.tags);
-    const [group] = name === undefined ? [] : await readGroups({ moto }, instance.region, [name]);
+  for (const instance of candidates) {
+    const groupName = autoScalingGroupName(instance.tags);
+    const [group] = groupName === undefined ? [] : await readGroups({ moto }, instance.region, [groupName]);
     if (group?.HealthCheckType !== 'ELB' || Date.now() < bootedAt(instance) + group.HealthCheckGracePeriod * 1000)
       continue;
-    if (isUnhealthy(instance, group.TargetGroupARNs, health)) unhealthy.push(instance);
+    if (isUnhealthy(instance, group.TargetGroupARNs, unhealthyTargets)) unhealthy.push(instance);
   }
   return unhealthy;
 }

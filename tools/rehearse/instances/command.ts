@@ -2,7 +2,7 @@
 
 import { execFile, spawn } from 'node:child_process';
 import { promisify } from 'node:util';
-import type { CommandResult } from '../world.ts';
+import type { CommandResult } from '../types.ts';
 
 const COMMAND_TIMEOUT_MS = 60_000;
 /** The limit for each of stdout and stderr in a container. Further output is discarded. */
@@ -13,7 +13,7 @@ const EXIT_TIMED_OUT = 124;
  * The environment of commands in a container, which matches that of systemd units. Node needs NODE_USE_SYSTEM_CA to
  * trust the rehearsal's CA.
  */
-const MACHINE_ENVIRONMENT = {
+const CONTAINER_ENVIRONMENT = {
   PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
   HOME: '/root',
   LANG: 'C.UTF-8',
@@ -28,7 +28,7 @@ const execute = promisify(execFile);
  * Runs a program on the host and returns its stdout.
  * @throws Error with its stderr.
  */
-export async function command(name: string, ...parameters: readonly string[]): Promise<string> {
+export async function runOnHost(name: string, ...parameters: readonly string[]): Promise<string> {
   try {
     return (await execute(name, [...parameters], { timeout: COMMAND_TIMEOUT_MS })).stdout;
   } catch (cause) {
@@ -38,18 +38,22 @@ export async function command(name: string, ...parameters: readonly string[]): P
 }
 
 /**
- * Runs a shell command as root in the container whose init process is `leader`. On timeout, its whole process group is
+ * Runs a shell command as root in the container whose init process is `initPid`. On timeout, its whole process group is
  * killed.
  */
-export async function runInContainer(leader: number, shellCommand: string, secondsMax: number): Promise<CommandResult> {
-  const parameters = [`--target=${leader}`, '--all', '--wdns=/root', '/bin/sh', '-c', shellCommand];
+export async function runInContainer(
+  initPid: number,
+  shellCommand: string,
+  timeoutSeconds: number,
+): Promise<CommandResult> {
+  const parameters = [`--target=${initPid}`, '--all', '--wdns=/root', '/bin/sh', '-c', shellCommand];
   // `detached` creates a process group that can be killed as a unit.
   const child = spawn('nsenter', parameters, {
-    env: MACHINE_ENVIRONMENT,
+    env: CONTAINER_ENVIRONMENT,
     stdio: ['ignore', 'pipe', 'pipe'],
     detached: true,
   });
-  const [stdout, stderr] = [collect(child.stdout), collect(child.stderr)];
+  const [stdout, stderr] = [captureOutput(child.stdout), captureOutput(child.stderr)];
   let timedOut = false;
   const timer = setTimeout(() => {
     timedOut = true;
@@ -57,25 +61,25 @@ export async function runInContainer(leader: number, shellCommand: string, secon
     // A process that left the group could keep the pipes open forever.
     child.stdout.destroy();
     child.stderr.destroy();
-  }, secondsMax * 1000);
+  }, timeoutSeconds * 1000);
   try {
     const code = await new Promise<number | null>((resolve, reject) => {
       child.once('error', reject);
       child.once('close', resolve);
     });
     if (!timedOut) return { code: code ?? EXIT_TIMED_OUT, stdout: stdout(), stderr: stderr() };
-    return { code: EXIT_TIMED_OUT, stdout: stdout(), stderr: `${stderr()}timed out after ${secondsMax} s\n` };
+    return { code: EXIT_TIMED_OUT, stdout: stdout(), stderr: `${stderr()}timed out after ${timeoutSeconds} s\n` };
   } finally {
     clearTimeout(timer);
   }
 }
 
-function collect(stream: NodeJS.ReadableStream): () => string {
+function captureOutput(stream: NodeJS.ReadableStream): () => string {
   const chunks: Buffer[] = [];
-  let left = OUTPUT_BYTES_MAX;
+  let remainingBytes = OUTPUT_BYTES_MAX;
   stream.on('data', (chunk: Buffer) => {
-    if (left > 0) chunks.push(chunk.subarray(0, left));
-    left -= chunk.length;
+    if (remainingBytes > 0) chunks.push(chunk.subarray(0, remainingBytes));
+    remainingBytes -= chunk.length;
   });
   return () => Buffer.concat(chunks).toString();
 }

@@ -8,12 +8,12 @@ import { once } from 'node:events';
 import { closeSync, mkdirSync, openSync, readFileSync, readlinkSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { command } from './command.ts';
+import { runOnHost } from './command.ts';
 import { BOOTING_NICENESS } from './cpu-priority.ts';
 
 /** The init process normally appears within 200 ms, but takes longer while twenty containers start. */
 const INIT_TIMEOUT_MS = 60_000;
-const POLL_MS = 50;
+const POLL_INTERVAL_MS = 50;
 /**
  * The time allowed for a graceful shutdown, in which Cassandra flushes to disk. Each unit also has its own stop
  * timeout, and EC2 itself waits for minutes.
@@ -24,7 +24,7 @@ const CGROUPS = '/sys/fs/cgroup';
 export interface Container {
   /** The PID of the init process, for use with `nsenter`. */
   readonly leader: number;
-  readonly ended: Promise<void>;
+  readonly exited: Promise<void>;
   /** Shuts down gracefully, and kills the container after a timeout. */
   shutDown(): Promise<void>;
   /** Kills the container, like a power loss. */
@@ -45,9 +45,9 @@ interface ContainerOptions {
  * @throws Error with the last lines of console output.
  */
 export async function startContainer({ name, hostname, root, consoleFile }: ContainerOptions): Promise<Container> {
-  const cgroup = cgroupOf(name);
+  const cgroup = cgroupPath(name);
   mkdirSync(cgroup, { recursive: true });
-  const console = openSync(consoleFile, 'w');
+  const consoleDescriptor = openSync(consoleFile, 'w');
   const nspawn = [
     ...['systemd-nspawn', '--quiet', `--directory=${root}`, '--boot', `--machine=${name}`, `--hostname=${hostname}`],
     // No systemd runs outside the containers, so there is nothing to register with.
@@ -61,51 +61,51 @@ export async function startContainer({ name, hostname, root, consoleFile }: Cont
   const parameters = ['-c', joinCgroup, 'sh', cgroup, ...nice, 'nsenter', `--net=/run/netns/${name}`, ...nspawn];
   const child = spawn('/bin/sh', parameters, {
     env: { PATH: process.env['PATH'], SYSTEMD_NSPAWN_API_VFS_WRITABLE: 'network' },
-    stdio: ['ignore', console, console],
+    stdio: ['ignore', consoleDescriptor, consoleDescriptor],
     // The kernel's autogroup scheduling is per session, so each container gets its own.
     detached: true,
   });
-  closeSync(console);
+  closeSync(consoleDescriptor);
   let hasExited = false;
-  const ended = once(child, 'exit').then(async () => {
+  const exited = once(child, 'exit').then(async () => {
     hasExited = true;
     await removeCgroup(cgroup);
   });
   const pid = child.pid ?? 0;
-  const leader = await waitForInitProcess(pid, () => hasExited);
-  if (leader === undefined) {
+  const initPid = await waitForInitProcess(pid, () => hasExited);
+  if (initPid === undefined) {
     child.kill('SIGKILL');
-    await ended;
+    await exited;
     throw new Error(
       `${name} did not boot: ${readFileSync(consoleFile, 'utf8').trim().split('\n').slice(-5).join('; ')}`,
     );
   }
   const kill = async () => {
     if (hasExited) return;
-    signal(leader, 'SIGKILL');
-    await ended;
+    sendSignal(initPid, 'SIGKILL');
+    await exited;
   };
   return {
-    leader,
-    ended,
+    leader: initPid,
+    exited,
     kill,
     shutDown: async () => {
       if (hasExited) return;
       child.kill('SIGTERM');
-      const timer = setTimeout(() => signal(leader, 'SIGKILL'), SHUT_DOWN_TIMEOUT_MS);
-      await ended.finally(() => clearTimeout(timer));
+      const timer = setTimeout(() => sendSignal(initPid, 'SIGKILL'), SHUT_DOWN_TIMEOUT_MS);
+      await exited.finally(() => clearTimeout(timer));
     },
   };
 }
 
 /** Returns the directory of a container's cgroup. */
-export function cgroupOf(name: string): string {
+export function cgroupPath(name: string): string {
   return `${CGROUPS}/${name}`;
 }
 
 /** Runs `work` while the container's processes are frozen. A frozen container can still be killed. */
 export async function whileFrozen(name: string, work: () => Promise<void>): Promise<void> {
-  const file = `${cgroupOf(name)}/cgroup.freeze`;
+  const file = `${cgroupPath(name)}/cgroup.freeze`;
   await writeFile(file, '1');
   try {
     await work();
@@ -121,15 +121,15 @@ export async function whileFrozen(name: string, work: () => Promise<void>): Prom
 async function waitForInitProcess(parent: number, hasExited: () => boolean): Promise<number | undefined> {
   const deadline = Date.now() + INIT_TIMEOUT_MS;
   while (!hasExited() && Date.now() < deadline) {
-    for (const child of childrenOf(parent)) {
-      if (/\/(systemd|init)$/.test(programOf(child))) return child;
+    for (const child of childPids(parent)) {
+      if (/\/(systemd|init)$/.test(executablePath(child))) return child;
     }
-    await sleep(POLL_MS);
+    await sleep(POLL_INTERVAL_MS);
   }
   return undefined;
 }
 
-function childrenOf(pid: number): readonly number[] {
+function childPids(pid: number): readonly number[] {
   try {
     return readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').trim().split(' ').filter(Boolean).map(Number);
   } catch {
@@ -137,7 +137,7 @@ function childrenOf(pid: number): readonly number[] {
   }
 }
 
-function programOf(pid: number): string {
+function executablePath(pid: number): string {
   try {
     return readlinkSync(`/proc/${pid}/exe`);
   } catch {
@@ -145,7 +145,7 @@ function programOf(pid: number): string {
   }
 }
 
-function signal(pid: number, name: NodeJS.Signals): void {
+function sendSignal(pid: number, name: NodeJS.Signals): void {
   try {
     process.kill(pid, name);
   } catch {
@@ -156,11 +156,11 @@ function signal(pid: number, name: NodeJS.Signals): void {
 /** Removes a cgroup tree depth-first. Retries, because a cgroup stays busy briefly after its last process exits. */
 async function removeCgroup(cgroup: string): Promise<void> {
   for (let attempt = 0; attempt < 20; attempt += 1) {
-    const removed = await command('find', cgroup, '-depth', '-type', 'd', '-exec', 'rmdir', '{}', '+').then(
+    const removed = await runOnHost('find', cgroup, '-depth', '-type', 'd', '-exec', 'rmdir', '{}', '+').then(
       () => true,
       () => false,
     );
     if (removed) return;
-    await sleep(POLL_MS);
+    await sleep(POLL_INTERVAL_MS);
   }
 }

@@ -7,11 +7,11 @@ import { existsSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Link, Machine, Network } from '../world.ts';
-import { command } from './command.ts';
+import type { Network, NetworkInterface, RunningInstance } from '../types.ts';
+import { runOnHost } from './command.ts';
 import { type Container, startContainer } from './container.ts';
-import type { Instance, Interface, Launch } from './instances.ts';
-import { mountRoot, writeMachineFiles } from './root-file-system.ts';
+import type { Instance, InstanceInterface, LaunchSettings } from './instances.ts';
+import { mountRoot, writeInstanceFiles } from './root-file-system.ts';
 import type { Volumes } from './volumes.ts';
 
 /**
@@ -19,18 +19,18 @@ import type { Volumes } from './volumes.ts';
  * anyway.
  */
 const BOOT_TIMEOUT_MS = 60_000;
-const POLL_MS = 100;
+const POLL_INTERVAL_MS = 100;
 
-interface MachineOptions {
+interface InstanceContainerOptions {
   readonly name: string;
   readonly instance: Instance;
-  readonly launch: Launch;
+  readonly launch: LaunchSettings;
   readonly image: readonly string[];
   readonly nameServer: string;
   readonly memoryMiB: number;
 }
 
-interface MachineDeps {
+interface InstanceContainerDeps {
   readonly network: Network;
   readonly volumes: Volumes;
   /** A tmpfs directory that disappears with the sandbox. */
@@ -39,7 +39,7 @@ interface MachineDeps {
 
 /** Methods must be called sequentially, except that the container may be stopped at any time. */
 export interface InstanceContainer {
-  readonly description: Machine;
+  readonly description: RunningInstance;
   /** True from just before boot (when the container fetches its metadata) until its network namespace is removed. */
   readonly isOnNetwork: boolean;
   /** The init PID. Undefined if the container is not running or is being stopped. */
@@ -49,82 +49,82 @@ export interface InstanceContainer {
   readonly volumeIds: readonly string[];
   /**
    * Boots the container, reusing its disk if it ran before. Resolves when the user data is about to run.
-   * @param onEnd called when the container exits for any reason.
+   * @param onExit called when the container exits for any reason.
    */
-  boot(instance: Instance, onEnd: () => void): Promise<void>;
+  boot(instance: Instance, onExit: () => void): Promise<void>;
   /** Updates the interfaces, volumes and Elastic IP to match the instance in moto (the AWS API mock). */
   adjust(instance: Instance): Promise<void>;
   /** Stops the container. `killed` emulates a hardware failure, so peers receive no further packets. */
-  end(how: 'shut down' | 'killed'): Promise<void>;
+  stop(mode: 'shut down' | 'killed'): Promise<void>;
   /** Deletes the root file system of a stopped container. */
   remove(): Promise<void>;
 }
 
 export function createInstanceContainer(
-  options: MachineOptions,
-  { network, volumes, folder }: MachineDeps,
+  options: InstanceContainerOptions,
+  { network, volumes, folder }: InstanceContainerDeps,
 ): InstanceContainer {
-  const { name, instance: first, launch, image } = options;
-  const [directory, upper] = [join(folder, name), join(folder, name, 'upper')];
-  let links: readonly Link[] = [];
+  const { name, instance: initialInstance, launch, image } = options;
+  const [directory, writableLayer] = [join(folder, name), join(folder, name, 'upper')];
+  let links: readonly NetworkInterface[] = [];
   let volumeIds: readonly string[] = [];
   let container: Container | undefined;
-  let hasHost = false;
-  let ending: Promise<void> | undefined;
+  let hasNamespace = false;
+  let pendingStop: Promise<void> | undefined;
   let bootedAt = Date.now();
 
   // The primary interface takes its security groups and public IP setting from the launch template.
-  const linkOf = ({ index, ...link }: Interface): Link => {
+  const applyLaunchSettings = ({ index, ...link }: InstanceInterface): NetworkInterface => {
     if (index > 0) return link;
     const securityGroupIds = launch.securityGroupIds.length > 0 ? launch.securityGroupIds : link.securityGroupIds;
     return { ...link, securityGroupIds, isPublic: link.isPublic || launch.isPublic };
   };
 
-  async function root(): Promise<string> {
+  async function ensureRootMounted(): Promise<string> {
     if (existsSync(join(directory, 'root'))) return join(directory, 'root');
     await mkdir(directory, { recursive: true });
-    const address = first.interfaces[0]?.address ?? '';
-    await writeMachineFiles(upper, { ...options, hostname: first.hostname, address });
-    return mountRoot(image, { folder: directory, upper });
+    const address = initialInstance.interfaces[0]?.address ?? '';
+    await writeInstanceFiles(writableLayer, { ...options, hostname: initialInstance.hostname, address });
+    return mountRoot(image, { folder: directory, upper: writableLayer });
   }
 
-  async function attachInterface(link: Link): Promise<void> {
-    const before = links.find(({ macAddress }) => macAddress === link.macAddress);
-    if (before === undefined) {
+  async function attachInterface(link: NetworkInterface): Promise<void> {
+    const existing = links.find(({ macAddress }) => macAddress === link.macAddress);
+    if (existing === undefined) {
       await network.addLink(name, link);
       links = [...links, link];
-    } else if (before.elasticAddress !== link.elasticAddress) {
+    } else if (existing.elasticAddress !== link.elasticAddress) {
       await network.associate(link.macAddress, link.elasticAddress);
-      links = links.map((one) => (one === before ? link : one));
+      links = links.map((current) => (current === existing ? link : current));
     }
   }
 
   async function removeHost(): Promise<void> {
-    if (hasHost) await network.removeHost(name);
-    hasHost = false;
+    if (hasNamespace) await network.removeHost(name);
+    hasNamespace = false;
     links = [];
   }
 
-  async function end(how: 'shut down' | 'killed'): Promise<void> {
-    if (how === 'killed') await removeHost();
-    await (how === 'killed' ? container?.kill() : container?.shutDown());
+  async function stop(mode: 'shut down' | 'killed'): Promise<void> {
+    if (mode === 'killed') await removeHost();
+    await (mode === 'killed' ? container?.kill() : container?.shutDown());
     await removeHost();
     await volumes.release(name);
     volumeIds = [];
   }
 
-  const machine: InstanceContainer = {
+  const instanceContainer: InstanceContainer = {
     get description() {
-      const { id: instanceId, region, zone, tags } = first;
+      const { id: instanceId, region, zone, tags } = initialInstance;
       const { userData, roleName } = launch;
       const role = tags['picl-idp:role'] ?? '';
-      return { name, instanceId, region, zone, role, links, userData, roleName, pid: machine.leader };
+      return { name, instanceId, region, zone, role, links, userData, roleName, pid: instanceContainer.leader };
     },
     get isOnNetwork() {
-      return hasHost;
+      return hasNamespace;
     },
     get leader() {
-      return ending === undefined ? container?.leader : undefined;
+      return pendingStop === undefined ? container?.leader : undefined;
     },
     get bootedAt() {
       return bootedAt;
@@ -132,52 +132,57 @@ export function createInstanceContainer(
     get volumeIds() {
       return volumeIds;
     },
-    boot: async (instance, onEnd) => {
+    boot: async (instance, onExit) => {
       bootedAt = Date.now();
-      const primary = instance.interfaces.slice(0, 1).map(linkOf);
+      const primary = instance.interfaces.slice(0, 1).map(applyLaunchSettings);
       // Set the state first, so that a partial failure is cleaned up and metadata requests succeed as soon as the
       // container boots.
-      hasHost = true;
+      hasNamespace = true;
       links = primary;
       await network.addHost(name, primary);
       const consoleFile = join(directory, 'console');
-      const started = await startContainer({ name, hostname: first.hostname, root: await root(), consoleFile });
-      container = started;
-      void started.ended.then(() => {
-        if (container === started) container = undefined;
-        onEnd();
+      const started = await startContainer({
+        name,
+        hostname: initialInstance.hostname,
+        root: await ensureRootMounted(),
+        consoleFile,
       });
-      await machine.adjust(instance);
+      container = started;
+      void started.exited.then(() => {
+        if (container === started) container = undefined;
+        onExit();
+      });
+      await instanceContainer.adjust(instance);
       while (
         Date.now() < bootedAt + BOOT_TIMEOUT_MS &&
         container &&
-        !existsSync(join(upper, 'var/lib/rehearsal/user-data'))
+        !existsSync(join(writableLayer, 'var/lib/rehearsal/user-data'))
       ) {
-        await sleep(POLL_MS);
+        await sleep(POLL_INTERVAL_MS);
       }
     },
     adjust: async (instance) => {
-      for (const link of instance.interfaces.map(linkOf)) await attachInterface(link);
+      for (const link of instance.interfaces.map(applyLaunchSettings)) await attachInterface(link);
       if (container === undefined) return;
-      const target = { name, leader: container.leader, region: first.region };
-      for (const id of volumeIds.filter((one) => !instance.volumeIds.includes(one))) {
+      const target = { name, leader: container.leader, region: initialInstance.region };
+      for (const id of volumeIds.filter((volumeId) => !instance.volumeIds.includes(volumeId))) {
         await volumes.detach(id, target);
-        volumeIds = volumeIds.filter((one) => one !== id);
+        volumeIds = volumeIds.filter((volumeId) => volumeId !== id);
       }
-      for (const id of instance.volumeIds.filter((one) => !volumeIds.includes(one))) {
+      for (const id of instance.volumeIds.filter((volumeId) => !volumeIds.includes(volumeId))) {
         if (await volumes.attach(id, target)) volumeIds = [...volumeIds, id];
       }
     },
-    end: (how) => {
-      ending ??= end(how).finally(() => {
-        ending = undefined;
+    stop: (mode) => {
+      pendingStop ??= stop(mode).finally(() => {
+        pendingStop = undefined;
       });
-      return ending;
+      return pendingStop;
     },
     remove: async () => {
-      if (existsSync(join(directory, 'root'))) await command('umount', '--lazy', join(directory, 'root'));
+      if (existsSync(join(directory, 'root'))) await runOnHost('umount', '--lazy', join(directory, 'root'));
       await rm(directory, { recursive: true, force: true });
     },
   };
-  return machine;
+  return instanceContainer;
 }

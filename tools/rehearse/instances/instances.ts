@@ -5,10 +5,10 @@
 
 import * as z from 'zod';
 import type { Moto } from '../../moto/moto.ts';
-import type { Link } from '../world.ts';
+import type { NetworkInterface } from '../types.ts';
 
 /** A network interface of an instance. The first one has index 0. */
-export interface Interface extends Link {
+export interface InstanceInterface extends NetworkInterface {
   readonly index: number;
 }
 
@@ -24,13 +24,13 @@ export interface Instance {
   readonly hostname: string;
   readonly tags: Readonly<Record<string, string>>;
   /** Sorted by device index. */
-  readonly interfaces: readonly Interface[];
+  readonly interfaces: readonly InstanceInterface[];
   /** The attached volumes, excluding the root volume. */
   readonly volumeIds: readonly string[];
 }
 
 /** The launch template settings of an instance. */
-export interface Launch {
+export interface LaunchSettings {
   /** The SSM parameter that holds the AMI ID. The rehearsal looks up its images by this name. */
   readonly imageParameter: string;
   /** Decoded from base64. */
@@ -84,30 +84,30 @@ export async function readInstances(
   region: string,
   elasticAddresses: ReadonlySet<string> = new Set(),
 ): Promise<readonly Instance[]> {
-  const elastic = (address = '') => (elasticAddresses.has(address) ? address : undefined);
+  const asElasticIp = (address = '') => (elasticAddresses.has(address) ? address : undefined);
   const parameters = { Filters: [{ Name: 'instance-state-name', Values: NON_TERMINATED_STATES }] };
   const response = await moto.call({ service: 'ec2', region, operation: 'DescribeInstances', parameters });
-  const instances = instancesSchema.parse(response).Reservations.flatMap((one) => one.Instances);
-  return instances.map((one) => ({
-    id: one.InstanceId,
+  const instances = instancesSchema.parse(response).Reservations.flatMap((reservation) => reservation.Instances);
+  return instances.map((instance) => ({
+    id: instance.InstanceId,
     region,
-    zone: one.Placement.AvailabilityZone,
-    vpcId: one.VpcId,
-    state: one.State.Name === 'pending' || one.State.Name === 'running' ? 'running' : 'stopped',
-    type: one.InstanceType,
-    hostname: one.PrivateDnsName.split('.')[0] ?? '',
-    tags: Object.fromEntries(one.Tags.map(({ Key: key, Value: value }) => [key, value])),
-    interfaces: one.NetworkInterfaces.map((link) => ({
+    zone: instance.Placement.AvailabilityZone,
+    vpcId: instance.VpcId,
+    state: instance.State.Name === 'pending' || instance.State.Name === 'running' ? 'running' : 'stopped',
+    type: instance.InstanceType,
+    hostname: instance.PrivateDnsName.split('.')[0] ?? '',
+    tags: Object.fromEntries(instance.Tags.map(({ Key: key, Value: value }) => [key, value])),
+    interfaces: instance.NetworkInterfaces.map((eni) => ({
       region,
-      index: link.Attachment.DeviceIndex,
-      subnetId: link.SubnetId,
-      address: link.PrivateIpAddress,
-      macAddress: link.MacAddress,
-      securityGroupIds: link.Groups.map(({ GroupId: id }) => id),
-      isPublic: link.Association?.PublicIp !== undefined,
-      elasticAddress: elastic(link.Association?.PublicIp),
-    })).sort((one, other) => one.index - other.index),
-    volumeIds: one.BlockDeviceMappings.filter(({ DeviceName: name }) => name !== one.RootDeviceName).map(
+      index: eni.Attachment.DeviceIndex,
+      subnetId: eni.SubnetId,
+      address: eni.PrivateIpAddress,
+      macAddress: eni.MacAddress,
+      securityGroupIds: eni.Groups.map(({ GroupId: id }) => id),
+      isPublic: eni.Association?.PublicIp !== undefined,
+      elasticAddress: asElasticIp(eni.Association?.PublicIp),
+    })).sort((a, b) => a.index - b.index),
+    volumeIds: instance.BlockDeviceMappings.filter(({ DeviceName: name }) => name !== instance.RootDeviceName).map(
       ({ Ebs: { VolumeId: id } }) => id,
     ),
   }));
@@ -141,10 +141,10 @@ const profileSchema = z.object({ InstanceProfile: z.object({ Roles: z.array(z.ob
  * version instead.
  * @throws RangeError if the instance is not in an Auto Scaling group, which our templates never cause.
  */
-export async function readLaunch(moto: Moto, { id, region, tags }: Instance): Promise<Launch> {
+export async function readLaunchSettings(moto: Moto, { id, region, tags }: Instance): Promise<LaunchSettings> {
   const call = (service: string, operation: string, parameters: object) =>
     moto.call({ service, region, operation, parameters });
-  const names = { AutoScalingGroupNames: [groupOf(tags) ?? ''] };
+  const names = { AutoScalingGroupNames: [autoScalingGroupName(tags) ?? ''] };
   const [group] = groupSchema.parse(await call('autoscaling', 'DescribeAutoScalingGroups', names)).AutoScalingGroups;
   if (group === undefined) throw new RangeError(`${id} is not in an Auto Scaling group, so its image is unknown`);
   const { LaunchTemplateId, Version } = group.LaunchTemplate;
@@ -154,19 +154,19 @@ export async function readLaunch(moto: Moto, { id, region, tags }: Instance): Pr
   return {
     imageParameter: data.ImageId.replace(/^resolve:ssm:/, ''),
     userData: Buffer.from(data.UserData, 'base64').toString(),
-    roleName: profile === undefined ? '' : await roleOf(profile),
-    securityGroupIds: data.NetworkInterfaces.flatMap((one) => one.Groups),
-    isPublic: data.NetworkInterfaces.some((one) => one.AssociatePublicIpAddress),
+    roleName: profile === undefined ? '' : await readRoleName(profile),
+    securityGroupIds: data.NetworkInterfaces.flatMap((eni) => eni.Groups),
+    isPublic: data.NetworkInterfaces.some((eni) => eni.AssociatePublicIpAddress),
   };
 
-  async function roleOf(InstanceProfileName: string): Promise<string> {
+  async function readRoleName(InstanceProfileName: string): Promise<string> {
     const response = profileSchema.parse(await call('iam', 'GetInstanceProfile', { InstanceProfileName }));
     return response.InstanceProfile.Roles[0]?.RoleName ?? '';
   }
 }
 
 /** Returns the name of the Auto Scaling group that launched an instance. */
-export function groupOf(tags: Instance['tags']): string | undefined {
+export function autoScalingGroupName(tags: Instance['tags']): string | undefined {
   return tags[GROUP_TAG];
 }
 
@@ -188,11 +188,11 @@ export async function releaseInterfaces(moto: Moto, { id, region }: Pick<Instanc
   const filters = { Filters: [{ Name: 'attachment.instance-id', Values: [id] }] };
   const { NetworkInterfaces: attached } = interfacesSchema.parse(await call('DescribeNetworkInterfaces', filters));
   // Moto cannot detach an instance's last interface, so handle the primary interface last.
-  const others = attached.filter(({ Attachment: { DeviceIndex: index } }) => index > 0);
-  for (const { Attachment: attachment } of others) {
+  const secondaryInterfaces = attached.filter(({ Attachment: { DeviceIndex: index } }) => index > 0);
+  for (const { Attachment: attachment } of secondaryInterfaces) {
     await call('DetachNetworkInterface', { AttachmentId: attachment.AttachmentId });
   }
-  for (const { NetworkInterfaceId } of attached.filter((one) => !others.includes(one))) {
+  for (const { NetworkInterfaceId } of attached.filter((eni) => !secondaryInterfaces.includes(eni))) {
     await call('DeleteNetworkInterface', { NetworkInterfaceId });
   }
 }

@@ -3,13 +3,13 @@
  * the EC2 instances in moto (the AWS API mock).
  */
 
-import type { Link, TargetHealth } from '../world.ts';
+import type { NetworkInterface, TargetHealth } from '../types.ts';
 import type { Instance } from './instances.ts';
 
 const ROLE_TAG = 'picl-idp:role';
-const MACHINE_TAG = 'picl-idp:machine';
+const FIXED_NAME_TAG = 'picl-idp:machine';
 /** The role of Cassandra nodes. They are numbered across regions, so their names need no region suffix. */
-const NUMBERED_ACROSS_REGIONS = 'ring-node';
+const CASSANDRA_ROLE = 'ring-node';
 
 /** The local state of an instance's container. */
 export interface ContainerState {
@@ -25,7 +25,7 @@ export interface ContainerState {
   readonly state: 'busy' | 'up' | 'down' | 'ended' | 'given up';
   /** An operator stopped the instance, so Auto Scaling must not replace it. */
   readonly isHeld: boolean;
-  readonly links: readonly Pick<Link, 'macAddress' | 'elasticAddress'>[];
+  readonly links: readonly Pick<NetworkInterface, 'macAddress' | 'elasticAddress'>[];
   readonly volumeIds: readonly string[];
 }
 
@@ -42,26 +42,26 @@ export interface Step {
 }
 
 /** Returns the next step for each instance that needs one. */
-export function nextSteps(instances: readonly Instance[], machines: readonly ContainerState[]): readonly Step[] {
-  const steps = machines.flatMap((machine) => stepOf(machine, instances) ?? []);
-  const taken = new Set(machines.map(({ name }) => name));
-  const known = new Set(machines.map(({ instance }) => instance.id));
+export function nextSteps(instances: readonly Instance[], containers: readonly ContainerState[]): readonly Step[] {
+  const steps = containers.flatMap((container) => nextStepFor(container, instances) ?? []);
+  const usedNames = new Set(containers.map(({ name }) => name));
+  const trackedIds = new Set(containers.map(({ instance }) => instance.id));
   for (const instance of instances) {
-    if (known.has(instance.id) || instance.state !== 'running') continue;
-    const name = nameOf(instance, taken);
+    if (trackedIds.has(instance.id) || instance.state !== 'running') continue;
+    const name = chooseInstanceName(instance, usedNames);
     // The previous instance with this name is still shutting down.
     if (name === undefined) continue;
-    taken.add(name);
+    usedNames.add(name);
     steps.push({ step: 'boot', name, instance });
   }
   return steps;
 }
 
-function stepOf(machine: ContainerState, instances: readonly Instance[]): Step | undefined {
-  const { name, state, isHeld } = machine;
-  const instance = instances.find(({ id }) => id === machine.instance.id);
+function nextStepFor(container: ContainerState, instances: readonly Instance[]): Step | undefined {
+  const { name, state, isHeld } = container;
+  const instance = instances.find(({ id }) => id === container.instance.id);
   if (state === 'busy') return undefined;
-  if (instance === undefined) return { step: 'remove', name, instance: machine.instance };
+  if (instance === undefined) return { step: 'remove', name, instance: container.instance };
   if (state === 'given up') return undefined;
   if (state === 'ended') return { step: 'replace', name, instance };
   if (instance.state === 'stopped') {
@@ -71,13 +71,13 @@ function stepOf(machine: ContainerState, instances: readonly Instance[]): Step |
   if (state === 'down') return { step: 'boot', name, instance };
   const isUpToDate =
     instance.interfaces.every(({ macAddress, elasticAddress }) =>
-      machine.links.some((link) => link.macAddress === macAddress && link.elasticAddress === elasticAddress),
-    ) && isSame(instance.volumeIds, machine.volumeIds);
+      container.links.some((link) => link.macAddress === macAddress && link.elasticAddress === elasticAddress),
+    ) && haveSameItems(instance.volumeIds, container.volumeIds);
   return isUpToDate ? undefined : { step: 'adjust', name, instance };
 }
 
-function isSame(some: readonly string[], others: readonly string[]): boolean {
-  return some.length === others.length && some.every((one) => others.includes(one));
+function haveSameItems(left: readonly string[], right: readonly string[]): boolean {
+  return left.length === right.length && left.every((item) => right.includes(item));
 }
 
 /**
@@ -85,29 +85,31 @@ function isSame(some: readonly string[], others: readonly string[]): boolean {
  * number (`webhead-2.us-east-1`).
  * @returns undefined if the fixed name is still in use.
  */
-export function nameOf(
+export function chooseInstanceName(
   { tags, region }: Pick<Instance, 'tags' | 'region'>,
-  taken: ReadonlySet<string>,
+  usedNames: ReadonlySet<string>,
 ): string | undefined {
   const role = tags[ROLE_TAG] ?? 'machine';
-  const suffix = role === NUMBERED_ACROSS_REGIONS ? '' : `.${region}`;
-  const fixedName = tags[MACHINE_TAG]?.split('/').at(-1);
-  if (fixedName !== undefined) return taken.has(`${fixedName}${suffix}`) ? undefined : `${fixedName}${suffix}`;
+  const suffix = role === CASSANDRA_ROLE ? '' : `.${region}`;
+  const fixedName = tags[FIXED_NAME_TAG]?.split('/').at(-1);
+  if (fixedName !== undefined) return usedNames.has(`${fixedName}${suffix}`) ? undefined : `${fixedName}${suffix}`;
   for (let number = 1; ; number += 1) {
     const name = `${role}-${number}${suffix}`;
-    if (!taken.has(name)) return name;
+    if (!usedNames.has(name)) return name;
   }
 }
 
 /** Picks the first available subnet with the fewest instances for a group's next launch. */
-export function subnetForNext(
+export function chooseLaunchSubnet(
   subnetIds: readonly string[],
-  used: readonly string[],
+  instanceSubnetIds: readonly string[],
   isLost: (subnetId: string) => boolean = () => false,
 ): string | undefined {
-  const open = subnetIds.filter((subnetId) => !isLost(subnetId));
-  const count = (subnetId: string) => used.filter((one) => one === subnetId).length;
-  return (open.length > 0 ? open : subnetIds).toSorted((one, other) => count(one) - count(other))[0];
+  const availableSubnets = subnetIds.filter((subnetId) => !isLost(subnetId));
+  const instanceCount = (subnetId: string) => instanceSubnetIds.filter((usedId) => usedId === subnetId).length;
+  return (availableSubnets.length > 0 ? availableSubnets : subnetIds).toSorted(
+    (a, b) => instanceCount(a) - instanceCount(b),
+  )[0];
 }
 
 /** Returns whether one of the target groups reports the instance as unhealthy. */
@@ -118,6 +120,7 @@ export function isUnhealthy(
 ): boolean {
   const ids = [id, ...interfaces.map(({ address }) => address)];
   return health.some(
-    (one) => one.state === 'unhealthy' && targetGroupArns.includes(one.targetGroupArn) && ids.includes(one.targetId),
+    (target) =>
+      target.state === 'unhealthy' && targetGroupArns.includes(target.targetGroupArn) && ids.includes(target.targetId),
   );
 }

@@ -5,9 +5,9 @@
 
 import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { EmulatedAccount, Network } from '../world.ts';
+import type { EmulatedAccount, Network } from '../types.ts';
 import { createInstanceContainer, type InstanceContainer } from './instance-container.ts';
-import { type Instance, readLaunch, readMemoryMiB } from './instances.ts';
+import { type Instance, readLaunchSettings, readMemoryMiB } from './instances.ts';
 import { createRehearsalLayer } from './root-file-system.ts';
 import type { Volumes } from './volumes.ts';
 
@@ -22,24 +22,24 @@ interface PrepareOptions {
 
 /** @returns a function that configures an instance's container without starting it. */
 export function createContainerFactory(
-  { moto, registry, authority }: EmulatedAccount,
+  { moto, registry, authority: ca }: EmulatedAccount,
   { images, folder, ...deps }: PrepareOptions,
 ): (name: string, instance: Instance) => Promise<InstanceContainer> {
-  const layers = new Map<string, Promise<string>>();
-  const memory = new Map<string, Promise<number>>();
+  const layerByImage = new Map<string, Promise<string>>();
+  const memoryByInstanceType = new Map<string, Promise<number>>();
 
   return async (name, instance) => {
-    const launch = await readLaunch(moto, instance);
+    const launch = await readLaunchSettings(moto, instance);
     const image = images.get(launch.imageParameter);
     if (image === undefined)
       throw new RangeError(`${name} needs the image ${launch.imageParameter}, which has not been built`);
-    const layer = await memoize(layers, image, async () => {
-      const own = await mkdtemp(join(folder, 'layer-'));
-      return createRehearsalLayer(image, { folder: own, certificate: authority.certificate });
+    const layer = await memoize(layerByImage, image, async () => {
+      const layerDirectory = await mkdtemp(join(folder, 'layer-'));
+      return createRehearsalLayer(image, { folder: layerDirectory, certificate: ca.certificate });
     });
-    const memoryMiB = await memoize(memory, instance.type, () => readMemoryMiB(moto, instance));
-    const network = String(registry.byPhysicalId(instance.vpcId, instance.region)?.declared['CidrBlock']);
-    const nameServer = nameServerOf(network);
+    const memoryMiB = await memoize(memoryByInstanceType, instance.type, () => readMemoryMiB(moto, instance));
+    const vpcCidr = String(registry.byPhysicalId(instance.vpcId, instance.region)?.declared['CidrBlock']);
+    const nameServer = vpcResolverAddress(vpcCidr);
     return createInstanceContainer(
       { name, instance, launch, image: [layer, image], nameServer, memoryMiB },
       { folder, ...deps },
@@ -48,10 +48,14 @@ export function createContainerFactory(
 }
 
 /** Shares one promise per key between callers. A rejected promise is evicted, so that the next caller retries. */
-function memoize<Value>(cache: Map<string, Promise<Value>>, key: string, make: () => Promise<Value>): Promise<Value> {
-  const known = cache.get(key);
-  if (known !== undefined) return known;
-  const value = make();
+function memoize<Value>(
+  cache: Map<string, Promise<Value>>,
+  key: string,
+  compute: () => Promise<Value>,
+): Promise<Value> {
+  const cached = cache.get(key);
+  if (cached !== undefined) return cached;
+  const value = compute();
   cache.set(key, value);
   value.catch(() => cache.delete(key));
   return value;
@@ -59,10 +63,10 @@ function memoize<Value>(cache: Map<string, Promise<Value>>, key: string, make: (
 
 /**
  * Returns the VPC resolver's address, which is the base of the CIDR block plus two.
- * @param network for example 10.40.0.0/16.
+ * @param vpcCidr for example 10.40.0.0/16.
  */
-export function nameServerOf(network: string): string {
-  const [, start, last] = /^(\d+\.\d+\.\d+\.)(\d+)\/\d+$/.exec(network) ?? [];
-  if (start === undefined) throw new RangeError(`expected a CIDR block such as 10.40.0.0/16, got ${network}`);
-  return `${start}${Number(last) + 2}`;
+export function vpcResolverAddress(vpcCidr: string): string {
+  const [, firstOctets, lastOctet] = /^(\d+\.\d+\.\d+\.)(\d+)\/\d+$/.exec(vpcCidr) ?? [];
+  if (firstOctets === undefined) throw new RangeError(`expected a CIDR block such as 10.40.0.0/16, got ${vpcCidr}`);
+  return `${firstOctets}${Number(lastOctet) + 2}`;
 }

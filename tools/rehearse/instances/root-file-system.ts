@@ -7,7 +7,7 @@ import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { SMALL_SIZING } from '../../../app/cassandra/node/configuration/description.ts';
 import { QUICK_START } from '../../../app/cassandra/node/configuration/java-arguments.ts';
-import { command } from './command.ts';
+import { runOnHost } from './command.ts';
 
 /**
  * Gives Cassandra the small JVM of the test cluster. Java reads _JAVA_OPTIONS last, so these options override the
@@ -116,9 +116,9 @@ export async function createRehearsalLayer(
   await write(join(layer, 'usr/local/sbin/rehearsal-user-data'), USER_DATA_SCRIPT, 0o755);
   await write(join(layer, 'usr/local/sbin/rehearsal-hotplug'), HOTPLUG_SCRIPT, 0o755);
   for (const [target, unit] of ENABLED_UNITS) {
-    const wants = join(layer, `etc/systemd/system/${target}.wants`);
-    await mkdir(wants, { recursive: true });
-    await symlink(`/etc/systemd/system/${unit}`, join(wants, unit));
+    const wantsDirectory = join(layer, `etc/systemd/system/${target}.wants`);
+    await mkdir(wantsDirectory, { recursive: true });
+    await symlink(`/etc/systemd/system/${unit}`, join(wantsDirectory, unit));
   }
   await installCa(certificate, { image, layer });
   return layer;
@@ -126,15 +126,15 @@ export async function createRehearsalLayer(
 
 /** Installs one CA certificate. `update-ca-certificates` would spend seconds of CPU time on all the others. */
 async function installCa(certificate: string, { image, layer }: { image: string; layer: string }): Promise<void> {
-  const own = join(layer, CA_FILE);
-  await write(own, certificate);
-  const all = 'etc/ssl/certs/ca-certificates.crt';
-  await write(join(layer, all), `${await readFile(join(image, all), 'utf8')}${certificate.trim()}\n`);
-  const hash = (await command('openssl', 'x509', '-noout', '-subject_hash', '-in', own)).trim();
+  const certificatePath = join(layer, CA_FILE);
+  await write(certificatePath, certificate);
+  const bundlePath = 'etc/ssl/certs/ca-certificates.crt';
+  await write(join(layer, bundlePath), `${await readFile(join(image, bundlePath), 'utf8')}${certificate.trim()}\n`);
+  const hash = (await runOnHost('openssl', 'x509', '-noout', '-subject_hash', '-in', certificatePath)).trim();
   await symlink(`/${CA_FILE}`, join(layer, `etc/ssl/certs/${hash}.0`));
 }
 
-interface MachineFiles {
+interface InstanceFileOptions {
   readonly hostname: string;
   readonly address: string;
   readonly nameServer: string;
@@ -145,16 +145,16 @@ interface MachineFiles {
  * Writes the per-instance files.
  * @param upper the writable overlay layer.
  */
-export async function writeMachineFiles(
+export async function writeInstanceFiles(
   upper: string,
-  { hostname, address, nameServer, memoryMiB }: MachineFiles,
+  { hostname, address, nameServer, memoryMiB }: InstanceFileOptions,
 ): Promise<void> {
   await write(join(upper, 'etc/hostname'), `${hostname}\n`);
   // On Ubuntu, systemd-resolved resolves the local host name. This entry does the same.
   await write(join(upper, 'etc/hosts'), `127.0.0.1 localhost\n::1 localhost\n${address} ${hostname}\n`);
   await write(join(upper, 'etc/resolv.conf'), `nameserver ${nameServer}\n`);
   const [total, free] = [memoryMiB * 1024, Math.round(memoryMiB * 1024 * 0.75)];
-  const lines = {
+  const meminfoKiB = {
     MemTotal: total,
     MemFree: free,
     MemAvailable: free,
@@ -163,7 +163,9 @@ export async function writeMachineFiles(
     SwapTotal: 0,
     SwapFree: 0,
   };
-  const text = Object.entries(lines).map(([name, kib]) => `${`${name}:`.padEnd(16)}${String(kib).padStart(8)} kB\n`);
+  const text = Object.entries(meminfoKiB).map(
+    ([name, kib]) => `${`${name}:`.padEnd(16)}${String(kib).padStart(8)} kB\n`,
+  );
   await write(join(upper, 'etc/rehearsal/meminfo'), text.join(''));
 }
 
@@ -173,9 +175,9 @@ export async function mountRoot(
   { folder, upper }: { readonly folder: string; readonly upper: string },
 ): Promise<string> {
   const [root, work] = [join(folder, 'root'), join(folder, 'work')];
-  for (const one of [root, work, upper]) await mkdir(one, { recursive: true });
+  for (const directory of [root, work, upper]) await mkdir(directory, { recursive: true });
   const options = `lowerdir=${lower.join(':')},upperdir=${upper},workdir=${work}`;
-  await command('mount', '-t', 'overlay', 'overlay', '-o', options, root);
+  await runOnHost('mount', '-t', 'overlay', 'overlay', '-o', options, root);
   return root;
 }
 

@@ -10,12 +10,12 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { sampledRanges } from '../../../app/host/boot/blank-device.ts';
 import { VOLUME_TAG } from '../../../lib/names.ts';
-import type { EmulatedAccount } from '../world.ts';
-import { command } from './command.ts';
+import type { EmulatedAccount } from '../types.ts';
+import { runOnHost } from './command.ts';
 
 const BYTES_PER_GIB = 2 ** 30;
 
-const describedSchema = z.object({
+const describeVolumesSchema = z.object({
   Volumes: z.tuple([
     z.object({
       Size: z.number(),
@@ -27,9 +27,9 @@ const describedSchema = z.object({
 
 export interface VolumeFiles {
   /** Returns a volume's file, creating it if necessary. The volume need not belong to a stack. */
-  fileOf(volumeId: string, region: string): Promise<string>;
+  ensureFile(volumeId: string, region: string): Promise<string>;
   /** Copies the volume's current content. The caller must prevent concurrent writes. */
-  snapshot(snapshotId: string, of: { readonly volumeId: string; readonly region: string }): Promise<void>;
+  snapshot(snapshotId: string, source: { readonly volumeId: string; readonly region: string }): Promise<void>;
 }
 
 /**
@@ -37,37 +37,37 @@ export interface VolumeFiles {
  * IDs on every start.
  */
 export function createVolumeFiles({ moto }: Pick<EmulatedAccount, 'moto'>, folder: string): VolumeFiles {
-  const idOfFile = new Map<string, string>();
-  const snapshots = join(folder, 'snapshots');
-  rmSync(snapshots, { recursive: true, force: true });
+  const volumeIdByFile = new Map<string, string>();
+  const snapshotDirectory = join(folder, 'snapshots');
+  rmSync(snapshotDirectory, { recursive: true, force: true });
 
-  const fileOf: VolumeFiles['fileOf'] = async (volumeId, region) => {
-    const described = await moto.call({
+  const ensureFile: VolumeFiles['ensureFile'] = async (volumeId, region) => {
+    const response = await moto.call({
       service: 'ec2',
       region,
       operation: 'DescribeVolumes',
       parameters: { VolumeIds: [volumeId] },
     });
-    const [{ Size, SnapshotId, Tags }] = describedSchema.parse(described).Volumes;
+    const [{ Size, SnapshotId, Tags }] = describeVolumesSchema.parse(response).Volumes;
     const name = Tags.find(({ Key }) => Key === VOLUME_TAG)?.Value.replaceAll('/', '-') ?? volumeId;
     const file = join(folder, `${region}-${name}.img`);
     // A new volume has replaced the previous one with this tag.
-    if (idOfFile.has(file) && idOfFile.get(file) !== volumeId) await rm(file, { force: true });
-    idOfFile.set(file, volumeId);
-    await mkdir(snapshots, { recursive: true });
+    if (volumeIdByFile.has(file) && volumeIdByFile.get(file) !== volumeId) await rm(file, { force: true });
+    volumeIdByFile.set(file, volumeId);
+    await mkdir(snapshotDirectory, { recursive: true });
     if (!existsSync(file)) {
       // Write to a temporary file, so that a partial copy is never mistaken for the volume.
       if (SnapshotId === '') writeNewVolume(`${file}.part`, Size * BYTES_PER_GIB);
-      else await command('cp', join(snapshots, SnapshotId), `${file}.part`);
+      else await runOnHost('cp', join(snapshotDirectory, SnapshotId), `${file}.part`);
       await rename(`${file}.part`, file);
     }
     await truncate(file, Size * BYTES_PER_GIB);
     return file;
   };
   return {
-    fileOf,
+    ensureFile,
     snapshot: async (snapshotId, { volumeId, region }) => {
-      await command('cp', await fileOf(volumeId, region), join(snapshots, snapshotId));
+      await runOnHost('cp', await ensureFile(volumeId, region), join(snapshotDirectory, snapshotId));
     },
   };
 }

@@ -5,8 +5,8 @@
 
 import { asArray, asObject, type Properties, type TemplateValue } from '../../../cli/assembly.ts';
 import type { CreatedResource, ResourceRegistry } from '../../trial/resource-registry.ts';
-import type { Link } from '../world.ts';
-import { balancerLinks } from './links.ts';
+import type { NetworkInterface } from '../types.ts';
+import { loadBalancerInterfaces } from './links.ts';
 
 export interface LoadBalancer {
   /** The display name and network namespace name, such as `webhead-balancer.us-east-1`. */
@@ -15,8 +15,8 @@ export interface LoadBalancer {
   /** For example `web-1.us-east-1.elb.amazonaws.com`. */
   readonly dnsName: string;
   readonly kind: 'application' | 'network';
-  readonly links: readonly Link[];
-  readonly idleSecondsMax: number;
+  readonly links: readonly NetworkInterface[];
+  readonly idleTimeoutSeconds: number;
   /** Whether to drop headers whose names contain characters other than letters, digits and hyphens. */
   readonly dropsInvalidHeaders: boolean;
   readonly listeners: readonly Listener[];
@@ -70,8 +70,8 @@ export interface HealthCheck {
   readonly codes: string;
   readonly intervalSeconds: number;
   readonly timeoutSeconds: number;
-  readonly healthyAfter: number;
-  readonly unhealthyAfter: number;
+  readonly healthyThreshold: number;
+  readonly unhealthyThreshold: number;
 }
 
 /**
@@ -79,13 +79,13 @@ export interface HealthCheck {
  * @throws RangeError for a feature that the proxy cannot emulate.
  */
 export function readLoadBalancers(registry: ResourceRegistry): readonly LoadBalancer[] {
-  const ofBalancer = (type: string, balancer: CreatedResource) =>
+  const resourcesOfBalancer = (type: string, balancer: CreatedResource) =>
     registry.ofType(type).filter(({ declared }) => declared['LoadBalancerArn'] === balancer.physicalId);
   return registry.ofType('AWS::ElasticLoadBalancingV2::LoadBalancer').map((balancer) => {
     const { region } = balancer.stack;
-    const attributes = attributesOf(balancer.declared['LoadBalancerAttributes']);
-    const listeners = ofBalancer('AWS::ElasticLoadBalancingV2::Listener', balancer).map((one) =>
-      readListener(registry, one),
+    const attributes = readAttributes(balancer.declared['LoadBalancerAttributes']);
+    const listeners = resourcesOfBalancer('AWS::ElasticLoadBalancingV2::Listener', balancer).map((listener) =>
+      readListener(registry, listener),
     );
     const groups = new Set(
       listeners
@@ -97,14 +97,14 @@ export function readLoadBalancers(registry: ResourceRegistry): readonly LoadBala
       region,
       dnsName: String(balancer.attributes['DNSName']),
       kind: balancer.declared['Type'] === 'network' ? 'network' : 'application',
-      links: balancerLinks(registry, balancer),
-      idleSecondsMax: Number(attributes['idle_timeout.timeout_seconds'] ?? 60),
+      links: loadBalancerInterfaces(registry, balancer),
+      idleTimeoutSeconds: Number(attributes['idle_timeout.timeout_seconds'] ?? 60),
       dropsInvalidHeaders: attributes['routing.http.drop_invalid_header_fields.enabled'] === 'true',
       listeners,
       groups: registry
         .ofType('AWS::ElasticLoadBalancingV2::TargetGroup')
-        .filter(({ stack, physicalId }) => stack.region === region && groups.has(nameOfGroup(physicalId)))
-        .map(readGroup),
+        .filter(({ stack, physicalId }) => stack.region === region && groups.has(targetGroupName(physicalId)))
+        .map(readTargetGroup),
     };
   });
 }
@@ -119,17 +119,17 @@ export function readableName(id: string): string {
 
 function readListener(registry: ResourceRegistry, listener: CreatedResource): Listener {
   const { Port: port, Protocol: protocol, Certificates: certificates, DefaultActions: actions } = listener.declared;
-  const arns = asArray(certificates).map((one) => String(asObject(one)['CertificateArn']));
+  const arns = asArray(certificates).map((certificate) => String(asObject(certificate)['CertificateArn']));
   return {
     port: Number(port),
-    protocol: oneOf(['HTTP', 'HTTPS', 'TCP'], protocol, 'protocol of a listener'),
+    protocol: requireOneOf(['HTTP', 'HTTPS', 'TCP'], protocol, 'protocol of a listener'),
     certificateNames: arns.flatMap((arn) => certificateNames(registry, arn, listener.stack.region)),
     rules: registry
       .ofType('AWS::ElasticLoadBalancingV2::ListenerRule')
       .filter(({ declared }) => declared['ListenerArn'] === listener.physicalId)
-      .sort((one, other) => Number(one.declared['Priority']) - Number(other.declared['Priority']))
+      .sort((a, b) => Number(a.declared['Priority']) - Number(b.declared['Priority']))
       .map(({ declared }) => ({
-        paths: asArray(declared['Conditions']).flatMap(pathsOf),
+        paths: asArray(declared['Conditions']).flatMap(readPathPatterns),
         action: readAction(declared['Actions']),
       })),
     defaultAction: readAction(actions),
@@ -140,24 +140,29 @@ function readListener(registry: ResourceRegistry, listener: CreatedResource): Li
 export function certificateNames(registry: ResourceRegistry, arn: string, region: string): readonly string[] {
   const certificate = registry.byPhysicalId(arn, region);
   if (certificate === undefined) throw new RangeError(`no template has the certificate ${arn}`);
-  const { DomainName: name, SubjectAlternativeNames: others } = certificate.declared;
-  return [...new Set([name, ...asArray(others)].map(String))];
+  const { DomainName: name, SubjectAlternativeNames: alternativeNames } = certificate.declared;
+  return [...new Set([name, ...asArray(alternativeNames)].map(String))];
 }
 
-function pathsOf(condition: TemplateValue): readonly string[] {
+function readPathPatterns(condition: TemplateValue): readonly string[] {
   const { Field: field, PathPatternConfig: config, Values: values } = asObject(condition);
-  oneOf(['path-pattern'], field, 'condition of a listener rule');
+  requireOneOf(['path-pattern'], field, 'condition of a listener rule');
   return asArray(asObject(config)['Values'] ?? values).map(String);
 }
 
 function readAction(actions: TemplateValue | undefined): Action {
   const [action] = asArray(actions).map(asObject);
-  const type = oneOf(['forward', 'redirect', 'fixed-response'], action?.['Type'], 'action of a listener');
-  if (type === 'forward') return { type, group: nameOfGroup(String(action?.['TargetGroupArn'])) };
+  const type = requireOneOf(['forward', 'redirect', 'fixed-response'], action?.['Type'], 'action of a listener');
+  if (type === 'forward') return { type, group: targetGroupName(String(action?.['TargetGroupArn'])) };
   if (type === 'redirect') {
-    const { Protocol: protocol, Port: port, StatusCode: status, ...others } = asObject(action?.['RedirectConfig']);
-    if (Object.keys(others).length > 0)
-      throw new RangeError(`redirect: got ${Object.keys(others)}, allowed: Protocol, Port, StatusCode`);
+    const {
+      Protocol: protocol,
+      Port: port,
+      StatusCode: status,
+      ...unsupportedFields
+    } = asObject(action?.['RedirectConfig']);
+    if (Object.keys(unsupportedFields).length > 0)
+      throw new RangeError(`redirect: got ${Object.keys(unsupportedFields)}, allowed: Protocol, Port, StatusCode`);
     return { type, protocol: String(protocol), port: String(port), status: status === 'HTTP_301' ? 301 : 302 };
   }
   const {
@@ -168,51 +173,54 @@ function readAction(actions: TemplateValue | undefined): Action {
   return { type, status: Number(status), contentType: String(contentType), body: String(body) };
 }
 
-function readGroup({ physicalId, declared }: CreatedResource): TargetGroup {
-  const attributes = attributesOf(declared['TargetGroupAttributes']);
-  const protocol = oneOf(['HTTP', 'HTTPS', 'TCP'], declared['Protocol'], 'protocol of a target group');
+function readTargetGroup({ physicalId, declared }: CreatedResource): TargetGroup {
+  const attributes = readAttributes(declared['TargetGroupAttributes']);
+  const protocol = requireOneOf(['HTTP', 'HTTPS', 'TCP'], declared['Protocol'], 'protocol of a target group');
   return {
     arn: physicalId,
-    name: nameOfGroup(physicalId),
+    name: targetGroupName(physicalId),
     protocol,
     usesLeastOutstandingRequests: attributes['load_balancing.algorithm.type'] === 'least_outstanding_requests',
     deregistrationDelaySeconds: Number(attributes['deregistration_delay.timeout_seconds'] ?? 300),
-    check: readCheck(declared, protocol),
+    check: readHealthCheck(declared, protocol),
   };
 }
 
 /** Omitted properties get the AWS defaults. */
-function readCheck(declared: Properties, protocol: TargetGroup['protocol']): HealthCheck {
-  const asked = declared['HealthCheckProtocol'] ?? (protocol === 'TCP' ? 'TCP' : 'HTTP');
-  const own = oneOf(['HTTP', 'HTTPS', 'TCP'], asked, 'protocol of a health check');
+function readHealthCheck(declared: Properties, protocol: TargetGroup['protocol']): HealthCheck {
+  const declaredProtocol = declared['HealthCheckProtocol'] ?? (protocol === 'TCP' ? 'TCP' : 'HTTP');
+  const checkProtocol = requireOneOf(['HTTP', 'HTTPS', 'TCP'], declaredProtocol, 'protocol of a health check');
   const port = Number(declared['HealthCheckPort'] ?? Number.NaN);
-  const timeoutSeconds = protocol !== 'TCP' ? 5 : own === 'TCP' ? 10 : 6;
+  const timeoutSeconds = protocol !== 'TCP' ? 5 : checkProtocol === 'TCP' ? 10 : 6;
   return {
-    protocol: own,
+    protocol: checkProtocol,
     path: String(declared['HealthCheckPath'] ?? '/'),
     port: Number.isNaN(port) ? undefined : port,
     codes: String(asObject(declared['Matcher'])['HttpCode'] ?? '200'),
     intervalSeconds: Number(declared['HealthCheckIntervalSeconds'] ?? 30),
     timeoutSeconds: Number(declared['HealthCheckTimeoutSeconds'] ?? timeoutSeconds),
-    healthyAfter: Number(declared['HealthyThresholdCount'] ?? 5),
-    unhealthyAfter: Number(declared['UnhealthyThresholdCount'] ?? 2),
+    healthyThreshold: Number(declared['HealthyThresholdCount'] ?? 5),
+    unhealthyThreshold: Number(declared['UnhealthyThresholdCount'] ?? 2),
   };
 }
 
-function attributesOf(list: TemplateValue | undefined): Properties {
-  return Object.fromEntries(asArray(list).map((one) => [String(asObject(one)['Key']), asObject(one)['Value'] ?? null]));
+function readAttributes(list: TemplateValue | undefined): Properties {
+  return Object.fromEntries(
+    asArray(list).map((attribute) => [String(asObject(attribute)['Key']), asObject(attribute)['Value'] ?? null]),
+  );
 }
 
-function nameOfGroup(arn: string): string {
+function targetGroupName(arn: string): string {
   return arn.split('/')[1] ?? arn;
 }
 
-function oneOf<const Value extends string>(
+function requireOneOf<const Value extends string>(
   allowed: readonly Value[],
-  got: TemplateValue | undefined,
-  what: string,
+  actual: TemplateValue | undefined,
+  label: string,
 ): Value {
-  const value = allowed.find((one) => one === got);
-  if (value === undefined) throw new RangeError(`${what}: got ${JSON.stringify(got)}, allowed: ${allowed.join(', ')}`);
+  const value = allowed.find((candidate) => candidate === actual);
+  if (value === undefined)
+    throw new RangeError(`${label}: got ${JSON.stringify(actual)}, allowed: ${allowed.join(', ')}`);
   return value;
 }

@@ -14,9 +14,9 @@ export const HEALTH_CHECK_SPEEDUP = 5;
  * The minimum ALB health check interval. A shorter interval would understate the recovery time after a zone outage, and
  * fail on a busy host.
  */
-const CHECK_MS_MIN = 5000;
+const MIN_CHECK_INTERVAL_MS = 5000;
 /** The ALB's timeout for connecting to a target. */
-const CONNECT_SECONDS = 10;
+const CONNECT_TIMEOUT_SECONDS = 10;
 /** The NLB's idle timeout. */
 const TCP_IDLE_SECONDS = 350;
 /** The connection limit, which is far above a rehearsal's peak. Each connection uses memory. */
@@ -24,12 +24,12 @@ const CONNECTIONS_MAX = 4000;
 /** An ALB accepts 64 KiB of headers. */
 const HEADER_BYTES_MAX = 65_536;
 
-export interface Timing {
+export interface HealthCheckTiming {
   /** Whether health checks use the unshortened intervals from the templates. */
   readonly checksAsDeclared: boolean;
 }
 
-export interface Files {
+export interface HaproxyFiles {
   /** The HAProxy runtime API socket. */
   readonly control: string;
   /** The server state saved by the previous HAProxy process. */
@@ -37,7 +37,7 @@ export interface Files {
   /** The PEM file with a listener's certificate and key. */
   readonly certificate: (port: number) => string;
   /** The file with the raw HTTP response for an unreachable target. */
-  readonly unreached: string;
+  readonly unreachableResponse: string;
 }
 
 /** A member of a target group. */
@@ -47,7 +47,7 @@ export interface Target {
 }
 
 /** Returns a target's HAProxy server name. Health checks send it as the Host header, as on AWS. */
-export function nameOfTarget({ address, port }: Target): string {
+export function targetServerName({ address, port }: Target): string {
   return `${address}:${port}`;
 }
 
@@ -74,12 +74,12 @@ export const UNREACHABLE_RESPONSE = [
  */
 export function renderHaproxyConfig(
   balancer: LoadBalancer,
-  files: Files,
-  timing: Timing,
+  files: HaproxyFiles,
+  timing: HealthCheckTiming,
   targets: ReadonlyMap<string, readonly Target[]> = new Map(),
 ): string {
   const isHttp = balancer.kind === 'application';
-  const idle = isHttp ? balancer.idleSecondsMax : TCP_IDLE_SECONDS;
+  const idleTimeoutSeconds = isHttp ? balancer.idleTimeoutSeconds : TCP_IDLE_SECONDS;
   const sections = [
     [
       'global',
@@ -96,9 +96,9 @@ export function renderHaproxyConfig(
       `mode ${isHttp ? 'http' : 'tcp'}`,
       'load-server-state-from-file global',
       'retries 0',
-      `timeout connect ${CONNECT_SECONDS}s`,
-      `timeout client ${idle}s`,
-      `timeout server ${idle}s`,
+      `timeout connect ${CONNECT_TIMEOUT_SECONDS}s`,
+      `timeout client ${idleTimeoutSeconds}s`,
+      `timeout server ${idleTimeoutSeconds}s`,
     ],
     ...balancer.listeners.map((listener) => frontend(balancer, listener, files)),
     ...balancer.groups.flatMap((group) => backends(group, { files, timing, targets: targets.get(group.name) ?? [] })),
@@ -106,22 +106,22 @@ export function renderHaproxyConfig(
   return `${sections.map((lines) => lines.join('\n  ')).join('\n\n')}\n`;
 }
 
-function frontend(balancer: LoadBalancer, listener: Listener, files: Files): readonly string[] {
+function frontend(balancer: LoadBalancer, listener: Listener, files: HaproxyFiles): readonly string[] {
   const { port, protocol, rules, defaultAction } = listener;
   const tls = protocol === 'HTTPS' ? ` ssl crt ${files.certificate(port)} alpn h2,http/1.1` : '';
-  const head = [`frontend port-${port}`, ...balancer.links.map(({ address }) => `bind ${address}:${port}${tls}`)];
-  if (protocol === 'TCP') return [...head, ...actionDirectives(defaultAction, '')];
+  const bindLines = [`frontend port-${port}`, ...balancer.links.map(({ address }) => `bind ${address}:${port}${tls}`)];
+  if (protocol === 'TCP') return [...bindLines, ...actionDirectives(defaultAction, '')];
   const directives = [defaultAction, ...rules.map(({ action }) => action)].flatMap((action, index) =>
     actionDirectives(action, `{ var(txn.rule) -m int ${index} }`),
   );
   return [
-    ...head,
-    ...headers(balancer, listener),
+    ...bindLines,
+    ...headerDirectives(balancer, listener),
     // The last matching line wins, so the rules are written in reverse priority order.
     'http-request set-var(txn.rule) int(0)',
     ...rules
       .map(
-        ({ paths }, index) => `http-request set-var(txn.rule) int(${index + 1}) if { path -m reg ${pattern(paths)} }`,
+        ({ paths }, index) => `http-request set-var(txn.rule) int(${index + 1}) if { path -m reg ${pathRegex(paths)} }`,
       )
       .reverse(),
     // HAProxy evaluates http-request rules before use_backend rules, and expects them in that order.
@@ -130,7 +130,7 @@ function frontend(balancer: LoadBalancer, listener: Listener, files: Files): rea
   ];
 }
 
-function headers({ dropsInvalidHeaders }: LoadBalancer, { port, protocol }: Listener): readonly string[] {
+function headerDirectives({ dropsInvalidHeaders }: LoadBalancer, { port, protocol }: Listener): readonly string[] {
   return [
     'http-request set-var(txn.began) date(0,ms)',
     ...(dropsInvalidHeaders ? ['http-request del-header "[^-A-Za-z0-9]" -m reg'] : []),
@@ -147,39 +147,45 @@ function headers({ dropsInvalidHeaders }: LoadBalancer, { port, protocol }: List
 
 /** @param condition the HAProxy condition for this action, or an empty string if the action is unconditional. */
 function actionDirectives(action: Action, condition: string): readonly string[] {
-  const only = condition === '' ? '' : ` if ${condition}`;
+  const conditionSuffix = condition === '' ? '' : ` if ${condition}`;
   switch (action.type) {
     case 'forward':
       return [
         // During a reload, the old process reports zero servers but still has requests to route.
         ...[`{ nbsrv(${action.group}) gt 0 }`, '{ stopping }'].map(
-          (has) => `use_backend ${action.group} if ${[condition, has].join(' ').trim()}`,
+          (backendCondition) => `use_backend ${action.group} if ${[condition, backendCondition].join(' ').trim()}`,
         ),
-        `use_backend ${failOpenBackend(action.group)}${only}`,
+        `use_backend ${failOpenBackend(action.group)}${conditionSuffix}`,
       ];
     case 'redirect': {
-      const place = `${action.protocol.toLowerCase()}://%[req.hdr(host),field(1,:)]:${action.port}%[pathq]`;
-      return [`http-request redirect code ${action.status} location "${place}"${only}`];
+      const location = `${action.protocol.toLowerCase()}://%[req.hdr(host),field(1,:)]:${action.port}%[pathq]`;
+      return [`http-request redirect code ${action.status} location "${location}"${conditionSuffix}`];
     }
     case 'fixed-response': {
       const { status, contentType, body } = action;
       const content = body === '' ? '' : ` content-type ${quoted(contentType)} string ${quoted(body)}`;
-      return [`http-request return status ${status}${content} hdr Server awselb/2.0${only}`];
+      return [`http-request return status ${status}${content} hdr Server awselb/2.0${conditionSuffix}`];
     }
   }
 }
 
 function backends(
   group: TargetGroup,
-  { files, timing, targets }: { readonly files: Files; readonly timing: Timing; readonly targets: readonly Target[] },
+  {
+    files,
+    timing,
+    targets,
+  }: { readonly files: HaproxyFiles; readonly timing: HealthCheckTiming; readonly targets: readonly Target[] },
 ): readonly (readonly string[])[] {
   const { name, protocol, check, usesLeastOutstandingRequests } = group;
   // An NLB selects a target by flow hash, which is effectively random.
   const balance = protocol === 'TCP' ? 'random(1)' : usesLeastOutstandingRequests ? 'leastconn' : 'roundrobin';
   const errorDirectives = protocol === 'TCP' ? [] : unreachableDirectives(files);
-  const all = failOpenBackend(name);
-  const servers = (isChecked: boolean) =>
-    targets.map((target) => `server ${nameOfTarget(target)} ${serverOptions(group, target, timing, isChecked)}`);
+  const failOpenName = failOpenBackend(name);
+  const servers = (hasHealthCheck: boolean) =>
+    targets.map(
+      (target) => `server ${targetServerName(target)} ${serverOptions(group, target, timing, hasHealthCheck)}`,
+    );
   return [
     [
       `backend ${name}`,
@@ -190,12 +196,12 @@ function backends(
       ...servers(true),
     ],
     [
-      `backend ${all}`,
+      `backend ${failOpenName}`,
       `balance ${balance}`,
       ...(protocol === 'TCP'
         ? []
         : [
-            `http-request return status 503 content-type text/html string "<h1>No targets.</h1>" hdr Server awselb/2.0 if { nbsrv(${all}) eq 0 }`,
+            `http-request return status 503 content-type text/html string "<h1>No targets.</h1>" hdr Server awselb/2.0 if { nbsrv(${failOpenName}) eq 0 }`,
           ]),
       ...errorDirectives,
       ...servers(false),
@@ -204,11 +210,11 @@ function backends(
 }
 
 /** An ALB returns 502 if the target refuses the connection, and 504 if the connection times out. */
-function unreachableDirectives({ unreached }: Files): readonly string[] {
+function unreachableDirectives({ unreachableResponse }: HaproxyFiles): readonly string[] {
   const header = 'X-Rehearsal-Unreached';
   return [
-    `errorfile 503 ${unreached}`,
-    `http-after-response set-status 504 if { res.hdr(${header}) -m found } { date(0,ms),sub(txn.began) ge ${CONNECT_SECONDS * 1000} }`,
+    `errorfile 503 ${unreachableResponse}`,
+    `http-after-response set-status 504 if { res.hdr(${header}) -m found } { date(0,ms),sub(txn.began) ge ${CONNECT_TIMEOUT_SECONDS * 1000} }`,
     `http-after-response del-header ${header}`,
   ];
 }
@@ -226,36 +232,41 @@ function healthCheckDirectives({ protocol, path, codes }: HealthCheck): readonly
 export function serverOptions(
   { protocol, check }: TargetGroup,
   { address, port }: Target,
-  timing: Timing,
-  isChecked: boolean,
+  timing: HealthCheckTiming,
+  hasHealthCheck: boolean,
 ): string {
   return [
     `${address}:${port}`,
     ...(protocol === 'HTTPS' ? ['ssl verify none'] : []),
-    ...(isChecked
-      ? [`check inter ${healthCheckIntervalMs(check, timing)} rise ${check.healthyAfter} fall ${check.unhealthyAfter}`]
+    ...(hasHealthCheck
+      ? [
+          `check inter ${healthCheckIntervalMs(check, timing)} rise ${check.healthyThreshold} fall ${check.unhealthyThreshold}`,
+        ]
       : []),
     // Without this option, servers added at run time are checked without TLS.
-    ...(isChecked && check.protocol === 'HTTPS' ? ['check-ssl verify none'] : []),
-    ...(isChecked && check.port !== undefined ? [`port ${check.port}`] : []),
+    ...(hasHealthCheck && check.protocol === 'HTTPS' ? ['check-ssl verify none'] : []),
+    ...(hasHealthCheck && check.port !== undefined ? [`port ${check.port}`] : []),
     // An NLB terminates connections to an unhealthy target.
-    ...(isChecked && protocol === 'TCP' ? ['on-marked-down shutdown-sessions'] : []),
+    ...(hasHealthCheck && protocol === 'TCP' ? ['on-marked-down shutdown-sessions'] : []),
   ].join(' ');
 }
 
-export function healthCheckIntervalMs({ intervalSeconds }: HealthCheck, { checksAsDeclared }: Timing): number {
+export function healthCheckIntervalMs(
+  { intervalSeconds }: HealthCheck,
+  { checksAsDeclared }: HealthCheckTiming,
+): number {
   const declaredMs = intervalSeconds * 1000;
   if (checksAsDeclared) return declaredMs;
-  return Math.max(Math.round(declaredMs / HEALTH_CHECK_SPEEDUP), Math.min(declaredMs, CHECK_MS_MIN));
+  return Math.max(Math.round(declaredMs / HEALTH_CHECK_SPEEDUP), Math.min(declaredMs, MIN_CHECK_INTERVAL_MS));
 }
 
-function pattern(paths: readonly string[]): string {
-  const one = (path: string) =>
+function pathRegex(paths: readonly string[]): string {
+  const toRegex = (path: string) =>
     path
       .replace(/[.+^${}()|[\]\\]/g, '\\$&')
       .replaceAll('*', '.*')
       .replaceAll('?', '.');
-  return quoted(`^(${paths.map(one).join('|')})$`);
+  return quoted(`^(${paths.map(toRegex).join('|')})$`);
 }
 
 function quoted(text: string): string {

@@ -7,19 +7,22 @@ import { asArray, asObject } from '../../../cli/assembly.ts';
 import { covers, prefixLength } from '../../../cli/topology/cidr.ts';
 import type { CreatedResource, ResourceRegistry } from '../../trial/resource-registry.ts';
 import { addressAt, awsAddresses } from '../network/aws-addresses.ts';
-import type { Link } from '../world.ts';
+import type { NetworkInterface } from '../types.ts';
 
 /**
  * Returns a load balancer's network interfaces, one per subnet. The addresses are deterministic, so the proxies and the
  * DNS server agree without coordination.
  */
-export function balancerLinks(registry: ResourceRegistry, balancer: CreatedResource): readonly Link[] {
+export function loadBalancerInterfaces(
+  registry: ResourceRegistry,
+  balancer: CreatedResource,
+): readonly NetworkInterface[] {
   const { Subnets: subnets, SubnetMappings: mappings, SecurityGroups: groups, Scheme: scheme } = balancer.declared;
-  const literal = asArray(mappings).map(asObject);
-  const subnetIds = [...asArray(subnets), ...literal.map(({ SubnetId: id }) => id)].map(String);
+  const subnetMappings = asArray(mappings).map(asObject);
+  const subnetIds = [...asArray(subnets), ...subnetMappings.map(({ SubnetId: id }) => id)].map(String);
   return subnetIds.map((subnetId) => {
-    const address = literal.find(({ SubnetId: id }) => id === subnetId)?.['PrivateIPv4Address'];
-    return linkOf(registry, balancer, {
+    const address = subnetMappings.find(({ SubnetId: id }) => id === subnetId)?.['PrivateIPv4Address'];
+    return allocateInterface(registry, balancer, {
       subnetId,
       securityGroupIds: asArray(groups).map(String),
       isPublic: scheme === 'internet-facing',
@@ -29,11 +32,11 @@ export function balancerLinks(registry: ResourceRegistry, balancer: CreatedResou
 }
 
 /** Returns a network interface with an unused address for an AWS-managed resource. */
-export function linkOf(
+export function allocateInterface(
   registry: ResourceRegistry,
   owner: CreatedResource,
-  link: Pick<Link, 'subnetId' | 'securityGroupIds' | 'isPublic'> & { readonly address?: string },
-): Link {
+  link: Pick<NetworkInterface, 'subnetId' | 'securityGroupIds' | 'isPublic'> & { readonly address?: string },
+): NetworkInterface {
   const { region } = owner.stack;
   const address = link.address ?? freeAddress(registry, owner, link.subnetId);
   return { ...link, region, address, macAddress: macAddressOf(address) };
@@ -51,25 +54,29 @@ function freeAddress(registry: ResourceRegistry, owner: CreatedResource, subnetI
     .ofType('AWS::EC2::SubnetCidrReservation')
     .filter(({ declared }) => declared['SubnetId'] === subnetId)
     .map(({ declared }) => String(declared['Cidr']));
-  const half = 2 ** (32 - prefixLength(cidr)) / 2;
+  const halfSubnetSize = 2 ** (32 - prefixLength(cidr)) / 2;
   // The last address is the broadcast address.
-  const choices = Array.from({ length: half - 1 }, (_, index) => addressAt(cidr, half + index));
-  const taken = new Set(awsAddresses(registry).values());
+  const candidates = Array.from({ length: halfSubnetSize - 1 }, (_, index) => addressAt(cidr, halfSubnetSize + index));
+  const usedAddresses = new Set(awsAddresses(registry).values());
   // Replay the allocation for each earlier resource in the subnet, so that no two get the same address.
-  for (const other of ownersIn(registry, subnetId, region)) {
-    const first = hashIndex(other, choices.length);
-    const address = [...choices.slice(first), ...choices.slice(0, first)].find(
-      (one) => !taken.has(one) && !reserved.some((range) => covers(range, one)),
+  for (const resource of managedResourcesInSubnet(registry, subnetId, region)) {
+    const startIndex = hashIndex(resource, candidates.length);
+    const address = [...candidates.slice(startIndex), ...candidates.slice(0, startIndex)].find(
+      (candidate) => !usedAddresses.has(candidate) && !reserved.some((range) => covers(range, candidate)),
     );
     if (address === undefined) break;
-    if (other === owner) return address;
-    taken.add(address);
+    if (resource === owner) return address;
+    usedAddresses.add(address);
   }
   throw new RangeError(`${subnetId} has no address left for ${owner.stack.name}/${owner.id}`);
 }
 
 /** Returns the load balancers and OpenSearch domains in a subnet, in creation order. */
-function ownersIn(registry: ResourceRegistry, subnetId: string, region: string): readonly CreatedResource[] {
+function managedResourcesInSubnet(
+  registry: ResourceRegistry,
+  subnetId: string,
+  region: string,
+): readonly CreatedResource[] {
   return registry.resources.filter(({ stack, resource, declared }) => {
     if (stack.region !== region) return false;
     if (resource.Type === 'AWS::OpenSearchService::Domain')
@@ -80,8 +87,8 @@ function ownersIn(registry: ResourceRegistry, subnetId: string, region: string):
   });
 }
 
-function hashIndex({ stack, id }: CreatedResource, choices: number): number {
-  return createHash('sha256').update(`${stack.name}/${id}`).digest().readUInt32BE() % choices;
+function hashIndex({ stack, id }: CreatedResource, count: number): number {
+  return createHash('sha256').update(`${stack.name}/${id}`).digest().readUInt32BE() % count;
 }
 
 function macAddressOf(address: string): string {

@@ -8,9 +8,9 @@ import { asArray, asObject } from '../../../cli/assembly.ts';
 import type { Moto } from '../../moto/moto.ts';
 import { readInstances } from '../instances/instances.ts';
 import { createSerialQueue } from '../network/change-queue.ts';
-import type { EmulatedAccount, LoadBalancers, Network, TargetHealth } from '../world.ts';
+import type { EmulatedAccount, LoadBalancers, Network, TargetHealth } from '../types.ts';
 import { type LoadBalancer, readLoadBalancers, type TargetGroup } from './declared.ts';
-import type { Timing } from './haproxy-config.ts';
+import type { HealthCheckTiming } from './haproxy-config.ts';
 import { type RunningBalancer, startBalancer } from './proxy.ts';
 import type { RegisteredTarget, TargetsByGroup } from './target-tracker.ts';
 
@@ -19,14 +19,14 @@ const FOLDER = '/run/balancers';
 const POLL_INTERVAL_MS = 1000;
 
 /** The states in which moto (the AWS API mock) reports a registered target. HAProxy determines the actual health. */
-const REGISTERED: readonly unknown[] = ['healthy', 'unhealthy', 'initial'];
+const REGISTERED_STATES: readonly unknown[] = ['healthy', 'unhealthy', 'initial'];
 
-export interface LoadBalancersOptions extends Partial<Timing> {
+export interface LoadBalancersOptions extends Partial<HealthCheckTiming> {
   readonly network: Network;
 }
 
 export async function startLoadBalancers(
-  world: EmulatedAccount,
+  emulator: EmulatedAccount,
   { network, checksAsDeclared = false }: LoadBalancersOptions,
 ): Promise<LoadBalancers> {
   const proxies = new Map<string, RunningBalancer>();
@@ -37,17 +37,17 @@ export async function startLoadBalancers(
   const start = async (balancer: LoadBalancer): Promise<RunningBalancer> => {
     await network.addHost(balancer.name, balancer.links);
     const folder = join(FOLDER, balancer.name);
-    return startBalancer(balancer, { folder, authority: world.authority, timing: { checksAsDeclared } });
+    return startBalancer(balancer, { folder, authority: emulator.authority, timing: { checksAsDeclared } });
   };
   const reconcile = async () => {
-    const balancers = readLoadBalancers(world.registry);
-    const gone = [...proxies].filter(([name]) => !balancers.some((one) => one.name === name));
-    for (const [name, proxy] of gone) {
+    const balancers = readLoadBalancers(emulator.registry);
+    const obsoleteProxies = [...proxies].filter(([name]) => !balancers.some((candidate) => candidate.name === name));
+    for (const [name, proxy] of obsoleteProxies) {
       await proxy.close();
       await network.removeHost(name);
       proxies.delete(name);
     }
-    const targets = await targetsOf(world.moto, balancers);
+    const targets = await readTargetsByRegion(emulator.moto, balancers);
     await Promise.all(
       balancers.map(async (balancer) => {
         const proxy = proxies.get(balancer.name) ?? (await start(balancer));
@@ -81,9 +81,12 @@ export async function startLoadBalancers(
 }
 
 /** Returns the registered targets by region. */
-async function targetsOf(moto: Moto, balancers: readonly LoadBalancer[]): Promise<ReadonlyMap<string, TargetsByGroup>> {
+async function readTargetsByRegion(
+  moto: Moto,
+  balancers: readonly LoadBalancer[],
+): Promise<ReadonlyMap<string, TargetsByGroup>> {
   const regions = [...new Set(balancers.map(({ region }) => region))].map(async (region) => {
-    const groups = balancers.filter((one) => one.region === region).flatMap((one) => one.groups);
+    const groups = balancers.filter((balancer) => balancer.region === region).flatMap((balancer) => balancer.groups);
     return [region, await readTargets(moto, region, groups)] as const;
   });
   return new Map(await Promise.all(regions));
@@ -95,13 +98,13 @@ async function targetsOf(moto: Moto, balancers: readonly LoadBalancer[]): Promis
  */
 async function readTargets(moto: Moto, region: string, groups: readonly TargetGroup[]): Promise<TargetsByGroup> {
   const instances = await readInstances(moto, region);
-  const addresses = new Map(instances.map(({ id, interfaces: [first] }) => [id, first?.address]));
-  const found = groups.map(async ({ arn, name }) => {
+  const addresses = new Map(instances.map(({ id, interfaces: [primaryInterface] }) => [id, primaryInterface?.address]));
+  const entries = groups.map(async ({ arn, name }) => {
     const parameters = { TargetGroupArn: arn };
     const response = await moto.call({ service: 'elbv2', region, operation: 'DescribeTargetHealth', parameters });
     const targets = asArray(asObject(response as never)['TargetHealthDescriptions'])
       .map(asObject)
-      .filter(({ TargetHealth: health }) => REGISTERED.includes(asObject(health)['State']))
+      .filter(({ TargetHealth: health }) => REGISTERED_STATES.includes(asObject(health)['State']))
       .flatMap(({ Target: target }): RegisteredTarget[] => {
         const id = String(asObject(target)['Id']);
         const address = id.startsWith('i-') ? addresses.get(id) : id;
@@ -110,5 +113,5 @@ async function readTargets(moto: Moto, region: string, groups: readonly TargetGr
       });
     return [name, targets] as const;
   });
-  return new Map(await Promise.all(found));
+  return new Map(await Promise.all(entries));
 }

@@ -5,11 +5,16 @@
 
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { RehearsalCa, TargetHealth } from '../world.ts';
+import type { RehearsalCa, TargetHealth } from '../types.ts';
 import type { LoadBalancer } from './declared.ts';
 import { startHaproxy } from './haproxy.ts';
-import { type Files, renderHaproxyConfig, type Timing, UNREACHABLE_RESPONSE } from './haproxy-config.ts';
-import { command } from './runtime-api.ts';
+import {
+  type HaproxyFiles,
+  type HealthCheckTiming,
+  renderHaproxyConfig,
+  UNREACHABLE_RESPONSE,
+} from './haproxy-config.ts';
+import { sendRuntimeCommands } from './runtime-api.ts';
 import { createTargetTracker, type TargetsByGroup } from './target-tracker.ts';
 
 export interface RunningBalancer {
@@ -20,10 +25,10 @@ export interface RunningBalancer {
   close(): Promise<void>;
 }
 
-interface Options {
+interface ProxyOptions {
   readonly folder: string;
   readonly authority: RehearsalCa;
-  readonly timing: Timing;
+  readonly timing: HealthCheckTiming;
 }
 
 /**
@@ -31,38 +36,38 @@ interface Options {
  * healthy.
  */
 export async function startBalancer(
-  first: LoadBalancer,
-  { folder, authority, timing }: Options,
+  initialBalancer: LoadBalancer,
+  { folder, authority: ca, timing }: ProxyOptions,
 ): Promise<RunningBalancer> {
-  const files: Files = {
+  const files: HaproxyFiles = {
     control: join(folder, 'control.sock'),
     state: join(folder, 'state'),
-    unreached: join(folder, 'unreached.http'),
+    unreachableResponse: join(folder, 'unreached.http'),
     certificate: (port) => join(folder, `${port}.pem`),
   };
   const tracker = createTargetTracker(files.control, timing);
   await mkdir(folder, { recursive: true });
-  await writeFile(files.unreached, UNREACHABLE_RESPONSE);
+  await writeFile(files.unreachableResponse, UNREACHABLE_RESPONSE);
   // An empty server state file contains only its format version.
   await writeFile(files.state, '1\n');
-  await writeCertificates(first, files, authority);
-  let text = renderHaproxyConfig(first, files, timing);
-  const haproxyOptions = { folder, control: files.control, namespace: first.name };
-  let server = await startHaproxy(text, haproxyOptions);
+  await writeCertificates(initialBalancer, files, ca);
+  let currentConfig = renderHaproxyConfig(initialBalancer, files, timing);
+  const haproxyOptions = { folder, control: files.control, namespace: initialBalancer.name };
+  let server = await startHaproxy(currentConfig, haproxyOptions);
 
   /** Replaces the process with one that has the new configuration and the previous target states. */
   const reload = async (balancer: LoadBalancer) => {
-    await writeCertificates(balancer, files, authority);
-    await writeFile(files.state, `${await command(files.control, 'show servers state')}\n`);
+    await writeCertificates(balancer, files, ca);
+    await writeFile(files.state, `${await sendRuntimeCommands(files.control, 'show servers state')}\n`);
     const fullConfig = renderHaproxyConfig(balancer, files, timing, tracker.activeTargets());
-    server = await startHaproxy(fullConfig, { ...haproxyOptions, earlier: server });
+    server = await startHaproxy(fullConfig, { ...haproxyOptions, previous: server });
     tracker.prune(balancer.groups);
   };
   return {
     follow: async (balancer, targets) => {
-      const wanted = renderHaproxyConfig(balancer, files, timing);
-      if (wanted !== text) await reload(balancer);
-      text = wanted;
+      const desiredConfig = renderHaproxyConfig(balancer, files, timing);
+      if (desiredConfig !== currentConfig) await reload(balancer);
+      currentConfig = desiredConfig;
       for (const group of balancer.groups) await tracker.reconcile(group, targets.get(group.name) ?? []);
     },
     pollHealth: () => tracker.pollHealth(),
@@ -70,10 +75,10 @@ export async function startBalancer(
   };
 }
 
-async function writeCertificates({ listeners }: LoadBalancer, files: Files, authority: RehearsalCa): Promise<void> {
+async function writeCertificates({ listeners }: LoadBalancer, files: HaproxyFiles, ca: RehearsalCa): Promise<void> {
   for (const { port, certificateNames } of listeners) {
     if (certificateNames.length === 0) continue;
-    const { certificate, privateKey } = await authority.issue(certificateNames);
+    const { certificate, privateKey } = await ca.issue(certificateNames);
     await writeFile(files.certificate(port), `${certificate.trim()}\n${privateKey.trim()}\n`, { mode: 0o600 });
   }
 }

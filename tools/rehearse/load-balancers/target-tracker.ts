@@ -5,17 +5,17 @@
  * target is healthy.
  */
 
-import type { TargetHealth } from '../world.ts';
+import type { TargetHealth } from '../types.ts';
 import type { TargetGroup } from './declared.ts';
 import {
   failOpenBackend,
+  type HealthCheckTiming,
   healthCheckIntervalMs,
-  nameOfTarget,
   serverOptions,
   type Target,
-  type Timing,
+  targetServerName,
 } from './haproxy-config.ts';
-import { command, readServers } from './runtime-api.ts';
+import { readServers, sendRuntimeCommands } from './runtime-api.ts';
 
 /** A target with its AWS target ID. */
 export interface RegisteredTarget extends Target {
@@ -39,44 +39,59 @@ export interface TargetTracker {
 interface TrackedTarget {
   readonly group: TargetGroup;
   readonly target: RegisteredTarget;
-  readonly since: number;
+  readonly registeredAt: number;
   wasUp: boolean;
   /** When a draining target is removed, even with requests in flight. An idle target is removed sooner. */
   drainDeadline: number | undefined;
 }
 
-const ADDED = 'New server registered.';
+const SERVER_ADDED_RESPONSE = 'New server registered.';
 
-export function createTargetTracker(socket: string, timing: Timing): TargetTracker {
+export function createTargetTracker(socket: string, timing: HealthCheckTiming): TargetTracker {
   const tracked = new Map<string, TrackedTarget>();
   const activeEntries = () => [...tracked.values()].filter(({ drainDeadline }) => drainDeadline === undefined);
 
   const register = async (group: TargetGroup, target: RegisteredTarget) => {
-    const key = keyOf(group, target);
-    const own = tracked.get(key);
-    if (own?.drainDeadline === undefined && own?.target.id === target.id) return;
-    const failOpenServer = `${failOpenBackend(group.name)}/${nameOfTarget(target)}`;
-    if (own === undefined) {
-      await runChecked(socket, `add server ${key} ${serverOptions(group, target, timing, true)}`, ADDED);
-      await runChecked(socket, `add server ${failOpenServer} ${serverOptions(group, target, timing, false)}`, ADDED);
+    const key = serverKey(group, target);
+    const existing = tracked.get(key);
+    if (existing?.drainDeadline === undefined && existing?.target.id === target.id) return;
+    const failOpenServer = `${failOpenBackend(group.name)}/${targetServerName(target)}`;
+    if (existing === undefined) {
+      await runChecked(
+        socket,
+        `add server ${key} ${serverOptions(group, target, timing, true)}`,
+        SERVER_ADDED_RESPONSE,
+      );
+      await runChecked(
+        socket,
+        `add server ${failOpenServer} ${serverOptions(group, target, timing, false)}`,
+        SERVER_ADDED_RESPONSE,
+      );
     }
     // HAProxy treats a newly enabled server as healthy. Mark it down first, so that it must pass its checks before it
     // receives requests.
-    const steps = ['state drain', 'health down', 'state ready'].map((step) => `set server ${key} ${step}`);
-    await runChecked(socket, [`enable health ${key}`, ...steps, `set server ${failOpenServer} state ready`].join(';'));
-    tracked.set(key, { group, target, since: Date.now(), wasUp: false, drainDeadline: undefined });
+    const commands = ['state drain', 'health down', 'state ready'].map((step) => `set server ${key} ${step}`);
+    await runChecked(
+      socket,
+      [`enable health ${key}`, ...commands, `set server ${failOpenServer} state ready`].join(';'),
+    );
+    tracked.set(key, { group, target, registeredAt: Date.now(), wasUp: false, drainDeadline: undefined });
   };
-  const drain = async (one: TrackedTarget) => {
-    const backends = [one.group.name, failOpenBackend(one.group.name)];
-    const steps = backends.map((backend) => `set server ${backend}/${nameOfTarget(one.target)} state drain`);
-    await runChecked(socket, steps.join(';'));
-    one.drainDeadline = Date.now() + one.group.deregistrationDelaySeconds * 1000;
+  const drain = async (entry: TrackedTarget) => {
+    const backends = [entry.group.name, failOpenBackend(entry.group.name)];
+    const commands = backends.map((backend) => `set server ${backend}/${targetServerName(entry.target)} state drain`);
+    await runChecked(socket, commands.join(';'));
+    entry.drainDeadline = Date.now() + entry.group.deregistrationDelaySeconds * 1000;
   };
   const remove = async (key: string, { group, target }: TrackedTarget) => {
     const responses = [group.name, failOpenBackend(group.name)].map((backend) => {
-      const server = `${backend}/${nameOfTarget(target)}`;
-      const steps = [`set server ${server} state maint`, `shutdown sessions server ${server}`, `del server ${server}`];
-      return command(socket, ...steps);
+      const server = `${backend}/${targetServerName(target)}`;
+      const commands = [
+        `set server ${server} state maint`,
+        `shutdown sessions server ${server}`,
+        `del server ${server}`,
+      ];
+      return sendRuntimeCommands(socket, ...commands);
     });
     // HAProxy rejects the deletion while a connection is closing. The next poll retries.
     if ((await Promise.all(responses)).every((response) => /Server deleted|No such server/.test(response)))
@@ -86,27 +101,27 @@ export function createTargetTracker(socket: string, timing: Timing): TargetTrack
   return {
     reconcile: async (group, targets) => {
       for (const target of targets) await register(group, target);
-      const names = new Set(targets.map((target) => keyOf(group, target)));
-      const gone = activeEntries().filter(
-        (one) => one.group.name === group.name && !names.has(keyOf(group, one.target)),
+      const registeredKeys = new Set(targets.map((target) => serverKey(group, target)));
+      const deregistered = activeEntries().filter(
+        (entry) => entry.group.name === group.name && !registeredKeys.has(serverKey(group, entry.target)),
       );
-      for (const one of gone) await drain(one);
+      for (const one of deregistered) await drain(one);
     },
     pollHealth: async () => {
       const servers = await readServers(socket);
-      for (const [key, one] of tracked) {
-        one.wasUp ||= servers.get(key)?.isUp === true;
-        if (one.drainDeadline === undefined) continue;
-        const isBusy = [key, `${failOpenBackend(one.group.name)}/${nameOfTarget(one.target)}`].some(
-          (server) => (servers.get(server)?.busyWith ?? 0) > 0,
+      for (const [key, entry] of tracked) {
+        entry.wasUp ||= servers.get(key)?.isUp === true;
+        if (entry.drainDeadline === undefined) continue;
+        const isBusy = [key, `${failOpenBackend(entry.group.name)}/${targetServerName(entry.target)}`].some(
+          (server) => (servers.get(server)?.activeSessions ?? 0) > 0,
         );
-        if (!isBusy || one.drainDeadline < Date.now()) await remove(key, one);
+        if (!isBusy || entry.drainDeadline < Date.now()) await remove(key, entry);
       }
-      return [...tracked].map(([key, one]) => healthOf(one, servers.get(key)?.isUp === true, timing));
+      return [...tracked].map(([key, entry]) => toTargetHealth(entry, servers.get(key)?.isUp === true, timing));
     },
     activeTargets: () => {
       const byGroup = Map.groupBy(activeEntries(), ({ group }) => group.name);
-      return new Map([...byGroup].map(([name, own]) => [name, own.map(({ target }) => target)]));
+      return new Map([...byGroup].map(([name, entries]) => [name, entries.map(({ target }) => target)]));
     },
     prune: (groups) => {
       for (const [key, { group, drainDeadline }] of tracked) {
@@ -116,23 +131,24 @@ export function createTargetTracker(socket: string, timing: Timing): TargetTrack
   };
 }
 
-function keyOf({ name }: TargetGroup, target: Target): string {
-  return `${name}/${nameOfTarget(target)}`;
+function serverKey({ name }: TargetGroup, target: Target): string {
+  return `${name}/${targetServerName(target)}`;
 }
 
-function healthOf(
-  { group, target, since, wasUp, drainDeadline }: TrackedTarget,
+function toTargetHealth(
+  { group, target, registeredAt, wasUp, drainDeadline }: TrackedTarget,
   isUp: boolean,
-  timing: Timing,
+  timing: HealthCheckTiming,
 ): TargetHealth {
-  const place = { targetGroupArn: group.arn, targetId: target.id, port: target.port };
-  if (drainDeadline !== undefined) return { ...place, state: 'draining' };
-  const isNew = !wasUp && Date.now() - since < healthCheckIntervalMs(group.check, timing) * group.check.unhealthyAfter;
+  const identity = { targetGroupArn: group.arn, targetId: target.id, port: target.port };
+  if (drainDeadline !== undefined) return { ...identity, state: 'draining' };
+  const isNew =
+    !wasUp && Date.now() - registeredAt < healthCheckIntervalMs(group.check, timing) * group.check.unhealthyThreshold;
   const state = isUp ? 'healthy' : isNew ? 'initial' : 'unhealthy';
-  return { ...place, state };
+  return { ...identity, state };
 }
 
-async function runChecked(socket: string, text: string, wanted = ''): Promise<void> {
-  const response = await command(socket, text);
-  if (response !== wanted) throw new Error(`HAProxy returned "${response}" for ${text}`);
+async function runChecked(socket: string, commandLine: string, expectedResponse = ''): Promise<void> {
+  const response = await sendRuntimeCommands(socket, commandLine);
+  if (response !== expectedResponse) throw new Error(`HAProxy returned "${response}" for ${commandLine}`);
 }

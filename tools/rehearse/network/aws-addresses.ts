@@ -14,11 +14,11 @@ export interface EndpointAddresses {
 
 /** Returns the addresses of the interface endpoints, to which AWS service names resolve inside the VPC. */
 export function endpointAddresses(registry: ResourceRegistry): readonly EndpointAddresses[] {
-  const taken = awsAddresses(registry);
+  const assigned = awsAddresses(registry);
   return interfaceEndpoints(registry).map(({ physicalId, stack, declared }) => ({
     region: stack.region,
     serviceName: String(declared['ServiceName']),
-    addresses: asArray(declared['SubnetIds']).map((id) => addressIn(taken, physicalId, String(id))),
+    addresses: asArray(declared['SubnetIds']).map((id) => getAssignedAddress(assigned, physicalId, String(id))),
   }));
 }
 
@@ -41,9 +41,9 @@ export function awsAddresses(registry: ResourceRegistry): ReadonlyMap<string, st
       .map(({ physicalId, declared }) => [physicalId, String(declared['CidrBlock'])] as const),
   );
   return new Map(
-    [...bySubnet].flatMap(([subnetId, within]) => {
-      const free = lastAddresses(ranges.get(subnetId) ?? '', reservedAddresses(registry, subnetId));
-      return within.map(([id]) => {
+    [...bySubnet].flatMap(([subnetId, subnetPlacements]) => {
+      const free = freeAddressesDescending(ranges.get(subnetId) ?? '', reservedAddresses(registry, subnetId));
+      return subnetPlacements.map(([id]) => {
         const address = free.next().value;
         if (address === undefined) throw new RangeError(`${subnetId} has no address left for ${id}`);
         return [keyOf(id, subnetId), address] as const;
@@ -53,7 +53,7 @@ export function awsAddresses(registry: ResourceRegistry): ReadonlyMap<string, st
 }
 
 /** @throws RangeError if the resource has no address in the subnet. */
-export function addressIn(addresses: ReadonlyMap<string, string>, id: string, subnetId: string): string {
+export function getAssignedAddress(addresses: ReadonlyMap<string, string>, id: string, subnetId: string): string {
   const address = addresses.get(keyOf(id, subnetId));
   if (address === undefined) throw new RangeError(`${id} has no address in ${subnetId}`);
   return address;
@@ -61,8 +61,8 @@ export function addressIn(addresses: ReadonlyMap<string, string>, id: string, su
 
 /** Returns the address at an offset in a CIDR block. Offset 2 of 10.40.8.0/24 is 10.40.8.2. */
 export function addressAt(range: string, offset: number): string {
-  const [first = ''] = range.split('/');
-  const number = first.split('.').reduce((sum, octet) => sum * 256 + Number(octet), 0) + offset;
+  const [baseAddress = ''] = range.split('/');
+  const number = baseAddress.split('.').reduce((sum, octet) => sum * 256 + Number(octet), 0) + offset;
   return [24, 16, 8, 0].map((bits) => Math.floor(number / 2 ** bits) % 256).join('.');
 }
 
@@ -76,21 +76,27 @@ function keyOf(id: string, subnetId: string): string {
 
 /** Returns a subnet's CIDR reservations and the fixed addresses of its interfaces and load balancers. */
 function reservedAddresses(registry: ResourceRegistry, subnetId: string): readonly string[] {
-  const within = (type: string) => registry.ofType(type).map(({ declared }) => declared);
-  const mappings = within('AWS::ElasticLoadBalancingV2::LoadBalancer').flatMap(({ SubnetMappings: all }) =>
-    asArray(all).map(asObject),
+  const propertiesOfType = (type: string) => registry.ofType(type).map(({ declared }) => declared);
+  const mappings = propertiesOfType('AWS::ElasticLoadBalancingV2::LoadBalancer').flatMap(
+    ({ SubnetMappings: subnetMappings }) => asArray(subnetMappings).map(asObject),
   );
-  return [...within('AWS::EC2::SubnetCidrReservation'), ...within('AWS::EC2::NetworkInterface'), ...mappings]
-    .filter((one) => one['SubnetId'] === subnetId)
-    .flatMap((one) => one['Cidr'] ?? one['PrivateIpAddress'] ?? one['PrivateIPv4Address'] ?? [])
+  return [
+    ...propertiesOfType('AWS::EC2::SubnetCidrReservation'),
+    ...propertiesOfType('AWS::EC2::NetworkInterface'),
+    ...mappings,
+  ]
+    .filter((properties) => properties['SubnetId'] === subnetId)
+    .flatMap(
+      (properties) => properties['Cidr'] ?? properties['PrivateIpAddress'] ?? properties['PrivateIPv4Address'] ?? [],
+    )
     .map(String);
 }
 
 /** Yields usable addresses in descending order. AWS reserves the first four addresses and the last one. */
-function* lastAddresses(range: string, reserved: readonly string[]): Generator<string, undefined> {
+function* freeAddressesDescending(range: string, reserved: readonly string[]): Generator<string, undefined> {
   for (let offset = 2 ** (32 - prefixLength(range)) - 2; offset >= 4; offset -= 1) {
     const address = addressAt(range, offset);
-    if (!reserved.some((one) => covers(one, address))) yield address;
+    if (!reserved.some((reservedRange) => covers(reservedRange, address))) yield address;
   }
   return undefined;
 }

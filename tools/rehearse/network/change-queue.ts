@@ -3,21 +3,21 @@
  * change runs are batched, so adding all hosts of a region takes about a second.
  */
 
-import type { Link } from '../world.ts';
+import type { NetworkInterface } from '../types.ts';
 
 export interface NewHost {
   readonly name: string;
-  readonly links: readonly Link[];
+  readonly links: readonly NetworkInterface[];
 }
 
 type Enqueue = <Result>(change: () => Promise<Result>) => Promise<Result>;
 
 /** Returns a queue that starts each change after the previous one has settled. */
 export function createSerialQueue(): Enqueue {
-  let last: Promise<unknown> = Promise.resolve();
+  let previous: Promise<unknown> = Promise.resolve();
   return (change) => {
-    const next = last.then(change);
-    last = next.catch(() => undefined);
+    const next = previous.then(change);
+    previous = next.catch(() => undefined);
     return next;
   };
 }
@@ -27,17 +27,17 @@ export function createSerialQueue(): Enqueue {
  * @param addHosts returns an error for each rejected host, by name.
  */
 export function createHostBatcher(
-  inTurn: Enqueue,
+  enqueue: Enqueue,
   addHosts: (hosts: readonly NewHost[]) => Promise<ReadonlyMap<string, Error>>,
 ): {
-  add(name: string, links: readonly Link[]): Promise<void>;
+  add(name: string, links: readonly NetworkInterface[]): Promise<void>;
   /** Closes the current batch, so that later hosts queue behind the changes requested before them. */
   end(): void;
 } {
   let batch: { readonly hosts: NewHost[]; readonly added: ReturnType<typeof addHosts> } | undefined;
-  const begin = () => {
+  const startBatch = () => {
     const hosts: NewHost[] = [];
-    const added = inTurn(() => {
+    const added = enqueue(() => {
       if (batch?.hosts === hosts) batch = undefined;
       return addHosts(hosts);
     });
@@ -45,10 +45,10 @@ export function createHostBatcher(
   };
   return {
     add: async (name, links) => {
-      batch ??= begin();
+      batch ??= startBatch();
       batch.hosts.push({ name, links });
-      const refused = (await batch.added).get(name);
-      if (refused !== undefined) throw refused;
+      const error = (await batch.added).get(name);
+      if (error !== undefined) throw error;
     },
     end: () => {
       batch = undefined;

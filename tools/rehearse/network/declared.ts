@@ -30,8 +30,8 @@ export interface Subnet {
 /** The source or destination of a rule: a security group, a CIDR block or an AWS-managed prefix list. */
 export type Peer = { readonly groupId: string } | { readonly range: string } | { readonly prefixListId: string };
 
-export interface Rule {
-  readonly way: 'in' | 'out';
+export interface SecurityGroupRule {
+  readonly direction: 'in' | 'out';
   readonly groupId: string;
   readonly peer: Peer;
   /** `tcp`, `udp`, `icmp`, or `-1` for all. */
@@ -54,7 +54,7 @@ export interface RegionNetwork {
   readonly range: string;
   readonly subnets: readonly Subnet[];
   readonly groupIds: readonly string[];
-  readonly rules: readonly Rule[];
+  readonly rules: readonly SecurityGroupRule[];
   readonly endpoints: readonly InterfaceEndpoint[];
   readonly elasticAddresses: readonly string[];
 }
@@ -89,27 +89,27 @@ function readRegionNetwork(registry: ResourceRegistry, vpc: CreatedResource): Re
   const inRegion = (type: string) => registry.ofType(type).filter(({ stack }) => stack.region === region);
   const endpoints = inRegion('AWS::EC2::VPCEndpoint');
   const groups = inRegion('AWS::EC2::SecurityGroup');
-  const tables = new Map(
+  const routeTableBySubnet = new Map(
     inRegion('AWS::EC2::SubnetRouteTableAssociation').map(({ declared }) => [
       String(declared['SubnetId']),
       String(declared['RouteTableId']),
     ]),
   );
-  const routes = Map.groupBy(inRegion('AWS::EC2::Route'), ({ declared }) => String(declared['RouteTableId']));
-  const tablesToS3 = new Set(endpoints.flatMap(({ declared }) => asArray(declared['RouteTableIds'])));
+  const routesByTable = Map.groupBy(inRegion('AWS::EC2::Route'), ({ declared }) => String(declared['RouteTableId']));
+  const tablesWithS3Route = new Set(endpoints.flatMap(({ declared }) => asArray(declared['RouteTableIds'])));
   return {
     region,
     vpcId: vpc.physicalId,
     range: String(vpc.declared['CidrBlock']),
     subnets: inRegion('AWS::EC2::Subnet').map(({ physicalId: id, declared }) => {
       // A subnet without an association uses the main route table, which has only the local route.
-      const table = tables.get(id) ?? '';
+      const table = routeTableBySubnet.get(id) ?? '';
       return {
         id,
         range: String(declared['CidrBlock']),
         zone: String(declared['AvailabilityZone']),
-        routes: (routes.get(table) ?? []).map((route) => readRoute(route, registry)),
-        reachesS3: tablesToS3.has(table),
+        routes: (routesByTable.get(table) ?? []).map((route) => readRoute(route, registry)),
+        reachesS3: tablesWithS3Route.has(table),
       };
     }),
     groupIds: groups.map(({ physicalId }) => physicalId),
@@ -146,25 +146,26 @@ function readRoute({ stack, physicalId, declared }: CreatedResource, registry: R
 }
 
 /** Returns a security group's inline rules. */
-function inlineRules({ physicalId: groupId, declared }: CreatedResource): readonly Rule[] {
+function inlineRules({ physicalId: groupId, declared }: CreatedResource): readonly SecurityGroupRule[] {
   const { SecurityGroupIngress: ingress, SecurityGroupEgress: egress = [ALLOW_ALL] } = declared;
-  const read = (way: Rule['way']) => (rule: TemplateValue) => readRule(way, { ...asObject(rule), GroupId: groupId });
-  return [...asArray(ingress).map(read('in')), ...asArray(egress).map(read('out'))];
+  const ruleReader = (direction: SecurityGroupRule['direction']) => (rule: TemplateValue) =>
+    readRule(direction, { ...asObject(rule), GroupId: groupId });
+  return [...asArray(ingress).map(ruleReader('in')), ...asArray(egress).map(ruleReader('out'))];
 }
 
-function readRule(way: Rule['way'], declared: Properties): Rule {
+function readRule(direction: SecurityGroupRule['direction'], declared: Properties): SecurityGroupRule {
   const protocol = String(declared['IpProtocol']);
   return {
-    way,
+    direction,
     groupId: String(declared['GroupId']),
-    peer: peerOf(way === 'in' ? 'Source' : 'Destination', declared),
+    peer: readPeer(direction === 'in' ? 'Source' : 'Destination', declared),
     protocol,
     fromPort: Number(declared['FromPort'] ?? 0),
     toPort: Number(declared['ToPort'] ?? 65_535),
   };
 }
 
-function peerOf(side: 'Source' | 'Destination', declared: Properties): Peer {
+function readPeer(side: 'Source' | 'Destination', declared: Properties): Peer {
   const { [`${side}SecurityGroupId`]: groupId, [`${side}PrefixListId`]: prefixListId, CidrIp: range } = declared;
   if (groupId !== undefined) return { groupId: String(groupId) };
   if (prefixListId !== undefined) return { prefixListId: String(prefixListId) };

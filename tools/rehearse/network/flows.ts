@@ -7,23 +7,23 @@ import { spawn } from 'node:child_process';
 import { json } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import * as z from 'zod';
-import { allowsPort, INTERNET as EVERYBODY, endName, type Flow } from '../../../cli/topology/flows.ts';
+import { allowsPort, INTERNET as EVERYBODY, endpointName, type Flow } from '../../../cli/topology/flows.ts';
 import type { ResourceRegistry } from '../../trial/resource-registry.ts';
-import { INTERNET, type Link, publicAddressOf } from '../world.ts';
-import { addressIn, awsAddresses } from './aws-addresses.ts';
+import { INTERNET, type NetworkInterface, publicAddressOf } from '../types.ts';
+import { awsAddresses, getAssignedAddress } from './aws-addresses.ts';
 import { readRegionNetworks } from './declared.ts';
 import { SANDBOX_NAMESPACE } from './namespaces.ts';
 
-const PROGRAM = fileURLToPath(new URL('connect.py', import.meta.url));
+const CONNECT_SCRIPT = fileURLToPath(new URL('connect.py', import.meta.url));
 /** The connection timeout. It allows for a lost SYN, which is retransmitted after one second. */
-const SECONDS_MAX = 2.5;
+const CONNECT_TIMEOUT_SECONDS = 2.5;
 /** SSH and Cassandra's JMX port must never be reachable. */
 const FORBIDDEN_PORTS = [22, 7199];
 
 /** An instance or load balancer with its network interfaces. */
 export interface Host {
   readonly name: string;
-  readonly links: readonly Link[];
+  readonly links: readonly NetworkInterface[];
 }
 
 /** `refused` means that packets get through but nothing listens on the port. `silent` means that they are dropped. */
@@ -66,19 +66,19 @@ interface FlowOptions {
  * Attempts connections between all hosts, VPC endpoints and the internet, on every port that a flow uses.
  * @param flows the result of `readTopology` for the same templates.
  */
-export async function tryFlows(
+export async function probeFlows(
   registry: ResourceRegistry,
   flows: readonly Flow[],
   { hosts, forbiddenEvery = 20 }: FlowOptions,
 ): Promise<readonly Attempt[]> {
   const planned = planAttempts(registry, flows, hosts);
   const forbidden = planned.filter(({ isMeant }) => !isMeant);
-  const tried = [
+  const sampled = [
     ...planned.filter(({ isMeant }) => isMeant),
     ...forbidden.filter((_, index) => index % forbiddenEvery === 0),
   ];
-  const outcomes = await connect(tried);
-  return tried.map((one, index) => ({ ...one, outcome: outcomes[index] ?? 'silent' }));
+  const outcomes = await connect(sampled);
+  return sampled.map((attempt, index) => ({ ...attempt, outcome: outcomes[index] ?? 'silent' }));
 }
 
 /** Lists every combination of source, destination and port. */
@@ -88,16 +88,22 @@ function planAttempts(
   hosts: readonly Host[],
 ): readonly Omit<Attempt, 'outcome'>[] {
   const peers = [...hosts.flatMap(hostEndpoints), ...awsEndpoints(registry)];
-  const named = flows.map((flow) => ({ flow, from: nameOf(registry, flow.from), to: nameOf(registry, flow.to) }));
+  const resolvedFlows = flows.map((flow) => ({
+    flow,
+    from: resolvePeerName(registry, flow.from),
+    to: resolvePeerName(registry, flow.to),
+  }));
   const labels = new Map(
-    named.flatMap(({ flow: { from, to }, ...names }) => [
-      [names.from, endName(from)],
-      [names.to, endName(to)],
+    resolvedFlows.flatMap(({ flow: { from, to }, ...names }) => [
+      [names.from, endpointName(from)],
+      [names.to, endpointName(to)],
     ]),
   );
   const label = ({ names }: Endpoint) => names.map((name) => labels.get(name) ?? name).join(', ');
   const isAllowed = (from: readonly string[], to: readonly string[], port: number) =>
-    named.some((one) => from.includes(one.from) && to.includes(one.to) && allowsPort(one.flow, port));
+    resolvedFlows.some(
+      (resolved) => from.includes(resolved.from) && to.includes(resolved.to) && allowsPort(resolved.flow, port),
+    );
   const ports = [...new Set(flows.flatMap(({ fromPort, toPort }) => [fromPort, toPort])), ...FORBIDDEN_PORTS];
   return peers.flatMap((from) =>
     peers.flatMap((to) =>
@@ -117,7 +123,7 @@ function planAttempts(
 }
 
 /** Returns the forbidden attempts that got through and the allowed attempts that were blocked. */
-export function wrongAttempts(attempts: readonly Attempt[]): readonly Attempt[] {
+export function findViolations(attempts: readonly Attempt[]): readonly Attempt[] {
   return attempts.filter(({ isMeant, outcome: result }) => isMeant === (result === 'silent'));
 }
 
@@ -133,7 +139,7 @@ function awsEndpoints(registry: ResourceRegistry): readonly Endpoint[] {
         host: id,
         names,
         source: undefined,
-        address: addressIn(addresses, id, subnetId),
+        address: getAssignedAddress(addresses, id, subnetId),
       })),
     ),
   );
@@ -144,16 +150,16 @@ function awsEndpoints(registry: ResourceRegistry): readonly Endpoint[] {
   ];
 }
 
-function nameOf(registry: ResourceRegistry, end: Flow['from'] | Flow['to']): string {
-  if (typeof end === 'string') return end;
-  return registry.byLogicalId(end.stack.name, end.id)?.physicalId ?? end.key;
+function resolvePeerName(registry: ResourceRegistry, peer: Flow['from'] | Flow['to']): string {
+  if (typeof peer === 'string') return peer;
+  return registry.byLogicalId(peer.stack.name, peer.id)?.physicalId ?? peer.key;
 }
 
 async function connect(
-  all: readonly Pick<Attempt, 'host' | 'source' | 'address' | 'port'>[],
+  attempts: readonly Pick<Attempt, 'host' | 'source' | 'address' | 'port'>[],
 ): Promise<readonly Attempt['outcome'][]> {
-  const child = spawn('python3', [PROGRAM], { stdio: ['pipe', 'pipe', 'inherit'] });
-  const to = all.map(({ host, source, address, port }) => [host, source, address, port]);
-  child.stdin.end(JSON.stringify({ seconds: SECONDS_MAX, to }));
+  const child = spawn('python3', [CONNECT_SCRIPT], { stdio: ['pipe', 'pipe', 'inherit'] });
+  const to = attempts.map(({ host, source, address, port }) => [host, source, address, port]);
+  child.stdin.end(JSON.stringify({ seconds: CONNECT_TIMEOUT_SECONDS, to }));
   return z.array(outcome).parse(await json(child.stdout));
 }

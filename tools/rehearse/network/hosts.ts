@@ -7,13 +7,13 @@ import { prefixLength } from '../../../cli/topology/cidr.ts';
 import { addressAt } from './aws-addresses.ts';
 import type { Subnet } from './declared.ts';
 import { SANDBOX_NAMESPACE, type Step } from './namespaces.ts';
-import { type AttachedLink, memberLines } from './nftables.ts';
+import { type AttachedLink, membershipCommands } from './nftables.ts';
 import { LINKS_TABLE } from './routes.ts';
 
 /** The first routing table number and rule priority for hosts with several interfaces. */
-const HOST_TABLES = 200;
+const FIRST_HOST_TABLE = 200;
 /** Added to the metric of a route through a failed zone, so that any other route is preferred. */
-const LOST_METRIC = 1000;
+const FAILED_ZONE_PENALTY = 1000;
 
 /** Returns the network namespace of a region's router. */
 export function routerName(region: string): string {
@@ -29,26 +29,26 @@ export function attachSteps(hosts: readonly string[], links: readonly AttachedLi
     ({ host, name, port, region, macAddress }) =>
       `link add ${port} netns ${routerName(region)} type veth peer name ${name} address ${macAddress} netns ${host}`,
   );
-  const routers = [...Map.groupBy(links, ({ region }) => region)].map(([region, own]) => ({
+  const routers = [...Map.groupBy(links, ({ region }) => region)].map(([region, regionLinks]) => ({
     namespace: routerName(region),
-    ip: own.flatMap(({ port, address, macAddress }) => [
+    ip: regionLinks.flatMap(({ port, address, macAddress }) => [
       // Proxy ARP replies would otherwise be delayed by up to 0.8 s.
       `ntable change name arp_cache dev ${port} proxy_delay 0`,
       `link set ${port} up`,
       `route replace ${address} dev ${port} table ${LINKS_TABLE}`,
       `neigh replace ${address} lladdr ${macAddress} dev ${port} nud permanent`,
     ]),
-    nft: own.flatMap((link) => memberLines('add', link)).join('\n'),
+    nft: regionLinks.flatMap((link) => membershipCommands('add', link)).join('\n'),
   }));
   return [{ namespace: SANDBOX_NAMESPACE, ip: [...hosts.map((host) => `netns add ${host}`), ...veths] }, ...routers];
 }
 
 /** Detaches interfaces. Packets to their addresses are then dropped. */
 export function detachSteps(links: readonly AttachedLink[]): readonly Step[] {
-  return [...Map.groupBy(links, ({ region }) => region)].map(([region, own]) => ({
+  return [...Map.groupBy(links, ({ region }) => region)].map(([region, regionLinks]) => ({
     namespace: routerName(region),
-    ip: own.map(({ port }) => `link del ${port}`),
-    nft: own.flatMap((link) => memberLines('delete', link)).join('\n'),
+    ip: regionLinks.map(({ port }) => `link del ${port}`),
+    nft: regionLinks.flatMap((link) => membershipCommands('delete', link)).join('\n'),
   }));
 }
 
@@ -78,14 +78,14 @@ export function setUpStep(host: string, links: readonly AttachedLink[], routes: 
  * interface that owns its source IP address, since the router would otherwise drop it.
  */
 export function hostRoutes(links: readonly AttachedLink[], isLost: (subnet: Subnet) => boolean): readonly string[] {
-  const own = links.filter(({ isSetUp }) => isSetUp);
-  return own.flatMap(({ name, address, subnet }, index) => {
+  const configuredLinks = links.filter(({ isSetUp }) => isSetUp);
+  return configuredLinks.flatMap(({ name, address, subnet }, index) => {
     const route = `route default via ${addressAt(subnet.range, 1)} dev ${name}`;
     // A host with one interface has no alternative route, so its routes are never updated.
-    if (own.length === 1) return [route];
-    const table = HOST_TABLES + index;
+    if (configuredLinks.length === 1) return [route];
+    const table = FIRST_HOST_TABLE + index;
     return [
-      `${route} metric ${100 + index + (isLost(subnet) ? LOST_METRIC : 0)}`,
+      `${route} metric ${100 + index + (isLost(subnet) ? FAILED_ZONE_PENALTY : 0)}`,
       `${route} table ${table}`,
       `rule from ${address} lookup ${table} priority ${table}`,
     ];

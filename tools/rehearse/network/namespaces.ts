@@ -20,28 +20,32 @@ export interface Step {
   readonly settings?: Readonly<Record<string, number>>;
 }
 
-const NAME = /^[A-Za-z0-9][\w.-]*$/;
-const END = 'END-OF-STEP';
+const VALID_NAMESPACE = /^[A-Za-z0-9][\w.-]*$/;
+const HEREDOC_DELIMITER = 'END-OF-STEP';
 const TIMEOUT_MS = 30_000;
 
 /**
  * Renders the steps as a shell script.
  * @throws RangeError for an invalid namespace name.
  */
-export function scriptOf(steps: readonly Step[]): string {
+export function renderScript(steps: readonly Step[]): string {
   return steps
     .flatMap(({ namespace, ip = [], nft, settings = {} }) => {
-      if (namespace !== SANDBOX_NAMESPACE && !NAME.test(namespace))
+      if (namespace !== SANDBOX_NAMESPACE && !VALID_NAMESPACE.test(namespace))
         throw new RangeError(`got "${namespace}" as a namespace`);
-      const enter = namespace === SANDBOX_NAMESPACE ? '' : `nsenter --net=/run/netns/${namespace} `;
-      const writes = Object.entries(settings).map(([name, value]) => `echo ${value} >/proc/sys/net/${name}`);
-      const heredoc = (command: string, content: string) => [`${command} <<'${END}'`, content, END];
+      const nsenterPrefix = namespace === SANDBOX_NAMESPACE ? '' : `nsenter --net=/run/netns/${namespace} `;
+      const sysctlWrites = Object.entries(settings).map(([name, value]) => `echo ${value} >/proc/sys/net/${name}`);
+      const heredoc = (command: string, content: string) => [
+        `${command} <<'${HEREDOC_DELIMITER}'`,
+        content,
+        HEREDOC_DELIMITER,
+      ];
       return [
-        ...(writes.length > 0 ? heredoc(`${enter}sh -e`, writes.join('\n')) : []),
+        ...(sysctlWrites.length > 0 ? heredoc(`${nsenterPrefix}sh -e`, sysctlWrites.join('\n')) : []),
         ...(ip.length > 0
           ? heredoc(`ip ${namespace === SANDBOX_NAMESPACE ? '' : `-netns ${namespace} `}-batch -`, ip.join('\n'))
           : []),
-        ...(nft === undefined ? [] : heredoc(`${enter}nft -f -`, nft)),
+        ...(nft === undefined ? [] : heredoc(`${nsenterPrefix}nft -f -`, nft)),
       ];
     })
     .join('\n');
@@ -59,7 +63,7 @@ export async function runSteps(steps: readonly Step[]): Promise<void> {
   });
   // The shell stops reading after an error. Ignore the broken pipe, because stderr explains the failure.
   child.stdin.on('error', () => undefined);
-  child.stdin.end(`${scriptOf(steps)}\n`);
+  child.stdin.end(`${renderScript(steps)}\n`);
   const [code, stderr] = await Promise.all([exited, text(child.stderr)]);
   if (code !== 0) throw new Error(`network: ${stderr.trim() || 'timed out'}`);
 }

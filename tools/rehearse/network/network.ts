@@ -5,7 +5,7 @@
  */
 
 import type { ResourceRegistry } from '../../trial/resource-registry.ts';
-import { type EmulatedAccount, INTERNET, type Link, type Network } from '../world.ts';
+import { type EmulatedAccount, INTERNET, type Network, type NetworkInterface } from '../types.ts';
 import { awsAddresses } from './aws-addresses.ts';
 import { createHostBatcher, createSerialQueue, type NewHost } from './change-queue.ts';
 import { type Peering, type RegionNetwork, readPeerings, readRegionNetworks, type Subnet } from './declared.ts';
@@ -18,7 +18,7 @@ import { diffRoutes, internetRoutes, routerAddress, routerRoutes } from './route
 /** The one-way latency between the US east and west coasts. */
 export const INTER_REGION_DELAY_MS = 35;
 /** Interface names on EC2 start at ens5. */
-const FIRST_LINK = 5;
+const FIRST_INTERFACE_NUMBER = 5;
 
 const ROUTER_SETTINGS = {
   'ipv4/ip_forward': 1,
@@ -39,31 +39,31 @@ export async function openNetwork({ registry }: Pick<EmulatedAccount, 'registry'
       ip: Object.values(INTERNET).map((address) => `addr add ${address}/32 dev lo`),
     },
   ]);
-  const regions = new Regions(registry);
+  const regions = new VpcEmulator(registry);
   await regions.refresh();
   const enqueue = createSerialQueue();
-  const addHosts = createHostBatcher(enqueue, (hosts) => regions.addHosts(hosts));
-  const change: typeof enqueue = (one) => {
-    addHosts.end();
-    return enqueue(one);
+  const hostBatcher = createHostBatcher(enqueue, (hosts) => regions.addHosts(hosts));
+  const enqueueChange: typeof enqueue = (task) => {
+    hostBatcher.end();
+    return enqueue(task);
   };
   return {
-    addHost: addHosts.add,
-    addLink: (name, link) => change(() => regions.addLink(name, link)),
-    associate: (macAddress, elasticAddress) => change(() => regions.associate(macAddress, elasticAddress)),
-    removeHost: (name) => change(() => regions.removeHost(name)),
-    refresh: () => change(() => regions.refresh()),
-    cut: () => change(() => regions.setCut(true)),
-    heal: () => change(() => regions.setCut(false)),
-    delay: (milliseconds) => change(() => regions.delay(milliseconds)),
-    lose: (place) => change(() => regions.setLost(place, true)),
-    bringBack: (place) => change(() => regions.setLost(place, false)),
+    addHost: hostBatcher.add,
+    addLink: (name, link) => enqueueChange(() => regions.addLink(name, link)),
+    associate: (macAddress, elasticAddress) => enqueueChange(() => regions.associate(macAddress, elasticAddress)),
+    removeHost: (name) => enqueueChange(() => regions.removeHost(name)),
+    refresh: () => enqueueChange(() => regions.refresh()),
+    cut: () => enqueueChange(() => regions.setCut(true)),
+    heal: () => enqueueChange(() => regions.setCut(false)),
+    delay: (milliseconds) => enqueueChange(() => regions.delay(milliseconds)),
+    lose: (regionOrZone) => enqueueChange(() => regions.setLost(regionOrZone, true)),
+    reconnect: (regionOrZone) => enqueueChange(() => regions.setLost(regionOrZone, false)),
     isLost: (subnetId) => regions.isLost(subnetId),
-    close: () => change(() => regions.close()),
+    close: () => enqueueChange(() => regions.close()),
   };
 }
 
-class Regions {
+class VpcEmulator {
   readonly #registry: ResourceRegistry;
   #networks: readonly RegionNetwork[] = [];
   readonly #relays = new Map<string, Relay & Peering>();
@@ -82,11 +82,12 @@ class Regions {
   }
 
   async refresh(): Promise<void> {
-    const before = this.#networks;
+    const previousNetworks = this.#networks;
     this.#networks = readRegionNetworks(this.#registry);
-    const isIn = (networks: readonly RegionNetwork[], region: string) => networks.some((one) => one.region === region);
-    await runSteps(this.#networks.filter(({ region }) => !isIn(before, region)).flatMap(routerSteps));
-    const relaysGone = await this.#refreshRelays();
+    const hasRegion = (networks: readonly RegionNetwork[], region: string) =>
+      networks.some((network) => network.region === region);
+    await runSteps(this.#networks.filter(({ region }) => !hasRegion(previousNetworks, region)).flatMap(routerSteps));
+    const obsoleteRelays = await this.#refreshRelays();
     const routers = this.#networks.flatMap((network) =>
       this.#updateRoutes(routerName(network.region), routerRoutes(network, this.#relayDevices(network.region))),
     );
@@ -96,11 +97,11 @@ class Regions {
       ...this.#rules(),
     ]);
     // Close relays last. Deleting a device also deletes its routes, so the route deletions above would fail.
-    await Promise.all(relaysGone.map((relay) => relay.close()));
-    const gone = before.filter(({ region }) => !isIn(this.#networks, region));
-    for (const { region } of gone) this.#appliedRoutes.delete(routerName(region));
+    await Promise.all(obsoleteRelays.map((relay) => relay.close()));
+    const removedNetworks = previousNetworks.filter(({ region }) => !hasRegion(this.#networks, region));
+    for (const { region } of removedNetworks) this.#appliedRoutes.delete(routerName(region));
     await runSteps(
-      gone.map(({ region }) => ({
+      removedNetworks.map(({ region }) => ({
         namespace: SANDBOX_NAMESPACE,
         ip: [`link del ${region}`, `netns del ${routerName(region)}`],
       })),
@@ -110,19 +111,19 @@ class Regions {
   /** @returns an error for each rejected host, by name. All other hosts were added. */
   async addHosts(hosts: readonly NewHost[]): Promise<ReadonlyMap<string, RangeError>> {
     await this.#refreshIfUnknown(hosts.flatMap(({ links }) => links));
-    const refused = new Map<string, RangeError>();
+    const errors = new Map<string, RangeError>();
     const added: string[] = [];
-    const moved: Step[] = [];
+    const detachments: Step[] = [];
     for (const { name, links } of hosts) {
       try {
         if (this.#hosts.has(name)) throw new RangeError(`${name} is in the network already`);
         const attached = links.map((link, index) => this.#attach(name, { ...link, index, isSetUp: true }));
-        moved.push(...this.#detachMoved(attached));
+        detachments.push(...this.#detachMoved(attached));
         this.#hosts.set(name, attached);
         added.push(name);
       } catch (error) {
         if (!(error instanceof RangeError)) throw error;
-        refused.set(name, error);
+        errors.set(name, error);
       }
     }
     const links = added.flatMap((name) => this.#hosts.get(name) ?? []);
@@ -130,18 +131,18 @@ class Regions {
       const routes = this.#updateHostRoutes(name).flatMap(({ ip = [] }) => ip);
       return setUpStep(name, this.#hosts.get(name) ?? [], routes);
     });
-    await runSteps([...moved, ...attachSteps(added, links), ...setUp]);
-    return refused;
+    await runSteps([...detachments, ...attachSteps(added, links), ...setUp]);
+    return errors;
   }
 
-  async addLink(name: string, link: Link): Promise<string> {
+  async addLink(name: string, link: NetworkInterface): Promise<string> {
     const links = this.#hosts.get(name);
     if (links === undefined) throw new RangeError(`${name} is not in the network`);
     await this.#refreshIfUnknown([link]);
     const attached = this.#attach(name, { ...link, index: links.length, isSetUp: false });
-    const moved = this.#detachMoved([attached]);
+    const detachments = this.#detachMoved([attached]);
     this.#hosts.set(name, [...links, attached]);
-    await runSteps([...moved, ...attachSteps([], [attached])]);
+    await runSteps([...detachments, ...attachSteps([], [attached])]);
     return attached.name;
   }
 
@@ -162,8 +163,8 @@ class Regions {
     this.#hosts.delete(name);
     this.#appliedRoutes.delete(name);
     // Deleting a region's router has already deleted its veth pairs.
-    const left = links.filter((link) => this.#networks.some(({ region }) => region === link.region));
-    await runSteps([...detachSteps(left), { namespace: SANDBOX_NAMESPACE, ip: [`netns del ${name}`] }]);
+    const remainingLinks = links.filter((link) => this.#networks.some(({ region }) => region === link.region));
+    await runSteps([...detachSteps(remainingLinks), { namespace: SANDBOX_NAMESPACE, ip: [`netns del ${name}`] }]);
   }
 
   async setCut(isCut: boolean): Promise<void> {
@@ -177,13 +178,16 @@ class Regions {
     for (const relay of this.#relays.values()) relay.delay(milliseconds);
   }
 
-  async setLost(place: string, isLost: boolean): Promise<void> {
-    const places = this.#networks.flatMap(({ region, subnets }) => [region, ...subnets.map(({ zone }) => zone)]);
-    if (!places.includes(place)) {
-      throw new RangeError(`got "${place}", allowed: ${[...new Set(places)].sort().join(', ')}`);
+  async setLost(regionOrZone: string, isLost: boolean): Promise<void> {
+    const regionsAndZones = this.#networks.flatMap(({ region, subnets }) => [
+      region,
+      ...subnets.map(({ zone }) => zone),
+    ]);
+    if (!regionsAndZones.includes(regionOrZone)) {
+      throw new RangeError(`got "${regionOrZone}", allowed: ${[...new Set(regionsAndZones)].sort().join(', ')}`);
     }
-    if (isLost) this.#lost.add(place);
-    else this.#lost.delete(place);
+    if (isLost) this.#lost.add(regionOrZone);
+    else this.#lost.delete(regionOrZone);
     await runSteps([...this.#rules(), ...[...this.#hosts.keys()].flatMap((name) => this.#updateHostRoutes(name))]);
   }
 
@@ -204,24 +208,26 @@ class Regions {
    * Reloads the VPCs if an interface has an unknown subnet or security group, because an instance can launch before its
    * stack is complete.
    */
-  async #refreshIfUnknown(links: readonly Link[]): Promise<void> {
+  async #refreshIfUnknown(links: readonly NetworkInterface[]): Promise<void> {
     const subnets = new Set(this.#networks.flatMap((network) => network.subnets.map(({ id }) => id)));
     const groups = new Set(this.#networks.flatMap(({ groupIds }) => groupIds));
-    const isKnown = ({ subnetId, securityGroupIds }: Link) =>
+    const isKnown = ({ subnetId, securityGroupIds }: NetworkInterface) =>
       subnets.has(subnetId) && securityGroupIds.every((id) => groups.has(id));
     if (!links.every(isKnown)) await this.refresh();
   }
 
-  #attach(host: string, link: Link & { readonly index: number; readonly isSetUp: boolean }): AttachedLink {
+  #attach(host: string, link: NetworkInterface & { readonly index: number; readonly isSetUp: boolean }): AttachedLink {
     const { index, ...rest } = link;
     const network = this.#networks.find(({ region }) => region === link.region);
     const subnet = network?.subnets.find(({ id }) => id === link.subnetId);
-    const group = link.securityGroupIds.find((id) => !network?.groupIds.includes(id));
-    if (subnet === undefined || group !== undefined) {
-      throw new RangeError(`${host}: no stack of ${link.region} has ${subnet === undefined ? link.subnetId : group}`);
+    const unknownGroup = link.securityGroupIds.find((id) => !network?.groupIds.includes(id));
+    if (subnet === undefined || unknownGroup !== undefined) {
+      throw new RangeError(
+        `${host}: no stack of ${link.region} has ${subnet === undefined ? link.subnetId : unknownGroup}`,
+      );
     }
     this.#ports += 1;
-    return { ...rest, host, subnet, name: `ens${FIRST_LINK + index}`, port: `link${this.#ports}` };
+    return { ...rest, host, subnet, name: `ens${FIRST_INTERFACE_NUMBER + index}`, port: `link${this.#ports}` };
   }
 
   /**
@@ -230,16 +236,16 @@ class Regions {
    */
   #detachMoved(links: readonly AttachedLink[]): readonly Step[] {
     const addresses = new Set(links.map(({ address }) => address));
-    const moved: AttachedLink[] = [];
-    for (const [name, own] of this.#hosts) {
-      const [stays, goes] = [
-        own.filter((link) => !addresses.has(link.address)),
-        own.filter((link) => addresses.has(link.address)),
+    const movedLinks: AttachedLink[] = [];
+    for (const [name, hostLinks] of this.#hosts) {
+      const [keptLinks, movingLinks] = [
+        hostLinks.filter((link) => !addresses.has(link.address)),
+        hostLinks.filter((link) => addresses.has(link.address)),
       ];
-      if (goes.length > 0) this.#hosts.set(name, stays);
-      moved.push(...goes);
+      if (movingLinks.length > 0) this.#hosts.set(name, keptLinks);
+      movedLinks.push(...movingLinks);
     }
-    return detachSteps(moved);
+    return detachSteps(movedLinks);
   }
 
   /**
@@ -250,8 +256,10 @@ class Regions {
     const peerings = readPeerings(this.#registry).filter(({ regions }) =>
       regions.every((region) => this.#networks.some((network) => network.region === region)),
     );
-    const gone = [...this.#relays.values()].filter(({ id }) => !peerings.some((one) => one.id === id));
-    for (const { id } of gone) this.#relays.delete(id);
+    const obsoleteRelays = [...this.#relays.values()].filter(
+      ({ id }) => !peerings.some((peering) => peering.id === id),
+    );
+    for (const { id } of obsoleteRelays) this.#relays.delete(id);
     for (const peering of peerings) {
       if (this.#relays.has(peering.id)) continue;
       this.#ports += 1;
@@ -267,7 +275,7 @@ class Regions {
         }),
       );
     }
-    return gone;
+    return obsoleteRelays;
   }
 
   #relayDevices(region: string): ReadonlyMap<string, string> {

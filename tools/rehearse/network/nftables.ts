@@ -4,12 +4,12 @@
  */
 
 import { covers } from '../../../cli/topology/cidr.ts';
-import { INTERNET, type Link, publicAddressOf, publicAddressOfLink } from '../world.ts';
-import { addressAt, addressIn } from './aws-addresses.ts';
-import type { Peer, RegionNetwork, Rule, Subnet } from './declared.ts';
+import { INTERNET, type NetworkInterface, publicAddressOf, publicAddressOfLink } from '../types.ts';
+import { addressAt, getAssignedAddress } from './aws-addresses.ts';
+import type { Peer, RegionNetwork, SecurityGroupRule, Subnet } from './declared.ts';
 
 /** An attached network interface: a veth pair between a host and its region's router. */
-export interface AttachedLink extends Link {
+export interface AttachedLink extends NetworkInterface {
   /** The host's network namespace. */
   readonly host: string;
   /** The device name in the host, such as ens5. */
@@ -45,12 +45,12 @@ export function renderRuleset(state: RouterState): string {
     `table ${TABLE} { }`,
     `delete table ${TABLE}`,
     `table ${TABLE} {`,
-    ...sets(state),
-    ...groupChains(network),
+    ...renderSets(state),
+    ...securityGroupChains(network),
     ...filterChains(state),
     ...natChains(state),
     '}',
-    ...links.flatMap((link) => memberLines('add', link)),
+    ...links.flatMap((link) => membershipCommands('add', link)),
     '',
   ].join('\n');
 }
@@ -59,7 +59,7 @@ export function renderRuleset(state: RouterState): string {
  * Adds or deletes an interface's security group memberships and public IP address. The `leaves_as` map translates
  * private addresses to public ones (SNAT), and `is_at` does the reverse (DNAT).
  */
-export function memberLines(verb: 'add' | 'delete', link: AttachedLink): readonly string[] {
+export function membershipCommands(verb: 'add' | 'delete', link: AttachedLink): readonly string[] {
   const { port, address, securityGroupIds, isPublic } = link;
   const element = (set: string, value: string) => `${verb} element ${TABLE} ${set} { ${value} }`;
   const publicAddress = publicAddressOfLink(link);
@@ -72,10 +72,10 @@ export function memberLines(verb: 'add' | 'delete', link: AttachedLink): readonl
   ];
 }
 
-function sets({ network, awsAddresses, lost }: RouterState): readonly string[] {
+function renderSets({ network, awsAddresses, lost }: RouterState): readonly string[] {
   const endpoints = network.endpoints.map((endpoint) => ({
     ...endpoint,
-    addresses: endpoint.subnetIds.map((subnetId) => addressIn(awsAddresses, endpoint.id, subnetId)),
+    addresses: endpoint.subnetIds.map((subnetId) => getAssignedAddress(awsAddresses, endpoint.id, subnetId)),
   }));
   const set = (name: string, type: string, elements: readonly string[] = [], flags = '') =>
     `set ${name} { type ${type}; ${flags} ${elements.length > 0 ? `elements = { ${elements.join(', ')} };` : ''} }`;
@@ -100,20 +100,20 @@ function sets({ network, awsAddresses, lost }: RouterState): readonly string[] {
     'map leaves_as { type ipv4_addr : ipv4_addr; }',
     'map is_at { type ipv4_addr : ipv4_addr; }',
     ...[...groups].map((id) => {
-      const within = endpoints.filter(({ groupIds }) => groupIds.includes(id));
+      const groupEndpoints = endpoints.filter(({ groupIds }) => groupIds.includes(id));
       return set(
         id,
         'ipv4_addr',
-        within.flatMap(({ addresses }) => addresses),
+        groupEndpoints.flatMap(({ addresses }) => addresses),
       );
     }),
   ];
 }
 
 /** A packet must match an egress rule of the sender and an ingress rule of the receiver. */
-function groupChains({ rules }: RegionNetwork): readonly string[] {
-  const lines = (way: Rule['way'], verdict: string) =>
-    rules.filter((rule) => rule.way === way).map((rule) => `${ruleMatch(rule)} ${verdict}`);
+function securityGroupChains({ rules }: RegionNetwork): readonly string[] {
+  const lines = (direction: SecurityGroupRule['direction'], verdict: string) =>
+    rules.filter((rule) => rule.direction === direction).map((rule) => `${ruleMatch(rule)} ${verdict}`);
   return [
     'chain receive {',
     ...lines('in', 'accept'),
@@ -133,18 +133,18 @@ function groupChains({ rules }: RegionNetwork): readonly string[] {
 
 /** Returns the Elastic IP addresses of the NAT gateways whose subnets are within the CIDR blocks. */
 function natAddressesIn({ subnets }: RegionNetwork, ranges: readonly string[]): readonly string[] {
-  const within = subnets.filter((subnet) => ranges.some((range) => covers(range, subnet.range))).map(({ id }) => id);
+  const subnetIds = subnets.filter((subnet) => ranges.some((range) => covers(range, subnet.range))).map(({ id }) => id);
   const addresses = subnets
     .flatMap(({ routes }) => routes)
     .flatMap(({ target }) =>
-      target.kind === 'nat' && within.includes(target.subnetId) ? [target.elasticAddress] : [],
+      target.kind === 'nat' && subnetIds.includes(target.subnetId) ? [target.elasticAddress] : [],
     );
   return [...new Set(addresses)];
 }
 
-function ruleMatch({ way, groupId, peer, protocol, fromPort, toPort }: Rule): string {
-  const [own, other] = way === 'out' ? ['saddr', 'daddr'] : ['daddr', 'saddr'];
-  return `ip ${own} @${groupId} ip ${other} ${peerText(peer)}${trafficText(protocol, fromPort, toPort)}`;
+function ruleMatch({ direction, groupId, peer, protocol, fromPort, toPort }: SecurityGroupRule): string {
+  const [groupField, peerField] = direction === 'out' ? ['saddr', 'daddr'] : ['daddr', 'saddr'];
+  return `ip ${groupField} @${groupId} ip ${peerField} ${peerText(peer)}${trafficText(protocol, fromPort, toPort)}`;
 }
 
 function peerText(peer: Peer): string {
@@ -165,15 +165,17 @@ function trafficText(protocol: string, fromPort: number, toPort: number): string
  */
 function filterChains({ network, isCut }: RouterState): readonly string[] {
   const s3Subnets = network.subnets.filter(({ reachesS3 }) => reachesS3).map(({ range }) => range);
-  const between = (direction: 'iifname' | 'oifname') => (isCut ? [`${direction} "peer*" drop`] : []);
+  const dropInterRegion = (direction: 'iifname' | 'oifname') => (isCut ? [`${direction} "peer*" drop`] : []);
   // The VPC resolver has an address in the first subnet, but does not fail with that zone.
-  const lost = ['saddr', 'daddr'].map((end) => `ip ${end} @lost ip ${end} != ${addressAt(network.range, 2)} drop`);
+  const dropFailedZones = ['saddr', 'daddr'].map(
+    (field) => `ip ${field} @lost ip ${field} != ${addressAt(network.range, 2)} drop`,
+  );
   return [
     'chain first {',
     'type filter hook prerouting priority raw; policy accept;',
     'iifname "link*" iifname . ip saddr != @links drop',
-    ...lost,
-    ...between('iifname'),
+    ...dropFailedZones,
+    ...dropInterRegion('iifname'),
     '}',
     'chain from_links {',
     'type filter hook prerouting priority mangle; policy accept;',
@@ -200,8 +202,8 @@ function filterChains({ network, isCut }: RouterState): readonly string[] {
     '}',
     'chain last {',
     'type filter hook postrouting priority 300; policy accept;',
-    ...lost,
-    ...between('oifname'),
+    ...dropFailedZones,
+    ...dropInterRegion('oifname'),
     // A host needs a NAT gateway or a public address to reach the internet.
     `oifname "wan" meta mark != ${TO_AWS_MARK} ip saddr ${network.range} drop`,
     '}',
@@ -235,11 +237,11 @@ function natChains({ network }: RouterState): readonly string[] {
 
 /** Returns the services that bypass security groups: instance metadata, DNS and NTP. */
 function builtInServices({ range }: RegionNetwork): readonly { readonly match: string; readonly address: string }[] {
-  const names = `ip daddr { 169.254.169.253, ${addressAt(range, 2)} }`;
+  const dnsMatch = `ip daddr { 169.254.169.253, ${addressAt(range, 2)} }`;
   return [
     { match: 'ip daddr 169.254.169.254 tcp dport 80', address: INTERNET.metadata },
-    { match: `${names} udp dport 53`, address: INTERNET.names },
-    { match: `${names} tcp dport 53`, address: INTERNET.names },
+    { match: `${dnsMatch} udp dport 53`, address: INTERNET.names },
+    { match: `${dnsMatch} tcp dport 53`, address: INTERNET.names },
     { match: 'ip daddr 169.254.169.123 udp dport 123', address: INTERNET.time },
   ];
 }

@@ -3,15 +3,15 @@
  * gets the same route table as on AWS.
  */
 
-import { INTERNET, publicAddressOf } from '../world.ts';
+import { INTERNET, publicAddressOf } from '../types.ts';
 import { addressAt } from './aws-addresses.ts';
 import type { RegionNetwork } from './declared.ts';
 import { TO_AWS_MARK } from './nftables.ts';
 
-/** Routing table numbers. Subnet tables are numbered upwards from SUBNET_TABLES. */
+/** Routing table numbers. Subnet tables are numbered upwards from FIRST_SUBNET_TABLE. */
 const AWS_TABLE = 10;
 export const LINKS_TABLE = 20;
-const SUBNET_TABLES = 100;
+const FIRST_SUBNET_TABLE = 100;
 /** Policy rule priorities, all ahead of the main table. */
 const PRIORITIES = { aws: 10, links: 20, subnets: 100 } as const;
 
@@ -27,18 +27,18 @@ export function routerAddress({ range }: Pick<RegionNetwork, 'range'>): string {
 
 /**
  * Returns the router's routes and rules without the `add` verb, which `diffRoutes` inserts.
- * @param links the router's device names by peering connection ID.
+ * @param peeringDevices the router's device names by peering connection ID.
  */
-export function routerRoutes(network: RegionNetwork, links: ReadonlyMap<string, string>): readonly string[] {
-  const subnets = network.subnets.flatMap(({ range, routes }, index) => {
-    const table = SUBNET_TABLES + index;
+export function routerRoutes(network: RegionNetwork, peeringDevices: ReadonlyMap<string, string>): readonly string[] {
+  const subnetRoutes = network.subnets.flatMap(({ range, routes }, index) => {
+    const table = FIRST_SUBNET_TABLE + index;
     return [
       ...routes.flatMap(({ destination, target }) => {
         if (target.kind !== 'peering') return [`route ${destination} ${VIA_UPLINK} table ${table}`];
-        const link = links.get(target.peeringId);
+        const device = peeringDevices.get(target.peeringId);
         // Drop packets while the other side of the peering does not exist.
         return [
-          `route ${link === undefined ? `blackhole ${destination}` : `${destination} dev ${link}`} table ${table}`,
+          `route ${device === undefined ? `blackhole ${destination}` : `${destination} dev ${device}`} table ${table}`,
         ];
       }),
       // The lowest-priority fallback, for subnets without a default route.
@@ -52,7 +52,7 @@ export function routerRoutes(network: RegionNetwork, links: ReadonlyMap<string, 
     // Unassigned VPC addresses are routed to the uplink, where they are dropped silently.
     `route ${network.range} ${VIA_UPLINK} table ${LINKS_TABLE}`,
     `rule lookup ${LINKS_TABLE} priority ${PRIORITIES.links}`,
-    ...subnets,
+    ...subnetRoutes,
     'route blackhole default',
   ];
 }
@@ -62,10 +62,12 @@ export function routerRoutes(network: RegionNetwork, links: ReadonlyMap<string, 
  * can reply to instances.
  */
 export function internetRoutes({ region, range, elasticAddresses }: RegionNetwork): readonly string[] {
-  const through = `via ${routerAddress({ range })} dev ${region} onlink`;
+  const viaRouter = `via ${routerAddress({ range })} dev ${region} onlink`;
   return [
-    ...[publicAddressOf(range), ...elasticAddresses].map((to) => `route ${to} ${through} src ${INTERNET.client}`),
-    `route ${range} ${through}`,
+    ...[publicAddressOf(range), ...elasticAddresses].map(
+      (destination) => `route ${destination} ${viaRouter} src ${INTERNET.client}`,
+    ),
+    `route ${range} ${viaRouter}`,
   ];
 }
 

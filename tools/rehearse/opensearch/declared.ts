@@ -5,16 +5,20 @@
 
 import { asArray, asObject } from '../../../cli/assembly.ts';
 import type { CreatedResource, ResourceRegistry } from '../../trial/resource-registry.ts';
-import { linkOf } from '../load-balancers/links.ts';
-import type { Link } from '../world.ts';
+import { allocateInterface } from '../load-balancers/links.ts';
+import type { NetworkInterface } from '../types.ts';
 
 /**
  * Returns the domain's network interface.
  * @throws RangeError if the domain is not in a VPC.
  */
-export function searchLink(registry: ResourceRegistry, domain: CreatedResource): Link {
+export function openSearchInterface(registry: ResourceRegistry, domain: CreatedResource): NetworkInterface {
   const { SubnetIds: subnets, SecurityGroupIds: groups } = asObject(domain.declared['VPCOptions']);
   const [subnetId] = asArray(subnets).map(String);
   if (subnetId === undefined) throw new RangeError(`the OpenSearch domain ${domain.physicalId} has no subnet`);
-  return linkOf(registry, domain, { subnetId, securityGroupIds: asArray(groups).map(String), isPublic: false });
+  return allocateInterface(registry, domain, {
+    subnetId,
+    securityGroupIds: asArray(groups).map(String),
+    isPublic: false,
+  });
 }

@@ -4,14 +4,14 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { readGroups, startInNextSubnet } from '../instances/auto-scaling.ts';
-import { groupOf, type Instance, readInstances } from '../instances/instances.ts';
-import type { EmulatedAccount, LoadBalancers, Network } from '../world.ts';
-import { type Member, nextToTerminate } from './plan.ts';
+import { launchInEmptiestSubnet, readGroups } from '../instances/auto-scaling.ts';
+import { autoScalingGroupName, type Instance, readInstances } from '../instances/instances.ts';
+import type { EmulatedAccount, LoadBalancers, Network } from '../types.ts';
+import { type GroupMember, nextToTerminate } from './plan.ts';
 
 const TEMPLATE_TAG = 'aws:ec2launchtemplate:id';
 const VERSION_TAG = 'aws:ec2launchtemplate:version';
-const POLL_MS = 250;
+const POLL_INTERVAL_MS = 250;
 /** AWS allows a deregistration delay of up to an hour. Our targets drain within 30 s. */
 const DRAIN_TIMEOUT_MS = 120_000;
 
@@ -27,43 +27,48 @@ interface GroupOptions {
 export interface RefreshedGroup {
   /** Returns the desired capacity. */
   desiredCapacity(): Promise<number>;
-  listMembers(): Promise<readonly Member[]>;
+  listMembers(): Promise<readonly GroupMember[]>;
   start(): Promise<void>;
   /** Deregisters an instance, waits for its requests to drain, and terminates it. */
   end(id: string): Promise<void>;
   /** Launches or terminates instances to reach the given count. Instances that are not ready are terminated first. */
-  scaleTo(machines: number): Promise<void>;
+  scaleTo(desiredCount: number): Promise<void>;
 }
 
-export function createGroup(world: Pick<EmulatedAccount, 'moto'>, options: GroupOptions): RefreshedGroup {
+export function createGroup(emulator: Pick<EmulatedAccount, 'moto'>, options: GroupOptions): RefreshedGroup {
   const { region, groupName, balancers, network, warmUpSeconds, skipMatching } = options;
-  const { moto } = world;
+  const { moto } = emulator;
   /** When each instance was first seen healthy, in ms since the epoch. */
   const healthySince = new Map<string, number>();
   let initialIds: ReadonlySet<string> | undefined;
   const call = (service: string, operation: string, parameters: object) =>
     moto.call({ service, region, operation, parameters });
-  const read = async () => {
-    const [group] = await readGroups(world, region, [groupName]);
+  const describeGroup = async () => {
+    const [group] = await readGroups(emulator, region, [groupName]);
     if (group === undefined) throw new RangeError(`AutoScalingGroup name not found: ${groupName}`);
-    const instances = (await readInstances(moto, region)).filter(({ tags }) => groupOf(tags) === groupName);
+    const instances = (await readInstances(moto, region)).filter(
+      ({ tags }) => autoScalingGroupName(tags) === groupName,
+    );
     initialIds ??= new Set(instances.map(({ id }) => id));
     return { group, instances };
   };
   const isHealthy = (instance: Instance, targetGroupArns: readonly string[]) => {
-    const own = statesOf(instance, balancers);
-    return targetGroupArns.every((arn) => own.some((one) => one.targetGroupArn === arn && one.state === 'healthy'));
+    const targets = targetHealthOf(instance, balancers);
+    return targetGroupArns.every((arn) =>
+      targets.some((target) => target.targetGroupArn === arn && target.state === 'healthy'),
+    );
   };
 
   const group: RefreshedGroup = {
-    desiredCapacity: async () => (await read()).group.DesiredCapacity,
+    desiredCapacity: async () => (await describeGroup()).group.DesiredCapacity,
     listMembers: async () => {
-      const { group: declared, instances } = await read();
-      const { LaunchTemplate: template, TargetGroupARNs: arns } = declared;
+      const { group: description, instances } = await describeGroup();
+      const { LaunchTemplate: template, TargetGroupARNs: arns } = description;
       return instances.map((instance) => {
         const { id, zone, tags } = instance;
-        const matches = tags[TEMPLATE_TAG] === template?.LaunchTemplateId && tags[VERSION_TAG] === template?.Version;
-        const isNew = matches && (skipMatching || initialIds?.has(id) !== true);
+        const usesCurrentTemplate =
+          tags[TEMPLATE_TAG] === template?.LaunchTemplateId && tags[VERSION_TAG] === template?.Version;
+        const isNew = usesCurrentTemplate && (skipMatching || initialIds?.has(id) !== true);
         const wasHealthySince = isHealthy(instance, arns) ? (healthySince.get(id) ?? Date.now()) : undefined;
         if (wasHealthySince === undefined) healthySince.delete(id);
         else healthySince.set(id, wasHealthySince);
@@ -72,32 +77,36 @@ export function createGroup(world: Pick<EmulatedAccount, 'moto'>, options: Group
       });
     },
     start: async () => {
-      const { group: declared, instances: others } = await read();
-      const parameters = { AutoScalingGroupName: groupName, DesiredCapacity: others.length + 1 };
-      await startInNextSubnet({ moto, network }, { region, group: declared, others }, async () => {
+      const { group: description, instances: groupInstances } = await describeGroup();
+      const parameters = { AutoScalingGroupName: groupName, DesiredCapacity: groupInstances.length + 1 };
+      await launchInEmptiestSubnet({ moto, network }, { region, group: description, groupInstances }, async () => {
         await call('autoscaling', 'SetDesiredCapacity', parameters);
       });
     },
     end: async (id) => {
-      const { group: declared, instances } = await read();
-      const instance = instances.find((one) => one.id === id);
+      const { group: description, instances } = await describeGroup();
+      const instance = instances.find((candidate) => candidate.id === id);
       // The instance has already been terminated.
       if (instance === undefined) return;
       // Detach first, because moto re-registers all of a group's instances whenever the group changes.
-      const own = { AutoScalingGroupName: groupName, InstanceIds: [id], ShouldDecrementDesiredCapacity: true };
-      await call('autoscaling', 'DetachInstances', own);
-      for (const TargetGroupArn of declared.TargetGroupARNs)
+      const detachParameters = {
+        AutoScalingGroupName: groupName,
+        InstanceIds: [id],
+        ShouldDecrementDesiredCapacity: true,
+      };
+      await call('autoscaling', 'DetachInstances', detachParameters);
+      for (const TargetGroupArn of description.TargetGroupARNs)
         await call('elbv2', 'DeregisterTargets', { TargetGroupArn, Targets: [{ Id: id }] });
       await balancers.refresh();
       const deadline = Date.now() + DRAIN_TIMEOUT_MS;
-      while (statesOf(instance, balancers).length > 0 && Date.now() < deadline) await sleep(POLL_MS);
+      while (targetHealthOf(instance, balancers).length > 0 && Date.now() < deadline) await sleep(POLL_INTERVAL_MS);
       await call('ec2', 'TerminateInstances', { InstanceIds: [id] });
     },
-    scaleTo: async (machines) => {
+    scaleTo: async (desiredCount) => {
       for (;;) {
         const members = await group.listMembers();
-        if (members.length === machines) return;
-        const [surplus] = members.length > machines ? [nextToTerminate(members, members)] : [];
+        if (members.length === desiredCount) return;
+        const [surplus] = members.length > desiredCount ? [nextToTerminate(members, members)] : [];
         if (surplus === undefined) await group.start();
         else await group.end(surplus.id);
       }
@@ -107,7 +116,7 @@ export function createGroup(world: Pick<EmulatedAccount, 'moto'>, options: Group
 }
 
 /** Returns an instance's health in each of its target groups. */
-function statesOf({ id, interfaces }: Instance, balancers: Pick<LoadBalancers, 'health'>) {
+function targetHealthOf({ id, interfaces }: Instance, balancers: Pick<LoadBalancers, 'health'>) {
   const ids = [id, ...interfaces.map(({ address }) => address)];
   return balancers.health().filter(({ targetId }) => ids.includes(targetId));
 }

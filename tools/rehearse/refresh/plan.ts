@@ -3,7 +3,7 @@
  * AWS): launch (`start`), terminate (`end`), wait or finish.
  */
 
-export interface Member {
+export interface GroupMember {
   readonly id: string;
   readonly zone: string;
   /** Whether the instance was launched from the group's current launch template. */
@@ -13,11 +13,11 @@ export interface Member {
 }
 
 /** The capacity limits of a group during a refresh. */
-export interface Bounds {
-  readonly machines: number;
+export interface CapacityLimits {
+  readonly desiredCapacity: number;
   /** The refresh never reduces the number of ready instances below this. */
-  readonly readyMin: number;
-  readonly machinesMax: number;
+  readonly minReady: number;
+  readonly maxInstances: number;
 }
 
 export interface Preferences {
@@ -30,32 +30,39 @@ export type RefreshAction =
   | { readonly step: 'start' | 'wait' | 'done' }
   | { readonly step: 'end' /** The instance ID. */; readonly id: string };
 
-export function boundsOf(machines: number, { minHealthyPercentage, maxHealthyPercentage }: Preferences): Bounds {
-  const most = Math.floor((machines * maxHealthyPercentage) / 100);
-  const readyMin = Math.ceil((machines * minHealthyPercentage) / 100);
+export function computeCapacityLimits(
+  desiredCapacity: number,
+  { minHealthyPercentage, maxHealthyPercentage }: Preferences,
+): CapacityLimits {
+  const maxByPercentage = Math.floor((desiredCapacity * maxHealthyPercentage) / 100);
+  const minReady = Math.ceil((desiredCapacity * minHealthyPercentage) / 100);
   // If the percentages do not allow a whole extra instance, Auto Scaling launches one anyway.
-  return { machines, readyMin, machinesMax: Math.max(most, readyMin + 1) };
+  return { desiredCapacity, minReady, maxInstances: Math.max(maxByPercentage, minReady + 1) };
 }
 
 export function nextRefreshAction(
-  members: readonly Member[],
-  { machines, readyMin, machinesMax }: Bounds,
+  members: readonly GroupMember[],
+  { desiredCapacity, minReady, maxInstances }: CapacityLimits,
 ): RefreshAction {
-  const old = members.filter(({ isNew }) => !isNew);
-  if (old.length === 0 && members.length >= machines) {
+  const outdated = members.filter(({ isNew }) => !isNew);
+  if (outdated.length === 0 && members.length >= desiredCapacity) {
     return { step: members.every(({ isReady }) => isReady) ? 'done' : 'wait' };
   }
-  const next = nextToTerminate(old, members);
-  const ready = members.filter(({ isReady }) => isReady).length;
+  const candidate = nextToTerminate(outdated, members);
+  const readyCount = members.filter(({ isReady }) => isReady).length;
   // An instance that is not ready may only be slow, so it is terminated only after its replacement has launched.
-  if (next !== undefined && (next.isReady ? ready : members.length) > readyMin) return { step: 'end', id: next.id };
-  return { step: members.length < machinesMax ? 'start' : 'wait' };
+  if (candidate !== undefined && (candidate.isReady ? readyCount : members.length) > minReady)
+    return { step: 'end', id: candidate.id };
+  return { step: members.length < maxInstances ? 'start' : 'wait' };
 }
 
 /** Prefers a candidate that is not ready, and then one in the zone with the most instances. */
-export function nextToTerminate(candidates: readonly Member[], members: readonly Member[]): Member | undefined {
-  const countInZone = (zone: string) => members.filter((one) => one.zone === zone).length;
+export function nextToTerminate(
+  candidates: readonly GroupMember[],
+  members: readonly GroupMember[],
+): GroupMember | undefined {
+  const countInZone = (zone: string) => members.filter((member) => member.zone === zone).length;
   return candidates.toSorted(
-    (one, other) => Number(one.isReady) - Number(other.isReady) || countInZone(other.zone) - countInZone(one.zone),
+    (a, b) => Number(a.isReady) - Number(b.isReady) || countInZone(b.zone) - countInZone(a.zone),
   )[0];
 }

@@ -7,9 +7,9 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as z from 'zod';
 import type { CreatedResource } from '../../trial/resource-registry.ts';
-import type { EmulatedAccount, LoadBalancers, Network } from '../world.ts';
+import type { EmulatedAccount, LoadBalancers, Network } from '../types.ts';
 import { createGroup, type RefreshedGroup } from './group.ts';
-import { boundsOf, nextRefreshAction, type Preferences } from './plan.ts';
+import { computeCapacityLimits, nextRefreshAction, type Preferences } from './plan.ts';
 
 const POLL_INTERVAL_MS = 1000;
 /** Divisor for the instance warm-up time, during which nothing observable happens in a rehearsal. */
@@ -44,7 +44,7 @@ export interface Refresh {
   readonly percentageComplete: number;
 }
 
-type Run = { -readonly [Name in keyof Refresh]: Refresh[Name] };
+type MutableRefresh = { -readonly [Name in keyof Refresh]: Refresh[Name] };
 
 export interface Refreshes {
   /** The newest first. */
@@ -71,37 +71,40 @@ interface RefreshDeps {
   readonly balancers: LoadBalancers;
   readonly network: Pick<Network, 'isLost'>;
   /** Applies the deployment's changes so far to the network and DNS. */
-  readonly settle: () => Promise<void>;
-  readonly say: (line: string) => void;
+  readonly syncNetwork: () => Promise<void>;
+  readonly report: (line: string) => void;
   /** If set, services run only in this region, so other regions have no instances to replace. */
   readonly only: string | undefined;
 }
 
-export function createRefreshes(world: EmulatedAccount, { settle, say, only, ...deps }: RefreshDeps): Refreshes {
-  const runs: Run[] = [];
+export function createRefreshes(
+  emulator: EmulatedAccount,
+  { syncNetwork, report, only: onlyRegion, ...deps }: RefreshDeps,
+): Refreshes {
+  const runs: MutableRefresh[] = [];
   const findActive = ({ region, groupName }: Pick<Refresh, 'region' | 'groupName'>) =>
-    runs.find((one) => one.region === region && one.groupName === groupName && one.endedAt === undefined);
+    runs.find((run) => run.region === region && run.groupName === groupName && run.endedAt === undefined);
 
-  const begin = (
+  const startRefresh = (
     { region, groupName }: Pick<Refresh, 'region' | 'groupName'>,
     preferences: RefreshPreferences,
-  ): { readonly run: Run; readonly ended: Promise<void> } => {
-    const other = findActive({ region, groupName });
-    if (other !== undefined)
+  ): { readonly run: MutableRefresh; readonly ended: Promise<void> } => {
+    const activeRun = findActive({ region, groupName });
+    if (activeRun !== undefined)
       throw new Error(`An Instance Refresh is already in progress and blocks the execution of this Instance Refresh.`);
-    const run: Run = {
+    const run: MutableRefresh = {
       ...{ id: randomUUID(), region, groupName, startedAt: Date.now(), endedAt: undefined },
       ...{ status: 'InProgress', percentageComplete: 0 },
     };
     runs.unshift(run);
-    const group = createGroup(world, {
+    const group = createGroup(emulator, {
       region,
       groupName,
       ...deps,
       ...preferences,
       warmUpSeconds: preferences.warmUpSeconds / WARM_UP_SPEEDUP,
     });
-    const ended = replaceAll(run, { group, preferences, say })
+    const ended = replaceAll(run, { group, preferences, report })
       .catch((error: unknown) => {
         run.status = 'Failed';
         throw error;
@@ -120,24 +123,24 @@ export function createRefreshes(world: EmulatedAccount, { settle, say, only, ...
         !('AutoScalingInstanceRefresh' in Object(resource.UpdatePolicy))
       )
         return;
-      if (only !== undefined && region !== only) return;
-      const own = policySchema.parse(resource.UpdatePolicy).AutoScalingInstanceRefresh.Preferences;
-      await settle();
-      const { run, ended } = begin(
+      if (onlyRegion !== undefined && region !== onlyRegion) return;
+      const declaredPreferences = policySchema.parse(resource.UpdatePolicy).AutoScalingInstanceRefresh.Preferences;
+      await syncNetwork();
+      const { run, ended } = startRefresh(
         { region, groupName },
         {
-          minHealthyPercentage: own.MinHealthyPercentage,
-          maxHealthyPercentage: own.MaxHealthyPercentage,
-          warmUpSeconds: own.InstanceWarmup,
-          skipMatching: own.SkipMatching,
+          minHealthyPercentage: declaredPreferences.MinHealthyPercentage,
+          maxHealthyPercentage: declaredPreferences.MaxHealthyPercentage,
+          warmUpSeconds: declaredPreferences.InstanceWarmup,
+          skipMatching: declaredPreferences.SkipMatching,
         },
       );
       await ended;
       if (run.status !== 'Successful') throw new Error(`the instance refresh of ${groupName} was cancelled`);
     },
     start: (groupRef, preferences) => {
-      const { run, ended } = begin(groupRef, preferences);
-      ended.catch((error: unknown) => say(`refresh of ${groupRef.groupName}: ${String(error)}`));
+      const { run, ended } = startRefresh(groupRef, preferences);
+      ended.catch((error: unknown) => report(`refresh of ${groupRef.groupName}: ${String(error)}`));
       return run;
     },
     cancel: (groupRef) => {
@@ -149,33 +152,34 @@ export function createRefreshes(world: EmulatedAccount, { settle, say, only, ...
 }
 
 async function replaceAll(
-  run: Run,
+  run: MutableRefresh,
   {
     group,
     preferences,
-    say,
-  }: { readonly group: RefreshedGroup; readonly preferences: Preferences; readonly say: (line: string) => void },
+    report,
+  }: { readonly group: RefreshedGroup; readonly preferences: Preferences; readonly report: (line: string) => void },
 ): Promise<void> {
-  const machines = await group.desiredCapacity();
-  const bounds = boundsOf(machines, preferences);
+  const desiredCapacity = await group.desiredCapacity();
+  const bounds = computeCapacityLimits(desiredCapacity, preferences);
   let lastLine = '';
   while (run.status === 'InProgress') {
     const members = await group.listMembers();
-    const done = members.filter(({ isNew, isReady }) => isNew && isReady).length;
-    run.percentageComplete = machines === 0 ? 100 : Math.min(100, Math.floor((done * 100) / machines));
-    const line = `  ${run.groupName}: ${done} of ${machines} instances replaced`;
-    if (line !== lastLine) say(line);
+    const replacedCount = members.filter(({ isNew, isReady }) => isNew && isReady).length;
+    run.percentageComplete =
+      desiredCapacity === 0 ? 100 : Math.min(100, Math.floor((replacedCount * 100) / desiredCapacity));
+    const line = `  ${run.groupName}: ${replacedCount} of ${desiredCapacity} instances replaced`;
+    if (line !== lastLine) report(line);
     lastLine = line;
-    const move = nextRefreshAction(members, bounds);
-    if (move.step === 'done') {
+    const action = nextRefreshAction(members, bounds);
+    if (action.step === 'done') {
       run.status = 'Successful';
       return;
     }
-    if (move.step === 'start') await group.start();
-    else if (move.step === 'end') await group.end(move.id);
+    if (action.step === 'start') await group.start();
+    else if (action.step === 'end') await group.end(action.id);
     else await sleep(POLL_INTERVAL_MS);
   }
   // After a cancellation, Auto Scaling keeps the replaced instances and restores the desired capacity.
-  await group.scaleTo(machines);
+  await group.scaleTo(desiredCapacity);
   run.status = 'Cancelled';
 }

@@ -20,37 +20,41 @@ type Request = z.infer<typeof requestSchema>;
 
 const [response = '', , , , request = '{}'] = process.argv.slice(2);
 const { SessionId, StreamUrl } = sessionSchema.parse(JSON.parse(process.env[response] ?? response));
-const machine = StreamUrl.slice(STREAM_PREFIX.length);
+const instanceName = StreamUrl.slice(STREAM_PREFIX.length);
 const sessionRequest = requestSchema.parse(JSON.parse(request));
 
 console.log(`\nStarting session with SessionId: ${SessionId}`);
 if (sessionRequest.DocumentName.startsWith('AWS-StartPortForwardingSession')) await forwardPort(sessionRequest);
 else openShell(sessionRequest);
 
-async function forwardPort({ Parameters: given }: Request): Promise<void> {
-  const [host = 'localhost'] = given['host'] ?? [];
-  const [port] = given['portNumber'] ?? [];
-  const [localPort = '0'] = given['localPortNumber'] ?? [];
+async function forwardPort({ Parameters: parameters }: Request): Promise<void> {
+  const [host = 'localhost'] = parameters['host'] ?? [];
+  const [port] = parameters['portNumber'] ?? [];
+  const [localPort = '0'] = parameters['localPortNumber'] ?? [];
   const server = createServer();
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject).listen(Number(localPort), '127.0.0.1', resolve);
   });
-  const forwarder = forwardThroughInstance(machine, server, { host, port: Number(port) });
+  const forwarder = forwardThroughInstance(instanceName, server, { host, port: Number(port) });
   forwarder.once('exit', (code) => process.exit(code ?? 1));
   console.log(`Port ${localPort} opened for sessionId ${SessionId}.\nWaiting for connections...`);
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => forwarder.kill());
 }
 
-function openShell({ Parameters: given }: Request): void {
-  const command = given['command'] === undefined ? [] : ['-c', given['command'].join(' ')];
-  const shell = spawn('nsenter', [`--target=${findLeader(machine)}`, '--all', '--wdns=/', '/bin/sh', ...command], {
-    env: {
-      PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
-      HOME: '/root',
-      TERM: process.env['TERM'],
+function openShell({ Parameters: parameters }: Request): void {
+  const command = parameters['command'] === undefined ? [] : ['-c', parameters['command'].join(' ')];
+  const shell = spawn(
+    'nsenter',
+    [`--target=${findInitPid(instanceName)}`, '--all', '--wdns=/', '/bin/sh', ...command],
+    {
+      env: {
+        PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
+        HOME: '/root',
+        TERM: process.env['TERM'],
+      },
+      stdio: 'inherit',
     },
-    stdio: 'inherit',
-  });
+  );
   // The terminal also sends these signals to the shell, which handles them.
   for (const signal of ['SIGINT', 'SIGQUIT'] as const) process.on(signal, () => undefined);
   shell.once('error', (error) => console.error(error.message));
@@ -58,19 +62,19 @@ function openShell({ Parameters: given }: Request): void {
 }
 
 /** Finds a container's init process by its network namespace. */
-function findLeader(name: string): string {
-  const network = statSync(`/run/netns/${name}`).ino;
-  const isLeader = (id: string) => {
+function findInitPid(name: string): string {
+  const namespaceInode = statSync(`/run/netns/${name}`).ino;
+  const isContainerInit = (pid: string) => {
     try {
       return (
-        statSync(`/proc/${id}/ns/net`).ino === network &&
-        /^NSpid:.*\t1$/m.test(readFileSync(`/proc/${id}/status`, 'utf8'))
+        statSync(`/proc/${pid}/ns/net`).ino === namespaceInode &&
+        /^NSpid:.*\t1$/m.test(readFileSync(`/proc/${pid}/status`, 'utf8'))
       );
     } catch {
       return false; // The process has just exited.
     }
   };
-  const leader = readdirSync('/proc').find((id) => /^\d+$/.test(id) && isLeader(id));
-  if (leader === undefined) throw new Error(`instance ${name} is not running`);
-  return leader;
+  const initPid = readdirSync('/proc').find((pid) => /^\d+$/.test(pid) && isContainerInit(pid));
+  if (initPid === undefined) throw new Error(`instance ${name} is not running`);
+  return initPid;
 }

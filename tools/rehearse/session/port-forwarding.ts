@@ -12,16 +12,20 @@ export interface Destination {
 
 /**
  * Passes a listening socket to a forwarding process in an instance's network namespace.
- * @param machineName the instance name, which is also the namespace name.
+ * @param instanceName the instance name, which is also the namespace name.
  * @returns the forwarding process. Kill it to close the tunnel.
  */
-export function forwardThroughInstance(machineName: string, server: Server, { host, port }: Destination): ChildProcess {
+export function forwardThroughInstance(
+  instanceName: string,
+  server: Server,
+  { host, port }: Destination,
+): ChildProcess {
   const program = [
     process.execPath,
     '--disable-warning=ExperimentalWarning',
     join(import.meta.dirname, 'remote-end.ts'),
   ];
-  const forwarder = spawn('nsenter', [`--net=/run/netns/${machineName}`, ...program, host, String(port)], {
+  const forwarder = spawn('nsenter', [`--net=/run/netns/${instanceName}`, ...program, host, String(port)], {
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
   });
   forwarder.send('connections', server, () => server.close());

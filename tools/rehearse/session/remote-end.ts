@@ -20,7 +20,7 @@ process.once('disconnect', () => process.exit(0));
 
 async function forward(client: Socket): Promise<void> {
   client.pause();
-  const address = await addressOf(host).catch(() => undefined);
+  const address = await resolveHost(host).catch(() => undefined);
   if (address === undefined) {
     console.error(`Connection to destination port failed: ${host} has no address here`);
     client.destroy();
@@ -28,16 +28,16 @@ async function forward(client: Socket): Promise<void> {
   }
   const upstream = connect(Number(port), address);
   upstream.once('error', ({ message }) => console.error(`Connection to destination port failed: ${message}`));
-  for (const [one, other] of [
+  for (const [source, destination] of [
     [client, upstream],
     [upstream, client],
   ] as const) {
     // On a graceful close, `pipe` still delivers the buffered data.
-    one.once('error', () => other.destroy()).pipe(other);
+    source.once('error', () => destination.destroy()).pipe(destination);
   }
 }
 
-async function addressOf(name: string): Promise<string | undefined> {
+async function resolveHost(name: string): Promise<string | undefined> {
   if (LOCAL_NAMES.includes(name)) return '127.0.0.1';
   if (isIP(name) !== 0) return name;
   const resolver = new Resolver({ timeout: 2000, tries: 2 });

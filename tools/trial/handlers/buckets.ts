@@ -4,27 +4,30 @@
  */
 
 import { asArray, asObject, type Properties } from '../../../cli/assembly.ts';
-import { documentText, type ReadCall, type ResourceHandlers, tagsOf } from './resource-handler.ts';
+import { type ReadCall, type ResourceHandlers, toJsonString, withStackTags } from './resource-handler.ts';
 
-export const BUCKETS: ResourceHandlers = {
+export const BUCKET_HANDLERS: ResourceHandlers = {
   'AWS::S3::Bucket': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       const Bucket = String(declared['BucketName'] ?? context.generatedName(63).toLowerCase());
       const location = context.region === 'us-east-1' ? undefined : { LocationConstraint: context.region };
       await context.call('s3:CreateBucket', { Bucket, CreateBucketConfiguration: location });
-      await context.call('s3:PutBucketTagging', { Bucket, Tagging: { TagSet: tagsOf(context, declared['Tags']) } });
+      await context.call('s3:PutBucketTagging', {
+        Bucket,
+        Tagging: { TagSet: withStackTags(context, declared['Tags']) },
+      });
       const {
         BucketEncryption: encryption,
         LifecycleConfiguration: lifecycle,
-        OwnershipControls: owner,
-        PublicAccessBlockConfiguration: access,
-        VersioningConfiguration: versions,
+        OwnershipControls: ownership,
+        PublicAccessBlockConfiguration: publicAccessBlock,
+        VersioningConfiguration: versioning,
       } = declared;
       if (encryption !== undefined) {
         const rules = asArray(asObject(encryption)['ServerSideEncryptionConfiguration']).map(asObject);
-        const Rules = rules.map(({ ServerSideEncryptionByDefault: one, ...rest }) => ({
+        const Rules = rules.map(({ ServerSideEncryptionByDefault: defaultEncryption, ...rest }) => ({
           ...rest,
-          ApplyServerSideEncryptionByDefault: one,
+          ApplyServerSideEncryptionByDefault: defaultEncryption,
         }));
         await context.call('s3:PutBucketEncryption', { Bucket, ServerSideEncryptionConfiguration: { Rules } });
       }
@@ -32,13 +35,13 @@ export const BUCKETS: ResourceHandlers = {
         const Rules = asArray(asObject(lifecycle)['Rules']).map(asObject).map(lifecycleRule);
         await context.call('s3:PutBucketLifecycleConfiguration', { Bucket, LifecycleConfiguration: { Rules } });
       }
-      if (owner !== undefined)
-        await context.call('s3:PutBucketOwnershipControls', { Bucket, OwnershipControls: owner });
-      if (access !== undefined) {
-        await context.call('s3:PutPublicAccessBlock', { Bucket, PublicAccessBlockConfiguration: access });
+      if (ownership !== undefined)
+        await context.call('s3:PutBucketOwnershipControls', { Bucket, OwnershipControls: ownership });
+      if (publicAccessBlock !== undefined) {
+        await context.call('s3:PutPublicAccessBlock', { Bucket, PublicAccessBlockConfiguration: publicAccessBlock });
       }
-      if (versions !== undefined)
-        await context.call('s3:PutBucketVersioning', { Bucket, VersioningConfiguration: versions });
+      if (versioning !== undefined)
+        await context.call('s3:PutBucketVersioning', { Bucket, VersioningConfiguration: versioning });
       return { physicalId: Bucket, attributes: { Arn: `arn:aws:s3:::${Bucket}` } };
     },
     read: async (query, { physicalId: Bucket }) => ({
@@ -50,13 +53,13 @@ export const BUCKETS: ResourceHandlers = {
       BucketEncryption: { ServerSideEncryptionConfiguration: await encryptionRules(query, Bucket) },
     }),
     taken: async (query) =>
-      asArray((await query('s3:ListBuckets'))['Buckets']).map((one) => String(asObject(one)['Name'])),
+      asArray((await query('s3:ListBuckets'))['Buckets']).map((bucket) => String(asObject(bucket)['Name'])),
     // The S3 API represents lifecycle rules differently from CloudFormation.
     writeOnly: ['LifecycleConfiguration'],
   },
   'AWS::S3::BucketPolicy': {
-    make: async (context, { Bucket, PolicyDocument: policy }) => {
-      await context.call('s3:PutBucketPolicy', { Bucket, Policy: documentText(policy) });
+    create: async (context, { Bucket, PolicyDocument: policy }) => {
+      await context.call('s3:PutBucketPolicy', { Bucket, Policy: toJsonString(policy) });
       return { physicalId: String(Bucket), attributes: {} };
     },
     read: async (query, { physicalId: Bucket }) => ({

@@ -6,32 +6,32 @@
 import { asArray, asObject, type TemplateValue } from '../../../cli/assembly.ts';
 import { ec2Tags } from './network.ts';
 import {
-  at,
-  create,
-  documentText,
+  callForResource,
   findInList,
   type ResourceContext,
   type ResourceHandlers,
   readFromList,
-  tagsOf,
+  toJsonString,
+  valueAtPath,
+  withStackTags,
 } from './resource-handler.ts';
 
-export const COMPUTE: ResourceHandlers = {
+export const COMPUTE_HANDLERS: ResourceHandlers = {
   'AWS::EC2::LaunchTemplate': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       const parameters = {
         LaunchTemplateName: context.generatedName(128),
         ...declared,
         ...ec2Tags(context, 'launch-template', declared),
       };
-      const made = await create(context, 'ec2:CreateLaunchTemplate', parameters, {
-        answer: 'LaunchTemplate',
+      const created = await callForResource(context, 'ec2:CreateLaunchTemplate', parameters, {
+        responsePath: 'LaunchTemplate',
         id: 'LaunchTemplateId',
       });
       // Templates expect the version as a string.
       return {
-        ...made,
-        attributes: { ...made.attributes, LatestVersionNumber: String(made.attributes['LatestVersionNumber']) },
+        ...created,
+        attributes: { ...created.attributes, LatestVersionNumber: String(created.attributes['LatestVersionNumber']) },
       };
     },
     read: async (query, { physicalId }) => {
@@ -39,84 +39,95 @@ export const COMPUTE: ResourceHandlers = {
         LaunchTemplateId: physicalId,
         Versions: ['$Latest'],
       });
-      return asObject(at(response, 'LaunchTemplateVersions.0'));
+      return asObject(valueAtPath(response, 'LaunchTemplateVersions.0'));
     },
   },
   'AWS::AutoScaling::AutoScalingGroup': {
-    make: async (context, declared) => {
-      const { MetricsCollection: metrics, Tags: tags, VPCZoneIdentifier: subnets, ...others } = declared;
-      const { DesiredCapacity: machines = others['MinSize'], ...rest } = others;
-      await requireImage(context, rest['LaunchTemplate']);
-      const name = String(rest['AutoScalingGroupName'] ?? context.generatedName(255));
+    create: async (context, declared) => {
+      const { MetricsCollection: metrics, Tags: tags, VPCZoneIdentifier: subnets, ...groupProperties } = declared;
+      const { DesiredCapacity: instanceCount = groupProperties['MinSize'], ...createParameters } = groupProperties;
+      await requireImage(context, createParameters['LaunchTemplate']);
+      const name = String(createParameters['AutoScalingGroupName'] ?? context.generatedName(255));
       await context.call('autoscaling:CreateAutoScalingGroup', {
-        ...rest,
+        ...createParameters,
         AutoScalingGroupName: name,
         VPCZoneIdentifier: asArray(subnets).join(','),
         // Start empty, so that `launchInstances` can choose each instance's subnet. The real minimum is set
         // afterwards.
         MinSize: 0,
-        Tags: tagsOf(context, tags).map((tag) => ({ PropagateAtLaunch: true, ...tag })),
+        Tags: withStackTags(context, tags).map((tag) => ({ PropagateAtLaunch: true, ...tag })),
       });
-      await launchInstances(context, name, { subnets: asArray(subnets).map(String), machines: Number(machines) });
+      await launchInstances(context, name, {
+        subnets: asArray(subnets).map(String),
+        instanceCount: Number(instanceCount),
+      });
       await context.call('autoscaling:UpdateAutoScalingGroup', {
         AutoScalingGroupName: name,
         VPCZoneIdentifier: asArray(subnets).join(','),
-        MinSize: rest['MinSize'],
+        MinSize: createParameters['MinSize'],
       });
-      for (const one of asArray(metrics)) {
-        const { Granularity: granularity, Metrics: names } = asObject(one);
+      for (const collection of asArray(metrics)) {
+        const { Granularity: granularity, Metrics: names } = asObject(collection);
         const parameters = { AutoScalingGroupName: name, Granularity: granularity, Metrics: names };
         await context.call('autoscaling:EnableMetricsCollection', parameters);
       }
       return { physicalId: name, attributes: {} };
     },
-    read: async (query, made, declared) => {
+    read: async (query, created, declared) => {
       const read = readFromList('autoscaling:DescribeAutoScalingGroups', 'AutoScalingGroups', 'AutoScalingGroupName');
-      const group = await read(query, made, declared);
+      const group = await read(query, created, declared);
       return group && { ...group, VPCZoneIdentifier: String(group['VPCZoneIdentifier']).split(',') };
     },
     writeOnly: ['MetricsCollection', 'DeletionProtection', 'DefaultInstanceWarmup'],
   },
   'AWS::AutoScaling::ScalingPolicy': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       const PolicyName = context.generatedName(255);
       await context.call('autoscaling:PutScalingPolicy', { PolicyName, ...declared });
       // Moto returns the ARN under a field name that clients ignore, so read it back.
       const parameters = { PolicyNames: [PolicyName] };
-      return create(context, 'autoscaling:DescribePolicies', parameters, {
-        answer: 'ScalingPolicies.0',
+      return callForResource(context, 'autoscaling:DescribePolicies', parameters, {
+        responsePath: 'ScalingPolicies.0',
         id: 'PolicyARN',
       });
     },
     read: readFromList('autoscaling:DescribePolicies', 'ScalingPolicies', 'PolicyARN'),
   },
   'AWS::EC2::Volume': {
-    make: (context, declared) =>
-      create(context, 'ec2:CreateVolume', { ...declared, ...ec2Tags(context, 'volume', declared) }, { id: 'VolumeId' }),
+    create: (context, declared) =>
+      callForResource(
+        context,
+        'ec2:CreateVolume',
+        { ...declared, ...ec2Tags(context, 'volume', declared) },
+        { id: 'VolumeId' },
+      ),
     read: readFromList('ec2:DescribeVolumes', 'Volumes', 'VolumeId'),
   },
   'AWS::IAM::Role': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       const {
-        AssumeRolePolicyDocument: trust,
+        AssumeRolePolicyDocument: trustPolicy,
         Policies: policies,
-        ManagedPolicyArns: managed,
+        ManagedPolicyArns: managedPolicyArns,
         Tags: tags,
-        ...rest
+        ...roleProperties
       } = declared;
-      const name = String(rest['RoleName'] ?? context.generatedName(64));
+      const name = String(roleProperties['RoleName'] ?? context.generatedName(64));
       const parameters = {
-        ...rest,
+        ...roleProperties,
         RoleName: name,
-        AssumeRolePolicyDocument: documentText(trust),
-        Tags: tagsOf(context, tags),
+        AssumeRolePolicyDocument: toJsonString(trustPolicy),
+        Tags: withStackTags(context, tags),
       };
-      const role = await create(context, 'iam:CreateRole', parameters, { answer: 'Role', id: 'RoleName' });
+      const role = await callForResource(context, 'iam:CreateRole', parameters, {
+        responsePath: 'Role',
+        id: 'RoleName',
+      });
       for (const { PolicyName: policyName, PolicyDocument: document } of asArray(policies).map(asObject)) {
-        const policy = { RoleName: name, PolicyName: policyName, PolicyDocument: documentText(document) };
+        const policy = { RoleName: name, PolicyName: policyName, PolicyDocument: toJsonString(document) };
         await context.call('iam:PutRolePolicy', policy);
       }
-      for (const arn of asArray(managed))
+      for (const arn of asArray(managedPolicyArns))
         await context.call('iam:AttachRolePolicy', { RoleName: name, PolicyArn: arn });
       return role;
     },
@@ -133,19 +144,21 @@ export const COMPUTE: ResourceHandlers = {
         ...role,
         Description: findInList(await query('iam:ListRoles'), 'Roles', { RoleName })?.['Description'] ?? null,
         Policies: role['RolePolicyList'] ?? null,
-        ManagedPolicyArns: asArray(role['AttachedManagedPolicies']).map((one) => String(asObject(one)['PolicyArn'])),
+        ManagedPolicyArns: asArray(role['AttachedManagedPolicies']).map((policy) =>
+          String(asObject(policy)['PolicyArn']),
+        ),
       };
     },
   },
   'AWS::IAM::InstanceProfile': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       const name = String(declared['InstanceProfileName'] ?? context.generatedName(128));
-      const profile = await create(
+      const profile = await callForResource(
         context,
         'iam:CreateInstanceProfile',
         { InstanceProfileName: name },
         {
-          answer: 'InstanceProfile',
+          responsePath: 'InstanceProfile',
           id: 'InstanceProfileName',
         },
       );
@@ -154,9 +167,9 @@ export const COMPUTE: ResourceHandlers = {
       }
       return profile;
     },
-    read: async (query, made, declared) => {
+    read: async (query, created, declared) => {
       const read = readFromList('iam:ListInstanceProfiles', 'InstanceProfiles', 'InstanceProfileName');
-      const profile = await read(query, made, declared);
+      const profile = await read(query, created, declared);
       return profile && { Roles: asArray(profile['Roles']).map((role) => String(asObject(role)['RoleName'])) };
     },
   },
@@ -165,7 +178,9 @@ export const COMPUTE: ResourceHandlers = {
 /** Checks that the AMI parameter exists. Auto Scaling rejects a group without a valid image, but moto accepts it. */
 async function requireImage(context: ResourceContext, launchTemplate: TemplateValue | undefined): Promise<void> {
   const id = String(asObject(launchTemplate)['LaunchTemplateId']);
-  const image = String(at(context.registry.byPhysicalId(id, context.region)?.declared, 'LaunchTemplateData.ImageId'));
+  const image = String(
+    valueAtPath(context.registry.byPhysicalId(id, context.region)?.declared, 'LaunchTemplateData.ImageId'),
+  );
   const [, Name] = /^resolve:ssm:(.+)$/.exec(image) ?? [];
   if (Name !== undefined) await context.call('ssm:GetParameter', { Name });
 }
@@ -177,11 +192,11 @@ async function requireImage(context: ResourceContext, launchTemplate: TemplateVa
 async function launchInstances(
   context: ResourceContext,
   AutoScalingGroupName: string,
-  { subnets, machines }: { readonly subnets: readonly string[]; readonly machines: number },
+  { subnets, instanceCount }: { readonly subnets: readonly string[]; readonly instanceCount: number },
 ): Promise<void> {
-  for (let started = 0; started < machines; started += 1) {
-    const at = started % subnets.length;
-    const VPCZoneIdentifier = [...subnets.slice(at), ...subnets.slice(0, at)].join(',');
+  for (let started = 0; started < instanceCount; started += 1) {
+    const subnetIndex = started % subnets.length;
+    const VPCZoneIdentifier = [...subnets.slice(subnetIndex), ...subnets.slice(0, subnetIndex)].join(',');
     await context.call('autoscaling:UpdateAutoScalingGroup', { AutoScalingGroupName, VPCZoneIdentifier });
     await context.call('autoscaling:SetDesiredCapacity', { AutoScalingGroupName, DesiredCapacity: started + 1 });
   }

@@ -4,22 +4,25 @@
  */
 
 import { asArray, asObject, type TemplateValue } from '../../../cli/assembly.ts';
-import { at, create, findInList, type ResourceHandlers, tagsOf } from './resource-handler.ts';
+import { callForResource, findInList, type ResourceHandlers, valueAtPath, withStackTags } from './resource-handler.ts';
 
-export const DNS: ResourceHandlers = {
+export const DNS_HANDLERS: ResourceHandlers = {
   'AWS::Route53::HostedZone': {
-    make: async (context, declared) => {
-      const { HostedZoneConfig: config, VPCs: networks, Name: name } = declared;
-      const [first, ...others] = asArray(networks);
+    create: async (context, declared) => {
+      const { HostedZoneConfig: config, VPCs: vpcs, Name: name } = declared;
+      const [firstVpc, ...otherVpcs] = asArray(vpcs);
       const parameters = {
         Name: name,
         CallerReference: context.generatedName(128),
-        HostedZoneConfig: { ...asObject(config), PrivateZone: first !== undefined },
-        VPC: first,
+        HostedZoneConfig: { ...asObject(config), PrivateZone: firstVpc !== undefined },
+        VPC: firstVpc,
       };
-      const zone = await create(context, 'route53:CreateHostedZone', parameters, { answer: 'HostedZone', id: 'Id' });
+      const zone = await callForResource(context, 'route53:CreateHostedZone', parameters, {
+        responsePath: 'HostedZone',
+        id: 'Id',
+      });
       const id = zone.physicalId.replace('/hostedzone/', '');
-      for (const VPC of others) await context.call('route53:AssociateVPCWithHostedZone', { HostedZoneId: id, VPC });
+      for (const VPC of otherVpcs) await context.call('route53:AssociateVPCWithHostedZone', { HostedZoneId: id, VPC });
       return { physicalId: id, attributes: { Id: id } };
     },
     read: async (query, { physicalId: Id }) => {
@@ -33,7 +36,7 @@ export const DNS: ResourceHandlers = {
     },
   },
   'AWS::Route53::RecordSet': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       const { HostedZoneId, ResourceRecords: values, ...rest } = declared;
       const records = values === undefined ? undefined : asArray(values).map((Value) => ({ Value }));
       const change = { Action: 'CREATE', ResourceRecordSet: { ...rest, ResourceRecords: records } };
@@ -41,55 +44,60 @@ export const DNS: ResourceHandlers = {
       return { physicalId: String(declared['Name']), attributes: {} };
     },
     read: async (query, _, declared) => {
-      const { HostedZoneId = null, Name: name, Type: type = null, SetIdentifier: set } = declared;
-      const { ResourceRecordSets: all } = await query('route53:ListResourceRecordSets', { HostedZoneId });
-      const record = asArray(all)
+      const { HostedZoneId = null, Name: name, Type: type = null, SetIdentifier: setIdentifier } = declared;
+      const { ResourceRecordSets: recordSets } = await query('route53:ListResourceRecordSets', { HostedZoneId });
+      const record = asArray(recordSets)
         .map(asObject)
         .find(
-          (one) =>
-            withoutLastDot(one['Name']) === withoutLastDot(name) &&
-            one['Type'] === type &&
-            one['SetIdentifier'] === set,
+          (recordSet) =>
+            withoutLastDot(recordSet['Name']) === withoutLastDot(name) &&
+            recordSet['Type'] === type &&
+            recordSet['SetIdentifier'] === setIdentifier,
         );
       if (record === undefined) return undefined;
-      const values = asArray(record['ResourceRecords']).map((one) => asObject(one)['Value'] ?? null);
+      const values = asArray(record['ResourceRecords']).map(
+        (resourceRecord) => asObject(resourceRecord)['Value'] ?? null,
+      );
       return { ...record, HostedZoneId, Name: name ?? null, ResourceRecords: values };
     },
   },
   'AWS::Route53::HealthCheck': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       const parameters = {
         CallerReference: context.generatedName(64),
         HealthCheckConfig: declared['HealthCheckConfig'],
       };
-      const check = await create(context, 'route53:CreateHealthCheck', parameters, { answer: 'HealthCheck', id: 'Id' });
+      const check = await callForResource(context, 'route53:CreateHealthCheck', parameters, {
+        responsePath: 'HealthCheck',
+        id: 'Id',
+      });
       await context.call('route53:ChangeTagsForResource', {
         ResourceType: 'healthcheck',
         ResourceId: check.physicalId,
-        AddTags: tagsOf(context, declared['HealthCheckTags']),
+        AddTags: withStackTags(context, declared['HealthCheckTags']),
       });
       return { ...check, attributes: { HealthCheckId: check.physicalId } };
     },
     read: async (query, { physicalId: Id }) => {
       const check = findInList(await query('route53:ListHealthChecks'), 'HealthChecks', { Id });
       const tags = await query('route53:ListTagsForResource', { ResourceType: 'healthcheck', ResourceId: Id });
-      return check && { ...check, HealthCheckTags: at(tags, 'ResourceTagSet.Tags') ?? null };
+      return check && { ...check, HealthCheckTags: valueAtPath(tags, 'ResourceTagSet.Tags') ?? null };
     },
   },
   'AWS::CertificateManager::Certificate': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       // CloudFormation writes the DNS validation records itself, so the named zones must exist.
       const { DomainValidationOptions: validation, ...rest } = declared;
       for (const { HostedZoneId: Id } of asArray(validation).map(asObject))
         await context.call('route53:GetHostedZone', { Id });
-      const parameters = { ...rest, Tags: tagsOf(context, declared['Tags']) };
-      return create(context, 'acm:RequestCertificate', parameters, { id: 'CertificateArn' });
+      const parameters = { ...rest, Tags: withStackTags(context, declared['Tags']) };
+      return callForResource(context, 'acm:RequestCertificate', parameters, { id: 'CertificateArn' });
     },
     read: async (query, { physicalId: CertificateArn }) => {
       const certificate = asObject((await query('acm:DescribeCertificate', { CertificateArn }))['Certificate']);
       return {
         ...certificate,
-        ValidationMethod: at(certificate, 'DomainValidationOptions.0.ValidationMethod') ?? null,
+        ValidationMethod: valueAtPath(certificate, 'DomainValidationOptions.0.ValidationMethod') ?? null,
       };
     },
     writeOnly: ['HostedZoneId'],

@@ -6,12 +6,12 @@
 
 import { asArray, asObject, type Properties, type TemplateValue } from '../../../cli/assembly.ts';
 import {
-  at,
   type CreateResult,
   type ResourceContext,
   type ResourceHandler,
   type ResourceHandlers,
   tagMap,
+  valueAtPath,
 } from './resource-handler.ts';
 
 /** Maps each ARN resource type to its create operation. */
@@ -24,13 +24,13 @@ const CREATE_OPERATIONS = {
   'image-pipeline': 'CreateImagePipeline',
 } as const;
 
-export const IMAGES: ResourceHandlers = {
+export const IMAGE_BUILDER_HANDLERS: ResourceHandlers = {
   'AWS::ImageBuilder::Component': modelledHandler('component', (_, { Data: data }) => {
     const { phases } = JSON.parse(String(data)) as { phases?: unknown };
     if (!Array.isArray(phases)) throw new RangeError('Data: got a document without phases');
   }),
   'AWS::ImageBuilder::ImageRecipe': modelledHandler('image-recipe', (context, { Components: components }) => {
-    for (const one of asArray(components)) requireCreated(context, asObject(one)['ComponentArn']);
+    for (const component of asArray(components)) requireCreated(context, asObject(component)['ComponentArn']);
   }),
   'AWS::ImageBuilder::InfrastructureConfiguration': modelledHandler(
     'infrastructure-configuration',
@@ -45,7 +45,7 @@ export const IMAGES: ResourceHandlers = {
   'AWS::ImageBuilder::LifecyclePolicy': validatingHandler('lifecycle-policy'),
   'AWS::ImageBuilder::ImagePipeline': validatingHandler('image-pipeline', requireBakeInputs),
   'AWS::ImageBuilder::Image': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       await context.check('imagebuilder:CreateImage', {
         ...declared,
         DeletionSettings: undefined,
@@ -70,17 +70,20 @@ function modelledHandler(name: keyof typeof CREATE_OPERATIONS, validate?: Valida
 
 function validatingHandler(name: keyof typeof CREATE_OPERATIONS, validate?: Validate): ResourceHandler {
   return {
-    make: async (context, declared): Promise<CreateResult> => {
+    create: async (context, declared): Promise<CreateResult> => {
       const { Version: version, Tags: tags, ...rest } = declared;
       const parameters = { ...rest, semanticVersion: version, tags: tagMap(context, tags), clientToken: context.id };
       await context.check(`imagebuilder:${CREATE_OPERATIONS[name]}`, parameters);
       await validate?.(context, declared);
-      const place = [name, String(declared['Name']).toLowerCase(), ...(version === undefined ? [] : [version])].join(
-        '/',
-      );
-      const arn = `arn:aws:imagebuilder:${context.region}:${context.account}:${place}${name === 'component' ? '/1' : ''}`;
-      const other = context.registry.byPhysicalId(arn, context.region);
-      if (other !== undefined) throw new RangeError(`Name: already used by ${other.stack.name}/${other.id}`);
+      const arnResource = [
+        name,
+        String(declared['Name']).toLowerCase(),
+        ...(version === undefined ? [] : [version]),
+      ].join('/');
+      const arn = `arn:aws:imagebuilder:${context.region}:${context.account}:${arnResource}${name === 'component' ? '/1' : ''}`;
+      const conflicting = context.registry.byPhysicalId(arn, context.region);
+      if (conflicting !== undefined)
+        throw new RangeError(`Name: already used by ${conflicting.stack.name}/${conflicting.id}`);
       return { physicalId: arn, attributes: { Arn: arn } };
     },
   };
@@ -107,22 +110,22 @@ async function bake(
   name: string,
 ): Promise<string> {
   const distribution = context.registry.byPhysicalId(String(distributionArn), context.region)?.declared;
-  let baked = '';
-  for (const { Region: region, SsmParameterConfigurations: places } of asArray(distribution?.['Distributions']).map(
-    asObject,
-  )) {
-    const place = { region: String(region) };
+  let localImageId = '';
+  for (const { Region: region, SsmParameterConfigurations: ssmParameters } of asArray(
+    distribution?.['Distributions'],
+  ).map(asObject)) {
+    const callOptions = { region: String(region) };
     const image = await context.call(
       'ec2:RegisterImage',
       { Name: `${name}-${context.id}`, RootDeviceName: '/dev/sda1' },
-      place,
+      callOptions,
     );
-    const imageId = String(at(image, 'ImageId'));
-    if (place.region === context.region) baked = imageId;
-    for (const { ParameterName: Name } of asArray(places).map(asObject)) {
+    const imageId = String(valueAtPath(image, 'ImageId'));
+    if (callOptions.region === context.region) localImageId = imageId;
+    for (const { ParameterName: Name } of asArray(ssmParameters).map(asObject)) {
       // Moto does not validate the `aws:ec2:image` data type, so a plain string is equivalent.
-      await context.call('ssm:PutParameter', { Name, Value: imageId, Type: 'String', Overwrite: true }, place);
+      await context.call('ssm:PutParameter', { Name, Value: imageId, Type: 'String', Overwrite: true }, callOptions);
     }
   }
-  return baked;
+  return localImageId;
 }

@@ -5,58 +5,58 @@
 
 import { asArray, asObject, type Properties } from '../../../cli/assembly.ts';
 import {
-  at,
-  create,
+  callForResource,
   findInList,
   type ResourceContext,
   type ResourceHandler,
   type ResourceHandlers,
-  tagsOf,
+  valueAtPath,
+  withStackTags,
 } from './resource-handler.ts';
 
 /** The AWS limit on load balancer and target group names. */
 const NAME_CHARACTERS_MAX = 32;
 
-export const LOAD_BALANCERS: ResourceHandlers = {
+export const LOAD_BALANCER_HANDLERS: ResourceHandlers = {
   'AWS::ElasticLoadBalancingV2::LoadBalancer': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       const { LoadBalancerAttributes: attributes, ...rest } = declared;
-      const arn = await createTagged(context, 'LoadBalancer', rest);
+      const loadBalancer = await createTagged(context, 'LoadBalancer', rest);
       await context.call('elbv2:ModifyLoadBalancerAttributes', {
-        LoadBalancerArn: arn.physicalId,
+        LoadBalancerArn: loadBalancer.physicalId,
         Attributes: attributes ?? [],
       });
-      const { CanonicalHostedZoneId: zone = null } = arn.attributes;
+      const { CanonicalHostedZoneId: hostedZoneId = null } = loadBalancer.attributes;
       return {
-        ...arn,
+        ...loadBalancer,
         attributes: {
-          ...arn.attributes,
-          CanonicalHostedZoneID: zone,
-          LoadBalancerFullName: arn.physicalId.split(':loadbalancer/')[1] ?? null,
+          ...loadBalancer.attributes,
+          CanonicalHostedZoneID: hostedZoneId,
+          LoadBalancerFullName: loadBalancer.physicalId.split(':loadbalancer/')[1] ?? null,
         },
       };
     },
     read: async (query, { physicalId: LoadBalancerArn }) => {
-      const one = findInList(await query('elbv2:DescribeLoadBalancers'), 'LoadBalancers', { LoadBalancerArn });
-      if (one === undefined) return undefined;
+      const loadBalancer = findInList(await query('elbv2:DescribeLoadBalancers'), 'LoadBalancers', { LoadBalancerArn });
+      if (loadBalancer === undefined) return undefined;
       const { Attributes: attributes = null } = await query('elbv2:DescribeLoadBalancerAttributes', {
         LoadBalancerArn,
       });
-      const zones = asArray(one['AvailabilityZones']).map(asObject);
+      const zones = asArray(loadBalancer['AvailabilityZones']).map(asObject);
       return {
-        ...one,
+        ...loadBalancer,
         LoadBalancerAttributes: attributes,
         Subnets: zones.map(({ SubnetId: id = null }) => id),
         SubnetMappings: zones.map(({ SubnetId: id = null, LoadBalancerAddresses: addresses }) => ({
           SubnetId: id,
-          ...asObject(at(addresses, '0')),
+          ...asObject(valueAtPath(addresses, '0')),
         })),
       };
     },
     writeOnly: ['PrivateIPv4Address'],
   },
   'AWS::ElasticLoadBalancingV2::TargetGroup': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       const { TargetGroupAttributes: attributes, Targets: targets, ...rest } = declared;
       const group = await createTagged(context, 'TargetGroup', rest);
       const TargetGroupArn = group.physicalId;
@@ -66,52 +66,54 @@ export const LOAD_BALANCERS: ResourceHandlers = {
       return { ...group, attributes: { ...group.attributes, TargetGroupFullName: name } };
     },
     read: async (query, { physicalId: TargetGroupArn }) => {
-      const one = findInList(await query('elbv2:DescribeTargetGroups'), 'TargetGroups', { TargetGroupArn });
-      if (one === undefined) return undefined;
+      const targetGroup = findInList(await query('elbv2:DescribeTargetGroups'), 'TargetGroups', { TargetGroupArn });
+      if (targetGroup === undefined) return undefined;
       const { Attributes: attributes = null } = await query('elbv2:DescribeTargetGroupAttributes', { TargetGroupArn });
       const health = await query('elbv2:DescribeTargetHealth', { TargetGroupArn });
-      const targets = asArray(health['TargetHealthDescriptions']).map((one) => asObject(one)['Target'] ?? null);
-      return { ...one, TargetGroupAttributes: attributes, Targets: targets };
+      const targets = asArray(health['TargetHealthDescriptions']).map(
+        (description) => asObject(description)['Target'] ?? null,
+      );
+      return { ...targetGroup, TargetGroupAttributes: attributes, Targets: targets };
     },
   },
   'AWS::ElasticLoadBalancingV2::Listener': {
-    make: (context, declared) =>
-      create(
+    create: (context, declared) =>
+      callForResource(
         context,
         'elbv2:CreateListener',
-        { ...declared, Tags: tagsOf(context, undefined) },
-        { answer: 'Listeners.0', id: 'ListenerArn' },
+        { ...declared, Tags: withStackTags(context, undefined) },
+        { responsePath: 'Listeners.0', id: 'ListenerArn' },
       ),
     read: async (query, { physicalId: ListenerArn }, { LoadBalancerArn: balancer }) =>
       findInList(await query('elbv2:DescribeListeners', { LoadBalancerArn: balancer }), 'Listeners', { ListenerArn }),
   },
   'AWS::ElasticLoadBalancingV2::ListenerRule': {
-    make: (context, declared) =>
-      create(
+    create: (context, declared) =>
+      callForResource(
         context,
         'elbv2:CreateRule',
-        { ...declared, Tags: tagsOf(context, undefined) },
-        { answer: 'Rules.0', id: 'RuleArn' },
+        { ...declared, Tags: withStackTags(context, undefined) },
+        { responsePath: 'Rules.0', id: 'RuleArn' },
       ),
     read: async (query, { physicalId: RuleArn }, { ListenerArn }) => {
-      const one = findInList(await query('elbv2:DescribeRules', { ListenerArn }), 'Rules', { RuleArn });
-      return one && { ...one, ListenerArn: ListenerArn ?? null };
+      const rule = findInList(await query('elbv2:DescribeRules', { ListenerArn }), 'Rules', { RuleArn });
+      return rule && { ...rule, ListenerArn: ListenerArn ?? null };
     },
   },
   'AWS::WAFv2::IPSet': wafHandler('IPSet'),
   'AWS::WAFv2::WebACL': wafHandler('WebACL'),
   'AWS::WAFv2::WebACLAssociation': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       await context.call('wafv2:AssociateWebACL', declared);
       return { physicalId: `${declared['ResourceArn']}|${declared['WebACLArn']}`, attributes: {} };
     },
     read: async (query, _, { ResourceArn = null }) => {
-      const acl = at(await query('wafv2:GetWebACLForResource', { ResourceArn }), 'WebACL.ARN');
+      const acl = valueAtPath(await query('wafv2:GetWebACLForResource', { ResourceArn }), 'WebACL.ARN');
       return acl === undefined ? undefined : { ResourceArn, WebACLArn: acl };
     },
   },
   'AWS::WAFv2::LoggingConfiguration': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       await context.call('wafv2:PutLoggingConfiguration', { LoggingConfiguration: declared });
       return { physicalId: String(declared['ResourceArn']), attributes: {} };
     },
@@ -122,26 +124,33 @@ export const LOAD_BALANCERS: ResourceHandlers = {
   },
 };
 
-function createTagged(context: ResourceContext, what: 'LoadBalancer' | 'TargetGroup', declared: Properties) {
+function createTagged(context: ResourceContext, resourceType: 'LoadBalancer' | 'TargetGroup', declared: Properties) {
   const parameters = {
     Name: context.generatedName(NAME_CHARACTERS_MAX),
     ...declared,
-    Tags: tagsOf(context, declared['Tags']),
+    Tags: withStackTags(context, declared['Tags']),
   };
-  return create(context, `elbv2:Create${what}`, parameters, { answer: `${what}s.0`, id: `${what}Arn` });
+  return callForResource(context, `elbv2:Create${resourceType}`, parameters, {
+    responsePath: `${resourceType}s.0`,
+    id: `${resourceType}Arn`,
+  });
 }
 
-function wafHandler(what: 'IPSet' | 'WebACL'): ResourceHandler {
+function wafHandler(resourceType: 'IPSet' | 'WebACL'): ResourceHandler {
   return {
-    make: async (context, declared) => {
-      const parameters = { Name: context.generatedName(128), ...declared, Tags: tagsOf(context, declared['Tags']) };
-      const response = await context.call(`wafv2:Create${what}`, parameters);
+    create: async (context, declared) => {
+      const parameters = {
+        Name: context.generatedName(128),
+        ...declared,
+        Tags: withStackTags(context, declared['Tags']),
+      };
+      const response = await context.call(`wafv2:Create${resourceType}`, parameters);
       const { Name: name, Id: id, ARN: arn = null } = asObject(response['Summary']);
       return { physicalId: `${name}|${id}|${declared['Scope']}`, attributes: { Arn: arn, Id: id ?? null } };
     },
     read: async (query, { physicalId }) => {
       const [Name, Id, Scope = null] = physicalId.split('|');
-      return { ...asObject((await query(`wafv2:Get${what}`, { Name, Id, Scope }))[what]), Scope };
+      return { ...asObject((await query(`wafv2:Get${resourceType}`, { Name, Id, Scope }))[resourceType]), Scope };
     },
   };
 }

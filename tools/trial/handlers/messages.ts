@@ -6,21 +6,21 @@
 import { createHash } from 'node:crypto';
 import { asArray, asObject, type Properties } from '../../../cli/assembly.ts';
 import {
-  at,
-  create,
-  documentText,
+  callForResource,
   findInList,
   type ResourceHandlers,
   readFromList,
-  tagsOf,
+  toJsonString,
+  valueAtPath,
+  withStackTags,
 } from './resource-handler.ts';
 
-export const MESSAGES: ResourceHandlers = {
+export const MESSAGING_HANDLERS: ResourceHandlers = {
   'AWS::SNS::Topic': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       const { TopicName: name = context.generatedName(256), Tags: tags, ...rest } = declared;
-      const parameters = { Name: name, Attributes: stringifyAttributes(rest), Tags: tagsOf(context, tags) };
-      const topic = await create(context, 'sns:CreateTopic', parameters, { id: 'TopicArn' });
+      const parameters = { Name: name, Attributes: stringifyAttributes(rest), Tags: withStackTags(context, tags) };
+      const topic = await callForResource(context, 'sns:CreateTopic', parameters, { id: 'TopicArn' });
       return { ...topic, attributes: { ...topic.attributes, TopicName: name } };
     },
     read: async (query, { physicalId: TopicArn }) => ({
@@ -28,12 +28,12 @@ export const MESSAGES: ResourceHandlers = {
       TopicName: TopicArn.split(':').at(-1) ?? null,
     }),
     taken: async (query) =>
-      asArray((await query('sns:ListTopics'))['Topics']).map((one) => String(asObject(one)['TopicArn'])),
+      asArray((await query('sns:ListTopics'))['Topics']).map((topic) => String(asObject(topic)['TopicArn'])),
   },
   'AWS::SNS::TopicPolicy': {
-    make: async (context, { PolicyDocument: policy, Topics: topics }) => {
+    create: async (context, { PolicyDocument: policy, Topics: topics }) => {
       for (const TopicArn of asArray(topics)) {
-        const attribute = { AttributeName: 'Policy', AttributeValue: documentText(policy) };
+        const attribute = { AttributeName: 'Policy', AttributeValue: toJsonString(policy) };
         await context.call('sns:SetTopicAttributes', { TopicArn, ...attribute });
       }
       return { physicalId: context.generatedName(255), attributes: {} };
@@ -44,16 +44,21 @@ export const MESSAGES: ResourceHandlers = {
     },
   },
   'AWS::SNS::Subscription': {
-    make: (context, declared) =>
-      create(context, 'sns:Subscribe', { ...declared, ReturnSubscriptionArn: true }, { id: 'SubscriptionArn' }),
+    create: (context, declared) =>
+      callForResource(
+        context,
+        'sns:Subscribe',
+        { ...declared, ReturnSubscriptionArn: true },
+        { id: 'SubscriptionArn' },
+      ),
     read: readFromList('sns:ListSubscriptions', 'Subscriptions', 'SubscriptionArn'),
   },
   'AWS::SQS::Queue': {
-    make: async (context, declared) => {
-      const { QueueName: name = context.generatedName(80), Tags: own, ...rest } = declared;
-      const tags = Object.fromEntries(tagsOf(context, own).map(({ Key, Value }) => [Key, Value]));
+    create: async (context, declared) => {
+      const { QueueName: name = context.generatedName(80), Tags: declaredTags, ...rest } = declared;
+      const tags = Object.fromEntries(withStackTags(context, declaredTags).map(({ Key, Value }) => [Key, Value]));
       const parameters = { QueueName: name, Attributes: stringifyAttributes(rest), tags };
-      const queue = await create(context, 'sqs:CreateQueue', parameters, { id: 'QueueUrl' });
+      const queue = await callForResource(context, 'sqs:CreateQueue', parameters, { id: 'QueueUrl' });
       const arn = `arn:aws:sqs:${context.region}:${context.account}:${name}`;
       return { ...queue, attributes: { ...queue.attributes, Arn: arn, QueueName: name } };
     },
@@ -64,33 +69,33 @@ export const MESSAGES: ResourceHandlers = {
     taken: async (query) => asArray((await query('sqs:ListQueues'))['QueueUrls']).map(String),
   },
   'AWS::SQS::QueuePolicy': {
-    make: async (context, { PolicyDocument: policy, Queues: queues }) => {
+    create: async (context, { PolicyDocument: policy, Queues: queues }) => {
       for (const QueueUrl of asArray(queues)) {
-        await context.call('sqs:SetQueueAttributes', { QueueUrl, Attributes: { Policy: documentText(policy) } });
+        await context.call('sqs:SetQueueAttributes', { QueueUrl, Attributes: { Policy: toJsonString(policy) } });
       }
       return { physicalId: context.generatedName(255), attributes: {} };
     },
     read: async (query, _, { Queues: queues = null }) => {
       const response = await query('sqs:GetQueueAttributes', { QueueUrl: asArray(queues)[0], AttributeNames: ['All'] });
-      return { Queues: queues, PolicyDocument: at(response, 'Attributes.Policy') ?? null };
+      return { Queues: queues, PolicyDocument: valueAtPath(response, 'Attributes.Policy') ?? null };
     },
   },
   'AWS::SES::ConfigurationSet': {
-    make: async (context, { Name: name = context.generatedName(64), ...rest }) => {
+    create: async (context, { Name: name = context.generatedName(64), ...rest }) => {
       await context.call('sesv2:CreateConfigurationSet', {
         ...rest,
         ConfigurationSetName: name,
-        Tags: tagsOf(context, undefined),
+        Tags: withStackTags(context, undefined),
       });
       return { physicalId: String(name), attributes: {} };
     },
     read: async (query, { physicalId: ConfigurationSetName }) => {
-      const set = await query('sesv2:GetConfigurationSet', { ConfigurationSetName });
-      return { ...set, Name: set['ConfigurationSetName'] ?? null };
+      const configurationSet = await query('sesv2:GetConfigurationSet', { ConfigurationSetName });
+      return { ...configurationSet, Name: configurationSet['ConfigurationSetName'] ?? null };
     },
   },
   'AWS::SES::ConfigurationSetEventDestination': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       // Moto implements this call only in the SES v1 API, which has the same parameters.
       await context.call('ses:CreateConfigurationSetEventDestination', declared);
       const name = asObject(declared['EventDestination'])['Name'];
@@ -104,20 +109,24 @@ export const MESSAGES: ResourceHandlers = {
     },
   },
   'AWS::SES::EmailIdentity': {
-    make: async (context, declared) => {
-      const { ConfigurationSetAttributes: set, DkimSigningAttributes: signing, EmailIdentity: name } = declared;
+    create: async (context, declared) => {
+      const {
+        ConfigurationSetAttributes: configurationSet,
+        DkimSigningAttributes: signing,
+        EmailIdentity: name,
+      } = declared;
       await context.call('sesv2:CreateEmailIdentity', {
         EmailIdentity: name,
-        ConfigurationSetName: asObject(set)['ConfigurationSetName'],
+        ConfigurationSetName: asObject(configurationSet)['ConfigurationSetName'],
         DkimSigningAttributes: signing,
-        Tags: tagsOf(context, undefined),
+        Tags: withStackTags(context, undefined),
       });
       return { physicalId: String(name), attributes: dkimRecords(String(name), context.region) };
     },
     read: async (query, { physicalId: EmailIdentity }) => {
       const identity = await query('sesv2:GetEmailIdentity', { EmailIdentity });
-      const set = { ConfigurationSetName: identity['ConfigurationSetName'] ?? null };
-      return { ...identity, EmailIdentity, ConfigurationSetAttributes: set };
+      const configurationSet = { ConfigurationSetName: identity['ConfigurationSetName'] ?? null };
+      return { ...identity, EmailIdentity, ConfigurationSetAttributes: configurationSet };
     },
     writeOnly: ['NextSigningKeyLength'],
   },

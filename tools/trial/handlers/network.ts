@@ -5,55 +5,58 @@
 
 import { asArray, asObject, type Properties } from '../../../cli/assembly.ts';
 import {
-  at,
-  create,
+  callForResource,
   findInList,
   type ResourceContext,
   type ResourceHandlers,
   readFromList,
-  tagsOf,
+  valueAtPath,
+  withStackTags,
 } from './resource-handler.ts';
 
 /**
  * Converts tags to EC2's `TagSpecifications` format. Spread the result after the template's properties:
  * `Tags: undefined` then erases the template's `Tags`, which the EC2 API does not accept.
  */
-export function ec2Tags(context: ResourceContext, resourceType: string, { Tags: own }: Properties) {
-  const tags = tagsOf(context, own);
+export function ec2Tags(context: ResourceContext, resourceType: string, { Tags: declaredTags }: Properties) {
+  const tags = withStackTags(context, declaredTags);
   // EC2 rejects a tag specification without tags.
   return { TagSpecifications: tags.length === 0 ? [] : [{ ResourceType: resourceType, Tags: tags }], Tags: undefined };
 }
 
-export const NETWORK: ResourceHandlers = {
+export const NETWORK_HANDLERS: ResourceHandlers = {
   'AWS::EC2::VPC': {
-    make: async (context, declared) => {
-      const { EnableDnsHostnames: hostnames, EnableDnsSupport: support, ...rest } = declared;
+    create: async (context, declared) => {
+      const { EnableDnsHostnames: dnsHostnames, EnableDnsSupport: dnsSupport, ...rest } = declared;
       const parameters = { ...rest, ...ec2Tags(context, 'vpc', declared) };
-      const vpc = await create(context, 'ec2:CreateVpc', parameters, { answer: 'Vpc', id: 'VpcId' });
+      const vpc = await callForResource(context, 'ec2:CreateVpc', parameters, { responsePath: 'Vpc', id: 'VpcId' });
       const VpcId = vpc.physicalId;
       // EC2 accepts only one attribute per call.
-      await context.call('ec2:ModifyVpcAttribute', { VpcId, EnableDnsSupport: { Value: support ?? true } });
-      await context.call('ec2:ModifyVpcAttribute', { VpcId, EnableDnsHostnames: { Value: hostnames ?? false } });
+      await context.call('ec2:ModifyVpcAttribute', { VpcId, EnableDnsSupport: { Value: dnsSupport ?? true } });
+      await context.call('ec2:ModifyVpcAttribute', { VpcId, EnableDnsHostnames: { Value: dnsHostnames ?? false } });
       return vpc;
     },
     read: async (query, { physicalId: VpcId }) => {
       const vpc = findInList(await query('ec2:DescribeVpcs'), 'Vpcs', { VpcId });
-      const support = await query('ec2:DescribeVpcAttribute', { VpcId, Attribute: 'enableDnsSupport' });
-      const hostnames = await query('ec2:DescribeVpcAttribute', { VpcId, Attribute: 'enableDnsHostnames' });
+      const dnsSupport = await query('ec2:DescribeVpcAttribute', { VpcId, Attribute: 'enableDnsSupport' });
+      const dnsHostnames = await query('ec2:DescribeVpcAttribute', { VpcId, Attribute: 'enableDnsHostnames' });
       return (
         vpc && {
           ...vpc,
-          EnableDnsSupport: at(support, 'EnableDnsSupport.Value') ?? null,
-          EnableDnsHostnames: at(hostnames, 'EnableDnsHostnames.Value') ?? null,
+          EnableDnsSupport: valueAtPath(dnsSupport, 'EnableDnsSupport.Value') ?? null,
+          EnableDnsHostnames: valueAtPath(dnsHostnames, 'EnableDnsHostnames.Value') ?? null,
         }
       );
     },
   },
   'AWS::EC2::Subnet': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       const { MapPublicIpOnLaunch: isPublic, ...rest } = declared;
       const parameters = { ...rest, ...ec2Tags(context, 'subnet', declared) };
-      const subnet = await create(context, 'ec2:CreateSubnet', parameters, { answer: 'Subnet', id: 'SubnetId' });
+      const subnet = await callForResource(context, 'ec2:CreateSubnet', parameters, {
+        responsePath: 'Subnet',
+        id: 'SubnetId',
+      });
       const change = { SubnetId: subnet.physicalId, MapPublicIpOnLaunch: { Value: isPublic ?? false } };
       await context.call('ec2:ModifySubnetAttribute', change);
       return subnet;
@@ -61,13 +64,13 @@ export const NETWORK: ResourceHandlers = {
     read: readFromList('ec2:DescribeSubnets', 'Subnets', 'SubnetId'),
   },
   'AWS::EC2::SubnetCidrReservation': {
-    make: (context, declared) =>
-      create(
+    create: (context, declared) =>
+      callForResource(
         context,
         'ec2:CreateSubnetCidrReservation',
         { ...declared, ...ec2Tags(context, 'subnet-cidr-reservation', declared) },
         {
-          answer: 'SubnetCidrReservation',
+          responsePath: 'SubnetCidrReservation',
           id: 'SubnetCidrReservationId',
         },
       ),
@@ -80,24 +83,25 @@ export const NETWORK: ResourceHandlers = {
     writeOnly: ['Description'],
   },
   'AWS::EC2::RouteTable': {
-    make: (context, declared) =>
-      create(
+    create: (context, declared) =>
+      callForResource(
         context,
         'ec2:CreateRouteTable',
         { ...declared, ...ec2Tags(context, 'route-table', declared) },
-        { answer: 'RouteTable', id: 'RouteTableId' },
+        { responsePath: 'RouteTable', id: 'RouteTableId' },
       ),
     read: readFromList('ec2:DescribeRouteTables', 'RouteTables', 'RouteTableId'),
   },
   'AWS::EC2::SubnetRouteTableAssociation': {
-    make: (context, declared) => create(context, 'ec2:AssociateRouteTable', declared, { id: 'AssociationId' }),
+    create: (context, declared) =>
+      callForResource(context, 'ec2:AssociateRouteTable', declared, { id: 'AssociationId' }),
     read: async (query, { physicalId }, { RouteTableId: id }) => {
       const table = findInList(await query('ec2:DescribeRouteTables'), 'RouteTables', { RouteTableId: String(id) });
       return findInList(table ?? {}, 'Associations', { RouteTableAssociationId: physicalId });
     },
   },
   'AWS::EC2::Route': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       await context.call('ec2:CreateRoute', declared);
       const { RouteTableId: table, DestinationCidrBlock: destination } = declared;
       return { physicalId: `${table}|${destination}`, attributes: { CidrBlock: destination ?? null } };
@@ -109,15 +113,15 @@ export const NETWORK: ResourceHandlers = {
     },
   },
   'AWS::EC2::InternetGateway': {
-    make: (context, declared) =>
-      create(context, 'ec2:CreateInternetGateway', ec2Tags(context, 'internet-gateway', declared), {
-        answer: 'InternetGateway',
+    create: (context, declared) =>
+      callForResource(context, 'ec2:CreateInternetGateway', ec2Tags(context, 'internet-gateway', declared), {
+        responsePath: 'InternetGateway',
         id: 'InternetGatewayId',
       }),
     read: readFromList('ec2:DescribeInternetGateways', 'InternetGateways', 'InternetGatewayId'),
   },
   'AWS::EC2::VPCGatewayAttachment': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       await context.call('ec2:AttachInternetGateway', declared);
       return { physicalId: `IGW|${declared['VpcId']}`, attributes: { AttachmentType: 'IGW' } };
     },
@@ -129,8 +133,8 @@ export const NETWORK: ResourceHandlers = {
     },
   },
   'AWS::EC2::EIP': {
-    make: (context, declared) =>
-      create(
+    create: (context, declared) =>
+      callForResource(
         context,
         'ec2:AllocateAddress',
         { ...declared, ...ec2Tags(context, 'elastic-ip', declared) },
@@ -139,37 +143,39 @@ export const NETWORK: ResourceHandlers = {
     read: readFromList('ec2:DescribeAddresses', 'Addresses', 'PublicIp'),
   },
   'AWS::EC2::NatGateway': {
-    make: (context, declared) =>
-      create(
+    create: (context, declared) =>
+      callForResource(
         context,
         'ec2:CreateNatGateway',
         { ...declared, ...ec2Tags(context, 'natgateway', declared) },
-        { answer: 'NatGateway', id: 'NatGatewayId' },
+        { responsePath: 'NatGateway', id: 'NatGatewayId' },
       ),
     read: async (query, { physicalId: NatGatewayId }) => {
       const gateway = findInList(await query('ec2:DescribeNatGateways'), 'NatGateways', { NatGatewayId });
-      return gateway && { ...gateway, AllocationId: at(gateway, 'NatGatewayAddresses.0.AllocationId') ?? null };
+      return (
+        gateway && { ...gateway, AllocationId: valueAtPath(gateway, 'NatGatewayAddresses.0.AllocationId') ?? null }
+      );
     },
   },
   'AWS::EC2::VPCPeeringConnection': {
-    make: async (context, declared) => {
-      const made = await create(
+    create: async (context, declared) => {
+      const created = await callForResource(
         context,
         'ec2:CreateVpcPeeringConnection',
         { ...declared, ...ec2Tags(context, 'vpc-peering-connection', declared) },
-        { answer: 'VpcPeeringConnection', id: 'VpcPeeringConnectionId' },
+        { responsePath: 'VpcPeeringConnection', id: 'VpcPeeringConnectionId' },
       );
       // CloudFormation accepts the peering automatically if both VPCs are in the same account.
       const region = String(declared['PeerRegion'] ?? context.region);
-      const accepting = { VpcPeeringConnectionId: made.physicalId };
-      await context.call('ec2:AcceptVpcPeeringConnection', accepting, { region });
-      return { ...made, attributes: { ...made.attributes, Id: made.physicalId } };
+      const acceptParameters = { VpcPeeringConnectionId: created.physicalId };
+      await context.call('ec2:AcceptVpcPeeringConnection', acceptParameters, { region });
+      return { ...created, attributes: { ...created.attributes, Id: created.physicalId } };
     },
     read: async (query, { physicalId: id }) => {
       const response = await query('ec2:DescribeVpcPeeringConnections');
       const connection = findInList(response, 'VpcPeeringConnections', { VpcPeeringConnectionId: id });
       const { AccepterVpcInfo: accepter, RequesterVpcInfo: requester } = connection ?? {};
-      if (connection === undefined || at(connection, 'Status.Code') !== 'active') return undefined;
+      if (connection === undefined || valueAtPath(connection, 'Status.Code') !== 'active') return undefined;
       const { VpcId: peerVpcId, Region: region } = asObject(accepter);
       return {
         ...connection,
@@ -180,12 +186,12 @@ export const NETWORK: ResourceHandlers = {
     },
   },
   'AWS::EC2::VPCEndpoint': {
-    make: (context, declared) =>
-      create(
+    create: (context, declared) =>
+      callForResource(
         context,
         'ec2:CreateVpcEndpoint',
         { ...declared, ...ec2Tags(context, 'vpc-endpoint', declared) },
-        { answer: 'VpcEndpoint', id: 'VpcEndpointId' },
+        { responsePath: 'VpcEndpoint', id: 'VpcEndpointId' },
       ),
     read: async (query, { physicalId: id }) => {
       const endpoint = findInList(await query('ec2:DescribeVpcEndpoints'), 'VpcEndpoints', { VpcEndpointId: id });
@@ -193,8 +199,8 @@ export const NETWORK: ResourceHandlers = {
     },
   },
   'AWS::EC2::NetworkInterface': {
-    make: (context, declared) =>
-      create(
+    create: (context, declared) =>
+      callForResource(
         context,
         'ec2:CreateNetworkInterface',
         {
@@ -203,19 +209,25 @@ export const NETWORK: ResourceHandlers = {
           GroupSet: undefined,
           ...ec2Tags(context, 'network-interface', declared),
         },
-        { answer: 'NetworkInterface', id: 'NetworkInterfaceId' },
+        { responsePath: 'NetworkInterface', id: 'NetworkInterfaceId' },
       ),
     read: async (query, { physicalId: id }) => {
       const response = await query('ec2:DescribeNetworkInterfaces');
-      const one = findInList(response, 'NetworkInterfaces', { NetworkInterfaceId: id });
-      return one && { ...one, GroupSet: groupIds(one['Groups']), Tags: one['TagSet'] ?? null };
+      const networkInterface = findInList(response, 'NetworkInterfaces', { NetworkInterfaceId: id });
+      return (
+        networkInterface && {
+          ...networkInterface,
+          GroupSet: groupIds(networkInterface['Groups']),
+          Tags: networkInterface['TagSet'] ?? null,
+        }
+      );
     },
   },
   'AWS::EC2::FlowLog': {
-    make: async (context, { ResourceId: resourceId, ...rest }) => {
+    create: async (context, { ResourceId: resourceId, ...rest }) => {
       const tags = ec2Tags(context, 'vpc-flow-log', rest);
       const response = await context.call('ec2:CreateFlowLogs', { ...rest, ...tags, ResourceIds: [resourceId] });
-      const id = at(response, 'FlowLogIds.0');
+      const id = valueAtPath(response, 'FlowLogIds.0');
       if (typeof id !== 'string')
         throw new Error(`the flow log was not created: ${JSON.stringify(response['Unsuccessful'])}`);
       return { physicalId: id, attributes: { Id: id } };
@@ -227,5 +239,5 @@ export const NETWORK: ResourceHandlers = {
 };
 
 function groupIds(groups: Properties[string] | undefined): readonly string[] {
-  return asArray(groups).map((one) => String(asObject(one)['GroupId']));
+  return asArray(groups).map((group) => String(asObject(group)['GroupId']));
 }

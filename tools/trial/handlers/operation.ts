@@ -5,27 +5,27 @@
 
 import { asArray, asObject, type Properties } from '../../../cli/assembly.ts';
 import {
-  at,
-  create,
-  documentText,
+  callForResource,
   findInList,
   type ReadCall,
   type ResourceHandlers,
   readFromList,
   tagMap,
-  tagsOf,
+  toJsonString,
+  valueAtPath,
+  withStackTags,
 } from './resource-handler.ts';
 
-export const OPERATION: ResourceHandlers = {
+export const OPERATIONS_HANDLERS: ResourceHandlers = {
   'AWS::Logs::LogGroup': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       const { LogGroupName: name = context.generatedName(512), RetentionInDays: days, Tags: tags, ...rest } = declared;
-      const own = Object.fromEntries(
+      const declaredTags = Object.fromEntries(
         asArray(tags)
           .map(asObject)
           .map(({ Key, Value = null }) => [String(Key), Value]),
       );
-      await context.call('logs:CreateLogGroup', { ...rest, logGroupName: name, tags: tagMap(context, own) });
+      await context.call('logs:CreateLogGroup', { ...rest, logGroupName: name, tags: tagMap(context, declaredTags) });
       if (days !== undefined)
         await context.call('logs:PutRetentionPolicy', { logGroupName: name, retentionInDays: days });
       const arn = `arn:aws:logs:${context.region}:${context.account}:log-group:${name}:*`;
@@ -34,91 +34,93 @@ export const OPERATION: ResourceHandlers = {
     read: readFromList('logs:DescribeLogGroups', 'logGroups', 'logGroupName'),
   },
   'AWS::Logs::ResourcePolicy': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       await context.call('logs:PutResourcePolicy', declared);
       return { physicalId: String(declared['PolicyName']), attributes: {} };
     },
     read: readFromList('logs:DescribeResourcePolicies', 'resourcePolicies', 'policyName'),
     taken: async (query) =>
-      asArray((await query('logs:DescribeResourcePolicies'))['resourcePolicies']).map((one) =>
-        String(asObject(one)['policyName']),
+      asArray((await query('logs:DescribeResourcePolicies'))['resourcePolicies']).map((policy) =>
+        String(asObject(policy)['policyName']),
       ),
   },
   'AWS::OpenSearchService::Domain': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       const { AccessPolicies: policies, Tags: tags, ...rest } = declared;
-      const parameters = { ...rest, AccessPolicies: documentText(policies), TagList: tagsOf(context, tags) };
-      const domain = await create(context, 'opensearch:CreateDomain', parameters, {
-        answer: 'DomainStatus',
+      const parameters = { ...rest, AccessPolicies: toJsonString(policies), TagList: withStackTags(context, tags) };
+      const domain = await callForResource(context, 'opensearch:CreateDomain', parameters, {
+        responsePath: 'DomainStatus',
         id: 'DomainName',
       });
       const { Endpoint: endpoint, Endpoints: endpoints } = domain.attributes;
       return {
         ...domain,
-        attributes: { ...domain.attributes, DomainEndpoint: endpoint ?? at(endpoints, 'vpc') ?? null },
+        attributes: { ...domain.attributes, DomainEndpoint: endpoint ?? valueAtPath(endpoints, 'vpc') ?? null },
       };
     },
     read: async (query, { physicalId: DomainName }) =>
       asObject((await query('opensearch:DescribeDomain', { DomainName }))['DomainStatus']),
   },
   'AWS::CloudWatch::Alarm': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       const name = String(declared['AlarmName'] ?? context.generatedName(255));
       await context.call('cloudwatch:PutMetricAlarm', {
         ...declared,
         AlarmName: name,
-        Tags: tagsOf(context, undefined),
+        Tags: withStackTags(context, undefined),
       });
       const arn = `arn:aws:cloudwatch:${context.region}:${context.account}:alarm:${name}`;
       return { physicalId: name, attributes: { Arn: arn } };
     },
     read: readFromList('cloudwatch:DescribeAlarms', 'MetricAlarms', 'AlarmName'),
     taken: async (query) =>
-      asArray((await query('cloudwatch:DescribeAlarms'))['MetricAlarms']).map((one) =>
-        String(asObject(one)['AlarmName']),
+      asArray((await query('cloudwatch:DescribeAlarms'))['MetricAlarms']).map((alarm) =>
+        String(asObject(alarm)['AlarmName']),
       ),
   },
   'AWS::CloudWatch::Dashboard': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       await context.call('cloudwatch:PutDashboard', declared);
       return { physicalId: String(declared['DashboardName']), attributes: {} };
     },
     read: (query, { physicalId: DashboardName }) => query('cloudwatch:GetDashboard', { DashboardName }),
     taken: async (query) =>
-      asArray((await query('cloudwatch:ListDashboards'))['DashboardEntries']).map((one) =>
-        String(asObject(one)['DashboardName']),
+      asArray((await query('cloudwatch:ListDashboards'))['DashboardEntries']).map((dashboard) =>
+        String(asObject(dashboard)['DashboardName']),
       ),
   },
   'AWS::Budgets::Budget': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       await context.call('budgets:CreateBudget', { AccountId: context.account, ...declared });
-      return { physicalId: String(at(declared, 'Budget.BudgetName')), attributes: {} };
+      return { physicalId: String(valueAtPath(declared, 'Budget.BudgetName')), attributes: {} };
     },
     read: async (query, { physicalId: BudgetName }, { Budget: budget }) => {
       // The account ID is not a template property, so it is read from the caller identity.
       const response = await query('budgets:DescribeBudgets', { AccountId: await accountId(query) });
-      const one = findInList(response, 'Budgets', { BudgetName: String(asObject(budget)['BudgetName'] ?? BudgetName) });
+      const actualBudget = findInList(response, 'Budgets', {
+        BudgetName: String(asObject(budget)['BudgetName'] ?? BudgetName),
+      });
       const notifications = await query('budgets:DescribeNotificationsForBudget', {
         AccountId: await accountId(query),
         BudgetName,
       });
-      const each = asArray(notifications['Notifications']).map((Notification) => ({ Notification }));
-      return one && { Budget: one, NotificationsWithSubscribers: each };
+      const notificationEntries = asArray(notifications['Notifications']).map((Notification) => ({ Notification }));
+      return actualBudget && { Budget: actualBudget, NotificationsWithSubscribers: notificationEntries };
     },
     writeOnly: ['Subscribers'],
   },
   'AWS::Scheduler::ScheduleGroup': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       const group = await context.call('scheduler:CreateScheduleGroup', {
         ...declared,
-        Tags: tagsOf(context, declared['Tags']),
+        Tags: withStackTags(context, declared['Tags']),
       });
       return { physicalId: String(declared['Name']), attributes: { Arn: group['ScheduleGroupArn'] ?? null } };
     },
     read: readFromList('scheduler:ListScheduleGroups', 'ScheduleGroups', 'Name'),
   },
   'AWS::Scheduler::Schedule': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       const parameters = { Name: context.generatedName(64), ...declared };
       const schedule = await context.call('scheduler:CreateSchedule', parameters);
       return { physicalId: parameters.Name, attributes: { Arn: schedule['ScheduleArn'] ?? null } };
@@ -126,10 +128,10 @@ export const OPERATION: ResourceHandlers = {
     read: (query, { physicalId: Name }, { GroupName }) => query('scheduler:GetSchedule', { Name, GroupName }),
   },
   'AWS::SSM::Document': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       const { Content: content, UpdateMethod: _, ...rest } = declared;
-      const parameters = { Name: context.generatedName(128), ...rest, Content: documentText(content) };
-      await context.call('ssm:CreateDocument', { ...parameters, Tags: tagsOf(context, declared['Tags']) });
+      const parameters = { Name: context.generatedName(128), ...rest, Content: toJsonString(content) };
+      await context.call('ssm:CreateDocument', { ...parameters, Tags: withStackTags(context, declared['Tags']) });
       return { physicalId: parameters.Name, attributes: {} };
     },
     read: async (query, { physicalId: Name }) => ({
@@ -140,7 +142,7 @@ export const OPERATION: ResourceHandlers = {
     writeOnly: ['UpdateMethod'],
   },
   'AWS::SSM::Association': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       const targets = asArray(declared['Targets'])
         .map(asObject)
         .map(({ Key, Values }) => ({ Key, Values }));
@@ -150,20 +152,20 @@ export const OPERATION: ResourceHandlers = {
     },
   },
   'AWS::Backup::BackupVault': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       const { LockConfiguration: lock, BackupVaultTags: tags, ...rest } = declared;
       const parameters = { ...rest, BackupVaultTags: tagMap(context, tags) };
-      const vault = await create(context, 'backup:CreateBackupVault', parameters, { id: 'BackupVaultName' });
+      const vault = await callForResource(context, 'backup:CreateBackupVault', parameters, { id: 'BackupVaultName' });
       if (lock !== undefined) {
-        const bounds = { BackupVaultName: vault.physicalId, ...asObject(lock) };
-        await context.call('backup:PutBackupVaultLockConfiguration', bounds);
+        const lockParameters = { BackupVaultName: vault.physicalId, ...asObject(lock) };
+        await context.call('backup:PutBackupVaultLockConfiguration', lockParameters);
       }
       return vault;
     },
-    read: async (query, made, declared) => {
+    read: async (query, created, declared) => {
       const vault = await readFromList('backup:ListBackupVaults', 'BackupVaultList', 'BackupVaultName')(
         query,
-        made,
+        created,
         declared,
       );
       // The API returns the lock settings as top-level fields of the vault.
@@ -171,24 +173,29 @@ export const OPERATION: ResourceHandlers = {
     },
   },
   'AWS::Backup::BackupPlan': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       const { BackupPlanRule: rules, ...plan } = asObject(declared['BackupPlan']);
       const parameters = { BackupPlan: { ...plan, Rules: asArray(rules).map(asObject).map(planRule) } };
       const BackupPlanTags = tagMap(context, undefined);
-      return create(context, 'backup:CreateBackupPlan', { ...parameters, BackupPlanTags }, { id: 'BackupPlanId' });
+      return callForResource(
+        context,
+        'backup:CreateBackupPlan',
+        { ...parameters, BackupPlanTags },
+        { id: 'BackupPlanId' },
+      );
     },
     read: async (query, { physicalId: BackupPlanId }) => {
       const { Rules: rules = null, ...plan } = asObject(
         (await query('backup:GetBackupPlan', { BackupPlanId }))['BackupPlan'],
       );
-      const each = asArray(rules)
+      const templateRules = asArray(rules)
         .map(asObject)
         .map((rule) => ({ ...rule, TargetBackupVault: rule['TargetBackupVaultName'] ?? null }));
-      return { BackupPlan: { ...plan, BackupPlanRule: each } };
+      return { BackupPlan: { ...plan, BackupPlanRule: templateRules } };
     },
   },
   'AWS::Backup::BackupSelection': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       await context.check('backup:CreateBackupSelection', declared);
       await context.call('backup:GetBackupPlan', { BackupPlanId: declared['BackupPlanId'] });
       return { physicalId: context.generatedName(36), attributes: {} };

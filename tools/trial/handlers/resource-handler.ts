@@ -16,11 +16,11 @@ export interface ResourceContext {
   readonly tags: readonly Tag[];
   readonly registry: ResourceRegistry;
   /** @param operation service and operation, for example `ec2:CreateVpc`. */
-  call(operation: string, parameters: object, place?: { readonly region?: string }): Promise<Properties>;
+  call(operation: string, parameters: object, options?: { readonly region?: string }): Promise<Properties>;
   /** Validates parameters against the service model, for operations that moto lacks. */
   check(operation: string, parameters: object): Promise<Properties>;
   /** Generates a physical name as CloudFormation does for an unnamed resource. */
-  generatedName(charactersMax: number): string;
+  generatedName(maxLength: number): string;
 }
 
 export interface Tag {
@@ -38,12 +38,12 @@ export type ReadCall = (operation: string, parameters?: object) => Promise<Prope
 
 export interface ResourceHandler {
   /** Creates the resource from fully resolved properties. */
-  make(context: ResourceContext, declared: Properties): Promise<CreateResult>;
+  create(context: ResourceContext, declared: Properties): Promise<CreateResult>;
   /**
    * Returns the actual properties under their template names, or undefined if the resource does not exist. Omitted for
    * types that moto lacks.
    */
-  readonly read?: (query: ReadCall, made: CreateResult, declared: Properties) => Promise<Properties | undefined>;
+  readonly read?: (query: ReadCall, created: CreateResult, declared: Properties) => Promise<Properties | undefined>;
   /** Set if moto lacks the type and the handler emulates the effects that other resources need. */
   readonly modelled?: true;
   /** Property names, at any depth, that are compared only if moto returns them. */
@@ -61,33 +61,33 @@ export type ResourceHandlers = Readonly<Record<string, ResourceHandler>>;
  * Calls an operation and extracts a resource from the response. The last argument gives the path to the resource in the
  * response, and the name of its ID field.
  */
-export async function create(
+export async function callForResource(
   context: ResourceContext,
   operation: string,
   parameters: object,
-  { answer, id }: { readonly answer?: string; readonly id: string },
+  { responsePath, id }: { readonly responsePath?: string; readonly id: string },
 ): Promise<CreateResult> {
   const response = await context.call(operation, parameters);
-  const attributes = asObject(answer === undefined ? response : at(response, answer));
+  const attributes = asObject(responsePath === undefined ? response : valueAtPath(response, responsePath));
   const physicalId = attributes[id];
   if (typeof physicalId !== 'string') throw new RangeError(`the ${operation} response has no ${id}`);
   return { physicalId, attributes };
 }
 
 /** Returns a `read` function that lists all resources of a type and picks one by its ID field. */
-export function readFromList(operation: string, list: string, key: string): NonNullable<ResourceHandler['read']> {
-  return async (query, { physicalId }) => findInList(await query(operation), list, { [key]: physicalId });
+export function readFromList(operation: string, listPath: string, key: string): NonNullable<ResourceHandler['read']> {
+  return async (query, { physicalId }) => findInList(await query(operation), listPath, { [key]: physicalId });
 }
 
-/** Returns the item of a response list whose fields match `wanted`. */
-export function findInList(answer: Properties, list: string, wanted: Properties): Properties | undefined {
-  return asArray(at(answer, list))
+/** Returns the item of a response list whose fields match `expectedFields`. */
+export function findInList(response: Properties, listPath: string, expectedFields: Properties): Properties | undefined {
+  return asArray(valueAtPath(response, listPath))
     .map(asObject)
-    .find((one) => Object.entries(wanted).every(([key, value]) => String(one[key]) === String(value)));
+    .find((item) => Object.entries(expectedFields).every(([key, value]) => String(item[key]) === String(value)));
 }
 
 /** Returns the value at a dotted path, such as `Vpc` or `LoadBalancers.0`. */
-export function at(value: TemplateValue | undefined, path: string): TemplateValue | undefined {
+export function valueAtPath(value: TemplateValue | undefined, path: string): TemplateValue | undefined {
   return path.split('.').reduce<TemplateValue | undefined>((inner, key) => {
     if (Array.isArray(inner)) return inner[Number(key)];
     return asObject(inner)[key];
@@ -95,17 +95,20 @@ export function at(value: TemplateValue | undefined, path: string): TemplateValu
 }
 
 /** Merges the stack's tags with a resource's tags, which take precedence. */
-export function tagsOf(context: ResourceContext, own: TemplateValue | undefined): readonly Tag[] {
-  const given = asArray(own).map((one) => asObject(one) as unknown as Tag);
-  return [...given, ...context.tags.filter(({ Key: key }) => !given.some((one) => one.Key === key))];
+export function withStackTags(context: ResourceContext, declaredTags: TemplateValue | undefined): readonly Tag[] {
+  const resourceTags = asArray(declaredTags).map((tag) => asObject(tag) as unknown as Tag);
+  return [...resourceTags, ...context.tags.filter(({ Key: key }) => !resourceTags.some((tag) => tag.Key === key))];
 }
 
 /** Merges the stack's tags with a resource's tags, for services that represent tags as a map. */
-export function tagMap(context: ResourceContext, own: TemplateValue | undefined): Properties {
-  return { ...Object.fromEntries(context.tags.map(({ Key: key, Value: value }) => [key, value])), ...asObject(own) };
+export function tagMap(context: ResourceContext, declaredTags: TemplateValue | undefined): Properties {
+  return {
+    ...Object.fromEntries(context.tags.map(({ Key: key, Value: value }) => [key, value])),
+    ...asObject(declaredTags),
+  };
 }
 
 /** Serializes a JSON document unless it is already a string. */
-export function documentText(value: TemplateValue | undefined): string | undefined {
+export function toJsonString(value: TemplateValue | undefined): string | undefined {
   return value === undefined || typeof value === 'string' ? value : JSON.stringify(value);
 }

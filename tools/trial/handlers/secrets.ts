@@ -4,19 +4,25 @@
  */
 
 import { asObject } from '../../../cli/assembly.ts';
-import { create, documentText, type ResourceHandlers, readFromList, tagsOf } from './resource-handler.ts';
+import {
+  callForResource,
+  type ResourceHandlers,
+  readFromList,
+  toJsonString,
+  withStackTags,
+} from './resource-handler.ts';
 
-export const SECRETS: ResourceHandlers = {
+export const SECRET_HANDLERS: ResourceHandlers = {
   'AWS::SecretsManager::Secret': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       const { ReplicaRegions: replicas, ...rest } = declared;
       const parameters = {
         Name: context.generatedName(255),
         ...rest,
         AddReplicaRegions: replicas,
-        Tags: tagsOf(context, rest['Tags']),
+        Tags: withStackTags(context, rest['Tags']),
       };
-      const secret = await create(context, 'secretsmanager:CreateSecret', parameters, { id: 'ARN' });
+      const secret = await callForResource(context, 'secretsmanager:CreateSecret', parameters, { id: 'ARN' });
       return { ...secret, attributes: { ...secret.attributes, Id: secret.physicalId } };
     },
     read: async (query, { physicalId: SecretId }) => {
@@ -25,15 +31,24 @@ export const SECRETS: ResourceHandlers = {
     },
   },
   'AWS::KMS::Key': {
-    make: async (context, declared) => {
-      const { KeyPolicy: policy, EnableKeyRotation: rotated, PendingWindowInDays: _, Tags: tags, ...rest } = declared;
+    create: async (context, declared) => {
+      const {
+        KeyPolicy: policy,
+        EnableKeyRotation: enableRotation,
+        PendingWindowInDays: _,
+        Tags: tags,
+        ...rest
+      } = declared;
       const parameters = {
         ...rest,
-        Policy: documentText(policy),
-        Tags: tagsOf(context, tags).map(({ Key, Value }) => ({ TagKey: Key, TagValue: Value })),
+        Policy: toJsonString(policy),
+        Tags: withStackTags(context, tags).map(({ Key, Value }) => ({ TagKey: Key, TagValue: Value })),
       };
-      const key = await create(context, 'kms:CreateKey', parameters, { answer: 'KeyMetadata', id: 'KeyId' });
-      if (rotated === true) await context.call('kms:EnableKeyRotation', { KeyId: key.physicalId });
+      const key = await callForResource(context, 'kms:CreateKey', parameters, {
+        responsePath: 'KeyMetadata',
+        id: 'KeyId',
+      });
+      if (enableRotation === true) await context.call('kms:EnableKeyRotation', { KeyId: key.physicalId });
       return key;
     },
     read: async (query, { physicalId: KeyId }) => ({
@@ -45,7 +60,7 @@ export const SECRETS: ResourceHandlers = {
     writeOnly: ['PendingWindowInDays'],
   },
   'AWS::KMS::Alias': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       await context.call('kms:CreateAlias', declared);
       return { physicalId: String(declared['AliasName']), attributes: {} };
     },

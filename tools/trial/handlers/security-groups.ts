@@ -6,17 +6,17 @@
 import { asArray, asObject, type Properties, type TemplateValue } from '../../../cli/assembly.ts';
 import { ec2Tags } from './network.ts';
 import {
-  at,
-  create,
+  callForResource,
   findInList,
   type ResourceHandler,
   type ResourceHandlers,
   readFromList,
+  valueAtPath,
 } from './resource-handler.ts';
 
-export const SECURITY_GROUPS: ResourceHandlers = {
+export const SECURITY_GROUP_HANDLERS: ResourceHandlers = {
   'AWS::EC2::SecurityGroup': {
-    make: async (context, declared) => {
+    create: async (context, declared) => {
       const { GroupDescription: description, GroupName: name, SecurityGroupEgress: egress, ...rest } = declared;
       const parameters = {
         VpcId: rest['VpcId'],
@@ -24,13 +24,13 @@ export const SECURITY_GROUPS: ResourceHandlers = {
         Description: description,
         ...ec2Tags(context, 'security-group', declared),
       };
-      const group = await create(context, 'ec2:CreateSecurityGroup', parameters, { id: 'GroupId' });
+      const group = await callForResource(context, 'ec2:CreateSecurityGroup', parameters, { id: 'GroupId' });
       if (asArray(egress).length > 0) {
         // A new group allows all egress. CloudFormation revokes that rule if the template declares egress rules.
-        const everywhere = { IpProtocol: '-1', IpRanges: [{ CidrIp: '0.0.0.0/0' }] };
+        const allowAll = { IpProtocol: '-1', IpRanges: [{ CidrIp: '0.0.0.0/0' }] };
         const GroupId = group.physicalId;
-        await context.call('ec2:RevokeSecurityGroupEgress', { GroupId, IpPermissions: [everywhere] });
-        const permissions = asArray(egress).map((rule) => permission(asObject(rule), 'Destination'));
+        await context.call('ec2:RevokeSecurityGroupEgress', { GroupId, IpPermissions: [allowAll] });
+        const permissions = asArray(egress).map((rule) => toIpPermission(asObject(rule), 'Destination'));
         await context.call('ec2:AuthorizeSecurityGroupEgress', { GroupId, IpPermissions: permissions });
       }
       return group;
@@ -42,33 +42,33 @@ export const SECURITY_GROUPS: ResourceHandlers = {
     // The actual list also contains standalone rules, which are compared separately.
     writeOnly: ['SecurityGroupEgress'],
   },
-  'AWS::EC2::SecurityGroupIngress': rule('Ingress', 'Source'),
-  'AWS::EC2::SecurityGroupEgress': rule('Egress', 'Destination'),
+  'AWS::EC2::SecurityGroupIngress': ruleHandler('Ingress', 'Source'),
+  'AWS::EC2::SecurityGroupEgress': ruleHandler('Egress', 'Destination'),
 };
 
 type Side = 'Source' | 'Destination';
 
-function rule(direction: 'Ingress' | 'Egress', side: Side): ResourceHandler {
+function ruleHandler(direction: 'Ingress' | 'Egress', side: Side): ResourceHandler {
   return {
-    make: async (context, declared) => {
-      const parameters = { GroupId: declared['GroupId'], IpPermissions: [permission(declared, side)] };
+    create: async (context, declared) => {
+      const parameters = { GroupId: declared['GroupId'], IpPermissions: [toIpPermission(declared, side)] };
       const response = await context.call(`ec2:AuthorizeSecurityGroup${direction}`, parameters);
-      const id = at(response, 'SecurityGroupRules.0.SecurityGroupRuleId');
+      const id = valueAtPath(response, 'SecurityGroupRules.0.SecurityGroupRuleId');
       if (typeof id !== 'string') throw new Error('EC2 did not create the rule');
       return { physicalId: id, attributes: { Id: id } };
     },
-    read: async (query, made) => {
-      const one = await readFromList('ec2:DescribeSecurityGroupRules', 'SecurityGroupRules', 'SecurityGroupRuleId')(
-        query,
-        made,
-        {},
-      );
-      if (one === undefined || one['IsEgress'] !== (direction === 'Egress')) return undefined;
+    read: async (query, created) => {
+      const actualRule = await readFromList(
+        'ec2:DescribeSecurityGroupRules',
+        'SecurityGroupRules',
+        'SecurityGroupRuleId',
+      )(query, created, {});
+      if (actualRule === undefined || actualRule['IsEgress'] !== (direction === 'Egress')) return undefined;
       return {
-        ...one,
-        CidrIp: one['CidrIpv4'] ?? null,
-        [`${side}SecurityGroupId`]: at(one, 'ReferencedGroupInfo.GroupId') ?? null,
-        [`${side}PrefixListId`]: one['PrefixListId'] ?? null,
+        ...actualRule,
+        CidrIp: actualRule['CidrIpv4'] ?? null,
+        [`${side}SecurityGroupId`]: valueAtPath(actualRule, 'ReferencedGroupInfo.GroupId') ?? null,
+        [`${side}PrefixListId`]: actualRule['PrefixListId'] ?? null,
       };
     },
     // Moto returns descriptions for CIDR rules, but not for group references.
@@ -76,16 +76,16 @@ function rule(direction: 'Ingress' | 'Egress', side: Side): ResourceHandler {
   };
 }
 
-function permission(rule: Properties, side: Side): object {
+function toIpPermission(rule: Properties, side: Side): object {
   const { Description: description, IpProtocol: protocol, FromPort: from, ToPort: to, CidrIp: range } = rule;
-  const list = (key: string, value: TemplateValue | undefined) =>
+  const peerList = (key: string, value: TemplateValue | undefined) =>
     value === undefined ? undefined : [{ [key]: value, Description: description }];
   return {
     IpProtocol: protocol,
     FromPort: from,
     ToPort: to,
-    IpRanges: list('CidrIp', range),
-    UserIdGroupPairs: list('GroupId', rule[`${side}SecurityGroupId`]),
-    PrefixListIds: list('PrefixListId', rule[`${side}PrefixListId`]),
+    IpRanges: peerList('CidrIp', range),
+    UserIdGroupPairs: peerList('GroupId', rule[`${side}SecurityGroupId`]),
+    PrefixListIds: peerList('PrefixListId', rule[`${side}PrefixListId`]),
   };
 }

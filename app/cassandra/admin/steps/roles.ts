@@ -2,7 +2,7 @@
 
 import { KEYSPACES } from '../cluster-plan.ts';
 import type { CqlSession } from '../cql-session.ts';
-import type { RingLogins, RingRole, ServiceRole } from '../logins.ts';
+import type { CassandraLogins, CassandraRole, ServiceRole } from '../logins.ts';
 import { DEFAULT_SUPERUSER } from '../sessions.ts';
 import type { InitDeps, Step } from './step.ts';
 
@@ -22,8 +22,8 @@ export function operatorStep({ sessions, logins }: Deps): Step {
   return {
     name: 'role operator',
     isDone: async () => {
-      if (!(await sessions.takes(operator))) return false;
-      return (await roleStateOf(await sessions.asOperator(), operator.username))?.isSuperuser === true;
+      if (!(await sessions.acceptsLogin(operator))) return false;
+      return (await readRoleState(await sessions.asOperator(), operator.username))?.isSuperuser === true;
     },
     run: async () => setRole(await sessions.asSuperuser(), { logins, role: 'operator' }),
   };
@@ -33,7 +33,7 @@ export function operatorStep({ sessions, logins }: Deps): Step {
 export function defaultSuperuserStep({ sessions }: Deps): Step {
   return {
     name: 'default superuser gone',
-    isDone: async () => (await roleStateOf(await sessions.asOperator(), DEFAULT_SUPERUSER)) === undefined,
+    isDone: async () => (await readRoleState(await sessions.asOperator(), DEFAULT_SUPERUSER)) === undefined,
     run: async () => (await sessions.asOperator()).change(`DROP ROLE IF EXISTS ${DEFAULT_SUPERUSER}`),
   };
 }
@@ -44,8 +44,8 @@ export function serviceRoleStep(role: ServiceRole, { sessions, logins }: Deps): 
   return {
     name: `role ${role}`,
     isDone: async () => {
-      const state = await roleStateOf(await sessions.asOperator(), login.username);
-      return state?.isSuperuser === false && (await sessions.takes(login));
+      const state = await readRoleState(await sessions.asOperator(), login.username);
+      return state?.isSuperuser === false && (await sessions.acceptsLogin(login));
     },
     run: async () => setRole(await sessions.asOperator(), { logins, role }),
   };
@@ -53,16 +53,16 @@ export function serviceRoleStep(role: ServiceRole, { sessions, logins }: Deps): 
 
 /** Grants each service role its required permissions, and revokes all others. */
 export function permissionsStep({ sessions, logins }: Deps): Step {
-  const differences = async () => {
+  const diffAllRoles = async () => {
     const session = await sessions.asOperator();
     return Promise.all(SERVICE_ROLES.map((role) => diffPermissions(session, { role, name: logins[role].username })));
   };
   return {
     name: 'rights of roles',
-    isDone: async () => (await differences()).every(({ missing, excess }) => missing.length + excess.length === 0),
+    isDone: async () => (await diffAllRoles()).every(({ missing, excess }) => missing.length + excess.length === 0),
     run: async () => {
       const session = await sessions.asOperator();
-      for (const { name, missing, excess } of await differences()) {
+      for (const { name, missing, excess } of await diffAllRoles()) {
         for (const { permission, resource } of excess) {
           await session.change(`REVOKE ${permission} ON ${resourceClause(resource)} FROM ${name}`);
         }
@@ -75,7 +75,7 @@ export function permissionsStep({ sessions, logins }: Deps): Step {
 }
 
 /** Locks services out of the cluster until `permissionsStep` runs again. */
-export async function revokePermissions(session: Pick<CqlSession, 'change'>, logins: RingLogins): Promise<void> {
+export async function revokePermissions(session: Pick<CqlSession, 'change'>, logins: CassandraLogins): Promise<void> {
   for (const role of SERVICE_ROLES)
     for (const keyspace of KEYSPACES)
       await session.change(`REVOKE ALL PERMISSIONS ON KEYSPACE ${keyspace} FROM ${logins[role].username}`);
@@ -99,30 +99,35 @@ export async function diffPermissions(
   { role, name }: { role: ServiceRole; name: string },
 ): Promise<PermissionsDiff> {
   const rows = await session.read(`LIST ALL PERMISSIONS OF ${name}`);
-  const found = rows.map((row) => ({ permission: String(row['permission']), resource: String(row['resource']) }));
-  const wanted = KEYSPACES.flatMap((keyspace) =>
+  const granted = rows.map((row) => ({ permission: String(row['permission']), resource: String(row['resource']) }));
+  const required = KEYSPACES.flatMap((keyspace) =>
     PERMISSIONS[role].map((permission) => ({ permission, resource: `<keyspace ${keyspace}>` })),
   );
-  const lacks = (among: readonly Permission[]) => (right: Permission) =>
-    !among.some(({ permission, resource }) => permission === right.permission && resource === right.resource);
-  return { name, missing: wanted.filter(lacks(found)), excess: found.filter(lacks(wanted)) };
+  const isMissingFrom = (permissions: readonly Permission[]) => (candidate: Permission) =>
+    !permissions.some(
+      ({ permission, resource }) => permission === candidate.permission && resource === candidate.resource,
+    );
+  return { name, missing: required.filter(isMissingFrom(granted)), excess: granted.filter(isMissingFrom(required)) };
 }
 
 /** Converts `<keyspace picl>` to the CQL form `KEYSPACE picl`. */
 function resourceClause(resource: string): string {
-  const [, words = resource] = /^<(.+)>$/.exec(resource) ?? [];
-  return words.replace(/^[a-z]+/, (kind) => kind.toUpperCase());
+  const [, unbracketed = resource] = /^<(.+)>$/.exec(resource) ?? [];
+  return unbracketed.replace(/^[a-z]+/, (kind) => kind.toUpperCase());
 }
 
 /**
  * Returns the sorted names of unplanned roles. Any of them could have full access, as a superuser or through direct or
  * inherited grants.
  */
-export async function otherRoles(session: Pick<CqlSession, 'read'>, logins: RingLogins): Promise<readonly string[]> {
-  const known = [DEFAULT_SUPERUSER, ...Object.values(logins).map(({ username }) => username)];
+export async function findUnplannedRoles(
+  session: Pick<CqlSession, 'read'>,
+  logins: CassandraLogins,
+): Promise<readonly string[]> {
+  const plannedRoles = [DEFAULT_SUPERUSER, ...Object.values(logins).map(({ username }) => username)];
   const rows = await session.read('SELECT role FROM system_auth.roles');
   const roles = rows.map(({ role }) => String(role));
-  return roles.filter((role) => !known.includes(role)).sort();
+  return roles.filter((role) => !plannedRoles.includes(role)).sort();
 }
 
 /** Returns the suggested fix for an unplanned role. */
@@ -135,7 +140,7 @@ interface RoleState {
 }
 
 /** Undefined for a role that does not exist, or may not log in. */
-export async function roleStateOf(session: Pick<CqlSession, 'read'>, name: string): Promise<RoleState | undefined> {
+export async function readRoleState(session: Pick<CqlSession, 'read'>, name: string): Promise<RoleState | undefined> {
   const [row] = await session.read('SELECT is_superuser, can_login FROM system_auth.roles WHERE role = ?', [name]);
   if (row === undefined || row['can_login'] !== true) return undefined;
   return { isSuperuser: row['is_superuser'] === true };
@@ -146,14 +151,14 @@ export async function roleStateOf(session: Pick<CqlSession, 'read'>, name: strin
  */
 async function setRole(
   session: CqlSession,
-  { logins, role }: { logins: InitDeps['logins']; role: RingRole },
+  { logins, role }: { logins: InitDeps['logins']; role: CassandraRole },
 ): Promise<void> {
   const { username, password } = logins[role];
-  const [found] = await session.read('SELECT is_superuser FROM system_auth.roles WHERE role = ?', [username]);
-  const verb = found === undefined ? 'CREATE ROLE IF NOT EXISTS' : 'ALTER ROLE';
+  const [existingRole] = await session.read('SELECT is_superuser FROM system_auth.roles WHERE role = ?', [username]);
+  const verb = existingRole === undefined ? 'CREATE ROLE IF NOT EXISTS' : 'ALTER ROLE';
   const isSuperuser = role === 'operator';
   // Cassandra does not let a role set its own superuser status, even to the current value.
-  const superuserClause = found?.['is_superuser'] === isSuperuser ? '' : ` AND SUPERUSER = ${isSuperuser}`;
+  const superuserClause = existingRole?.['is_superuser'] === isSuperuser ? '' : ` AND SUPERUSER = ${isSuperuser}`;
   const options = `PASSWORD = '${password}' AND LOGIN = true${superuserClause}`;
   await session.change(`${verb} ${username} WITH ${options}`);
 }

@@ -4,7 +4,7 @@ import { listPendingMigrations, type MigrationProgress, migrateCassandra } from 
 import { awaitAgreement } from '../../../storage/cassandra/schema-agreement.ts';
 import { KEYSPACES, replicationOf } from '../cluster-plan.ts';
 import type { CqlSession } from '../cql-session.ts';
-import { dataCentresClause, readReplication } from '../replication.ts';
+import { networkTopologyClause, readReplication } from '../replication.ts';
 import type { InitDeps, Step } from './step.ts';
 
 type Deps = Pick<InitDeps, 'plan' | 'sessions' | 'clock' | 'runner'>;
@@ -13,8 +13,8 @@ type Deps = Pick<InitDeps, 'plan' | 'sessions' | 'clock' | 'runner'>;
 export function keyspacesStep({ plan, sessions, clock }: Deps): Step {
   const nodes = plan.nodes.map(({ address }) => address);
   const findMissing = async (session: CqlSession) => {
-    const found = await Promise.all(KEYSPACES.map((name) => readReplication(session, name)));
-    return KEYSPACES.filter((_, index) => found[index] === undefined);
+    const replications = await Promise.all(KEYSPACES.map((name) => readReplication(session, name)));
+    return KEYSPACES.filter((_, index) => replications[index] === undefined);
   };
   return {
     name: `keyspaces ${KEYSPACES.join(' and ')}`,
@@ -23,7 +23,7 @@ export function keyspacesStep({ plan, sessions, clock }: Deps): Step {
       const session = await sessions.asOperator();
       for (const keyspace of await findMissing(session)) {
         await awaitAgreement(session, { nodes, ...clock });
-        const replication = dataCentresClause(replicationOf(plan, keyspace));
+        const replication = networkTopologyClause(replicationOf(plan, keyspace));
         await session.change(`CREATE KEYSPACE IF NOT EXISTS ${keyspace} WITH replication = ${replication}`);
       }
       await awaitAgreement(session, { nodes, ...clock });

@@ -5,7 +5,7 @@
 
 import { explain } from '../../../cli/explain.ts';
 import { groupByStartOrder, KEYSPACES, type PlannedNode } from '../cluster-plan.ts';
-import { ClusterRefused, waitForCondition } from '../gate.ts';
+import { ClusterRefused, waitForCondition } from '../wait-for-condition.ts';
 import type { InitDeps, Step } from './step.ts';
 
 /** Booting, attaching the volume and starting Cassandra take minutes, and streaming takes longer. */
@@ -23,17 +23,19 @@ function startGroupStep(
     plan,
     hosts,
     clock,
-    raised,
+    raised: startedNodes,
   }: Pick<InitDeps, 'plan' | 'hosts' | 'clock'> & { readonly raised: readonly PlannedNode[] },
 ): Step {
   const names = group.map(({ name }) => name).join(', ');
-  const missing = async () => {
-    const faults = await Promise.all(raised.map((node) => findJoinProblem(node, { hosts, raised })));
-    return faults.find((fault) => fault !== undefined);
+  const findFirstProblem = async () => {
+    const problems = await Promise.all(
+      startedNodes.map((node) => findJoinProblem(node, { hosts, raised: startedNodes })),
+    );
+    return problems.find((problem) => problem !== undefined);
   };
   return {
     name: `raise ${names}`,
-    isDone: async () => (await missing()) === undefined,
+    isDone: async () => (await findFirstProblem()) === undefined,
     run: async (onWaiting) => {
       const isNew = await isNewCluster(group, { plan, hosts });
       await Promise.all(group.map((node) => hosts.raise(node)));
@@ -48,7 +50,7 @@ function startGroupStep(
               admitted.add(node);
             }),
           );
-          return missing();
+          return findFirstProblem();
         },
       );
     },
@@ -86,17 +88,19 @@ async function isNewCluster(
   { plan, hosts }: Pick<InitDeps, 'plan' | 'hosts'>,
 ): Promise<boolean> {
   const statuses = await Promise.all(plan.nodes.map((node) => hosts.ask(node, 'status').catch(() => undefined)));
-  const serving = statuses.filter((status) => KEYSPACES.some((name) => status?.keyspaces.includes(name)));
-  const newcomers = group.filter(({ address }) => serving.some((status) => !status?.members.includes(address)));
-  if (newcomers.length === 0) {
-    if (serving.length > 0) return false;
+  const statusesWithData = statuses.filter((status) => KEYSPACES.some((name) => status?.keyspaces.includes(name)));
+  const nonMembers = group.filter(({ address }) =>
+    statusesWithData.some((status) => !status?.members.includes(address)),
+  );
+  if (nonMembers.length === 0) {
+    if (statusesWithData.length > 0) return false;
     if (statuses.some((status) => status !== undefined)) return true;
     // No node responds, so check whether any other volume has data.
-    const others = plan.nodes.filter((node) => !group.includes(node));
-    const volumes = await Promise.all(others.map((node) => hosts.admit(node).catch(() => undefined)));
-    return !volumes.includes('has-rows');
+    const otherNodes = plan.nodes.filter((node) => !group.includes(node));
+    const volumeStates = await Promise.all(otherNodes.map((node) => hosts.admit(node).catch(() => undefined)));
+    return !volumeStates.includes('has-rows');
   }
-  const names = newcomers.map(({ name, address }) => `${name} at ${address}`);
+  const names = nonMembers.map(({ name, address }) => `${name} at ${address}`);
   throw new ClusterRefused(
     `the cluster has accounts and does not include ${names.join(', ')}: an empty node would serve reads without data; run picl-idp ring add, which streams the data first`,
   );
@@ -105,14 +109,14 @@ async function isNewCluster(
 /** Returns why a node has not joined or does not see the earlier nodes, or undefined if it is ready. */
 async function findJoinProblem(
   { name }: PlannedNode,
-  { hosts, raised }: { hosts: InitDeps['hosts']; raised: readonly PlannedNode[] },
+  { hosts, raised: startedNodes }: { hosts: InitDeps['hosts']; raised: readonly PlannedNode[] },
 ): Promise<string | undefined> {
-  const node = raised.find((one) => one.name === name);
+  const node = startedNodes.find((candidate) => candidate.name === name);
   if (node === undefined) return undefined;
   try {
     const { operationMode, live } = await hosts.ask(node, 'status');
     if (operationMode !== 'NORMAL') return `${name} is ${operationMode}`;
-    const unseen = raised.filter(({ address }) => !live.includes(address)).map((other) => other.name);
+    const unseen = startedNodes.filter(({ address }) => !live.includes(address)).map((other) => other.name);
     return unseen.length === 0 ? undefined : `${name} does not see ${unseen.join(', ')} up`;
   } catch (error) {
     return `${name}: ${explain(error)}`;

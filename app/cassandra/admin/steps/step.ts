@@ -2,15 +2,15 @@
 
 import type { ClusterHosts } from '../cluster-hosts.ts';
 import type { ClusterPlan } from '../cluster-plan.ts';
-import type { Clock } from '../gate.ts';
-import type { RingLogins } from '../logins.ts';
+import type { CassandraLogins } from '../logins.ts';
 import type { Sessions } from '../sessions.ts';
+import type { Clock } from '../wait-for-condition.ts';
 
 export interface InitDeps {
   readonly plan: ClusterPlan;
   readonly hosts: ClusterHosts;
   readonly sessions: Sessions;
-  readonly logins: RingLogins;
+  readonly logins: CassandraLogins;
   readonly clock: Clock;
   /** The host and process that run the command, shown to others who wait for its lock. */
   readonly runner: string;

@@ -6,13 +6,13 @@
 import { awaitAgreement } from '../../../storage/cassandra/schema-agreement.ts';
 import { systemReplication } from '../cluster-plan.ts';
 import type { CqlSession } from '../cql-session.ts';
-import { ClusterRefused } from '../gate.ts';
-import { dataCentresClause, describeReplication, isReplicated, readReplication } from '../replication.ts';
+import { describeReplication, matchesReplication, networkTopologyClause, readReplication } from '../replication.ts';
+import { ClusterRefused } from '../wait-for-condition.ts';
 import type { InitDeps, Step } from './step.ts';
 
-const LOGINS = 'system_auth';
-const OTHERS = ['system_distributed', 'system_traces'];
-export const SYSTEM_KEYSPACES = [LOGINS, ...OTHERS];
+const AUTH_KEYSPACE = 'system_auth';
+const OTHER_SYSTEM_KEYSPACES = ['system_distributed', 'system_traces'];
+export const SYSTEM_KEYSPACES = [AUTH_KEYSPACE, ...OTHER_SYSTEM_KEYSPACES];
 
 type Deps = Pick<InitDeps, 'plan' | 'sessions' | 'clock'>;
 
@@ -24,30 +24,31 @@ type Deps = Pick<InitDeps, 'plan' | 'sessions' | 'clock'>;
  * covers every node, and reads all rows at ALL in between to trigger read repair. Every quorum therefore includes a
  * replica with the data. The step is safe to interrupt and to run concurrently.
  */
-export function loginsReplicatedStep({ plan, sessions, clock }: Deps): Step {
-  const wanted = systemReplication(plan);
+export function replicateAuthStep({ plan, sessions, clock }: Deps): Step {
+  const planned = systemReplication(plan);
   const nodes = plan.nodes.map(({ address }) => address);
   return {
     name: 'logins in every data centre',
-    isDone: async () => isReplicated(await readReplication(await sessions.asSuperuser(), LOGINS), wanted),
+    isDone: async () => matchesReplication(await readReplication(await sessions.asSuperuser(), AUTH_KEYSPACE), planned),
     run: async () => {
       const session = await sessions.asSuperuser();
       for (;;) {
-        const before = describeReplication(await readReplication(session, LOGINS));
+        const replicationBeforeRepair = describeReplication(await readReplication(session, AUTH_KEYSPACE));
         await readRepairAuth(session);
         await awaitAgreement(session, { nodes, ...clock });
-        const found = await readReplication(session, LOGINS);
+        const current = await readReplication(session, AUTH_KEYSPACE);
         // A concurrent run changed the replication. Start over, so as not to undo it or skip the read repair of its new
         // replicas.
-        if (describeReplication(found) !== before) continue;
-        if (isReplicated(found, wanted)) return;
-        if (found?.strategy !== 'simple') throw new ClusterRefused(`keyspace ${LOGINS} ${describeReplication(found)}`);
-        const doubled = Math.min(2 * found.replicas, nodes.length);
-        const next =
-          found.replicas >= nodes.length
-            ? dataCentresClause(wanted)
+        if (describeReplication(current) !== replicationBeforeRepair) continue;
+        if (matchesReplication(current, planned)) return;
+        if (current?.strategy !== 'simple')
+          throw new ClusterRefused(`keyspace ${AUTH_KEYSPACE} ${describeReplication(current)}`);
+        const doubled = Math.min(2 * current.replicas, nodes.length);
+        const nextReplication =
+          current.replicas >= nodes.length
+            ? networkTopologyClause(planned)
             : `{'class': 'SimpleStrategy', 'replication_factor': ${doubled}}`;
-        await session.change(`ALTER KEYSPACE ${LOGINS} WITH replication = ${next}`);
+        await session.change(`ALTER KEYSPACE ${AUTH_KEYSPACE} WITH replication = ${nextReplication}`);
         await awaitAgreement(session, { nodes, ...clock });
       }
     },
@@ -55,23 +56,23 @@ export function loginsReplicatedStep({ plan, sessions, clock }: Deps): Step {
 }
 
 /** Changes the other system keyspaces directly, because they hold nothing of value in a new cluster. */
-export function othersReplicatedStep({ plan, sessions, clock }: Deps): Step {
-  const wanted = systemReplication(plan);
+export function replicateOtherKeyspacesStep({ plan, sessions, clock }: Deps): Step {
+  const planned = systemReplication(plan);
   const nodes = plan.nodes.map(({ address }) => address);
-  const lacking = async (session: CqlSession) => {
-    const found = await Promise.all(
-      OTHERS.map(async (name) => ({ name, found: await readReplication(session, name) })),
+  const findPendingKeyspaces = async (session: CqlSession) => {
+    const keyspaces = await Promise.all(
+      OTHER_SYSTEM_KEYSPACES.map(async (name) => ({ name, found: await readReplication(session, name) })),
     );
-    return found.filter((one) => !isReplicated(one.found, wanted)).map(({ name }) => name);
+    return keyspaces.filter((entry) => !matchesReplication(entry.found, planned)).map(({ name }) => name);
   };
   return {
-    name: `${OTHERS.join(' and ')} in every data centre`,
-    isDone: async () => (await lacking(await sessions.asSuperuser())).length === 0,
+    name: `${OTHER_SYSTEM_KEYSPACES.join(' and ')} in every data centre`,
+    isDone: async () => (await findPendingKeyspaces(await sessions.asSuperuser())).length === 0,
     run: async () => {
       const session = await sessions.asSuperuser();
-      for (const keyspace of await lacking(session)) {
+      for (const keyspace of await findPendingKeyspaces(session)) {
         await awaitAgreement(session, { nodes, ...clock });
-        await session.change(`ALTER KEYSPACE ${keyspace} WITH replication = ${dataCentresClause(wanted)}`);
+        await session.change(`ALTER KEYSPACE ${keyspace} WITH replication = ${networkTopologyClause(planned)}`);
       }
       await awaitAgreement(session, { nodes, ...clock });
     },
@@ -79,7 +80,7 @@ export function othersReplicatedStep({ plan, sessions, clock }: Deps): Step {
 }
 
 /** The last step: repairs any roles, passwords and permissions that a node missed. */
-export function loginsEverywhereStep({ sessions }: Deps): Step {
+export function repairAuthStep({ sessions }: Deps): Step {
   return {
     name: 'logins on every ring node',
     isDone: async () => {
@@ -92,8 +93,10 @@ export function loginsEverywhereStep({ sessions }: Deps): Step {
 
 /** Reads the few dozen rows of system_auth at ALL, so that read repair updates every replica. */
 async function readRepairAuth(session: CqlSession): Promise<void> {
-  const tables = await session.read('SELECT table_name FROM system_schema.tables WHERE keyspace_name = ?', [LOGINS]);
+  const tables = await session.read('SELECT table_name FROM system_schema.tables WHERE keyspace_name = ?', [
+    AUTH_KEYSPACE,
+  ]);
   for (const { table_name: table } of tables) {
-    await session.read(`SELECT * FROM ${LOGINS}.${table}`, [], { consistency: 'all' });
+    await session.read(`SELECT * FROM ${AUTH_KEYSPACE}.${table}`, [], { consistency: 'all' });
   }
 }

@@ -8,19 +8,19 @@ import { StoreUnavailable } from '../../../storage/errors.ts';
 import { type ClusterPlan, KEYSPACES, type Replication, replicationOf, systemReplication } from '../cluster-plan.ts';
 import { LoginRefused } from '../connect-error.ts';
 import type { CqlSession } from '../cql-session.ts';
-import { ClusterRefused, isConditionMet, waitForCondition } from '../gate.ts';
 import { findLocationErrors, nodesWithoutTokens } from '../locations.ts';
 import {
   describeReplication,
-  isReplicated,
   type KeyspaceReplication,
+  matchesReplication,
   readReplication,
   replicationText,
 } from '../replication.ts';
+import { ClusterRefused, isConditionMet, waitForCondition } from '../wait-for-condition.ts';
 import type { InitDeps, Step } from './step.ts';
 
 /** Cassandra creates its default superuser some time after the first node is up. */
-const LOGIN_MS_MAX = 180_000;
+const FIRST_LOGIN_TIMEOUT_MS = 180_000;
 
 /** The suggested fix when a keyspace's replication differs from the plan. */
 export const REPLICATION_MISMATCH_FIX =
@@ -63,13 +63,13 @@ export function verifyTopologyStep({ plan, sessions, clock }: Deps): Step {
     name: 'data centres and racks as planned, one schema',
     isDone: () => isConditionMet(check),
     run: (onWaiting) =>
-      waitForCondition({ what: 'verify the cluster topology', msMax: LOGIN_MS_MAX, clock, onWaiting }, check),
+      waitForCondition({ what: 'verify the cluster topology', msMax: FIRST_LOGIN_TIMEOUT_MS, clock, onWaiting }, check),
   };
 }
 
 async function assertLocations(session: CqlSession, plan: ClusterPlan): Promise<void> {
-  const [fault] = await findLocationErrors(session, plan);
-  if (fault !== undefined) throw new ClusterRefused(`${fault.what}: ${fault.remedy}`);
+  const [locationError] = await findLocationErrors(session, plan);
+  if (locationError !== undefined) throw new ClusterRefused(`${locationError.what}: ${locationError.remedy}`);
 }
 
 async function assertReplication(session: CqlSession, plan: ClusterPlan): Promise<void> {
@@ -81,15 +81,15 @@ async function assertReplication(session: CqlSession, plan: ClusterPlan): Promis
  * Whether init must leave a keyspace's replication unchanged, because new replicas would serve reads before they have
  * data.
  */
-export function keepsReplicas(keyspace: string, found: KeyspaceReplication | undefined): boolean {
-  const hasRows = keyspace === 'system_auth' || KEYSPACES.some((name) => name === keyspace);
-  return hasRows && found !== undefined && found.strategy !== 'simple';
+export function isReplicationFixed(keyspace: string, actual: KeyspaceReplication | undefined): boolean {
+  const storesData = keyspace === 'system_auth' || KEYSPACES.some((name) => name === keyspace);
+  return storesData && actual !== undefined && actual.strategy !== 'simple';
 }
 
-async function assertKeyspaceReplication(session: CqlSession, keyspace: string, wanted: Replication): Promise<void> {
-  const found = await readReplication(session, keyspace);
-  if (!keepsReplicas(keyspace, found) || isReplicated(found, wanted)) return;
+async function assertKeyspaceReplication(session: CqlSession, keyspace: string, expected: Replication): Promise<void> {
+  const actual = await readReplication(session, keyspace);
+  if (!isReplicationFixed(keyspace, actual) || matchesReplication(actual, expected)) return;
   throw new ClusterRefused(
-    `keyspace ${keyspace} ${describeReplication(found)}, expected ${replicationText(wanted)}: ${REPLICATION_MISMATCH_FIX}`,
+    `keyspace ${keyspace} ${describeReplication(actual)}, expected ${replicationText(expected)}: ${REPLICATION_MISMATCH_FIX}`,
   );
 }

@@ -2,7 +2,7 @@
 
 import { Command, InvalidArgumentError } from 'commander';
 import type { Environment } from '../../../platform/config.ts';
-import { readRingNodeConfig } from '../config.ts';
+import { readCassandraNodeConfig } from '../config.ts';
 import { managementUrl } from '../management/client.ts';
 import { NODE_COMMANDS, type NodeCommandName, runNodeCommand } from './table.ts';
 
@@ -17,7 +17,7 @@ export function createNodeCommands({ environment, print }: CommandDeps): readonl
       .description(NODE_COMMANDS[name].description)
       .argument('[parameters]', 'a JSON object', readJson, {})
       .action(async (parameters: unknown) => {
-        const config = readRingNodeConfig(environment);
+        const config = readCassandraNodeConfig(environment);
         const node = {
           name: config.RING_NODE_NAME,
           url: managementUrl(config.RING_NODE_MANAGEMENT_PORT),

@@ -1,7 +1,7 @@
 /** Types for node commands: queries or actions on one Cassandra node, with JSON parameters and a JSON result. */
 
 import * as z from 'zod';
-import type { RingNodeConfig } from '../config.ts';
+import type { CassandraNodeConfig } from '../config.ts';
 import type { ManagementClient } from '../management/client.ts';
 
 /**
@@ -14,7 +14,7 @@ export interface RunningNode {
   /** Paths on the host that runs the command. */
   readonly folders?: { readonly data: string; readonly configuration: string };
   /** Present on deployed instances. */
-  readonly config?: RingNodeConfig;
+  readonly config?: CassandraNodeConfig;
 }
 
 export interface NodeContext extends RunningNode {
@@ -25,29 +25,29 @@ export interface NodeContext extends RunningNode {
  * A command must finish within 25 seconds, because the operator CLI waits for it. Longer work is started by one command
  * and polled by another. The result must fit in 20,000 characters of JSON, because SSM truncates longer output.
  */
-export interface NodeCommand<Parameters, Answer> {
+export interface NodeCommand<Parameters, Result> {
   readonly description: string;
   /** A strict object. Commands without parameters take `NO_PARAMETERS`. */
   readonly parameters: z.ZodType<Parameters>;
   /** Schema of the result. It allows unknown fields, which a node of another release may return. */
-  readonly answer: z.ZodType<Answer>;
+  readonly resultSchema: z.ZodType<Result>;
   /** Timeout of each JMX request. @default 2,000 */
   readonly jmxTimeoutMs?: number;
   /** @throws ManagementError if Cassandra does not respond. */
-  run(deps: NodeContext, parameters: Parameters): Promise<Answer>;
+  run(deps: NodeContext, parameters: Parameters): Promise<Result>;
 }
 
 export const NO_PARAMETERS = z.strictObject({});
 
 /** Identity function that lets the compiler infer a command's types. */
-export function nodeCommand<Parameters, Answer>(
-  command: NodeCommand<Parameters, Answer>,
-): NodeCommand<Parameters, Answer> {
+export function nodeCommand<Parameters, Result>(
+  command: NodeCommand<Parameters, Result>,
+): NodeCommand<Parameters, Result> {
   return command;
 }
 
 /** @throws Error if the caller did not supply the node's directories. */
-export function foldersOf({ folders }: RunningNode): NonNullable<RunningNode['folders']> {
+export function requireFolders({ folders }: RunningNode): NonNullable<RunningNode['folders']> {
   if (folders === undefined) throw new Error("the node's data and configuration directories are unknown");
   return folders;
 }

@@ -4,17 +4,17 @@
 
 import { join } from 'node:path';
 import * as z from 'zod';
-import { waitsForRestart } from '../configuration/own-configuration.ts';
+import { findSettingsNeedingRestart } from '../configuration/expected-configuration.ts';
 import type { Difference } from '../configuration/running.ts';
 import { readCertificateDays } from '../health/certificates.ts';
-import { reason, tryRead } from '../health/checks.ts';
+import { describeReadError, tryRead } from '../health/checks.ts';
 import { readDroppedHints } from '../health/peer-metrics.ts';
 import { nodeStatus, readStatus } from '../health/status.ts';
 import { hintBytes, readUsage } from '../health/volume.ts';
 import { jmxRead, type ManagementClient } from '../management/client.ts';
-import { javaStart } from '../repair/jmx-requests.ts';
-import { readRecords, readRepairMetrics, repairMetrics } from '../repair/records.ts';
-import { foldersOf, NO_PARAMETERS, type NodeContext, nodeCommand } from './node-command.ts';
+import { jvmStartTimeRequest } from '../repair/jmx-requests.ts';
+import { readRepairMetrics, readRepairRecords, repairMetrics } from '../repair/records.ts';
+import { NO_PARAMETERS, type NodeContext, nodeCommand, requireFolders } from './node-command.ts';
 
 /** Maximum number of pending settings to report. */
 const SETTINGS_MAX = 20;
@@ -52,24 +52,24 @@ export type NodeOverview = z.infer<typeof nodeOverview>;
 export const overview = nodeCommand({
   description: "Prints the node's status and maintenance data as JSON. Works while Cassandra is down.",
   parameters: NO_PARAMETERS,
-  answer: nodeOverview,
+  resultSchema: nodeOverview,
   run: readOverview,
 });
 
-const hints = jmxRead('org.apache.cassandra.hints:type=HintsService', {
+const pendingHintsRequest = jmxRead('org.apache.cassandra.hints:type=HintsService', {
   PendingHints: z.array(z.object({ host_id: z.string(), total_files: z.coerce.number() })),
 });
 
 async function readOverview(deps: NodeContext): Promise<NodeOverview> {
   const { management, name, config } = deps;
-  const unknown: Record<string, string> = {};
+  const readErrors: Record<string, string> = {};
   const readOrNull = async <Value>(field: keyof NodeOverview, read: () => Promise<Value>): Promise<Value | null> => {
-    const found = await tryRead(read);
-    if ('value' in found) return found.value;
-    unknown[field] = reason(found.error);
+    const result = await tryRead(read);
+    if ('value' in result) return result.value;
+    readErrors[field] = describeReadError(result.error);
     return null;
   };
-  const directory = (what: 'data' | 'configuration') => foldersOf(deps)[what];
+  const directory = (kind: 'data' | 'configuration') => requireFolders(deps)[kind];
   const [
     status,
     startedAt,
@@ -80,34 +80,36 @@ async function readOverview(deps: NodeContext): Promise<NodeOverview> {
     volumeUsedPercent,
     certificateDays,
     repairs,
-    waiting,
+    pendingSettings,
   ] = await Promise.all([
     readOrNull('status', () => readStatus(management, name)),
-    readOrNull('startedAt', async () => (await management.ask(javaStart))[0].StartTime),
+    readOrNull('startedAt', async () => (await management.ask(jvmStartTimeRequest))[0].StartTime),
     readOrNull('hintFiles', () => readHintFiles(management)),
     readOrNull('storedHintBytes', async () => hintBytes(join(directory('data'), 'hints'))),
     readOrNull('hintsNotKept', () => readDroppedHints(management)),
-    readOrNull('hintsMadeUp', async () => (await readRecords(directory('data')))?.hintsMadeUp ?? {}),
+    readOrNull('hintsMadeUp', async () => (await readRepairRecords(directory('data')))?.hintsMadeUp ?? {}),
     readOrNull('volumeUsedPercent', async () => (await readUsage(directory('data'))).usedPercent),
     readOrNull('certificateDays', async () => readCertificateDays(directory('configuration'), Date.now())),
     readOrNull('repairs', async () => readRepairMetrics(directory('data'), Date.now())),
     // Only test nodes lack `config`. They get a fresh configuration at every start.
-    readOrNull('waitsForRestart', async () => (config === undefined ? [] : settingsOf(await waitsForRestart(config)))),
+    readOrNull('waitsForRestart', async () =>
+      config === undefined ? [] : formatSettingNames(await findSettingsNeedingRestart(config)),
+    ),
   ]);
   return {
     ...{ status, startedAt, hintFiles, storedHintBytes, hintsNotKept, volumeUsedPercent, certificateDays },
     hintsMadeUp,
     repairs,
-    waitsForRestart: waiting,
-    unknown,
+    waitsForRestart: pendingSettings,
+    unknown: readErrors,
   };
 }
 
 async function readHintFiles(management: ManagementClient): Promise<Readonly<Record<string, number>>> {
-  const [{ PendingHints: stores }] = await management.ask(hints);
+  const [{ PendingHints: stores }] = await management.ask(pendingHintsRequest);
   return Object.fromEntries(stores.map(({ host_id: hostId, total_files: files }) => [hostId, files]));
 }
 
-function settingsOf(differences: readonly Difference[]): readonly string[] {
+function formatSettingNames(differences: readonly Difference[]): readonly string[] {
   return differences.slice(0, SETTINGS_MAX).map(({ place, setting }) => `${place}: ${setting}`);
 }

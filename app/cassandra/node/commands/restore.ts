@@ -10,20 +10,20 @@ import { readFileIfExists, writeConfiguration } from '../configuration/files.ts'
 import { endIsolation } from '../configuration/isolation.ts';
 import { clearJoinMode, isRestore, readJoinMode } from '../configuration/joining.ts';
 import { awaitsRestore } from '../configuration/restored.ts';
-import { RELOAD_MS_MAX, reloadCertificates } from '../configuration/running.ts';
+import { CERTIFICATE_RELOAD_TIMEOUT_MS, reloadCertificates } from '../configuration/running.ts';
 import { isMounted, lastMemberAt } from '../configuration/volume.ts';
 import { jmxRead } from '../management/client.ts';
-import { foldersOf, NO_PARAMETERS, nodeCommand } from './node-command.ts';
+import { NO_PARAMETERS, nodeCommand, requireFolders } from './node-command.ts';
 
 const RESTORED_FILE = 'ring-restored';
 
-const started = jmxRead('org.apache.cassandra.db:type=StorageService', { Initialized: z.boolean() });
+const initializedRequest = jmxRead('org.apache.cassandra.db:type=StorageService', { Initialized: z.boolean() });
 
 export const RESTORE_COMMANDS = {
   'restore-look': nodeCommand({
     description: "Prints the volume's source snapshot and its restore stage. Works while Cassandra is down.",
     parameters: NO_PARAMETERS,
-    answer: z.object({
+    resultSchema: z.object({
       /** The source snapshot, or null for a volume that was created empty. */
       backup: z.string().nullable(),
       /**
@@ -37,14 +37,14 @@ export const RESTORE_COMMANDS = {
       ringRestoredAt: z.number(),
     }),
     run: async (node) => {
-      const data = node.folders?.data;
-      if (data === undefined || (node.config?.RING_NODE_VOLUME === 'mounted' && !(await isMounted(data))))
+      const dataFolder = node.folders?.data;
+      if (dataFolder === undefined || (node.config?.RING_NODE_VOLUME === 'mounted' && !(await isMounted(dataFolder))))
         return { backup: null, stage: 'no volume' as const, memberAt: 0, ringRestoredAt: 0 };
       return {
-        backup: (await readOrigin(data))?.snapshotId ?? null,
-        stage: await stageOf(data),
-        memberAt: await lastMemberAt(data),
-        ringRestoredAt: Number((await readFileIfExists(join(data, RESTORED_FILE))) ?? 0),
+        backup: (await readOrigin(dataFolder))?.snapshotId ?? null,
+        stage: await readRestoreStage(dataFolder),
+        memberAt: await lastMemberAt(dataFolder),
+        ringRestoredAt: Number((await readFileIfExists(join(dataFolder, RESTORED_FILE))) ?? 0),
       };
     },
   }),
@@ -52,29 +52,29 @@ export const RESTORE_COMMANDS = {
   'restore-meet': nodeCommand({
     description: 'Lets a restored node trust its peers again, once Cassandra has initialized without joining.',
     parameters: NO_PARAMETERS,
-    answer: z.object({ state: z.enum(['starting', 'done']) }),
-    jmxTimeoutMs: RELOAD_MS_MAX,
+    resultSchema: z.object({ state: z.enum(['starting', 'done']) }),
+    jmxTimeoutMs: CERTIFICATE_RELOAD_TIMEOUT_MS,
     run: async (node) => {
-      const [{ Initialized }] = await node.management.ask(started);
+      const [{ Initialized }] = await node.management.ask(initializedRequest);
       if (!Initialized) return { state: 'starting' as const };
-      await endIsolation(foldersOf(node).configuration, () => reloadCertificates(node.management));
+      await endIsolation(requireFolders(node).configuration, () => reloadCertificates(node.management));
       return { state: 'done' as const };
     },
   }),
   'restore-end': nodeCommand({
     description: 'Records that a full-cluster restore has finished.',
     parameters: NO_PARAMETERS,
-    answer: z.object({}),
+    resultSchema: z.object({}),
     run: async (node) => {
-      const { data } = foldersOf(node);
-      await writeConfiguration(data, [{ name: RESTORED_FILE, text: String(Date.now()) }]);
-      await clearJoinMode(data);
+      const { data: dataFolder } = requireFolders(node);
+      await writeConfiguration(dataFolder, [{ name: RESTORED_FILE, text: String(Date.now()) }]);
+      await clearJoinMode(dataFolder);
       return {};
     },
   }),
 };
 
-async function stageOf(dataFolder: string) {
+async function readRestoreStage(dataFolder: string) {
   if (await awaitsRestore(dataFolder)) return 'waits' as const;
   const mode = await readJoinMode(dataFolder);
   return isRestore(mode) ? mode : ('none' as const);

@@ -6,7 +6,7 @@ import { nodeStatus, readStatus } from '../health/status.ts';
 import { createManagementClient } from '../management/client.ts';
 import { MEMBERSHIP_COMMANDS } from '../membership/commands.ts';
 import { REPAIR_COMMANDS } from '../repair/commands.ts';
-import { foldersOf, NO_PARAMETERS, type NodeCommand, nodeCommand, type RunningNode } from './node-command.ts';
+import { NO_PARAMETERS, type NodeCommand, nodeCommand, type RunningNode, requireFolders } from './node-command.ts';
 import { overview } from './overview.ts';
 import { RESTORE_COMMANDS } from './restore.ts';
 
@@ -15,15 +15,15 @@ export const NODE_COMMANDS = {
   status: nodeCommand({
     description: "Prints Cassandra's view of itself and the cluster as JSON. Exits with 1 if it does not respond.",
     parameters: NO_PARAMETERS,
-    answer: nodeStatus,
+    resultSchema: nodeStatus,
     run: ({ management, name }) => readStatus(management, name),
   }),
   overview,
   certificates: nodeCommand({
     description: "Prints the expiry of Cassandra's certificates and its trusted CAs as JSON.",
     parameters: NO_PARAMETERS,
-    answer: usedCertificates,
-    run: async (node) => readUsedCertificates(foldersOf(node).configuration),
+    resultSchema: usedCertificates,
+    run: async (node) => readUsedCertificates(requireFolders(node).configuration),
   }),
   ...REPAIR_COMMANDS,
   ...MEMBERSHIP_COMMANDS,
@@ -31,9 +31,9 @@ export const NODE_COMMANDS = {
 };
 
 export type NodeCommandName = keyof typeof NODE_COMMANDS;
-type Table = typeof NODE_COMMANDS;
-export type NodeParameters<Name extends NodeCommandName> = z.infer<Table[Name]['parameters']>;
-export type NodeResult<Name extends NodeCommandName> = z.infer<Table[Name]['answer']>;
+type CommandRegistry = typeof NODE_COMMANDS;
+export type NodeParameters<Name extends NodeCommandName> = z.infer<CommandRegistry[Name]['parameters']>;
+export type NodeResult<Name extends NodeCommandName> = z.infer<CommandRegistry[Name]['resultSchema']>;
 
 /** A command's parameters are invalid. The message lists every error. */
 export class ParametersRefused extends Error {
@@ -44,10 +44,13 @@ export class ParametersRefused extends Error {
  * @param value omit for a command without parameters.
  * @throws ParametersRefused listing each invalid field.
  */
-export function readParameters<Name extends NodeCommandName>(name: Name, value: unknown = {}): NodeParameters<Name> {
-  const read = NODE_COMMANDS[name].parameters.safeParse(value);
-  if (read.success) return read.data as NodeParameters<Name>;
-  const errors = read.error.issues.map(({ path, message }) => `${path.join('.') || '(root)'}: ${message}`);
+export function parseNodeParameters<Name extends NodeCommandName>(
+  name: Name,
+  value: unknown = {},
+): NodeParameters<Name> {
+  const parsed = NODE_COMMANDS[name].parameters.safeParse(value);
+  if (parsed.success) return parsed.data as NodeParameters<Name>;
+  const errors = parsed.error.issues.map(({ path, message }) => `${path.join('.') || '(root)'}: ${message}`);
   throw new ParametersRefused(`parameters of ${name}: ${errors.join('; ')}`);
 }
 
@@ -65,10 +68,10 @@ export async function runNodeCommand<Name extends NodeCommandName>(
     NodeParameters<Name>,
     NodeResult<Name>
   >;
-  const read = readParameters(command, parameters);
+  const parsed = parseNodeParameters(command, parameters);
   const management = createManagementClient({ url, ...(timeoutMs === undefined ? {} : { timeoutMs }) });
   try {
-    return await run({ ...node, management }, read);
+    return await run({ ...node, management }, parsed);
   } finally {
     await management.close();
   }

@@ -8,10 +8,10 @@ import { promisify } from 'node:util';
 import { Argument, Command } from 'commander';
 import * as z from 'zod';
 import type { Environment } from '../../../platform/config.ts';
-import { readRingNodeConfig } from '../config.ts';
+import { readCassandraNodeConfig } from '../config.ts';
 import { isRestore, JOIN_MODES, type JoinMode, readJoinMode, writeJoinMode } from './joining.ts';
 import { admitRestored, awaitsRestore } from './restored.ts';
-import { hasRows, markSeen, openVolume, type VolumeConfig } from './volume.ts';
+import { hasCassandraData, openVolume, recordLastSeenTime, type VolumeConfig } from './volume.ts';
 
 /**
  * - `empty`: the volume has no data, and the node is waiting for a join mode.
@@ -23,10 +23,10 @@ import { hasRows, markSeen, openVolume, type VolumeConfig } from './volume.ts';
 export const admissionResult = z.object({ state: z.enum(['empty', 'restored', 'admitted', 'joining', 'has-rows']) });
 export type Admission = z.infer<typeof admissionResult>['state'];
 
-const run = promisify(execFile);
+const execFileAsync = promisify(execFile);
 /** Uses `restart` because systemd ignores `start` while the unit is waiting for an automatic restart. */
 const START_CASSANDRA = ['restart', '--no-block', 'picl-idp-cassandra.service'];
-const START_MS_MAX = 10_000;
+const START_TIMEOUT_MS = 10_000;
 
 interface CommandDeps {
   readonly environment: Environment;
@@ -40,8 +40,8 @@ export function admitCommand({ environment, print }: CommandDeps): Command {
       new Argument('[mode]', 'the join mode; omit it to print the state without changing it').choices(JOIN_MODES),
     )
     .action(async (mode: JoinMode | undefined) => {
-      const startCassandra = () => run('systemctl', START_CASSANDRA, { timeout: START_MS_MAX });
-      const state = await admitNode(readRingNodeConfig(environment), { mode, startCassandra });
+      const startCassandra = () => execFileAsync('systemctl', START_CASSANDRA, { timeout: START_TIMEOUT_MS });
+      const state = await admitNode(readCassandraNodeConfig(environment), { mode, startCassandra });
       print(JSON.stringify({ state }));
     });
 }
@@ -60,7 +60,7 @@ export async function admitNode(config: VolumeConfig, { mode, startCassandra }: 
     if (!isRestore(mode)) return 'restored';
     // Reset the last-seen time, so that the startup check for long downtime passes. `ring restore` has already checked
     // the age of the backup.
-    await markSeen(folder, Date.now());
+    await recordLastSeenTime(folder, Date.now());
     await admitRestored(folder, mode);
     await startCassandra();
     return 'admitted';
@@ -68,7 +68,7 @@ export async function admitNode(config: VolumeConfig, { mode, startCassandra }: 
   const storedMode = await readJoinMode(folder);
   if (storedMode !== undefined && (mode === undefined || mode === storedMode)) return 'joining';
   // Data that was already streamed stays valid, so keep the join mode that it was streamed under.
-  if (await hasRows(folder)) return storedMode === undefined ? 'has-rows' : 'joining';
+  if (await hasCassandraData(folder)) return storedMode === undefined ? 'has-rows' : 'joining';
   if (mode === undefined || isRestore(mode)) return 'empty';
   await writeJoinMode(folder, mode);
   await startCassandra();

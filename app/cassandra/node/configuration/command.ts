@@ -6,23 +6,29 @@
 import { Command } from 'commander';
 import { HOUR_MS } from '../../../platform/durations.ts';
 import type { Log } from '../../../platform/log.ts';
-import { type RingNodeConfig, readRingNodeConfig } from '../config.ts';
+import { type CassandraNodeConfig, readCassandraNodeConfig } from '../config.ts';
 import { createManagementClient, type ManagementClient, ManagementError, managementUrl } from '../management/client.ts';
 import { removeEmptySegments } from './commit-log.ts';
 import { HINT_WINDOW_MS } from './description.ts';
 import { fileDifferences } from './differences.ts';
+import {
+  filesOnDisk,
+  findSettingsNeedingRestart,
+  readStartupRecord,
+  renderExpectedFiles,
+  STARTED_WITH_FILE,
+  serializeStartupRecord,
+} from './expected-configuration.ts';
 import { type RenderedFile, writeConfiguration } from './files.ts';
 import { isIsolated, isolateIfRestored } from './isolation.ts';
 import { readJoinMode } from './joining.ts';
 import {
-  filesOnDisk,
-  readStartedWith,
-  renderExpectedFiles,
-  STARTED_WITH_FILE,
-  startedWithText,
-  waitsForRestart,
-} from './own-configuration.ts';
-import { type Difference, RELOAD_MS_MAX, reloadCertificates, runningDifferences, setRunning } from './running.ts';
+  applyRuntimeSettings,
+  CERTIFICATE_RELOAD_TIMEOUT_MS,
+  type Difference,
+  diffRuntimeSettings,
+  reloadCertificates,
+} from './running.ts';
 import { validateVolume } from './volume.ts';
 
 /** Exit code when there are differences, as in `diff`. */
@@ -37,7 +43,7 @@ interface CommandDeps {
 }
 
 /** The result of a drift check. */
-interface Findings {
+interface DriftReport {
   /** Files and runtime settings that differ from the expected configuration. */
   readonly differences: readonly Difference[];
   /** Settings that changed since Cassandra started and need a restart. */
@@ -63,15 +69,15 @@ export function configurationCommand(deps: CommandDeps): Command {
     .action(async ({ json }: { json: boolean }) => {
       const { findings } = await inspect(deps);
       deps.print(json ? JSON.stringify(findings, null, 2) : describeFindings(findings));
-      const different = findings.differences.length + findings.waitsForRestart.length > 0;
-      if (different) process.exitCode = EXIT_DIFFERENT;
+      const hasDrift = findings.differences.length + findings.waitsForRestart.length > 0;
+      if (hasDrift) process.exitCode = EXIT_DIFFERENT;
     });
   command
     .command('correct')
     .description(
       'Rewrites drifted files, applies runtime settings to Cassandra, and lists the settings that need a restart.',
     )
-    .action(() => correct(deps));
+    .action(() => correctDrift(deps));
   return command;
 }
 
@@ -81,72 +87,72 @@ interface RenderOptions {
 }
 
 async function render({ environment, log, now }: CommandDeps, options: RenderOptions): Promise<void> {
-  const config = readRingNodeConfig(environment);
-  const joins = await readJoinMode(config.RING_NODE_DATA_FOLDER);
-  const files = await renderExpectedFiles(config, { now: now(), joins });
-  const awayMs = await validateVolume(config, { ...options, now: now() });
-  if (awayMs > HINT_WINDOW_MS)
-    log.warn({ awayHours: Math.round(awayMs / HOUR_MS) }, 'down for longer than the hint window: repair this node');
+  const config = readCassandraNodeConfig(environment);
+  const joinMode = await readJoinMode(config.RING_NODE_DATA_FOLDER);
+  const files = await renderExpectedFiles(config, { now: now(), joins: joinMode });
+  const downtimeMs = await validateVolume(config, { ...options, now: now() });
+  if (downtimeMs > HINT_WINDOW_MS)
+    log.warn({ awayHours: Math.round(downtimeMs / HOUR_MS) }, 'down for longer than the hint window: repair this node');
   const emptySegments = removeEmptySegments(config.RING_NODE_DATA_FOLDER);
   if (emptySegments.length > 0)
     log.warn({ files: emptySegments }, 'removed empty commit log segments left by a full disk');
-  const startedWith = { name: STARTED_WITH_FILE, text: startedWithText(files, { now: now(), joins }) };
-  const written = isolateIfRestored(files, joins);
-  await writeConfiguration(config.RING_NODE_CONFIGURATION_FOLDER, [...written, startedWith]);
+  const startedWith = { name: STARTED_WITH_FILE, text: serializeStartupRecord(files, { now: now(), joins: joinMode }) };
+  const filesToWrite = isolateIfRestored(files, joinMode);
+  await writeConfiguration(config.RING_NODE_CONFIGURATION_FOLDER, [...filesToWrite, startedWith]);
   log.info({ files: files.map(({ name }) => name) }, 'configuration written');
 }
 
 interface Inspection {
-  readonly config: RingNodeConfig;
-  readonly wanted: readonly RenderedFile[];
-  readonly findings: Findings;
+  readonly config: CassandraNodeConfig;
+  readonly expectedFiles: readonly RenderedFile[];
+  readonly findings: DriftReport;
 }
 
 async function inspect(deps: CommandDeps): Promise<Inspection> {
-  const config = readRingNodeConfig(deps.environment);
+  const config = readCassandraNodeConfig(deps.environment);
   const folder = config.RING_NODE_CONFIGURATION_FOLDER;
-  const startedWith = await readStartedWith(folder);
+  const startedWith = await readStartupRecord(folder);
   const files = await renderExpectedFiles(config, { now: deps.now(), joins: startedWith?.joins });
-  const wanted = (await isIsolated(folder)) ? isolateIfRestored(files, startedWith?.joins) : files;
+  const expectedFiles = (await isIsolated(folder)) ? isolateIfRestored(files, startedWith?.joins) : files;
   const onDisk = await filesOnDisk(
     folder,
-    wanted.map(({ name }) => name),
+    expectedFiles.map(({ name }) => name),
   );
-  const running = await readRuntimeDrift(config, yamlOf(wanted));
+  const runtimeDrift = await readRuntimeDrift(config, findCassandraYaml(expectedFiles));
   return {
     config,
-    wanted,
+    expectedFiles,
     findings: {
-      differences: [...fileDifferences(onDisk, wanted), ...(running ?? [])],
-      waitsForRestart: await waitsForRestart(config),
-      cassandra: running === undefined ? 'silent' : 'asked',
+      differences: [...fileDifferences(onDisk, expectedFiles), ...(runtimeDrift ?? [])],
+      waitsForRestart: await findSettingsNeedingRestart(config),
+      cassandra: runtimeDrift === undefined ? 'silent' : 'asked',
     },
   };
 }
 
-async function correct(deps: CommandDeps): Promise<void> {
-  const { config, wanted, findings } = await inspect(deps);
+async function correctDrift(deps: CommandDeps): Promise<void> {
+  const { config, expectedFiles, findings } = await inspect(deps);
   const { log } = deps;
   // Log first, so that the old values are on record if the correction fails partway.
   for (const difference of findings.differences) log.info({ ...difference }, 'correcting configuration drift');
   for (const difference of findings.waitsForRestart) log.warn({ ...difference }, 'a setting needs a restart');
-  const places = new Set(findings.differences.map(({ place }) => place));
-  const changed = wanted.filter(({ name }) => places.has(name));
+  const driftedNames = new Set(findings.differences.map(({ place }) => place));
+  const changed = expectedFiles.filter(({ name }) => driftedNames.has(name));
   await writeConfiguration(config.RING_NODE_CONFIGURATION_FOLDER, changed);
   if (findings.cassandra === 'asked')
-    await withManagement({ ...config, timeoutMs: RELOAD_MS_MAX }, async (management) => {
+    await withManagement({ ...config, timeoutMs: CERTIFICATE_RELOAD_TIMEOUT_MS }, async (management) => {
       if (changed.some(({ secret }) => secret)) await reloadCertificates(management);
-      await setRunning(management, await runningDifferences(management, yamlOf(wanted)));
+      await applyRuntimeSettings(management, await diffRuntimeSettings(management, findCassandraYaml(expectedFiles)));
     });
   else log.warn('Cassandra is not responding: the files take effect at its next start');
   log.info({ corrected: findings.differences.length }, 'configuration is up to date');
 }
 
 /** @returns undefined if Cassandra does not respond, or is still registering its MBeans during startup. */
-async function readRuntimeDrift(config: RingNodeConfig, yaml: string): Promise<readonly Difference[] | undefined> {
+async function readRuntimeDrift(config: CassandraNodeConfig, yaml: string): Promise<readonly Difference[] | undefined> {
   try {
-    const running = await withManagement(config, (management) => runningDifferences(management, yaml));
-    return running.map(({ difference }) => difference);
+    const runtimeDrift = await withManagement(config, (management) => diffRuntimeSettings(management, yaml));
+    return runtimeDrift.map(({ difference }) => difference);
   } catch (error) {
     if (error instanceof ManagementError && error.code !== 'UNEXPECTED') return undefined;
     throw error;
@@ -154,38 +160,39 @@ async function readRuntimeDrift(config: RingNodeConfig, yaml: string): Promise<r
 }
 
 async function withManagement<Result>(
-  { RING_NODE_MANAGEMENT_PORT: port, timeoutMs }: RingNodeConfig & { readonly timeoutMs?: number },
-  ask: (management: ManagementClient) => Promise<Result>,
+  { RING_NODE_MANAGEMENT_PORT: port, timeoutMs }: CassandraNodeConfig & { readonly timeoutMs?: number },
+  useClient: (management: ManagementClient) => Promise<Result>,
 ): Promise<Result> {
   const management = createManagementClient({
     url: managementUrl(port),
     ...(timeoutMs === undefined ? {} : { timeoutMs }),
   });
   try {
-    return await ask(management);
+    return await useClient(management);
   } finally {
     await management.close();
   }
 }
 
-function yamlOf(files: readonly RenderedFile[]): string {
+function findCassandraYaml(files: readonly RenderedFile[]): string {
   return files.find(({ name }) => name === 'cassandra.yaml')?.text ?? '';
 }
 
-function describeFindings({ differences, waitsForRestart, cassandra }: Findings): string {
-  const line = ({ place, setting, before, after }: Difference) =>
+function describeFindings({ differences, waitsForRestart, cassandra }: DriftReport): string {
+  const formatDifference = ({ place, setting, before, after }: Difference) =>
     `  ${place}: ${setting}: ${before ?? 'nothing'} -> ${after ?? 'nothing'}`;
-  const part = (title: string, list: readonly Difference[]) => (list.length === 0 ? [] : [title, ...list.map(line)]);
+  const formatSection = (title: string, list: readonly Difference[]) =>
+    list.length === 0 ? [] : [title, ...list.map(formatDifference)];
   const lines = [
-    ...part(
+    ...formatSection(
       'drift that `configuration correct` fixes at runtime:',
       differences.filter(({ applies }) => applies === 'live'),
     ),
-    ...part(
+    ...formatSection(
       'drift that `configuration correct` fixes for the next start:',
       differences.filter(({ applies }) => applies === 'restart'),
     ),
-    ...part('needs a Cassandra restart:', waitsForRestart),
+    ...formatSection('needs a Cassandra restart:', waitsForRestart),
     ...(cassandra === 'silent' ? ['Cassandra is not responding: only files were checked'] : []),
   ];
   return lines.length === 0 ? 'no configuration drift' : lines.join('\n');

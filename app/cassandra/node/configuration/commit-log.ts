@@ -15,12 +15,12 @@ const CHUNK_BYTES = 2 ** 20;
  */
 export function removeEmptySegments(dataFolder: string): readonly string[] {
   const folder = join(dataFolder, 'commitlog');
-  const empty = filesIn(folder).filter((name) => SEGMENT.test(name) && isAllZeros(join(folder, name)));
+  const empty = listFiles(folder).filter((name) => SEGMENT.test(name) && isAllZeros(join(folder, name)));
   for (const name of empty) rmSync(join(folder, name));
   return empty;
 }
 
-function filesIn(folder: string): readonly string[] {
+function listFiles(folder: string): readonly string[] {
   try {
     return readdirSync(folder);
   } catch (error) {

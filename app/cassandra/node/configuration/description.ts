@@ -1,10 +1,10 @@
 /** Describes a Cassandra node: every input to its configuration files except the secrets. */
 
-import type { RingNodeConfig } from '../config.ts';
+import type { CassandraNodeConfig } from '../config.ts';
 import type { JoinMode } from './joining.ts';
-import { seedTokens, TOKENS } from './tokens.ts';
+import { seedTokens, TOKENS_PER_NODE } from './tokens.ts';
 
-export interface RingNodeDescription {
+export interface CassandraNodeDescription {
   readonly name: string;
   readonly address: string;
   readonly cluster: string;
@@ -24,16 +24,16 @@ export interface RingNodeDescription {
   readonly ports: { readonly cql: number; readonly storage: number; readonly management: number; readonly jmx: number };
   /** Jolokia's listen address. Deployed nodes use the loopback address, because Jolokia has no authentication. */
   readonly managementAddress: string;
-  readonly tokens: RingNodeTokens;
+  readonly tokens: TokenAssignment;
   /** How the node joins the cluster at this start. @default - the node is already a member, or the cluster is new */
   readonly joins?: JoinMode;
-  readonly sizing: RingNodeSizing;
+  readonly sizing: CassandraNodeSizing;
   /** How long hints are stored for a node that is down. */
   readonly hintWindowMs: number;
 }
 
 /** How a node gets its tokens. */
-type RingNodeTokens =
+type TokenAssignment =
   /**
    * Cassandra allocates `count` tokens at the first start, balancing the data center. No other node may start at the
    * same time.
@@ -42,7 +42,7 @@ type RingNodeTokens =
   /** Fixed tokens, as decimal strings from -2^63 to 2^63 - 1. */
   | { readonly given: readonly string[] };
 
-export interface RingNodeSizing {
+export interface CassandraNodeSizing {
   readonly processors: number;
   readonly heapMiB: number;
   readonly directMemoryMiB: number;
@@ -52,7 +52,7 @@ export interface RingNodeSizing {
 }
 
 /** Sizing for nodes that share a host. Seven fit on two CPUs and 8 GiB. */
-export const SMALL_SIZING: RingNodeSizing = {
+export const SMALL_SIZING: CassandraNodeSizing = {
   processors: 2,
   heapMiB: 320,
   directMemoryMiB: 128,
@@ -92,11 +92,11 @@ interface DescribeOptions extends InstanceSize {
  * @throws RangeError if the instance is too small for a 1 GiB heap.
  */
 export function describeNode(
-  config: RingNodeConfig,
+  config: CassandraNodeConfig,
   { memoryMiB, processors, joins }: DescribeOptions,
-): RingNodeDescription {
-  const half = Math.floor(memoryMiB / 2 / HEAP_MIB_STEP) * HEAP_MIB_STEP;
-  const heapMiB = Math.min(HEAP_MIB_MAX, half);
+): CassandraNodeDescription {
+  const halfMemoryMiB = Math.floor(memoryMiB / 2 / HEAP_MIB_STEP) * HEAP_MIB_STEP;
+  const heapMiB = Math.min(HEAP_MIB_MAX, halfMemoryMiB);
   if (heapMiB < HEAP_MIB_MIN)
     throw new RangeError(`a Cassandra node needs at least ${2 * HEAP_MIB_MIN} MiB of memory, got ${memoryMiB}`);
   return {
@@ -117,7 +117,7 @@ export function describeNode(
       jmx: config.RING_NODE_JMX_PORT,
     },
     managementAddress: LOOPBACK,
-    tokens: tokensOf(config, joins),
+    tokens: chooseTokens(config, joins),
     ...(joins === undefined ? {} : { joins }),
     sizing: {
       processors,
@@ -130,10 +130,12 @@ export function describeNode(
   };
 }
 
-function tokensOf(config: RingNodeConfig, joins: JoinMode | undefined): RingNodeTokens {
+function chooseTokens(config: CassandraNodeConfig, joins: JoinMode | undefined): TokenAssignment {
   const replicationFactor = config.RING_NODE_REPLICATION_FACTOR;
   // Fixed seed tokens are only for a cluster's initial nodes. A node added later allocates tokens to even out the load.
-  if (joins === 'bootstrap') return { count: TOKENS, replicationFactor };
+  if (joins === 'bootstrap') return { count: TOKENS_PER_NODE, replicationFactor };
   const seedIndex = config.RING_NODE_SEEDS.indexOf(config.RING_NODE_ADDRESS);
-  return seedIndex < 0 ? { count: TOKENS, replicationFactor } : { given: seedTokens(seedIndex, replicationFactor) };
+  return seedIndex < 0
+    ? { count: TOKENS_PER_NODE, replicationFactor }
+    : { given: seedTokens(seedIndex, replicationFactor) };
 }

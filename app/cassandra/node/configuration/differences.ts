@@ -1,31 +1,31 @@
 /** Compares a node's actual and expected configuration, setting by setting, without exposing secrets. */
 
 import type { RenderedFile } from './files.ts';
-import { certificatesOf } from './node-secret.ts';
+import { parsePemCertificates } from './node-secret.ts';
 import { type Difference, LIVE_SETTINGS } from './running.ts';
-import { yamlSettings } from './yaml.ts';
+import { parseYamlSettings } from './yaml.ts';
 
 /** File contents by file name. */
 export type FileTexts = Readonly<Record<string, string | undefined>>;
 
 /** Lists the settings that differ between the files on disk and the expected files. */
-export function fileDifferences(found: FileTexts, wanted: readonly RenderedFile[]): readonly Difference[] {
-  return wanted.flatMap((file) => differencesOf(file, found[file.name]));
+export function fileDifferences(onDisk: FileTexts, expectedFiles: readonly RenderedFile[]): readonly Difference[] {
+  return expectedFiles.flatMap((file) => diffFile(file, onDisk[file.name]));
 }
 
 /** Returns the parser for a file's format. */
-function readerOf({ name, secret }: RenderedFile): (text: string) => ReadonlyMap<string, string> {
+function selectParser({ name, secret }: RenderedFile): (text: string) => ReadonlyMap<string, string> {
   if (secret) return pemSettings;
-  if (name.endsWith('.yaml')) return yamlSettings;
+  if (name.endsWith('.yaml')) return parseYamlSettings;
   return name.endsWith('.xml') ? summarizeFile : lineSettings;
 }
 
-function differencesOf(file: RenderedFile, found: string | undefined): readonly Difference[] {
+function diffFile(file: RenderedFile, onDisk: string | undefined): readonly Difference[] {
   const { name, text, secret } = file;
-  if (found === text) return [];
-  const read = readerOf(file);
-  const before = read(found ?? '');
-  const after = read(text);
+  if (onDisk === text) return [];
+  const parse = selectParser(file);
+  const before = parse(onDisk ?? '');
+  const after = parse(text);
   const names = [...new Set([...before.keys(), ...after.keys()])];
   const differences = names
     .filter((setting) => before.get(setting) !== after.get(setting))
@@ -34,7 +34,7 @@ function differencesOf(file: RenderedFile, found: string | undefined): readonly 
       setting,
       before: before.get(setting),
       after: after.get(setting),
-      applies: appliesTo(name, { setting, secret }),
+      applies: whenChangeApplies(name, { setting, secret }),
     }));
   if (differences.length > 0) return differences;
   // Only comments, the order of lines or a private key differ, so no restart is needed. `before` and `after` are
@@ -50,7 +50,10 @@ function differencesOf(file: RenderedFile, found: string | undefined): readonly 
   ];
 }
 
-function appliesTo(file: string, { setting, secret }: { setting: string; secret: boolean }): Difference['applies'] {
+function whenChangeApplies(
+  file: string,
+  { setting, secret }: { setting: string; secret: boolean },
+): Difference['applies'] {
   // Certificates are reloaded, and logback watches its own file.
   if (secret || file === 'logback.xml') return 'live';
   return file === 'cassandra.yaml' && LIVE_SETTINGS.some(({ name }) => name === setting) ? 'live' : 'restart';
@@ -59,7 +62,7 @@ function appliesTo(file: string, { setting, secret }: { setting: string; secret:
 /** Describes each certificate by subject, expiry and fingerprint. Private keys are never included. */
 function pemSettings(text: string): ReadonlyMap<string, string> {
   return new Map(
-    certificatesOf(text).map(({ subject, validTo, fingerprint256 }, index) => [
+    parsePemCertificates(text).map(({ subject, validTo, fingerprint256 }, index) => [
       `certificate ${index + 1}`,
       `${subject.replace(/\n/g, ', ')}, until ${validTo}, SHA-256 ${fingerprint256.slice(0, 23)}`,
     ]),
@@ -78,8 +81,10 @@ function lineSettings(text: string): ReadonlyMap<string, string> {
       const size = /^(-Xm[sx]|-Xss)(.+)$/.exec(line);
       if (size !== null) return [size[1] ?? '', size[2] ?? ''] as const;
       // Module and agent options can repeat, so the entire line is the key.
-      const equals = line.startsWith('--add-') || line.startsWith('-javaagent:') ? -1 : line.indexOf('=');
-      return equals < 0 ? ([line, 'set'] as const) : ([line.slice(0, equals), line.slice(equals + 1)] as const);
+      const equalsIndex = line.startsWith('--add-') || line.startsWith('-javaagent:') ? -1 : line.indexOf('=');
+      return equalsIndex < 0
+        ? ([line, 'set'] as const)
+        : ([line.slice(0, equalsIndex), line.slice(equalsIndex + 1)] as const);
     }),
   );
 }

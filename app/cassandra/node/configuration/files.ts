@@ -24,8 +24,8 @@ export async function writeConfiguration(
 ): Promise<void> {
   const { uid, gid } = await stat(folder);
   for (const { name, text } of files) await writeAtomically(join(folder, name), text, { uid, gid });
-  const opened = await open(folder, 'r');
-  await opened.sync().finally(() => opened.close());
+  const directoryHandle = await open(folder, 'r');
+  await directoryHandle.sync().finally(() => directoryHandle.close());
 }
 
 async function writeAtomically(path: string, text: string, { uid, gid }: { uid: number; gid: number }): Promise<void> {

@@ -10,11 +10,11 @@ import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type RenderedFile, readFileIfExists, writeConfiguration } from './files.ts';
 import type { JoinMode } from './joining.ts';
-import { certificatesOf } from './node-secret.ts';
+import { parsePemCertificates } from './node-secret.ts';
 import { PEM_FILES } from './settings.ts';
 
 /** Holds the real internode CA certificates while the node is isolated. */
-const WITHHELD_FILE = `${PEM_FILES.internodeAuthorities}.withheld`;
+const SAVED_TRUSTSTORE_FILE = `${PEM_FILES.internodeAuthorities}.withheld`;
 
 /**
  * Returns the files to start with. A restored node trusts only its own certificate, because Cassandra rejects an empty
@@ -22,22 +22,22 @@ const WITHHELD_FILE = `${PEM_FILES.internodeAuthorities}.withheld`;
  */
 export function isolateIfRestored(
   files: readonly RenderedFile[],
-  joins: JoinMode | undefined,
+  joinMode: JoinMode | undefined,
 ): readonly RenderedFile[] {
-  if (joins !== 'restore-node') return files;
-  const [own] = certificatesOf(files.find(({ name }) => name === PEM_FILES.internode)?.text ?? '');
+  if (joinMode !== 'restore-node') return files;
+  const [nodeCertificate] = parsePemCertificates(files.find(({ name }) => name === PEM_FILES.internode)?.text ?? '');
   return files.flatMap((file) =>
     file.name === PEM_FILES.internodeAuthorities
       ? [
-          { ...file, name: WITHHELD_FILE },
-          { ...file, text: String(own) },
+          { ...file, name: SAVED_TRUSTSTORE_FILE },
+          { ...file, text: String(nodeCertificate) },
         ]
       : [file],
   );
 }
 
 export async function isIsolated(folder: string): Promise<boolean> {
-  return (await readFileIfExists(join(folder, WITHHELD_FILE))) !== undefined;
+  return (await readFileIfExists(join(folder, SAVED_TRUSTSTORE_FILE))) !== undefined;
 }
 
 /**
@@ -48,11 +48,11 @@ export async function endIsolation(folder: string, reload: () => Promise<void>):
   if (!(await isIsolated(folder))) return;
   // This runs as root in a directory that Cassandra can write to. Following a symlink could expose any file to
   // Cassandra.
-  const text = await readFile(join(folder, WITHHELD_FILE), {
+  const text = await readFile(join(folder, SAVED_TRUSTSTORE_FILE), {
     encoding: 'utf8',
     flag: constants.O_RDONLY | constants.O_NOFOLLOW,
   });
   await writeConfiguration(folder, [{ name: PEM_FILES.internodeAuthorities, text }]);
   await reload();
-  await rm(join(folder, WITHHELD_FILE), { force: true });
+  await rm(join(folder, SAVED_TRUSTSTORE_FILE), { force: true });
 }

@@ -1,7 +1,7 @@
 /** Builds Cassandra's JVM argument file (`java @FILE`): memory, modules, agents, class path and main class. */
 
 import { pathToFileURL } from 'node:url';
-import type { RingNodeDescription, RingNodeSizing } from './description.ts';
+import type { CassandraNodeDescription, CassandraNodeSizing } from './description.ts';
 import type { JoinMode } from './joining.ts';
 import { MANAGEMENT_ACCESS_FILE } from './management-access.ts';
 
@@ -47,11 +47,19 @@ const OPENS = [
 ];
 
 /** @returns the file contents, one argument per line. */
-export function javaArguments(description: RingNodeDescription): string {
-  const { sizing, libraryFolder, configurationFolder, dataFolder, ports, managementAddress, address, joins } =
-    description;
-  const access = pathToFileURL(`${configurationFolder}/${MANAGEMENT_ACCESS_FILE}`);
-  const jolokia = `port=${ports.management},host=${managementAddress},discoveryEnabled=false,policyLocation=${access}`;
+export function javaArguments(description: CassandraNodeDescription): string {
+  const {
+    sizing,
+    libraryFolder,
+    configurationFolder,
+    dataFolder,
+    ports,
+    managementAddress,
+    address,
+    joins: joinMode,
+  } = description;
+  const accessPolicyUrl = pathToFileURL(`${configurationFolder}/${MANAGEMENT_ACCESS_FILE}`);
+  const jolokiaOptions = `port=${ports.management},host=${managementAddress},discoveryEnabled=false,policyLocation=${accessPolicyUrl}`;
   const lines = [
     ...memoryArguments(sizing),
     // Enable assertions, as Cassandra's default options do, so that a request fails fast on invalid state.
@@ -92,9 +100,9 @@ export function javaArguments(description: RingNodeDescription): string {
     // JMX for nodetool, on the loopback address only.
     `-Dcassandra.jmx.local.port=${ports.jmx}`,
     ...(sizing.quickStart ? QUICK_START : []),
-    ...joinArguments(joins, address),
+    ...joinArguments(joinMode, address),
     `-javaagent:${libraryFolder}/${JAMM}`,
-    `-javaagent:${libraryFolder}/${JOLOKIA}=${jolokia}`,
+    `-javaagent:${libraryFolder}/${JOLOKIA}=${jolokiaOptions}`,
     ...EXPORTS.map((name) => `--add-exports=${name}=ALL-UNNAMED`),
     ...OPENS.map((name) => `--add-opens=${name}=ALL-UNNAMED`),
     `--class-path=${configurationFolder}:${libraryFolder}/*`,
@@ -121,11 +129,11 @@ const START_WITHOUT_JOINING = [
   '-Dcassandra.allow_unsafe_join=true',
 ];
 
-function joinArguments(joins: JoinMode | undefined, address: string): readonly string[] {
+function joinArguments(joinMode: JoinMode | undefined, address: string): readonly string[] {
   // Cassandra ignores this option once the node has joined.
-  if (joins === 'replace') return [`-Dcassandra.replace_address_first_boot=${address}`];
-  if (joins === 'restore-node') return START_WITHOUT_JOINING;
-  if (joins === 'restore-ring') return [`-Dcassandra.replayList=${REPLAY_WITHOUT_PERMISSIONS.join(',')}`];
+  if (joinMode === 'replace') return [`-Dcassandra.replace_address_first_boot=${address}`];
+  if (joinMode === 'restore-node') return START_WITHOUT_JOINING;
+  if (joinMode === 'restore-ring') return [`-Dcassandra.replayList=${REPLAY_WITHOUT_PERMISSIONS.join(',')}`];
   return [];
 }
 
@@ -150,7 +158,7 @@ export const QUICK_START = [
   '-Dcassandra.auth_bcrypt_gensalt_log2_rounds=4',
 ];
 
-function memoryArguments({ heapMiB, directMemoryMiB, garbageCollector, quickStart }: RingNodeSizing): string[] {
+function memoryArguments({ heapMiB, directMemoryMiB, garbageCollector, quickStart }: CassandraNodeSizing): string[] {
   const sizes = [`-Xms${heapMiB}M`, `-Xmx${heapMiB}M`, `-XX:MaxDirectMemorySize=${directMemoryMiB}M`];
   if (garbageCollector === 'serial') return [...sizes, '-XX:+UseSerialGC'];
   return [

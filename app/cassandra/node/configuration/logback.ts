@@ -16,16 +16,16 @@ const PATTERN = [
   '[%thread]',
   '%logger{0}',
   '-',
-  `${masked('%msg')}%replace(${masked('%ex{20}')}){"^(.)"," | $1"}%nopex%n`,
+  `${applyMasks('%msg')}%replace(${applyMasks('%ex{20}')}){"^(.)"," | $1"}%nopex%n`,
 ].join(' ');
 
-function masked(word: string): string {
-  return MASKS.reduce((inner, { found, instead }) => `%replace(${inner}){"${found}","${instead}"}`, word);
+function applyMasks(conversionPattern: string): string {
+  return MASKS.reduce((inner, { found, instead }) => `%replace(${inner}){"${found}","${instead}"}`, conversionPattern);
 }
 
 /** Log retention, which is far longer than an outage of the log agent. Other cleanup jobs may delete files earlier. */
-const DAYS_KEPT = 30;
-const BYTES_KEPT = '1GB';
+const RETENTION_DAYS = 30;
+const TOTAL_SIZE_CAP = '1GB';
 /** Retention deletes one file at a time, so keep files small. */
 const FILE_BYTES_MAX = '64MB';
 
@@ -33,7 +33,7 @@ const FILE_BYTES_MAX = '64MB';
  * These loggers quote queries or partition keys, which can be email addresses. Table metrics report the same events:
  * timeouts, slow reads, tombstones read and contention.
  */
-const QUIET = {
+const SUPPRESSED_LOGGERS = {
   'org.apache.cassandra.db.ReadCommand': 'OFF',
   'org.apache.cassandra.db.monitoring': 'OFF',
   'org.apache.cassandra.service.reads': 'OFF',
@@ -54,7 +54,7 @@ export function logbackXml(logFolder: string | undefined): string {
     '<configuration scan="true" scanPeriod="60 seconds">',
     // No shutdown hook is needed: Cassandra stops logback as its last step.
     ...appenders,
-    ...Object.entries(QUIET).map(([logger, level]) => `  <logger name="${logger}" level="${level}"/>`),
+    ...Object.entries(SUPPRESSED_LOGGERS).map(([logger, level]) => `  <logger name="${logger}" level="${level}"/>`),
     '  <root level="INFO">',
     `    <appender-ref ref="${name}"/>`,
     '  </root>',
@@ -63,7 +63,7 @@ export function logbackXml(logFolder: string | undefined): string {
   ].join('\n');
 }
 
-const ENCODER = `    <encoder><charset>UTF-8</charset><pattern>${escaped(PATTERN)}</pattern></encoder>`;
+const ENCODER = `    <encoder><charset>UTF-8</charset><pattern>${escapeXml(PATTERN)}</pattern></encoder>`;
 
 const STANDARD_OUTPUT = [
   '  <appender name="OUTPUT" class="ch.qos.logback.core.ConsoleAppender">',
@@ -79,16 +79,16 @@ function fileAppender(folder: string): string {
   return [
     '  <appender name="FILES" class="ch.qos.logback.core.rolling.RollingFileAppender">',
     '    <rollingPolicy class="ch.qos.logback.core.rolling.SizeAndTimeBasedRollingPolicy">',
-    `      <fileNamePattern>${escaped(folder)}/%d{yyyyMMdd, UTC}-%i.log</fileNamePattern>`,
+    `      <fileNamePattern>${escapeXml(folder)}/%d{yyyyMMdd, UTC}-%i.log</fileNamePattern>`,
     `      <maxFileSize>${FILE_BYTES_MAX}</maxFileSize>`,
-    `      <maxHistory>${DAYS_KEPT}</maxHistory>`,
-    `      <totalSizeCap>${BYTES_KEPT}</totalSizeCap>`,
+    `      <maxHistory>${RETENTION_DAYS}</maxHistory>`,
+    `      <totalSizeCap>${TOTAL_SIZE_CAP}</totalSizeCap>`,
     '    </rollingPolicy>',
     ENCODER,
     '  </appender>',
   ].join('\n');
 }
 
-function escaped(text: string): string {
+function escapeXml(text: string): string {
   return text.replace(/&/g, '&amp;').replace(/</g, '&lt;').replace(/>/g, '&gt;');
 }

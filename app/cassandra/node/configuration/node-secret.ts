@@ -4,12 +4,12 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import * as z from 'zod';
 
 const pem = z.string().max(16_384).startsWith('-----BEGIN ');
-const certifiedKey = z.strictObject({ certificatePem: pem, privateKeyPem: pem });
+const certificateAndKey = z.strictObject({ certificatePem: pem, privateKeyPem: pem });
 
 /** During a CA rotation, a PEM field may hold several concatenated certificates. */
 export const nodeSecretSchema = z.strictObject({
-  internode: certifiedKey,
-  clients: certifiedKey,
+  internode: certificateAndKey,
+  clients: certificateAndKey,
   nodesAuthorityPem: pem,
   clientsAuthorityPem: pem,
 });
@@ -39,14 +39,14 @@ function findCertificateErrors(
   { authorityPem, address, now }: { readonly authorityPem: string; readonly address: string; readonly now: number },
 ): string[] {
   const certificate = parseCertificate(certificatePem);
-  const caCertificates = certificatesOf(authorityPem);
+  const caCertificates = parsePemCertificates(authorityPem);
   const key = parseKey(privateKeyPem);
   if (caCertificates.length === 0) return [`${name}: the CA is not a valid certificate`];
   if (certificate === undefined) return [`${name}: the certificate cannot be parsed`];
   if (key === undefined) return [`${name}: the key cannot be parsed: expected unencrypted PKCS#8`];
   const errors: string[] = [];
   if (!certificate.checkPrivateKey(key)) errors.push(`${name}: the key does not match the certificate`);
-  if (!caCertificates.some((one) => certificate.checkIssued(one) && certificate.verify(one.publicKey)))
+  if (!caCertificates.some((ca) => certificate.checkIssued(ca) && certificate.verify(ca.publicKey)))
     errors.push(`${name}: the certificate is not signed by the CA`);
   if (certificate.checkIP(address) === undefined)
     errors.push(`${name}: its certificate is for ${certificate.subjectAltName ?? 'no name'}, not for ${address}`);
@@ -56,8 +56,8 @@ function findCertificateErrors(
 }
 
 /** Parses the certificates in a PEM string, in order, and skips everything else. */
-export function certificatesOf(text: string): readonly X509Certificate[] {
-  return (text.match(CERTIFICATE) ?? []).map(parseCertificate).filter((one) => one !== undefined);
+export function parsePemCertificates(text: string): readonly X509Certificate[] {
+  return (text.match(CERTIFICATE) ?? []).map(parseCertificate).filter((certificate) => certificate !== undefined);
 }
 
 function parseCertificate(text: string): X509Certificate | undefined {

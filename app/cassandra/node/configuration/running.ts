@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import { jmxExec, jmxRead, jmxWrite, type ManagementClient } from '../management/client.ts';
-import { yamlSettings } from './yaml.ts';
+import { parseYamlSettings } from './yaml.ts';
 
 const SERVICE = 'org.apache.cassandra.db:type=StorageService';
 const PROXY = 'org.apache.cassandra.db:type=StorageProxy';
@@ -79,7 +79,7 @@ export const LIVE_SETTINGS: readonly LiveSetting[] = [
 ];
 
 /** A drifted runtime setting and the value that corrects it. */
-interface RunningDifference {
+interface RuntimeDifference {
   readonly difference: Difference;
   readonly setting: LiveSetting;
   readonly value: AttributeValue;
@@ -90,11 +90,11 @@ interface RunningDifference {
  * @param yaml the contents of the expected `cassandra.yaml`.
  * @throws ManagementError if Cassandra does not respond.
  */
-export async function runningDifferences(
+export async function diffRuntimeSettings(
   management: ManagementClient,
   yaml: string,
-): Promise<readonly RunningDifference[]> {
-  const wanted = yamlSettings(yaml);
+): Promise<readonly RuntimeDifference[]> {
+  const expected = parseYamlSettings(yaml);
   const results = await management.ask(
     ...[SERVICE, PROXY, GUARDRAILS].map((bean) =>
       jmxRead(
@@ -108,28 +108,28 @@ export async function runningDifferences(
       ),
     ),
   );
-  const running = new Map(results.flatMap((answer) => Object.entries(answer)));
+  const runtimeValues = new Map(results.flatMap((attributes) => Object.entries(attributes)));
   return LIVE_SETTINGS.flatMap((setting) => {
-    const text = wanted.get(setting.name);
-    const before = running.get(setting.attribute);
-    if (text === undefined || before === undefined) return [];
+    const text = expected.get(setting.name);
+    const actual = runtimeValues.get(setting.attribute);
+    if (text === undefined || actual === undefined) return [];
     const value = setting.read(text);
-    if (before === value) return [];
+    if (actual === value) return [];
     const difference = { place: 'Cassandra', setting: setting.name, applies: 'live' } as const;
-    return [{ setting, value, difference: { ...difference, before: String(before), after: String(value) } }];
+    return [{ setting, value, difference: { ...difference, before: String(actual), after: String(value) } }];
   });
 }
 
 /** Applies the values at runtime. After a restart, Cassandra reads them from its files. @throws ManagementError */
-export async function setRunning(
+export async function applyRuntimeSettings(
   management: ManagementClient,
-  differences: readonly RunningDifference[],
+  differences: readonly RuntimeDifference[],
 ): Promise<void> {
   for (const { setting, value } of differences) await management.ask(jmxWrite(setting.bean, setting.attribute, value));
 }
 
 /** Cassandra validates new certificates before it uses them, which takes time. */
-export const RELOAD_MS_MAX = 20_000;
+export const CERTIFICATE_RELOAD_TIMEOUT_MS = 20_000;
 
 /** Makes Cassandra reload its certificates: new connections use the new ones. @throws ManagementError */
 export async function reloadCertificates(management: ManagementClient): Promise<void> {

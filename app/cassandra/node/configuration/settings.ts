@@ -1,6 +1,6 @@
 /** The `cassandra.yaml` settings that this project sets, with reasons. All others use Cassandra's defaults. */
 
-import type { RingNodeDescription } from './description.ts';
+import type { CassandraNodeDescription } from './description.ts';
 import { streamsFirst } from './joining.ts';
 import type { YamlMap, YamlSection } from './yaml.ts';
 
@@ -16,25 +16,25 @@ export const PEM_FILES = {
  * Shorter than the driver's 2,000 ms timeout. A server-side timeout reports how many replicas responded, while a
  * client-side timeout gives no information.
  */
-const REQUEST_MS_MAX = 1500;
+const REQUEST_TIMEOUT_MS = 1500;
 /**
  * How long a contended LWT retries. This allows several attempts of 150 ms (two cross-region round trips), and leaves
  * the client time to read which write won.
  */
-const CONTENTION_MS_MAX = 1000;
+const CONTENTION_TIMEOUT_MS = 1000;
 /** The timeout of the driver in our services. */
-const CLIENT_WAIT_MS = 2000;
+const CLIENT_TIMEOUT_MS = 2000;
 /** A request that was queued for longer would not finish before the client times out. */
-const QUEUED_MS_MAX = 1000;
+const QUEUE_TIMEOUT_MS = 1000;
 /** Clients set write timestamps. A client whose clock is hours ahead would shadow other writes for hours. */
 const TIMESTAMP_AHEAD_WARN = '1m';
 const TIMESTAMP_AHEAD_MAX = '1h';
 
 /** Interval from the end of one repair of a node to the start of the next. */
-const REPAIRS_EVERY = '3d';
+const REPAIR_INTERVAL = '3d';
 
 /** @returns all settings, in the order of the file. */
-export function cassandraSettings(description: RingNodeDescription): readonly YamlSection[] {
+export function cassandraSettings(description: CassandraNodeDescription): readonly YamlSection[] {
   return [
     membershipSettings(description),
     storage(description),
@@ -50,10 +50,17 @@ export function cassandraSettings(description: RingNodeDescription): readonly Ya
   ];
 }
 
-function membershipSettings({ cluster, address, seeds, ports, tokens, joins }: RingNodeDescription): YamlSection {
+function membershipSettings({
+  cluster,
+  address,
+  seeds,
+  ports,
+  tokens,
+  joins: joinMode,
+}: CassandraNodeDescription): YamlSection {
   // Seeds never bootstrap, so a seed that must stream is removed from its own seed list for this start.
-  const seedList = streamsFirst(joins) ? seeds.filter((seed) => seed !== address) : seeds;
-  const membership: YamlMap =
+  const seedList = streamsFirst(joinMode) ? seeds.filter((seed) => seed !== address) : seeds;
+  const tokenSettings: YamlMap =
     'given' in tokens
       ? { num_tokens: tokens.given.length, initial_token: tokens.given.join(',') }
       : { num_tokens: tokens.count, allocate_tokens_for_local_replication_factor: tokens.replicationFactor };
@@ -61,9 +68,9 @@ function membershipSettings({ cluster, address, seeds, ports, tokens, joins }: R
     comment: 'Cluster membership. The data center and rack are set in cassandra-rackdc.properties.',
     settings: {
       cluster_name: cluster,
-      ...membership,
+      ...tokenSettings,
       // Only an empty node that joins an existing cluster has to stream.
-      auto_bootstrap: streamsFirst(joins),
+      auto_bootstrap: streamsFirst(joinMode),
       listen_address: address,
       rpc_address: address,
       storage_port: ports.storage,
@@ -82,7 +89,7 @@ function membershipSettings({ cluster, address, seeds, ports, tokens, joins }: R
   };
 }
 
-function storage({ dataFolder, sizing }: RingNodeDescription): YamlSection {
+function storage({ dataFolder, sizing }: CassandraNodeDescription): YamlSection {
   return {
     comment: 'Storage. Cassandra exits on a disk failure.',
     settings: {
@@ -104,7 +111,7 @@ function storage({ dataFolder, sizing }: RingNodeDescription): YamlSection {
   };
 }
 
-function encryption({ configurationFolder: folder }: RingNodeDescription): YamlSection {
+function encryption({ configurationFolder: folder }: CassandraNodeDescription): YamlSection {
   const contextFactory = { class_name: 'org.apache.cassandra.security.PEMBasedSslContextFactory' };
   return {
     comment: 'TLS is required for internode and client traffic, with a separate CA for each.',
@@ -135,7 +142,7 @@ function encryption({ configurationFolder: folder }: RingNodeDescription): YamlS
   };
 }
 
-function access({ sizing: { quickStart } }: RingNodeDescription): YamlSection {
+function access({ sizing: { quickStart } }: CassandraNodeDescription): YamlSection {
   // Each cache entry is refreshed with a quorum read. Permissions have one entry per role and table, so a 2 s interval
   // would load a small cluster more than its clients do. A failed refresh is retried once before the entry expires.
   const intervals = { permissions: quickStart ? '8s' : '4s', roles: '2s', credentials: '2s' };
@@ -160,22 +167,22 @@ function access({ sizing: { quickStart } }: RingNodeDescription): YamlSection {
 }
 
 function timeouts(): YamlSection {
-  const requestMs = `${REQUEST_MS_MAX}ms`;
+  const requestMs = `${REQUEST_TIMEOUT_MS}ms`;
   return {
-    comment: `Requests time out on the server before the client timeout of ${CLIENT_WAIT_MS} ms.`,
+    comment: `Requests time out on the server before the client timeout of ${CLIENT_TIMEOUT_MS} ms.`,
     settings: {
       read_request_timeout: requestMs,
       range_request_timeout: requestMs,
       write_request_timeout: requestMs,
       counter_write_request_timeout: requestMs,
-      cas_contention_timeout: `${CONTENTION_MS_MAX}ms`,
+      cas_contention_timeout: `${CONTENTION_TIMEOUT_MS}ms`,
       // Disable the slow query log, which would contain partition keys.
       slow_query_log_timeout: '0ms',
     },
   };
 }
 
-function transport({ sizing: { processors } }: RingNodeDescription): YamlSection {
+function transport({ sizing: { processors } }: CassandraNodeDescription): YamlSection {
   return {
     comment: 'Client connections. Requests that cannot be served in time fail with an overload error.',
     settings: {
@@ -188,12 +195,12 @@ function transport({ sizing: { processors } }: RingNodeDescription): YamlSection
       // queue-age limit would apply backpressure instead, because our driver does not request overload errors. Clients
       // would then time out with an unknown outcome.
       cql_start_time: 'QUEUE',
-      native_transport_timeout: `${QUEUED_MS_MAX}ms`,
+      native_transport_timeout: `${QUEUE_TIMEOUT_MS}ms`,
     },
   };
 }
 
-function concurrency({ sizing: { processors } }: RingNodeDescription): YamlSection {
+function concurrency({ sizing: { processors } }: CassandraNodeDescription): YamlSection {
   return {
     comment: 'Concurrency. An LWT occupies a write thread until it finishes, so there are twice the usual number.',
     settings: {
@@ -209,7 +216,7 @@ function concurrency({ sizing: { processors } }: RingNodeDescription): YamlSecti
   };
 }
 
-function hintedHandoff({ hintWindowMs, sizing: { quickStart } }: RingNodeDescription): YamlSection {
+function hintedHandoff({ hintWindowMs, sizing: { quickStart } }: CassandraNodeDescription): YamlSection {
   return {
     comment: 'Hinted handoff. A node that is down for longer than the hint window needs a repair.',
     settings: {
@@ -233,7 +240,7 @@ function hintedHandoff({ hintWindowMs, sizing: { quickStart } }: RingNodeDescrip
  * Each node repairs its primary ranges three times within the ten-day tombstone grace period. A round fails while a
  * node is down, and the next round retries the failed ranges.
  */
-function repairs({ sizing: { quickStart } }: RingNodeDescription): YamlSection {
+function repairs({ sizing: { quickStart } }: CassandraNodeDescription): YamlSection {
   return {
     comment: 'Scheduled full repairs.',
     settings: {
@@ -244,7 +251,7 @@ function repairs({ sizing: { quickStart } }: RingNodeDescription): YamlSection {
         repair_type_overrides: {
           full: {
             enabled: !quickStart,
-            min_repair_interval: REPAIRS_EVERY,
+            min_repair_interval: REPAIR_INTERVAL,
             ...(quickStart ? { initial_scheduler_delay: '0s' } : {}),
             // Repair one node and one range at a time, to limit the impact on clients.
             parallel_repair_count: 1,

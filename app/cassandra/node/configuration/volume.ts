@@ -5,7 +5,7 @@ import { mkdir, readdir, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
 import { DAY_MS } from '../../../platform/durations.ts';
-import type { RingNodeConfig } from '../config.ts';
+import type { CassandraNodeConfig } from '../config.ts';
 import { readFileIfExists, writeConfiguration } from './files.ts';
 import { readJoinMode, streamsFirst } from './joining.ts';
 import { awaitsRestore } from './restored.ts';
@@ -24,8 +24,8 @@ const MAX_CLOCK_LAG_MS = 3_600_000;
 const IDENTITY_FILE = 'ring-node.json';
 const LAST_SEEN_FILE = 'last-seen';
 
-const RENDER = 'cassandra-node configuration render';
-const OVERRIDE_HINT = `read in docs/ring-operation.md which data may reappear, then run \`${RENDER} --though-away\``;
+const RENDER_COMMAND = 'cassandra-node configuration render';
+const OVERRIDE_HINT = `read in docs/ring-operation.md which data may reappear, then run \`${RENDER_COMMAND} --though-away\``;
 
 const identitySchema = z.strictObject({
   name: z.string(),
@@ -57,7 +57,7 @@ export class StartRefused extends Error {
 
 /** The settings that locate the volume and identify its node. */
 export type VolumeConfig = Pick<
-  RingNodeConfig,
+  CassandraNodeConfig,
   | 'RING_NODE_NAME'
   | 'RING_NODE_CLUSTER'
   | 'RING_NODE_DATA_CENTRE'
@@ -82,40 +82,40 @@ interface VolumeOptions {
  */
 export async function validateVolume(
   config: VolumeConfig,
-  { now, claimVolume, thoughAway }: VolumeOptions,
+  { now, claimVolume, thoughAway: ignoreDowntime }: VolumeOptions,
 ): Promise<number> {
   const folder = await openVolume(config);
-  const own: VolumeIdentity = {
+  const expected: VolumeIdentity = {
     name: config.RING_NODE_NAME,
     cluster: config.RING_NODE_CLUSTER,
     dataCentre: config.RING_NODE_DATA_CENTRE,
     rack: config.RING_NODE_RACK,
   };
-  const found = await readIdentity(folder);
-  const isEmpty = !(await hasRows(folder));
-  const isNew = found === undefined && isEmpty;
-  if (found !== undefined) requireSame(folder, found, own);
+  const stored = await readIdentity(folder);
+  const isEmpty = !(await hasCassandraData(folder));
+  const isNew = stored === undefined && isEmpty;
+  if (stored !== undefined) assertSameIdentity(folder, stored, expected);
   else if (!isNew && !claimVolume)
     throw new StartRefused(
       'UNKNOWN_DATA',
-      `${folder} has data but no ${IDENTITY_FILE}: if the data belongs to ${own.name} of ${own.cluster}, run \`${RENDER} --claim-volume\` once`,
+      `${folder} has data but no ${IDENTITY_FILE}: if the data belongs to ${expected.name} of ${expected.cluster}, run \`${RENDER_COMMAND} --claim-volume\` once`,
     );
   if (await awaitsRestore(folder))
     throw new StartRefused(
       'RESTORED',
-      `${folder} was created from a backup, so ${own.name} would serve stale data: run \`picl-idp ring restore\` to start it`,
+      `${folder} was created from a backup, so ${expected.name} would serve stale data: run \`picl-idp ring restore\` to start it`,
     );
   if (isEmpty && (await readJoinMode(folder)) === undefined)
     throw new StartRefused(
       'NO_ROWS',
-      `${folder} is empty, so ${own.name} would serve reads without data: run \`picl-idp cluster init\` for a new cluster, \`picl-idp ring replace\` for a node that lost its volume, or \`picl-idp ring add\` for a new node`,
+      `${folder} is empty, so ${expected.name} would serve reads without data: run \`picl-idp cluster init\` for a new cluster, \`picl-idp ring replace\` for a node that lost its volume, or \`picl-idp ring add\` for a new node`,
     );
-  const downtimeMs = isNew ? 0 : await checkDowntime(folder, { now, name: own.name, thoughAway });
+  const downtimeMs = isNew ? 0 : await checkDowntime(folder, { now, name: expected.name, thoughAway: ignoreDowntime });
   // The health service updates this timestamp every minute from here on. Write it before the identity file: after a
   // crash between the two writes, a volume with an identity but no timestamp would be rejected.
-  if (isNew || thoughAway) await markSeen(folder, now);
-  if (found === undefined)
-    await writeConfiguration(folder, [{ name: IDENTITY_FILE, text: `${JSON.stringify(own, null, 2)}\n` }]);
+  if (isNew || ignoreDowntime) await recordLastSeenTime(folder, now);
+  if (stored === undefined)
+    await writeConfiguration(folder, [{ name: IDENTITY_FILE, text: `${JSON.stringify(expected, null, 2)}\n` }]);
   return downtimeMs;
 }
 
@@ -128,13 +128,13 @@ export async function openVolume(config: VolumeConfig): Promise<string> {
 }
 
 /** Records on the volume when the node was last a cluster member. @param now in ms. */
-export async function markSeen(dataFolder: string, now: number): Promise<void> {
+export async function recordLastSeenTime(dataFolder: string, now: number): Promise<void> {
   await writeConfiguration(dataFolder, [{ name: LAST_SEEN_FILE, text: `${new Date(now).toISOString()}\n` }]);
 }
 
 /** @returns the last-seen time in ms, or 0 if the volume is empty or still streaming. */
 export async function lastMemberAt(dataFolder: string): Promise<number> {
-  if (!(await hasRows(dataFolder)) || streamsFirst(await readJoinMode(dataFolder))) return 0;
+  if (!(await hasCassandraData(dataFolder)) || streamsFirst(await readJoinMode(dataFolder))) return 0;
   return Date.parse((await readFileIfExists(join(dataFolder, LAST_SEEN_FILE)))?.trim() ?? '') || 0;
 }
 
@@ -143,8 +143,8 @@ export async function lastMemberAt(dataFolder: string): Promise<number> {
  * bind-mounts plain directories.
  */
 export async function isMounted(folder: string): Promise<boolean> {
-  const [own, parent] = await Promise.all([stat(folder).catch(() => undefined), stat(dirname(folder))]);
-  return own !== undefined && own.dev !== parent.dev;
+  const [folderStats, parentStats] = await Promise.all([stat(folder).catch(() => undefined), stat(dirname(folder))]);
+  return folderStats !== undefined && folderStats.dev !== parentStats.dev;
 }
 
 async function requireMounted(folder: string): Promise<void> {
@@ -164,24 +164,24 @@ async function readIdentity(folder: string): Promise<VolumeIdentity | undefined>
   } catch {
     throw new StartRefused(
       'UNREADABLE',
-      `${path} is invalid: verify which node the data belongs to, remove the file, and run \`${RENDER} --claim-volume\``,
+      `${path} is invalid: verify which node the data belongs to, remove the file, and run \`${RENDER_COMMAND} --claim-volume\``,
     );
   }
 }
 
-function requireSame(folder: string, found: VolumeIdentity, own: VolumeIdentity): void {
+function assertSameIdentity(folder: string, stored: VolumeIdentity, expected: VolumeIdentity): void {
   const names = ['name', 'cluster', 'dataCentre', 'rack'] as const;
-  const different = names.filter((name) => found[name] !== own[name]);
-  if (different.length === 0) return;
-  const texts = different.map((name) => `${name} ${found[name]}, allowed: ${own[name]}`).join('; ');
+  const differingFields = names.filter((name) => stored[name] !== expected[name]);
+  if (differingFields.length === 0) return;
+  const mismatches = differingFields.map((name) => `${name} ${stored[name]}, allowed: ${expected[name]}`).join('; ');
   throw new StartRefused(
     'OTHER_NODE',
-    `${folder} belongs to another Cassandra node: ${texts}. Attach the correct volume; a node's data center and rack never change`,
+    `${folder} belongs to another Cassandra node: ${mismatches}. Attach the correct volume; a node's data center and rack never change`,
   );
 }
 
 /** Whether Cassandra has ever written to the volume. */
-export async function hasRows(folder: string): Promise<boolean> {
+export async function hasCassandraData(folder: string): Promise<boolean> {
   try {
     return (await readdir(join(folder, 'data'))).length > 0;
   } catch (error) {
@@ -192,7 +192,7 @@ export async function hasRows(folder: string): Promise<boolean> {
 
 async function checkDowntime(
   folder: string,
-  { now, name, thoughAway }: { now: number; name: string; thoughAway: boolean },
+  { now, name, thoughAway: ignoreDowntime }: { now: number; name: string; thoughAway: boolean },
 ): Promise<number> {
   const path = join(folder, LAST_SEEN_FILE);
   const text = await readFileIfExists(path);
@@ -201,9 +201,9 @@ async function checkDowntime(
   if (seenAt - now > MAX_CLOCK_LAG_MS)
     throw new StartRefused(
       'CLOCK_BEHIND',
-      `${name} was last up at ${new Date(seenAt).toISOString()}, but the system time is ${new Date(now).toISOString()}: correct the clock (chronyc makestep); if the recorded time is wrong instead, remove ${path} and run \`${RENDER} --though-away\``,
+      `${name} was last up at ${new Date(seenAt).toISOString()}, but the system time is ${new Date(now).toISOString()}: correct the clock (chronyc makestep); if the recorded time is wrong instead, remove ${path} and run \`${RENDER_COMMAND} --though-away\``,
     );
-  if (thoughAway) return Number.isNaN(seenAt) ? 0 : Math.max(0, now - seenAt);
+  if (ignoreDowntime) return Number.isNaN(seenAt) ? 0 : Math.max(0, now - seenAt);
   if (Number.isNaN(seenAt))
     throw new StartRefused(
       'UNREADABLE',

@@ -19,8 +19,8 @@ const QUANTITY = /^\d+(ms|s|m|h|d|KiB|MiB|GiB)(\/s)?$/;
 
 /** Serializes the sections below a comment header. */
 export function writeYaml(heading: readonly string[], sections: readonly YamlSection[]): string {
-  const parts = sections.map(({ comment, settings }) => [`# ${comment}`, ...mapLines(settings, '')]);
-  return `${[heading.map((line) => `# ${line}`), ...parts].map((lines) => lines.join('\n')).join('\n\n')}\n`;
+  const sectionLines = sections.map(({ comment, settings }) => [`# ${comment}`, ...mapLines(settings, '')]);
+  return `${[heading.map((line) => `# ${line}`), ...sectionLines].map((lines) => lines.join('\n')).join('\n\n')}\n`;
 }
 
 function mapLines(map: YamlMap, indent: string): string[] {
@@ -49,20 +49,20 @@ function scalar(value: string | number | boolean): string {
  * Returns each setting's raw value by its dotted path, for example `client_encryption_options.enabled`. The input is
  * `writeYaml` output, possibly edited by hand. An unrecognized line is appended to the previous setting.
  */
-export function yamlSettings(text: string): ReadonlyMap<string, string> {
+export function parseYamlSettings(text: string): ReadonlyMap<string, string> {
   const settings = new Map<string, string>();
-  const open: { indent: number; name: string }[] = [];
+  const keyStack: { indent: number; name: string }[] = [];
   for (const line of text.split('\n')) {
     if (/^\s*(#|$)/.test(line)) continue;
-    const [, space = '', name, value = ''] = /^(\s*(?:- )?)([\w.]+):\s*(.*)$/.exec(line) ?? [];
+    const [, indentation = '', name, value = ''] = /^(\s*(?:- )?)([\w.]+):\s*(.*)$/.exec(line) ?? [];
     if (name === undefined) {
-      const before = open.map((part) => part.name).join('.');
-      settings.set(before, `${settings.get(before) ?? ''} ${line.trim()}`.trim());
+      const previousPath = keyStack.map((key) => key.name).join('.');
+      settings.set(previousPath, `${settings.get(previousPath) ?? ''} ${line.trim()}`.trim());
       continue;
     }
-    while ((open.at(-1)?.indent ?? -1) >= space.length) open.pop();
-    open.push({ indent: space.length, name });
-    const path = open.map((part) => part.name).join('.');
+    while ((keyStack.at(-1)?.indent ?? -1) >= indentation.length) keyStack.pop();
+    keyStack.push({ indent: indentation.length, name });
+    const path = keyStack.map((key) => key.name).join('.');
     if (value !== '') settings.set(path, value.trim());
   }
   return settings;

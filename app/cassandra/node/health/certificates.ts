@@ -5,20 +5,20 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { DAY_MS } from '../../../platform/durations.ts';
-import { certificatesOf } from '../configuration/node-secret.ts';
+import { parsePemCertificates } from '../configuration/node-secret.ts';
 import { PEM_FILES } from '../configuration/settings.ts';
 
-const usedCertificate = z.object({
+const certificateSummary = z.object({
   /** Expiry time, in ISO 8601. */
   until: z.string(),
   /** SHA-256, as `openssl x509 -fingerprint -sha256` prints it. */
   fingerprint: z.string(),
 });
 /** `own` is the node's certificate, and `authorities` are the CAs that it trusts. */
-const usedFor = z.object({ own: usedCertificate, authorities: z.array(usedCertificate) });
+const certificateAndCas = z.object({ own: certificateSummary, authorities: z.array(certificateSummary) });
 
 /** The certificates for internode and client connections. */
-export const usedCertificates = z.object({ internode: usedFor, clients: usedFor });
+export const usedCertificates = z.object({ internode: certificateAndCas, clients: certificateAndCas });
 export type UsedCertificates = z.infer<typeof usedCertificates>;
 
 /**
@@ -28,22 +28,24 @@ export type UsedCertificates = z.infer<typeof usedCertificates>;
  */
 export async function readUsedCertificates(folder: string): Promise<UsedCertificates> {
   const read = async (name: string) => {
-    const [first, ...others] = certificatesOf(await readFile(join(folder, name), 'utf8')).map(described);
+    const [first, ...others] = parsePemCertificates(await readFile(join(folder, name), 'utf8')).map(
+      summarizeCertificate,
+    );
     if (first === undefined) throw new Error(`${name} has no certificate`);
     return [first, ...others] as const;
   };
-  const readUse = async (own: string, authorities: string) => {
-    const [[first], trusted] = await Promise.all([read(own), read(authorities)]);
+  const readCertificateAndCas = async (certificateFile: string, caFile: string) => {
+    const [[first], trusted] = await Promise.all([read(certificateFile), read(caFile)]);
     return { own: first, authorities: [...trusted] };
   };
   const [internode, clients] = await Promise.all([
-    readUse(PEM_FILES.internode, PEM_FILES.internodeAuthorities),
-    readUse(PEM_FILES.clients, PEM_FILES.clientsAuthorities),
+    readCertificateAndCas(PEM_FILES.internode, PEM_FILES.internodeAuthorities),
+    readCertificateAndCas(PEM_FILES.clients, PEM_FILES.clientsAuthorities),
   ]);
   return { internode, clients };
 }
 
-function described({ validToDate, fingerprint256 }: X509Certificate): z.infer<typeof usedCertificate> {
+function summarizeCertificate({ validToDate, fingerprint256 }: X509Certificate): z.infer<typeof certificateSummary> {
   return { until: validToDate.toISOString(), fingerprint: fingerprint256 };
 }
 
@@ -55,8 +57,8 @@ export function getExpiries({ internode, clients }: UsedCertificates): Certifica
 }
 
 /** @returns full days until the first certificate expires; negative once it has expired. */
-export function daysLeft(ends: CertificateExpiries, now: number): number {
-  return Math.floor((Math.min(...Object.values(ends).map((end) => Date.parse(end))) - now) / DAY_MS);
+export function daysLeft(expiries: CertificateExpiries, now: number): number {
+  return Math.floor((Math.min(...Object.values(expiries).map((expiry) => Date.parse(expiry))) - now) / DAY_MS);
 }
 
 /** Applies `daysLeft` to the files in a configuration directory. */

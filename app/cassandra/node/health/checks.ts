@@ -1,8 +1,8 @@
 /** Health checks of a Cassandra node. The node is healthy if all of them pass. */
 
-import type { RingNodeConfig } from '../config.ts';
+import type { CassandraNodeConfig } from '../config.ts';
 import { ManagementError } from '../management/client.ts';
-import type { OwnState } from './node-view.ts';
+import type { LocalNodeState } from './node-view.ts';
 import type { VolumeState } from './volume.ts';
 
 /** Above this disk usage, Cassandra has no space left for compaction. */
@@ -20,8 +20,8 @@ export interface Check {
 /** A value, or the error that occurred while reading it. */
 export type ReadResult<Value> = { readonly value: Value } | { readonly error: unknown };
 
-export interface Findings {
-  readonly cassandra: ReadResult<OwnState>;
+export interface HealthReadings {
+  readonly cassandra: ReadResult<LocalNodeState>;
   readonly volume: ReadResult<VolumeState>;
   /** Names of drifted configuration files. */
   readonly drift: ReadResult<readonly string[]>;
@@ -40,8 +40,8 @@ export async function tryRead<Value>(read: () => Promise<Value>): Promise<ReadRe
 
 /** The checks, in the order in which they pass while a node starts. */
 export function evaluateChecks(
-  { cassandra, volume, drift, routing }: Findings,
-  config: RingNodeConfig,
+  { cassandra, volume, drift, routing }: HealthReadings,
+  config: CassandraNodeConfig,
 ): readonly Check[] {
   return [
     ...volumeChecks(volume, config),
@@ -51,7 +51,7 @@ export function evaluateChecks(
   ];
 }
 
-function volumeChecks(volume: ReadResult<VolumeState>, config: RingNodeConfig): Check[] {
+function volumeChecks(volume: ReadResult<VolumeState>, config: CassandraNodeConfig): Check[] {
   const names = { mounted: 'the volume is mounted and takes writes', room: 'the volume has room' };
   if ('error' in volume) return Object.values(names).map((check) => fail(check, volume.error));
   const { mounted, usedPercent } = volume.value;
@@ -65,7 +65,7 @@ function volumeChecks(volume: ReadResult<VolumeState>, config: RingNodeConfig): 
   ];
 }
 
-function routingChecks(routing: Findings['routing']): Check[] {
+function routingChecks(routing: HealthReadings['routing']): Check[] {
   const check = "the node's traffic uses its own network interface";
   if ('error' in routing) return [fail(check, routing.error)];
   if (routing.value === undefined) return [];
@@ -78,7 +78,7 @@ function configurationCheck(drift: ReadResult<readonly string[]>): Check {
   return drift.value.length === 0 ? pass(check) : fail(check, `changed: ${drift.value.join(', ')}`);
 }
 
-function cassandraChecks(cassandra: ReadResult<OwnState>): Check[] {
+function cassandraChecks(cassandra: ReadResult<LocalNodeState>): Check[] {
   const names = {
     answers: 'Cassandra answers',
     normal: 'its operation mode is NORMAL',
@@ -87,10 +87,10 @@ function cassandraChecks(cassandra: ReadResult<OwnState>): Check[] {
     clients: 'it takes clients',
   };
   if ('error' in cassandra) {
-    const { answers, ...others } = names;
+    const { answers, ...dependentChecks } = names;
     return [
       fail(answers, cassandra.error),
-      ...Object.values(others).map((check) => fail(check, 'not known: Cassandra does not answer')),
+      ...Object.values(dependentChecks).map((check) => fail(check, 'not known: Cassandra does not answer')),
     ];
   }
   const { OperationMode, Joined, GossipRunning, NativeTransportRunning } = cassandra.value;
@@ -108,11 +108,11 @@ function pass(check: string): Check {
 }
 
 function fail(check: string, why: unknown): Check {
-  return { check, well: false, why: reason(why) };
+  return { check, well: false, why: describeReadError(why) };
 }
 
 /** Formats an error for display. */
-export function reason(error: unknown): string {
+export function describeReadError(error: unknown): string {
   if (error instanceof ManagementError && error.code === 'REFUSED') return `it may still start: ${error.message}`;
   return error instanceof Error ? error.message : String(error);
 }

@@ -2,9 +2,9 @@
 
 import { Command } from 'commander';
 import { runService } from '../../../platform/lifecycle.ts';
-import { readRingNodeConfig } from '../config.ts';
+import { readCassandraNodeConfig } from '../config.ts';
 import { markJoined } from '../configuration/joining.ts';
-import { markSeen } from '../configuration/volume.ts';
+import { recordLastSeenTime } from '../configuration/volume.ts';
 import { createManagementClient, managementUrl } from '../management/client.ts';
 import { createRepairScheduler } from '../repair/scheduler.ts';
 import { eachMinute } from './each-minute.ts';
@@ -24,7 +24,7 @@ async function startHealth(
   { log, environment }: Parameters<Parameters<typeof runService>[0]['start']>[0],
   now: () => number,
 ) {
-  const config = readRingNodeConfig(environment);
+  const config = readCassandraNodeConfig(environment);
   const management = createManagementClient({ url: managementUrl(config.RING_NODE_MANAGEMENT_PORT) });
   const observer = createObserver({ config, management, now });
   const app = createHealthServer({ observer, log });
@@ -36,7 +36,7 @@ async function startHealth(
     log,
     // Called every minute while the node is a cluster member.
     markSeen: async () => {
-      await markSeen(folder, now());
+      await recordLastSeenTime(folder, now());
       await markJoined(folder);
     },
   });

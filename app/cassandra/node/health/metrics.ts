@@ -5,9 +5,9 @@ import * as z from 'zod';
 import { jmxRead, type ManagementClient } from '../management/client.ts';
 import type { RepairMetrics } from '../repair/records.ts';
 import { type CertificateExpiries, daysLeft } from './certificates.ts';
-import { type ReadResult, reason } from './checks.ts';
+import { describeReadError, type ReadResult } from './checks.ts';
 import type { ClockOffset } from './clock.ts';
-import { gossip, type NodeStates, nodeStates, ownState, schemaVersions } from './node-view.ts';
+import { gossipRequest, localStateRequest, type NodeStates, nodeStates, schemaVersions } from './node-view.ts';
 import { type CountsByNode, type DelaysByDataCentre, readDroppedHints, readMessageDelays } from './peer-metrics.ts';
 import type { VolumeState } from './volume.ts';
 
@@ -38,27 +38,27 @@ interface CassandraMetrics {
 
 /** @throws ManagementError */
 export async function readCassandraMetrics(management: ManagementClient): Promise<CassandraMetrics> {
-  const [results, notKept, messageMs] = await Promise.all([
-    management.ask(ownState, gossip, hints, pendingCompactions, droppedMutations, load, memory),
+  const [results, droppedHints, messageMs] = await Promise.all([
+    management.ask(localStateRequest, gossipRequest, hints, pendingCompactions, droppedMutations, load, memory),
     readDroppedHints(management),
     readMessageDelays(management),
   ]);
   const [
-    own,
-    { AllEndpointStates: gossiped },
-    hinted,
+    localState,
+    { AllEndpointStates: gossipStates },
+    hintCounts,
     compactions,
     dropped,
     { Count: loadBytes },
     { HeapMemoryUsage },
   ] = results;
   return {
-    operationMode: own.OperationMode,
-    nodes: nodeStates(own, gossiped),
-    schemaVersions: Object.keys(schemaVersions(own, gossiped)).length,
+    operationMode: localState.OperationMode,
+    nodes: nodeStates(localState, gossipStates),
+    schemaVersions: Object.keys(schemaVersions(localState, gossipStates)).length,
     pendingCompactions: compactions.Value,
     droppedMutations: dropped.Count,
-    hints: { inProgress: hinted.HintsInProgress, total: hinted.TotalHints, notKept },
+    hints: { inProgress: hintCounts.HintsInProgress, total: hintCounts.TotalHints, notKept: droppedHints },
     messageMs,
     loadBytes,
     heap: { usedBytes: HeapMemoryUsage.used, maxBytes: HeapMemoryUsage.max },
@@ -98,25 +98,25 @@ export function combineMetrics(
   node: { readonly name: string; readonly dataCentre: string; readonly now: number },
   { cassandra, volume, storedHintBytes, certificateEnds, repairs, clock }: MetricReadings,
 ): NodeMetrics {
-  const unknown: Record<string, string> = {};
-  const valueOrNull = <Value>(name: string, found: ReadResult<Value>): Value | null => {
-    if ('value' in found) return found.value;
-    unknown[name] = reason(found.error);
+  const readErrors: Record<string, string> = {};
+  const valueOrNull = <Value>(name: string, result: ReadResult<Value>): Value | null => {
+    if ('value' in result) return result.value;
+    readErrors[name] = describeReadError(result.error);
     return null;
   };
-  const ends = valueOrNull('certificateEnds', certificateEnds);
-  if ('why' in clock) unknown['clockOffsetMs'] = clock.why;
+  const expiries = valueOrNull('certificateEnds', certificateEnds);
+  if ('why' in clock) readErrors['clockOffsetMs'] = clock.why;
   return {
     node: node.name,
     dataCentre: node.dataCentre,
     cassandra: valueOrNull('cassandra', cassandra),
     volume: valueOrNull('volume', volume),
     storedHintBytes: valueOrNull('storedHintBytes', storedHintBytes),
-    certificateDays: ends === null ? null : daysLeft(ends, node.now),
-    certificateEnds: ends,
+    certificateDays: expiries === null ? null : daysLeft(expiries, node.now),
+    certificateEnds: expiries,
     repairs: valueOrNull('repairs', repairs),
     clockOffsetMs: clock.offsetMs,
     machineLoad: Math.round((loadavg()[0] ?? 0) * 100) / 100,
-    unknown,
+    unknown: readErrors,
   };
 }

@@ -21,19 +21,20 @@ interface ReportOptions {
  */
 export function logEachMinute({ observer, log, markSeen, everyMs }: ReportOptions): () => void {
   let previouslyFailing: string | undefined;
-  const growth = createDeltaTracker();
+  const increaseSinceLastReport = createDeltaTracker();
   const report = async () => {
-    const [health, figures] = await Promise.all([observer.health(), observer.figures()]);
+    const [health, metrics] = await Promise.all([observer.health(), observer.figures()]);
     // Log the increase, because the cumulative count would report the same dropped hints every minute.
-    const hintsNotKept = figures.cassandra === null ? {} : growth(figures.cassandra.hints.notKept);
+    const newlyDroppedHints =
+      metrics.cassandra === null ? {} : increaseSinceLastReport(metrics.cassandra.hints.notKept);
     // In the log format, `well` means healthy and `figures` holds the metrics.
-    log.info({ well: health.well, figures: { ...figures, hintsNotKept } }, 'figures');
+    log.info({ well: health.well, figures: { ...metrics, hintsNotKept: newlyDroppedHints } }, 'figures');
     const failing = health.checks.filter(({ well }) => !well);
-    const names = failing.map(({ check }) => check).join();
-    if (previouslyFailing !== names && failing.length > 0)
+    const failingNames = failing.map(({ check }) => check).join();
+    if (previouslyFailing !== failingNames && failing.length > 0)
       log.warn({ unwell: failing.map(({ check, why }) => `${check}: ${why ?? 'no'}`) }, 'the node is unhealthy');
-    if (previouslyFailing !== names && failing.length === 0) log.info('the node is healthy');
-    previouslyFailing = names;
+    if (previouslyFailing !== failingNames && failing.length === 0) log.info('the node is healthy');
+    previouslyFailing = failingNames;
     if (health.member) await markSeen();
   };
   return eachMinute(report, {

@@ -11,7 +11,7 @@ const NODES_MAX = 256;
 const addresses = z.array(z.string()).max(NODES_MAX);
 
 /** Cassandra's own state, as it reports it. */
-export const ownState = jmxRead('org.apache.cassandra.db:type=StorageService', {
+export const localStateRequest = jmxRead('org.apache.cassandra.db:type=StorageService', {
   OperationMode: z.string(),
   Joined: z.boolean(),
   GossipRunning: z.boolean(),
@@ -24,21 +24,21 @@ export const ownState = jmxRead('org.apache.cassandra.db:type=StorageService', {
   LeavingNodes: addresses,
   MovingNodes: addresses,
 });
-export type OwnState = z.infer<typeof ownState.answer>;
+export type LocalNodeState = z.infer<typeof localStateRequest.answer>;
 
 /** Whether the node has joined and is gossiping, so that peers send it writes. */
-export function isMember({ OperationMode, Joined, GossipRunning }: OwnState): boolean {
+export function isMember({ OperationMode, Joined, GossipRunning }: LocalNodeState): boolean {
   return OperationMode === 'NORMAL' && Joined && GossipRunning;
 }
 
 /** Gossip state of every node, including nodes that left the cluster days ago. */
-export const gossip = jmxRead('org.apache.cassandra.net:type=FailureDetector', {
-  AllEndpointStates: z.string().transform(gossipedStates),
+export const gossipRequest = jmxRead('org.apache.cassandra.net:type=FailureDetector', {
+  AllEndpointStates: z.string().transform(parseGossipStates),
 });
-type GossipedStates = z.infer<typeof gossip.answer>['AllEndpointStates'];
+type GossipStates = z.infer<typeof gossipRequest.answer>['AllEndpointStates'];
 
 /** Gossip states by address, then by name, for example `DC` or `SCHEMA`. */
-function gossipedStates(text: string): ReadonlyMap<string, ReadonlyMap<string, string>> {
+function parseGossipStates(text: string): ReadonlyMap<string, ReadonlyMap<string, string>> {
   const nodes = new Map<string, Map<string, string>>();
   let states = new Map<string, string>();
   for (const line of text.split('\n')) {
@@ -55,12 +55,12 @@ function gossipedStates(text: string): ReadonlyMap<string, ReadonlyMap<string, s
 }
 
 /** Returns the members that are down. Excludes removed nodes, which Cassandra lists as unreachable for three days. */
-export function findDownNodes(own: OwnState, gossiped: GossipedStates): readonly string[] {
+export function findDownNodes(localState: LocalNodeState, gossipStates: GossipStates): readonly string[] {
   const hasLeft = (address: string) => {
-    const states = gossiped.get(address);
+    const states = gossipStates.get(address);
     return /^(?:LEFT|removed)\b/.test(states?.get('STATUS_WITH_PORT') ?? states?.get('STATUS') ?? '');
   };
-  return own.UnreachableNodes.filter((address) => !hasLeft(address));
+  return localState.UnreachableNodes.filter((address) => !hasLeft(address));
 }
 
 /**
@@ -70,29 +70,32 @@ export function findDownNodes(own: OwnState, gossiped: GossipedStates): readonly
 export type NodeStates = Readonly<Record<string, Readonly<Record<string, string>>>>;
 
 /** Returns the state of every cluster member. */
-export function nodeStates(own: OwnState, gossiped: GossipedStates): NodeStates {
+export function nodeStates(localState: LocalNodeState, gossipStates: GossipStates): NodeStates {
   const states: Record<string, Record<string, string>> = {};
   const add = (address: string, letter: 'U' | 'D') => {
-    const dataCentre = gossiped.get(address)?.get('DC') ?? 'unknown';
+    const dataCentre = gossipStates.get(address)?.get('DC') ?? 'unknown';
     states[dataCentre] ??= {};
-    states[dataCentre][address] = letter + movementOf(own, address);
+    states[dataCentre][address] = letter + membershipLetter(localState, address);
   };
-  for (const address of own.LiveNodes) add(address, 'U');
-  for (const address of findDownNodes(own, gossiped)) add(address, 'D');
+  for (const address of localState.LiveNodes) add(address, 'U');
+  for (const address of findDownNodes(localState, gossipStates)) add(address, 'D');
   return states;
 }
 
-function movementOf({ JoiningNodes, LeavingNodes, MovingNodes }: OwnState, address: string): string {
+function membershipLetter({ JoiningNodes, LeavingNodes, MovingNodes }: LocalNodeState, address: string): string {
   if (JoiningNodes.includes(address)) return 'J';
   if (LeavingNodes.includes(address)) return 'L';
   return MovingNodes.includes(address) ? 'M' : 'N';
 }
 
 /** Groups live nodes by schema version. A single group means that the schema is in agreement. */
-export function schemaVersions(own: OwnState, gossiped: GossipedStates): Readonly<Record<string, readonly string[]>> {
+export function schemaVersions(
+  localState: LocalNodeState,
+  gossipStates: GossipStates,
+): Readonly<Record<string, readonly string[]>> {
   const versions: Record<string, string[]> = {};
-  for (const address of own.LiveNodes) {
-    const version = gossiped.get(address)?.get('SCHEMA') ?? 'unknown';
+  for (const address of localState.LiveNodes) {
+    const version = gossipStates.get(address)?.get('SCHEMA') ?? 'unknown';
     versions[version] ??= [];
     versions[version].push(address);
   }

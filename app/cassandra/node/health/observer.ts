@@ -2,8 +2,8 @@
 
 import { join } from 'node:path';
 import { cachedCall, singleFlight } from '../../../platform/bounded-calls.ts';
-import type { RingNodeConfig } from '../config.ts';
-import { configurationDrift } from '../configuration/own-configuration.ts';
+import type { CassandraNodeConfig } from '../config.ts';
+import { configurationDrift } from '../configuration/expected-configuration.ts';
 import { readNodeRoute } from '../identity/node-route.ts';
 import { findRoutingProblem } from '../identity/routing.ts';
 import type { ManagementClient } from '../management/client.ts';
@@ -12,19 +12,19 @@ import { getExpiries, readUsedCertificates } from './certificates.ts';
 import { type Check, evaluateChecks, tryRead } from './checks.ts';
 import { readClockOffset } from './clock.ts';
 import { combineMetrics, type NodeMetrics, readCassandraMetrics } from './metrics.ts';
-import { isMember, ownState } from './node-view.ts';
+import { isMember, localStateRequest } from './node-view.ts';
 import { hintBytes, readVolumeState } from './volume.ts';
 
-const EVERY_MS = 1000;
+const CACHE_TTL_MS = 1000;
 /** The drift check reads every configuration file, and these rarely change. */
-const DRIFT_EVERY_MS = 10_000;
+const DRIFT_CACHE_TTL_MS = 10_000;
 /** Timeout of file operations. A volume slower than this delays clients too. */
-const FILES_MS_MAX = 1500;
+const FILE_TIMEOUT_MS = 1500;
 /** The routing check is cached for longer, because it runs the `ip` command four times. */
-const ROUTING_EVERY_MS = 5000;
-const ROUTING_MS_MAX = 3500;
+const ROUTING_CACHE_TTL_MS = 5000;
+const ROUTING_TIMEOUT_MS = 3500;
 /** Timeout of a complete health or metrics read. It is longer than each individual timeout. */
-const READ_MS_MAX = 4000;
+const TOTAL_TIMEOUT_MS = 4000;
 
 export interface Health {
   readonly node: string;
@@ -41,46 +41,51 @@ export interface Observer {
 }
 
 interface ObserverDeps {
-  readonly config: RingNodeConfig;
+  readonly config: CassandraNodeConfig;
   readonly management: ManagementClient;
   readonly now: () => number;
 }
 
 export function createObserver({ config, management, now }: ObserverDeps): Observer {
   const { RING_NODE_NAME: name, RING_NODE_DATA_CENTRE: dataCentre, RING_NODE_DATA_FOLDER: folder } = config;
-  const volume = singleFlight(FILES_MS_MAX, () =>
+  const volume = singleFlight(FILE_TIMEOUT_MS, () =>
     readVolumeState(folder, { mayBeFolder: config.RING_NODE_VOLUME === 'folder' }),
   );
-  const storedHints = singleFlight(FILES_MS_MAX, () => hintBytes(join(folder, 'hints')));
-  const certificates = singleFlight(FILES_MS_MAX, async () =>
+  const storedHints = singleFlight(FILE_TIMEOUT_MS, () => hintBytes(join(folder, 'hints')));
+  const certificates = singleFlight(FILE_TIMEOUT_MS, async () =>
     getExpiries(await readUsedCertificates(config.RING_NODE_CONFIGURATION_FOLDER)),
   );
-  const repaired = singleFlight(FILES_MS_MAX, () => readRepairMetrics(folder, now()));
-  const drift = cachedCall({ everyMs: DRIFT_EVERY_MS, timeoutMs: FILES_MS_MAX, now }, () => configurationDrift(config));
-  const routing = cachedCall({ everyMs: ROUTING_EVERY_MS, timeoutMs: ROUTING_MS_MAX, now }, async () => {
+  const readRepairs = singleFlight(FILE_TIMEOUT_MS, () => readRepairMetrics(folder, now()));
+  const drift = cachedCall({ everyMs: DRIFT_CACHE_TTL_MS, timeoutMs: FILE_TIMEOUT_MS, now }, () =>
+    configurationDrift(config),
+  );
+  const routing = cachedCall({ everyMs: ROUTING_CACHE_TTL_MS, timeoutMs: ROUTING_TIMEOUT_MS, now }, async () => {
     const route = await readNodeRoute();
     return route && { problem: await findRoutingProblem(route) };
   });
-  const limits = { everyMs: EVERY_MS, timeoutMs: READ_MS_MAX, now };
+  const cacheOptions = { everyMs: CACHE_TTL_MS, timeoutMs: TOTAL_TIMEOUT_MS, now };
   return {
-    health: cachedCall(limits, async () => {
-      const [cassandra, volumeState, drifted, routed] = await Promise.all([
-        tryRead(async () => (await management.ask(ownState))[0]),
+    health: cachedCall(cacheOptions, async () => {
+      const [cassandra, volumeState, driftResult, routingResult] = await Promise.all([
+        tryRead(async () => (await management.ask(localStateRequest))[0]),
         tryRead(volume),
         tryRead(drift),
         tryRead(routing),
       ]);
-      const checks = evaluateChecks({ cassandra, volume: volumeState, drift: drifted, routing: routed }, config);
+      const checks = evaluateChecks(
+        { cassandra, volume: volumeState, drift: driftResult, routing: routingResult },
+        config,
+      );
       const member = 'value' in cassandra && isMember(cassandra.value);
       return { node: name, well: checks.every(({ well }) => well), member, checks };
     }),
-    figures: cachedCall(limits, async () => {
+    figures: cachedCall(cacheOptions, async () => {
       const [cassandra, volumeState, storedHintBytes, certificateEnds, repairs, clock] = await Promise.all([
         tryRead(() => readCassandraMetrics(management)),
         tryRead(volume),
         tryRead(storedHints),
         tryRead(certificates),
-        tryRead(repaired),
+        tryRead(readRepairs),
         readClockOffset(),
       ]);
       return combineMetrics(

@@ -8,8 +8,10 @@ const MICROS_PER_MS = 1000;
 
 const microseconds = z.number().nonnegative();
 
-const hints = jmxReadMatching(`${METRICS}:type=HintsService,name=Hints_*`, { Count: z.number().int().nonnegative() });
-const delays = jmxReadMatching(`${METRICS}:type=Messaging,name=*-Latency`, {
+const hintsRequest = jmxReadMatching(`${METRICS}:type=HintsService,name=Hints_*`, {
+  Count: z.number().int().nonnegative(),
+});
+const latencyRequest = jmxReadMatching(`${METRICS}:type=Messaging,name=*-Latency`, {
   '50thPercentile': microseconds,
   '99thPercentile': microseconds,
 });
@@ -25,12 +27,12 @@ export type DelaysByDataCentre = Readonly<Record<string, { readonly p50: number;
  * @throws ManagementError
  */
 export async function readDroppedHints(management: ManagementClient): Promise<CountsByNode> {
-  const counted = await queryMatching(management, hints);
+  const countsByBean = await queryMatching(management, hintsRequest);
   return Object.fromEntries(
-    Object.entries(counted).flatMap(([bean, { Count: missed }]) => {
+    Object.entries(countsByBean).flatMap(([bean, { Count: dropped }]) => {
       // The address has the form `/10.20.40.20.7000`, optionally preceded by a host name.
       const address = /\bname=Hints_not_stored-[^/,]*\/([\d.]+)\.\d+(?:,|$)/.exec(bean)?.[1];
-      return address === undefined ? [] : [[address, missed]];
+      return address === undefined ? [] : [[address, dropped]];
     }),
   );
 }
@@ -41,9 +43,9 @@ export async function readDroppedHints(management: ManagementClient): Promise<Co
  * @throws ManagementError
  */
 export async function readMessageDelays(management: ManagementClient): Promise<DelaysByDataCentre> {
-  const measured = await queryMatching(management, delays);
+  const latenciesByBean = await queryMatching(management, latencyRequest);
   return Object.fromEntries(
-    Object.entries(measured).flatMap(([bean, { '50thPercentile': p50, '99thPercentile': p99 }]) => {
+    Object.entries(latenciesByBean).flatMap(([bean, { '50thPercentile': p50, '99thPercentile': p99 }]) => {
       const dataCentre = /\bname=([^,]+)-Latency(?:,|$)/.exec(bean)?.[1];
       return dataCentre === undefined ? [] : [[dataCentre, { p50: p50 / MICROS_PER_MS, p99: p99 / MICROS_PER_MS }]];
     }),
@@ -55,15 +57,15 @@ export async function readMessageDelays(management: ManagementClient): Promise<D
  * baseline, because the previous process already reported those counts. A decrease means that Cassandra restarted.
  */
 export function createDeltaTracker(): (counts: CountsByNode) => CountsByNode {
-  let before: CountsByNode | undefined;
+  let previousCounts: CountsByNode | undefined;
   return (counts) => {
-    const known = before ?? counts;
-    before = counts;
+    const baseline = previousCounts ?? counts;
+    previousCounts = counts;
     return Object.fromEntries(
       Object.entries(counts).flatMap(([name, count]) => {
-        const last = known[name] ?? 0;
-        const growth = count < last ? count : count - last;
-        return growth === 0 ? [] : [[name, growth]];
+        const previous = baseline[name] ?? 0;
+        const increase = count < previous ? count : count - previous;
+        return increase === 0 ? [] : [[name, increase]];
       }),
     );
   };
@@ -90,7 +92,7 @@ function jmxReadMatching<Shape extends z.ZodRawShape>(
 ): JmxRequest<Record<string, z.infer<z.ZodObject<Shape>>>> {
   const attribute = Object.keys(attributes);
   return {
-    about: `reading ${attribute.join(', ')} of each ${mbean}`,
+    description: `reading ${attribute.join(', ')} of each ${mbean}`,
     request: { type: 'read', mbean, attribute },
     answer: z.record(z.string(), z.object(attributes)),
   };

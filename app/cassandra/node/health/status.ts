@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import { jmxExec, jmxRead, type ManagementClient } from '../management/client.ts';
-import { findDownNodes, gossip, ownState, schemaVersions } from './node-view.ts';
+import { findDownNodes, gossipRequest, localStateRequest, schemaVersions } from './node-view.ts';
 
 const addresses = z.array(z.string()).readonly();
 
@@ -33,30 +33,30 @@ export const nodeStatus = z
   .readonly();
 export type NodeStatus = z.infer<typeof nodeStatus>;
 
-const ring = jmxRead('org.apache.cassandra.db:type=StorageService', {
+const membershipRequest = jmxRead('org.apache.cassandra.db:type=StorageService', {
   EndpointToHostId: z.record(z.string(), z.string()),
   Keyspaces: z.array(z.string()),
 });
 
 /** @throws ManagementError if Cassandra does not respond. */
 export async function readStatus(management: ManagementClient, name: string): Promise<NodeStatus> {
-  const [own, { AllEndpointStates: gossiped }, { EndpointToHostId: hostIds, Keyspaces: keyspaces }] =
-    await management.ask(ownState, gossip, ring);
-  const unreachable = findDownNodes(own, gossiped);
+  const [localState, { AllEndpointStates: gossipStates }, { EndpointToHostId: hostIds, Keyspaces: keyspaces }] =
+    await management.ask(localStateRequest, gossipRequest, membershipRequest);
+  const unreachable = findDownNodes(localState, gossipStates);
   return {
     name,
-    hostId: own.LocalHostId,
-    operationMode: own.OperationMode,
-    live: own.LiveNodes,
+    hostId: localState.LocalHostId,
+    operationMode: localState.OperationMode,
+    live: localState.LiveNodes,
     unreachable,
     awayMs: await readDowntimes(management, unreachable),
-    joining: own.JoiningNodes,
+    joining: localState.JoiningNodes,
     members: Object.keys(hostIds),
     hostIds,
     keyspaces,
-    schemaVersions: schemaVersions(own, gossiped),
-    nativeTransport: own.NativeTransportRunning,
-    releaseVersion: own.ReleaseVersion,
+    schemaVersions: schemaVersions(localState, gossipStates),
+    nativeTransport: localState.NativeTransportRunning,
+    releaseVersion: localState.ReleaseVersion,
   };
 }
 
@@ -65,7 +65,7 @@ async function readDowntimes(
   addresses: readonly string[],
 ): Promise<Readonly<Record<string, number>>> {
   if (addresses.length === 0) return {};
-  const times = await management.ask(
+  const downtimes = await management.ask(
     ...addresses.map((address) =>
       jmxExec(
         'org.apache.cassandra.net:type=Gossiper',
@@ -74,5 +74,5 @@ async function readDowntimes(
       ),
     ),
   );
-  return Object.fromEntries(addresses.map((address, index) => [address, times[index] ?? 0]));
+  return Object.fromEntries(addresses.map((address, index) => [address, downtimes[index] ?? 0]));
 }

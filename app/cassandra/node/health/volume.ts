@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { isMounted } from '../configuration/volume.ts';
 
 /** Written and fsynced at each check, to detect a read-only file system or a hung volume. */
-const WRITTEN_FILE = 'written-by-health';
+const PROBE_FILE = 'written-by-health';
 /** Maximum number of hint files to count. There are several for each node that is down. */
 const HINT_FILES_MAX = 10_000;
 
@@ -26,7 +26,7 @@ export async function readVolumeState(
   { mayBeFolder }: { readonly mayBeFolder: boolean },
 ): Promise<VolumeState> {
   const mounted = await isMounted(folder);
-  if (mounted || mayBeFolder) await write(join(folder, WRITTEN_FILE));
+  if (mounted || mayBeFolder) await writeProbe(join(folder, PROBE_FILE));
   return { mounted, ...(await readUsage(folder)) };
 }
 
@@ -52,7 +52,7 @@ export async function hintBytes(folder: string): Promise<number> {
   return bytes;
 }
 
-async function write(path: string): Promise<void> {
+async function writeProbe(path: string): Promise<void> {
   const file = await open(path, 'w');
   try {
     await file.writeFile('.');

@@ -5,22 +5,22 @@
 
 import { EC2Client } from '@aws-sdk/client-ec2';
 import { AttachError } from '../../../host/boot/attach-error.ts';
-import { readMachineIdentity, readSubnetOf } from '../../../host/boot/metadata.ts';
+import { readInstanceIdentity, readSubnetOf } from '../../../host/boot/metadata.ts';
 import { pollUntil } from '../../../host/boot/poll.ts';
 import type { Environment } from '../../../platform/config.ts';
 import type { Log } from '../../../platform/log.ts';
-import type { RingNodeConfig } from '../config.ts';
+import type { CassandraNodeConfig } from '../config.ts';
 import { attachInterface } from './interface.ts';
 import { excludeFromNetworkd, writeNodeRoute } from './node-route.ts';
 import { addressInSubnet, ensureRouted, waitForLink } from './routing.ts';
 
 const ATTEMPTS_MAX = 4;
 /** Total timeout. The previous instance may still be shutting down. */
-const WAIT_MS_MAX = 600_000;
+const ATTACH_TIMEOUT_MS = 600_000;
 /** EC2 API rate limits are shared by all instances in the account. */
-const POLL_EVERY_MS = 2000;
+const POLL_INTERVAL_MS = 2000;
 
-export interface IdentityDeps {
+export interface NetworkSetupDeps {
   /** Environment variables. Tests use them to select another instance metadata service. */
   readonly environment: Environment;
   readonly log: Log;
@@ -33,15 +33,18 @@ export interface IdentityDeps {
  * This fixed order also prevents a deadlock in which one instance holds the volume and another holds the interface.
  * @throws AttachError
  */
-export async function attachIdentity(config: RingNodeConfig, { environment, log, now }: IdentityDeps): Promise<void> {
+export async function setUpNetworkInterface(
+  config: CassandraNodeConfig,
+  { environment, log, now }: NetworkSetupDeps,
+): Promise<void> {
   const { RING_NODE_INTERFACE_TAG: tag, RING_NODE_ADDRESS: address, RING_NODE_STORAGE_PORT: storagePort } = config;
-  const machine = await readMachineIdentity(environment);
-  log.info({ ...machine, ringNode: config.RING_NODE_NAME }, 'machine known');
+  const instance = await readInstanceIdentity(environment);
+  log.info({ ...instance, ringNode: config.RING_NODE_NAME }, 'machine known');
 
-  const pollOptions = { endsAt: now() + WAIT_MS_MAX, pollEveryMs: POLL_EVERY_MS, now };
+  const pollOptions = { endsAt: now() + ATTACH_TIMEOUT_MS, pollEveryMs: POLL_INTERVAL_MS, now };
   // Data centers are named after their regions.
   const ec2 = new EC2Client({ region: config.RING_NODE_DATA_CENTRE, maxAttempts: ATTEMPTS_MAX });
-  const attaching = attachInterface({ ec2, log }, { tag, address, ...machine }, pollOptions);
+  const attaching = attachInterface({ ec2, log }, { tag, address, ...instance }, pollOptions);
   const { id: interfaceId, macAddress } = await attaching.finally(() => ec2.destroy());
   log.info({ interfaceId, address }, 'network interface attached');
   await excludeFromNetworkd(macAddress);
@@ -53,10 +56,10 @@ export async function attachIdentity(config: RingNodeConfig, { environment, log,
       `timed out waiting for ${interfaceId} to appear in the instance metadata`,
     );
   }
-  const own = addressInSubnet(address, subnet);
+  const addressConfig = addressInSubnet(address, subnet);
   const link = await waitForLink(macAddress, pollOptions);
   log.info({ interfaceId, link }, 'link found');
-  await ensureRouted(link, own, { storagePort });
-  await writeNodeRoute({ macAddress, ...own, storagePort });
-  log.info({ link, ...own }, 'address routed');
+  await ensureRouted(link, addressConfig, { storagePort });
+  await writeNodeRoute({ macAddress, ...addressConfig, storagePort });
+  log.info({ link, ...addressConfig }, 'address routed');
 }

@@ -21,7 +21,7 @@ const INTERFACE: AttachableKind = {
 /** Index 0 is the primary interface, which is deleted with the instance. */
 const DEVICE_INDEX = 1;
 
-interface OwnInterface extends Attachable {
+interface NodeInterface extends Attachable {
   readonly address: string | undefined;
   /** Identifies the interface in the operating system, for example 02:8f:12:5a:00:01. */
   readonly macAddress: string;
@@ -29,36 +29,36 @@ interface OwnInterface extends Attachable {
 
 /**
  * Waits until the interface is free, then attaches it. Does nothing if it is already attached to this instance.
- * @param wanted.address the node's configured address, checked in case the wrong interface was tagged.
+ * @param target.address the node's configured address, checked in case the wrong interface was tagged.
  * @throws AttachError INTERFACE_NOT_FOUND, INTERFACE_AMBIGUOUS, EC2_REFUSED, INTERFACE_NOT_ATTACHED (naming the
  * holder), or INTERFACE_NOT_OURS (before anything is attached).
  */
 export async function attachInterface(
   deps: Ec2Deps,
-  wanted: AttachTarget & { readonly address: string },
+  target: AttachTarget & { readonly address: string },
   pollOptions: PollOptions,
-): Promise<OwnInterface> {
+): Promise<NodeInterface> {
   const { ec2 } = deps;
   const describe = async () => {
-    const command = new DescribeNetworkInterfacesCommand({ Filters: [tagFilter(wanted.tag)] });
-    const { NetworkInterfaces = [] } = await callEc2('DescribeNetworkInterfaces', (limits) =>
-      ec2.send(command, limits),
+    const command = new DescribeNetworkInterfacesCommand({ Filters: [tagFilter(target.tag)] });
+    const { NetworkInterfaces = [] } = await callEc2('DescribeNetworkInterfaces', (requestOptions) =>
+      ec2.send(command, requestOptions),
     );
-    return NetworkInterfaces.map(ownInterface);
+    return NetworkInterfaces.map(toNodeInterface);
   };
-  const check = ({ id, address }: OwnInterface) => {
-    if (address === wanted.address) return;
-    throw new AttachError('INTERFACE_NOT_OURS', `${id} has the address ${address}, expected ${wanted.address}`);
+  const check = ({ id, address }: NodeInterface) => {
+    if (address === target.address) return;
+    throw new AttachError('INTERFACE_NOT_OURS', `${id} has the address ${address}, expected ${target.address}`);
   };
-  const attach: Parameters<typeof attachWhenFree<OwnInterface>>[1]['attach'] = ({ id }, limits) => {
-    const command = { NetworkInterfaceId: id, InstanceId: wanted.instanceId, DeviceIndex: DEVICE_INDEX };
-    return ec2.send(new AttachNetworkInterfaceCommand(command), limits);
+  const attach: Parameters<typeof attachWhenFree<NodeInterface>>[1]['attach'] = ({ id }, requestOptions) => {
+    const command = { NetworkInterfaceId: id, InstanceId: target.instanceId, DeviceIndex: DEVICE_INDEX };
+    return ec2.send(new AttachNetworkInterfaceCommand(command), requestOptions);
   };
-  return attachWhenFree(deps, { kind: INTERFACE, describe, check, attach }, wanted, pollOptions);
+  return attachWhenFree(deps, { kind: INTERFACE, describe, check, attach }, target, pollOptions);
 }
 
-function ownInterface(one: NetworkInterface): OwnInterface {
-  const { NetworkInterfaceId = '', AvailabilityZone, Status, Attachment, PrivateIpAddress, MacAddress = '' } = one;
+function toNodeInterface(eni: NetworkInterface): NodeInterface {
+  const { NetworkInterfaceId = '', AvailabilityZone, Status, Attachment, PrivateIpAddress, MacAddress = '' } = eni;
   return {
     id: NetworkInterfaceId,
     zone: AvailabilityZone,

@@ -31,16 +31,16 @@ export function keepRoutesCommand({ log }: { readonly log: Log }): Command {
  * once, not on every call.
  */
 export function createRouteRestorer(route: NodeRoute, log: Log): () => Promise<void> {
-  let remaining: string | undefined;
+  let unresolvedProblem: string | undefined;
   return async () => {
-    const found = await findRoutingProblem(route);
-    const reported = remaining;
-    remaining = found === undefined ? undefined : await restoreRoutes(route);
-    if (remaining === undefined) {
-      const reason = found ?? reported;
+    const detectedProblem = await findRoutingProblem(route);
+    const previousProblem = unresolvedProblem;
+    unresolvedProblem = detectedProblem === undefined ? undefined : await restoreRoutes(route);
+    if (unresolvedProblem === undefined) {
+      const reason = detectedProblem ?? previousProblem;
       if (reason !== undefined) log.warn({ address: route.address, reason }, 'routes restored');
-    } else if (remaining !== reported) {
-      log.error({ address: route.address, reason: remaining }, 'routes cannot be restored');
+    } else if (unresolvedProblem !== previousProblem) {
+      log.error({ address: route.address, reason: unresolvedProblem }, 'routes cannot be restored');
     }
   };
 }

@@ -24,7 +24,7 @@ const INTER_REGION_MTU = 8500;
  */
 const ANY_PEER = '192.0.2.1';
 
-interface OwnAddress {
+interface AddressConfig {
   readonly address: string;
   /** For example `10.20.40.0/26`. */
   readonly subnet: string;
@@ -33,7 +33,7 @@ interface OwnAddress {
 }
 
 const LINKS = z.array(z.object({ ifname: z.string(), address: z.string().optional() }));
-const PACKETS = z.array(z.object({ mtu: z.number() }));
+const LINK_MTUS = z.array(z.object({ mtu: z.number() }));
 const ADDRESSES = z.array(z.object({ addr_info: z.array(z.object({ local: z.string(), prefixlen: z.number() })) }));
 const ROUTES = z.array(z.object({ dev: z.string(), prefsrc: z.string().optional() }));
 /** Rules as `ip -json rule` prints them. */
@@ -43,11 +43,12 @@ const RULES = z.array(z.object({ priority: z.number() }).catchall(z.union([z.str
  * Validates the address and derives the subnet's gateway.
  * @throws AttachError INTERFACE_NOT_OURS if the address is outside the subnet.
  */
-export function addressInSubnet(address: string, subnet: string): OwnAddress {
+export function addressInSubnet(address: string, subnet: string): AddressConfig {
   const [network = '', prefix = ''] = subnet.split('/');
-  const within = new BlockList();
-  within.addSubnet(network, Number(prefix));
-  if (!within.check(address)) throw new AttachError('INTERFACE_NOT_OURS', `${address} is not in its subnet ${subnet}`);
+  const subnetRange = new BlockList();
+  subnetRange.addSubnet(network, Number(prefix));
+  if (!subnetRange.check(address))
+    throw new AttachError('INTERFACE_NOT_OURS', `${address} is not in its subnet ${subnet}`);
   const octets = network.split('.');
   // A network address is even, so adding one cannot overflow the last octet.
   return { address, subnet, gateway: [...octets.slice(0, 3), Number(octets[3]) + 1].join('.') };
@@ -77,7 +78,7 @@ export async function findLink(macAddress: string): Promise<string | undefined> 
 export async function findRoutingProblem({ macAddress, address, storagePort }: NodeRoute): Promise<string | undefined> {
   const link = await findLink(macAddress);
   if (link === undefined) return `no network interface has the MAC address ${macAddress}: it may have been detached`;
-  const addresses = await addressesOf(link);
+  const addresses = await listAddresses(link);
   if (addresses.join() !== `${address}/32`) {
     return `${link} has ${addresses.join(', ') || 'no address'}, expected only ${address}/32`;
   }
@@ -108,14 +109,14 @@ export async function findRoutingProblem({ macAddress, address, storagePort }: N
  */
 export async function ensureRouted(
   link: string,
-  { address, subnet, gateway }: OwnAddress,
+  { address, subnet, gateway }: AddressConfig,
   { storagePort }: { readonly storagePort: number },
 ): Promise<void> {
   await ensureAddress(link, address);
   await ip('link', 'set', 'dev', link, 'up');
   await ip('route', 'replace', subnet, 'dev', link, 'scope', 'link', 'src', address, 'table', TABLE);
-  const [shown] = PACKETS.parse(await ipJson('link', 'show', 'dev', link));
-  const mtu = Math.min(shown?.mtu ?? INTER_REGION_MTU, INTER_REGION_MTU);
+  const [linkInfo] = LINK_MTUS.parse(await ipJson('link', 'show', 'dev', link));
+  const mtu = Math.min(linkInfo?.mtu ?? INTER_REGION_MTU, INTER_REGION_MTU);
   const defaultRoute = ['default', 'via', gateway, 'dev', link, 'src', address, 'mtu', String(mtu)];
   await ip('route', 'replace', ...defaultRoute, 'table', TABLE);
   // Add the rules last, once their routes exist.
@@ -127,19 +128,19 @@ export async function ensureRouted(
  * other addresses, such as one from DHCP, for the same reason.
  */
 async function ensureAddress(link: string, address: string): Promise<void> {
-  const present = await addressesOf(link);
-  const wanted = `${address}/32`;
+  const existing = await listAddresses(link);
+  const expectedCidr = `${address}/32`;
   // Added first, so that Cassandra can bind to the address at any moment.
-  if (!present.includes(wanted)) await ip('address', 'add', wanted, 'dev', link);
+  if (!existing.includes(expectedCidr)) await ip('address', 'add', expectedCidr, 'dev', link);
   // In reverse order, because deleting a subnet's primary address also deletes the later ones.
-  for (const other of present.filter((one) => one !== wanted).reverse())
-    await ip('address', 'delete', other, 'dev', link);
+  for (const extraCidr of existing.filter((cidr) => cidr !== expectedCidr).reverse())
+    await ip('address', 'delete', extraCidr, 'dev', link);
 }
 
 /** @returns the IPv4 addresses of an interface, with their prefix lengths. */
-async function addressesOf(link: string): Promise<readonly string[]> {
-  const [shown] = ADDRESSES.parse(await ipJson('-4', 'address', 'show', 'dev', link));
-  return (shown?.addr_info ?? []).map(({ local, prefixlen }) => `${local}/${prefixlen}`);
+async function listAddresses(link: string): Promise<readonly string[]> {
+  const [linkInfo] = ADDRESSES.parse(await ipJson('-4', 'address', 'show', 'dev', link));
+  return (linkInfo?.addr_info ?? []).map(({ local, prefixlen }) => `${local}/${prefixlen}`);
 }
 
 /**
@@ -148,19 +149,19 @@ async function addressesOf(link: string): Promise<readonly string[]> {
  */
 async function ensureRules(address: string, storagePort: number): Promise<void> {
   // `match` holds the arguments of `ip rule add`, and `shown` is how `ip rule show` lists the rule.
-  const wanted = [
+  const rules = [
     { match: ['from', address], shown: { src: address } },
     {
       match: ['ipproto', 'tcp', 'dport', String(storagePort)],
       shown: { src: 'all', ipproto: 'tcp', dport: storagePort },
     },
   ];
-  const present = RULES.parse(await ipJson('-4', 'rule', 'show', 'priority', PRIORITY));
-  const asWanted = wanted.map(({ shown }) => ({ priority: Number(PRIORITY), ...shown, table: TABLE }));
-  if (isDeepStrictEqual(new Set(present), new Set(asWanted))) return;
+  const existing = RULES.parse(await ipJson('-4', 'rule', 'show', 'priority', PRIORITY));
+  const expectedListing = rules.map(({ shown }) => ({ priority: Number(PRIORITY), ...shown, table: TABLE }));
+  if (isDeepStrictEqual(new Set(existing), new Set(expectedListing))) return;
   // Rules cannot be replaced, and adding a duplicate fails.
-  for (const _ of present) await ip('-4', 'rule', 'delete', 'priority', PRIORITY);
-  for (const { match } of wanted) await ip('-4', 'rule', 'add', ...match, 'lookup', TABLE, 'priority', PRIORITY);
+  for (const _ of existing) await ip('-4', 'rule', 'delete', 'priority', PRIORITY);
+  for (const { match } of rules) await ip('-4', 'rule', 'add', ...match, 'lookup', TABLE, 'priority', PRIORITY);
 }
 
 async function ip(...parameters: readonly string[]): Promise<string> {

@@ -31,15 +31,15 @@ export class ManagementError extends Error {
 }
 
 /** A Jolokia request and the schema of its result. */
-export interface JmxRequest<Answer> {
+export interface JmxRequest<Result> {
   /** Describes the request in error messages. */
-  readonly about: string;
+  readonly description: string;
   readonly request: Readonly<Record<string, unknown>>;
-  readonly answer: z.ZodType<Answer>;
+  readonly answer: z.ZodType<Result>;
 }
 
-export type JmxResults<Questions extends readonly JmxRequest<unknown>[]> = {
-  -readonly [Index in keyof Questions]: Questions[Index] extends JmxRequest<infer Answer> ? Answer : never;
+export type JmxResults<Requests extends readonly JmxRequest<unknown>[]> = {
+  -readonly [Index in keyof Requests]: Requests[Index] extends JmxRequest<infer Answer> ? Answer : never;
 };
 
 export interface ManagementClient {
@@ -48,7 +48,7 @@ export interface ManagementClient {
    * @returns the results, in request order.
    * @throws ManagementError if any request fails. The others may still have been executed.
    */
-  ask<const Questions extends readonly JmxRequest<unknown>[]>(...batch: Questions): Promise<JmxResults<Questions>>;
+  ask<const Requests extends readonly JmxRequest<unknown>[]>(...batch: Requests): Promise<JmxResults<Requests>>;
   close(): Promise<void>;
 }
 
@@ -61,7 +61,7 @@ export function jmxRead<Shape extends z.ZodRawShape>(
 ): JmxRequest<z.infer<z.ZodObject<Shape>>> {
   const attribute = Object.keys(attributes);
   return {
-    about: `reading ${attribute.join(', ')} of ${mbean}`,
+    description: `reading ${attribute.join(', ')} of ${mbean}`,
     request: { type: 'read', mbean, attribute },
     answer: z.object(attributes),
   };
@@ -70,7 +70,7 @@ export function jmxRead<Shape extends z.ZodRawShape>(
 /** Builds a request that sets an attribute until the next restart. The result is the previous value. */
 export function jmxWrite(mbean: string, attribute: string, value: string | number | boolean): JmxRequest<unknown> {
   return {
-    about: `setting ${attribute} of ${mbean}`,
+    description: `setting ${attribute} of ${mbean}`,
     request: { type: 'write', mbean, attribute, value },
     answer: z.unknown(),
   };
@@ -80,15 +80,15 @@ export function jmxWrite(mbean: string, attribute: string, value: string | numbe
  * Builds a request that invokes an operation. An overloaded one needs its signature, as in
  * `getDatacenter(java.lang.String)`.
  */
-export function jmxExec<Answer>(
+export function jmxExec<Result>(
   mbean: string,
   { operation, parameters }: { readonly operation: string; readonly parameters: readonly unknown[] },
-  answer: z.ZodType<Answer>,
-): JmxRequest<Answer> {
+  resultSchema: z.ZodType<Result>,
+): JmxRequest<Result> {
   return {
-    about: `calling ${operation} of ${mbean}`,
+    description: `calling ${operation} of ${mbean}`,
     request: { type: 'exec', mbean, operation, arguments: parameters },
-    answer,
+    answer: resultSchema,
   };
 }
 
@@ -145,23 +145,29 @@ export function createManagementClient({
   };
 
   return {
-    ask: async <const Questions extends readonly JmxRequest<unknown>[]>(...batch: Questions) => {
+    ask: async <const Requests extends readonly JmxRequest<unknown>[]>(...batch: Requests) => {
       const replies = REPLIES.safeParse(await send(batch.map(({ request }) => request)));
       if (!replies.success || replies.data.length !== batch.length)
         throw unexpected(`expected ${batch.length} results`);
-      return batch.map((entry, index) => parseReply(entry, replies.data[index])) as JmxResults<Questions>;
+      return batch.map((entry, index) => parseReply(entry, replies.data[index])) as JmxResults<Requests>;
     },
     close: () => pool.destroy(),
   };
 }
 
-function parseReply<Answer>({ about, answer }: JmxRequest<Answer>, reply: z.infer<typeof REPLIES>[number] | undefined) {
+function parseReply<Result>(
+  { description, answer: resultSchema }: JmxRequest<Result>,
+  reply: z.infer<typeof REPLIES>[number] | undefined,
+) {
   if (reply === undefined || 'error' in reply)
-    throw new ManagementError('REFUSED', `Cassandra refused ${about}: ${reply?.error.split('\n')[0] ?? 'no answer'}`);
-  const parsed = answer.safeParse(reply.value);
+    throw new ManagementError(
+      'REFUSED',
+      `Cassandra refused ${description}: ${reply?.error.split('\n')[0] ?? 'no answer'}`,
+    );
+  const parsed = resultSchema.safeParse(reply.value);
   if (parsed.success) return parsed.data;
   const [issue] = parsed.error.issues;
-  throw unexpected(`${about} returned an invalid value: ${issue?.path.join('.')}: ${issue?.message}`);
+  throw unexpected(`${description} returned an invalid value: ${issue?.path.join('.')}: ${issue?.message}`);
 }
 
 function parse(text: string): unknown {
@@ -172,10 +178,10 @@ function parse(text: string): unknown {
   }
 }
 
-function unreachable(why: string, options?: ErrorOptions): ManagementError {
-  return new ManagementError('UNREACHABLE', `Cassandra's JMX endpoint is not responding: ${why}`, options);
+function unreachable(reason: string, options?: ErrorOptions): ManagementError {
+  return new ManagementError('UNREACHABLE', `Cassandra's JMX endpoint is not responding: ${reason}`, options);
 }
 
-function unexpected(why: string, options?: ErrorOptions): ManagementError {
-  return new ManagementError('UNEXPECTED', `unexpected JMX response from Cassandra: ${why}`, options);
+function unexpected(reason: string, options?: ErrorOptions): ManagementError {
+  return new ManagementError('UNEXPECTED', `unexpected JMX response from Cassandra: ${reason}`, options);
 }

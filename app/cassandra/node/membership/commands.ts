@@ -11,10 +11,10 @@ import { jmxExec, jmxRead, ManagementError } from '../management/client.ts';
 const SERVICE = 'org.apache.cassandra.db:type=StorageService';
 const COMPACTIONS = 'org.apache.cassandra.db:type=CompactionManager';
 /** A longer operation continues in Cassandra, and the next call checks on it. */
-const CALL_MS_MAX = 15_000;
+const JMX_TIMEOUT_MS = 15_000;
 const RUNNING = { state: 'running' } as const;
 const DONE = { state: 'done' } as const;
-const answer = z.object({ state: z.enum(['running', 'done']) });
+const resultSchema = z.object({ state: z.enum(['running', 'done']) });
 
 const compactions = jmxRead(COMPACTIONS, { Compactions: z.array(z.record(z.string(), z.string())) });
 
@@ -32,21 +32,21 @@ export const MEMBERSHIP_COMMANDS = {
   join: nodeCommand({
     description: 'Joins the cluster after a start with join_ring=false, and accepts CQL clients.',
     parameters: NO_PARAMETERS,
-    answer,
-    jmxTimeoutMs: CALL_MS_MAX,
+    resultSchema,
+    jmxTimeoutMs: JMX_TIMEOUT_MS,
     run: async ({ management, folders }) => {
       const call = (operation: string) => management.ask(jmxExec(SERVICE, { operation, parameters: [] }, z.unknown()));
-      const end = await toOperationState(call('joinRing()').then(() => call('startNativeTransport()')));
+      const result = await toOperationState(call('joinRing()').then(() => call('startNativeTransport()')));
       // Otherwise the next restart would use join_ring=false again, and the node would never join.
-      if (end === DONE && folders !== undefined) await markJoined(folders.data);
-      return end;
+      if (result === DONE && folders !== undefined) await markJoined(folders.data);
+      return result;
     },
   }),
   leave: nodeCommand({
     description: "Streams this node's data to its peers and leaves the cluster (nodetool decommission).",
     parameters: NO_PARAMETERS,
-    answer,
-    jmxTimeoutMs: CALL_MS_MAX,
+    resultSchema,
+    jmxTimeoutMs: JMX_TIMEOUT_MS,
     run: async ({ management }) => {
       const [{ OperationMode: mode }] = await management.ask(jmxRead(SERVICE, { OperationMode: z.string() }));
       if (mode === 'DECOMMISSIONED') return DONE;
@@ -60,8 +60,8 @@ export const MEMBERSHIP_COMMANDS = {
   forget: nodeCommand({
     description: 'Removes a dead node and re-replicates its ranges (nodetool removenode).',
     parameters: z.strictObject({ address: z.ipv4() }),
-    answer,
-    jmxTimeoutMs: CALL_MS_MAX,
+    resultSchema,
+    jmxTimeoutMs: JMX_TIMEOUT_MS,
     run: async ({ management }, { address }) => {
       const [{ EndpointToHostId: members, LeavingNodes: leaving }] = await management.ask(
         jmxRead(SERVICE, { EndpointToHostId: z.record(z.string(), z.string()), LeavingNodes: z.array(z.string()) }),
@@ -92,11 +92,11 @@ function rewriteCommand(description: string, { task, operation, parameters }: Re
   return nodeCommand({
     description,
     parameters: z.strictObject({ keyspace: z.string().regex(/^\w{1,48}$/) }),
-    answer,
-    jmxTimeoutMs: CALL_MS_MAX,
+    resultSchema,
+    jmxTimeoutMs: JMX_TIMEOUT_MS,
     run: async ({ management }, { keyspace }) => {
-      const [{ Compactions: found }] = await management.ask(compactions);
-      if (found.some(({ taskType }) => taskType === task)) return RUNNING;
+      const [{ Compactions: activeTasks }] = await management.ask(compactions);
+      if (activeTasks.some(({ taskType }) => taskType === task)) return RUNNING;
       // A nonzero result means that the operation was aborted.
       const succeeded = z.literal(0);
       return toOperationState(

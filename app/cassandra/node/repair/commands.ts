@@ -5,11 +5,11 @@
 
 import * as z from 'zod';
 import { NO_PARAMETERS, nodeCommand } from '../commands/node-command.ts';
-import { javaStart, REPAIR_KINDS, repairStatusRequest, startRepairRequest } from './jmx-requests.ts';
-import { record } from './records.ts';
+import { jvmStartTimeRequest, REPAIR_KINDS, repairStatusRequest, startRepairRequest } from './jmx-requests.ts';
+import { updateRepairRecords } from './records.ts';
 
 /** Timeout for starting a repair. It is long because Cassandra computes the ranges to repair before it responds. */
-const BEGIN_MS_MAX = 20_000;
+const START_TIMEOUT_MS = 20_000;
 /** JVM start time in ms. Repair numbers are only valid while it is unchanged. Older releases omit it. */
 const startedAt = z.number().optional();
 
@@ -23,10 +23,10 @@ export const REPAIR_COMMANDS = {
       // Skips replicas that are down.
       withoutAway: z.boolean().optional(),
     }),
-    answer: z.object({ number: z.number(), startedAt }),
-    jmxTimeoutMs: BEGIN_MS_MAX,
+    resultSchema: z.object({ number: z.number(), startedAt }),
+    jmxTimeoutMs: START_TIMEOUT_MS,
     run: async ({ management }, request) => {
-      const [number, { StartTime }] = await management.ask(startRepairRequest(request), javaStart);
+      const [number, { StartTime }] = await management.ask(startRepairRequest(request), jvmStartTimeRequest);
       return { number, startedAt: StartTime };
     },
   }),
@@ -34,30 +34,30 @@ export const REPAIR_COMMANDS = {
     description: 'Prints the state of the repair with the given number.',
     parameters: z.strictObject({ number: z.int().min(1) }),
     // `said` is Cassandra's status message.
-    answer: z.object({ state: z.enum(['running', 'done', 'failed', 'unknown']), said: z.string(), startedAt }),
+    resultSchema: z.object({ state: z.enum(['running', 'done', 'failed', 'unknown']), said: z.string(), startedAt }),
     run: async ({ management }, { number }) => {
-      const [state, { StartTime }] = await management.ask(repairStatusRequest(number), javaStart);
+      const [state, { StartTime }] = await management.ask(repairStatusRequest(number), jvmStartTimeRequest);
       return { ...state, startedAt: StartTime };
     },
   }),
   'repair-note': nodeCommand({
     description: "Records a completed full repair, for this node's metrics.",
     parameters: NO_PARAMETERS,
-    answer: z.object({}),
+    resultSchema: z.object({}),
     run: async ({ folders }) => {
       const now = Date.now();
       const at = new Date(now).toISOString();
       // `rows` is the time of the full repair, and `decisions` is the time of the Paxos repair that it includes.
-      if (folders !== undefined) await record(folders.data, { rows: at, decisions: at }, now);
+      if (folders !== undefined) await updateRepairRecords(folders.data, { rows: at, decisions: at }, now);
       return {};
     },
   }),
   'repair-note-hints': nodeCommand({
     description: 'Records the dropped-hint counts that a repair of this node has covered.',
     parameters: z.strictObject({ hintsMadeUp: z.record(z.string().regex(/^[\w./-]{1,80}$/), z.number()) }),
-    answer: z.object({}),
+    resultSchema: z.object({}),
     run: async ({ folders }, changes) => {
-      if (folders !== undefined) await record(folders.data, changes, Date.now());
+      if (folders !== undefined) await updateRepairRecords(folders.data, changes, Date.now());
       return {};
     },
   }),

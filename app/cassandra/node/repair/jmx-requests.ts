@@ -4,7 +4,7 @@ import * as z from 'zod';
 import { type JmxRequest, jmxExec, jmxRead } from '../management/client.ts';
 
 const SERVICE = 'org.apache.cassandra.db:type=StorageService';
-const FULL_METRICS = 'org.apache.cassandra.metrics:type=AutoRepair,repairType=full';
+const FULL_REPAIR_METRICS = 'org.apache.cassandra.metrics:type=AutoRepair,repairType=full';
 
 const count = z.number().int().nonnegative();
 
@@ -54,29 +54,29 @@ const STATES: Readonly<Record<string, RepairState['state']>> = {
 
 /** Reads the state of a repair that was started since Cassandra's last restart. */
 export function repairStatusRequest(number: number): JmxRequest<RepairState> {
-  const answer = z
+  const resultSchema = z
     .array(z.string())
     .nullable()
-    .transform((found): RepairState => {
-      const [state = '', said = ''] = found ?? [];
-      return { state: STATES[state] ?? 'unknown', said };
+    .transform((status): RepairState => {
+      const [state = '', message = ''] = status ?? [];
+      return { state: STATES[state] ?? 'unknown', said: message };
     });
-  return jmxExec(SERVICE, { operation: 'getParentRepairStatus', parameters: [number] }, answer);
+  return jmxExec(SERVICE, { operation: 'getParentRepairStatus', parameters: [number] }, resultSchema);
 }
 
 /** JVM start time in ms. Repair numbers reset at each start. */
-export const javaStart = jmxRead('java.lang:type=Runtime', { StartTime: count });
+export const jvmStartTimeRequest = jmxRead('java.lang:type=Runtime', { StartTime: count });
 
 /** Metrics of Cassandra's automatic repair rounds. */
-export const scheduledRound = [
-  javaStart,
-  jmxRead(`${FULL_METRICS},name=RepairsInProgress`, { Value: count }),
-  jmxRead(`${FULL_METRICS},name=FailedTokenRangesCount`, { Value: count }),
-  jmxRead(`${FULL_METRICS},name=SkippedTokenRangesCount`, { Value: count }),
-  jmxRead(`${FULL_METRICS},name=SkippedTablesCount`, { Value: count }),
-  jmxRead(`${FULL_METRICS},name=RepairTurnMyTurn`, { Count: count }),
-  jmxRead(`${FULL_METRICS},name=RepairTurnMyTurnDueToPriority`, { Count: count }),
-  jmxRead(`${FULL_METRICS},name=RepairTurnMyTurnForceRepair`, { Count: count }),
+export const autoRepairMetricRequests = [
+  jvmStartTimeRequest,
+  jmxRead(`${FULL_REPAIR_METRICS},name=RepairsInProgress`, { Value: count }),
+  jmxRead(`${FULL_REPAIR_METRICS},name=FailedTokenRangesCount`, { Value: count }),
+  jmxRead(`${FULL_REPAIR_METRICS},name=SkippedTokenRangesCount`, { Value: count }),
+  jmxRead(`${FULL_REPAIR_METRICS},name=SkippedTablesCount`, { Value: count }),
+  jmxRead(`${FULL_REPAIR_METRICS},name=RepairTurnMyTurn`, { Count: count }),
+  jmxRead(`${FULL_REPAIR_METRICS},name=RepairTurnMyTurnDueToPriority`, { Count: count }),
+  jmxRead(`${FULL_REPAIR_METRICS},name=RepairTurnMyTurnForceRepair`, { Count: count }),
 ] as const;
 
 /** The cluster's members and keyspaces. */

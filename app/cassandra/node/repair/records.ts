@@ -28,7 +28,7 @@ const schema = z.object({
 export type RepairRecords = Readonly<z.infer<typeof schema>>;
 
 /** @returns undefined if the file is missing or invalid. */
-export async function readRecords(dataFolder: string): Promise<RepairRecords | undefined> {
+export async function readRepairRecords(dataFolder: string): Promise<RepairRecords | undefined> {
   const text = await readFileIfExists(join(dataFolder, FILE));
   if (text === undefined) return undefined;
   try {
@@ -39,13 +39,13 @@ export async function readRecords(dataFolder: string): Promise<RepairRecords | u
 }
 
 /** Merges changes into the stored records. @param now in ms. */
-export async function record(
+export async function updateRepairRecords(
   dataFolder: string,
   changes: Partial<Omit<RepairRecords, 'since'>>,
   now: number,
 ): Promise<RepairRecords> {
-  const before = (await readRecords(dataFolder)) ?? { since: new Date(now).toISOString() };
-  const records = { ...before, ...changes };
+  const existing = (await readRepairRecords(dataFolder)) ?? { since: new Date(now).toISOString() };
+  const records = { ...existing, ...changes };
   await writeConfiguration(dataFolder, [{ name: FILE, text: `${JSON.stringify(records, null, 2)}\n` }]);
   return records;
 }
@@ -64,7 +64,7 @@ export type RepairMetrics = z.infer<typeof repairMetrics>;
 
 /** @throws Error if there are no records yet. */
 export async function readRepairMetrics(dataFolder: string, now: number): Promise<RepairMetrics> {
-  const records = await readRecords(dataFolder);
+  const records = await readRepairRecords(dataFolder);
   if (records === undefined) throw new Error('no repair is noted yet');
   const { since, rows, decisions } = records;
   const oldest = Math.min(...[rows, decisions].map((at) => Date.parse(at ?? since)));

@@ -6,8 +6,13 @@
 import { DAY_MS } from '../../../platform/durations.ts';
 import type { Log } from '../../../platform/log.ts';
 import { type ManagementClient, ManagementError } from '../management/client.ts';
-import { membersAndKeyspaces, repairStatusRequest, scheduledRound, startRepairRequest } from './jmx-requests.ts';
-import { readRecords, record } from './records.ts';
+import {
+  autoRepairMetricRequests,
+  membersAndKeyspaces,
+  repairStatusRequest,
+  startRepairRequest,
+} from './jmx-requests.ts';
+import { readRepairRecords, updateRepairRecords } from './records.ts';
 
 /**
  * The keyspace that uses cross-region LWTs. They are accepted by a global quorum, but the coordinator waits for the
@@ -31,7 +36,8 @@ export function createRepairScheduler(deps: SchedulerDeps): () => Promise<void> 
   const trackAutoRepair = createAutoRepairTracker(deps);
   const repairPaxos = createPaxosRepairer(deps);
   return async () => {
-    if ((await readRecords(deps.dataFolder)) === undefined) await record(deps.dataFolder, {}, deps.now());
+    if ((await readRepairRecords(deps.dataFolder)) === undefined)
+      await updateRepairRecords(deps.dataFolder, {}, deps.now());
     for (const step of [trackAutoRepair, repairPaxos]) {
       await step().catch((error: unknown) => {
         // Cassandra is down or starting, which the health checks already report.
@@ -42,51 +48,58 @@ export function createRepairScheduler(deps: SchedulerDeps): () => Promise<void> 
 }
 
 function createAutoRepairTracker({ management, dataFolder, log, now }: SchedulerDeps): () => Promise<void> {
-  let idleAfter: string | undefined;
+  let previouslyIdleRound: string | undefined;
   return async () => {
-    const [{ StartTime }, running, failed, skipped, skippedTables, ...turns] = await management.ask(...scheduledRound);
-    const rounds = turns.reduce((sum, { Count }) => sum + Count, 0);
-    const round = `${StartTime}/${rounds}`;
+    const [{ StartTime }, running, failed, skipped, skippedTables, ...roundCounters] = await management.ask(
+      ...autoRepairMetricRequests,
+    );
+    const roundCount = roundCounters.reduce((sum, { Count }) => sum + Count, 0);
+    const roundId = `${StartTime}/${roundCount}`;
     // Cassandra counts a round shortly before it reports it as running, so require two consecutive idle readings.
-    const hasEnded = running.Value === 0 && idleAfter === round;
-    idleAfter = running.Value === 0 ? round : undefined;
-    if (!hasEnded || rounds === 0 || (await readRecords(dataFolder))?.round === round) return;
+    const hasEnded = running.Value === 0 && previouslyIdleRound === roundId;
+    previouslyIdleRound = running.Value === 0 ? roundId : undefined;
+    if (!hasEnded || roundCount === 0 || (await readRepairRecords(dataFolder))?.round === roundId) return;
     const unrepaired = { failedRanges: failed.Value, skippedRanges: skipped.Value, skippedTables: skippedTables.Value };
     const isComplete = Object.values(unrepaired).every((count) => count === 0);
-    await record(dataFolder, { round, ...(isComplete ? { rows: isoTime(now()) } : {}) }, now());
+    await updateRepairRecords(dataFolder, { round: roundId, ...(isComplete ? { rows: isoTime(now()) } : {}) }, now());
     if (isComplete) log.info('scheduled repair completed');
     else log.warn(unrepaired, 'scheduled repair was incomplete: the next round retries');
   };
 }
 
 function createPaxosRepairer({ management, address, dataFolder, log, now }: SchedulerDeps): () => Promise<void> {
-  let running: number | undefined;
-  let triedAt = Number.NEGATIVE_INFINITY;
-  const done = async () => {
-    await record(dataFolder, { decisions: isoTime(now()) }, now());
+  let runningRepairNumber: number | undefined;
+  let lastAttemptAt = Number.NEGATIVE_INFINITY;
+  const recordSuccess = async () => {
+    await updateRepairRecords(dataFolder, { decisions: isoTime(now()) }, now());
     log.info('Paxos repair completed');
   };
   return async () => {
-    if (running !== undefined) {
-      const [{ state, said }] = await management.ask(repairStatusRequest(running));
+    if (runningRepairNumber !== undefined) {
+      const [{ state, said: statusMessage }] = await management.ask(repairStatusRequest(runningRepairNumber));
       if (state === 'running') return;
-      running = undefined;
-      if (state === 'done') await done();
-      else log.warn({ reason: said }, 'Paxos repair failed and will be retried');
+      runningRepairNumber = undefined;
+      if (state === 'done') await recordSuccess();
+      else log.warn({ reason: statusMessage }, 'Paxos repair failed and will be retried');
       return;
     }
-    if (now() - triedAt < RETRY_MS) return;
+    if (now() - lastAttemptAt < RETRY_MS) return;
     const [{ EndpointToHostId, Keyspaces }] = await management.ask(membersAndKeyspaces);
-    const { decisions } = (await readRecords(dataFolder)) ?? {};
-    const isDue = isPaxosRepairDue({ now: now(), address, members: Object.keys(EndpointToHostId), last: decisions });
+    const { decisions: lastPaxosRepairAt } = (await readRepairRecords(dataFolder)) ?? {};
+    const isDue = isPaxosRepairDue({
+      now: now(),
+      address,
+      members: Object.keys(EndpointToHostId),
+      last: lastPaxosRepairAt,
+    });
     if (!isDue || !Keyspaces.includes(PAXOS_KEYSPACE)) return;
-    triedAt = now();
-    const [number] = await management.ask(
+    lastAttemptAt = now();
+    const [repairNumber] = await management.ask(
       startRepairRequest({ keyspace: PAXOS_KEYSPACE, what: 'decisions', ranges: 'primary' }),
     );
     // Zero means that there are no other replicas.
-    if (number === 0) await done();
-    else running = number;
+    if (repairNumber === 0) await recordSuccess();
+    else runningRepairNumber = repairNumber;
   };
 }
 

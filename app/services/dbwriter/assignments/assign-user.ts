@@ -18,22 +18,22 @@ type AssignInput = Parameters<AssignmentWriter['settleUser']>[0];
 
 interface AssignmentOptions {
   /** @default - all users are treated as belonging to another issuer */
-  readonly accountOf?: AccountLookup;
+  readonly lookUpAccount?: AccountLookup;
   /** Called after a user's uid is replaced, before the new uid is returned. @default - no-op */
   readonly onReplaced?: () => Promise<void>;
 }
 
-const FOREIGN: AccountLookup = async () => ({ state: 'foreign' });
+const ALWAYS_FOREIGN: AccountLookup = async () => ({ state: 'foreign' });
 const REVOKED: AssignOutcome = { outcome: 'refused', refusal: 'old-generation' };
 
 export function createAssignmentCommands(store: AssignmentStore, options: AssignmentOptions = {}): AssignmentWriter {
-  const { accountOf = FOREIGN, onReplaced = async () => undefined } = options;
-  const account = forWholeAccount(store);
+  const { lookUpAccount = ALWAYS_FOREIGN, onReplaced = async () => undefined } = options;
+  const accountUsers = forWholeAccount(store);
   return {
-    settleUser: (input) => retryOnConflict(() => assignOnce(store, input, { accountOf, onReplaced })),
+    settleUser: (input) => retryOnConflict(() => assignOnce(store, input, { lookUpAccount, onReplaced })),
     applyAccountEvent: async (event) => {
-      if (event.kind === 'delete') await account.retireUser(event.email);
-      else await account.endOlderCredentials(event.email, { generation: event.generation });
+      if (event.kind === 'delete') await accountUsers.retireUser(event.email);
+      else await accountUsers.endOlderCredentials(event.email, { generation: event.generation });
       return { outcome: 'applied' };
     },
   };
@@ -41,12 +41,12 @@ export function createAssignmentCommands(store: AssignmentStore, options: Assign
 
 /**
  * Retries a read-modify-write of a user until it succeeds without a conflict.
- * @param decide resolves to undefined if the user changed after it was read
+ * @param attempt resolves to undefined if the user changed after it was read
  * @throws StoreUnavailable if every attempt conflicts
  */
-export async function retryOnConflict<Value>(decide: () => Promise<Value | undefined>): Promise<Value> {
+export async function retryOnConflict<Value>(attempt: () => Promise<Value | undefined>): Promise<Value> {
   for (let attempts = 0; attempts < MAX_ATTEMPTS; attempts += 1) {
-    const result = await decide();
+    const result = await attempt();
     if (result !== undefined) return result;
   }
   throw new StoreUnavailable(`a user changed ${MAX_ATTEMPTS} times while a node was being assigned: try again`);
@@ -63,16 +63,16 @@ async function assignOnce(
   const { pattern, user: seen } = await store.confirmedUser(user, { clientAddress: email });
   if (pattern === undefined) return { outcome: 'unknown-service' };
   const claims = { generation: BigInt(input.generation), keysChangedAt: BigInt(input.keysChangedAt), clientState };
-  const decided = decideUser(seen, claims, { newUsers });
-  if (decided.decision === 'refuse') return { outcome: 'refused', refusal: decided.refusal };
+  const result = decideUser(seen, claims, { newUsers });
+  if (result.decision === 'refuse') return { outcome: 'refused', refusal: result.refusal };
   // Check before writing, so that a revoked credential can neither use node capacity nor set the user's client state.
-  if (isRevoked(await options.accountOf(email), claims)) return REVOKED;
-  if (decided.decision === 'assign') return assignUid(store, { user, pattern, seen, claims: decided.user }, options);
+  if (isRevoked(await options.lookUpAccount(email), claims)) return REVOKED;
+  if (result.decision === 'assign') return assignUid(store, { user, pattern, seen, claims: result.user }, options);
   // Unreachable: a user without a record is always assigned or rejected above.
   if (seen === undefined) return undefined;
-  if (decided.decision === 'accept') return settledOutcome(pattern, seen);
-  const raised = await store.raiseUser(user, { seen, claims: decided.user });
-  return raised === 'raised' ? settledOutcome(pattern, { ...seen, ...decided.user }) : undefined;
+  if (result.decision === 'accept') return successOutcome(pattern, seen);
+  const updateOutcome = await store.raiseUser(user, { seen, claims: result.user });
+  return updateOutcome === 'raised' ? successOutcome(pattern, { ...seen, ...result.user }) : undefined;
 }
 
 /**
@@ -84,7 +84,7 @@ function isRevoked(account: AccountState, { generation }: UserClaims): boolean {
   return generation > 0n && generation < BigInt(account.generation);
 }
 
-interface NewUid {
+interface UidAssignment {
   readonly user: ServiceUser;
   readonly pattern: string;
   /** The user's record as it was read. The write succeeds only if the record is unchanged. */
@@ -95,24 +95,24 @@ interface NewUid {
 /** Gives the user a new uid on a storage node. Returns undefined on a write conflict. */
 async function assignUid(
   store: AssignmentStore,
-  { user, pattern, seen, claims }: NewUid,
-  { accountOf, onReplaced }: Required<AssignmentOptions>,
+  { user, pattern, seen, claims }: UidAssignment,
+  { lookUpAccount, onReplaced }: Required<AssignmentOptions>,
 ): Promise<AssignOutcome | undefined> {
   const assigned = await store.assignUser(user, { seen, claims });
   if (assigned.outcome !== 'assigned') return assigned.outcome === 'no-capacity' ? assigned : undefined;
   if (seen !== undefined) {
     await onReplaced();
-    return settledOutcome(pattern, assigned.user);
+    return successOutcome(pattern, assigned.user);
   }
   // Check again: an account event delivered between the first check and the insert found no record to update.
-  const account = await accountOf(user.email);
-  if (!isRevoked(account, claims)) return settledOutcome(pattern, assigned.user);
+  const account = await lookUpAccount(user.email);
+  if (!isRevoked(account, claims)) return successOutcome(pattern, assigned.user);
   if (account.state === 'live') await store.endOlderCredentials(user.email, { generation: account.generation });
   else await store.retireUser(user.email);
   return REVOKED;
 }
 
-function settledOutcome(
+function successOutcome(
   pattern: string,
   { uid, node, ...claims }: Pick<Assignment, 'uid' | 'node'> & UserClaims,
 ): AssignOutcome {

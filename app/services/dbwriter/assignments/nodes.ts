@@ -38,9 +38,9 @@ export function createNodeCommands({
       return updated === 'updated' ? { outcome: 'revoked', revokedAt } : { outcome: updated };
     },
     removeNode: async ({ service, node }) => ({ outcome: await store.removeNode(service, node) }),
-    unassignNode: async ({ service, ...part }) => ({
+    unassignNode: async ({ service, ...page }) => ({
       outcome: 'unassigned',
-      ...(await store.unassignNode(service, part)),
+      ...(await store.unassignNode(service, page)),
     }),
 
     findAccount: async ({ email }) => {
@@ -50,9 +50,9 @@ export function createNodeCommands({
         : { outcome: 'found', email: `${account.uid}@${accountsHost}` };
     },
     showUser: async (user) => {
-      const { user: found } = await store.confirmedUser(user, REQUESTER);
-      if (found === undefined) return { outcome: 'unknown-user' };
-      const { uid, node, hasNode, generation, keysChangedAt, clientState } = found;
+      const { user: assignment } = await store.confirmedUser(user, REQUESTER);
+      if (assignment === undefined) return { outcome: 'unknown-user' };
+      const { uid, node, hasNode, generation, keysChangedAt, clientState } = assignment;
       return {
         outcome: 'known',
         uid,
@@ -81,21 +81,21 @@ export function createNodeCommands({
     switchUser: (input) => switchUser(store, input),
 
     // Lists the data that remains on storage nodes under replaced uids.
-    listLeftData: async ({ service, ...part }) => {
-      const data = await store.leftData(service, part);
-      const shown = data.map(({ generation, keysChangedAt, ...rest }) => ({
+    listLeftData: async ({ service, ...page }) => {
+      const data = await store.leftData(service, page);
+      const serialized = data.map(({ generation, keysChangedAt, ...rest }) => ({
         ...rest,
         generation: String(generation),
         keysChangedAt: String(keysChangedAt),
       }));
-      return { outcome: 'listed', data: shown };
+      return { outcome: 'listed', data: serialized };
     },
     forgetData: async ({ service, ...data }) => {
       await store.forgetData(service, data);
       return { outcome: 'forgotten' };
     },
-    recountNodes: async (counted) => {
-      await store.recountNodes(counted);
+    recountNodes: async (input) => {
+      await store.recountNodes(input);
       return { outcome: 'recounted' };
     },
   };

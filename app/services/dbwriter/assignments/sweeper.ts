@@ -13,18 +13,18 @@ import type { AssignmentStore, LeftData } from '../../../storage/assignment-port
 import type { StorageClient } from '../../syncstorage/client.ts';
 import type { AccountLookup } from './accounts.ts';
 
-const EVERY_MS = 5000;
-const ROWS_AT_ONCE = 100;
+const SWEEP_INTERVAL_MS = 5000;
+const PAGE_SIZE = 100;
 /**
  * Entries younger than this are re-read on every sweep. Entries are sorted by the start time of their write, so recent
  * entries can appear out of order.
  */
-const SETTLED_MS = 60_000;
+const REORDER_WINDOW_MS = 60_000;
 /**
  * How long a command waits for its sweep. After that, the sweep continues in the background. The command's caller times
  * out after 1,700 ms.
  */
-const WAIT_MS_MAX = 500;
+const SWEEP_WAIT_TIMEOUT_MS = 500;
 /**
  * Failures are logged only after they have lasted this long, so that a restart of the storage service causes no
  * warning.
@@ -81,8 +81,8 @@ export function startSweeper(options: SweeperOptions): Sweeper {
     running = queued;
     return queued;
   };
-  const timer = setInterval(enqueue, EVERY_MS).unref();
-  const sweep = () => withTimeout(enqueue(), WAIT_MS_MAX).catch(() => undefined);
+  const timer = setInterval(enqueue, SWEEP_INTERVAL_MS).unref();
+  const sweep = () => withTimeout(enqueue(), SWEEP_WAIT_TIMEOUT_MS).catch(() => undefined);
   return {
     sweep,
     after: (command) => async (input) => {
@@ -106,42 +106,42 @@ interface SweepOptions extends SweeperOptions {
 
 function createSweep({ store, accountOf, storage, node, now, signal }: SweepOptions): () => Promise<void> {
   /** All entries up to this cursor have been processed. */
-  let settled: string | undefined;
+  let processedCursor: string | undefined;
   /** The uids of processed entries that come after the cursor. */
-  const done = new Set<number>();
+  const processedUids = new Set<number>();
   /** Each user's most recently replaced uid, whose data is retained until the purge. */
-  const lastLeft = new Map<string, number>();
+  const retainedUidByUser = new Map<string, number>();
 
-  const handle = async ({ email, uid, node: leftNode }: LeftData) => {
-    if (leftNode !== node || done.has(uid)) return;
+  const processEntry = async ({ email, uid, node: entryNode }: LeftData) => {
+    if (entryNode !== node || processedUids.has(uid)) return;
     const client = await storage();
     await client.revoke([{ uid, node }]);
-    const before = lastLeft.get(email);
-    const isGone = (await accountOf(email)).state === 'deleted';
+    const previousUid = retainedUidByUser.get(email);
+    const isAccountDeleted = (await accountOf(email)).state === 'deleted';
     // Cassandra may list a uid twice.
-    const older = before === undefined || before === uid ? [] : [before];
-    const doomed = [...older, ...(isGone ? [uid] : [])].map((one) => ({ uid: one, node }));
-    if (doomed.length > 0) await client.deleteData(doomed);
-    if (isGone) lastLeft.delete(email);
-    else lastLeft.set(email, uid);
-    done.add(uid);
+    const supersededUids = previousUid === undefined || previousUid === uid ? [] : [previousUid];
+    const toDelete = [...supersededUids, ...(isAccountDeleted ? [uid] : [])].map((oldUid) => ({ uid: oldUid, node }));
+    if (toDelete.length > 0) await client.deleteData(toDelete);
+    if (isAccountDeleted) retainedUidByUser.delete(email);
+    else retainedUidByUser.set(email, uid);
+    processedUids.add(uid);
   };
-  async function* leftBefore(time: number): AsyncGenerator<LeftData> {
-    for (let after = settled, isMore = true; isMore && !signal.aborted; ) {
-      const page = await store.leftData(SYNC_SERVICE, { leftBefore: time, after, rowsMax: ROWS_AT_ONCE });
+  async function* entriesBefore(time: number): AsyncGenerator<LeftData> {
+    for (let after = processedCursor, hasMore = true; hasMore && !signal.aborted; ) {
+      const page = await store.leftData(SYNC_SERVICE, { leftBefore: time, after, rowsMax: PAGE_SIZE });
       yield* page;
       after = page.at(-1)?.cursor;
-      isMore = page.length === ROWS_AT_ONCE;
+      hasMore = page.length === PAGE_SIZE;
     }
   }
   return async () => {
-    for await (const left of leftBefore(now() - SETTLED_MS)) {
-      await handle(left);
-      done.delete(left.uid);
-      settled = left.cursor;
+    for await (const entry of entriesBefore(now() - REORDER_WINDOW_MS)) {
+      await processEntry(entry);
+      processedUids.delete(entry.uid);
+      processedCursor = entry.cursor;
     }
     // Process recent entries without advancing the cursor. The cutoff is in the future, because an entry's timestamp
     // can be a few seconds ahead of this clock.
-    for await (const left of leftBefore(now() + SETTLED_MS)) await handle(left);
+    for await (const left of entriesBefore(now() + REORDER_WINDOW_MS)) await processEntry(left);
   };
 }

@@ -25,17 +25,17 @@ interface SyncDataOptions {
 }
 
 export function createSyncData({ reader, storage, accountsHost }: SyncDataOptions): SyncData {
-  const usersOf = async (uid: string): Promise<readonly StorageUser[]> => {
+  const findStorageUsers = async (uid: string): Promise<readonly StorageUser[]> => {
     const firefoxUser = `${uid}@${accountsHost}`;
     const emails = [firefoxUser, thunderbirdUser(firefoxUser)];
-    const found = await Promise.all(emails.map((email) => reader.findUser({ service: SYNC_SERVICE, email })));
-    return found.flatMap(({ user }) => (user?.hasNode === true ? [{ uid: user.uid, node: user.node }] : []));
+    const lookups = await Promise.all(emails.map((email) => reader.findUser({ service: SYNC_SERVICE, email })));
+    return lookups.flatMap(({ user }) => (user?.hasNode === true ? [{ uid: user.uid, node: user.node }] : []));
   };
   const callStorage = async <Value>(
     uid: string,
     call: (client: StorageClient, users: readonly StorageUser[]) => Promise<Value>,
   ): Promise<Value> => {
-    const users = await usersOf(uid);
+    const users = await findStorageUsers(uid);
     try {
       return await call(await storage(), users);
     } catch (cause) {

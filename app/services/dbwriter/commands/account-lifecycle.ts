@@ -8,7 +8,7 @@
 import { normalizeEmail } from '../../../domain/accounts/email-address.ts';
 import { nextGeneration } from '../../../domain/accounts/generation.ts';
 import { isContested, withSignUpMark } from '../../../domain/accounts/sign-up-marks.ts';
-import { accountBeforeSignUp, findAccountByAddress } from '../../../storage/account-lookup.ts';
+import { findAccountBeforeSignUp, findAccountByAddress } from '../../../storage/account-lookup.ts';
 import type { AccountWriter, CommandInput } from '../../../storage/commands/table.ts';
 import type { AccountRecord, SealedAccountRecord } from '../../../storage/records.ts';
 import { auditAccount } from '../command-audit.ts';
@@ -17,12 +17,12 @@ import {
   type AccountSecrets,
   authenticatePassword,
   checkPassword,
-  makeCode,
+  encryptSecrets,
+  generateCode,
+  readAccountWithSecrets,
   rejectWeakVerifier,
-  sealedAccount,
-  sealSecrets,
 } from './account-secrets.ts';
-import { type CommandContext, CommandRefused, tryPostMail } from './context.ts';
+import { type CommandContext, CommandRefused, tryQueueEmail } from './context.ts';
 import { tryPutDevice } from './devices.ts';
 import { issueSession } from './new-tokens.ts';
 
@@ -38,7 +38,7 @@ export function createAccountLifecycle(
   return {
     createAccount: async (input) => {
       rejectTestOptions(context, input);
-      const claimed = await claimAddress(context, input);
+      const claimed = await claimEmailAddress(context, input);
       if (claimed === undefined) return { outcome: 'email-taken' };
       const { account, secrets, code } = claimed;
       const { uid, verified } = account;
@@ -58,8 +58,8 @@ export function createAccountLifecycle(
       });
       const deviceId = await tryPutDevice(context, { uid, sessionStoredId: session.storedId, device });
       if (!verified) {
-        const mailContext = { ...mail, ...language(input) };
-        await tryPostMail(
+        const mailContext = { ...mail, ...languageOption(input) };
+        await tryQueueEmail(
           context,
           { kind: 'verify-email', to: account.email, uid, code, context: mailContext },
           { account },
@@ -75,13 +75,13 @@ export function createAccountLifecycle(
     },
 
     destroyAccount: async (input) => {
-      const proven = await authenticatePassword(context, input);
-      if (proven.outcome !== 'right') return proven;
+      const auth = await authenticatePassword(context, input);
+      if (auth.outcome !== 'right') return auth;
       // A contested account cannot be deleted. Otherwise an attacker could clear the mark by deleting the account and
       // signing up again.
-      if (isContested(proven.account)) return { outcome: 'contested' };
+      if (isContested(auth.account)) return { outcome: 'contested' };
       const at = now();
-      const deleted = await store.deleteAccount(proven.account, {
+      const deleted = await store.deleteAccount(auth.account, {
         deadAt: at,
         onlyUnverified: false,
         events: [deleteEvent(input.uid, at)],
@@ -97,7 +97,7 @@ export function createAccountLifecycle(
  * internationalized. If the insert fails, the owner is read from all regions. The owner may be a replaceable unverified
  * account that has not replicated to this region yet.
  */
-async function claimAddress(context: CommandContext, input: CommandInput<'createAccount'>) {
+async function claimEmailAddress(context: CommandContext, input: CommandInput<'createAccount'>) {
   const { store, now } = context;
   const { email, request } = input;
   const startedAt = now();
@@ -110,12 +110,12 @@ async function claimAddress(context: CommandContext, input: CommandInput<'create
     const created = await store.createAccount(candidate.account, { replacesUid: owner?.uid, events });
     return created === 'created' ? candidate : undefined;
   };
-  const known = await accountBeforeSignUp(store, email, request);
-  const claimed = await tryClaim(known);
-  if (claimed !== undefined || known !== undefined) return claimed;
+  const existing = await findAccountBeforeSignUp(store, email, request);
+  const claimed = await tryClaim(existing);
+  if (claimed !== undefined || existing !== undefined) return claimed;
   const owner = await findAccountByAddress(store, email, request);
-  const isOlder = owner !== undefined && owner.createdAt < startedAt - CLOCK_SKEW_MS;
-  return isOlder ? tryClaim(owner) : undefined;
+  const predatesRequest = owner !== undefined && owner.createdAt < startedAt - CLOCK_SKEW_MS;
+  return predatesRequest ? tryClaim(owner) : undefined;
 }
 
 /**
@@ -128,17 +128,17 @@ async function checkReplacement(
   replaced: AccountRecord,
   { email, password, request }: CommandInput<'createAccount'>,
 ): Promise<'same-password' | 'contested' | 'blocked'> {
-  const counted = await context.limits.countReplacement(email);
-  if (counted === 'blocked') return 'blocked';
+  const limitOutcome = await context.limits.countReplacement(email);
+  if (limitOutcome === 'blocked') return 'blocked';
   // This is the last replacement that the rate limit allows. The mailbox owner could not replace this account in turn,
   // so treat it as contested.
-  if (counted === 'last') return 'contested';
-  const sealed = await sealedAccount(context, replaced, request);
+  if (limitOutcome === 'last') return 'contested';
+  const sealed = await readAccountWithSecrets(context, replaced, request);
   if (sealed === undefined || isContested(sealed)) return 'contested';
   return checkPassword(sealed, password, context.keyring).outcome === 'right' ? 'same-password' : 'contested';
 }
 
-function language({ request }: CommandInput<'createAccount'>) {
+function languageOption({ request }: CommandInput<'createAccount'>) {
   return request.acceptLanguage === null ? {} : { acceptLanguage: request.acceptLanguage };
 }
 
@@ -165,7 +165,7 @@ function newAccount(
   const generation = replaced === undefined ? createdAt : nextGeneration(createdAt, replaced.generation);
   const verifyHash = Buffer.from(password.verifyHash, 'hex');
   const secrets = { kA: random(KEY_BYTES), wrapWrapKb: random(KEY_BYTES), verifyHash };
-  const { code, sealed } = makeCode(`email-code:${uid}`, context);
+  const { code, sealed } = generateCode(`email-code:${uid}`, context);
   const account = {
     uid,
     // Reuse the replaced account's primary key, so that two concurrent sign-ups contend for the same row.
@@ -179,7 +179,7 @@ function newAccount(
     authSalt: password.authSalt,
     lockedAt: null,
     locale: request.acceptLanguage,
-    sealedSecrets: sealSecrets(secrets, { uid, generation }, context),
+    sealedSecrets: encryptSecrets(secrets, { uid, generation }, context),
     sealedEmailCode: withSignUpMark(sealed, contested ? 'contested' : 'expires'),
     sealedUnlockCode: null,
   };

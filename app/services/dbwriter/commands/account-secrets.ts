@@ -13,7 +13,7 @@ import type { StretchedPassword } from '../../../storage/commands/values.ts';
 import type { AccountKey, Requester } from '../../../storage/ports.ts';
 import { type AccountRecord, FORCED_RESET_SALT, type SealedAccountRecord } from '../../../storage/records.ts';
 import type { TooManyGuesses } from '../limits/password-limits.ts';
-import { type CommandContext, CommandRefused, tryPostMail } from './context.ts';
+import { type CommandContext, CommandRefused, tryQueueEmail } from './context.ts';
 import { rememberSpelling, spellingToTry } from './spellings.ts';
 
 export interface AccountSecrets {
@@ -35,20 +35,20 @@ type SecretsVersion = { readonly uid: Hex; readonly generation: number };
  * Encrypts an account's secrets, bound to its uid and generation. An old verifier copied back into the row fails to
  * decrypt.
  */
-export function sealSecrets(
+export function encryptSecrets(
   { kA, wrapWrapKb, verifyHash }: AccountSecrets,
-  purpose: SecretsVersion,
+  version: SecretsVersion,
   { keyring, random }: SealingDeps,
 ): string {
   return sealWithKeyring(Buffer.concat([kA, wrapWrapKb, verifyHash]), {
     keyring,
     random,
-    context: secretsContext(purpose),
+    context: secretsContext(version),
   });
 }
 
 /** @throws SealBroken */
-export function openSecrets(account: SealedAccountRecord, keyring: SealingKeyring): AccountSecrets {
+export function decryptSecrets(account: SealedAccountRecord, keyring: SealingKeyring): AccountSecrets {
   const bytes = openWithKeyring(account.sealedSecrets, { keyring, context: secretsContext(account) });
   return { kA: bytes.subarray(0, 32), wrapWrapKb: bytes.subarray(32, 64), verifyHash: bytes.subarray(64) };
 }
@@ -64,13 +64,13 @@ export const CODE_BYTES = 16;
 type CodePurpose = `email-code:${Hex}` | `unlock-code:${Hex}`;
 
 /** Generates a code. `code` is emailed to the user, and its encrypted form `sealed` is stored. */
-export function makeCode(purpose: CodePurpose, { keyring, random }: SealingDeps): { code: Hex; sealed: string } {
+export function generateCode(purpose: CodePurpose, { keyring, random }: SealingDeps): { code: Hex; sealed: string } {
   const code = random(CODE_BYTES);
   return { code: code.toString('hex'), sealed: sealWithKeyring(code, { keyring, random, context: purpose }) };
 }
 
 /** @throws SealBroken */
-export function openCode(sealed: string, purpose: CodePurpose, keyring: SealingKeyring): Hex {
+export function decryptCode(sealed: string, purpose: CodePurpose, keyring: SealingKeyring): Hex {
   return openWithKeyring(sealed, { keyring, context: purpose }).toString('hex');
 }
 
@@ -84,7 +84,7 @@ export function sameCode(left: Hex, right: Hex): boolean {
 /** The salt and hashing scheme of an account's password. */
 type HashParameters = Pick<StretchedPassword, 'authSalt' | 'verifierVersion'>;
 
-type PasswordChecked =
+type PasswordCheckResult =
   | { readonly outcome: 'right'; readonly secrets: AccountSecrets }
   | { readonly outcome: 'wrong-password' }
   | ({ readonly outcome: 'password-moved' } & HashParameters);
@@ -97,7 +97,7 @@ export function checkPassword(
   account: SealedAccountRecord,
   password: StretchedPassword,
   keyring: SealingKeyring,
-): PasswordChecked {
+): PasswordCheckResult {
   const { authSalt, verifierVersion } = account;
   // A forced reset replaces the salt but leaves the old verifier in the encrypted secrets. Check for it explicitly,
   // because a caller could send the placeholder salt with the old hash.
@@ -105,9 +105,9 @@ export function checkPassword(
   if (mustReset || password.authSalt !== authSalt || password.verifierVersion !== verifierVersion) {
     return { outcome: 'password-moved', authSalt, verifierVersion };
   }
-  const secrets = openSecrets(account, keyring);
-  const right = timingSafeEqual(secrets.verifyHash, Buffer.from(password.verifyHash, 'hex'));
-  return right ? { outcome: 'right', secrets } : { outcome: 'wrong-password' };
+  const secrets = decryptSecrets(account, keyring);
+  const matches = timingSafeEqual(secrets.verifyHash, Buffer.from(password.verifyHash, 'hex'));
+  return matches ? { outcome: 'right', secrets } : { outcome: 'wrong-password' };
 }
 
 type PasswordAttempt = {
@@ -136,50 +136,55 @@ export function authenticatePassword(
 ): Promise<PasswordAuthResult | TooManyGuesses> {
   const { email, request } = attempt;
   const guess = { clientAddress: request.clientAddress, email };
-  return context.limits.checkGuess(guess, () => checkPasswordEverywhere(context, attempt));
+  return context.limits.checkGuess(guess, () => checkPasswordAcrossRegions(context, attempt));
 }
 
-async function checkPasswordEverywhere(context: CommandContext, attempt: PasswordAttempt): Promise<PasswordAuthResult> {
+async function checkPasswordAcrossRegions(
+  context: CommandContext,
+  attempt: PasswordAttempt,
+): Promise<PasswordAuthResult> {
   const { store, limits } = context;
   const { uid, email, request } = attempt;
-  const local = await store.sealedAccountByEmail(email, request);
-  const seen = await checkAgainstAccount(context, local, attempt);
+  const localAccount = await store.sealedAccountByEmail(email, request);
+  const localResult = await checkAgainstAccount(context, localAccount, attempt);
   // These results need no cross-region read. The store has already checked other regions for a missing row, and an
   // unlock replicates quickly.
-  if (local === undefined || seen.outcome === 'right' || seen.outcome === 'locked') return seen;
+  if (localAccount === undefined || localResult.outcome === 'right' || localResult.outcome === 'locked')
+    return localResult;
   // The local row may be stale, holding a previous password or a previous account.
   const account = await store
     .confirmedAccount({ uid, normalizedEmail: email }, request)
     .catch(async (error: unknown) => {
       // Count the unconfirmed failure. Otherwise an attacker who makes cross-region reads fail could guess without
       // limit.
-      if (seen.outcome === 'wrong-password')
-        await limits.recordFailure({ clientAddress: request.clientAddress, email: local.email });
+      if (localResult.outcome === 'wrong-password')
+        await limits.recordFailure({ clientAddress: request.clientAddress, email: localAccount.email });
       throw error;
     });
-  const confirmed = await checkAgainstAccount(context, account, attempt);
-  if (account !== undefined && confirmed.outcome === 'wrong-password') {
+  const globalResult = await checkAgainstAccount(context, account, attempt);
+  if (account !== undefined && globalResult.outcome === 'wrong-password') {
     const spelling = await spellingToTry(context, account, attempt);
     const failure = { clientAddress: request.clientAddress, email: account.email, hasSpellingHint: spelling !== null };
     const { lock } = await limits.recordFailure(failure);
     if (lock) await lockAndNotify(context, account);
-    if (attempt.typedEmail !== undefined) return { ...confirmed, spelling };
+    if (attempt.typedEmail !== undefined) return { ...globalResult, spelling };
   }
-  return confirmed;
+  return globalResult;
 }
 
 /**
  * Reads an account with its encrypted secrets. Falls back to a cross-region read if the local row is older than
  * `account`.
  */
-export async function sealedAccount(
+export async function readAccountWithSecrets(
   { store }: Pick<CommandContext, 'store'>,
   account: AccountRecord,
   requester: Requester,
 ): Promise<SealedAccountRecord | undefined> {
-  const local = await store.sealedAccountByEmail(account.normalizedEmail, requester);
-  const isStale = local === undefined || local.uid !== account.uid || local.generation < account.generation;
-  return isStale ? store.confirmedAccount(account, requester) : local;
+  const localAccount = await store.sealedAccountByEmail(account.normalizedEmail, requester);
+  const isStale =
+    localAccount === undefined || localAccount.uid !== account.uid || localAccount.generation < account.generation;
+  return isStale ? store.confirmedAccount(account, requester) : localAccount;
 }
 
 /** Checks a password against one row of the account. */
@@ -200,7 +205,7 @@ async function checkAgainstAccount(
 
 /** Locks an account, and stores a new code that unlocks it. */
 export async function lockAccount({ store, keyring, random, now }: CommandContext, account: AccountKey) {
-  const { code, sealed } = makeCode(`unlock-code:${account.uid}`, { keyring, random });
+  const { code, sealed } = generateCode(`unlock-code:${account.uid}`, { keyring, random });
   return { code, outcome: await store.lockAccount(account, { lockedAt: now(), sealedUnlockCode: sealed }) };
 }
 
@@ -216,7 +221,7 @@ async function lockAndNotify(context: CommandContext, account: AccountRecord): P
     code,
     context: { acceptLanguage: locale ?? undefined },
   } as const;
-  await tryPostMail(context, mail, { account });
+  await tryQueueEmail(context, mail, { account });
 }
 
 async function reencryptIfOldKey(
@@ -225,7 +230,7 @@ async function reencryptIfOldKey(
   secrets: AccountSecrets,
 ): Promise<void> {
   if (!isSealedWithOldKey(account.sealedSecrets, keyring)) return;
-  const sealedSecrets = sealSecrets(secrets, account, { keyring, random });
+  const sealedSecrets = encryptSecrets(secrets, account, { keyring, random });
   await store.resealSecrets(account, { seen: account.sealedSecrets, sealedSecrets });
 }
 

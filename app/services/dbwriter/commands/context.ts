@@ -35,7 +35,7 @@ export class CommandRefused extends Error {
 }
 
 /** Queues an email. @returns false if that fails. The change that triggered the email is not rolled back. */
-export async function tryPostMail({ postMail, log }: CommandContext, mail: Mail, owner: MailOwner): Promise<boolean> {
+export async function tryQueueEmail({ postMail, log }: CommandContext, mail: Mail, owner: MailOwner): Promise<boolean> {
   try {
     await postMail(mail, owner);
     return true;

@@ -3,7 +3,7 @@
  * them. At the cap, an old credential is evicted. A new credential is never rejected.
  */
 
-import { holderOf, holdersOf } from '../../../domain/oauth/holders.ts';
+import { holderChain, holderOf } from '../../../domain/oauth/holders.ts';
 import { liveCredential } from '../../../storage/live-tokens.ts';
 import { CREDENTIALS_MAX } from '../../../storage/ports.ts';
 import type { AccountRecord, SessionRecord } from '../../../storage/records.ts';
@@ -14,7 +14,7 @@ import { revoke } from './sign-out.ts';
  * The maximum number of credentials that can descend from one password sign-in. It prevents a stolen session from
  * filling the account's quota.
  */
-const PER_SIGN_IN_MAX = 100;
+const MAX_CREDENTIALS_PER_SIGN_IN = 100;
 /** The maximum number of expired credentials that one request cleans up. */
 const EXPIRED_PER_REQUEST_MAX = 16;
 
@@ -28,7 +28,7 @@ export async function makeRoomForSignIn(context: CommandContext, account: Accoun
     await evict(
       context,
       account,
-      accountVictims(live).slice(0, Math.min(2, Math.max(0, live.length + 1 - CREDENTIALS_MAX))),
+      accountEvictionOrder(live).slice(0, Math.min(2, Math.max(0, live.length + 1 - CREDENTIALS_MAX))),
     );
   } catch (error) {
     context.log.warn({ err: error, uid: account.uid }, "a sign-in could not check the account's number of sessions");
@@ -51,21 +51,21 @@ export async function makeRoomForGrant(
   account: AccountRecord,
   { issuer, clientId, count }: Grant,
 ): Promise<void> {
-  if ((await context.store.countSessions(account)) + count <= PER_SIGN_IN_MAX) return;
+  if ((await context.store.countSessions(account)) + count <= MAX_CREDENTIALS_PER_SIGN_IN) return;
   const live = await liveCredentials(context, account);
-  const [signIn] = holdersOf(issuer);
+  const [signInId] = holderChain(issuer);
   const isIssuer = ({ storedId }: SessionRecord) => storedId === issuer.storedId;
-  const isOfSignIn = (one: SessionRecord) => holdersOf(one)[0] === signIn;
-  const issued = live.filter((one) => one.lineage !== undefined && isOfSignIn(one));
-  const own = signInVictims(
-    issued.filter((one) => !isIssuer(one)),
+  const isFromSameSignIn = (credential: SessionRecord) => holderChain(credential)[0] === signInId;
+  const issued = live.filter((credential) => credential.lineage !== undefined && isFromSameSignIn(credential));
+  const sameSignInVictims = signInEvictionOrder(
+    issued.filter((credential) => !isIssuer(credential)),
     clientId,
-  ).slice(0, Math.max(0, issued.length + count - PER_SIGN_IN_MAX));
-  const excess = Math.min(count, live.length + count - CREDENTIALS_MAX) - own.length;
-  const others = accountVictims(live)
-    .filter((one) => !isOfSignIn(one))
+  ).slice(0, Math.max(0, issued.length + count - MAX_CREDENTIALS_PER_SIGN_IN));
+  const excess = Math.min(count, live.length + count - CREDENTIALS_MAX) - sameSignInVictims.length;
+  const otherVictims = accountEvictionOrder(live)
+    .filter((credential) => !isFromSameSignIn(credential))
     .slice(0, Math.max(0, excess));
-  await evict(context, account, [...own, ...others]);
+  await evict(context, account, [...sameSignInVictims, ...otherVictims]);
 }
 
 /**
@@ -74,13 +74,15 @@ export async function makeRoomForGrant(
  */
 async function liveCredentials(context: CommandContext, account: AccountRecord): Promise<readonly SessionRecord[]> {
   const options = { now: context.now(), idleMsMax: context.sessionIdleMs };
-  const listed = await context.store.sessionsOf(account);
+  const credentials = await context.store.sessionsOf(account);
   const isLive = (token: SessionRecord) => liveCredential({ token, account }, options) !== undefined;
   // Spare credentials with a newer generation. They come from a password change that happened after this request read
   // the account.
-  const expired = listed.filter((one) => !isLive(one) && one.generation <= account.generation);
+  const expired = credentials.filter(
+    (credential) => !isLive(credential) && credential.generation <= account.generation,
+  );
   await revoke(context, expired.slice(0, EXPIRED_PER_REQUEST_MAX));
-  return listed.filter(isLive);
+  return credentials.filter(isLive);
 }
 
 const byLastUse = (a: SessionRecord, b: SessionRecord) => a.lastAccessAt - b.lastAccessAt;
@@ -89,9 +91,9 @@ const byLastUse = (a: SessionRecord, b: SessionRecord) => a.lastAccessAt - b.las
  * Returns the account's eviction candidates, least recently used first. A credential with a registered device is
  * excluded. The other credentials of a client that has a device come last.
  */
-function accountVictims(live: readonly SessionRecord[]): readonly SessionRecord[] {
-  const withDevice = new Set(live.filter(({ deviceId }) => deviceId !== null).map(holderOf));
-  const rank = (one: SessionRecord) => Number(withDevice.has(holderOf(one)));
+function accountEvictionOrder(live: readonly SessionRecord[]): readonly SessionRecord[] {
+  const holdersWithDevice = new Set(live.filter(({ deviceId }) => deviceId !== null).map(holderOf));
+  const rank = (credential: SessionRecord) => Number(holdersWithDevice.has(holderOf(credential)));
   return live.filter(({ deviceId }) => deviceId === null).sort((a, b) => rank(a) - rank(b) || byLastUse(a, b));
 }
 
@@ -99,8 +101,8 @@ function accountVictims(live: readonly SessionRecord[]): readonly SessionRecord[
  * Returns one sign-in's credentials in eviction order: the requesting client's earlier tokens, then other credentials
  * without a device, then credentials with a device (newest first).
  */
-function signInVictims(issued: readonly SessionRecord[], clientId: string): readonly SessionRecord[] {
-  const rank = (one: SessionRecord) => Number(one.clientId !== clientId);
+function signInEvictionOrder(issued: readonly SessionRecord[], clientId: string): readonly SessionRecord[] {
+  const rank = (credential: SessionRecord) => Number(credential.clientId !== clientId);
   return [
     ...issued.filter(({ deviceId }) => deviceId === null).sort((a, b) => rank(a) - rank(b) || byLastUse(a, b)),
     ...issued.filter(({ deviceId }) => deviceId !== null).sort((a, b) => b.createdAt - a.createdAt),

@@ -12,8 +12,8 @@ export function createDeviceCommands(
 ): Pick<AccountWriter, 'sendDeviceCommand' | 'takeDeviceCommands'> {
   const { store, now } = context;
   return {
-    sendDeviceCommand: async ({ target, command, payload, ...signed }) => {
-      const auth = await authenticateSession(context, 'sendDeviceCommand', signed);
+    sendDeviceCommand: async ({ target, command, payload, ...signedRequest }) => {
+      const auth = await authenticateSession(context, 'sendDeviceCommand', signedRequest);
       if (auth === undefined) return { outcome: 'invalid-token' };
       const { account, token } = auth;
       const devices = await store.devicesOf(account);
@@ -30,41 +30,41 @@ export function createDeviceCommands(
       return index === undefined ? { outcome: 'queue-full' } : { outcome: 'sent', index, sender };
     },
 
-    takeDeviceCommands: async ({ from, limit, ...signed }) => {
-      const auth = await authenticateSession(context, 'takeDeviceCommands', signed);
+    takeDeviceCommands: async ({ from, limit, ...signedRequest }) => {
+      const auth = await authenticateSession(context, 'takeDeviceCommands', signedRequest);
       if (auth === undefined) return { outcome: 'invalid-token' };
       const { deviceId: id, uid } = auth.token;
       if (id === null) return { outcome: 'taken', commands: [], areAll: true };
-      const waiting = await store.deviceCommands({ uid, id });
+      const queued = await store.deviceCommands({ uid, id });
       // Requesting index `from` acknowledges all lower indexes. A message that was never delivered (`givenAt` is null)
       // is exempt, because it may have replicated to this region late.
-      const isSeen = ({ index, givenAt }: (typeof waiting)[number]) => index < from && givenAt !== null;
-      const due = waiting.filter((command) => !isSeen(command));
-      const wanted = due.slice(0, limit);
-      const delivered = wanted.slice(0, countWithin(wanted, MAX_RESPONSE_BYTES));
-      const seen = waiting.filter(isSeen);
-      if (delivered.length > 0 || seen.length > 0) {
-        const indices = (commands: typeof waiting) => commands.map(({ index }) => index);
+      const isAcknowledged = ({ index, givenAt }: (typeof queued)[number]) => index < from && givenAt !== null;
+      const pending = queued.filter((command) => !isAcknowledged(command));
+      const page = pending.slice(0, limit);
+      const delivered = page.slice(0, countThatFit(page, MAX_RESPONSE_BYTES));
+      const acknowledged = queued.filter(isAcknowledged);
+      if (delivered.length > 0 || acknowledged.length > 0) {
+        const indices = (commands: typeof queued) => commands.map(({ index }) => index);
         await store.acknowledgeDeviceCommands(
           { uid, id },
-          { given: indices(delivered), seen: indices(seen), givenAt: now() },
+          { given: indices(delivered), seen: indices(acknowledged), givenAt: now() },
         );
       }
       return {
         outcome: 'taken',
         commands: delivered.map(({ index, command, payload, sender }) => ({ index, command, payload, sender })),
-        areAll: delivered.length === due.length,
+        areAll: delivered.length === pending.length,
       };
     },
   };
 }
 
 /** Counts the leading messages that fit into `bytesMax` bytes of JSON. The first is always included. */
-function countWithin(commands: readonly object[], bytesMax: number): number {
+function countThatFit(commands: readonly object[], bytesMax: number): number {
   let bytes = 0;
-  const beyond = commands.findIndex((command, index) => {
+  const overflowIndex = commands.findIndex((command, index) => {
     bytes += Buffer.byteLength(JSON.stringify(command));
     return index > 0 && bytes > bytesMax;
   });
-  return beyond === -1 ? commands.length : beyond;
+  return overflowIndex === -1 ? commands.length : overflowIndex;
 }

@@ -1,6 +1,6 @@
 /** Commands that register, update and remove devices. */
 
-import { holderOf, holdersOf } from '../../../domain/oauth/holders.ts';
+import { holderChain, holderOf } from '../../../domain/oauth/holders.ts';
 import type { AccountWriter, CommandOutcome } from '../../../storage/commands/table.ts';
 import type { DeviceDescription } from '../../../storage/commands/values.ts';
 import type { LiveToken } from '../../../storage/live-tokens.ts';
@@ -13,15 +13,15 @@ const DEVICE_ID_BYTES = 16;
 
 export function createDevices(context: CommandContext): Pick<AccountWriter, 'putDevice' | 'destroyDevice'> {
   return {
-    putDevice: async ({ device, ...signed }) => {
-      const auth = await authenticateSession(context, 'putDevice', signed);
+    putDevice: async ({ device, ...signedRequest }) => {
+      const auth = await authenticateSession(context, 'putDevice', signedRequest);
       if (auth === undefined) return { outcome: 'invalid-token' };
       if (await belongsToAncestor(context, auth, device.id)) return { outcome: 'unknown-device' };
       return putDevice(context, { uid: auth.account.uid, sessionStoredId: auth.token.storedId, device });
     },
 
-    destroyDevice: async ({ id, ...signed }) => {
-      const auth = await authenticateSession(context, 'destroyDevice', signed);
+    destroyDevice: async ({ id, ...signedRequest }) => {
+      const auth = await authenticateSession(context, 'destroyDevice', signedRequest);
       if (auth === undefined) return { outcome: 'invalid-token' };
       return { outcome: await destroyDevice(context, auth, id) };
     },
@@ -34,13 +34,13 @@ export function createDevices(context: CommandContext): Pick<AccountWriter, 'put
  */
 async function destroyDevice(context: CommandContext, caller: LiveToken<SessionRecord>, id: string) {
   const { token, account } = caller;
-  const target = await credentialOfDevice(context, account, id);
-  const kill = () => context.store.killDevice({ uid: account.uid, id }, { deadAt: context.now() });
+  const target = await findDeviceCredential(context, account, id);
+  const deleteDevice = () => context.store.killDevice({ uid: account.uid, id }, { deadAt: context.now() });
   const hasOtherDevice = token.deviceId !== null && token.deviceId !== id;
-  if (target === undefined || (hasOtherDevice && holderOf(target) === holderOf(token))) return kill();
+  if (target === undefined || (hasOtherDevice && holderOf(target) === holderOf(token))) return deleteDevice();
   // Revoke the holder's other credentials first. Once the device is deleted, a retry could not find them.
   await revokeRelated(context, caller, target);
-  const outcome = await kill();
+  const outcome = await deleteDevice();
   await signOut(context, caller, target);
   return outcome;
 }
@@ -55,13 +55,13 @@ async function belongsToAncestor(
   { token, account }: LiveToken<SessionRecord>,
   id: string | undefined,
 ): Promise<boolean> {
-  const ancestors = holdersOf(token).slice(0, -1);
+  const ancestors = holderChain(token).slice(0, -1);
   if (id === undefined || id === token.deviceId || ancestors.length === 0) return false;
-  const current = await credentialOfDevice(context, account, id);
-  return current !== undefined && ancestors.includes(holderOf(current));
+  const deviceCredential = await findDeviceCredential(context, account, id);
+  return deviceCredential !== undefined && ancestors.includes(holderOf(deviceCredential));
 }
 
-async function credentialOfDevice(
+async function findDeviceCredential(
   { store }: CommandContext,
   account: AccountRecord,
   id: string,
@@ -85,18 +85,24 @@ async function putDevice(
     return updated.outcome === 'updated' ? { outcome: 'updated', id } : updated;
   }
   const createdAt = now();
-  const fresh = { uid, id: random(DEVICE_ID_BYTES).toString('hex'), sessionStoredId, createdAt };
-  const none = { pushCallback: null, pushPublicKey: null, pushAuthKey: null, availableCommands: null };
+  const newDevice = { uid, id: random(DEVICE_ID_BYTES).toString('hex'), sessionStoredId, createdAt };
+  const defaults = { pushCallback: null, pushPublicKey: null, pushAuthKey: null, availableCommands: null };
   const { name = '', type = '', ...optional } = fields;
-  const registered = await store.registerDevice({ ...fresh, name, type, ...none, ...normalizeFields(optional) });
+  const registered = await store.registerDevice({
+    ...newDevice,
+    name,
+    type,
+    ...defaults,
+    ...normalizeFields(optional),
+  });
   if (registered.outcome === 'dead-session') return { outcome: 'invalid-token' };
-  return registered.outcome === 'registered' ? { outcome: 'registered', id: fresh.id, createdAt } : registered;
+  return registered.outcome === 'registered' ? { outcome: 'registered', id: newDevice.id, createdAt } : registered;
 }
 
 /** Drops undefined fields and converts empty push fields to null. */
-function normalizeFields<Given extends Record<string, string | undefined>>(
-  device: Given,
-): { [Name in keyof Given]: Given[Name] } {
+function normalizeFields<Fields extends Record<string, string | undefined>>(
+  device: Fields,
+): { [Name in keyof Fields]: Fields[Name] } {
   const entries = Object.entries(device)
     .filter(([, value]) => value !== undefined)
     .map(([name, value]) => [name, name.startsWith('push') && value === '' ? null : value]);
@@ -113,9 +119,9 @@ export async function tryPutDevice(
 ): Promise<string | undefined> {
   if (device === undefined) return undefined;
   try {
-    const put = await putDevice(context, { ...owner, device });
-    if (put.outcome === 'registered' || put.outcome === 'updated') return put.id;
-    context.log.warn({ outcome: put.outcome, uid: owner.uid }, 'failed to store the device of a new session');
+    const result = await putDevice(context, { ...owner, device });
+    if (result.outcome === 'registered' || result.outcome === 'updated') return result.id;
+    context.log.warn({ outcome: result.outcome, uid: owner.uid }, 'failed to store the device of a new session');
   } catch (error) {
     context.log.warn({ err: error, uid: owner.uid }, 'failed to store the device of a new session');
   }

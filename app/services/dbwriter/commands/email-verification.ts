@@ -5,8 +5,8 @@ import type { AccountWriter } from '../../../storage/commands/table.ts';
 import type { Requester } from '../../../storage/ports.ts';
 import type { SealedAccountRecord } from '../../../storage/records.ts';
 import { verifiedEvent } from './account-events.ts';
-import { authenticatePassword, lockAccount, openCode, sameCode, sealedAccount } from './account-secrets.ts';
-import { type CommandContext, tryPostMail } from './context.ts';
+import { authenticatePassword, decryptCode, lockAccount, readAccountWithSecrets, sameCode } from './account-secrets.ts';
+import { type CommandContext, tryQueueEmail } from './context.ts';
 import { authenticateSession } from './proofs.ts';
 
 const UID = /^[0-9a-f]{32}$/;
@@ -19,13 +19,13 @@ type VerificationCommands = Pick<
 export function createEmailVerification(context: CommandContext): VerificationCommands {
   const { store, keyring, now } = context;
 
-  const find = async (uid: string, requester: Requester): Promise<SealedAccountRecord | undefined> =>
+  const findAccount = async (uid: string, requester: Requester): Promise<SealedAccountRecord | undefined> =>
     UID.test(uid) ? store.sealedAccountByUid(uid, requester) : undefined;
 
-  const unlockCodeOf = ({ uid, lockedAt, sealedUnlockCode }: SealedAccountRecord): string | undefined =>
+  const decryptUnlockCode = ({ uid, lockedAt, sealedUnlockCode }: SealedAccountRecord): string | undefined =>
     lockedAt === null || sealedUnlockCode === null
       ? undefined
-      : openCode(sealedUnlockCode, `unlock-code:${uid}`, keyring);
+      : decryptCode(sealedUnlockCode, `unlock-code:${uid}`, keyring);
 
   /**
    * Finds a locked account. If the local row is unlocked or has a different code, it may be stale, so it is re-read
@@ -34,20 +34,20 @@ export function createEmailVerification(context: CommandContext): VerificationCo
   const findLocked = async (
     uid: string,
     requester: Requester,
-    isWanted = (_unlockCode: string) => true,
+    isExpectedCode = (_unlockCode: string) => true,
   ): Promise<SealedAccountRecord | undefined> => {
-    const account = await find(uid, requester);
-    const unlockCode = account === undefined ? undefined : unlockCodeOf(account);
-    if (account === undefined || (unlockCode !== undefined && isWanted(unlockCode))) return account;
+    const account = await findAccount(uid, requester);
+    const unlockCode = account === undefined ? undefined : decryptUnlockCode(account);
+    if (account === undefined || (unlockCode !== undefined && isExpectedCode(unlockCode))) return account;
     return store.confirmedAccount(account, requester);
   };
 
   return {
     verifyEmail: async ({ uid, code, proof, request }) => {
-      const account = await find(uid, request);
+      const account = await findAccount(uid, request);
       if (account === undefined) return { outcome: 'unknown-account' };
       if (account.verified) return { outcome: 'already-verified' };
-      if (!sameCode(openCode(account.sealedEmailCode, `email-code:${uid}`, keyring), code))
+      if (!sameCode(decryptCode(account.sealedEmailCode, `email-code:${uid}`, keyring), code))
         return { outcome: 'wrong-code' };
       // A contested account replaced a sign-up with a different password, so it may be an attacker's. Require a
       // session as evidence that the user knows the password.
@@ -55,26 +55,26 @@ export function createEmailVerification(context: CommandContext): VerificationCo
         const auth = proof && (await authenticateSession(context, 'verifyEmail', { proof, request }));
         if (auth?.account.uid !== uid) return { outcome: 'session-required', email: account.email };
       }
-      const marked = await store.markVerified(account, { unlock: false, events: [verifiedEvent(account, now())] });
-      if (marked === 'verified') {
+      const outcome = await store.markVerified(account, { unlock: false, events: [verifiedEvent(account, now())] });
+      if (outcome === 'verified') {
         const acceptLanguage = request.acceptLanguage ?? account.locale ?? undefined;
         const mail = { kind: 'email-verified', to: account.email, context: { acceptLanguage } } as const;
-        await tryPostMail(context, mail, { account });
+        await tryQueueEmail(context, mail, { account });
       }
-      return { outcome: marked };
+      return { outcome };
     },
 
     resendVerifyCode: async ({ proof, mail, request }) => {
       const auth = await authenticateSession(context, 'resendVerifyCode', { proof, request });
       if (auth === undefined) return { outcome: 'invalid-token' };
-      const account = await sealedAccount(context, auth.account, request);
+      const account = await readAccountWithSecrets(context, auth.account, request);
       if (account === undefined) return { outcome: 'invalid-token' };
       if (account.verified) return { outcome: 'done' };
       const { uid, email, sealedEmailCode } = account;
-      const code = openCode(sealedEmailCode, `email-code:${uid}`, keyring);
+      const code = decryptCode(sealedEmailCode, `email-code:${uid}`, keyring);
       const mailContext = { ...mail, acceptLanguage: request.acceptLanguage ?? undefined };
-      const verify = { kind: 'verify-email', to: email, uid, code, context: mailContext } as const;
-      return { outcome: (await tryPostMail(context, verify, { account })) ? 'done' : 'mail-unavailable' };
+      const verifyMail = { kind: 'verify-email', to: email, uid, code, context: mailContext } as const;
+      return { outcome: (await tryQueueEmail(context, verifyMail, { account })) ? 'done' : 'mail-unavailable' };
     },
 
     lockAccount: async (input) => {
@@ -88,17 +88,17 @@ export function createEmailVerification(context: CommandContext): VerificationCo
     sendUnlockCode: async ({ uid, mail, request }) => {
       const account = await findLocked(uid, request);
       if (account === undefined) return { outcome: 'unknown-account' };
-      const code = unlockCodeOf(account);
+      const code = decryptUnlockCode(account);
       if (code === undefined) return { outcome: 'not-locked' };
       const mailContext = { ...mail, acceptLanguage: request.acceptLanguage ?? undefined };
-      const unlock = { kind: 'unlock-account', to: account.email, uid, code, context: mailContext } as const;
-      return { outcome: (await tryPostMail(context, unlock, { account })) ? 'sent' : 'mail-unavailable' };
+      const unlockMail = { kind: 'unlock-account', to: account.email, uid, code, context: mailContext } as const;
+      return { outcome: (await tryQueueEmail(context, unlockMail, { account })) ? 'sent' : 'mail-unavailable' };
     },
 
     unlockAccount: async ({ uid, code, request }) => {
       const account = await findLocked(uid, request, (unlockCode) => sameCode(unlockCode, code));
       if (account === undefined) return { outcome: 'unknown-account' };
-      const unlockCode = unlockCodeOf(account);
+      const unlockCode = decryptUnlockCode(account);
       if (unlockCode === undefined) return { outcome: 'not-locked' };
       if (!sameCode(unlockCode, code)) return { outcome: 'wrong-code' };
       await context.limits.recordRecovery({ clientAddress: request.clientAddress, email: account.email });

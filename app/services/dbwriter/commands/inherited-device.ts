@@ -22,42 +22,42 @@ const PASSWORD_CHANGE = 'password-change';
  * token. Call this before setting the password.
  * Desktop Firefox inherits nothing, because it registers with its session and registers again after the change.
  */
-export async function deviceToInherit(
+export async function findDeviceToInherit(
   { store, now, sessionIdleMs }: CommandContext,
   account: AccountRecord,
   { sessionTokenId, request }: { readonly sessionTokenId?: string | undefined; readonly request: Requester },
 ): Promise<DeviceRecord | undefined> {
   if (sessionTokenId === undefined) return undefined;
-  const found = await store.sessionWithAccount(storedTokenId(sessionTokenId), request);
-  const live = liveSession(found, { now: now(), idleMsMax: sessionIdleMs });
-  if (live?.account.uid !== account.uid) return undefined;
+  const lookup = await store.sessionWithAccount(storedTokenId(sessionTokenId), request);
+  const auth = liveSession(lookup, { now: now(), idleMsMax: sessionIdleMs });
+  if (auth?.account.uid !== account.uid) return undefined;
   // Consider only the client's oldest device, because an attacker who copied the session may have registered a newer
   // device.
-  const first = (await store.devicesOf(account)).find(({ session }) => holderOf(session) === holderOf(live.token));
-  if (first === undefined) return undefined;
-  return first.session.clientId !== null || first.session.origin === PASSWORD_CHANGE ? first.device : undefined;
+  const oldest = (await store.devicesOf(account)).find(({ session }) => holderOf(session) === holderOf(auth.token));
+  if (oldest === undefined) return undefined;
+  return oldest.session.clientId !== null || oldest.session.origin === PASSWORD_CHANGE ? oldest.device : undefined;
 }
 
 /**
  * Creates the session that follows a password change. A failure to register the device is only logged, because the
  * password has already changed.
  */
-export async function openSessionWithDevice(
+export async function issueSessionWithDevice(
   context: CommandContext,
   device: DeviceRecord | undefined,
   options: Parameters<typeof issueSession>[1],
 ): ReturnType<typeof issueSession> {
   if (device === undefined) return issueSession(context, options);
-  const opened = await issueSession(context, { ...options, origin: PASSWORD_CHANGE });
+  const session = await issueSession(context, { ...options, origin: PASSWORD_CHANGE });
   const warn = (cause: object) =>
     context.log.warn({ ...cause, uid: device.uid }, 'a device was not kept across a password change');
   try {
-    const { outcome } = await context.store.registerDevice({ ...device, sessionStoredId: opened.storedId });
+    const { outcome } = await context.store.registerDevice({ ...device, sessionStoredId: session.storedId });
     if (outcome !== 'registered') warn({ outcome });
   } catch (error) {
     warn({ err: error });
   }
-  return opened;
+  return session;
 }
 
 /**
@@ -69,7 +69,7 @@ export async function moveInheritedDevice(
   { uid, origin, deviceId }: SessionRecord,
   { storedId, scope }: { readonly storedId: string; readonly scope: string },
 ): Promise<void> {
-  const isForSync = scope.split(' ').some((one) => SYNC_SCOPES.includes(one));
+  const isForSync = scope.split(' ').some((name) => SYNC_SCOPES.includes(name));
   if (origin === PASSWORD_CHANGE && deviceId !== null && isForSync)
     await store.updateDevice({ uid, id: deviceId, sessionStoredId: storedId });
 }

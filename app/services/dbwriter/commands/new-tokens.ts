@@ -44,7 +44,7 @@ export async function issueSession(
   { account, request, events, keys, createdAt, lineage, origin }: NewSessionOptions,
 ) {
   const authenticatedAt = createdAt ?? context.now();
-  const { token, tokenId, sealedHawkKey } = makeToken(context, 'sessionToken');
+  const { token, tokenId, sealedHawkKey } = generateToken(context, 'sessionToken');
   const storedId = storedTokenId(tokenId);
   const keyFetchToken = keys === undefined ? undefined : await issueKeyFetchToken(context, account, keys);
   const holder = { storedId, sealedHawkKey, createdAt: authenticatedAt, clientId: null, scope: null, lineage, origin };
@@ -71,9 +71,9 @@ interface NewRefreshTokenOptions extends Provenance {
 export async function issueRefreshToken(
   context: CommandContext,
   account: TokenOwner,
-  { request, token: given, ...client }: NewRefreshTokenOptions,
+  { request, token: presetToken, ...client }: NewRefreshTokenOptions,
 ): Promise<{ readonly token: Hex; readonly storedId: Hex }> {
-  const { token, tokenId } = makeToken(context, 'refreshToken', given);
+  const { token, tokenId } = generateToken(context, 'refreshToken', presetToken);
   // Older releases read a refresh token row as a session, so give it a random Hawk key that is never disclosed.
   const sealedHawkKey = sealHawkKey(context.random(TOKEN_BYTES), tokenId);
   const holder = { storedId: storedTokenId(tokenId), sealedHawkKey, createdAt: context.now(), ...client };
@@ -90,9 +90,9 @@ async function storeCredential(
   { uid, generation, normalizedEmail }: TokenOwner,
   { holder, request, events }: Pick<NewSessionOptions, 'request' | 'events'> & { readonly holder: NewCredential },
 ): Promise<void> {
-  const unset = { syncedAt: null, deviceId: null, deadAt: null };
-  const initial = { uid, generation, lastAccessAt: now(), userAgent: request.userAgent, ...unset };
-  await store.createSession({ ...holder, ...initial }, { normalizedEmail, events });
+  const nullFields = { syncedAt: null, deviceId: null, deadAt: null };
+  const commonFields = { uid, generation, lastAccessAt: now(), userAgent: request.userAgent, ...nullFields };
+  await store.createSession({ ...holder, ...commonFields }, { normalizedEmail, events });
 }
 
 /** Creates an OAuth authorization code for a grant. @returns the code in hex */
@@ -108,11 +108,11 @@ export async function issueKeyFetchToken(
   account: TokenOwner,
   { secrets, wrapwrapKey }: { secrets: AccountSecrets; wrapwrapKey: Hex },
 ): Promise<Hex> {
-  const { token, tokenId, sealedHawkKey, bundleKey } = makeToken(context, 'keyFetchToken');
+  const { token, tokenId, sealedHawkKey, bundleKey } = generateToken(context, 'keyFetchToken');
   const wrapKb = xorBytes(secrets.wrapWrapKb, Buffer.from(wrapwrapKey, 'hex'));
   const payload = makeKeyBundle({ bundleKey, kA: secrets.kA, wrapKb }).toString('hex');
   await context.store.createOneTimeToken(
-    oneTimeToken(context, account, { kind: 'keyFetchToken', tokenId, sealedHawkKey, payload, triesLeft: 0 }),
+    buildOneTimeTokenRecord(context, account, { kind: 'keyFetchToken', tokenId, sealedHawkKey, payload, triesLeft: 0 }),
     account,
   );
   return token;
@@ -132,9 +132,9 @@ async function issueOneTimeToken(
   account: TokenOwner,
   { kind, payload }: Pick<OneTimeTokenRecord, 'kind' | 'payload'>,
 ): Promise<Hex> {
-  const { token, tokenId, sealedHawkKey } = makeToken(context, kind);
+  const { token, tokenId, sealedHawkKey } = generateToken(context, kind);
   await context.store.createOneTimeToken(
-    oneTimeToken(context, account, { kind, tokenId, sealedHawkKey, payload, triesLeft: 0 }),
+    buildOneTimeTokenRecord(context, account, { kind, tokenId, sealedHawkKey, payload, triesLeft: 0 }),
     account,
   );
   return token;
@@ -152,12 +152,12 @@ export async function issueForgotToken(
   typedEmail: string,
 ): Promise<{ token: Hex; code: Hex; createdAt: number }> {
   const { keyring, random } = context;
-  const { token, tokenId, sealedHawkKey } = makeToken(context, 'passwordForgotToken');
+  const { token, tokenId, sealedHawkKey } = generateToken(context, 'passwordForgotToken');
   const code = random(CODE_BYTES).toString('hex');
-  const purpose = forgotContext(storedTokenId(tokenId));
-  const sealed = sealWithKeyring(Buffer.from(token + code, 'hex'), { keyring, random, context: purpose });
+  const encryptionContext = forgotContext(storedTokenId(tokenId));
+  const sealed = sealWithKeyring(Buffer.from(token + code, 'hex'), { keyring, random, context: encryptionContext });
   const payload = `${sealed}.${Buffer.from(typedEmail).toString('hex')}`;
-  const record = oneTimeToken(context, account, {
+  const record = buildOneTimeTokenRecord(context, account, {
     kind: 'passwordForgotToken',
     tokenId,
     sealedHawkKey,
@@ -176,13 +176,13 @@ export function decryptForgotPayload(
   { payload, storedId }: OneTimeTokenRecord,
   keyring: SealingKeyring,
 ): { token: Hex; code: Hex; typedEmail: string | null } {
-  const [keyId = '', sealed = '', typed = ''] = (payload ?? '').split('.');
+  const [keyId = '', sealed = '', emailHex = ''] = (payload ?? '').split('.');
   const bytes = openWithKeyring(`${keyId}.${sealed}`, { keyring, context: forgotContext(storedId) });
   return {
     token: bytes.toString('hex', 0, TOKEN_BYTES),
     code: bytes.toString('hex', TOKEN_BYTES),
     // Older releases neither write nor read the address.
-    typedEmail: Buffer.from(typed, 'hex').toString() || null,
+    typedEmail: Buffer.from(emailHex, 'hex').toString() || null,
   };
 }
 
@@ -190,14 +190,18 @@ function forgotContext(storedId: Hex): string {
   return `forgotten:${storedId}`;
 }
 
-function makeToken({ random }: Pick<CommandContext, 'random'>, kind: Parameters<typeof deriveToken>[0], given?: Hex) {
-  const token = given === undefined ? random(TOKEN_BYTES) : Buffer.from(given, 'hex');
+function generateToken(
+  { random }: Pick<CommandContext, 'random'>,
+  kind: Parameters<typeof deriveToken>[0],
+  presetToken?: Hex,
+) {
+  const token = presetToken === undefined ? random(TOKEN_BYTES) : Buffer.from(presetToken, 'hex');
   const { tokenId, hawkKey, bundleKey } = deriveToken(kind, token);
   const id = tokenId.toString('hex');
   return { token: token.toString('hex'), tokenId: id, sealedHawkKey: sealHawkKey(hawkKey, id), bundleKey };
 }
 
-function oneTimeToken(
+function buildOneTimeTokenRecord(
   { now }: Pick<CommandContext, 'now'>,
   { uid, generation }: TokenOwner,
   {

@@ -3,8 +3,8 @@
 import { storedBearerId } from '../../../domain/accounts/tokens.ts';
 import {
   checkRedemption,
+  deriveRefreshToken,
   parseStoredGrant,
-  refreshTokenOf,
   type StoredGrant,
 } from '../../../domain/oauth/authorization-code.ts';
 import { lineageFrom } from '../../../domain/oauth/holders.ts';
@@ -19,7 +19,7 @@ import { makeRoomForGrant } from './credential-limits.ts';
 import { moveInheritedDevice } from './inherited-device.ts';
 import { issueAuthorizationCode, issueRefreshToken, issueSession } from './new-tokens.ts';
 import { authenticateSession } from './proofs.ts';
-import { revoke, revokeIssuedFor, signOutNamed, signOutOthers } from './sign-out.ts';
+import { revoke, revokeIssuedForCode, signOutOthers, signOutTarget } from './sign-out.ts';
 
 type OauthCommands = Pick<
   AccountWriter,
@@ -34,24 +34,24 @@ type OauthCommands = Pick<
 export function createOauth(context: CommandContext): OauthCommands {
   const { store, now } = context;
   return {
-    createAuthorizationCode: async ({ grant, ...signed }) => {
-      const auth = await authenticateSession(context, 'createAuthorizationCode', signed);
+    createAuthorizationCode: async ({ grant, ...signedRequest }) => {
+      const auth = await authenticateSession(context, 'createAuthorizationCode', signedRequest);
       if (auth === undefined) return { outcome: 'invalid-token' };
       const { token, account } = auth;
       if (!account.verified) return { outcome: 'unverified-account' };
       const { storedId: sessionStoredId, createdAt } = token;
-      const stored = { ...grant, sessionStoredId, authAt: Math.floor(createdAt / 1000) };
-      return { outcome: 'created', code: await issueAuthorizationCode(context, account, stored) };
+      const storedGrant = { ...grant, sessionStoredId, authAt: Math.floor(createdAt / 1000) };
+      return { outcome: 'created', code: await issueAuthorizationCode(context, account, storedGrant) };
     },
 
     redeemAuthorizationCode: (input) => redeemCode(context, input),
 
-    createRefreshToken: async ({ clientId, scope, ...signed }) => {
-      const auth = await authenticateSession(context, 'createRefreshToken', signed);
+    createRefreshToken: async ({ clientId, scope, ...signedRequest }) => {
+      const auth = await authenticateSession(context, 'createRefreshToken', signedRequest);
       if (auth === undefined) return { outcome: 'invalid-token' };
       const { token: issuer, account } = auth;
       if (!account.verified) return { outcome: 'unverified-account' };
-      const { request } = signed;
+      const { request } = signedRequest;
       await makeRoomForGrant(context, account, { issuer, clientId, count: 1 });
       const issued = await issueRefreshToken(context, account, {
         clientId,
@@ -59,30 +59,30 @@ export function createOauth(context: CommandContext): OauthCommands {
         request,
         lineage: lineageFrom(issuer),
       });
-      if (!(await confirmIssuer(context, { issuer, issued: [issued], request }))) return { outcome: 'invalid-token' };
+      if (!(await recheckIssuer(context, { issuer, issued: [issued], request }))) return { outcome: 'invalid-token' };
       await moveInheritedDevice(context, issuer, { storedId: issued.storedId, scope });
       return { outcome: 'created', refreshToken: issued.token };
     },
 
     destroyRefreshToken: async ({ token, request }) => {
       const storedId = storedBearerId('refreshToken', token);
-      const found = await store.sessionWithAccount(storedId, request);
-      if (found === undefined || found.token.clientId === null) return { outcome: 'unknown-token' };
+      const lookup = await store.sessionWithAccount(storedId, request);
+      if (lookup === undefined || lookup.token.clientId === null) return { outcome: 'unknown-token' };
       await store.killSession(storedId, { deadAt: now() });
       return { outcome: 'destroyed' };
     },
 
-    endSession: async ({ storedId, ...signed }) => {
-      const auth = await authenticateSession(context, 'endSession', signed);
+    endSession: async ({ storedId, ...signedRequest }) => {
+      const auth = await authenticateSession(context, 'endSession', signedRequest);
       if (auth === undefined) return { outcome: 'invalid-token' };
-      const found = await store.sessionWithAccount(storedId, signed.request);
-      if (found === undefined || found.token.uid !== auth.account.uid) return { outcome: 'unknown-session' };
-      await signOutNamed(context, auth, found.token);
-      return { outcome: found.token.deadAt === null ? 'ended' : 'unknown-session' };
+      const lookup = await store.sessionWithAccount(storedId, signedRequest.request);
+      if (lookup === undefined || lookup.token.uid !== auth.account.uid) return { outcome: 'unknown-session' };
+      await signOutTarget(context, auth, lookup.token);
+      return { outcome: lookup.token.deadAt === null ? 'ended' : 'unknown-session' };
     },
 
-    endOtherSessions: async (signed) => {
-      const auth = await authenticateSession(context, 'endOtherSessions', signed);
+    endOtherSessions: async (signedRequest) => {
+      const auth = await authenticateSession(context, 'endOtherSessions', signedRequest);
       if (auth === undefined) return { outcome: 'invalid-token' };
       await signOutOthers(context, auth);
       return { outcome: 'ended' };
@@ -98,35 +98,35 @@ async function redeemCode(
   const kind = 'authorizationCode';
   // The code's stored id. Credentials issued for the code record it as their origin.
   const origin = storedBearerId(kind, code);
-  const found = await store.oneTimeTokenWithAccount(kind, origin, request);
-  if (found === undefined) return { outcome: 'unknown-code' };
-  const grant = parseStoredGrant(found.token.payload);
-  const refusal = checkRedemption(grant, redeemer);
-  if (found.token.deadAt !== null) {
+  const lookup = await store.oneTimeTokenWithAccount(kind, origin, request);
+  if (lookup === undefined) return { outcome: 'unknown-code' };
+  const grant = parseStoredGrant(lookup.token.payload);
+  const rejection = checkRedemption(grant, redeemer);
+  if (lookup.token.deadAt !== null) {
     // Reusing a code revokes its tokens, but only with the correct verifier. A code found in browser history must not
     // be enough to sign a client out.
-    if (refusal === undefined) await revokeIssuedFor(context, found.token, origin);
+    if (rejection === undefined) await revokeIssuedForCode(context, lookup.token, origin);
     return { outcome: 'unknown-code' };
   }
-  const account = liveOneTimeToken(found, { now: now() })?.account;
+  const account = liveOneTimeToken(lookup, { now: now() })?.account;
   if (account === undefined || (uid !== undefined && uid !== account.uid)) return { outcome: 'unknown-code' };
-  if (refusal !== undefined) return { outcome: refusal };
+  if (rejection !== undefined) return { outcome: rejection };
   const session = await store.sessionWithAccount(grant.sessionStoredId, request);
   const issuer = liveCredential(session, { now: now(), idleMsMax: sessionIdleMs })?.token;
   if (issuer === undefined) return { outcome: 'unknown-code' };
   const { refresh, opened } = await issueForCode(context, account, {
     grant,
     issuer,
-    token: seed === undefined ? undefined : refreshTokenOf({ code, seed }),
+    token: seed === undefined ? undefined : deriveRefreshToken({ code, seed }),
     shared: { request, origin, lineage: lineageFrom(issuer, holdsSession === true ? undefined : origin) },
   });
-  const issued = [refresh, opened].filter((one) => one !== undefined);
-  if (!(await confirmIssuer(context, { issuer, issued, request }))) return { outcome: 'unknown-code' };
+  const issued = [refresh, opened].filter((credential) => credential !== undefined);
+  if (!(await recheckIssuer(context, { issuer, issued, request }))) return { outcome: 'unknown-code' };
   // Consume the code last, so that the loser of two concurrent redemptions can find and revoke the winner's
   // credentials.
   if (!(await store.takeOneTimeToken(kind, origin, { deadAt: now() }))) {
     await revoke(context, issued);
-    await revokeIssuedFor(context, account, origin);
+    await revokeIssuedForCode(context, account, origin);
     return { outcome: 'unknown-code' };
   }
   return {
@@ -136,7 +136,7 @@ async function redeemCode(
   };
 }
 
-interface CodeIssue {
+interface CodeRedemption {
   readonly grant: StoredGrant;
   readonly issuer: SessionRecord;
   /** The refresh token to issue, or undefined for a random one. */
@@ -148,7 +148,7 @@ interface CodeIssue {
 async function issueForCode(
   context: CommandContext,
   account: AccountRecord,
-  { grant, issuer, token, shared }: CodeIssue,
+  { grant, issuer, token, shared }: CodeRedemption,
 ) {
   const { clientId, scope, isOffline } = grant;
   const wantsSession = isGranted(SESSION_SCOPE, parseScopes(scope) ?? []);
@@ -161,7 +161,7 @@ async function issueForCode(
   };
 }
 
-interface Issue {
+interface Issuance {
   readonly issuer: SessionRecord;
   readonly issued: readonly Pick<SessionRecord, 'storedId'>[];
   readonly request: Requester;
@@ -171,10 +171,10 @@ interface Issue {
  * Checks that the issuing session is still valid after the new credentials are stored. If the session was signed out in
  * the meantime, the sign-out may have missed the new credentials, so this function revokes them and returns false.
  */
-async function confirmIssuer(context: CommandContext, { issuer, issued, request }: Issue): Promise<boolean> {
+async function recheckIssuer(context: CommandContext, { issuer, issued, request }: Issuance): Promise<boolean> {
   if (issued.length === 0) return true;
-  const found = await context.store.sessionWithAccount(issuer.storedId, request);
-  if (found?.token.deadAt === null) return true;
+  const lookup = await context.store.sessionWithAccount(issuer.storedId, request);
+  if (lookup?.token.deadAt === null) return true;
   await revoke(context, issued);
   return false;
 }

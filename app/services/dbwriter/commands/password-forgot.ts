@@ -9,8 +9,8 @@ import type { Requester } from '../../../storage/ports.ts';
 import type { AccountRecord } from '../../../storage/records.ts';
 import { auditAccount } from '../command-audit.ts';
 import { verificationEvents } from './account-events.ts';
-import { sameCode, sealedAccount } from './account-secrets.ts';
-import { type CommandContext, tryPostMail } from './context.ts';
+import { readAccountWithSecrets, sameCode } from './account-secrets.ts';
+import { type CommandContext, tryQueueEmail } from './context.ts';
 import { decryptForgotPayload, issueForgotToken, issuePasswordSetToken } from './new-tokens.ts';
 import { authenticateOneTimeToken } from './proofs.ts';
 
@@ -28,13 +28,13 @@ export function createPasswordForgot(context: CommandContext): ForgotCommands {
   const { store, keyring, now } = context;
 
   /** @returns false if the email could not be queued */
-  const mailCode = (
+  const sendResetEmail = (
     account: AccountRecord,
     { token, code, createdAt, mail, request }: { token: Hex; code: Hex; createdAt: number } & MailRequest,
   ): Promise<boolean> => {
     const mailContext = { ...mail, acceptLanguage: request.acceptLanguage ?? undefined };
-    const reset = { kind: 'reset-password', to: account.email, token, code, context: mailContext } as const;
-    return tryPostMail(context, reset, { account, goodUntil: createdAt + TOKEN_LIFETIME_MS[KIND] });
+    const resetMail = { kind: 'reset-password', to: account.email, token, code, context: mailContext } as const;
+    return tryQueueEmail(context, resetMail, { account, goodUntil: createdAt + TOKEN_LIFETIME_MS[KIND] });
   };
 
   /**
@@ -43,7 +43,7 @@ export function createPasswordForgot(context: CommandContext): ForgotCommands {
    * @returns false if the account no longer exists
    */
   const verifyAndUnlock = async (account: AccountRecord, requester: Requester): Promise<boolean> => {
-    const sealed = await sealedAccount(context, account, requester);
+    const sealed = await readAccountWithSecrets(context, account, requester);
     if (sealed === undefined) return false;
     if (isContested(sealed)) return true;
     const events = verificationEvents(account, now());
@@ -56,7 +56,8 @@ export function createPasswordForgot(context: CommandContext): ForgotCommands {
       if (account === undefined) return { outcome: 'unknown-account' };
       auditAccount(account.uid);
       const { token, code, createdAt } = await issueForgotToken(context, account, email);
-      if (!(await mailCode(account, { token, code, createdAt, mail, request }))) return { outcome: 'mail-unavailable' };
+      if (!(await sendResetEmail(account, { token, code, createdAt, mail, request })))
+        return { outcome: 'mail-unavailable' };
       const ttl = ttlSeconds(KIND, { createdAt }, now());
       return { outcome: 'sent', passwordForgotToken: token, ttlSeconds: ttl, tries: FORGOT_CODE_TRIES };
     },
@@ -70,7 +71,8 @@ export function createPasswordForgot(context: CommandContext): ForgotCommands {
       const { token, code, createdAt } = isOld
         ? await issueForgotToken(context, account, stored.typedEmail ?? account.email)
         : stored;
-      if (!(await mailCode(account, { token, code, createdAt, mail, request }))) return { outcome: 'mail-unavailable' };
+      if (!(await sendResetEmail(account, { token, code, createdAt, mail, request })))
+        return { outcome: 'mail-unavailable' };
       const ttl = ttlSeconds(KIND, { createdAt }, now());
       const tries = isOld ? FORGOT_CODE_TRIES : stored.triesLeft;
       return { outcome: 'sent', passwordForgotToken: token, ttlSeconds: ttl, tries };
@@ -81,11 +83,11 @@ export function createPasswordForgot(context: CommandContext): ForgotCommands {
       if (auth === undefined) return { outcome: 'invalid-token' };
       const { token, account } = auth;
       const deadAt = now();
-      const forgotten = decryptForgotPayload(token, keyring);
-      if (!sameCode(forgotten.code, code)) {
-        const spent = await store.spendTry(token.storedId);
-        if (spent === undefined) return { outcome: 'invalid-token' };
-        return { outcome: 'wrong-code', tries: spent.triesLeft, ttlSeconds: ttlSeconds(KIND, token, deadAt) };
+      const payload = decryptForgotPayload(token, keyring);
+      if (!sameCode(payload.code, code)) {
+        const updated = await store.spendTry(token.storedId);
+        if (updated === undefined) return { outcome: 'invalid-token' };
+        return { outcome: 'wrong-code', tries: updated.triesLeft, ttlSeconds: ttlSeconds(KIND, token, deadAt) };
       }
       // Consume the token last. Unlocking fails during a partition between regions, and the user then needs the token
       // to retry.
@@ -93,10 +95,10 @@ export function createPasswordForgot(context: CommandContext): ForgotCommands {
       if (!(await store.takeOneTimeToken(KIND, token.storedId, { deadAt }))) return { outcome: 'invalid-token' };
       const accountResetToken = await issuePasswordSetToken(context, account, {
         kind: 'accountResetToken',
-        typedEmail: forgotten.typedEmail,
+        typedEmail: payload.typedEmail,
       });
       const acceptLanguage = request.acceptLanguage ?? account.locale ?? undefined;
-      await tryPostMail(
+      await tryQueueEmail(
         context,
         { kind: 'password-reset', to: account.email, context: { acceptLanguage } },
         { account },

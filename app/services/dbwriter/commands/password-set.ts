@@ -9,16 +9,16 @@ import { passwordEvent, verificationEvents } from './account-events.ts';
 import {
   type AccountSecrets,
   authenticatePassword,
-  openSecrets,
+  decryptSecrets,
+  encryptSecrets,
+  readAccountWithSecrets,
   rejectWeakVerifier,
-  sealedAccount,
-  sealSecrets,
 } from './account-secrets.ts';
-import { type CommandContext, CommandRefused, tryPostMail } from './context.ts';
-import { deviceToInherit, openSessionWithDevice } from './inherited-device.ts';
+import { type CommandContext, CommandRefused, tryQueueEmail } from './context.ts';
+import { findDeviceToInherit, issueSessionWithDevice } from './inherited-device.ts';
 import { issueKeyFetchToken, issuePasswordSetToken } from './new-tokens.ts';
 import { authenticateOneTimeToken } from './proofs.ts';
-import { spellingOf } from './spellings.ts';
+import { matchingSpelling } from './spellings.ts';
 
 const KEY_BYTES = 32;
 
@@ -28,9 +28,9 @@ export function createPasswordSet(context: CommandContext): PasswordSetCommands 
   const { limits, random } = context;
   return {
     startPasswordChange: async (input) => {
-      const proven = await authenticatePassword(context, input);
-      if (proven.outcome !== 'right') return proven;
-      const { account, secrets } = proven;
+      const auth = await authenticatePassword(context, input);
+      if (auth.outcome !== 'right') return auth;
+      const { account, secrets } = auth;
       const retryAfterSeconds = await limits.countPasswordChange(account.email);
       if (retryAfterSeconds > 0) return { outcome: 'too-many-guesses', retryAfterSeconds };
       const keyFetchToken = await issueKeyFetchToken(context, account, {
@@ -42,39 +42,39 @@ export function createPasswordSet(context: CommandContext): PasswordSetCommands 
     },
 
     finishPasswordChange: async (input) => {
-      const proven = await authenticateOneTimeToken(context, 'finishPasswordChange', {
+      const auth = await authenticateOneTimeToken(context, 'finishPasswordChange', {
         kind: 'passwordChangeToken',
         proof: input.proof,
         request: input.request,
       });
-      if (proven === undefined) return { outcome: 'invalid-token' };
+      if (auth === undefined) return { outcome: 'invalid-token' };
       const wrapWrapKb = xorBytes(Buffer.from(input.wrapKb, 'hex'), Buffer.from(input.password.wrapwrapKey, 'hex'));
-      const device = await deviceToInherit(context, proven.account, input);
-      const set = await setPassword(context, proven, { kind: 'passwordChange', input, wrapWrapKb, device });
-      if (set === undefined) return { outcome: 'invalid-token' };
+      const device = await findDeviceToInherit(context, auth.account, input);
+      const result = await setPassword(context, auth, { kind: 'passwordChange', input, wrapWrapKb, device });
+      if (result === undefined) return { outcome: 'invalid-token' };
       // Skip unverified accounts: anyone can create one and could flood the mailbox by changing its password.
-      if (set.account.verified) await notifyOwner(context, 'password-changed', set.account, input);
-      return set.ended;
+      if (result.account.verified) await notifyOwner(context, 'password-changed', result.account, input);
+      return result.ended;
     },
 
     resetAccount: async (input) => {
-      const proven = await authenticateOneTimeToken(context, 'resetAccount', {
+      const auth = await authenticateOneTimeToken(context, 'resetAccount', {
         kind: 'accountResetToken',
         proof: input.proof,
         request: input.request,
       });
-      if (proven === undefined) return { outcome: 'invalid-token' };
-      const set = await setPassword(context, proven, { kind: 'reset', input, wrapWrapKb: random(KEY_BYTES) });
-      if (set === undefined) return { outcome: 'invalid-token' };
-      await limits.recordRecovery({ clientAddress: input.request.clientAddress, email: set.account.email });
-      return set.ended;
+      if (auth === undefined) return { outcome: 'invalid-token' };
+      const result = await setPassword(context, auth, { kind: 'reset', input, wrapWrapKb: random(KEY_BYTES) });
+      if (result === undefined) return { outcome: 'invalid-token' };
+      await limits.recordRecovery({ clientAddress: input.request.clientAddress, email: result.account.email });
+      return result.ended;
     },
   };
 }
 
 type PasswordSetInput = Omit<CommandInput<'resetAccount'>, 'proof'>;
 
-interface PasswordSet {
+interface PasswordUpdate {
   readonly kind: 'passwordChange' | 'reset';
   readonly input: PasswordSetInput;
   readonly wrapWrapKb: Buffer;
@@ -89,45 +89,48 @@ interface PasswordSet {
  */
 async function setPassword(
   context: CommandContext,
-  { token, account: proven }: LiveToken<OneTimeTokenRecord>,
-  { kind, input, wrapWrapKb, device }: PasswordSet,
+  { token, account: tokenAccount }: LiveToken<OneTimeTokenRecord>,
+  { kind, input, wrapWrapKb, device }: PasswordUpdate,
 ) {
   const { store, keyring, now } = context;
   const { password } = input;
   rejectWeakVerifier(context, password);
-  const before = await sealedAccount(context, proven, input.request);
-  if (before === undefined || before.generation !== token.generation) return undefined;
+  const previous = await readAccountWithSecrets(context, tokenAccount, input.request);
+  if (previous === undefined || previous.generation !== token.generation) return undefined;
   // A reused salt would reveal the XOR of two wrapped keys.
-  if (before.authSalt === password.authSalt)
+  if (previous.authSalt === password.authSalt)
     throw new CommandRefused('password.authSalt: must differ from the one before');
-  const generation = nextGeneration(now(), before.generation);
-  const { kA } = openSecrets(before, keyring);
+  const generation = nextGeneration(now(), previous.generation);
+  const { kA } = decryptSecrets(previous, keyring);
   const secrets: AccountSecrets = { kA, wrapWrapKb, verifyHash: Buffer.from(password.verifyHash, 'hex') };
   const account: SealedAccountRecord = {
-    ...before,
+    ...previous,
     generation,
-    keysChangedAt: kind === 'reset' ? generation : before.keysChangedAt,
+    keysChangedAt: kind === 'reset' ? generation : previous.keysChangedAt,
     verifierVersion: password.verifierVersion,
     authSalt: password.authSalt,
-    sealedSecrets: sealSecrets(secrets, { uid: before.uid, generation }, context),
+    sealedSecrets: encryptSecrets(secrets, { uid: previous.uid, generation }, context),
   };
   const { keysChangedAt, verifierVersion, authSalt, sealedSecrets } = account;
-  const typedSpelling = spellingOf(before, input);
+  const typedSpelling = matchingSpelling(previous, input);
   // Clients salt the password with the exact spelling of the email address. If the client sent no address, assume the
   // spelling that was used to request the reset email.
   const spellingFields =
     typedSpelling === undefined
       ? { spelling: token.payload ?? undefined }
       : { spelling: typedSpelling, spellingGeneration: generation };
-  const set = await store.setPassword(before, {
-    seenGeneration: before.generation,
+  const result = await store.setPassword(previous, {
+    seenGeneration: previous.generation,
     password: { generation, keysChangedAt, verifierVersion, authSalt, sealedSecrets, ...spellingFields },
     events: [passwordEvent(kind, account, now())],
   });
-  if (set !== 'set') return undefined;
-  const after = kind === 'reset' ? await verifyAfterReset(context, account) : account;
+  if (result !== 'set') return undefined;
+  const updated = kind === 'reset' ? await verifyAfterReset(context, account) : account;
   return (
-    after && { account: after, ended: await completePasswordSet(context, { account: after, secrets, input, device }) }
+    updated && {
+      account: updated,
+      ended: await completePasswordSet(context, { account: updated, secrets, input, device }),
+    }
   );
 }
 
@@ -140,8 +143,8 @@ async function verifyAfterReset(
   account: AccountRecord,
 ): Promise<AccountRecord | undefined> {
   if (account.verified) return account;
-  const marked = await store.markVerified(account, { unlock: true, events: verificationEvents(account, now()) });
-  return marked === 'unknown-account' ? undefined : { ...account, verified: true };
+  const outcome = await store.markVerified(account, { unlock: true, events: verificationEvents(account, now()) });
+  return outcome === 'unknown-account' ? undefined : { ...account, verified: true };
 }
 
 async function completePasswordSet(
@@ -151,11 +154,11 @@ async function completePasswordSet(
     secrets,
     input,
     device,
-  }: { account: AccountRecord; secrets: AccountSecrets } & Pick<PasswordSet, 'input' | 'device'>,
+  }: { account: AccountRecord; secrets: AccountSecrets } & Pick<PasswordUpdate, 'input' | 'device'>,
 ) {
   const { uid, verified } = account;
   if (!input.wantsSession) return { outcome: 'password-set', uid, verified } as const;
-  const { shown } = await openSessionWithDevice(context, device, {
+  const { shown } = await issueSessionWithDevice(context, device, {
     account,
     request: input.request,
     events: [],
@@ -171,5 +174,5 @@ async function notifyOwner(
   { request }: PasswordSetInput,
 ): Promise<void> {
   const acceptLanguage = request.acceptLanguage ?? account.locale ?? undefined;
-  await tryPostMail(context, { kind, to: account.email, context: { acceptLanguage } }, { account });
+  await tryQueueEmail(context, { kind, to: account.email, context: { acceptLanguage } }, { account });
 }

@@ -73,14 +73,14 @@ export async function authenticateSession(
   { proof, request }: SignedRequest,
 ): Promise<LiveToken<SessionRecord> | undefined> {
   const { store, now, sessionIdleMs } = context;
-  const bearer = refreshTokenInHeader(proof.authorization);
-  if (bearer !== undefined) {
+  const refreshTokenId = refreshTokenInHeader(proof.authorization);
+  if (refreshTokenId !== undefined) {
     if (command !== 'touchSession' && !matchesCommandRoute(context, { command, proof, isRefreshToken: true }))
       return undefined;
-    const found = await store.sessionWithAccount(bearer, request);
-    if (found !== undefined) auditAccount(found.token.uid);
+    const lookup = await store.sessionWithAccount(refreshTokenId, request);
+    if (lookup !== undefined) auditAccount(lookup.token.uid);
     const validate = command === 'touchSession' ? liveRefreshToken : liveDeviceToken;
-    return validate(found, { now: now(), idleMsMax: sessionIdleMs });
+    return validate(lookup, { now: now(), idleMsMax: sessionIdleMs });
   }
   return authenticateHawk(context, command, proof, async (storedId) =>
     liveSession(await store.sessionWithAccount(storedId, request), { now: now(), idleMsMax: sessionIdleMs }),
@@ -94,8 +94,8 @@ function matchesCommandRoute(
   const route: CommandRoute = COMMAND_ROUTES[command];
   const prefix = pathPrefixOf(publicUrl);
   const [path] = proof.path.split('?', 1);
-  const isPath = path === prefix + route.path || (route.alias !== undefined && path === prefix + route.alias);
-  return isPath && proof.method === route.method && (!isRefreshToken || route.takesRefreshToken === true);
+  const pathMatches = path === prefix + route.path || (route.alias !== undefined && path === prefix + route.alias);
+  return pathMatches && proof.method === route.method && (!isRefreshToken || route.takesRefreshToken === true);
 }
 
 /** Like {@link authenticateSession}, for one-time tokens. */
@@ -110,26 +110,26 @@ export async function authenticateOneTimeToken(
   );
 }
 
-async function authenticateHawk<Live extends { token: { uid: string; sealedHawkKey: string } }>(
+async function authenticateHawk<ValidToken extends { token: { uid: string; sealedHawkKey: string } }>(
   context: CommandContext,
   command: AuthenticatedCommand | 'touchSession',
   proof: HawkProof,
-  find: (storedId: string) => Promise<Live | undefined>,
-): Promise<(Live & { tokenId: string }) | undefined> {
+  findToken: (storedId: string) => Promise<ValidToken | undefined>,
+): Promise<(ValidToken & { tokenId: string }) | undefined> {
   const { authorization, method, path } = proof;
   const header = parseHawkHeader(authorization);
   const tokenId = header?.id.toLowerCase();
   if (header === undefined || tokenId === undefined || !HAWK_ID.test(tokenId)) return undefined;
   if (command !== 'touchSession' && !matchesCommandRoute(context, { command, proof, isRefreshToken: false }))
     return undefined;
-  const found = await find(storedTokenId(tokenId));
-  if (found === undefined) return undefined;
-  auditAccount(found.token.uid);
+  const lookup = await findToken(storedTokenId(tokenId));
+  if (lookup === undefined) return undefined;
+  auditAccount(lookup.token.uid);
   const url = new URL(context.publicUrl);
   const request = { method, resource: path, host: url.hostname, port: portOf(url) };
   try {
-    const key = openHawkKey(found.token.sealedHawkKey, tokenId);
-    return verifyHawkMac(key, header, request) ? { ...found, tokenId } : undefined;
+    const key = openHawkKey(lookup.token.sealedHawkKey, tokenId);
+    return verifyHawkMac(key, header, request) ? { ...lookup, tokenId } : undefined;
   } catch (error) {
     if (error instanceof SealBroken) return undefined;
     throw error;

@@ -12,7 +12,7 @@ import { makeRoomForSignIn } from './credential-limits.ts';
 import { tryPutDevice } from './devices.ts';
 import { issueSession } from './new-tokens.ts';
 import { authenticateOneTimeToken, authenticateSession } from './proofs.ts';
-import { signOutNamed } from './sign-out.ts';
+import { signOutTarget } from './sign-out.ts';
 
 type SessionCommands = Pick<AccountWriter, 'login' | 'touchSession' | 'destroySession' | 'fetchKeys'>;
 
@@ -41,8 +41,8 @@ export function createSessions(context: CommandContext): SessionCommands {
       const auth = await authenticateSession(context, 'touchSession', { proof, request });
       if (auth === undefined) return { outcome: 'invalid-token' };
       const { token, account } = auth;
-      const use = { lastAccessAt: now(), userAgent: request.userAgent };
-      await store.touchSession(token.storedId, isForSync ? { ...use, syncedAt: use.lastAccessAt } : use);
+      const activity = { lastAccessAt: now(), userAgent: request.userAgent };
+      await store.touchSession(token.storedId, isForSync ? { ...activity, syncedAt: activity.lastAccessAt } : activity);
       if (account.locale === null && request.acceptLanguage !== null)
         await store.backfillLocale(account, request.acceptLanguage);
       return { outcome: 'touched' };
@@ -57,18 +57,18 @@ export function createSessions(context: CommandContext): SessionCommands {
         await store.killSession(storedId, { deadAt: now() });
         return { outcome: 'destroyed' };
       }
-      const other = await store.sessionWithAccount(storedId, request);
-      if (other === undefined || other.token.uid !== auth.account.uid) return { outcome: 'invalid-token' };
-      await signOutNamed(context, auth, other.token);
-      return { outcome: other.token.deadAt === null ? 'destroyed' : 'invalid-token' };
+      const target = await store.sessionWithAccount(storedId, request);
+      if (target === undefined || target.token.uid !== auth.account.uid) return { outcome: 'invalid-token' };
+      await signOutTarget(context, auth, target.token);
+      return { outcome: target.token.deadAt === null ? 'destroyed' : 'invalid-token' };
     },
 
-    fetchKeys: async (signed) => {
-      const auth = await authenticateOneTimeToken(context, 'fetchKeys', { kind: 'keyFetchToken', ...signed });
+    fetchKeys: async (signedRequest) => {
+      const auth = await authenticateOneTimeToken(context, 'fetchKeys', { kind: 'keyFetchToken', ...signedRequest });
       if (auth === undefined || auth.token.payload === null) return { outcome: 'invalid-token' };
       if (!auth.account.verified) return { outcome: 'unverified-account' };
-      const taken = await store.takeOneTimeToken('keyFetchToken', auth.token.storedId, { deadAt: now() });
-      return taken ? { outcome: 'keys', bundle: auth.token.payload } : { outcome: 'invalid-token' };
+      const isConsumed = await store.takeOneTimeToken('keyFetchToken', auth.token.storedId, { deadAt: now() });
+      return isConsumed ? { outcome: 'keys', bundle: auth.token.payload } : { outcome: 'invalid-token' };
     },
   };
 }

@@ -7,7 +7,7 @@
  * therefore sees the other's write.
  */
 
-import { attachedEntries, holderOf, holdersOf } from '../../../domain/oauth/holders.ts';
+import { groupAttachedClients, holderChain, holderOf } from '../../../domain/oauth/holders.ts';
 import { forEachConcurrent } from '../../../platform/for-each-concurrent.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';
 import type { LiveToken } from '../../../storage/live-tokens.ts';
@@ -15,14 +15,14 @@ import type { AccountKey } from '../../../storage/ports.ts';
 import type { SessionRecord } from '../../../storage/records.ts';
 import type { CommandContext } from './context.ts';
 
-const REVOCATIONS_AT_ONCE = 8;
+const REVOKE_CONCURRENCY = 8;
 /**
  * The maximum number of list-and-revoke passes. Two are usually enough. More are needed if a client keeps issuing
  * credentials, or if the account has more credentials than one query returns.
  */
 const PASSES_MAX = 20;
 
-type Revoker = Pick<CommandContext, 'store' | 'now'>;
+type RevokeDeps = Pick<CommandContext, 'store' | 'now'>;
 
 /**
  * Signs out the holder of `target` and all of that holder's descendants. A caller that is one of the descendants stays
@@ -30,12 +30,14 @@ type Revoker = Pick<CommandContext, 'store' | 'now'>;
  * the user signs it out.
  */
 export async function signOut(
-  context: Revoker,
+  context: RevokeDeps,
   caller: LiveToken<SessionRecord>,
   target: SessionRecord,
 ): Promise<void> {
   await revoke(context, [target]);
-  await revokeListed(context, caller.account, (all) => relatedTo(target, all, caller.token));
+  await revokeUntilNoneMatch(context, caller.account, (credentials) =>
+    selectHolderAndDescendants(target, credentials, caller.token),
+  );
 }
 
 /**
@@ -43,83 +45,91 @@ export async function signOut(
  * sign-out must follow.
  */
 export async function revokeRelated(
-  context: Revoker,
+  context: RevokeDeps,
   caller: LiveToken<SessionRecord>,
   target: SessionRecord,
 ): Promise<void> {
   const others = (await context.store.sessionsOf(caller.account)).filter(
     ({ storedId }) => storedId !== target.storedId,
   );
-  await revoke(context, relatedTo(target, others, caller.token));
+  await revoke(context, selectHolderAndDescendants(target, others, caller.token));
 }
 
-function relatedTo(
+function selectHolderAndDescendants(
   target: SessionRecord,
-  all: readonly SessionRecord[],
+  credentials: readonly SessionRecord[],
   caller: SessionRecord,
 ): readonly SessionRecord[] {
-  const holder = holderOf(target);
-  const isSpared = (one: SessionRecord) => holderOf(one) === holderOf(caller) && holderOf(one) !== holder;
-  return all.filter((one) => holdersOf(one).includes(holder) && !isSpared(one));
+  const targetHolder = holderOf(target);
+  const isSpared = (credential: SessionRecord) =>
+    holderOf(credential) === holderOf(caller) && holderOf(credential) !== targetHolder;
+  return credentials.filter((credential) => holderChain(credential).includes(targetHolder) && !isSpared(credential));
 }
 
 /**
  * Like {@link signOut}, except when `target` is another credential of the calling client. In that case only `target` is
  * revoked.
  */
-export function signOutNamed(context: Revoker, caller: LiveToken<SessionRecord>, target: SessionRecord): Promise<void> {
-  const isOwnOther = target.storedId !== caller.token.storedId && holderOf(target) === holderOf(caller.token);
-  return isOwnOther ? revoke(context, [target]) : signOut(context, caller, target);
+export function signOutTarget(
+  context: RevokeDeps,
+  caller: LiveToken<SessionRecord>,
+  target: SessionRecord,
+): Promise<void> {
+  const isCallersOtherCredential =
+    target.storedId !== caller.token.storedId && holderOf(target) === holderOf(caller.token);
+  return isCallersOtherCredential ? revoke(context, [target]) : signOut(context, caller, target);
 }
 
 /** Signs out every attached client except the caller. */
 export async function signOutOthers(
-  context: Revoker,
+  context: RevokeDeps,
   { token: caller, account }: LiveToken<SessionRecord>,
 ): Promise<void> {
   const isCaller = ({ storedId }: SessionRecord) => storedId === caller.storedId;
-  const others = (all: readonly SessionRecord[]) =>
-    attachedEntries([caller, ...all.filter((one) => !isCaller(one))])
+  const selectOtherClients = (credentials: readonly SessionRecord[]) =>
+    groupAttachedClients([caller, ...credentials.filter((credential) => !isCaller(credential))])
       .filter((entry) => !entry.some(isCaller))
       .flat()
       // Spare the session that a concurrent password change created. That change has already revoked the caller.
       .filter(({ generation }) => generation <= caller.generation);
-  await revokeListed(context, account, others);
+  await revokeUntilNoneMatch(context, account, selectOtherClients);
   // On Cassandra, sessions from older releases are missing from the per-account session list. They can be found only
   // through their devices.
   const devices = await context.store.devicesOf(account);
-  await revoke(context, others(devices.map(({ session }) => session)));
+  await revoke(context, selectOtherClients(devices.map(({ session }) => session)));
 }
 
 /**
  * Revokes the credentials that were issued for an authorization code, and their descendants.
  * @see RFC 6749, 4.1.2
  */
-export function revokeIssuedFor(
-  context: Revoker,
+export function revokeIssuedForCode(
+  context: RevokeDeps,
   account: Pick<AccountKey, 'uid'>,
   codeStoredId: string,
 ): Promise<void> {
-  return revokeListed(context, account, (all) =>
-    all.filter((one) => one.origin === codeStoredId || holdersOf(one).includes(codeStoredId)),
+  return revokeUntilNoneMatch(context, account, (credentials) =>
+    credentials.filter(
+      (credential) => credential.origin === codeStoredId || holderChain(credential).includes(codeStoredId),
+    ),
   );
 }
 
 /** Revokes exactly these credentials, with their devices. */
 export function revoke(
-  { store, now }: Revoker,
+  { store, now }: RevokeDeps,
   credentials: readonly Pick<SessionRecord, 'storedId'>[],
 ): Promise<void> {
-  return forEachConcurrent(credentials, { atOnce: REVOCATIONS_AT_ONCE }, ({ storedId }) =>
+  return forEachConcurrent(credentials, { atOnce: REVOKE_CONCURRENCY }, ({ storedId }) =>
     store.killSession(storedId, { deadAt: now() }),
   );
 }
 
 /** Lists the account's credentials and revokes those that `select` returns. Repeats until `select` returns nothing. */
-async function revokeListed(
-  context: Revoker,
+async function revokeUntilNoneMatch(
+  context: RevokeDeps,
   account: Pick<AccountKey, 'uid'>,
-  select: (all: readonly SessionRecord[]) => readonly SessionRecord[],
+  select: (credentials: readonly SessionRecord[]) => readonly SessionRecord[],
 ): Promise<void> {
   for (let pass = 0; pass < PASSES_MAX; pass += 1) {
     const selected = select(await context.store.sessionsOf(account));

@@ -18,7 +18,7 @@ interface SignInAttempt {
 }
 
 /** Returns the typed address if it normalizes to the account's address. */
-export function spellingOf(
+export function matchingSpelling(
   { email }: Pick<SealedAccountRecord, 'email'>,
   { typedEmail }: Pick<SignInAttempt, 'typedEmail'>,
 ) {
@@ -35,7 +35,7 @@ export async function rememberSpelling(
   account: SealedAccountRecord,
   attempt: SignInAttempt,
 ): Promise<void> {
-  const spelling = spellingOf(account, attempt);
+  const spelling = matchingSpelling(account, attempt);
   if (spelling === undefined) return;
   const { email, generation } = account;
   const [likeliest, ...others] = likelySpellings(account);
@@ -61,13 +61,13 @@ export async function spellingToTry(
   account: SealedAccountRecord,
   attempt: SignInAttempt,
 ): Promise<string | null> {
-  const typed = spellingOf(account, attempt);
-  const likely = likelySpellings(account);
-  const spelling = likely.find((one) => one !== typed);
+  const typed = matchingSpelling(account, attempt);
+  const candidates = likelySpellings(account);
+  const spelling = candidates.find((candidate) => candidate !== typed);
   if (typed === undefined || spelling === undefined) return null;
   const { clientAddress } = attempt.request;
   // With two candidate spellings, a client that follows every hint would otherwise alternate forever.
-  if (likely.includes(typed) && (await limits.takeSpellingHint({ clientAddress, spelling: typed }))) return null;
+  if (candidates.includes(typed) && (await limits.takeSpellingHint({ clientAddress, spelling: typed }))) return null;
   await limits.recordSpellingHint({ clientAddress, spelling });
   return spelling;
 }

@@ -13,8 +13,8 @@ export function createSyncDataCommands(
 ): Pick<AccountWriter, 'measureSyncData' | 'deleteSyncData'> {
   const { syncData } = context;
   return {
-    measureSyncData: async (signed) => {
-      const auth = await authenticateSession(context, 'measureSyncData', signed);
+    measureSyncData: async (signedRequest) => {
+      const auth = await authenticateSession(context, 'measureSyncData', signedRequest);
       if (auth === undefined) return { outcome: 'invalid-token' };
       const collections = await syncData?.measure(auth.account.uid);
       return collections === undefined ? { outcome: 'elsewhere' } : { outcome: 'measured', collections };

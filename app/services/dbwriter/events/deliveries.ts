@@ -21,7 +21,7 @@ export async function deliverToTopic(topicArn: string, accountsHost: string): Pr
   return async (events) => {
     const PublishBatchRequestEntries = events.map((event, index) => ({
       Id: String(index),
-      Message: messageOf(event, accountsHost),
+      Message: formatMessage(event, accountsHost),
     }));
     const publish = new PublishBatchCommand({ TopicArn: topicArn, PublishBatchRequestEntries });
     const { Failed = [] } = await client.send(publish, { abortSignal: AbortSignal.timeout(PUBLISH_TIMEOUT_MS) });
@@ -31,6 +31,6 @@ export async function deliverToTopic(topicArn: string, accountsHost: string): Pr
 }
 
 /** @param accountsHost the issuer host, as it appears in certificates. */
-function messageOf({ kind, uid, at, details }: StoredAccountEvent, accountsHost: string): string {
+function formatMessage({ kind, uid, at, details }: StoredAccountEvent, accountsHost: string): string {
   return JSON.stringify({ ...details, event: kind, uid, iss: accountsHost, ts: at / 1000 });
 }

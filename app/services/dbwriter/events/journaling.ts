@@ -4,7 +4,7 @@
  * or waits for them.
  */
 
-import { entriesOf } from '../../../storage/journal/entries.ts';
+import { toJournalEntries } from '../../../storage/journal/entries.ts';
 import { JOURNAL_READER, type Journal } from '../../../storage/journal/journal.ts';
 import { type EventRelayOptions, startEventRelay } from './relay.ts';
 
@@ -23,7 +23,7 @@ export function startJournaling(
   return startEventRelay({
     ...options,
     reader: JOURNAL_READER,
-    deliver: (events) => journal.append(entriesOf(events)),
+    deliver: (events) => journal.append(toJournalEntries(events)),
     onCaughtUp: async () => {
       const at = options.now();
       if (at - lastHeartbeatAt < HEARTBEAT_INTERVAL_MS) return;

@@ -25,7 +25,7 @@ export interface EventRelayOptions {
   readonly everyMs?: number;
 }
 
-const READER = 'services';
+const DEFAULT_READER = 'services';
 const POLL_INTERVAL_MS = 2000;
 /** The SNS batch limit. One batch is delivered long before the lease expires. */
 const BATCH_SIZE = 10;
@@ -34,7 +34,7 @@ const LEASE_MS = 15_000;
 
 /** Starts the relay. Safe to run on several dbwriters. @returns a stop function that waits for the current delivery. */
 export function startEventRelay(options: EventRelayOptions): () => Promise<void> {
-  const { store, deliver, reader = READER, onCaughtUp, now, log, everyMs = POLL_INTERVAL_MS } = options;
+  const { store, deliver, reader = DEFAULT_READER, onCaughtUp, now, log, everyMs = POLL_INTERVAL_MS } = options;
   const holder = randomUUID();
 
   /** @returns whether there may be more events. */

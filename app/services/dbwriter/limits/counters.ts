@@ -9,12 +9,12 @@ import type { LimitRecord } from '../../../storage/records.ts';
 import { createSerialRunner } from '../serial-runner.ts';
 import { countHit, type LimitRule } from './rules.ts';
 
-type Change = (record: LimitRecord | undefined) => LimitRecord | undefined;
+type RecordUpdater = (record: LimitRecord | undefined) => LimitRecord | undefined;
 
 export interface Counters {
   keyOf(kind: string, ...parts: readonly string[]): string;
   read(key: string): Promise<LimitRecord | undefined>;
-  change(key: string, change: Change): Promise<LimitRecord | undefined>;
+  change(key: string, change: RecordUpdater): Promise<LimitRecord | undefined>;
   /** Counts one hit and returns the updated record. */
   hit(key: string, rule: LimitRule): Promise<LimitRecord | undefined>;
 }
@@ -28,7 +28,7 @@ export interface CountersOptions {
 
 export function createCounters({ store, now, hashKey }: CountersOptions): Counters {
   const runSerially = createSerialRunner();
-  const change = (key: string, change: Change) => store.changeLimit(key, { now: now(), change });
+  const change = (key: string, change: RecordUpdater) => store.changeLimit(key, { now: now(), change });
   return {
     keyOf: (...parts) => createHmac('sha256', hashKey).update(JSON.stringify(parts)).digest('hex'),
     read: (key) => change(key, (record) => record),

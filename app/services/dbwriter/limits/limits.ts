@@ -5,7 +5,7 @@
 
 import { normalizeEmail } from '../../../domain/accounts/email-address.ts';
 import { clientNetwork } from '../../../platform/addresses.ts';
-import { createSiteOf } from '../../../platform/client-sites.ts';
+import { createSiteResolver } from '../../../platform/client-sites.ts';
 import { findAccountByAddress } from '../../../storage/account-lookup.ts';
 import type { CommandInput, CommandOutcome } from '../../../storage/commands/table.ts';
 import type { AccountStore } from '../../../storage/ports.ts';
@@ -17,12 +17,12 @@ import {
   BAN_MS,
   blockedSeconds,
   countHit,
-  MAIL_OF_ACTION,
+  MAIL_KIND_BY_ACTION,
   MANUAL_ACTION_RULE,
-  OWNER_ACTIONS,
   PASSWORD_ACTIONS,
   REPLACEMENT_RULE,
-  SITE_RULE_OF_ACTION,
+  SESSION_ACTIONS,
+  SITE_RULE_BY_ACTION,
   STATUS_RULE,
   UNVERIFIED_CHANGE_ACTIONS,
   UNVERIFIED_CHANGE_RULE,
@@ -66,47 +66,48 @@ export function createLimits(options: LimitsOptions): Limits {
   const { store, now, enabled, lockout, exempt = [] } = options;
   const counters = createCounters(options);
   const { keyOf, read, change, hit } = counters;
-  const siteOf = createSiteOf(exempt);
+  const siteOf = createSiteResolver(exempt);
   const passwordLimits = createPasswordLimits({ counters, siteOf, now, enabled, lockout });
   const mailAllowances = createMailAllowances({ counters, now });
 
-  const blockOf = async (scope: Block['scope'], record: Promise<LimitRecord | undefined>): Promise<Block> => ({
+  const toBlock = async (scope: Block['scope'], record: Promise<LimitRecord | undefined>): Promise<Block> => ({
     scope,
     retryAfterSeconds: blockedSeconds(await record, now()),
   });
 
-  function* addressBlocks({ action, clientAddress }: LimitedRequest): Generator<Promise<Block>> {
-    yield blockOf('address', read(keyOf('ban-address', clientAddress)));
+  function* ipBlocks({ action, clientAddress }: LimitedRequest): Generator<Promise<Block>> {
+    yield toBlock('address', read(keyOf('ban-address', clientAddress)));
     const site = siteOf(clientAddress);
     if (site === undefined) return;
-    if (action === 'accountStatusCheck') yield blockOf('address', hit(keyOf('status', clientAddress), STATUS_RULE));
-    const rule = SITE_RULE_OF_ACTION[action];
-    if (rule !== undefined) yield blockOf('address', hit(keyOf('site', action, site), rule));
+    if (action === 'accountStatusCheck') yield toBlock('address', hit(keyOf('status', clientAddress), STATUS_RULE));
+    const rule = SITE_RULE_BY_ACTION[action];
+    if (rule !== undefined) yield toBlock('address', hit(keyOf('site', action, site), rule));
   }
 
   function* emailBlocks({ action, clientAddress, email }: LimitedRequest): Generator<Promise<Block>> {
     if (email === undefined) return;
     const normalized = normalizeEmail(email);
-    yield blockOf('email', read(keyOf('ban-email', normalized)));
-    if (OWNER_ACTIONS.has(action)) yield blockOf('email', hit(keyOf(action, normalized), MANUAL_ACTION_RULE));
+    yield toBlock('email', read(keyOf('ban-email', normalized)));
+    if (SESSION_ACTIONS.has(action)) yield toBlock('email', hit(keyOf(action, normalized), MANUAL_ACTION_RULE));
     if (PASSWORD_ACTIONS.has(action))
       yield passwordLimits
         .guessDelay({ clientAddress, email })
         .then((retryAfterSeconds): Block => ({ scope: 'address-and-email', retryAfterSeconds }));
-    if (MAIL_OF_ACTION[action] !== undefined) yield blockOf('email', read(keyOf('mail-unsent', normalized)));
-    yield blockOf('address-and-email', accountLimit(action, email));
+    if (MAIL_KIND_BY_ACTION[action] !== undefined) yield toBlock('email', read(keyOf('mail-unsent', normalized)));
+    yield toBlock('address-and-email', accountLimit(action, email));
   }
 
   /** Returns the counter that limits this action on an existing account, or undefined if no such limit applies. */
   const accountLimit = async (action: LimitedRequest['action'], email: string): Promise<LimitRecord | undefined> => {
-    const kind = MAIL_OF_ACTION[action];
-    if (kind === undefined && !UNVERIFIED_CHANGE_ACTIONS.has(action)) return undefined;
+    const mailKind = MAIL_KIND_BY_ACTION[action];
+    if (mailKind === undefined && !UNVERIFIED_CHANGE_ACTIONS.has(action)) return undefined;
     const account = await findAccountByAddress(store, email, 'unconfirmed');
     if (account === undefined) return undefined;
     const normalized = normalizeEmail(email);
-    if (kind === undefined)
+    if (mailKind === undefined)
       return account.verified ? undefined : hit(keyOf('unverified-changes', normalized), UNVERIFIED_CHANGE_RULE);
-    if (action !== 'accountCreate') return mailAllowances.look({ to: email, kind, generation: account.generation });
+    if (action !== 'accountCreate')
+      return mailAllowances.look({ to: email, kind: mailKind, generation: account.generation });
     if (account.verified) return undefined;
     // Preview the hit without storing it. The createAccount command does the counting.
     return countHit(await read(keyOf('replacements', normalized)), { rule: REPLACEMENT_RULE, now: now() });
@@ -118,8 +119,8 @@ export function createLimits(options: LimitsOptions): Limits {
     check: async (request) => {
       if (!enabled) return { outcome: 'allowed' };
       // Await all together. If the store is down they all reject, and an unhandled rejection would crash the process.
-      const blocks = await Promise.all([...addressBlocks(request), ...emailBlocks(request)]);
-      const longest = blocks.reduce((one, other) => (other.retryAfterSeconds > one.retryAfterSeconds ? other : one));
+      const blocks = await Promise.all([...ipBlocks(request), ...emailBlocks(request)]);
+      const longest = blocks.reduce((max, block) => (block.retryAfterSeconds > max.retryAfterSeconds ? block : max));
       return longest.retryAfterSeconds === 0 ? { outcome: 'allowed' } : { outcome: 'blocked', ...longest };
     },
 
@@ -132,12 +133,12 @@ export function createLimits(options: LimitsOptions): Limits {
 
     ban: async ({ clientAddress, email }) => {
       const blockedUntil = now() + BAN_MS;
-      const banned = { hits: 0, windowStartedAt: now(), blockedUntil, expiresAt: blockedUntil };
+      const banRecord = { hits: 0, windowStartedAt: now(), blockedUntil, expiresAt: blockedUntil };
       const keys = [
         ...(clientAddress === undefined ? [] : [keyOf('ban-address', clientNetwork(clientAddress))]),
         ...(email === undefined ? [] : [keyOf('ban-email', normalizeEmail(email))]),
       ];
-      for (const key of keys) await change(key, () => banned);
+      for (const key of keys) await change(key, () => banRecord);
     },
 
     takeMailAllowance: async (mail) => {

@@ -16,7 +16,7 @@ import type { LimitRecord } from '../../../storage/records.ts';
 import type { Counters } from './counters.ts';
 
 /** How long a slot is held. This is much longer than a send can take, so a slot cannot expire mid-send. */
-const HELD_MS = 15 * 60_000;
+const SLOT_HOLD_MS = 15 * 60_000;
 
 export interface LimitedMail extends Pick<Mail, 'to' | 'kind'> {
   readonly generation: number;
@@ -28,7 +28,7 @@ export interface MailAllowance {
 }
 
 export function createMailAllowances({ counters, now }: { readonly counters: Counters; readonly now: () => number }) {
-  const keysOf = ({ to, kind, generation }: LimitedMail) =>
+  const slotKeys = ({ to, kind, generation }: LimitedMail) =>
     [`generation ${generation}`, '1', '2'].map((name) =>
       counters.keyOf('mail-allowance', normalizeEmail(to), kind, name),
     );
@@ -38,20 +38,22 @@ export function createMailAllowances({ counters, now }: { readonly counters: Cou
      * first.
      */
     look: async (mail: LimitedMail): Promise<LimitRecord | undefined> => {
-      const allowances = await Promise.all(keysOf(mail).map(counters.read));
-      return allowances.reduce((one, other) => ((one?.expiresAt ?? 0) <= (other?.expiresAt ?? 0) ? one : other));
+      const allowances = await Promise.all(slotKeys(mail).map(counters.read));
+      return allowances.reduce((earliest, slot) =>
+        (earliest?.expiresAt ?? 0) <= (slot?.expiresAt ?? 0) ? earliest : slot,
+      );
     },
 
     /** Takes a free slot. Returns undefined if all slots are held. */
     take: async (mail: LimitedMail): Promise<MailAllowance | undefined> => {
-      for (const key of keysOf(mail)) {
-        const taken = heldFrom(now());
-        if ((await counters.change(key, (other) => other ?? taken)) !== taken) continue;
-        const giveBack = (record: LimitRecord | undefined) =>
-          record?.windowStartedAt === taken.windowStartedAt ? undefined : record;
+      for (const key of slotKeys(mail)) {
+        const reservation = newReservation(now());
+        if ((await counters.change(key, (existing) => existing ?? reservation)) !== reservation) continue;
+        const clearIfUnchanged = (record: LimitRecord | undefined) =>
+          record?.windowStartedAt === reservation.windowStartedAt ? undefined : record;
         return {
           release: async ({ wasSent }) => {
-            await counters.change(key, wasSent ? () => heldFrom(now()) : giveBack);
+            await counters.change(key, wasSent ? () => newReservation(now()) : clearIfUnchanged);
           },
         };
       }
@@ -60,7 +62,7 @@ export function createMailAllowances({ counters, now }: { readonly counters: Cou
   };
 }
 
-function heldFrom(now: number): LimitRecord {
-  const until = now + HELD_MS;
+function newReservation(now: number): LimitRecord {
+  const until = now + SLOT_HOLD_MS;
   return { hits: 1, windowStartedAt: now, blockedUntil: until, expiresAt: until };
 }

@@ -6,7 +6,7 @@
  */
 
 import { normalizeEmail } from '../../../domain/accounts/email-address.ts';
-import type { SiteOf } from '../../../platform/client-sites.ts';
+import type { SiteResolver } from '../../../platform/client-sites.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';
 import type { LimitRecord } from '../../../storage/records.ts';
 import { createSerialRunner } from '../serial-runner.ts';
@@ -24,7 +24,7 @@ import {
   SITE_FAILURES_RULE,
   SPELLING_HINT_MS,
   undoHit,
-  withOneMore,
+  withExtraHit,
 } from './rules.ts';
 
 export interface PasswordLimits {
@@ -35,7 +35,7 @@ export interface PasswordLimits {
    * failure is counted before the next guess starts. Serialization is per process, so each additional dbwriter may
    * allow one extra guess.
    */
-  checkGuess<Judged>(guess: Guess, judge: () => Promise<Judged>): Promise<Judged | TooManyGuesses>;
+  checkGuess<Result>(guess: Guess, verifyPassword: () => Promise<Result>): Promise<Result | TooManyGuesses>;
   /**
    * Counts a wrong password.
    * @param failure set `hasSpellingHint` if the response includes a hint. The client is then allowed one extra attempt.
@@ -47,9 +47,9 @@ export interface PasswordLimits {
   /** Counts a password change. Call it only for a correct password, so that attackers cannot block changes. @returns the seconds to wait, or 0 */
   countPasswordChange(email: string): Promise<number>;
   /** Temporarily records that a client was sent a spelling hint. */
-  recordSpellingHint(told: SpellingHint): Promise<void>;
+  recordSpellingHint(hint: SpellingHint): Promise<void>;
   /** Consumes a recorded hint. Returns true if this client was sent a hint for this spelling. */
-  takeSpellingHint(told: SpellingHint): Promise<boolean>;
+  takeSpellingHint(hint: SpellingHint): Promise<boolean>;
   /**
    * Records that a client used an unlock or reset link, and clears the client's failures. For {@link RECOVERY_MS}
    * afterwards, too many failures block all other clients instead of locking the account. Otherwise an attacker could
@@ -75,7 +75,7 @@ interface SpellingHint {
 
 interface PasswordLimitsOptions {
   readonly counters: Counters;
-  readonly siteOf: SiteOf;
+  readonly siteOf: SiteResolver;
   readonly now: () => number;
   readonly enabled: boolean;
   readonly lockout: boolean;
@@ -86,7 +86,7 @@ export function createPasswordLimits(options: PasswordLimitsOptions): PasswordLi
   const { keyOf, read, change, hit } = counters;
   const runSerially = createSerialRunner();
 
-  const keysOf = ({ clientAddress, email }: Guess) => {
+  const counterKeys = ({ clientAddress, email }: Guess) => {
     const normalized = normalizeEmail(email);
     const site = siteOf(clientAddress);
     return {
@@ -97,7 +97,7 @@ export function createPasswordLimits(options: PasswordLimitsOptions): PasswordLi
       recoveredBy: keyOf('recovered-by', clientAddress, normalized),
     };
   };
-  const changesKeyOf = (email: string) => keyOf('password-changes', normalizeEmail(email));
+  const passwordChangesKey = (email: string) => keyOf('password-changes', normalizeEmail(email));
   const setFlag = (key: string, lifetimeMs: number) =>
     change(
       key,
@@ -105,33 +105,33 @@ export function createPasswordLimits(options: PasswordLimitsOptions): PasswordLi
     );
 
   const guessDelay = async (guess: Guess): Promise<number> => {
-    const { pairKey, accountKey, siteKeys, recoveredBy } = keysOf(guess);
+    const { pairKey, accountKey, siteKeys, recoveredBy } = counterKeys(guess);
     const records = await Promise.all([pairKey, accountKey, ...siteKeys].map(read));
-    const [own = 0, ...shared] = records.map((record) => blockedSeconds(record, now()));
-    const longest = Math.max(own, ...shared);
+    const [clientDelay = 0, ...sharedDelays] = records.map((record) => blockedSeconds(record, now()));
+    const longest = Math.max(clientDelay, ...sharedDelays);
     // A client that has just recovered the account is exempt from the account and site limits.
-    return longest > own && (await read(recoveredBy)) !== undefined ? own : longest;
+    return longest > clientDelay && (await read(recoveredBy)) !== undefined ? clientDelay : longest;
   };
 
   return {
     guessDelay,
 
-    checkGuess: async (guess, judge) => {
-      if (!enabled) return judge();
-      return runSerially(keysOf(guess).pairKey, async () => {
+    checkGuess: async (guess, verifyPassword) => {
+      if (!enabled) return verifyPassword();
+      return runSerially(counterKeys(guess).pairKey, async () => {
         // Fail open, so that a correct password is accepted even if the counters cannot be read.
         const retryAfterSeconds = await guessDelay(guess).catch((error: unknown) => {
           if (!(error instanceof StoreUnavailable)) throw error;
           return 0;
         });
-        return retryAfterSeconds > 0 ? { outcome: 'too-many-guesses', retryAfterSeconds } : judge();
+        return retryAfterSeconds > 0 ? { outcome: 'too-many-guesses', retryAfterSeconds } : verifyPassword();
       });
     },
 
     recordFailure: async ({ hasSpellingHint = false, ...guess }) => {
       if (!enabled) return { lock: false };
-      const { pairKey, accountKey, siteKeys, recoveredAccount } = keysOf(guess);
-      const withHint = (rule: LimitRule) => (hasSpellingHint ? withOneMore(rule) : rule);
+      const { pairKey, accountKey, siteKeys, recoveredAccount } = counterKeys(guess);
+      const withHint = (rule: LimitRule) => (hasSpellingHint ? withExtraHit(rule) : rule);
       await hit(pairKey, withHint(BAD_LOGIN_RULE));
       const isRecovering = (await read(recoveredAccount)) !== undefined;
       const rule = withHint(isRecovering ? RECOVERY_LOCKOUT_RULE : LOCKOUT_RULE);
@@ -145,32 +145,32 @@ export function createPasswordLimits(options: PasswordLimitsOptions): PasswordLi
 
     forgiveFailure: async (guess) => {
       if (!enabled) return;
-      const { pairKey, accountKey, siteKeys } = keysOf(guess);
+      const { pairKey, accountKey, siteKeys } = counterKeys(guess);
       for (const key of [pairKey, accountKey, ...siteKeys]) await change(key, (record) => undoHit(record, now()));
     },
 
     countPasswordChange: async (email) =>
-      enabled ? blockedSeconds(await hit(changesKeyOf(email), PASSWORD_CHANGE_RULE), now()) : 0,
+      enabled ? blockedSeconds(await hit(passwordChangesKey(email), PASSWORD_CHANGE_RULE), now()) : 0,
 
     recordSpellingHint: async ({ clientAddress, spelling }) => {
       await setFlag(keyOf('told', clientAddress, spelling), SPELLING_HINT_MS);
     },
 
     takeSpellingHint: async ({ clientAddress, spelling }) => {
-      let isTold = false;
+      let hadHint = false;
       await change(keyOf('told', clientAddress, spelling), (record) => {
-        isTold = record !== undefined;
+        hadHint = record !== undefined;
         return undefined;
       });
-      return isTold;
+      return hadHint;
     },
 
     recordRecovery: async (owner) => {
       if (!enabled) return;
-      const { pairKey, accountKey, recoveredAccount, recoveredBy } = keysOf(owner);
+      const { pairKey, accountKey, recoveredAccount, recoveredBy } = counterKeys(owner);
       await Promise.all([
         ...[recoveredAccount, recoveredBy].map((key) => setFlag(key, RECOVERY_MS)),
-        ...[pairKey, accountKey, changesKeyOf(owner.email)].map((key) => change(key, () => undefined)),
+        ...[pairKey, accountKey, passwordChangesKey(owner.email)].map((key) => change(key, () => undefined)),
       ]);
     },
   };

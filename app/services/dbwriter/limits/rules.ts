@@ -55,7 +55,7 @@ export const SPELLING_HINT_MS = 5 * MINUTE_MS;
 export const BAN_MS = 24 * HOUR_MS;
 
 /** The kind of email that each action sends. */
-export const MAIL_OF_ACTION: Readonly<Partial<Record<LimitedAction, Mail['kind']>>> = {
+export const MAIL_KIND_BY_ACTION: Readonly<Partial<Record<LimitedAction, Mail['kind']>>> = {
   accountCreate: 'verify-email',
   recoveryEmailResendCode: 'verify-email',
   passwordForgotSendCode: 'reset-password',
@@ -67,14 +67,14 @@ export const MAIL_OF_ACTION: Readonly<Partial<Record<LimitedAction, Mail['kind']
  * The per-site limit for each action that sends email. 100 lets three school classes sign up at once behind one IP
  * address.
  */
-export const SITE_RULE_OF_ACTION: Readonly<Partial<Record<LimitedAction, LimitRule>>> = Object.fromEntries(
-  Object.keys(MAIL_OF_ACTION).map((action) => [action, perQuarterHour(100)]),
+export const SITE_RULE_BY_ACTION: Readonly<Partial<Record<LimitedAction, LimitRule>>> = Object.fromEntries(
+  Object.keys(MAIL_KIND_BY_ACTION).map((action) => [action, perQuarterHour(100)]),
 );
 
 export const UNVERIFIED_CHANGE_ACTIONS: ReadonlySet<LimitedAction> = new Set(['accountDestroy', 'passwordChange']);
 
 /** Actions that need a session. */
-export const OWNER_ACTIONS: ReadonlySet<LimitedAction> = new Set([
+export const SESSION_ACTIONS: ReadonlySet<LimitedAction> = new Set([
   'createAuthorizationCode',
   'sendDeviceCommand',
   'notifyDevices',
@@ -96,9 +96,10 @@ export function countHit(
   { rule, now }: { rule: LimitRule; now: number },
 ): LimitRecord {
   if (record !== undefined && record.blockedUntil > now) return record;
-  const continues = record !== undefined && record.blockedUntil === 0 && now - record.windowStartedAt < rule.windowMs;
-  const hits = continues ? record.hits + 1 : 1;
-  const windowStartedAt = continues ? record.windowStartedAt : now;
+  const isSameWindow =
+    record !== undefined && record.blockedUntil === 0 && now - record.windowStartedAt < rule.windowMs;
+  const hits = isSameWindow ? record.hits + 1 : 1;
+  const windowStartedAt = isSameWindow ? record.windowStartedAt : now;
   if (hits > rule.hitsMax) {
     const blockedUntil = now + rule.blockMs;
     return { hits, windowStartedAt, blockedUntil, expiresAt: blockedUntil };
@@ -107,7 +108,7 @@ export function countHit(
 }
 
 /** Returns a rule that allows one more hit, so that a client can retry with another spelling of the email address. */
-export function withOneMore(rule: LimitRule): LimitRule {
+export function withExtraHit(rule: LimitRule): LimitRule {
   return { ...rule, hitsMax: rule.hitsMax + 1 };
 }
 

@@ -31,7 +31,7 @@ import { createSerialRunner } from '../serial-runner.ts';
 const MAX_QUEUE_SIZE = 10_000;
 const ID_BYTES = 16;
 /** After this long, a slow send stops blocking later emails to the same recipient. */
-const SLOW_MS = 2000;
+const ORDERING_TIMEOUT_MS = 2000;
 /** How long shutdown waits for in-flight sends. Unsent emails stay queued. */
 const STOP_TIMEOUT_MS = 5000;
 
@@ -83,7 +83,7 @@ interface MailQueueOptions {
 }
 
 /** The encrypted payload of a queued email. */
-interface Content {
+interface MailPayload {
   readonly mail: Mail;
   readonly generation: number;
   readonly goodUntil: number;
@@ -111,7 +111,7 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
     let sent = Promise.resolve();
     await runSerially(mail.to, () => {
       sent = mailer.send(mail, id);
-      return Promise.race([sent, wait(SLOW_MS, undefined, { ref: false })]);
+      return Promise.race([sent, wait(ORDERING_TIMEOUT_MS, undefined, { ref: false })]);
     });
     await sent;
   };
@@ -140,7 +140,7 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
    * Acquires an allowance, or returns undefined if the email must wait. Fails closed when the store is unavailable,
    * because a request flood may be the cause.
    */
-  const allowanceFor = async (mail: Mail, generation: number): Promise<MailAllowance | undefined> => {
+  const acquireAllowance = async (mail: Mail, generation: number): Promise<MailAllowance | undefined> => {
     if (!RATE_LIMITED_KINDS.includes(mail.kind)) return { release: async () => undefined };
     return limits.takeMailAllowance({ to: mail.to, kind: mail.kind, generation }).catch((error: unknown) => {
       if (!(error instanceof StoreUnavailable)) throw error;
@@ -148,7 +148,7 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
     });
   };
   const attempt = (queued: QueuedMail, mail: Mail, { allowance, isKept }: Attempt): Promise<MailAttemptOutcome> => {
-    const tried = send(queued, mail, { isKept })
+    const sending = send(queued, mail, { isKept })
       .catch((error: unknown): MailAttemptOutcome => {
         log.error({ err: error, mail: mail.kind, uid: queued.uid }, 'unexpected error while sending email');
         return 'failed';
@@ -161,23 +161,26 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
         return outcome;
       })
       .finally(() => inFlight.delete(queued.id));
-    inFlight.set(queued.id, tried);
-    return tried;
+    inFlight.set(queued.id, sending);
+    return sending;
   };
 
   const retryQueued = async (queued: QueuedMail): Promise<MailAttemptOutcome> => {
     const content = JSON.parse(
-      openWithKeyring(queued.sealed, { keyring, context: purposeOf(queued.id) }).toString(),
-    ) as Content;
+      openWithKeyring(queued.sealed, { keyring, context: encryptionContext(queued.id) }).toString(),
+    ) as MailPayload;
     return withRequestId(content.requestId, () => retryUnlessObsolete(queued, content));
   };
-  const retryUnlessObsolete = async (queued: QueuedMail, { mail, ...rest }: Content): Promise<MailAttemptOutcome> => {
+  const retryUnlessObsolete = async (
+    queued: QueuedMail,
+    { mail, ...metadata }: MailPayload,
+  ): Promise<MailAttemptOutcome> => {
     const account = await store.accountByUid(queued.uid, { clientAddress: 'mails' });
-    if (now() >= rest.goodUntil || !isNeeded(mail, { ...rest, account })) {
+    if (now() >= metadata.goodUntil || !isNeeded(mail, { ...metadata, account })) {
       await store.endMail(queued);
       return 'needless';
     }
-    const allowance = await allowanceFor(mail, rest.generation);
+    const allowance = await acquireAllowance(mail, metadata.generation);
     return allowance === undefined ? 'held' : attempt(queued, mail, { allowance, isKept: true });
   };
 
@@ -185,19 +188,23 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
     post: async (mail, { account: { uid, generation }, goodUntil }) => {
       const takenAt = now();
       const id = random(ID_BYTES).toString('hex');
-      const content: Content = {
+      const content: MailPayload = {
         mail,
         generation,
         goodUntil: goodUntil ?? takenAt + MAIL_LIFETIME_MS,
         requestId: currentRequestId(),
       };
-      const sealed = sealWithKeyring(Buffer.from(JSON.stringify(content)), { keyring, random, context: purposeOf(id) });
+      const sealed = sealWithKeyring(Buffer.from(JSON.stringify(content)), {
+        keyring,
+        random,
+        context: encryptionContext(id),
+      });
       const queued = { id, uid, kind: mail.kind, sealed, takenAt };
       const dropped = await store.addMail(queued, { waitingMax: MAX_QUEUE_SIZE });
       if (dropped !== undefined)
         log.warn({ mail: dropped.kind, uid: dropped.uid }, 'email queue is full: one email will not be retried');
       const isKept = dropped?.id !== id;
-      const allowance = await allowanceFor(mail, generation);
+      const allowance = await acquireAllowance(mail, generation);
       // Make the first attempt even if the queue is full, so that a backlog does not block new emails.
       if (allowance !== undefined) void attempt(queued, mail, { allowance, isKept });
       else if (!isKept) throw new MailUnavailable(`the email queue is full (${MAX_QUEUE_SIZE} emails)`);
@@ -221,14 +228,14 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
   };
 }
 
-function purposeOf(id: Hex): string {
+function encryptionContext(id: Hex): string {
   return `mail:${id}`;
 }
 
 /** Whether the email still applies to the account's current state. */
 function isNeeded(
   mail: Mail,
-  { account, generation }: Pick<Content, 'generation'> & { readonly account: AccountRecord | undefined },
+  { account, generation }: Pick<MailPayload, 'generation'> & { readonly account: AccountRecord | undefined },
 ): boolean {
   if (account === undefined) return false;
   switch (mail.kind) {

@@ -17,9 +17,9 @@ import type { MailQueue } from './queue.ts';
  * outage.
  */
 const RETRY_AGES_MINUTES = [5, 10, 20, 40, 80, 160, 320, 640, 1280, 2560, 5120];
-const AGE_MAX = MAIL_LIFETIME_MS / MINUTE_MS;
+const MAX_AGE_MINUTES = MAIL_LIFETIME_MS / MINUTE_MS;
 
-const READER = 'mails';
+const LEASE_NAME = 'mails';
 const POLL_INTERVAL_MS = 60_000;
 const BATCH_SIZE = 10;
 /**
@@ -37,10 +37,10 @@ const LEASE_MS = 240_000;
  */
 export function dueMinutes({ after, until }: { after: number; until: number }): readonly number[] {
   const due = new Set<number>();
-  const missed = Math.min(until - after, AGE_MAX);
+  const elapsedMinutes = Math.min(until - after, MAX_AGE_MINUTES);
   for (const age of RETRY_AGES_MINUTES)
-    for (let minute = 0; minute < missed; minute += 1) due.add(until - age - minute);
-  return [...due].sort((one, other) => one - other);
+    for (let minute = 0; minute < elapsedMinutes; minute += 1) due.add(until - age - minute);
+  return [...due].sort((a, b) => a - b);
 }
 
 interface MailRetryOptions {
@@ -65,7 +65,7 @@ export function startMailRetries({
 }: MailRetryOptions): () => Promise<void> {
   const holder = randomUUID();
   const acquireLease = (cursor?: number) =>
-    store.takeFeed(READER, { holder, now: now(), heldUntil: now() + LEASE_MS, cursor: cursor?.toString() });
+    store.takeFeed(LEASE_NAME, { holder, now: now(), heldUntil: now() + LEASE_MS, cursor: cursor?.toString() });
 
   /**
    * Renews the lease, unless shutdown has already released it. @throws StoreUnavailable if another dbwriter holds it
@@ -83,10 +83,10 @@ export function startMailRetries({
     for (let after = ''; !round.signal.aborted && round.away < MAX_SERVER_FAILURES; ) {
       const mails = await store.waitingMails(minute, { after, limit: BATCH_SIZE });
       if (mails.length === 0) return;
-      const tried = await Promise.all(mails.map((mail) => queue.tryAgain(mail)));
+      const outcomes = await Promise.all(mails.map((mail) => queue.tryAgain(mail)));
       // A sent (`left`) or individually failed email resets the count of server failures.
-      const isServing = tried.includes('left') || tried.includes('failed');
-      round.away = isServing ? 0 : round.away + tried.filter((one) => one === 'away').length;
+      const isServerUp = outcomes.includes('left') || outcomes.includes('failed');
+      round.away = isServerUp ? 0 : round.away + outcomes.filter((outcome) => outcome === 'away').length;
       await renewLease(round.signal);
       after = mails.at(-1)?.id ?? '';
     }
@@ -110,6 +110,8 @@ export function startMailRetries({
   return async () => {
     void stop();
     // Release the lease so that another dbwriter does not have to wait for it to expire.
-    await store.takeFeed(READER, { holder, now: now(), heldUntil: now(), cursor: undefined }).catch(() => undefined);
+    await store
+      .takeFeed(LEASE_NAME, { holder, now: now(), heldUntil: now(), cursor: undefined })
+      .catch(() => undefined);
   };
 }

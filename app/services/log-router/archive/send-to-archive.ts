@@ -38,7 +38,7 @@ interface ArchiveSenderOptions {
   readonly log: Log;
 }
 
-interface OpenObject {
+interface PendingObject {
   /**
    * The queue position of the first frame. The S3 key is derived from `position` and `hour`, so repeating an upload
    * after a crash is idempotent.
@@ -67,42 +67,42 @@ export async function sendToArchive(options: ArchiveSenderOptions): Promise<void
 
 async function writeObjects(options: ArchiveSenderOptions): Promise<void> {
   const { reader, folder, objectBytesMax = OBJECT_BYTES_MAX, now, signal } = options;
-  let open: OpenObject | undefined;
+  let pending: PendingObject | undefined;
 
-  const storeOpen = async () => {
-    if (open === undefined) return;
-    await storeObject(open, options);
-    await reader.finish(open.end);
-    open = undefined;
+  const uploadPending = async () => {
+    if (pending === undefined) return;
+    await uploadObject(pending, options);
+    await reader.finish(pending.end);
+    pending = undefined;
   };
 
   const add = async (frames: readonly QueuedFrame[]) => {
     const [first] = frames;
     const last = frames.at(-1);
     if (first === undefined || last === undefined) return;
-    open ??= {
+    pending ??= {
       position: first.position,
       hour: hourOf(first.arrivedAt),
       content: createObjectWriter(join(folder, 'next-object.json.gz')),
       end: 0,
     };
-    await open.content.add(frames.map((frame) => `${JSON.stringify(toLogDocument(frame).members)}\n`).join(''));
-    open.end = last.end;
+    await pending.content.add(frames.map((frame) => `${JSON.stringify(toLogDocument(frame).members)}\n`).join(''));
+    pending.end = last.end;
   };
 
   try {
     while (!signal.aborted) {
       let frames = await reader.read(READ_BYTES);
       while (frames.length > 0 && !signal.aborted) {
-        const fitting = countFitting(frames, open, objectBytesMax);
-        await add(frames.slice(0, fitting));
-        frames = frames.slice(fitting);
-        if (frames.length > 0) await storeOpen();
+        const fitCount = countFitting(frames, pending, objectBytesMax);
+        await add(frames.slice(0, fitCount));
+        frames = frames.slice(fitCount);
+        if (frames.length > 0) await uploadPending();
       }
-      if (open !== undefined && now() > (open.hour + 1) * HOUR_MS + GRACE_PERIOD_MS) await storeOpen();
+      if (pending !== undefined && now() > (pending.hour + 1) * HOUR_MS + GRACE_PERIOD_MS) await uploadPending();
     }
   } finally {
-    open?.content.discard();
+    pending?.content.discard();
   }
 }
 
@@ -110,13 +110,13 @@ async function writeObjects(options: ArchiveSenderOptions): Promise<void> {
  * Counts the leading frames that fit the pending object's hour and size limit. The result is independent of how reads
  * were batched.
  */
-function countFitting(frames: readonly QueuedFrame[], open: OpenObject | undefined, bytesMax: number): number {
+function countFitting(frames: readonly QueuedFrame[], pending: PendingObject | undefined, bytesMax: number): number {
   const [first] = frames;
   if (first === undefined) return 0;
-  const hour = open?.hour ?? hourOf(first.arrivedAt);
-  const endMax = (open?.position ?? first.position) + bytesMax;
-  const next = frames.findIndex(({ arrivedAt, position }) => hourOf(arrivedAt) !== hour || position >= endMax);
-  return next === -1 ? frames.length : next;
+  const hour = pending?.hour ?? hourOf(first.arrivedAt);
+  const endMax = (pending?.position ?? first.position) + bytesMax;
+  const overflowIndex = frames.findIndex(({ arrivedAt, position }) => hourOf(arrivedAt) !== hour || position >= endMax);
+  return overflowIndex === -1 ? frames.length : overflowIndex;
 }
 
 function hourOf(time: number): number {
@@ -124,7 +124,7 @@ function hourOf(time: number): number {
 }
 
 /** Uploads the object, retrying until it succeeds. */
-async function storeObject(object: OpenObject, options: ArchiveSenderOptions): Promise<void> {
+async function uploadObject(object: PendingObject, options: ArchiveSenderOptions): Promise<void> {
   const { bucket, name, retryMs = RETRY_MS, signal, log } = options;
   const mayLog = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
   const file = await object.content.complete();

@@ -8,12 +8,12 @@ import { MINUTE_MS } from '../../../platform/durations.ts';
 import type { LineDocument } from '../documents.ts';
 
 /** CloudWatch rejects data points that are about two weeks old. */
-const AGE_MS_MAX = 13 * 86_400_000;
+const MAX_AGE_MS = 13 * 86_400_000;
 /**
  * A timestamp further in the future than this is treated as clock skew. CloudWatch rejects the entire call if any
  * timestamp is two hours ahead.
  */
-const AHEAD_MS_MAX = 5 * MINUTE_MS;
+const MAX_FUTURE_MS = 5 * MINUTE_MS;
 /**
  * The accepted values and node names. They are well within CloudWatch's limits, because one invalid value or dimension
  * fails the entire call.
@@ -25,12 +25,12 @@ const NODE_NAME = /^[!-~]{1,255}$/;
  * The maximum length of a dotted field path. Every nested value repeats its parent's path, so long paths would take
  * quadratic time and memory.
  */
-const NAME_CHARACTERS_MAX = 128;
+const MAX_PATH_LENGTH = 128;
 
 interface LogMetric {
   readonly metric: string;
   /** Matches dotted field paths in a log line. All matching values in one line are summed. */
-  readonly figure: RegExp;
+  readonly fieldPattern: RegExp;
   /** Adds a `Node` dimension for each Cassandra node. @default false: one metric per region */
   readonly byNode?: boolean;
   /**
@@ -38,18 +38,18 @@ interface LogMetric {
    * late, and an alarm evaluates only recent periods.
    * @default false: the metric has the line's timestamp
    */
-  readonly isUndated?: boolean;
+  readonly omitTimestamp?: boolean;
 }
 
 /** The published metrics. Each costs $0.30 a month, so list only those that an alarm uses. */
 const LOG_METRICS: readonly LogMetric[] = [
-  { metric: 'ProcessesRestarted', figure: /^figures\.restarts\./ },
-  { metric: 'LinesLost', figure: /^lostLines$/, isUndated: true },
-  { metric: 'HintsNotKept', figure: /^figures\.hintsNotKept\./, isUndated: true },
-  { metric: 'VolumeUsedPercent', figure: /^figures\.volume\.usedPercent$/, byNode: true },
-  { metric: 'CertificateDays', figure: /^figures\.certificateDays$/, byNode: true },
-  { metric: 'RepairDays', figure: /^figures\.repairs\.days$/, byNode: true },
-  { metric: 'NodeWell', figure: /^well$/, byNode: true },
+  { metric: 'ProcessesRestarted', fieldPattern: /^figures\.restarts\./ },
+  { metric: 'LinesLost', fieldPattern: /^lostLines$/, omitTimestamp: true },
+  { metric: 'HintsNotKept', fieldPattern: /^figures\.hintsNotKept\./, omitTimestamp: true },
+  { metric: 'VolumeUsedPercent', fieldPattern: /^figures\.volume\.usedPercent$/, byNode: true },
+  { metric: 'CertificateDays', fieldPattern: /^figures\.certificateDays$/, byNode: true },
+  { metric: 'RepairDays', fieldPattern: /^figures\.repairs\.days$/, byNode: true },
+  { metric: 'NodeWell', fieldPattern: /^well$/, byNode: true },
 ];
 /** Lines that contain none of these field names are skipped without parsing. */
 const METRIC_FIELDS = ['figures', 'lostLines'];
@@ -80,16 +80,16 @@ export function createMetricAggregator(now: () => number): MetricAggregator {
   ) => {
     if (!isInRange(value)) return;
     const key = `${metric} ${node} ${minute}`;
-    const before = data.get(key)?.StatisticValues;
+    const previous = data.get(key)?.StatisticValues;
     data.set(key, {
       MetricName: metric,
       Dimensions: node === undefined ? [] : [{ Name: 'Node', Value: node }],
       ...(minute === undefined ? {} : { Timestamp: new Date(minute * MINUTE_MS) }),
       StatisticValues: {
-        SampleCount: 1 + (before?.SampleCount ?? 0),
-        Sum: value + (before?.Sum ?? 0),
-        Minimum: Math.min(value, before?.Minimum ?? value),
-        Maximum: Math.max(value, before?.Maximum ?? value),
+        SampleCount: 1 + (previous?.SampleCount ?? 0),
+        Sum: value + (previous?.Sum ?? 0),
+        Minimum: Math.min(value, previous?.Minimum ?? value),
+        Maximum: Math.max(value, previous?.Maximum ?? value),
       },
     });
   };
@@ -99,12 +99,12 @@ export function createMetricAggregator(now: () => number): MetricAggregator {
       const minute = minuteOf(writtenAt, now());
       const { figures, lostLines, well } = members;
       const cassandraNode = nodeOf(figures);
-      const found = flattenNumbers({ figures, lostLines, well });
-      for (const { metric, figure, byNode = false, isUndated = false } of metricsFor(now() - writtenAt)) {
-        const matching = found.filter(([name]) => figure.test(name));
+      const numericFields = flattenNumbers({ figures, lostLines, well });
+      for (const { metric, fieldPattern, byNode = false, omitTimestamp = false } of metricsForAge(now() - writtenAt)) {
+        const matching = numericFields.filter(([name]) => fieldPattern.test(name));
         if (matching.length === 0 || (byNode && cassandraNode === undefined)) continue;
         const sum = matching.reduce((total, [, value]) => total + value, 0);
-        addValue(metric, sum, { node: byNode ? cassandraNode : undefined, minute: isUndated ? undefined : minute });
+        addValue(metric, sum, { node: byNode ? cassandraNode : undefined, minute: omitTimestamp ? undefined : minute });
       }
     },
     size: () => data.size,
@@ -113,8 +113,8 @@ export function createMetricAggregator(now: () => number): MetricAggregator {
       for (const key of [...data.keys()].slice(0, count)) data.delete(key);
     },
     dropExpired: () => {
-      for (const [key, { Timestamp: at }] of data)
-        if (at !== undefined && at.getTime() < now() - AGE_MS_MAX) data.delete(key);
+      for (const [key, { Timestamp: timestamp }] of data)
+        if (timestamp !== undefined && timestamp.getTime() < now() - MAX_AGE_MS) data.delete(key);
     },
   };
 }
@@ -124,12 +124,12 @@ function isInRange(value: number): boolean {
 }
 
 function minuteOf(writtenAt: number, now: number): number {
-  return Math.floor((writtenAt > now + AHEAD_MS_MAX ? now : writtenAt) / MINUTE_MS);
+  return Math.floor((writtenAt > now + MAX_FUTURE_MS ? now : writtenAt) / MINUTE_MS);
 }
 
 /** The metrics that CloudWatch still accepts for a line of this age. */
-function metricsFor(ageMs: number): readonly LogMetric[] {
-  return ageMs > AGE_MS_MAX ? LOG_METRICS.filter(({ isUndated }) => isUndated) : LOG_METRICS;
+function metricsForAge(ageMs: number): readonly LogMetric[] {
+  return ageMs > MAX_AGE_MS ? LOG_METRICS.filter(({ omitTimestamp }) => omitTimestamp) : LOG_METRICS;
 }
 
 interface Statistics {
@@ -147,9 +147,9 @@ function nodeOf(figures: unknown): string | undefined {
 
 /** Flattens an object into [dotted path, number] pairs. Booleans become 1 or 0. */
 function flattenNumbers(value: object, path = ''): readonly (readonly [string, number])[] {
-  return Object.entries(value).flatMap(([name, member]: [string, unknown]) => {
-    if (path.length + name.length > NAME_CHARACTERS_MAX) return [];
-    if (typeof member === 'number' || typeof member === 'boolean') return [[path + name, Number(member)] as const];
-    return typeof member === 'object' && member !== null ? flattenNumbers(member, `${path}${name}.`) : [];
+  return Object.entries(value).flatMap(([name, child]: [string, unknown]) => {
+    if (path.length + name.length > MAX_PATH_LENGTH) return [];
+    if (typeof child === 'number' || typeof child === 'boolean') return [[path + name, Number(child)] as const];
+    return typeof child === 'object' && child !== null ? flattenNumbers(child, `${path}${name}.`) : [];
   });
 }

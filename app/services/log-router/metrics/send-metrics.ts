@@ -39,15 +39,18 @@ export async function sendMetrics(options: MetricsSenderOptions): Promise<void> 
   const { reader, name, takeRefusedCount, put, sendEveryMs = SEND_EVERY_MS, now, signal, log } = options;
   const mayLog = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
   const metrics = createMetricAggregator(now);
-  let refused = 0;
-  let end: number | undefined;
+  let rejectedLines = 0;
+  let readPosition: number | undefined;
   let sentAt = performance.now();
 
   const send = async () => {
     sentAt = performance.now();
-    refused += takeRefusedCount();
+    rejectedLines += takeRefusedCount();
     try {
-      let routerMetrics = [datum('LinesRefused', refused, { Router: name }), ...(await readerLagMetrics(options))];
+      let routerMetrics = [
+        datum('LinesRefused', rejectedLines, { Router: name }),
+        ...(await readerLagMetrics(options)),
+      ];
       metrics.dropExpired();
       do {
         const batch = metrics.data().slice(0, MAX_BATCH_SIZE);
@@ -58,10 +61,10 @@ export async function sendMetrics(options: MetricsSenderOptions): Promise<void> 
           if (routerMetrics.length > 0) await put(routerMetrics);
         });
         metrics.drop(MAX_BATCH_SIZE);
-        refused = 0;
+        rejectedLines = 0;
         routerMetrics = [];
       } while (metrics.size() > 0);
-      if (end !== undefined) await reader.finish(end);
+      if (readPosition !== undefined) await reader.finish(readPosition);
     } catch (error) {
       if (!signal.aborted && mayLog())
         log.error({ err: error }, 'cannot publish metrics to CloudWatch: alarms are missing data');
@@ -71,7 +74,7 @@ export async function sendMetrics(options: MetricsSenderOptions): Promise<void> 
   while (!signal.aborted) {
     const frames = await reader.read(READ_BYTES);
     for (const frame of frames) if (mayHaveMetrics(frame.frame)) metrics.add(toLogDocument(frame));
-    end = frames.at(-1)?.end ?? end;
+    readPosition = frames.at(-1)?.end ?? readPosition;
     if (performance.now() - sentAt >= sendEveryMs) await send();
     // Bound memory during an outage by dropping the oldest data points.
     if (metrics.size() > MAX_BUFFERED_POINTS) metrics.drop(metrics.size() - MAX_BUFFERED_POINTS);

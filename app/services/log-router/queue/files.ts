@@ -67,17 +67,17 @@ export async function readRecords(
   range: { readonly from: number; readonly end: number; readonly bytesMax: number },
 ): Promise<{ readonly records: readonly StoredFrame[]; readonly length: number }> {
   const { from, end, bytesMax } = range;
-  const wanted = Math.min(Math.max(bytesMax, HEADER_BYTES), end - from);
-  const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(wanted), 0, wanted, from);
+  const readSize = Math.min(Math.max(bytesMax, HEADER_BYTES), end - from);
+  const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(readSize), 0, readSize, from);
   const bytes = buffer.subarray(0, bytesRead);
   const records: StoredFrame[] = [];
   let length = 0;
   while (length < bytes.length) {
-    const needed = recordBytes(bytes, length) ?? RECORD_BYTES_MAX;
-    if (length + needed > bytes.length) {
-      const isComplete = needed < RECORD_BYTES_MAX && from + needed <= end;
-      if (records.length === 0 && isComplete && bytesRead === wanted)
-        return readRecords(file, { from, end, bytesMax: needed });
+    const recordSize = recordBytes(bytes, length) ?? RECORD_BYTES_MAX;
+    if (length + recordSize > bytes.length) {
+      const fitsInFile = recordSize < RECORD_BYTES_MAX && from + recordSize <= end;
+      if (records.length === 0 && fitsInFile && bytesRead === readSize)
+        return readRecords(file, { from, end, bytesMax: recordSize });
       break;
     }
     const record = decodeFrame(bytes, length);

@@ -39,19 +39,22 @@ export interface Queue extends Pick<QueueWriter, 'append' | 'appendAgain'> {
 export async function openQueue({ folder, bytesMax, spaceMsMax, now, log }: QueueOptions): Promise<Queue> {
   await mkdir(folder, { recursive: true, mode: 0o750 });
   const files = await findFiles(folder);
-  const last = files.at(-1);
+  const lastFile = files.at(-1);
   const notifier = createNotifier();
   // After a power loss, a reader's position may be past the surviving data. Positions must never be reused.
-  const position = Math.max(last === undefined ? 0 : last.start + last.bytes, await furthestPosition(folder));
+  const position = Math.max(
+    lastFile === undefined ? 0 : lastFile.start + lastFile.bytes,
+    await furthestPosition(folder),
+  );
   const writer = createWriter({ folder, files, position, bytesMax, spaceMsMax, notifier, now, log });
   const readers: QueueReader[] = [];
   /** The committed positions of the readers that hold back file deletion. */
-  const finished: (() => number)[] = [];
+  const committedPositions: (() => number)[] = [];
 
   const deleteConsumedFiles = async () => {
-    const passed = Math.min(...finished.map((position) => position()));
+    const minCommitted = Math.min(...committedPositions.map((position) => position()));
     // Keep the last file, which is still being written.
-    while (files.length > 1 && files[0] !== undefined && files[0].start + files[0].bytes <= passed) {
+    while (files.length > 1 && files[0] !== undefined && files[0].start + files[0].bytes <= minCommitted) {
       const [file] = files.splice(0, 1);
       if (file !== undefined) await rm(file.path, { force: true });
       notifier.notify();
@@ -71,7 +74,7 @@ export async function openQueue({ folder, bytesMax, spaceMsMax, now, log }: Queu
         log,
       });
       readers.push(reader);
-      if (isWaitedFor) finished.push(finishedAt);
+      if (isWaitedFor) committedPositions.push(finishedAt);
       return reader;
     },
     wake: notifier.notify,

@@ -38,8 +38,8 @@ interface QueueReaderOptions {
 }
 
 export async function createReader({ files, notifier, onFinished, log, ...options }: QueueReaderOptions) {
-  let next = (await options.position.read()) ?? 0;
-  let finished = next;
+  let readPosition = (await options.position.read()) ?? 0;
+  let committedPosition = readPosition;
   const mayLog = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
   let opened: { readonly file: QueueFile; readonly handle: FileHandle } | undefined;
 
@@ -53,7 +53,7 @@ export async function createReader({ files, notifier, onFinished, log, ...option
     }
   };
 
-  const handleOf = async (file: QueueFile) => {
+  const getHandle = async (file: QueueFile) => {
     if (opened?.file === file) return opened.handle;
     await opened?.handle.close();
     opened = undefined;
@@ -63,14 +63,14 @@ export async function createReader({ files, notifier, onFinished, log, ...option
   };
 
   const readFile = async (file: QueueFile, bytesMax: number): Promise<readonly QueuedFrame[]> => {
-    let position = Math.max(next, file.start);
+    let position = Math.max(readPosition, file.start);
     const end = file.bytes;
-    const handle = await handleOf(file);
+    const handle = await getHandle(file);
     if (handle === undefined) return [];
     const { records } = await readRecords(handle, { from: position - file.start, end, bytesMax });
     if (records.length === 0) {
       log.error(`a queue file is corrupt, skipping the rest of it: ${file.path} from byte ${position - file.start}`);
-      next = file.start + end;
+      readPosition = file.start + end;
       return [];
     }
     const frames = records.map(({ arrivedAt, frame, bytes }) => {
@@ -78,20 +78,20 @@ export async function createReader({ files, notifier, onFinished, log, ...option
       position += bytes;
       return { position: from, end: position, arrivedAt, frame };
     });
-    next = position;
+    readPosition = position;
     return frames;
   };
 
   const reader: QueueReader = {
     read: async (bytesMax) => {
-      const file = fileWith(files, next);
+      const file = findFileAt(files, readPosition);
       if (file !== undefined) return readFile(file, bytesMax);
       await notifier.wait(READ_TIMEOUT_MS);
-      const written = fileWith(files, next);
-      return written === undefined ? [] : readFile(written, bytesMax);
+      const fileAfterWait = findFileAt(files, readPosition);
+      return fileAfterWait === undefined ? [] : readFile(fileAfterWait, bytesMax);
     },
     finish: async (position) => {
-      finished = position;
+      committedPosition = position;
       try {
         await options.position.write(position);
         await onFinished();
@@ -101,24 +101,27 @@ export async function createReader({ files, notifier, onFinished, log, ...option
       }
     },
     rewind: () => {
-      next = finished;
+      readPosition = committedPosition;
     },
     waiting: async () => {
-      const file = fileWith(files, finished);
+      const file = findFileAt(files, committedPosition);
       if (file === undefined) return { bytes: 0, oldestArrivedAt: undefined };
-      const range = { from: Math.max(0, finished - file.start), end: file.bytes, bytesMax: 1 };
+      const range = { from: Math.max(0, committedPosition - file.start), end: file.bytes, bytesMax: 1 };
       const handle = await openFile(file);
       if (handle === undefined) return reader.waiting();
       const { records } = await readRecords(handle, range).finally(() => handle.close());
-      const bytes = files.reduce((sum, one) => sum + Math.max(0, one.bytes - Math.max(0, finished - one.start)), 0);
+      const bytes = files.reduce(
+        (sum, queueFile) => sum + Math.max(0, queueFile.bytes - Math.max(0, committedPosition - queueFile.start)),
+        0,
+      );
       return { bytes, oldestArrivedAt: records[0]?.arrivedAt };
     },
     close: async () => void (await opened?.handle.close()),
   };
-  return { reader, finishedAt: () => finished };
+  return { reader, finishedAt: () => committedPosition };
 }
 
 /** Returns the oldest file that has data at or after the position. */
-function fileWith(files: readonly QueueFile[], position: number): QueueFile | undefined {
+function findFileAt(files: readonly QueueFile[], position: number): QueueFile | undefined {
   return files.find(({ start, bytes }) => start + bytes > position);
 }

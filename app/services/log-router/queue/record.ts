@@ -8,7 +8,7 @@ const CHECKSUM_BYTES = 4;
 const TIME_BYTES = 6;
 export const HEADER_BYTES = LENGTH_BYTES + CHECKSUM_BYTES + TIME_BYTES;
 /** The offset at which the checksummed bytes start. The checksum covers the arrival time and the frame. */
-const CHECKED_FROM = LENGTH_BYTES + CHECKSUM_BYTES;
+const BODY_OFFSET = LENGTH_BYTES + CHECKSUM_BYTES;
 
 export interface ArrivedFrame {
   readonly frame: Buffer;
@@ -32,9 +32,9 @@ export function encodeFrames(frames: readonly NewFrame[], now: number): Buffer {
   for (const { frame, arrivedAt = now } of frames) {
     const end = start + HEADER_BYTES + frame.length;
     records.writeUInt32LE(frame.length, start);
-    records.writeUIntLE(arrivedAt, start + CHECKED_FROM, TIME_BYTES);
+    records.writeUIntLE(arrivedAt, start + BODY_OFFSET, TIME_BYTES);
     frame.copy(records, start + HEADER_BYTES);
-    records.writeUInt32LE(crc32(records.subarray(start + CHECKED_FROM, end)), start + LENGTH_BYTES);
+    records.writeUInt32LE(crc32(records.subarray(start + BODY_OFFSET, end)), start + LENGTH_BYTES);
     start = end;
   }
   return records;
@@ -51,11 +51,11 @@ export function recordBytes(bytes: Buffer, start: number): number | undefined {
  */
 export function decodeFrame(bytes: Buffer, start: number): StoredFrame | undefined {
   const end = start + (recordBytes(bytes, start) ?? 0);
-  const checked = bytes.subarray(start + CHECKED_FROM, end);
-  if (checked.length < TIME_BYTES || crc32(checked) !== bytes.readUInt32LE(start + LENGTH_BYTES)) return undefined;
+  const body = bytes.subarray(start + BODY_OFFSET, end);
+  if (body.length < TIME_BYTES || crc32(body) !== bytes.readUInt32LE(start + LENGTH_BYTES)) return undefined;
   return {
-    arrivedAt: checked.readUIntLE(0, TIME_BYTES),
-    frame: checked.subarray(TIME_BYTES),
+    arrivedAt: body.readUIntLE(0, TIME_BYTES),
+    frame: body.subarray(TIME_BYTES),
     bytes: end - start,
   };
 }

@@ -48,7 +48,7 @@ interface QueueWriterOptions {
   readonly log: Log;
 }
 
-interface WaitingFrames {
+interface PendingAppend {
   readonly frames: readonly NewFrame[];
   readonly resolve: () => void;
   readonly reject: (error: unknown) => void;
@@ -65,10 +65,10 @@ export function createWriter({
 }: QueueWriterOptions): QueueWriter {
   const { spaceMsMax = SPACE_TIMEOUT_MS } = options;
   const fileBytes = Math.min(FILE_BYTES_MAX, bytesMax / FILES_MIN);
-  const waiting: WaitingFrames[] = [];
+  const pending: PendingAppend[] = [];
   let { position } = options;
   let current: { readonly handle: FileHandle; readonly file: QueueFile } | undefined;
-  let working: Promise<void> | undefined;
+  let flushing: Promise<void> | undefined;
   let isSynced = true;
 
   const finishFile = async () => {
@@ -112,16 +112,16 @@ export function createWriter({
     notifier.notify();
   };
 
-  const work = async () => {
-    while (waiting.length > 0) {
-      const batch = takeBatch(waiting);
-      const frames = batch.flatMap((one) => one.frames);
+  const flush = async () => {
+    while (pending.length > 0) {
+      const batch = takeBatch(pending);
+      const frames = batch.flatMap((append) => append.frames);
       await write(encodeFrames(frames, now())).then(
         () => batch.forEach(({ resolve }) => void resolve()),
         (error: unknown) => batch.forEach(({ reject }) => void reject(error)),
       );
     }
-    working = undefined;
+    flushing = undefined;
   };
 
   const timer = setInterval(() => {
@@ -132,8 +132,8 @@ export function createWriter({
 
   const add = (frames: readonly NewFrame[]) => {
     const { promise, resolve, reject } = Promise.withResolvers<void>();
-    waiting.push({ frames, resolve, reject });
-    working ??= work();
+    pending.push({ frames, resolve, reject });
+    flushing ??= flush();
     return promise;
   };
 
@@ -142,20 +142,20 @@ export function createWriter({
     appendAgain: add,
     close: async () => {
       clearInterval(timer);
-      await working;
+      await flushing;
       await finishFile();
     },
   };
 }
 
-function takeBatch(waiting: WaitingFrames[]): readonly WaitingFrames[] {
+function takeBatch(pending: PendingAppend[]): readonly PendingAppend[] {
   let bytes = 0;
-  const next = waiting.findIndex(({ frames }) => {
+  const batchEnd = pending.findIndex(({ frames }) => {
     const isFull = bytes >= WRITE_BYTES_MAX;
     bytes += frames.reduce((sum, { frame }) => sum + frame.length, 0);
     return isFull;
   });
-  return waiting.splice(0, next === -1 ? waiting.length : next);
+  return pending.splice(0, batchEnd === -1 ? pending.length : batchEnd);
 }
 
 async function writeAll(handle: FileHandle, bytes: Buffer, position: number): Promise<void> {

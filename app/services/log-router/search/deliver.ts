@@ -7,7 +7,7 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { createLogThrottle, type Log } from '../../../platform/log.ts';
 import { createRestartBackoff } from '../../../platform/restart-backoff.ts';
 import type { BulkItemResult, LineToStore, SearchClient } from './client.ts';
-import type { LineResult, RefusedLines } from './refused-lines.ts';
+import type { DeadLetterFile, LineResult } from './refused-lines.ts';
 
 /**
  * The number of attempts before a failing line is set aside, provided that other lines succeed. Five attempts take
@@ -37,7 +37,7 @@ export type Deliver = (lines: readonly LineToStore[], signal: AbortSignal) => Pr
 
 interface DeliveryOptions {
   readonly client: SearchClient;
-  readonly refused: RefusedLines;
+  readonly refused: DeadLetterFile;
   /** Queues lines for a later retry. If it fails, the current delivery keeps retrying them. */
   readonly postpone: (lines: readonly LineToStore[]) => Promise<void>;
   readonly log: Log;
@@ -50,20 +50,20 @@ interface Attempt {
 }
 
 export function createDelivery({ client, refused, postpone, log }: DeliveryOptions): Deliver {
-  const mayLogWaiting = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
+  const mayLogRetry = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
   const mayLogRefused = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
-  const mayLogNotKept = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
+  const mayLogSaveError = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
   /** When OpenSearch last stored a line, and when lines were last postponed. */
-  let storedAt = Number.NEGATIVE_INFINITY;
-  let postponedAt = Number.NEGATIVE_INFINITY;
+  let lastStoredAt = Number.NEGATIVE_INFINITY;
+  let lastPostponedAt = Number.NEGATIVE_INFINITY;
 
-  const refuse = async (lines: readonly LineResult[]) => {
+  const deadLetter = async (lines: readonly LineResult[]) => {
     const [first] = lines;
     if (first === undefined) return;
-    if (mayLogRefused()) log.error(reasonOf(first), 'OpenSearch permanently rejected a line');
+    if (mayLogRefused()) log.error(failureLogFields(first), 'OpenSearch permanently rejected a line');
     // Continue even if the dead-letter file cannot be written: the lines are counted, and the archive has them.
-    await refused.keep(lines).catch((error: unknown) => {
-      if (mayLogNotKept()) log.error({ err: error }, 'cannot save rejected lines');
+    await refused.append(lines).catch((error: unknown) => {
+      if (mayLogSaveError()) log.error({ err: error }, 'cannot save rejected lines');
     });
   };
 
@@ -77,13 +77,13 @@ export function createDelivery({ client, refused, postpone, log }: DeliveryOptio
       return bisect(lines, attempt);
     }
     if (response.outcome === 'unavailable') {
-      if (mayLogWaiting()) log.warn({ err: response.cause }, 'OpenSearch is unavailable: lines stay queued');
+      if (mayLogRetry()) log.warn({ err: response.cause }, 'OpenSearch is unavailable: lines stay queued');
       return withoutResponse(lines);
     }
-    const judged = lines.map((line, index) => ({ line, why: response.items[index] ?? NO_RESPONSE }));
-    const { stored, refused, later = [], suspect = [] } = byVerdict(judged);
-    if (stored !== undefined) storedAt = performance.now();
-    if (refused !== undefined) await refuse(refused);
+    const results = lines.map((line, index) => ({ line, why: response.items[index] ?? NO_RESPONSE }));
+    const { stored, refused, later = [], suspect = [] } = groupByVerdict(results);
+    if (stored !== undefined) lastStoredAt = performance.now();
+    if (refused !== undefined) await deadLetter(refused);
     return [...later, ...suspect];
   };
 
@@ -92,17 +92,17 @@ export function createDelivery({ client, refused, postpone, log }: DeliveryOptio
     const middle = lines.length >> 1;
     const [first, second] = [lines.slice(0, middle), lines.slice(middle)];
     const remaining = await tryOnce(first, attempt);
-    const isHopeless = remaining.length >= MAX_SINGLE_REJECTIONS && storedAt < attempt.at;
-    return [...remaining, ...(isHopeless ? withoutResponse(second) : await tryOnce(second, attempt))];
+    const isServerFailing = remaining.length >= MAX_SINGLE_REJECTIONS && lastStoredAt < attempt.at;
+    return [...remaining, ...(isServerFailing ? withoutResponse(second) : await tryOnce(second, attempt))];
   };
 
   const tryToPostpone = async (lines: readonly LineResult[]): Promise<boolean> => {
     try {
       await postpone(lines.map(({ line }) => line));
-      postponedAt = performance.now();
+      lastPostponedAt = performance.now();
       return true;
     } catch (error) {
-      if (mayLogWaiting()) log.warn({ err: error }, 'cannot postpone failing lines: they are blocking other lines');
+      if (mayLogRetry()) log.warn({ err: error }, 'cannot postpone failing lines: they are blocking other lines');
       return false;
     }
   };
@@ -112,10 +112,10 @@ export function createDelivery({ client, refused, postpone, log }: DeliveryOptio
     lines: readonly LineResult[],
     { isLastTry, areLinesInvalid, since }: { isLastTry: boolean; areLinesInvalid: boolean; since: number },
   ) => {
-    const { later = [], suspect = [] } = byVerdict(lines);
-    if (storedAt < since) return lines;
-    if (areLinesInvalid) await refuse(suspect);
-    const shouldPostpone = later.length > 0 && (isLastTry || performance.now() - postponedAt < POSTPONING_MS);
+    const { later = [], suspect = [] } = groupByVerdict(lines);
+    if (lastStoredAt < since) return lines;
+    if (areLinesInvalid) await deadLetter(suspect);
+    const shouldPostpone = later.length > 0 && (isLastTry || performance.now() - lastPostponedAt < POSTPONING_MS);
     const isPostponed = shouldPostpone && (await tryToPostpone(later));
     return [...(isPostponed ? [] : later), ...(areLinesInvalid ? [] : suspect)];
   };
@@ -128,12 +128,12 @@ export function createDelivery({ client, refused, postpone, log }: DeliveryOptio
     for (let tries = 1; remaining.length > 0; tries += 1) {
       const isLastTry = tries >= MAX_ATTEMPTS;
       // Treat the lines as invalid only if OpenSearch has stored other lines since the previous attempt.
-      const areLinesInvalid = isLastTry && storedAt >= triedAt;
+      const areLinesInvalid = isLastTry && lastStoredAt >= triedAt;
       triedAt = performance.now();
-      const waiting = await tryOnce(remaining, { at: triedAt, signal });
-      if (waiting[0] !== undefined && waiting[0].why !== NO_RESPONSE && mayLogWaiting())
-        log.warn(reasonOf(waiting[0]), 'OpenSearch temporarily rejected some lines: retrying');
-      remaining = (await setAsideFailing(waiting, { isLastTry, areLinesInvalid, since })).map(({ line }) => line);
+      const failed = await tryOnce(remaining, { at: triedAt, signal });
+      if (failed[0] !== undefined && failed[0].why !== NO_RESPONSE && mayLogRetry())
+        log.warn(failureLogFields(failed[0]), 'OpenSearch temporarily rejected some lines: retrying');
+      remaining = (await setAsideFailing(failed, { isLastTry, areLinesInvalid, since })).map(({ line }) => line);
       if (remaining.length > 0) await wait(nextWaitMs(0), undefined, { signal });
     }
   };
@@ -145,12 +145,12 @@ function withoutResponse(lines: readonly LineToStore[]): readonly LineResult[] {
   return lines.map((line) => ({ line, why: NO_RESPONSE }));
 }
 
-function byVerdict(lines: readonly LineResult[]): Partial<Record<Verdict, readonly LineResult[]>> {
+function groupByVerdict(lines: readonly LineResult[]): Partial<Record<Verdict, readonly LineResult[]>> {
   return Object.groupBy(lines, ({ why }) => classifyResult(why));
 }
 
 /** Returns the log fields for a failure. Omits OpenSearch's error message, which quotes the line. */
-function reasonOf({ why: { status, error } }: LineResult) {
+function failureLogFields({ why: { status, error } }: LineResult) {
   return { statusCode: status, code: error?.type };
 }
 

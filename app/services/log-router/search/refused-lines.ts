@@ -10,8 +10,8 @@ import type { BulkItemResult, LineToStore } from './client.ts';
 /** The file is rotated at this size. One previous file is kept. */
 const FILE_BYTES_MAX = 2 ** 25;
 
-export interface RefusedLines {
-  keep(lines: readonly LineResult[]): Promise<void>;
+export interface DeadLetterFile {
+  append(lines: readonly LineResult[]): Promise<void>;
   /** Returns the number of lines rejected since the last call. */
   takeCount(): number;
 }
@@ -21,10 +21,10 @@ export interface LineResult {
   readonly why: BulkItemResult;
 }
 
-export function createRefusedLines(folder: string): RefusedLines {
+export function createDeadLetterFile(folder: string): DeadLetterFile {
   const path = join(folder, 'refused-lines.json');
   let count = 0;
-  let last = Promise.resolve();
+  let lastWrite = Promise.resolve();
   const write = async (lines: readonly LineResult[]) => {
     const { size } = await stat(path).catch(() => ({ size: 0 }));
     if (size > FILE_BYTES_MAX) await rename(path, join(folder, 'refused-lines.before.json'));
@@ -34,16 +34,16 @@ export function createRefusedLines(folder: string): RefusedLines {
     );
   };
   return {
-    keep: (lines) => {
+    append: (lines) => {
       count += lines.length;
       // Serialize writes, and continue after a failed one.
-      last = last.catch(() => undefined).then(() => write(lines));
-      return last;
+      lastWrite = lastWrite.catch(() => undefined).then(() => write(lines));
+      return lastWrite;
     },
     takeCount: () => {
-      const taken = count;
+      const total = count;
       count = 0;
-      return taken;
+      return total;
     },
   };
 }

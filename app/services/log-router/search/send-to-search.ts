@@ -41,15 +41,15 @@ export async function sendToSearch(options: SearchSenderOptions): Promise<void> 
   const bulks: { readonly end: number; readonly sent: Promise<void>; isDone: boolean }[] = [];
 
   const send = (frames: readonly QueuedFrame[], end: number) => {
-    const times = { oldest: now() - daysKept * DAY_MS, newest: now() + DAY_MS };
-    const lines = frames.map((frame) => lineOf(frame, times)).filter((line) => line !== undefined);
+    const timeRange = { oldest: now() - daysKept * DAY_MS, newest: now() + DAY_MS };
+    const lines = frames.map((frame) => toIndexableLine(frame, timeRange)).filter((line) => line !== undefined);
     const sent = deliver(lines, signal).then(async () => {
       bulk.isDone = true;
-      const done = bulks.findIndex(({ isDone }) => !isDone);
-      const [last] = bulks.splice(0, done === -1 ? bulks.length : done).slice(-1);
+      const firstPending = bulks.findIndex(({ isDone }) => !isDone);
+      const [last] = bulks.splice(0, firstPending === -1 ? bulks.length : firstPending).slice(-1);
       // Collapse consecutive finished requests into the last of them, so that the list stays short.
-      const needed = bulks.filter(({ isDone }, index) => !(isDone && bulks[index + 1]?.isDone));
-      bulks.splice(0, bulks.length, ...needed);
+      const compacted = bulks.filter(({ isDone }, index) => !(isDone && bulks[index + 1]?.isDone));
+      bulks.splice(0, bulks.length, ...compacted);
       if (last !== undefined) await reader.finish(last.end);
     });
     const bulk = { end, sent, isDone: false };
@@ -66,9 +66,9 @@ export async function sendToSearch(options: SearchSenderOptions): Promise<void> 
     // Count only unfinished requests toward the limit. Later requests must keep flowing, because `deliver` gives up on
     // a failing line only after it sees other lines succeed.
     const inFlight = bulks.filter(({ isDone }) => !isDone).map(({ sent }) => sent);
-    if (inFlight.length >= MAX_CONCURRENT_BULKS) await untilAborted(Promise.race(inFlight), signal);
-    const waitMs = pauseMs ?? (bytesOf(frames) < BULK_BYTES / 2 ? LINGER_MS : 0);
-    if (waitMs > 0) await untilAborted(wait(waitMs, undefined, { signal }), signal);
+    if (inFlight.length >= MAX_CONCURRENT_BULKS) await ignoreAbortError(Promise.race(inFlight), signal);
+    const waitMs = pauseMs ?? (totalBytes(frames) < BULK_BYTES / 2 ? LINGER_MS : 0);
+    if (waitMs > 0) await ignoreAbortError(wait(waitMs, undefined, { signal }), signal);
   }
   await Promise.allSettled(bulks.map(({ sent }) => sent));
 }
@@ -89,11 +89,11 @@ async function waitForTemplate(options: SearchSenderOptions): Promise<void> {
       if (!signal.aborted && mayLog())
         log.warn({ err: error }, 'cannot check the OpenSearch index template: lines stay queued');
     }
-    await untilAborted(wait(templateEveryMs, undefined, { signal }), signal);
+    await ignoreAbortError(wait(templateEveryMs, undefined, { signal }), signal);
   }
 }
 
-function lineOf(
+function toIndexableLine(
   frame: QueuedFrame,
   { oldest, newest }: { readonly oldest: number; readonly newest: number },
 ): LineToStore | undefined {
@@ -108,12 +108,12 @@ function lineOf(
   };
 }
 
-function bytesOf(frames: readonly QueuedFrame[]): number {
+function totalBytes(frames: readonly QueuedFrame[]): number {
   return frames.reduce((bytes, { frame }) => bytes + frame.length, 0);
 }
 
 /** Awaits `work`, ignoring its error if `signal` has aborted. */
-async function untilAborted(work: Promise<unknown> | undefined, signal: AbortSignal): Promise<void> {
+async function ignoreAbortError(work: Promise<unknown> | undefined, signal: AbortSignal): Promise<void> {
   try {
     await work;
   } catch (error) {

@@ -12,14 +12,14 @@ import { LIMITS } from '../limits.ts';
  * The maximum number of chunks per body. A maximum-size body needs 5,000 chunks even with the smallest TCP segments.
  * Without a limit, a body sent in one-byte chunks would block the event loop.
  */
-const PIECES_MAX = 20_000;
+const MAX_CHUNKS = 20_000;
 
 /** Body bytes to read per event loop iteration, which takes about 1 ms. */
-const ITERATION_BYTES_MAX = 262_144;
+const MAX_BYTES_PER_ITERATION = 262_144;
 /**
  * The maximum number of paused requests. Node buffers up to 128 KiB for each, and no other limit covers that memory.
  */
-const PAUSED_MAX = 32;
+const MAX_PAUSED_REQUESTS = 32;
 
 /**
  * Throttles body reads per event loop iteration. In one iteration, Node reads up to 2 MB from each connection but
@@ -27,10 +27,10 @@ const PAUSED_MAX = 32;
  * finished.
  * Use this for the bodies of rejected requests and for a user's parallel uploads. Do not throttle a user's only upload,
  * because slower uploads are more likely to be evicted.
- * @param afterPiece called after each chunk of a body
+ * @param afterChunk called after each chunk of a body
  * @returns a function that throttles a request
  */
-export function createBodyPacing(afterPiece: () => void): (request: IncomingMessage) => void {
+export function createBodyThrottle(afterChunk: () => void): (request: IncomingMessage) => void {
   const paused = new Set<IncomingMessage>();
   let bytes = 0;
   const resume = () => {
@@ -38,13 +38,13 @@ export function createBodyPacing(afterPiece: () => void): (request: IncomingMess
     for (const request of paused) request.resume();
     paused.clear();
   };
-  function count(this: IncomingMessage, piece: Buffer): void {
-    afterPiece();
+  function throttle(this: IncomingMessage, chunk: Buffer): void {
+    afterChunk();
     if (bytes === 0) setImmediate(resume);
-    bytes += piece.length;
-    if (bytes > ITERATION_BYTES_MAX && paused.size < PAUSED_MAX) paused.add(this.pause());
+    bytes += chunk.length;
+    if (bytes > MAX_BYTES_PER_ITERATION && paused.size < MAX_PAUSED_REQUESTS) paused.add(this.pause());
   }
-  return (request) => void request.off('data', count).on('data', count);
+  return (request) => void request.off('data', throttle).on('data', throttle);
 }
 
 /**
@@ -56,44 +56,44 @@ export function readBody(
   request: IncomingMessage,
   { slot, ended }: { slot: Slot; ended: Promise<Error> },
 ): Promise<Buffer<ArrayBuffer>> {
-  const announced = Number(request.headers['content-length'] ?? LIMITS.max_request_bytes);
-  if (announced > LIMITS.max_request_bytes) return Promise.reject(tooLarge());
+  const declaredLength = Number(request.headers['content-length'] ?? LIMITS.max_request_bytes);
+  if (declaredLength > LIMITS.max_request_bytes) return Promise.reject(tooLarge());
   const { promise, resolve, reject } = Promise.withResolvers<Buffer<ArrayBuffer>>();
   // Use a single buffer that grows as data arrives. `transfer` frees the old memory immediately, without waiting for
   // garbage collection.
-  let memory = new ArrayBuffer(0);
-  let [length, pieces] = [0, 0];
-  const take = (piece: Buffer) => {
-    pieces += 1;
-    if (pieces > PIECES_MAX) throw badRequest(`the body came in more than ${PIECES_MAX} pieces`);
-    const needed = length + piece.length;
+  let buffer = new ArrayBuffer(0);
+  let [length, chunkCount] = [0, 0];
+  const appendChunk = (chunk: Buffer) => {
+    chunkCount += 1;
+    if (chunkCount > MAX_CHUNKS) throw badRequest(`the body came in more than ${MAX_CHUNKS} pieces`);
+    const needed = length + chunk.length;
     if (needed > LIMITS.max_request_bytes) throw tooLarge();
-    if (needed > memory.byteLength) {
-      const capacity = Math.max(needed, Math.min(2 * needed, announced));
+    if (needed > buffer.byteLength) {
+      const capacity = Math.max(needed, Math.min(2 * needed, declaredLength));
       slot.waitForClient(capacity);
-      memory = memory.transfer(capacity);
+      buffer = buffer.transfer(capacity);
     }
-    new Uint8Array(memory).set(piece, length);
+    new Uint8Array(buffer).set(chunk, length);
     length = needed;
   };
-  const stop = () => request.off('data', onData).off('end', onEnd);
+  const removeListeners = () => request.off('data', onData).off('end', onEnd);
   const fail = (error: unknown) => {
-    stop();
-    memory = memory.transfer(0);
+    removeListeners();
+    buffer = buffer.transfer(0);
     reject(error);
   };
-  const onData = (piece: Buffer) => {
+  const onData = (chunk: Buffer) => {
     try {
-      take(piece);
+      appendChunk(chunk);
     } catch (error) {
       fail(error);
     }
   };
   const onEnd = () => {
-    slot.work();
-    stop();
-    resolve(Buffer.from(memory, 0, length));
-    memory = new ArrayBuffer(0);
+    slot.markProcessing();
+    removeListeners();
+    resolve(Buffer.from(buffer, 0, length));
+    buffer = new ArrayBuffer(0);
   };
   slot.waitForClient(0);
   request.on('data', onData).on('end', onEnd);
@@ -102,7 +102,7 @@ export function readBody(
 }
 
 /** Decodes a body that `readBody` returned, and frees its memory. */
-export function takeText(body: unknown): string {
+export function consumeBodyText(body: unknown): string {
   if (!Buffer.isBuffer(body)) return '';
   const text = body.toString();
   (body.buffer as ArrayBuffer).transfer(0);

@@ -2,7 +2,7 @@
 
 import { endOfJsonString } from '../../../platform/json-depth.ts';
 import { badRequest, StorageRefused } from '../errors.ts';
-import { BOUNDS, LIMITS } from '../limits.ts';
+import { INTERNAL_LIMITS, LIMITS } from '../limits.ts';
 import type { RecordChange } from '../store/batches.ts';
 import { isRecordId } from './selection.ts';
 
@@ -10,8 +10,8 @@ const SORTINDEX_MAX = 999_999_999;
 const TTL_MAX = 999_999_999;
 /** Clients send back the `modified` and `collection` that they read; both are ignored. */
 const FIELDS = new Set(['id', 'payload', 'sortindex', 'ttl', 'modified', 'collection']);
-const TYPES = ['application/json', 'text/plain', 'application/newlines'];
-const LINES = 'application/newlines';
+const CONTENT_TYPES = ['application/json', 'text/plain', 'application/newlines'];
+const NEWLINES_TYPE = 'application/newlines';
 /** Matches an all-zero IV, which means that the client did not encrypt its keys properly. */
 const ZERO_IV = /"IV":\s*"AAAAAAAAAAAAAAAAAAAAAA=="/;
 
@@ -26,9 +26,9 @@ export interface Upload {
 
 /** Returns the media type without parameters. @throws StorageRefused 415 */
 export function readContentType(header: string | undefined, { isList }: { isList: boolean }): string {
-  const type = (header ?? TYPES[0] ?? '').split(';', 1)[0]?.trim().toLowerCase() ?? '';
-  if (!TYPES.includes(type) || (type === LINES && !isList))
-    throw new StorageRefused(`Content-Type: got "${type}", allowed: ${TYPES.join(', ')}`, { statusCode: 415 });
+  const type = (header ?? CONTENT_TYPES[0] ?? '').split(';', 1)[0]?.trim().toLowerCase() ?? '';
+  if (!CONTENT_TYPES.includes(type) || (type === NEWLINES_TYPE && !isList))
+    throw new StorageRefused(`Content-Type: got "${type}", allowed: ${CONTENT_TYPES.join(', ')}`, { statusCode: 415 });
   return type;
 }
 
@@ -38,14 +38,14 @@ export function readContentType(header: string | undefined, { isList }: { isList
  */
 export function readUpload(body: string, { type, collection }: { type: string; collection: string }): Upload {
   checkJsonShape(body);
-  const items = type === LINES ? readLines(body) : readJson(body);
+  const items = type === NEWLINES_TYPE ? readLines(body) : readJson(body);
   if (!Array.isArray(items)) throw badRequest('the body is not a list of records', 'invalidRecord');
-  if (items.length > BOUNDS.uploadRecords)
+  if (items.length > INTERNAL_LIMITS.uploadRecords)
     throw badRequest(
-      `the body has over ${BOUNDS.uploadRecords} records, allowed: ${LIMITS.max_post_records}`,
+      `the body has over ${INTERNAL_LIMITS.uploadRecords} records, allowed: ${LIMITS.max_post_records}`,
       'tooLarge',
     );
-  const ids = items.map(idOf);
+  const ids = items.map(requireId);
   if (new Set(ids).size !== ids.length) throw badRequest('duplicate record id', 'invalidRecord');
   const accepted: RecordChange[] = [];
   const failed = new Map<string, string>();
@@ -93,7 +93,7 @@ function readLines(body: string): unknown {
     ? []
     : body
         .replace(/\n$/, '')
-        .split('\n', BOUNDS.uploadRecords + 1)
+        .split('\n', INTERNAL_LIMITS.uploadRecords + 1)
         .map(readJson);
 }
 
@@ -106,7 +106,7 @@ function readJson(text: string): unknown {
 }
 
 /** Accepts any string, so that a record with an invalid id can be reported as failed under that id. */
-function idOf(item: unknown): string {
+function requireId(item: unknown): string {
   const id = typeof item === 'object' && item !== null ? (item as { id?: unknown }).id : undefined;
   if (typeof id !== 'string') throw badRequest('a record has no id', 'invalidRecord');
   return id;
@@ -114,11 +114,11 @@ function idOf(item: unknown): string {
 
 /** @returns the parsed record, or an error message */
 function readRecord(item: object, { id, collection }: { id: string; collection: string }): RecordChange | string {
-  const { id: ownId, payload, sortindex, ttl } = item as Readonly<Record<string, unknown>>;
-  const unknown = Object.keys(item).find((name) => !FIELDS.has(name));
-  if (unknown !== undefined) return `unknown field ${unknown.slice(0, 32)}`;
+  const { id: bodyId, payload, sortindex, ttl } = item as Readonly<Record<string, unknown>>;
+  const unknownField = Object.keys(item).find((name) => !FIELDS.has(name));
+  if (unknownField !== undefined) return `unknown field ${unknownField.slice(0, 32)}`;
   // Treat null as absent. Older mobile clients send it to mean no expiry, and other clients send it as the id in a PUT.
-  if (!isRecordId(id) || (ownId ?? id) !== id) return 'invalid id';
+  if (!isRecordId(id) || (bodyId ?? id) !== id) return 'invalid id';
   if (!(payload === undefined || payload === null || typeof payload === 'string')) return 'invalid payload';
   if (!isAbsentOrWithin(sortindex, -SORTINDEX_MAX, SORTINDEX_MAX)) return 'invalid sortindex';
   if (!isAbsentOrWithin(ttl, 0, TTL_MAX)) return 'invalid ttl';
@@ -151,10 +151,10 @@ function checkJsonShape(text: string): void {
       if (token[0] !== ',') depth += 1;
     }
     if (depth < 0) throw badRequest('the body is not JSON', 'invalidRecord');
-    if (depth > BOUNDS.jsonDepth)
-      throw badRequest(`the body is nested more than ${BOUNDS.jsonDepth} levels deep`, 'invalidRecord');
+    if (depth > INTERNAL_LIMITS.jsonDepth)
+      throw badRequest(`the body is nested more than ${INTERNAL_LIMITS.jsonDepth} levels deep`, 'invalidRecord');
     // An object field counts as one value but can have two strings: its key and its value.
-    if (Math.max(values, strings / 2) > BOUNDS.jsonValues)
-      throw badRequest(`the body has more than ${BOUNDS.jsonValues} JSON values`, 'tooLarge');
+    if (Math.max(values, strings / 2) > INTERNAL_LIMITS.jsonValues)
+      throw badRequest(`the body has more than ${INTERNAL_LIMITS.jsonValues} JSON values`, 'tooLarge');
   }
 }

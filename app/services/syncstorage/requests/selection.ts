@@ -20,7 +20,7 @@ export interface ListRequest {
 
 /** Ignores unknown parameters. @throws StorageRefused for an invalid value. */
 export function readListRequest(query: URLSearchParams): ListRequest {
-  const time = (name: string) => {
+  const timeParameter = (name: string) => {
     const text = query.get(name);
     if (text === null) return undefined;
     const value = parseTime(text);
@@ -32,10 +32,10 @@ export function readListRequest(query: URLSearchParams): ListRequest {
   // The two cannot be confused, because this server's cursors never start with a digit.
   const isCount = COUNT.test(offset ?? '');
   const selection: Selection = {
-    newer: time('newer'),
-    older: time('older'),
+    newer: timeParameter('newer'),
+    older: timeParameter('older'),
     ids: readIds(query),
-    after: isCount ? undefined : readOffset(offset),
+    after: isCount ? undefined : decodeCursor(offset),
     order: readOrder(query.get('sort')),
   };
   return {
@@ -59,7 +59,7 @@ export function isRecordId(text: string): boolean {
 }
 
 function readOrder(text: string | null): Order {
-  const order = ORDERS.find((one) => one === (text ?? 'newest'));
+  const order = ORDERS.find((name) => name === (text ?? 'newest'));
   if (order === undefined) throw badRequest(`sort: got "${text}", allowed: ${ORDERS.join(', ')}`);
   return order;
 }
@@ -71,11 +71,11 @@ function readLimit(text: string | null): number | undefined {
 }
 
 /** Encodes a position as an opaque, URL-safe cursor. */
-export function writeOffset(position: Position): string {
+export function encodeCursor(position: Position): string {
   return Buffer.from(JSON.stringify(position)).toString('base64url');
 }
 
-function readOffset(text: string | null): Position | undefined {
+function decodeCursor(text: string | null): Position | undefined {
   if (text === null) return undefined;
   try {
     const [value, id] = JSON.parse(Buffer.from(text, 'base64url').toString()) as unknown[];

@@ -5,7 +5,7 @@ import { LRUCache } from 'lru-cache';
 import { LIMITS } from '../limits.ts';
 import { checkConditions } from '../requests/conditions.ts';
 import { jsonObject, sendJson } from '../responses.ts';
-import { timeText } from '../times.ts';
+import { formatSyncTime } from '../times.ts';
 import type { StorageServerOptions, UserRequest, UserRoutes } from './routes.ts';
 
 const KIB = 1024;
@@ -17,11 +17,11 @@ const NEVER_MODIFIED = 0;
 export function infoRoutes({ reader, quotaBytes }: StorageServerOptions): UserRoutes {
   /** Builds a route handler that is conditional on the user's last-modified time. */
   const infoRoute =
-    (describe: (uid: number, modified: number) => string) =>
+    (buildBody: (uid: number, modified: number) => string) =>
     (request: FastifyRequest, reply: FastifyReply, { uid }: UserRequest) => {
       const modified = reader.userModified(uid);
       checkConditions(request, modified);
-      return sendJson(reply, modified, describe(uid, modified));
+      return sendJson(reply, modified, buildBody(uid, modified));
     };
   const limits = JSON.stringify(LIMITS);
   const cache = new LRUCache<number, { readonly modified: number; readonly text: string }>({
@@ -33,7 +33,7 @@ export function infoRoutes({ reader, quotaBytes }: StorageServerOptions): UserRo
     'GET /info/collections': infoRoute((uid, modified) => {
       const cached = cache.get(uid);
       if (cached?.modified === modified) return cached.text;
-      const text = jsonObject(reader.collections(uid).map(({ name, modified: time }) => [name, timeText(time)]));
+      const text = jsonObject(reader.collections(uid).map(({ name, modified: time }) => [name, formatSyncTime(time)]));
       cache.set(uid, { modified, text });
       return text;
     }),

@@ -7,12 +7,19 @@ import { Readable } from 'node:stream';
 import type { FastifyRequest } from 'fastify';
 import { NoSuchRecord, StorageRefused } from '../errors.ts';
 import { checkConditions } from '../requests/conditions.ts';
-import { readListRequest, writeOffset } from '../requests/selection.ts';
-import { LAST_MODIFIED, recordText, sendJson } from '../responses.ts';
+import { encodeCursor, readListRequest } from '../requests/selection.ts';
+import { LAST_MODIFIED, sendJson, serializeRecord } from '../responses.ts';
 import type { Page, PageOptions, Position } from '../store/lists.ts';
 import type { Steps } from '../store/steps.ts';
-import { timeText } from '../times.ts';
-import { collectionOf, idOf, queryOf, type RouteOptions, type UserRequest, type UserRoutes } from './routes.ts';
+import { formatSyncTime } from '../times.ts';
+import {
+  collectionParam,
+  parseQuery,
+  type RouteOptions,
+  recordIdParam,
+  type UserRequest,
+  type UserRoutes,
+} from './routes.ts';
 
 /** Delimiters of the two list formats: a JSON array and newline-delimited JSON. */
 const FORMATS = {
@@ -27,15 +34,15 @@ type ReadPage = (after: Position | undefined, options: PageOptions) => Page;
 export function readingRoutes({ reader, report }: RouteOptions): UserRoutes {
   return {
     'GET /storage/:collection/:id': (request, reply, { uid }) => {
-      const record = reader.record({ uid, collection: collectionOf(request) }, idOf(request));
+      const record = reader.record({ uid, collection: collectionParam(request) }, recordIdParam(request));
       checkConditions(request, record?.modified ?? 0);
       if (record === undefined) throw new NoSuchRecord();
-      return sendJson(reply, record.modified, recordText(record));
+      return sendJson(reply, record.modified, serializeRecord(record));
     },
     *'GET /storage/:collection'(request, reply, user) {
       const type = acceptedType(request);
-      const { selection, limit, skip, isFull } = readListRequest(queryOf(request));
-      const target = { uid: user.uid, collection: collectionOf(request) };
+      const { selection, limit, skip, isFull } = readListRequest(parseQuery(request));
+      const target = { uid: user.uid, collection: collectionParam(request) };
       const lastModified = reader.collectionModified(target);
       checkConditions(request, lastModified);
       // Exclude records that change during streaming, because they are newer than the response's `X-Last-Modified`.
@@ -47,16 +54,21 @@ export function readingRoutes({ reader, report }: RouteOptions): UserRoutes {
       const read = readUntil();
       const after = skip === 0 ? selection.after : yield* seek(read, undefined, skip);
       const isEmpty = limit === 0 || (skip > 0 && after === undefined);
-      const last = isEmpty ? undefined : yield* lastWithin(read, after, limit);
-      if (last !== undefined) reply.header('x-weave-next-offset', writeOffset(last));
+      const lastPosition = isEmpty ? undefined : yield* findNextOffset(read, after, limit);
+      if (lastPosition !== undefined) reply.header('x-weave-next-offset', encodeCursor(lastPosition));
       // Stop at the offset sent in the header, even if records expire or change during streaming. Otherwise the
       // client's next request would return some records again.
-      const list = createList(isEmpty ? () => NO_RECORDS : readUntil(last), { after, limit, isFull, type });
+      const list = createListSerializer(isEmpty ? () => NO_RECORDS : readUntil(lastPosition), {
+        after,
+        limit,
+        isFull,
+        type,
+      });
       const first = list.next();
-      reply.header(LAST_MODIFIED, timeText(lastModified)).type(type);
+      reply.header(LAST_MODIFIED, formatSyncTime(lastModified)).type(type);
       // Send the count only for a single page. No client reads it, so counting a longer list is not worth the delay.
       if (list.isDone) return reply.header('x-weave-records', list.count).send(first);
-      const stream = streamOf(list, { first, user }).on('error', (error) => {
+      const stream = streamList(list, { first, user }).on('error', (error) => {
         // If the headers have not been sent yet, Fastify sends the error response.
         if (!reply.raw.headersSent || user.slot.isReleased()) return;
         report({ request, reason: error.message, error: error instanceof StorageRefused ? undefined : error });
@@ -71,11 +83,11 @@ export function readingRoutes({ reader, report }: RouteOptions): UserRoutes {
  * @returns the position of the last of those records, or undefined if there are fewer than `count`
  */
 function* seek(read: ReadPage, start: Position | undefined, count: number): Steps<Position | undefined> {
-  let [after, left] = [start, count];
+  let [after, remaining] = [start, count];
   for (;;) {
-    const { records, next } = read(after, { limit: left, withPayloads: false });
-    [after, left] = [next, left - records.length];
-    if (after === undefined || left === 0) return after;
+    const { records, next } = read(after, { limit: remaining, withPayloads: false });
+    [after, remaining] = [next, remaining - records.length];
+    if (after === undefined || remaining === 0) return after;
     yield;
   }
 }
@@ -84,13 +96,13 @@ function* seek(read: ReadPage, start: Position | undefined, count: number): Step
  * Finds the cursor for the client's next request.
  * @returns the position of the last record within the limit, or undefined if no records follow it
  */
-function* lastWithin(
+function* findNextOffset(
   read: ReadPage,
   after: Position | undefined,
   limit: number | undefined,
 ): Steps<Position | undefined> {
-  const last = limit === undefined ? undefined : yield* seek(read, after, limit);
-  return last === undefined || (yield* seek(read, last, 1)) === undefined ? undefined : last;
+  const lastPosition = limit === undefined ? undefined : yield* seek(read, after, limit);
+  return lastPosition === undefined || (yield* seek(read, lastPosition, 1)) === undefined ? undefined : lastPosition;
 }
 
 interface ListOptions {
@@ -101,7 +113,10 @@ interface ListOptions {
 }
 
 /** Serializes a list incrementally. Each call to `next` returns one page. */
-function createList(read: ReadPage, { after: start, limit = Number.MAX_SAFE_INTEGER, isFull, type }: ListOptions) {
+function createListSerializer(
+  read: ReadPage,
+  { after: start, limit = Number.MAX_SAFE_INTEGER, isFull, type }: ListOptions,
+) {
   const { open, between, afterEach, close } = FORMATS[type];
   let after = start;
   let opening: string = open;
@@ -110,21 +125,26 @@ function createList(read: ReadPage, { after: start, limit = Number.MAX_SAFE_INTE
     isDone: false,
     next: (): string => {
       const { records, next } = read(after, { limit: limit - list.count, withPayloads: isFull });
-      const texts = records.map((record) => (isFull ? recordText(record) : JSON.stringify(record.id)) + afterEach);
-      const before = list.count > 0 && records.length > 0 ? between : opening;
+      const serialized = records.map(
+        (record) => (isFull ? serializeRecord(record) : JSON.stringify(record.id)) + afterEach,
+      );
+      const prefix = list.count > 0 && records.length > 0 ? between : opening;
       [after, opening] = [next, ''];
       list.count += records.length;
       list.isDone = next === undefined || list.count === limit;
-      return before + texts.join(between) + (list.isDone ? close : '');
+      return prefix + serialized.join(between) + (list.isDone ? close : '');
     },
   };
   return list;
 }
 
 /** Streams the list with backpressure, so that a response buffers only one page however slow the client is. */
-function streamOf(list: ReturnType<typeof createList>, start: { first: string; readonly user: UserRequest }): Readable {
-  const { slot, inTurn } = start.user;
-  function* nextText(): Steps<string> {
+function streamList(
+  list: ReturnType<typeof createListSerializer>,
+  start: { first: string; readonly user: UserRequest },
+): Readable {
+  const { slot, enqueue } = start.user;
+  function* nextChunk(): Steps<string> {
     for (;;) {
       const text = list.next();
       if (text !== '' || list.isDone) return text;
@@ -140,10 +160,10 @@ function streamOf(list: ReturnType<typeof createList>, start: { first: string; r
     highWaterMark: 0,
     read: () => {
       slot.waitForClient(0);
-      slot.work();
+      slot.markProcessing();
       const { first } = start;
       start.first = '';
-      (first === '' ? inTurn(nextText) : Promise.resolve(first)).then(push).catch((error) => stream.destroy(error));
+      (first === '' ? enqueue(nextChunk) : Promise.resolve(first)).then(push).catch((error) => stream.destroy(error));
     },
   });
   return stream;
@@ -151,7 +171,7 @@ function streamOf(list: ReturnType<typeof createList>, start: { first: string; r
 
 function acceptedType({ headers }: FastifyRequest): keyof typeof FORMATS {
   const accept = headers.accept || '*/*';
-  const types = accept.split(',').map((one) => one.split(';', 1)[0]?.trim().toLowerCase() ?? '');
+  const types = accept.split(',').map((entry) => entry.split(';', 1)[0]?.trim().toLowerCase() ?? '');
   if (types.some((type) => ['*/*', 'application/*', 'application/json'].includes(type))) return 'application/json';
   if (types.includes('application/newlines')) return 'application/newlines';
   throw new StorageRefused(`Accept: got "${accept.slice(0, 100)}", allowed: ${Object.keys(FORMATS).join(', ')}`, {

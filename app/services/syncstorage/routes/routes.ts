@@ -29,7 +29,7 @@ export interface UserRequest {
   readonly uid: number;
   readonly slot: Slot;
   /** Schedules more work on the user's queue, such as the next page of a streamed response. */
-  inTurn<Result>(work: () => Steps<Result>): Promise<Result>;
+  enqueue<Result>(work: () => Steps<Result>): Promise<Result>;
 }
 
 /**
@@ -43,20 +43,20 @@ export type UserRoutes = Readonly<
 const COLLECTION = /^[\w.-]{1,32}$/;
 
 /** @throws StorageRefused 404 for an invalid collection name */
-export function collectionOf({ params }: FastifyRequest): string {
+export function collectionParam({ params }: FastifyRequest): string {
   const { collection = '' } = params as { collection?: string };
   if (!COLLECTION.test(collection)) throw new StorageRefused('no such collection', { statusCode: 404 });
   return collection;
 }
 
 /** @throws StorageRefused 404 for an invalid record id */
-export function idOf({ params }: FastifyRequest): string {
+export function recordIdParam({ params }: FastifyRequest): string {
   const { id = '' } = params as { id?: string };
   if (!isRecordId(id)) throw new StorageRefused('the path has an invalid record id', { statusCode: 404 });
   return id;
 }
 
-export function queryOf({ raw: { url = '' } }: FastifyRequest): URLSearchParams {
+export function parseQuery({ raw: { url = '' } }: FastifyRequest): URLSearchParams {
   const start = url.indexOf('?');
   return new URLSearchParams(start < 0 ? '' : url.slice(start));
 }

@@ -6,7 +6,7 @@
 import type { DatabaseSync } from 'node:sqlite';
 
 /** Records the current address. @returns all addresses, with the current one last */
-export function rememberAddress(database: DatabaseSync, address: string): readonly string[] {
+export function saveCurrentAddress(database: DatabaseSync, address: string): readonly string[] {
   database.prepare('INSERT OR REPLACE INTO addresses (address) VALUES (?)').run(address);
   return readAddresses(database);
 }
@@ -24,7 +24,7 @@ export function readAddresses(database: DatabaseSync): readonly string[] {
  * current address yet.
  * @returns all addresses, with the current address last
  */
-export function announceAddress(database: DatabaseSync, address: string): readonly string[] {
+export function addPendingAddress(database: DatabaseSync, address: string): readonly string[] {
   database
     .prepare('INSERT OR IGNORE INTO addresses (rowid, address) SELECT ifnull(min(rowid), 1) - 1, ? FROM addresses')
     .run(address);
@@ -32,6 +32,6 @@ export function announceAddress(database: DatabaseSync, address: string): readon
 }
 
 /** Completes a move by deleting the former addresses, which other nodes may then reuse. */
-export function forgetOtherAddresses(database: DatabaseSync, address: string): void {
+export function deleteOtherAddresses(database: DatabaseSync, address: string): void {
   database.prepare('DELETE FROM addresses WHERE address <> ?').run(address);
 }

@@ -9,15 +9,15 @@
 
 import { randomBytes } from 'node:crypto';
 import type { DatabaseSync } from 'node:sqlite';
-import { firstStepOf, inTransaction, type Steps } from './steps.ts';
+import { inTransaction, rowsForOneStep, type Steps } from './steps.ts';
 
 const ID_BYTES = 16;
 /** Time until an uncommitted batch expires: two hours, in hundredths of a second. */
 export const BATCH_LIFETIME = 2 * 360_000;
 
 /** Table and index overhead per record. It counts toward the quota, so that empty records cannot fill the disk. */
-export const RECORD_BYTES = 200;
-/** The id length that is included in `RECORD_BYTES`. The schema's triggers hard-code the same number. */
+export const RECORD_OVERHEAD_BYTES = 200;
+/** The id length that is included in `RECORD_OVERHEAD_BYTES`. The schema's triggers hard-code the same number. */
 export const SHORT_ID_BYTES = 16;
 /**
  * Disk bytes charged for each id byte beyond `SHORT_ID_BYTES`. An id is stored four times (in the table and three
@@ -57,7 +57,7 @@ export function sizeOfChanges(changes: readonly RecordChange[]): BatchSize {
 }
 
 export function bytesOnDisk({ records, bytes, idBytes }: BatchSize): number {
-  return bytes + records * RECORD_BYTES + idBytes * ID_BYTE_COST;
+  return bytes + records * RECORD_OVERHEAD_BYTES + idBytes * ID_BYTE_COST;
 }
 
 export interface Batches {
@@ -83,15 +83,15 @@ export function createBatches(database: DatabaseSync, now: () => number): Batche
     `UPDATE batches SET records = records + ?, bytes = bytes + ?, idBytes = idBytes + ?, state = ?
      WHERE id = ? AND state IN ('open', 'filling')`,
   );
-  const earlier = database.prepare(
+  const selectExistingSize = database.prepare(
     'SELECT octet_length(payload) AS bytes FROM batchRecords WHERE batch = ? AND id = ?',
   );
-  const fill = prepareBatchFilling(database);
+  const upsertChanges = prepareBatchUpsert(database);
   const addStep = (batch: string, changes: readonly RecordChange[], isLast: boolean) => {
     const { records, bytes, idBytes } = sizeOfChanges(changes);
     if (growBatch.run(records, bytes, idBytes, isLast ? 'open' : 'filling', batch).changes === 0)
       throw new Error('the batch expired while records were added to it');
-    fill(batch, changes);
+    upsertChanges(batch, changes);
   };
   return {
     start: ({ uid, collection }) => {
@@ -105,10 +105,13 @@ export function createBatches(database: DatabaseSync, now: () => number): Batche
     *add(batch, changes) {
       // Size each transaction by the existing payloads that it rewrites. Even a small request is slow if it updates
       // large records in the batch.
-      const left = changes.map((change) => ({ change, bytes: Number(earlier.get(batch, change.id)?.['bytes'] ?? 0) }));
-      while (left.length > 0) {
-        const step = left.splice(0, firstStepOf(left).length).map(({ change }) => change);
-        inTransaction(database, () => addStep(batch, step, left.length === 0));
+      const remaining = changes.map((change) => ({
+        change,
+        bytes: Number(selectExistingSize.get(batch, change.id)?.['bytes'] ?? 0),
+      }));
+      while (remaining.length > 0) {
+        const step = remaining.splice(0, rowsForOneStep(remaining).length).map(({ change }) => change);
+        inTransaction(database, () => addStep(batch, step, remaining.length === 0));
         yield;
       }
     },
@@ -116,11 +119,11 @@ export function createBatches(database: DatabaseSync, now: () => number): Batche
 }
 
 /** Returns a function that upserts changes into a batch, preserving omitted fields. Call it inside a transaction. */
-export function prepareBatchFilling(database: DatabaseSync): (batch: string, changes: readonly RecordChange[]) => void {
-  const kept = (field: string) => `${field} = coalesce(excluded.${field}, batchRecords.${field})`;
+export function prepareBatchUpsert(database: DatabaseSync): (batch: string, changes: readonly RecordChange[]) => void {
+  const keepIfOmitted = (field: string) => `${field} = coalesce(excluded.${field}, batchRecords.${field})`;
   const insertRecord = database.prepare(
     `INSERT INTO batchRecords (batch, id, sortindex, ttl, payload) VALUES (?, ?, ?, ?, ?)
-     ON CONFLICT (batch, id) DO UPDATE SET ${['sortindex', 'ttl', 'payload'].map(kept).join(', ')}`,
+     ON CONFLICT (batch, id) DO UPDATE SET ${['sortindex', 'ttl', 'payload'].map(keepIfOmitted).join(', ')}`,
   );
   return (batch, changes) => {
     for (const { id, payload = null, sortindex = null, ttl = null } of changes)

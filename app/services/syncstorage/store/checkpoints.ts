@@ -12,7 +12,7 @@ import type { Log } from '../../../platform/log.ts';
 import { WAL_SIZE_LIMIT_BYTES } from './database.ts';
 
 /** The WAL size at which a commit runs a checkpoint. This is SQLite's default of 4 MiB. */
-const INLINE_PAGES = 1000;
+const AUTOCHECKPOINT_PAGES = 1000;
 /**
  * The backlog (16 MiB) above which a worker thread runs the checkpoint. The thread is started on demand, because it
  * uses about 10 MB.
@@ -43,7 +43,7 @@ const THREAD_SOURCE = `
   const run = () => {
     const isBlocked = backlogOf('PASSIVE') > 0;
     process.getBuiltinModule('node:fs').fsyncSync(workerData.descriptor);
-    if (backlogOf('NOOP') < ${INLINE_PAGES}) database.close();
+    if (backlogOf('NOOP') < ${AUTOCHECKPOINT_PAGES}) database.close();
     else setTimeout(run, isBlocked ? ${CHECK_EVERY_MS} : 0);
   };
   run();`;
@@ -52,12 +52,12 @@ const THREAD_SOURCE = `
  * Runs a checkpoint now, unless the backlog is larger than that of a normal automatic checkpoint.
  * @returns whether the database file is up to date
  */
-export function checkpointIfShort(database: DatabaseSync): boolean {
-  return backlogOf(database, 'NOOP') <= INLINE_PAGES && backlogOf(database, 'PASSIVE') === 0;
+export function checkpointIfSmall(database: DatabaseSync): boolean {
+  return checkpointBacklog(database, 'NOOP') <= AUTOCHECKPOINT_PAGES && checkpointBacklog(database, 'PASSIVE') === 0;
 }
 
 /** Runs a checkpoint and returns the number of WAL pages still to be copied. The `NOOP` mode only measures. */
-function backlogOf(database: DatabaseSync, mode: 'NOOP' | 'PASSIVE'): number {
+function checkpointBacklog(database: DatabaseSync, mode: 'NOOP' | 'PASSIVE'): number {
   const status = database.prepare(`PRAGMA wal_checkpoint(${mode})`).get();
   return Number(status?.['log']) - Number(status?.['checkpointed']);
 }
@@ -72,14 +72,14 @@ export function startCheckpoints(database: DatabaseSync, log: Log): { stop(): Pr
     retryAt = performance.now() + RETRY_MS;
     log.error({ err: error }, 'the write-ahead log of the records could not be checkpointed');
   };
-  const file = `${path}-wal`;
+  const walPath = `${path}-wal`;
   const check = () => {
-    const { size } = statSync(file);
+    const { size } = statSync(walPath);
     database.exec(`PRAGMA journal_size_limit = ${Math.max(WAL_SIZE_LIMIT_BYTES, size - SHRINK_BYTES)}`);
     if (thread !== undefined) return;
-    if (backlogOf(database, 'NOOP') > BACKLOG_PAGES_MAX) startThread();
+    if (checkpointBacklog(database, 'NOOP') > BACKLOG_PAGES_MAX) startThread();
     // Commit a dummy write, because SQLite truncates the WAL only in the first commit after a complete checkpoint.
-    else if (size > WAL_SIZE_LIMIT_BYTES + SHRINK_BYTES && backlogOf(database, 'PASSIVE') === 0)
+    else if (size > WAL_SIZE_LIMIT_BYTES + SHRINK_BYTES && checkpointBacklog(database, 'PASSIVE') === 0)
       database.exec('INSERT OR REPLACE INTO probe (id, filler) VALUES (1, randomblob(16))');
   };
   /**
@@ -98,7 +98,7 @@ export function startCheckpoints(database: DatabaseSync, log: Log): { stop(): Pr
     flushWhileCopying();
     thread.on('error', fail).on('exit', () => {
       thread = undefined;
-      database.exec(`PRAGMA wal_autocheckpoint = ${INLINE_PAGES}`);
+      database.exec(`PRAGMA wal_autocheckpoint = ${AUTOCHECKPOINT_PAGES}`);
     });
   };
   const timer = setInterval(() => {

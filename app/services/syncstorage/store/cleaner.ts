@@ -6,10 +6,10 @@
 import { performance } from 'node:perf_hooks';
 import type { DatabaseSync, SQLInputValue } from 'node:sqlite';
 import type { Log } from '../../../platform/log.ts';
-import { BATCH_LIFETIME, ID_BYTE_COST, RECORD_BYTES, SHORT_ID_BYTES } from './batches.ts';
-import { checkpointIfShort } from './checkpoints.ts';
+import { BATCH_LIFETIME, ID_BYTE_COST, RECORD_OVERHEAD_BYTES, SHORT_ID_BYTES } from './batches.ts';
+import { checkpointIfSmall } from './checkpoints.ts';
 import { prepareCommitStep } from './commits.ts';
-import { firstStepOf, inTransaction, STEP_RECORDS, type Steps } from './steps.ts';
+import { inTransaction, rowsForOneStep, STEP_RECORDS, type Steps } from './steps.ts';
 
 /** Pages to release per incremental vacuum. SQLite searches its freelist for each page. */
 const VACUUM_PAGES_PER_STEP = 64;
@@ -40,7 +40,7 @@ export interface Cleaner {
 export function startCleaning(cleaner: Cleaner, log: Log, isBusy = createBusyCheck()): { stop(): void } {
   let timer: NodeJS.Timeout;
   let postponements = 0;
-  const next = () => {
+  const tick = () => {
     postponements = isBusy() && postponements < POSTPONEMENTS_MAX ? postponements + 1 : 0;
     let pauseMs = CLEANUP_INTERVAL_MS;
     try {
@@ -50,9 +50,9 @@ export function startCleaning(cleaner: Cleaner, log: Log, isBusy = createBusyChe
     }
     // Reset the measurement, so that this step's time does not count as load.
     isBusy();
-    timer = setTimeout(next, pauseMs);
+    timer = setTimeout(tick, pauseMs);
   };
-  timer = setTimeout(next, CLEANUP_INTERVAL_MS);
+  timer = setTimeout(tick, CLEANUP_INTERVAL_MS);
   return { stop: () => clearTimeout(timer) };
 }
 
@@ -69,45 +69,45 @@ function createBusyCheck(): () => boolean {
 export function createCleaner(database: DatabaseSync, now: () => number): Cleaner {
   const applyCommitStep = prepareCommitStep(database);
   const deleteExpired = prepareDeletion(database, 'records', 'expires <= ?');
-  const deleteOfCollection = prepareDeletion(database, 'records', 'collection = ?');
-  const deleteOfBatch = prepareDeletion(database, 'batchRecords', 'batch = ?');
-  const deletedOfAnyUser = database.prepare('SELECT number FROM deletedCollections LIMIT 1');
-  const deletedOfUser = database.prepare('SELECT number FROM deletedCollections WHERE uid = ? LIMIT 1');
-  const forgetCollection = database.prepare('DELETE FROM deletedCollections WHERE number = ?');
+  const deleteCollectionRecords = prepareDeletion(database, 'records', 'collection = ?');
+  const deleteBatchRecords = prepareDeletion(database, 'batchRecords', 'batch = ?');
+  const selectDeletedCollection = database.prepare('SELECT number FROM deletedCollections LIMIT 1');
+  const selectUserDeletedCollection = database.prepare('SELECT number FROM deletedCollections WHERE uid = ? LIMIT 1');
+  const deleteCollectionRow = database.prepare('DELETE FROM deletedCollections WHERE number = ?');
   // The expiry cutoff is the current time, or the commit time of the oldest batch that is not yet applied. That batch
   // may extend the TTL of a record that has expired since the commit.
-  const expiryTime = database.prepare(
+  const selectExpiryCutoff = database.prepare(
     "SELECT min(?1, ifnull(min(committedAt), ?1)) AS time FROM batches WHERE state = 'committed'",
   );
-  const oldBatch = database.prepare(
+  const selectExpiredBatch = database.prepare(
     "SELECT id FROM batches WHERE startedAt <= ? AND state != 'committed' ORDER BY startedAt LIMIT 1",
   );
   const discardBatch = database.prepare("UPDATE batches SET state = 'discarded' WHERE id = ?");
-  const forgetBatch = database.prepare('DELETE FROM batches WHERE id = ?');
+  const deleteBatchRow = database.prepare('DELETE FROM batches WHERE id = ?');
   const pageCount = database.prepare('PRAGMA page_count');
 
-  const cleanExpired = () => !deleteExpired(Number(expiryTime.get(now())?.['time'])).isDone;
-  const cleanCollection = (number: number) => {
-    const { bytes, isDone } = deleteOfCollection(number);
-    if (isDone) forgetCollection.run(number);
+  const cleanExpired = () => !deleteExpired(Number(selectExpiryCutoff.get(now())?.['time'])).isDone;
+  const cleanCollection = (collectionId: number) => {
+    const { bytes, isDone } = deleteCollectionRecords(collectionId);
+    if (isDone) deleteCollectionRow.run(collectionId);
     return bytes;
   };
   const cleanAnyCollection = () => {
-    const number = deletedOfAnyUser.get()?.['number'];
-    if (number !== undefined) cleanCollection(Number(number));
-    return number !== undefined;
+    const collectionId = selectDeletedCollection.get()?.['number'];
+    if (collectionId !== undefined) cleanCollection(Number(collectionId));
+    return collectionId !== undefined;
   };
   const cleanBatch = () => {
-    const id = oldBatch.get(now() - BATCH_LIFETIME)?.['id'];
+    const id = selectExpiredBatch.get(now() - BATCH_LIFETIME)?.['id'];
     if (typeof id !== 'string') return false;
-    (deleteOfBatch(id).isDone ? forgetBatch : discardBatch).run(id);
+    (deleteBatchRecords(id).isDone ? deleteBatchRow : discardBatch).run(id);
     return true;
   };
   let pagesToTruncate = 0;
   const shrinkFile = () => {
     if (pagesToTruncate >= TRUNCATED_PAGES_MAX) {
       // If a running backup blocks the checkpoint, try again in the next cleanup run.
-      if (!checkpointIfShort(database)) return false;
+      if (!checkpointIfSmall(database)) return false;
       pagesToTruncate = 0;
       return true;
     }
@@ -120,15 +120,17 @@ export function createCleaner(database: DatabaseSync, now: () => number): Cleane
 
   return {
     clean: () => {
-      const isMore = inTransaction(database, () => [cleanExpired(), cleanAnyCollection(), cleanBatch()].includes(true));
+      const hasMore = inTransaction(database, () =>
+        [cleanExpired(), cleanAnyCollection(), cleanBatch()].includes(true),
+      );
       // Also finish commits that a crash interrupted. Otherwise they would wait for the user's next request.
-      return isMore || applyCommitStep() || shrinkFile();
+      return hasMore || applyCommitStep() || shrinkFile();
     },
     *reclaim(uid, bytes) {
       for (let freed = 0; freed < bytes; ) {
-        const number = deletedOfUser.get(uid)?.['number'];
-        if (number === undefined) return;
-        freed += inTransaction(database, () => cleanCollection(Number(number)));
+        const collectionId = selectUserDeletedCollection.get(uid)?.['number'];
+        if (collectionId === undefined) return;
+        freed += inTransaction(database, () => cleanCollection(Number(collectionId)));
         yield;
       }
     },
@@ -141,15 +143,15 @@ export function createCleaner(database: DatabaseSync, now: () => number): Cleane
  */
 function prepareDeletion(database: DatabaseSync, table: string, where: string) {
   const find = database.prepare(
-    `SELECT rowid AS row, ifnull(octet_length(payload), 0) + ${RECORD_BYTES} + ${ID_BYTE_COST} * max(0, length(id) - ${SHORT_ID_BYTES}) AS bytes
+    `SELECT rowid AS row, ifnull(octet_length(payload), 0) + ${RECORD_OVERHEAD_BYTES} + ${ID_BYTE_COST} * max(0, length(id) - ${SHORT_ID_BYTES}) AS bytes
      FROM ${table} WHERE ${where} LIMIT ${STEP_RECORDS}`,
   );
   const remove = database.prepare(`DELETE FROM ${table} WHERE rowid = ?`);
   return (value: SQLInputValue): { readonly bytes: number; readonly isDone: boolean } => {
-    const found = find.all(value) as unknown as readonly { readonly row: number; readonly bytes: number }[];
-    const step = firstStepOf(found);
+    const rows = find.all(value) as unknown as readonly { readonly row: number; readonly bytes: number }[];
+    const step = rowsForOneStep(rows);
     for (const { row } of step) remove.run(row);
-    const isDone = step.length === found.length && found.length < STEP_RECORDS;
+    const isDone = step.length === rows.length && rows.length < STEP_RECORDS;
     return { bytes: step.reduce((sum, { bytes }) => sum + bytes, 0), isDone };
   };
 }

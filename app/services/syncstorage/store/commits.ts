@@ -8,7 +8,7 @@
  */
 
 import type { DatabaseSync } from 'node:sqlite';
-import { firstStepOf, inTransaction, STEP_RECORDS } from './steps.ts';
+import { inTransaction, rowsForOneStep, STEP_RECORDS } from './steps.ts';
 
 /** A sentinel `ttl` that marks a batch record as a deletion. Clients cannot send a negative ttl. */
 export const DELETION_TTL = -1;
@@ -18,9 +18,10 @@ export const DELETION_TTL = -1;
  * the wall clock (parameter ?1) rather than the write's timestamp, which can be later if the clock was set back.
  */
 const IS_EXPIRED = 'coalesce(records.expires <= ?1, 0)';
-const kept = (field: string) => `${field} = coalesce(excluded.${field}, iif(${IS_EXPIRED}, NULL, records.${field}))`;
+const keepIfOmitted = (field: string) =>
+  `${field} = coalesce(excluded.${field}, iif(${IS_EXPIRED}, NULL, records.${field}))`;
 /** Changing only the ttl does not update `modified`, because other devices need not download the record again. */
-const UPDATE = `ON CONFLICT (collection, id) DO UPDATE SET ${['payload', 'sortindex', 'expires'].map(kept).join(', ')},
+const ON_CONFLICT_UPDATE = `ON CONFLICT (collection, id) DO UPDATE SET ${['payload', 'sortindex', 'expires'].map(keepIfOmitted).join(', ')},
   modified = iif(excluded.payload IS NULL AND excluded.sortindex IS NULL AND NOT ${IS_EXPIRED}, records.modified, excluded.modified)`;
 
 /**
@@ -28,7 +29,7 @@ const UPDATE = `ON CONFLICT (collection, id) DO UPDATE SET ${['payload', 'sortin
  * @param source a SELECT or VALUES clause that yields collection, id, modified, sortindex, expires and payload
  */
 export function upsertSql(source: string): string {
-  return `INSERT INTO records (collection, id, modified, sortindex, expires, payload) ${source} ${UPDATE}`;
+  return `INSERT INTO records (collection, id, modified, sortindex, expires, payload) ${source} ${ON_CONFLICT_UPDATE}`;
 }
 
 interface Commit {
@@ -51,11 +52,11 @@ interface BatchRow {
  * considered. The function returns false if no batch remains to be applied.
  */
 export function prepareCommitStep(database: DatabaseSync): (uid?: number) => boolean {
-  const committed = `SELECT id AS batch, number AS collection, committedAt, batches.modified
+  const committedBatchSql = `SELECT id AS batch, number AS collection, committedAt, batches.modified
     FROM batches INDEXED BY committedBatches CROSS JOIN collections ON collections.uid = batches.uid AND name = batches.collection
     WHERE state = 'committed'`;
-  const ofAnyUser = database.prepare(`${committed} LIMIT 1`);
-  const ofUser = database.prepare(`${committed} AND batches.uid = ? LIMIT 1`);
+  const selectAnyCommit = database.prepare(`${committedBatchSql} LIMIT 1`);
+  const selectUserCommit = database.prepare(`${committedBatchSql} AND batches.uid = ? LIMIT 1`);
   const nextRows = database.prepare(
     `SELECT sent.rowid AS row, sent.id, ttl, ifnull(octet_length(sent.payload), 0) + ifnull(octet_length(records.payload), 0) AS bytes
      FROM batchRecords AS sent LEFT JOIN records ON collection = ? AND records.id = sent.id WHERE batch = ? LIMIT ${STEP_RECORDS}`,
@@ -69,7 +70,7 @@ export function prepareCommitStep(database: DatabaseSync): (uid?: number) => boo
     'DELETE FROM batches WHERE id = ?1 AND NOT EXISTS (SELECT 1 FROM batchRecords WHERE batch = ?1)',
   );
   const apply = ({ batch, collection, committedAt, modified }: Commit) => {
-    for (const { row, id, ttl } of firstStepOf(nextRows.all(collection, batch) as unknown as readonly BatchRow[])) {
+    for (const { row, id, ttl } of rowsForOneStep(nextRows.all(collection, batch) as unknown as readonly BatchRow[])) {
       if (ttl === DELETION_TTL) deleteRecord.run(collection, id);
       else writeRecord.run(committedAt, collection, modified, row);
       dropRow.run(row);
@@ -77,7 +78,7 @@ export function prepareCommitStep(database: DatabaseSync): (uid?: number) => boo
     dropIfEmpty.run(batch);
   };
   return (uid) => {
-    const commit = (uid === undefined ? ofAnyUser.get() : ofUser.get(uid)) as Commit | undefined;
+    const commit = (uid === undefined ? selectAnyCommit.get() : selectUserCommit.get(uid)) as Commit | undefined;
     if (commit === undefined) return false;
     inTransaction(database, () => apply(commit));
     return true;

@@ -116,9 +116,12 @@ function finishCommits(database: DatabaseSync): void {
 }
 
 function migrate(database: DatabaseSync, file: string): void {
-  const { user_version: done } = database.prepare('PRAGMA user_version').get() as { user_version: number };
-  if (done > MIGRATIONS.length)
-    throw new RecordsRefused(`${file} has schema ${done}; this release supports versions up to ${MIGRATIONS.length}`);
-  for (const [index, step] of MIGRATIONS.entries())
-    if (index >= done) inTransaction(database, () => database.exec(`${step} PRAGMA user_version = ${index + 1}`));
+  const { user_version: schemaVersion } = database.prepare('PRAGMA user_version').get() as { user_version: number };
+  if (schemaVersion > MIGRATIONS.length)
+    throw new RecordsRefused(
+      `${file} has schema ${schemaVersion}; this release supports versions up to ${MIGRATIONS.length}`,
+    );
+  for (const [index, migration] of MIGRATIONS.entries())
+    if (index >= schemaVersion)
+      inTransaction(database, () => database.exec(`${migration} PRAGMA user_version = ${index + 1}`));
 }

@@ -37,7 +37,7 @@ interface HealthOptions {
 export function createStorageHealth(database: DatabaseSync, options: HealthOptions): StorageHealth {
   const { now, freeBytes = availableBytes } = options;
   const file = database.location();
-  const write = database.prepare('INSERT OR REPLACE INTO probe (id, filler) VALUES (1, randomblob(?))');
+  const writeProbe = database.prepare('INSERT OR REPLACE INTO probe (id, filler) VALUES (1, randomblob(?))');
   let probedAt = Number.NEGATIVE_INFINITY;
   let hasFailed = false;
   return {
@@ -48,9 +48,9 @@ export function createStorageHealth(database: DatabaseSync, options: HealthOptio
       if (!hasFailed && now() - probedAt < PROBE_EVERY_MS) return;
       try {
         // After a failure, test a full-size write, because free space does not reflect disk quotas or file size limits.
-        if (hasFailed) write.run(LIMITS.max_request_bytes);
+        if (hasFailed) writeProbe.run(LIMITS.max_request_bytes);
         // The probe writes random bytes, because SQLite skips a write that changes nothing.
-        write.run(16);
+        writeProbe.run(16);
       } catch (cause) {
         hasFailed = true;
         throw unhealthy('the records cannot be written', `${file}: a test write failed`, cause);

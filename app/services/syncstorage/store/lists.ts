@@ -48,7 +48,7 @@ export interface Page {
   readonly next: Position | undefined;
 }
 
-interface Entry {
+interface IndexEntry {
   readonly row: number;
   readonly id: string;
   /** The sort value. */
@@ -67,20 +67,20 @@ const SORTS: Readonly<Record<Order, { readonly value: string; readonly index: st
 const [LOWEST, HIGHEST] = [Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER];
 
 /** @param now hundredths of a second since the epoch */
-export function preparePages(
+export function preparePageReader(
   database: DatabaseSync,
   now: () => number,
 ): (collection: number, selection: Selection, options: PageOptions) => Page {
-  const whole = database.prepare(
+  const selectRecord = database.prepare(
     "SELECT id, modified, sortindex, ifnull(payload, '') AS payload FROM records WHERE rowid = ?",
   );
   // A cache of prepared statements. There are at most twelve: three sort orders, with or without ids, and two range
   // queries.
   const statements = new Map<string, StatementSync>();
-  const prepared = (sql: string) => {
-    const known = statements.get(sql) ?? database.prepare(sql);
-    statements.set(sql, known);
-    return known;
+  const prepareCached = (sql: string) => {
+    const statement = statements.get(sql) ?? database.prepare(sql);
+    statements.set(sql, statement);
+    return statement;
   };
 
   /**
@@ -88,10 +88,10 @@ export function preparePages(
    * later sort values. A single query would need a row-value comparison or two bounds on the same side. SQLite may then
    * seek to the looser bound and scan from there.
    */
-  function* entriesOf(collection: number, selection: Selection): Generator<Entry> {
+  function* scanIndex(collection: number, selection: Selection): Generator<IndexEntry> {
     const { ids, newer = LOWEST, older = HIGHEST, order, after } = selection;
     const { value, index, isRising } = SORTS[order];
-    const [direction, beyond] = isRising ? ['ASC', '>'] : ['DESC', '<'];
+    const [direction, comparison] = isRising ? ['ASC', '>'] : ['DESC', '<'];
     const source =
       ids === undefined
         ? `records INDEXED BY ${index} WHERE`
@@ -103,32 +103,34 @@ export function preparePages(
     let [low, high] = order === 'index' ? [LOWEST, HIGHEST] : [newer, older];
     if (after !== undefined) {
       const [at, id] = after;
-      const ties = prepared(`${select} AND ${value} = :at AND id ${beyond} :id ORDER BY id ${direction}`);
-      yield* ties.iterate({ ...common, at, id }) as Iterable<unknown> as Iterable<Entry>;
+      const ties = prepareCached(`${select} AND ${value} = :at AND id ${comparison} :id ORDER BY id ${direction}`);
+      yield* ties.iterate({ ...common, at, id }) as Iterable<unknown> as Iterable<IndexEntry>;
       [low, high] = isRising ? [Math.max(low, at), high] : [low, Math.min(high, at)];
     }
-    const others = prepared(
+    const laterValues = prepareCached(
       `${select} AND ${value} > :low AND ${value} < :high ORDER BY ${value} ${direction}, id ${direction}`,
     );
-    yield* others.iterate({ ...common, low, high }) as Iterable<unknown> as Iterable<Entry>;
+    yield* laterValues.iterate({ ...common, low, high }) as Iterable<unknown> as Iterable<IndexEntry>;
   }
 
   // Read each payload with a separate query. Otherwise a query by ids would hold all payloads in memory while sorting.
-  const recordOf = ({ row, id }: Entry, withPayloads: boolean) =>
-    (withPayloads ? whole.get(row) : { id, modified: 0, sortindex: null, payload: '' }) as unknown as StoredRecord;
+  const loadRecord = ({ row, id }: IndexEntry, withPayloads: boolean) =>
+    (withPayloads
+      ? selectRecord.get(row)
+      : { id, modified: 0, sortindex: null, payload: '' }) as unknown as StoredRecord;
 
   return (collection, selection, { limit, withPayloads }) => {
     const records: StoredRecord[] = [];
-    let [entries, characters] = [0, 0];
-    for (const entry of entriesOf(collection, selection)) {
+    let [scanned, characters] = [0, 0];
+    for (const entry of scanIndex(collection, selection)) {
       if (isPastEnd(entry, selection)) break;
       if (entry.matches === 1) {
-        const record = recordOf(entry, withPayloads);
+        const record = loadRecord(entry, withPayloads);
         records.push(record);
         characters += record.id.length + record.payload.length;
       }
-      entries += 1;
-      if (records.length === limit || entries === PAGE_ENTRIES || characters >= PAGE_CHARACTERS)
+      scanned += 1;
+      if (records.length === limit || scanned === PAGE_ENTRIES || characters >= PAGE_CHARACTERS)
         return { records, next: [entry.value, entry.id] };
     }
     return { records, next: undefined };
@@ -136,7 +138,7 @@ export function preparePages(
 }
 
 /** Whether an entry sorts after `until`. Ids are ASCII, so JavaScript and SQLite order them the same way. */
-function isPastEnd({ value, id }: Entry, { until, order }: Selection): boolean {
+function isPastEnd({ value, id }: IndexEntry, { until, order }: Selection): boolean {
   if (until === undefined || (value === until[0] && id === until[1])) return false;
   return SORTS[order].isRising === (value === until[0] ? id > until[1] : value > until[0]);
 }

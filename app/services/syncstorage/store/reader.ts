@@ -1,8 +1,14 @@
 /** Read queries of the storage service. */
 
 import type { DatabaseSync } from 'node:sqlite';
-import { ID_BYTE_COST, RECORD_BYTES, type RecordChange, SHORT_ID_BYTES, type UserCollection } from './batches.ts';
-import { type Page, type PageOptions, preparePages, type Selection, type StoredRecord } from './lists.ts';
+import {
+  ID_BYTE_COST,
+  RECORD_OVERHEAD_BYTES,
+  type RecordChange,
+  SHORT_ID_BYTES,
+  type UserCollection,
+} from './batches.ts';
+import { type Page, type PageOptions, preparePageReader, type Selection, type StoredRecord } from './lists.ts';
 
 /** Index entries that are counted in one step. */
 const COUNT_STEP_SIZE = 10_000;
@@ -38,61 +44,62 @@ const IS_LIVE = '(expires IS NULL OR expires > ?)';
 
 /** @param now hundredths of a second since the epoch */
 export function createStorageReader(database: DatabaseSync, now: () => number): StorageReader {
-  const user = database.prepare('SELECT modified FROM users WHERE uid = ?');
+  const selectUserModified = database.prepare('SELECT modified FROM users WHERE uid = ?');
   // Every sync starts with this query, and an array costs half as much as an object.
-  user.setReturnArrays(true);
-  const collections = database.prepare('SELECT name, modified FROM collections WHERE uid = ? ORDER BY name');
-  const collection = database.prepare('SELECT number, modified FROM collections WHERE uid = ? AND name = ?');
-  const record = database.prepare(
+  selectUserModified.setReturnArrays(true);
+  const selectCollections = database.prepare('SELECT name, modified FROM collections WHERE uid = ? ORDER BY name');
+  const selectCollection = database.prepare('SELECT number, modified FROM collections WHERE uid = ? AND name = ?');
+  const selectRecord = database.prepare(
     `SELECT id, modified, sortindex, ifnull(payload, '') AS payload FROM records WHERE collection = ? AND id = ? AND ${IS_LIVE}`,
   );
-  const following =
+  const afterCursorSql =
     'FROM records INDEXED BY recordsByTime WHERE collection = ? AND (modified, id) > (?, ?) ORDER BY modified, id';
   const countStep = database.prepare(
-    `SELECT count(*) FILTER (WHERE ${IS_LIVE}) AS count FROM (SELECT expires ${following} LIMIT ${COUNT_STEP_SIZE})`,
+    `SELECT count(*) FILTER (WHERE ${IS_LIVE}) AS count FROM (SELECT expires ${afterCursorSql} LIMIT ${COUNT_STEP_SIZE})`,
   );
-  const endOfStep = database.prepare(`SELECT modified, id ${following} LIMIT 1 OFFSET ${COUNT_STEP_SIZE - 1}`);
-  const usage = database.prepare('SELECT name, bytes FROM collections WHERE uid = ? ORDER BY name');
-  const stored = database.prepare(
-    `SELECT ifnull(sum(bytes + records * ${RECORD_BYTES} + idBytes * ${ID_BYTE_COST}), 0) AS bytes FROM (
+  const endOfStep = database.prepare(`SELECT modified, id ${afterCursorSql} LIMIT 1 OFFSET ${COUNT_STEP_SIZE - 1}`);
+  const selectUsage = database.prepare('SELECT name, bytes FROM collections WHERE uid = ? ORDER BY name');
+  const selectStoredBytes = database.prepare(
+    `SELECT ifnull(sum(bytes + records * ${RECORD_OVERHEAD_BYTES} + idBytes * ${ID_BYTE_COST}), 0) AS bytes FROM (
        SELECT bytes, records, idBytes FROM collections WHERE uid = ?1
        UNION ALL SELECT bytes, records, idBytes FROM batches WHERE uid = ?1)`,
   );
   // GROUP BY counts a record once even if it is in both the batch and the request.
-  const replaced = database.prepare(
-    `SELECT total(${RECORD_BYTES} + ${ID_BYTE_COST} * max(0, length(id) - ${SHORT_ID_BYTES})
+  const selectReplacedBytes = database.prepare(
+    `SELECT total(${RECORD_OVERHEAD_BYTES} + ${ID_BYTE_COST} * max(0, length(id) - ${SHORT_ID_BYTES})
        + iif(hasPayload, ifnull(octet_length(payload), 0), 0)) AS bytes
      FROM (SELECT sent, max(hasPayload) AS hasPayload FROM (
        SELECT value ->> 0 AS sent, value ->> 1 AS hasPayload FROM json_each(?)
        UNION ALL SELECT id, octet_length(payload) IS NOT NULL FROM batchRecords WHERE batch = ?) GROUP BY sent)
      CROSS JOIN records ON collection = ? AND id = sent`,
   );
-  const page = preparePages(database, now);
-  const numberOf = ({ uid, collection: name }: UserCollection) => Number(collection.get(uid, name)?.['number'] ?? 0);
-  const collectionsOf = (uid: number) => collections.all(uid) as unknown as readonly CollectionState[];
+  const readPage = preparePageReader(database, now);
+  const findCollectionId = ({ uid, collection: name }: UserCollection) =>
+    Number(selectCollection.get(uid, name)?.['number'] ?? 0);
+  const listCollections = (uid: number) => selectCollections.all(uid) as unknown as readonly CollectionState[];
 
   return {
-    userModified: (uid) => Number(user.get(uid)?.[0] ?? 0),
-    collections: collectionsOf,
-    collectionModified: ({ uid, collection: name }) => Number(collection.get(uid, name)?.['modified'] ?? 0),
-    record: (target, id) => record.get(numberOf(target), id, now()) as StoredRecord | undefined,
+    userModified: (uid) => Number(selectUserModified.get(uid)?.[0] ?? 0),
+    collections: listCollections,
+    collectionModified: ({ uid, collection: name }) => Number(selectCollection.get(uid, name)?.['modified'] ?? 0),
+    record: (target, id) => selectRecord.get(findCollectionId(target), id, now()) as StoredRecord | undefined,
     *counts(uid) {
-      for (const { name } of collectionsOf(uid)) {
-        const number = numberOf({ uid, collection: name });
+      for (const { name } of listCollections(uid)) {
+        const collectionId = findCollectionId({ uid, collection: name });
         let after: Pick<StoredRecord, 'modified' | 'id'> | undefined = { modified: -1, id: '' };
         while (after !== undefined) {
-          const count = Number(countStep.get(now(), number, after.modified, after.id)?.['count']);
-          after = endOfStep.get(number, after.modified, after.id) as StoredRecord | undefined;
+          const count = Number(countStep.get(now(), collectionId, after.modified, after.id)?.['count']);
+          after = endOfStep.get(collectionId, after.modified, after.id) as StoredRecord | undefined;
           yield [name, count];
         }
       }
     },
-    usage: (uid) => new Map(usage.all(uid).map(({ name, bytes }) => [String(name), Number(bytes)])),
-    storedBytes: (uid) => Number(stored.get(uid)?.['bytes']),
+    usage: (uid) => new Map(selectUsage.all(uid).map(({ name, bytes }) => [String(name), Number(bytes)])),
+    storedBytes: (uid) => Number(selectStoredBytes.get(uid)?.['bytes']),
     replacedBytes: (target, changes, batch = '') => {
-      const sent = JSON.stringify(changes.map(({ id, payload }) => [id, payload === undefined ? 0 : 1]));
-      return Number(replaced.get(sent, batch, numberOf(target))?.['bytes']);
+      const changesJson = JSON.stringify(changes.map(({ id, payload }) => [id, payload === undefined ? 0 : 1]));
+      return Number(selectReplacedBytes.get(changesJson, batch, findCollectionId(target))?.['bytes']);
     },
-    page: (target, selection, options) => page(numberOf(target), selection, options),
+    page: (target, selection, options) => readPage(findCollectionId(target), selection, options),
   };
 }

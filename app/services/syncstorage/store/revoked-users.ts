@@ -9,7 +9,7 @@ import { inTransaction } from './database.ts';
 /**
  * How long a revocation is stored, in hundredths of a second: the maximum token lifetime plus two hours for clock skew.
  */
-const REMEMBERED = (86_400 + 7200) * 100;
+const REVOCATION_RETENTION = (86_400 + 7200) * 100;
 
 export interface RevokedUsers {
   has(uid: number): boolean;
@@ -27,7 +27,7 @@ export function createRevokedUsers(database: DatabaseSync, now: () => number): R
     has: (uid) => find.get(uid) !== undefined,
     add: (uids) =>
       inTransaction(database, () => {
-        prune.run(now() - REMEMBERED);
+        prune.run(now() - REVOCATION_RETENTION);
         for (const uid of uids) {
           insert.run(uid, now());
           expireBatches.run(uid);

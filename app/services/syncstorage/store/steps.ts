@@ -20,13 +20,13 @@ export const STEP_RECORDS = 250;
 export const STEP_BYTES = 1_048_576;
 
 /** Returns the leading rows that fit in one step. The first row is always included. */
-export function firstStepOf<Row extends { readonly bytes: number }>(rows: readonly Row[]): readonly Row[] {
+export function rowsForOneStep<Row extends { readonly bytes: number }>(rows: readonly Row[]): readonly Row[] {
   let bytes = 0;
-  const last = rows.findIndex((row) => {
+  const lastIndex = rows.findIndex((row) => {
     bytes += row.bytes;
     return bytes >= STEP_BYTES;
   });
-  return last < 0 ? rows : rows.slice(0, last + 1);
+  return lastIndex < 0 ? rows : rows.slice(0, lastIndex + 1);
 }
 
 /** Runs `statements` in a transaction, and rolls back if it throws. */

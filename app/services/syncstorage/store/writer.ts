@@ -1,7 +1,7 @@
 /** Write operations of the storage service. Each is atomic and gets a timestamp that strictly increases per user. */
 
 import type { DatabaseSync } from 'node:sqlite';
-import { createBatches, prepareBatchFilling, type RecordChange, type UserCollection } from './batches.ts';
+import { createBatches, prepareBatchUpsert, type RecordChange, type UserCollection } from './batches.ts';
 import { DELETION_TTL, prepareCommitStep, upsertSql } from './commits.ts';
 import { inTransaction, STEP_BYTES, type Steps } from './steps.ts';
 
@@ -23,7 +23,7 @@ export interface StorageWriter {
   finish(uid: number): Steps;
 }
 
-interface Change {
+interface WriteTimes {
   /** The wall-clock time, from which expiry is computed. */
   readonly clock: number;
   /** The write's `modified` timestamp, which is later than all of the user's earlier writes. */
@@ -49,66 +49,66 @@ export function createStorageWriter(database: DatabaseSync, now: () => number): 
   );
   const findCollection = database.prepare('SELECT number FROM collections WHERE uid = ? AND name = ?');
   const deleteRecord = database.prepare('DELETE FROM records WHERE collection = ? AND id = ?');
-  const whichCollections = 'uid = ?1 AND (?2 IS NULL OR name = ?2)';
+  const collectionFilter = 'uid = ?1 AND (?2 IS NULL OR name = ?2)';
   const markDeleted = database.prepare(
-    `INSERT INTO deletedCollections (number, uid) SELECT number, uid FROM collections WHERE ${whichCollections}`,
+    `INSERT INTO deletedCollections (number, uid) SELECT number, uid FROM collections WHERE ${collectionFilter}`,
   );
-  const deleteCollection = database.prepare(`DELETE FROM collections WHERE ${whichCollections}`);
+  const deleteCollection = database.prepare(`DELETE FROM collections WHERE ${collectionFilter}`);
   const discardCommitted = database.prepare(
     `UPDATE batches SET state = 'discarded', startedAt = 0
      WHERE uid = ?1 AND state = 'committed' AND (?2 IS NULL OR collection = ?2)`,
   );
   const batches = createBatches(database, now);
-  const fillBatch = prepareBatchFilling(database);
+  const fillBatch = prepareBatchUpsert(database);
   const applyStep = prepareCommitStep(database);
   const committedUsers = database.prepare("SELECT uid FROM batches WHERE state = 'committed'");
   /**
    * Users who may have a committed batch that is not fully applied. The set saves a query for all other users. It is
    * reliable because this process is the only writer.
    */
-  const unfinished = new Set(committedUsers.all().map(({ uid }) => Number(uid)));
+  const usersWithPendingCommit = new Set(committedUsers.all().map(({ uid }) => Number(uid)));
 
-  const changeOf = (uid: number): Change => {
+  const allocateTimestamp = (uid: number): WriteTimes => {
     const clock = now();
     return { clock, time: Number(nextTime.get(uid, clock)?.['modified']) };
   };
-  const touch = ({ uid, collection }: UserCollection, { time }: Change) =>
+  const touch = ({ uid, collection }: UserCollection, { time }: WriteTimes) =>
     touchCollection.get(uid, collection, time) as { readonly number: number; readonly bytes: number };
-  const commit = ({ uid }: UserCollection, batch: string, { clock, time }: Change) => {
-    unfinished.add(uid);
+  const commit = ({ uid }: UserCollection, batch: string, { clock, time }: WriteTimes) => {
+    usersWithPendingCommit.add(uid);
     if (markCommitted.run(clock, time, batch).changes === 0) throw new Error('the batch expired before its commit');
   };
   const write = (target: UserCollection, changes: readonly RecordChange[]) => {
-    const change = changeOf(target.uid);
-    const { number, bytes } = touch(target, change);
+    const times = allocateTimestamp(target.uid);
+    const { number, bytes } = touch(target, times);
     const touchedBytes = () => Number(storedBytes.get(number, JSON.stringify(changes.map(({ id }) => id)))?.['bytes']);
     // Even a small request can rewrite or delete 100 stored records of 2.5 MiB each. Convert such a write to a batch,
     // which is applied in short steps.
     if (changes.length > 1 && bytes > STEP_BYTES && touchedBytes() > STEP_BYTES) {
       const batch = batches.start(target);
       fillBatch(batch, changes);
-      commit(target, batch, change);
-      return change.time;
+      commit(target, batch, times);
+      return times.time;
     }
     for (const { id, payload = null, sortindex = null, ttl = null } of changes) {
       if (ttl === DELETION_TTL) deleteRecord.run(number, id);
-      else writeRecord.run(change.clock, number, id, change.time, sortindex, ttl, payload);
+      else writeRecord.run(times.clock, number, id, times.time, sortindex, ttl, payload);
     }
-    return change.time;
+    return times.time;
   };
 
   return {
     write: (target, changes) => inTransaction(database, () => write(target, changes)),
     commit: (target, batch) =>
       inTransaction(database, () => {
-        const change = changeOf(target.uid);
-        touch(target, change);
-        commit(target, batch, change);
-        return change.time;
+        const times = allocateTimestamp(target.uid);
+        touch(target, times);
+        commit(target, batch, times);
+        return times.time;
       }),
     deleteRecords: (target, ids) =>
       inTransaction(database, () => {
-        if (findCollection.get(target.uid, target.collection) === undefined) return changeOf(target.uid).time;
+        if (findCollection.get(target.uid, target.collection) === undefined) return allocateTimestamp(target.uid).time;
         const deletions = ids.map((id) => ({ id, payload: undefined, sortindex: undefined, ttl: DELETION_TTL }));
         return write(target, deletions);
       }),
@@ -116,12 +116,12 @@ export function createStorageWriter(database: DatabaseSync, now: () => number): 
       inTransaction(database, () => {
         for (const statement of [discardCommitted, markDeleted, deleteCollection])
           statement.run(uid, collection ?? null);
-        return changeOf(uid).time;
+        return allocateTimestamp(uid).time;
       }),
     *finish(uid) {
-      if (!unfinished.has(uid)) return;
+      if (!usersWithPendingCommit.has(uid)) return;
       while (applyStep(uid)) yield;
-      unfinished.delete(uid);
+      usersWithPendingCommit.delete(uid);
     },
   };
 }

@@ -3,10 +3,10 @@
 import {
   type AssertionErrorKind,
   AssertionRefused,
-  attestedUser,
   checkCertificateTimes,
   hostOf,
   readBackedAssertion,
+  validateAndExtractUser,
 } from '../../../domain/browserid/assertion.ts';
 import { LOADTEST_HOST } from '../../../loadtest/assertion-maker.ts';
 import type { Count } from '../../../platform/metrics.ts';
@@ -65,14 +65,14 @@ export function createBrowserIdAuthenticator(
 }
 
 async function verify({ audience, issuers, verifier, now }: BrowserIdOptions, text: string) {
-  const backed = readBackedAssertion(text);
-  const user = attestedUser(backed, { audience, now: now() });
+  const backedAssertion = readBackedAssertion(text);
+  const user = validateAndExtractUser(backedAssertion, { audience, now: now() });
   const { issuer, email, userKey } = user;
-  if (!(await issuers.maySpeakFor(issuer, hostOf(email))))
+  if (!(await issuers.isTrustedFor(issuer, hostOf(email))))
     throw new AssertionRefused('issuer', 'the issuer is not trusted for this user');
-  checkCertificateTimes(backed, now());
+  checkCertificateTimes(backedAssertion, now());
   const issuerKeys = await issuers.keysOf(issuer);
-  const { certificate, assertion } = backed;
+  const { certificate, assertion } = backedAssertion;
   const check = { certificate: certificate.signed, assertion: assertion.signed, issuerKeys, userKey };
   if (!(await verifier.verify(check))) throw new AssertionRefused('signature', 'invalid signature');
   return user;

@@ -17,7 +17,7 @@ export interface Issuers {
    */
   keysOf(issuer: string): Promise<readonly string[]>;
   /** Whether an issuer is trusted to certify the users of a host. @throws IssuerUnavailable */
-  maySpeakFor(issuer: string, host: string): Promise<boolean>;
+  isTrustedFor(issuer: string, host: string): Promise<boolean>;
 }
 
 export interface IssuersOptions {
@@ -36,7 +36,7 @@ export interface IssuersOptions {
 }
 
 const DOCUMENTS_MAX = 1000;
-const FRESH_MS = 3_600_000;
+const CACHE_TTL_MS = 3_600_000;
 /** How long a failed fetch is cached. */
 const RETRY_MS = 30_000;
 const FETCH_TIMEOUT_MS = 5000;
@@ -50,19 +50,19 @@ const supportDocument = z.object({
   disabled: z.boolean().optional(),
 });
 
-interface Published {
+interface IssuerDocument {
   readonly keys: readonly string[];
   /** The host to which this issuer delegates its users. */
   readonly authority: string | undefined;
 }
 
-type Found = { readonly published: Published } | { readonly failure: unknown };
+type CacheEntry = { readonly published: IssuerDocument } | { readonly failure: unknown };
 
 export function createIssuers(options: IssuersOptions): Issuers {
   const { trusted, known, any, agent, guardedAgent, now } = options;
-  const documents = new LRUCache<string, Found>({
+  const documents = new LRUCache<string, CacheEntry>({
     max: DOCUMENTS_MAX,
-    ttl: FRESH_MS,
+    ttl: CACHE_TTL_MS,
     ttlResolution: 0,
     perf: { now },
     fetchMethod: async (host, stale, { options: entry }) => {
@@ -76,14 +76,14 @@ export function createIssuers(options: IssuersOptions): Issuers {
       }
     },
   });
-  const published = async (host: string): Promise<Published> => {
-    const found = await documents.fetch(host);
-    if (found !== undefined && 'published' in found) return found.published;
-    throw new IssuerUnavailable(`the keys of ${host} cannot be fetched`, { cause: found?.failure });
+  const getDocument = async (host: string): Promise<IssuerDocument> => {
+    const cached = await documents.fetch(host);
+    if (cached !== undefined && 'published' in cached) return cached.published;
+    throw new IssuerUnavailable(`the keys of ${host} cannot be fetched`, { cause: cached?.failure });
   };
   return {
-    keysOf: async (issuer) => known.get(issuer) ?? (await published(issuer)).keys,
-    maySpeakFor: async (issuer, host) => {
+    keysOf: async (issuer) => known.get(issuer) ?? (await getDocument(issuer)).keys,
+    isTrustedFor: async (issuer, host) => {
       if (known.has(issuer)) return issuer === host;
       if (trusted.has(issuer)) return true;
       if (!any) return false;
@@ -91,7 +91,7 @@ export function createIssuers(options: IssuersOptions): Issuers {
       for (let delegations = 0; delegations <= DELEGATIONS_MAX; delegations += 1) {
         if (authority === issuer) return true;
         if (authority === undefined) return false;
-        ({ authority } = await published(authority));
+        ({ authority } = await getDocument(authority));
       }
       return false;
     },
@@ -99,7 +99,7 @@ export function createIssuers(options: IssuersOptions): Issuers {
 }
 
 /** @throws if the response is too slow, too large or invalid. */
-async function fetchDocument(url: string, dispatcher: Dispatcher): Promise<Published> {
+async function fetchDocument(url: string, dispatcher: Dispatcher): Promise<IssuerDocument> {
   const { statusCode, headers, body } = await request(`${url}/.well-known/browserid`, {
     dispatcher,
     signal: AbortSignal.timeout(FETCH_TIMEOUT_MS),

@@ -38,7 +38,7 @@ interface OAuthOptions {
   readonly now: () => number;
 }
 
-interface Granted {
+interface TokenGrant {
   readonly user: string;
   readonly scopes: readonly string[];
   readonly generation: unknown;
@@ -61,31 +61,31 @@ export function createOAuthAuthenticator(
   const { url, issuer, usersHost, now } = options;
   const keys = createPublishedKeys(url);
   // Keyed by token hash, so that the cache does not keep usable tokens in memory.
-  const cache = new LRUCache<string, Granted>({ max: CACHE_SIZE, ttl: CACHE_TTL_MS });
+  const cache = new LRUCache<string, TokenGrant>({ max: CACHE_SIZE, ttl: CACHE_TTL_MS });
   let inFlight = 0;
-  const verifyRemotely = async (token: string): Promise<Granted> => {
+  const verifyRemotely = async (token: string): Promise<TokenGrant> => {
     if (issuer !== undefined)
       throw new TokenRefused('INVALID_CREDENTIALS', {
         reason: 'the accounts service did not issue the token, or does not publish the key that signed it',
       });
     const id = createHash('sha256').update(token).digest('base64');
-    const known = cache.get(id);
-    if (known !== undefined) return known;
+    const cached = cache.get(id);
+    if (cached !== undefined) return cached;
     if (inFlight >= MAX_CONCURRENT_VERIFICATIONS)
       throw new TokenRefused('ISSUER_UNAVAILABLE', { reason: 'too many tokens are being verified' });
     inFlight += 1;
     try {
-      const granted = await callVerifyEndpoint(options, token);
-      cache.set(id, granted);
-      return granted;
+      const grant = await callVerifyEndpoint(options, token);
+      cache.set(id, grant);
+      return grant;
     } finally {
       inFlight -= 1;
     }
   };
   return async (token, keyId) => {
-    refuseDeepJwt(token);
-    const granted = (await verifyJwt(token, { keys, issuer })) ?? (await verifyRemotely(token));
-    const { user: uid, scopes, generation, keysChangedAt } = granted;
+    rejectDeepJwt(token);
+    const grant = (await verifyJwt(token, { keys, issuer })) ?? (await verifyRemotely(token));
+    const { user: uid, scopes, generation, keysChangedAt } = grant;
     const email = USER.test(uid) ? userForScopes(scopes, `${uid}@${usersHost}`) : undefined;
     if (email === undefined) throw new TokenRefused('INVALID_CREDENTIALS', { reason: 'the token is not for Sync' });
     if (keyId === undefined) throw new TokenRefused('MISSING_KEY_ID', { reason: 'no X-KeyID' });
@@ -99,11 +99,11 @@ export function createOAuthAuthenticator(
       throw new TokenRefused('INVALID_KEYS_CHANGED_AT', {
         reason: 'the time in X-KeyID is not the one in the token: it must be in milliseconds',
       });
-    const claimed = generation === null ? undefined : generation;
+    const generationClaim = generation === null ? undefined : generation;
     return {
       ...keyId,
       email,
-      generation: parseNumericClaim(claimed, 'INVALID_GENERATION'),
+      generation: parseNumericClaim(generationClaim, 'INVALID_GENERATION'),
       deviceId: undefined,
     };
   };
@@ -119,7 +119,7 @@ function userForScopes(scopes: readonly string[], firefoxUser: string): string |
 async function verifyJwt(
   token: string,
   { keys, issuer }: { readonly keys: JWTVerifyGetKey; readonly issuer: string | undefined },
-): Promise<Granted | undefined> {
+): Promise<TokenGrant | undefined> {
   try {
     // The audience is the requesting client, so it is not checked. The scope identifies the service.
     const { payload } = await jwtVerify(token, keys, {
@@ -140,7 +140,7 @@ async function verifyJwt(
     };
   } catch (cause) {
     if (cause instanceof errors.JWSInvalid || cause instanceof errors.JWKSNoMatchingKey) return undefined;
-    throw cause instanceof TokenRefused ? cause : refusedJwt(cause);
+    throw cause instanceof TokenRefused ? cause : toJwtError(cause);
   }
 }
 
@@ -148,7 +148,7 @@ async function verifyJwt(
  * Rejects deeply nested JSON, which jose would parse before checking the signature. The request header limit already
  * bounds the size. @throws TokenRefused
  */
-export function refuseDeepJwt(token: string): void {
+export function rejectDeepJwt(token: string): void {
   const parts = token.split('.', 3);
   if (parts.length === 3 && parts.slice(0, 2).some((part) => isJsonTooDeep(Buffer.from(part, 'base64url').toString())))
     throw new TokenRefused('INVALID_CREDENTIALS', {
@@ -157,7 +157,7 @@ export function refuseDeepJwt(token: string): void {
 }
 
 /** Classifies a jose failure as either an invalid token or an unavailable key server. */
-export function refusedJwt(cause: unknown): TokenRefused {
+export function toJwtError(cause: unknown): TokenRefused {
   // jose's generic error means that the key fetch failed. Non-jose errors come from the network.
   const isInvalidToken =
     cause instanceof errors.JOSEError &&
@@ -165,7 +165,7 @@ export function refusedJwt(cause: unknown): TokenRefused {
   return new TokenRefused(isInvalidToken ? 'INVALID_CREDENTIALS' : 'ISSUER_UNAVAILABLE', { cause });
 }
 
-async function callVerifyEndpoint({ url, agent }: OAuthOptions, token: string): Promise<Granted> {
+async function callVerifyEndpoint({ url, agent }: OAuthOptions, token: string): Promise<TokenGrant> {
   const response = await request(`${url}/v1/verify`, {
     method: 'POST',
     dispatcher: agent,

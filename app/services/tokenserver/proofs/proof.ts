@@ -11,13 +11,13 @@ export interface VerifiedIdentity extends UserClaims {
 
 /**
  * Parses a timestamp or generation claim. Returns 0 if it is absent, and clamps it to the largest storable value.
- * @throws TokenRefused with `refusal` if the value is not a non-negative integer.
+ * @throws TokenRefused with `errorCode` if the value is not a non-negative integer.
  */
-export function parseNumericClaim(value: unknown, refusal: TokenErrorCode): bigint {
+export function parseNumericClaim(value: unknown, errorCode: TokenErrorCode): bigint {
   if (value === undefined) return 0n;
   const isInteger = typeof value === 'bigint' || (typeof value === 'number' && Number.isInteger(value));
   if (!isInteger || value < 0)
-    throw new TokenRefused(refusal, { reason: 'a timestamp or generation is not a non-negative integer' });
+    throw new TokenRefused(errorCode, { reason: 'a timestamp or generation is not a non-negative integer' });
   const number = BigInt(value);
   return number > RETIRED_GENERATION ? RETIRED_GENERATION : number;
 }

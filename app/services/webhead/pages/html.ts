@@ -24,7 +24,7 @@ interface PageOptions {
 export function pageHtml(options: PageOptions): string {
   const { page, language, publicUrl, redirectDomain, base, script, style } = options;
   const texts = pageTexts(language);
-  const { title, main } = PAGE_PARTS[page](texts, base);
+  const { title, main } = PAGE_RENDERERS[page](texts, base);
   return `<!doctype html>
 <html lang="${language}">
 <head>
@@ -51,35 +51,37 @@ ${main}
  * Attributes for email inputs. They avoid `type="email"`, because some browsers then reject or convert non-ASCII input.
  * The address salts the password hash, so it must stay exactly as typed.
  */
-const ADDRESS = 'type="text" inputmode="email" autocomplete="username" autocapitalize="none" spellcheck="false"';
+const EMAIL_INPUT_ATTRIBUTES =
+  'type="text" inputmode="email" autocomplete="username" autocapitalize="none" spellcheck="false"';
 
-const PAGE_PARTS: Readonly<Record<PageName, (texts: PageTexts, base: string) => { title: string; main: string }>> = {
-  account: (texts, base) => ({ title: texts.accountTitle, main: accountMain(texts, base) }),
-  forgot: (texts) => ({
-    title: texts.forgotTitle,
-    main: `<h1>${texts.forgotTitle}</h1>
+const PAGE_RENDERERS: Readonly<Record<PageName, (texts: PageTexts, base: string) => { title: string; main: string }>> =
+  {
+    account: (texts, base) => ({ title: texts.accountTitle, main: accountMain(texts, base) }),
+    forgot: (texts) => ({
+      title: texts.forgotTitle,
+      main: `<h1>${texts.forgotTitle}</h1>
 <p>${texts.forgotIntro}</p>
 <form id="forgot">${emailField(texts)}<button type="submit">${texts.sendLink}</button></form>
 <p id="unsent" role="alert" hidden>${texts.forgotUnsent}</p>`,
-  }),
-  reset: (texts) => ({
-    title: texts.resetTitle,
-    main: `<h1>${texts.resetTitle}</h1>
+    }),
+    reset: (texts) => ({
+      title: texts.resetTitle,
+      main: `<h1>${texts.resetTitle}</h1>
 <p>${texts.resetIntro}</p>
 <form id="reset">
-<label>${texts.email}<input name="email" ${ADDRESS} readonly></label>
+<label>${texts.email}<input name="email" ${EMAIL_INPUT_ATTRIBUTES} readonly></label>
 ${newPasswordFields(texts)}<button type="submit">${texts.reset}</button></form>`,
-  }),
-  verify: (texts, base) => ({
-    title: texts.verifyTitle,
-    main: `${singleButtonMain('verify', texts.verifyTitle, texts)}
-<form id="contested" hidden><p>${texts.verifyContested}</p>${OWNER}
+    }),
+    verify: (texts, base) => ({
+      title: texts.verifyTitle,
+      main: `${singleButtonMain('verify', texts.verifyTitle, texts)}
+<form id="contested" hidden><p>${texts.verifyContested}</p>${HIDDEN_USERNAME_INPUT}
 ${passwordField(texts)}
 <p class="aside"><a href="${base}/reset_password">${texts.forgotLink}</a></p>
 <button type="submit">${texts.verify}</button></form>`,
-  }),
-  unlock: (texts) => ({ title: texts.unlockTitle, main: singleButtonMain('unlock', texts.unlockTitle, texts) }),
-};
+    }),
+    unlock: (texts) => ({ title: texts.unlockTitle, main: singleButtonMain('unlock', texts.unlockTitle, texts) }),
+  };
 
 /** A page with a single button. */
 function singleButtonMain(form: 'verify' | 'unlock', title: string, texts: PageTexts): string {
@@ -104,7 +106,7 @@ ${passwordField(texts)}
 <p>${texts.signUpIntro}</p>
 <form id="sign-up">${emailField(texts)}
 ${newPasswordFields(texts)}<fieldset id="engines" hidden><legend>${texts.engines}</legend>
-${ENGINES.map((engine) => engineBox(engine, texts)).join('\n')}
+${ENGINES.map((engine) => engineCheckbox(engine, texts)).join('\n')}
 </fieldset>
 <button type="submit">${texts.signUp}</button></form>
 <p class="other">${texts.hasAccount} <button type="button" id="to-sign-in" class="link">${texts.signIn}</button></p>
@@ -125,19 +127,19 @@ ${ENGINES.map((engine) => engineBox(engine, texts)).join('\n')}
 <p class="buttons"><button type="button" id="sign-out-others" class="second" hidden>${texts.signOutOthers}</button></p>
 <h2>${texts.stored}</h2>
 <p id="stored"></p>
-<p id="kinds" class="hint" ${kindNames(texts)}></p>
+<p id="kinds" class="hint" ${dataTypeLabels(texts)}></p>
 <details id="deletion" hidden><summary>${texts.deleteStored}</summary>
 <p>${texts.deleteStoredWarning}</p>
-<form id="delete-stored">${OWNER}
+<form id="delete-stored">${HIDDEN_USERNAME_INPUT}
 ${passwordField(texts)}
 <button type="submit" class="danger">${texts.deleteStored}</button></form></details>
 <details><summary>${texts.changePassword}</summary>
-<form id="change">${OWNER}
+<form id="change">${HIDDEN_USERNAME_INPUT}
 ${passwordField(texts, 'oldPassword')}
 ${newPasswordFields(texts)}<button type="submit">${texts.changePassword}</button></form></details>
 <details><summary>${texts.destroy}</summary>
 <p>${texts.destroyWarning}</p>
-<form id="destroy">${OWNER}
+<form id="destroy">${HIDDEN_USERNAME_INPUT}
 ${passwordField(texts)}
 <button type="submit" class="danger">${texts.destroy}</button></form></details>
 <p class="buttons"><button type="button" id="sign-out" class="second">${texts.signOut}</button></p>
@@ -148,23 +150,23 @@ ${passwordField(texts)}
 }
 
 /** A hidden username field that identifies the account to password managers. */
-const OWNER = '<input name="owner" type="email" autocomplete="username" hidden>';
+const HIDDEN_USERNAME_INPUT = '<input name="owner" type="email" autocomplete="username" hidden>';
 
 /** Firefox's Sync engine names. Credit cards are opt-in. */
 const ENGINES = ['bookmarks', 'history', 'passwords', 'tabs', 'addons', 'prefs', 'addresses', 'creditcards'] as const;
 
 /** Passes localized labels to the script as data attributes. Each engine's collection has the engine's name. */
-function kindNames(texts: PageTexts): string {
+function dataTypeLabels(texts: PageTexts): string {
   return ([...ENGINES, 'others'] as const).map((kind) => `data-${kind}="${texts[kind]}"`).join(' ');
 }
 
-function engineBox(engine: (typeof ENGINES)[number], texts: PageTexts): string {
+function engineCheckbox(engine: (typeof ENGINES)[number], texts: PageTexts): string {
   const checked = engine === 'creditcards' ? '' : ' checked';
   return `<label><input type="checkbox" name="engine" value="${engine}"${checked}> ${texts[engine]}</label>`;
 }
 
 function emailField(texts: PageTexts): string {
-  return `<label>${texts.email}<input name="email" ${ADDRESS} required maxlength="255"></label>`;
+  return `<label>${texts.email}<input name="email" ${EMAIL_INPUT_ATTRIBUTES} required maxlength="255"></label>`;
 }
 
 function passwordField(texts: PageTexts, name: 'password' | 'oldPassword' = 'password'): string {

@@ -10,10 +10,10 @@ import { readReleaseVersion, versionText } from '../../../platform/version.ts';
 import { type PageName, pageHtml } from './html.ts';
 import { pageLanguage } from './texts.ts';
 
-const YEAR = 'public, max-age=31536000, immutable';
+const IMMUTABLE_CACHE_CONTROL = 'public, max-age=31536000, immutable';
 
 /** Blocks cross-origin resources, inline code, framing and native form submission. */
-const POLICY =
+const CONTENT_SECURITY_POLICY =
   "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self'; form-action 'none'; base-uri 'none'; frame-ancestors 'none'";
 
 /** Maps paths under `/pages` to page names, which the browser script also uses. */
@@ -77,7 +77,7 @@ export function registerPages(
     return reply
       .type('text/html; charset=utf-8')
       .headers({
-        'content-security-policy': POLICY,
+        'content-security-policy': CONTENT_SECURITY_POLICY,
         'cross-origin-opener-policy': 'same-origin',
         'referrer-policy': 'no-referrer',
         'content-language': language,
@@ -86,13 +86,13 @@ export function registerPages(
       })
       .send(html);
   };
-  const account = pageHandler('account');
+  const accountHandler = pageHandler('account');
   // Firefox requests the public URL exactly as configured, without a trailing slash.
   const roots = new Set(['/', `${prefix}/`, prefix || '/']);
   for (const root of roots)
     app.get(root, async (request, reply) =>
       request.headers.accept?.includes('text/html') === true
-        ? account(request, reply)
+        ? accountHandler(request, reply)
         : reply
             .type('application/json; charset=utf-8')
             .header('vary', 'origin, accept')
@@ -101,7 +101,7 @@ export function registerPages(
   // Firefox resolves these pages relative to the public URL. With `https://host/accounts`, it requests `/settings`
   // instead of `/accounts/settings`, so serve both.
   const paths = rootAndPrefix(publicUrl).flatMap((root) => ACCOUNT_PATHS.map((path) => root + path));
-  for (const path of new Set(paths)) if (!roots.has(path)) app.get(path, account);
+  for (const path of new Set(paths)) if (!roots.has(path)) app.get(path, accountHandler);
   app.get(base, async (_request, reply) => reply.redirect(`${base}/`, 302));
   for (const [path, page] of Object.entries(PAGES)) app.get(base + path, pageHandler(page));
 }
@@ -113,11 +113,11 @@ function registerAssets(app: FastifyInstance, { base, pages }: { base: string; p
     { name: 'avatar.svg', content: AVATAR, type: 'image/svg+xml' },
   ];
   for (const { name, content, type } of assets) {
-    const packed = gzipSync(content, { level: 9 });
+    const gzipped = gzipSync(content, { level: 9 });
     app.get(`${base}/assets/${name}`, async (request, reply) => {
-      reply.type(type).headers({ 'cache-control': YEAR, vary: 'accept-encoding' });
+      reply.type(type).headers({ 'cache-control': IMMUTABLE_CACHE_CONTROL, vary: 'accept-encoding' });
       return request.headers['accept-encoding']?.includes('gzip') === true
-        ? reply.header('content-encoding', 'gzip').send(packed)
+        ? reply.header('content-encoding', 'gzip').send(gzipped)
         : reply.send(content);
     });
   }

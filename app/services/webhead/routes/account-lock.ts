@@ -9,7 +9,7 @@ import { defineRoute, emptyResponse, type Route } from '../route.ts';
 import type { WebheadService } from '../service.ts';
 import { emailAddress, hex, mailFields, serviceQuery } from '../values.ts';
 
-const UNAVAILABLE_SECONDS = 30;
+const RETRY_AFTER_SECONDS = 30;
 
 export function accountLockRoutes(service: WebheadService): readonly Route[] {
   return [...(service.development ? [lock(service)] : []), resendUnlockCode(service), unlock(service)];
@@ -24,7 +24,7 @@ function lock(service: WebheadService): Route {
     summary: 'Development only: locks an account.',
     authentication: 'none',
     body: z.object({ email: emailAddress, authPW: hex(64) }),
-    answer: emptyResponse,
+    response: emptyResponse,
     errors: ['UNKNOWN_ACCOUNT', 'INCORRECT_PASSWORD', 'INCORRECT_EMAIL_CASE', 'TOO_MANY_REQUESTS'],
     handle: async ({ body: { email, authPW }, context, disconnectSignal }) => {
       const signal = disconnectSignal();
@@ -51,7 +51,7 @@ function resendUnlockCode(service: WebheadService): Route {
     authentication: 'none',
     query: serviceQuery,
     body: z.object({ email: emailAddress, ...mailFields(redirectDomain) }),
-    answer: z.object(mailFailedAt),
+    response: z.object(mailFailedAt),
     errors: ['UNKNOWN_ACCOUNT', 'ACCOUNT_NOT_LOCKED', 'TOO_MANY_REQUESTS'],
     handle: async ({ body: { email, ...mail }, query, context }) => {
       await limiter.check({ action: 'accountUnlockResendCode', clientAddress: context.clientAddress, email });
@@ -71,7 +71,7 @@ function resendUnlockCode(service: WebheadService): Route {
         case 'not-locked':
           throw serviceError('ACCOUNT_NOT_LOCKED', { extras: { email: account.email } });
         case 'mail-unavailable':
-          throw serviceError('SERVICE_UNAVAILABLE', { extras: { retryAfter: UNAVAILABLE_SECONDS } });
+          throw serviceError('SERVICE_UNAVAILABLE', { extras: { retryAfter: RETRY_AFTER_SECONDS } });
         case 'unknown-account':
           throw serviceError('UNKNOWN_ACCOUNT', { extras: { email } });
       }
@@ -86,7 +86,7 @@ function unlock({ writer }: WebheadService): Route {
     summary: 'Unlocks an account with the emailed code.',
     authentication: 'none',
     body: z.object({ uid: emailLinkUid, code: hex(32) }),
-    answer: emptyResponse,
+    response: emptyResponse,
     errors: ['UNKNOWN_ACCOUNT', 'INVALID_VERIFICATION_CODE'],
     handle: async ({ body: { uid, code }, context }) => {
       const { outcome } = await writer.unlockAccount({ uid, code, request: context });

@@ -6,11 +6,11 @@ import { storedTokenId } from '../../../domain/accounts/sealing.ts';
 import { serviceError } from '../../../domain/accounts/service-errors.ts';
 import { deriveToken } from '../../../domain/accounts/tokens.ts';
 import { isGranted } from '../../../domain/oauth/scopes.ts';
-import { accountBeforeSignUp, findAccountByAddress } from '../../../storage/account-lookup.ts';
+import { findAccountBeforeSignUp, findAccountByAddress } from '../../../storage/account-lookup.ts';
 import type { DeviceDescription } from '../../../storage/commands/values.ts';
 import type { AccountKey } from '../../../storage/ports.ts';
 import { devicesToNotify, notifyDevices } from '../device-notices.ts';
-import { PASSWORD_ERRORS, stretchNewPassword, withPassword } from '../passwords.ts';
+import { hashNewPassword, PASSWORD_ERRORS, withPassword } from '../passwords.ts';
 import { defineRoute, emptyResponse, invalidParameter, missingParameter, type Route } from '../route.ts';
 import type { WebheadService } from '../service.ts';
 import {
@@ -54,7 +54,7 @@ function deviceInputSchema({ development }: WebheadService) {
 type DeviceInput = z.infer<ReturnType<typeof deviceInputSchema>>;
 
 /** Converts a device from the API format to the dbwriter's. */
-export function describeDevice({
+export function toDeviceDescription({
   capabilities: _ignored,
   availableCommands,
   ...device
@@ -107,7 +107,7 @@ function createAccount(service: WebheadService): Route {
       device: deviceInputSchema(service).required({ name: true, type: true }).optional(),
       ...unsupported(...KEY_STRETCHING_V2_FIELDS, 'wrapKb'),
     }),
-    answer: z.object({ ...sessionFields, ...verificationFields, device: deviceResponse }),
+    response: z.object({ ...sessionFields, ...verificationFields, device: deviceResponse }),
     errors: ['ACCOUNT_EXISTS', 'INVALID_VERIFICATION_CODE', 'TOO_MANY_REQUESTS'],
     handle: async ({ body, query, context, disconnectSignal }) => {
       const signal = disconnectSignal();
@@ -115,12 +115,12 @@ function createAccount(service: WebheadService): Route {
       const backDated = backDatedSession(query._createdAt, now());
       const deviceInput = deviceCommandInput(device);
       await limiter.check({ action: 'accountCreate', clientAddress: context.clientAddress, email });
-      const holder = await accountBeforeSignUp(service.reader, email, context);
-      if (holder?.verified === true) throw serviceError('ACCOUNT_EXISTS', { extras: { email } });
+      const existing = await findAccountBeforeSignUp(service.reader, email, context);
+      if (existing?.verified === true) throw serviceError('ACCOUNT_EXISTS', { extras: { email } });
       if (body.preVerifyToken !== undefined) throw serviceError('INVALID_VERIFICATION_CODE');
       const created = await writer.createAccount({
         email,
-        password: await stretchNewPassword(service, { authPW, signal, requester: context, replaced: holder }),
+        password: await hashNewPassword(service, { authPW, signal, requester: context, replaced: existing }),
         preVerified,
         wantsKeys: query.keys,
         mail: { service: body.service ?? query.service, redirectTo: redirect, resume: resumed },
@@ -130,12 +130,12 @@ function createAccount(service: WebheadService): Route {
       });
       if (created.outcome === 'email-taken') throw serviceError('ACCOUNT_EXISTS', { extras: { email } });
       const { uid, verified, session } = created;
-      const account = { uid, normalizedEmail: holder?.normalizedEmail ?? normalizeEmail(email) };
+      const account = { uid, normalizedEmail: existing?.normalizedEmail ?? normalizeEmail(email) };
       return {
         uid,
         ...session,
         ...(verified ? {} : unverified),
-        ...(await storedDevice(service, { account, device, ...session })),
+        ...(await readSessionDevice(service, { account, device, ...session })),
       };
     },
   });
@@ -151,14 +151,14 @@ function backDatedSession(sessionCreatedAt: number | undefined, now: number): { 
 function deviceCommandInput(device: DeviceInput | undefined): { device?: DeviceDescription } {
   if (device === undefined) return {};
   if (!arePushKeysPaired(device)) throw missingParameter('pushAuthKey');
-  return { device: describeDevice(device) };
+  return { device: toDeviceDescription(device) };
 }
 
 /**
  * Reads a new session's device for the response, because the login command does not return it. Omits the device if it
  * was not stored or cannot be read. The session is valid either way.
  */
-async function storedDevice(
+async function readSessionDevice(
   { reader, log }: WebheadService,
   { account, device, sessionToken }: { account: AccountKey; device: DeviceInput | undefined; sessionToken: string },
 ): Promise<{ device?: DeviceInput & { id: string; createdAt: number } }> {
@@ -168,7 +168,7 @@ async function storedDevice(
     log.warn({ err: error, uid: account.uid }, 'failed to read the device of a new session');
     return [];
   });
-  const stored = devices.find((one) => one.device.sessionStoredId === storedId)?.device;
+  const stored = devices.find((entry) => entry.device.sessionStoredId === storedId)?.device;
   return stored === undefined ? {} : { device: { ...device, id: stored.id, createdAt: stored.createdAt } };
 }
 
@@ -192,7 +192,7 @@ function login(service: WebheadService): Route {
       reason: reason.optional(),
       device: deviceInputSchema(service).optional(),
     }),
-    answer: z.object({ ...sessionFields, ...verificationFields, verified: z.boolean(), device: deviceResponse }),
+    response: z.object({ ...sessionFields, ...verificationFields, verified: z.boolean(), device: deviceResponse }),
     errors: [...PASSWORD_ERRORS, 'LOGIN_WITH_OTHER_EMAIL', 'TOO_MANY_REQUESTS'],
     handle: async ({ body, query, context, disconnectSignal }) => {
       const signal = disconnectSignal();
@@ -213,7 +213,7 @@ function login(service: WebheadService): Route {
           }),
       );
       const { verified, session } = ended;
-      const stored = await storedDevice(service, { account, device, ...session });
+      const stored = await readSessionDevice(service, { account, device, ...session });
       if (stored.device !== undefined && device?.id === undefined) {
         const by = storedSessionId(session);
         const data = { deviceName: stored.device.name ?? '' };
@@ -237,10 +237,10 @@ function statusByUid({ reader }: WebheadService): Route {
     summary: 'Checks whether an account exists, by session or by uid.',
     authentication: 'optionalSessionToken',
     query: z.object({ uid: hex(32).optional() }),
-    answer: z.object({ exists: z.boolean(), locale: z.string().nullable().optional() }),
+    response: z.object({ exists: z.boolean(), locale: z.string().nullable().optional() }),
     errors: [],
-    handle: async ({ live, query, context }) => {
-      if (live !== undefined) return { exists: true, locale: live.account.locale };
+    handle: async ({ auth, query, context }) => {
+      if (auth !== undefined) return { exists: true, locale: auth.account.locale };
       if (query.uid === undefined) throw missingParameter('uid');
       return { exists: (await reader.accountByUid(query.uid, context)) !== undefined };
     },
@@ -254,7 +254,7 @@ function statusByEmail({ reader, limiter }: WebheadService): Route {
     summary: 'Checks whether an email address has an account.',
     authentication: 'none',
     body: z.object({ email: emailAddress }),
-    answer: z.object({ exists: z.boolean() }),
+    response: z.object({ exists: z.boolean() }),
     errors: ['TOO_MANY_REQUESTS'],
     handle: async ({ body, context }) => {
       await limiter.check({ action: 'accountStatusCheck', clientAddress: context.clientAddress, email: body.email });
@@ -270,11 +270,11 @@ function profile(): Route {
     summary:
       "Returns the account's email address and locale. An access token sees only the fields that its scopes allow.",
     authentication: 'sessionOrAccessToken',
-    answer: z.object({ email: z.string().optional(), locale: z.string().optional() }),
+    response: z.object({ email: z.string().optional(), locale: z.string().optional() }),
     errors: [],
-    handle: async ({ live }) => {
-      const { email, locale } = live.account;
-      const mayShow = (field: string) => !('scopes' in live) || isGranted(`profile:${field}`, live.scopes);
+    handle: async ({ auth }) => {
+      const { email, locale } = auth.account;
+      const mayShow = (field: string) => !('scopes' in auth) || isGranted(`profile:${field}`, auth.scopes);
       return {
         ...(mayShow('email') ? { email } : {}),
         ...(locale !== null && mayShow('locale') ? { locale } : {}),
@@ -290,21 +290,21 @@ function destroyAccount(service: WebheadService): Route {
     summary: 'Deletes an account and all its data.',
     authentication: 'optionalSessionToken',
     body: z.object({ email: emailAddress, authPW: hex(64) }),
-    answer: emptyResponse,
+    response: emptyResponse,
     errors: [...PASSWORD_ERRORS, 'TOO_MANY_REQUESTS', 'UNVERIFIED_ACCOUNT'],
-    handle: async ({ live, body: { email, authPW }, context, disconnectSignal }) => {
+    handle: async ({ auth, body: { email, authPW }, context, disconnectSignal }) => {
       const signal = disconnectSignal();
       await service.limiter.check({ action: 'accountDestroy', clientAddress: context.clientAddress, email });
       await withPassword(service, { email, authPW, signal, requester: context }, async (credentials, account) => {
         const devices = devicesToNotify(service, account);
-        const ended = await service.writer.destroyAccount({ ...credentials, request: context });
-        if (ended.outcome === 'contested')
+        const result = await service.writer.destroyAccount({ ...credentials, request: context });
+        if (result.outcome === 'contested')
           throw serviceError('UNVERIFIED_ACCOUNT', {
             message: 'This address was signed up more than once: verify it before you delete the account',
           });
-        const notice = { event: 'account_destroyed', data: { uid: account.uid }, by: live?.token.storedId } as const;
-        if (ended.outcome === 'destroyed') notifyDevices(service, devices, notice);
-        return ended;
+        const notice = { event: 'account_destroyed', data: { uid: account.uid }, by: auth?.token.storedId } as const;
+        if (result.outcome === 'destroyed') notifyDevices(service, devices, notice);
+        return result;
       });
       return {};
     },

@@ -5,7 +5,7 @@
 import * as z from 'zod';
 import { serviceError } from '../../../domain/accounts/service-errors.ts';
 import type { OAuthClients } from '../../../domain/oauth/clients.ts';
-import { attachedEntries } from '../../../domain/oauth/holders.ts';
+import { groupAttachedClients } from '../../../domain/oauth/holders.ts';
 import { liveCredential } from '../../../storage/live-tokens.ts';
 import type { DeviceRecord, SessionRecord } from '../../../storage/records.ts';
 import { defineRoute, emptyResponse, type Route } from '../route.ts';
@@ -45,41 +45,46 @@ function listClients(service: WebheadService): Route {
     summary:
       'Lists the signed-in clients, most recently used first. The session and refresh tokens of one browser form one entry.',
     authentication: 'sessionToken',
-    answer: z.array(attachedClient),
+    response: z.array(attachedClient),
     errors: [],
-    handle: async ({ live: { token, account } }) => {
+    handle: async ({ auth: { token, account } }) => {
       const [sessions, devices] = await Promise.all([reader.sessionsOf(account), reader.devicesOf(account)]);
-      const deviceOf = new Map(devices.map(({ device }) => [device.sessionStoredId, device]));
+      const devicesByCredential = new Map(devices.map(({ device }) => [device.sessionStoredId, device]));
       // Sessions that predate the per-account session index can be found only through their devices.
-      const listed = new Map([...devices.map(({ session }) => session), ...sessions].map((one) => [one.storedId, one]));
-      const alive = { now: now(), idleMsMax: sessionIdleMs };
-      const live = [...listed.values()].filter((one) => liveCredential({ token: one, account }, alive) !== undefined);
-      return attachedEntries(live)
-        .map((entry) => describeEntry(entry, { callerId: token.storedId, deviceOf, clients }))
+      const credentialsById = new Map(
+        [...devices.map(({ session }) => session), ...sessions].map((credential) => [credential.storedId, credential]),
+      );
+      const expiryOptions = { now: now(), idleMsMax: sessionIdleMs };
+      const live = [...credentialsById.values()].filter(
+        (credential) => liveCredential({ token: credential, account }, expiryOptions) !== undefined,
+      );
+      return groupAttachedClients(live)
+        .map((entry) => describeEntry(entry, { callerId: token.storedId, devicesByCredential, clients }))
         .sort((left, right) => right.lastAccessTime - left.lastAccessTime);
     },
   });
 }
 
-interface Listing {
+interface ListContext {
   /** Stored id of the session that requests the list. */
   readonly callerId: string;
   /** Devices keyed by the stored id of their session or refresh token. */
-  readonly deviceOf: ReadonlyMap<string, DeviceRecord>;
+  readonly devicesByCredential: ReadonlyMap<string, DeviceRecord>;
   readonly clients: OAuthClients;
 }
 
 /** Merges one client's credentials, ordered oldest first, into a list entry. */
 function describeEntry(
   entry: readonly SessionRecord[],
-  { callerId, deviceOf, clients }: Listing,
+  { callerId, devicesByCredential, clients }: ListContext,
 ): z.input<typeof attachedClient> {
   // Prefer the caller's session, then a credential with a device.
-  const rank = ({ storedId }: SessionRecord) => 2 * Number(storedId === callerId) + Number(deviceOf.has(storedId));
+  const rank = ({ storedId }: SessionRecord) =>
+    2 * Number(storedId === callerId) + Number(devicesByCredential.has(storedId));
   const ranked = entry.toSorted((left, right) => rank(right) - rank(left));
   const session = ranked.find(({ clientId }) => clientId === null);
   const refreshToken = ranked.find(({ clientId }) => clientId !== null);
-  const [device] = entry.flatMap(({ storedId }) => deviceOf.get(storedId) ?? []);
+  const [device] = entry.flatMap(({ storedId }) => devicesByCredential.get(storedId) ?? []);
   return {
     clientId: refreshToken?.clientId ?? null,
     deviceId: device?.id ?? null,
@@ -112,13 +117,13 @@ function destroyClient(service: WebheadService): Route {
         path: ['sessionTokenId'],
         error: 'one of the two ids',
       }),
-    answer: emptyResponse,
+    response: emptyResponse,
     errors: ['INVALID_PARAMETER'],
-    handle: ({ live, body: { sessionTokenId, refreshTokenId }, proof, context }) =>
-      withSignOutNotices(service, live, async () => {
+    handle: ({ auth, body: { sessionTokenId, refreshTokenId }, proof, context }) =>
+      withSignOutNotices(service, auth, async () => {
         // Send both ids, because an older dbwriter revokes only the id that it receives. Revoke the session last,
         // because it may be the session that authenticates this request.
-        for (const storedId of [refreshTokenId, sessionTokenId].filter((one) => one != null)) {
+        for (const storedId of [refreshTokenId, sessionTokenId].filter((tokenId) => tokenId != null)) {
           const { outcome } = await service.writer.endSession({ proof, storedId, request: context });
           if (outcome === 'invalid-token') throw serviceError('INVALID_TOKEN');
         }
@@ -134,10 +139,10 @@ function endOtherClients(service: WebheadService): Route {
     path: '/v1/account/attached_client/destroy_others',
     summary: 'Signs out every attached client except the current one.',
     authentication: 'sessionToken',
-    answer: emptyResponse,
+    response: emptyResponse,
     errors: [],
-    handle: async ({ live, proof, context }) => {
-      const { outcome } = await withSignOutNotices(service, live, () =>
+    handle: async ({ auth, proof, context }) => {
+      const { outcome } = await withSignOutNotices(service, auth, () =>
         service.writer.endOtherSessions({ proof, request: context }),
       );
       if (outcome === 'invalid-token') throw serviceError('INVALID_TOKEN');

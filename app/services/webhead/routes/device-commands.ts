@@ -16,7 +16,7 @@ const PUSH_TTL_SECONDS = DEVICE_COMMAND_LIFETIME_MS / 1000;
 const BODY_BYTES_MAX = DEVICE_COMMAND_CHARACTERS_MAX + 4096;
 
 export function deviceCommandRoutes(service: WebheadService): readonly Route[] {
-  return [sendCommand(service), takeCommands(service)];
+  return [sendCommand(service), fetchCommands(service)];
 }
 
 function sendCommand(service: WebheadService): Route {
@@ -32,7 +32,7 @@ function sendCommand(service: WebheadService): Route {
       command: z.string().min(1).max(255),
       payload: userKeyed(z.string(), z.unknown()).describe('encrypted by the sender'),
     }),
-    answer: emptyResponse,
+    response: emptyResponse,
     errors: [
       'UNVERIFIED_ACCOUNT',
       'UNKNOWN_DEVICE',
@@ -40,13 +40,13 @@ function sendCommand(service: WebheadService): Route {
       'REQUEST_BLOCKED',
       'TOO_MANY_REQUESTS',
     ],
-    handle: async ({ live: { account }, body, proof, context }) => {
+    handle: async ({ auth: { account }, body, proof, context }) => {
       // Anyone can create unverified accounts, and could use their device queues to fill the store.
       if (!account.verified) throw serviceError('UNVERIFIED_ACCOUNT');
       const { target, command } = body;
       const payload = JSON.stringify(body.payload);
       if (payload.length > DEVICE_COMMAND_CHARACTERS_MAX) throw invalidParameter('payload');
-      const device = (await liveDevices(service, account)).map((one) => one.device).find(({ id }) => id === target);
+      const device = (await liveDevices(service, account)).map((entry) => entry.device).find(({ id }) => id === target);
       if (device === undefined) throw serviceError('UNKNOWN_DEVICE');
       if (!Object.hasOwn(JSON.parse(device.availableCommands ?? '{}'), command))
         throw serviceError('DEVICE_COMMAND_UNAVAILABLE');
@@ -74,21 +74,24 @@ function sendCommand(service: WebheadService): Route {
   });
 }
 
-const count = (max: number) =>
+const integerParameter = (max: number) =>
   z
     .string()
     .regex(/^\d{1,16}$/)
     .transform(Number)
     .pipe(z.int().max(max));
 
-function takeCommands({ reader, writer }: WebheadService): Route {
+function fetchCommands({ reader, writer }: WebheadService): Route {
   return defineRoute({
     method: 'GET',
     path: '/v1/account/device/commands',
     summary: "Returns this device's commands, starting at an index. Requesting a lower index fetches them again.",
     authentication: 'sessionOrRefreshToken',
-    query: z.object({ index: count(Number.MAX_SAFE_INTEGER).optional(), limit: count(1_000_000).optional() }),
-    answer: z.object({
+    query: z.object({
+      index: integerParameter(Number.MAX_SAFE_INTEGER).optional(),
+      limit: integerParameter(1_000_000).optional(),
+    }),
+    response: z.object({
       index: z.int(),
       last: z.boolean(),
       messages: z.array(
@@ -99,20 +102,20 @@ function takeCommands({ reader, writer }: WebheadService): Route {
       ),
     }),
     errors: [],
-    handle: async ({ live: { token }, query, proof, context }) => {
+    handle: async ({ auth: { token }, query, proof, context }) => {
       const { index: from = 0, limit = DEVICE_COMMANDS_MAX } = query;
       const { uid, deviceId: id } = token;
       // Browsers poll on every sync and the queue is usually empty, so handle that case with a single read.
       if (id === null || (await reader.deviceCommands({ uid, id })).length === 0)
         return { index: Math.max(0, from - 1), last: true, messages: [] };
-      const taken = await writer.takeDeviceCommands({
+      const result = await writer.takeDeviceCommands({
         proof,
         from,
         limit: Math.min(Math.max(1, limit), DEVICE_COMMANDS_MAX),
         request: context,
       });
-      if (taken.outcome === 'invalid-token') throw serviceError('INVALID_TOKEN');
-      const { commands, areAll } = taken;
+      if (result.outcome === 'invalid-token') throw serviceError('INVALID_TOKEN');
+      const { commands, areAll } = result;
       return {
         index: Math.max(from - 1, 0, ...commands.map(({ index }) => index)),
         last: areAll,

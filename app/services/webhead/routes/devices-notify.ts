@@ -50,16 +50,16 @@ export function notifyRoute(service: WebheadService): Route {
       payload: pushPayload,
       TTL: z.int().min(0).max(TTL_SECONDS_MAX).optional(),
     }),
-    answer: emptyResponse,
+    response: emptyResponse,
     errors: ['UNVERIFIED_ACCOUNT', 'TOO_MANY_REQUESTS'],
-    handle: async ({ live: { token, account }, body, context: { clientAddress } }) => {
+    handle: async ({ auth: { token, account }, body, context: { clientAddress } }) => {
       const { to, excluded = [], payload, TTL: ttlSeconds = 0 } = body;
       if (!account.verified) throw serviceError('UNVERIFIED_ACCOUNT');
       await service.limiter.check({ action: 'notifyDevices', clientAddress, email: account.email });
       const devices = (await liveDevices(service, account)).map(({ device }) => device);
       const others = devices.filter(({ sessionStoredId }) => sessionStoredId !== token.storedId);
-      const chosen = others.filter(({ id }) => (to === 'all' || to.includes(id)) && !excluded.includes(id));
-      service.push.send(chosen, { payload: JSON.stringify(payload), ttlSeconds });
+      const recipients = others.filter(({ id }) => (to === 'all' || to.includes(id)) && !excluded.includes(id));
+      service.push.send(recipients, { payload: JSON.stringify(payload), ttlSeconds });
       return {};
     },
   });

@@ -10,7 +10,7 @@ import { defineRoute, emptyResponse, missingParameter, type Route } from '../rou
 import type { WebheadService } from '../service.ts';
 import { withSignOutNotices } from '../sign-out-notices.ts';
 import { arePushKeysPaired, deviceFields, hex } from '../values.ts';
-import { describeDevice } from './account.ts';
+import { toDeviceDescription } from './account.ts';
 import { notifyRoute } from './devices-notify.ts';
 
 export function deviceRoutes(service: WebheadService): readonly Route[] {
@@ -25,35 +25,43 @@ function putDevice(service: WebheadService): Route {
     summary: 'Registers a device for this session, or updates a device and moves it to this session.',
     authentication: 'sessionOrRefreshToken',
     body: z.object({ id: hex(32).optional(), ...deviceSchema(development) }),
-    answer: z.looseObject({ id: z.string(), createdAt: z.int().optional() }),
+    response: z.looseObject({ id: z.string(), createdAt: z.int().optional() }),
     errors: ['UNKNOWN_DEVICE', 'SESSION_HAS_DEVICE', 'REQUEST_BLOCKED'],
-    handle: async ({ live, body, proof, context }) => {
+    handle: async ({ auth, body, proof, context }) => {
       // After signing in again, mobile Firefox assumes that its device still exists and sends only changed fields.
       // Register a new device with a default name and type in that case.
       const isNewMobileDevice =
-        live.token.clientId !== null && (body.id ?? live.token.deviceId) === null && Object.keys(body).length > 0;
-      const given = isNewMobileDevice ? { ...body, name: body.name ?? null, type: body.type ?? null } : body;
-      const submitted = fillCleared(given, { clientName: clients.get(live.token.clientId ?? '')?.name, ...context });
-      const device = { ...submitted, id: body.id ?? ownDeviceOf(live.token) };
+        auth.token.clientId !== null && (body.id ?? auth.token.deviceId) === null && Object.keys(body).length > 0;
+      const requestFields = isNewMobileDevice ? { ...body, name: body.name ?? null, type: body.type ?? null } : body;
+      const submitted = applyDefaults(requestFields, {
+        clientName: clients.get(auth.token.clientId ?? '')?.name,
+        ...context,
+      });
+      const device = { ...submitted, id: body.id ?? refreshTokenDeviceId(auth.token) };
       checkDevice(device);
-      const put = await writer.putDevice({ proof, device: describeDevice(device), request: context });
-      switch (put.outcome) {
+      const result = await writer.putDevice({ proof, device: toDeviceDescription(device), request: context });
+      switch (result.outcome) {
         case 'registered': {
           const data = { deviceName: submitted.name ?? '' };
-          const { account, token } = live;
+          const { account, token } = auth;
           notifyDevices(service, devicesToNotify(service, account), {
             event: 'device_connected',
             data,
             by: token.storedId,
           });
-          return { ...(await restOfDevice(service, live, put)), ...submitted, id: put.id, createdAt: put.createdAt };
+          return {
+            ...(await readFullDevice(service, auth, result)),
+            ...submitted,
+            id: result.id,
+            createdAt: result.createdAt,
+          };
         }
         case 'updated':
-          return { ...(await restOfDevice(service, live, put)), ...submitted, id: put.id };
+          return { ...(await readFullDevice(service, auth, result)), ...submitted, id: result.id };
         case 'unknown-device':
           throw serviceError('UNKNOWN_DEVICE');
         case 'session-has-device':
-          throw serviceError('SESSION_HAS_DEVICE', { extras: { deviceId: put.deviceId } });
+          throw serviceError('SESSION_HAS_DEVICE', { extras: { deviceId: result.deviceId } });
         case 'too-many-devices':
           throw serviceError('REQUEST_BLOCKED');
         case 'invalid-token':
@@ -79,41 +87,41 @@ function deviceSchema(development: boolean) {
  * Every device needs a name and a type, so replace cleared values with defaults based on the OAuth client or
  * User-Agent.
  */
-function fillCleared(
+function applyDefaults(
   { name, type, availableCommands, ...submitted }: z.infer<z.ZodObject<ReturnType<typeof deviceSchema>>>,
   { clientName, userAgent }: { readonly clientName: string | undefined; readonly userAgent: string | null },
 ) {
   const { program, system } = parseUserAgent(userAgent ?? '');
-  const known = [program, system].filter((part) => part !== undefined).join(', ');
+  const userAgentName = [program, system].filter((part) => part !== undefined).join(', ');
   return {
     ...submitted,
-    ...(name === undefined ? {} : { name: name ?? clientName ?? (known || 'Unnamed') }),
+    ...(name === undefined ? {} : { name: name ?? clientName ?? (userAgentName || 'Unnamed') }),
     ...(type === undefined ? {} : { type: type ?? (clientName === undefined ? 'desktop' : 'mobile') }),
     ...(availableCommands === undefined ? {} : { availableCommands: availableCommands ?? {} }),
   };
 }
 
 /** A browser that uses a refresh token never sends a device id, so use the token's device. */
-function ownDeviceOf({ clientId, deviceId }: SessionRecord): string | undefined {
+function refreshTokenDeviceId({ clientId, deviceId }: SessionRecord): string | undefined {
   return clientId === null || deviceId === null ? undefined : deviceId;
 }
 
 /** @throws ServiceError naming the missing field */
-function checkDevice({ id, ...fields }: Parameters<typeof describeDevice>[0]): void {
+function checkDevice({ id, ...fields }: Parameters<typeof toDeviceDescription>[0]): void {
   if (id === undefined && (fields.name === undefined || fields.type === undefined)) throw missingParameter('id');
   if (id !== undefined && Object.values(fields).every((value) => value === undefined)) throw missingParameter('value');
   if (!arePushKeysPaired(fields)) throw missingParameter('pushAuthKey');
 }
 
 /** Browsers that use a refresh token need the complete device in the response, not only the fields that they sent. */
-async function restOfDevice(
+async function readFullDevice(
   service: WebheadService,
   { token, account }: LiveToken<SessionRecord>,
   { id }: { readonly id: string },
 ): Promise<object> {
   if (token.clientId === null) return {};
-  const found = (await liveDevices(service, account)).find(({ device }) => device.id === id);
-  return found === undefined ? DEVICE_DEFAULTS : deviceResponse(found.device);
+  const entry = (await liveDevices(service, account)).find(({ device }) => device.id === id);
+  return entry === undefined ? DEVICE_DEFAULTS : deviceResponse(entry.device);
 }
 
 function listDevices(service: WebheadService): Route {
@@ -130,11 +138,11 @@ function listDevices(service: WebheadService): Route {
         .optional()
         .describe('omits devices not used since this time, in ms'),
     }),
-    answer: z.array(
+    response: z.array(
       z.looseObject({ id: z.string(), isCurrentDevice: z.boolean(), lastAccessTime: z.int().nullable() }),
     ),
     errors: [],
-    handle: async ({ live: { token, account }, query: { filterIdleDevicesTimestamp: usedSince = 0 } }) =>
+    handle: async ({ auth: { token, account }, query: { filterIdleDevicesTimestamp: usedSince = 0 } }) =>
       (await liveDevices(service, account))
         .map(({ device, lastAccessAt }) => ({
           ...deviceResponse(device),
@@ -166,10 +174,10 @@ function destroyDevice(service: WebheadService): Route {
     summary: 'Removes a device, revoking its sessions, refresh tokens and all credentials issued from them.',
     authentication: 'sessionOrRefreshToken',
     body: z.object({ id: hex(32) }),
-    answer: emptyResponse,
+    response: emptyResponse,
     errors: ['UNKNOWN_DEVICE'],
-    handle: async ({ live, body: { id }, proof, context }) => {
-      const { outcome } = await withSignOutNotices(service, live, () =>
+    handle: async ({ auth, body: { id }, proof, context }) => {
+      const { outcome } = await withSignOutNotices(service, auth, () =>
         service.writer.destroyDevice({ proof, id, request: context }),
       );
       switch (outcome) {

@@ -5,8 +5,8 @@ import { storedTokenId } from '../../../domain/accounts/sealing.ts';
 import { serviceError } from '../../../domain/accounts/service-errors.ts';
 import { deriveToken, storedBearerId, TOKEN_BYTES } from '../../../domain/accounts/tokens.ts';
 import { ACCESS_TOKEN_SECONDS_MAX } from '../../../domain/oauth/access-token.ts';
-import { decideScope, remainingScope, scopeWithin } from '../../../domain/oauth/authorization.ts';
-import { checkRedemption, parseStoredGrant, refreshTokenOf } from '../../../domain/oauth/authorization-code.ts';
+import { decideScope, remainingScope, restrictScope } from '../../../domain/oauth/authorization.ts';
+import { checkRedemption, deriveRefreshToken, parseStoredGrant } from '../../../domain/oauth/authorization-code.ts';
 import { requestedScope } from '../../../domain/oauth/clients.ts';
 import { parseScopes, SYNC_SCOPES } from '../../../domain/oauth/scopes.ts';
 import type { HawkProof, RequestContext } from '../../../storage/commands/values.ts';
@@ -23,9 +23,9 @@ const ttl = z.coerce
   .transform((seconds) => Math.min(seconds, ACCESS_TOKEN_SECONDS_MAX))
   .default(ACCESS_TOKEN_SECONDS_MAX);
 
-const shared = { client_id: hex(16), ttl };
+const commonFields = { client_id: hex(16), ttl };
 const codeRedemption = z.object({
-  ...shared,
+  ...commonFields,
   grant_type: z.literal('authorization_code').optional(),
   code: hex(64),
   code_verifier: z
@@ -35,19 +35,19 @@ const codeRedemption = z.object({
     .regex(/^[\w.~-]+$/),
 });
 const refreshGrant = z.object({
-  ...shared,
+  ...commonFields,
   grant_type: z.literal('refresh_token'),
   refresh_token: hex(64),
   scope: requestedScope,
 });
 const sessionGrant = z.object({
-  ...shared,
+  ...commonFields,
   grant_type: z.literal('fxa-credentials'),
   scope: requestedScope,
   access_type: z.enum(['online', 'offline']).default('online').describe('offline also issues a refresh token'),
 });
 
-type Granted = {
+type AccessTokenResponse = {
   readonly access_token: string;
   readonly token_type: 'bearer';
   readonly scope: string;
@@ -63,7 +63,7 @@ export function oauthTokenRoute(service: WebheadService, path: string): Route {
     authentication: 'optionalSessionToken',
     takesForms: true,
     body: z.discriminatedUnion('grant_type', [codeRedemption, refreshGrant, sessionGrant]),
-    answer: z.object({
+    response: z.object({
       access_token: z.string(),
       token_type: z.literal('bearer'),
       scope: z.string(),
@@ -84,18 +84,18 @@ export function oauthTokenRoute(service: WebheadService, path: string): Route {
       'UNVERIFIED_ACCOUNT',
       'TOO_MANY_REQUESTS',
     ],
-    handle: ({ body, live, proof, context, checkPayload }) => {
+    handle: ({ body, auth, proof, context, checkPayload }) => {
       switch (body.grant_type) {
         case undefined:
         case 'authorization_code':
-          return redeemCode(service, { body, session: live?.token, context });
+          return redeemCode(service, { body, session: auth?.token, context });
         case 'refresh_token':
           return refresh(service, { body, context });
         case 'fxa-credentials':
           // Require the payload hash, so that under strict Hawk a captured access token request cannot be replayed for
           // a long-lived token.
-          if (live !== undefined && body.access_type === 'offline') checkPayload();
-          return grantToSession(service, { body, live, proof, context });
+          if (auth !== undefined && body.access_type === 'offline') checkPayload();
+          return grantToSession(service, { body, live: auth, proof, context });
       }
     },
   });
@@ -121,14 +121,14 @@ async function redeemCode(service: WebheadService, { body, session, context }: R
   // Forward a reused code to the dbwriter, which revokes the tokens that were issued for it.
   if (stored !== undefined && stored.token.deadAt !== null)
     await writer.redeemAuthorizationCode({ code, ...redeemer, request: context });
-  const found = liveOneTimeToken(stored, { now: now() });
-  if (found === undefined) throw serviceError('UNKNOWN_AUTHORIZATION_CODE');
-  const grant = parseStoredGrant(found.token.payload);
+  const validCode = liveOneTimeToken(stored, { now: now() });
+  if (validCode === undefined) throw serviceError('UNKNOWN_AUTHORIZATION_CODE');
+  const grant = parseStoredGrant(validCode.token.payload);
   const refusal = checkRedemption(grant, redeemer);
-  if (refusal !== undefined) throw serviceError(REFUSED[refusal]);
+  if (refusal !== undefined) throw serviceError(REDEMPTION_ERRORS[refusal]);
   const sign = (sessionStoredId: string) =>
-    signAccess(service, {
-      account: found.account,
+    issueAccessToken(service, {
+      account: validCode.account,
       clientId: grant.clientId,
       scope: grant.scope,
       sessionStoredId,
@@ -137,10 +137,10 @@ async function redeemCode(service: WebheadService, { body, session, context }: R
   // An access token contains the id of its parent credential. The refresh token is derived from this seed, so its
   // id is known in advance.
   const seed = random(TOKEN_BYTES).toString('hex');
-  const expected = grant.isOffline
-    ? storedBearerId('refreshToken', refreshTokenOf({ code, seed }))
+  const predictedId = grant.isOffline
+    ? storedBearerId('refreshToken', deriveRefreshToken({ code, seed }))
     : grant.sessionStoredId;
-  const signed = await sign(expected);
+  const signed = await sign(predictedId);
   const holdsSession = session?.storedId === grant.sessionStoredId && clients.get(grant.clientId)?.isBrowser === true;
   const owner = session === undefined ? {} : { uid: session.uid };
   const redeemed = await writer.redeemAuthorizationCode({
@@ -151,14 +151,14 @@ async function redeemCode(service: WebheadService, { body, session, context }: R
     seed,
     request: context,
   });
-  if (redeemed.outcome !== 'redeemed') throw serviceError(REFUSED[redeemed.outcome]);
+  if (redeemed.outcome !== 'redeemed') throw serviceError(REDEMPTION_ERRORS[redeemed.outcome]);
   const { refreshToken, sessionToken } = redeemed;
   // The predicted id is wrong if the code granted only a session, or if an older dbwriter ignored the seed. Sign again
   // with the actual id in those cases.
-  const issued = issuedStoredId(redeemed) ?? expected;
-  const granted = issued === expected ? signed : await sign(issued);
+  const actualId = issuedStoredId(redeemed) ?? predictedId;
+  const tokenResponse = actualId === predictedId ? signed : await sign(actualId);
   return {
-    ...granted,
+    ...tokenResponse,
     auth_at: grant.authAt,
     ...(refreshToken === undefined ? {} : { refresh_token: refreshToken }),
     ...(sessionToken === undefined ? {} : { session_token: sessionToken }),
@@ -178,7 +178,7 @@ function issuedStoredId({
   return storedTokenId(deriveToken('sessionToken', Buffer.from(sessionToken, 'hex')).tokenId.toString('hex'));
 }
 
-const REFUSED = {
+const REDEMPTION_ERRORS = {
   'wrong-client': 'MISMATCHED_AUTHORIZATION_CODE',
   'wrong-verifier': 'INVALID_PKCE_VERIFIER',
   'unknown-code': 'UNKNOWN_AUTHORIZATION_CODE',
@@ -190,19 +190,21 @@ async function refresh(
 ) {
   const { reader, clients, toucher, now, sessionIdleMs } = service;
   const token = body.refresh_token;
-  const found = await reader.sessionWithAccount(storedBearerId('refreshToken', token), context);
-  const live = liveRefreshToken(found, { now: now(), idleMsMax: sessionIdleMs });
+  const lookup = await reader.sessionWithAccount(storedBearerId('refreshToken', token), context);
+  const live = liveRefreshToken(lookup, { now: now(), idleMsMax: sessionIdleMs });
   // Only a 401 makes mobile clients sign in again. After any other error they retry forever.
   if (live === undefined || live.token.clientId !== body.client_id) throw serviceError('INVALID_TOKEN');
   const client = clients.get(body.client_id);
   if (client === undefined) throw serviceError('UNKNOWN_CLIENT');
-  const { scope: granted } = live.token;
+  const { scope: grantedScope } = live.token;
   const narrowed =
-    body.scope === '' ? remainingScope(granted, client.scope) : scopeWithin(granted, { client, asked: body.scope });
+    body.scope === ''
+      ? remainingScope(grantedScope, client.scope)
+      : restrictScope(grantedScope, { client, asked: body.scope });
   if (narrowed === undefined) throw serviceError('INVALID_SCOPES');
   const proof = { authorization: `Bearer ${token}`, method: 'POST', path: '/' } as const;
   toucher.touch({ ...live, proof, context, isForSync: isForSync(narrowed) });
-  return signAccess(service, {
+  return issueAccessToken(service, {
     account: live.account,
     clientId: live.token.clientId,
     scope: narrowed,
@@ -212,7 +214,7 @@ async function refresh(
 }
 
 function isForSync(scope: string): boolean {
-  return parseScopes(scope)?.some((one) => SYNC_SCOPES.includes(one)) === true;
+  return parseScopes(scope)?.some((name) => SYNC_SCOPES.includes(name)) === true;
 }
 
 interface SessionGrant {
@@ -231,17 +233,22 @@ async function grantToSession(service: WebheadService, { body, live, proof, cont
   if (service.clients.get(body.client_id)?.isBrowser !== true) throw serviceError('UNKNOWN_CLIENT');
   if (!live.account.verified) throw serviceError('UNVERIFIED_ACCOUNT');
   service.toucher.touch({ ...live, proof, context, isForSync: isForSync(body.scope) });
-  const decided = decideScope(service.clients, { clientId: body.client_id, scope: body.scope });
-  if (decided.refusal !== undefined) throw serviceError(decided.refusal);
-  const asked = { clientId: body.client_id, scope: decided.scope };
+  const decision = decideScope(service.clients, { clientId: body.client_id, scope: body.scope });
+  if (decision.refusal !== undefined) throw serviceError(decision.refusal);
+  const requested = { clientId: body.client_id, scope: decision.scope };
   const grant = async (sessionStoredId: string) => ({
-    ...(await signAccess(service, { ...asked, account: live.account, sessionStoredId, lifeSeconds: body.ttl })),
+    ...(await issueAccessToken(service, {
+      ...requested,
+      account: live.account,
+      sessionStoredId,
+      lifeSeconds: body.ttl,
+    })),
     auth_at: Math.floor(live.token.createdAt / 1000),
   });
   if (body.access_type === 'online') return grant(live.token.storedId);
   const { clientAddress } = context;
   await service.limiter.check({ action: 'createAuthorizationCode', clientAddress, email: live.account.email });
-  const created = await service.writer.createRefreshToken({ proof, ...asked, request: context });
+  const created = await service.writer.createRefreshToken({ proof, ...requested, request: context });
   switch (created.outcome) {
     case 'created':
       return {
@@ -255,7 +262,7 @@ async function grantToSession(service: WebheadService, { body, live, proof, cont
   }
 }
 
-interface Access {
+interface AccessTokenInput {
   readonly account: AccountRecord;
   readonly clientId: string;
   readonly scope: string;
@@ -264,18 +271,21 @@ interface Access {
 }
 
 /** Rechecks the scopes before signing, because the operator may have withdrawn some since they were granted. */
-async function signAccess({ keysigner, clients }: WebheadService, { account, ...asked }: Access): Promise<Granted> {
+async function issueAccessToken(
+  { keysigner, clients }: WebheadService,
+  { account, ...requested }: AccessTokenInput,
+): Promise<AccessTokenResponse> {
   const { uid, generation, keysChangedAt } = account;
-  const decided = decideScope(clients, asked);
-  if (decided.refusal !== undefined) throw serviceError(decided.refusal);
-  const { scope } = decided;
-  const signed = await keysigner.signAccessToken({ ...asked, scope, uid, generation, keysChangedAt });
+  const decision = decideScope(clients, requested);
+  if (decision.refusal !== undefined) throw serviceError(decision.refusal);
+  const { scope } = decision;
+  const signed = await keysigner.signAccessToken({ ...requested, scope, uid, generation, keysChangedAt });
   if (signed.outcome === 'too-many-requests')
     throw serviceError('TOO_MANY_REQUESTS', { extras: { retryAfter: signed.retryAfterSeconds } });
   return {
     access_token: signed.accessToken,
     token_type: 'bearer',
     scope,
-    expires_in: asked.lifeSeconds,
+    expires_in: requested.lifeSeconds,
   };
 }

@@ -20,7 +20,7 @@ import { oauthTokenRoute } from './oauth-token.ts';
  */
 const BASE_PATHS = ['/v1/oauth', '/v1'] as const;
 
-const NO_ROTATION = '00'.repeat(32);
+const ZERO_ROTATION_SECRET = '00'.repeat(32);
 
 export function oauthRoutes(service: WebheadService): readonly Route[] {
   return [
@@ -59,7 +59,7 @@ function authorize({ clients, limiter, writer }: WebheadService, path: string): 
         .optional()
         .describe('scoped keys encrypted to the client, returned with its tokens'),
     }),
-    answer: z.object({ code: z.string(), state: z.string(), redirect: z.string(), scope: z.string() }),
+    response: z.object({ code: z.string(), state: z.string(), redirect: z.string(), scope: z.string() }),
     errors: [
       'UNKNOWN_CLIENT',
       'INVALID_SCOPES',
@@ -70,8 +70,8 @@ function authorize({ clients, limiter, writer }: WebheadService, path: string): 
       'UNVERIFIED_ACCOUNT',
       'TOO_MANY_REQUESTS',
     ],
-    handle: async ({ live: { account }, body, proof, context }) => {
-      const decided = decideAuthorization(clients, {
+    handle: async ({ auth: { account }, body, proof, context }) => {
+      const decision = decideAuthorization(clients, {
         clientId: body.client_id,
         scope: body.scope,
         redirectUri: body.redirect_uri,
@@ -80,15 +80,15 @@ function authorize({ clients, limiter, writer }: WebheadService, path: string): 
         codeChallengeMethod: body.code_challenge_method,
         acrValues: body.acr_values,
       });
-      if (decided.refusal !== undefined) throw serviceError(decided.refusal);
-      const { client, codeChallenge } = decided;
+      if (decision.refusal !== undefined) throw serviceError(decision.refusal);
+      const { client, codeChallenge } = decision;
       const { clientAddress } = context;
       await limiter.check({ action: 'createAuthorizationCode', clientAddress, email: account.email });
       const created = await writer.createAuthorizationCode({
         proof,
         grant: {
           clientId: client.id,
-          scope: decided.scope,
+          scope: decision.scope,
           codeChallenge,
           isOffline: body.access_type === 'offline',
           ...(body.keys_jwe === undefined ? {} : { keysJwe: body.keys_jwe }),
@@ -99,7 +99,7 @@ function authorize({ clients, limiter, writer }: WebheadService, path: string): 
         case 'created': {
           const { code } = created;
           const redirect = redirectWithCode(client.redirectUri, { code, state: body.state });
-          return { code, state: body.state, redirect, scope: decided.scope };
+          return { code, state: body.state, redirect, scope: decision.scope };
         }
         case 'unverified-account':
           throw serviceError('UNVERIFIED_ACCOUNT');
@@ -122,11 +122,11 @@ function destroyToken({ writer }: WebheadService, path: string): Route {
     authentication: 'none',
     takesForms: true,
     body: z.object({ token, refresh_token: token, access_token: token, ...unsupported('refresh_token_id') }),
-    answer: emptyResponse,
+    response: emptyResponse,
     errors: [],
     handle: async ({ body, context }) => {
-      const given = (body.refresh_token ?? body.token ?? '').toLowerCase();
-      if (REFRESH_TOKEN.test(given)) await writer.destroyRefreshToken({ token: given, request: context });
+      const candidate = (body.refresh_token ?? body.token ?? '').toLowerCase();
+      if (REFRESH_TOKEN.test(candidate)) await writer.destroyRefreshToken({ token: candidate, request: context });
       return {};
     },
   });
@@ -140,7 +140,7 @@ function verifyToken({ accessTokens }: WebheadService, path: string): Route {
     authentication: 'none',
     takesForms: true,
     body: z.object({ token: z.string().max(4096) }),
-    answer: z.object({
+    response: z.object({
       user: z.string(),
       client_id: z.string(),
       scope: z.array(z.string()),
@@ -164,7 +164,7 @@ function introspect({ accessTokens, reader, now, sessionIdleMs }: WebheadService
     authentication: 'none',
     takesForms: true,
     body: z.object({ token: z.string().max(4096) }),
-    answer: z.object({ active: z.boolean() }),
+    response: z.object({ active: z.boolean() }),
     errors: [],
     handle: async ({ body: { token }, context }) => {
       if (!REFRESH_TOKEN.test(token)) return { active: (await accessTokens.granted(token, context)) !== undefined };
@@ -180,7 +180,7 @@ function keySet({ keysigner }: WebheadService): Route {
     path: '/v1/jwks',
     summary: 'Returns the public keys that verify access tokens.',
     authentication: 'none',
-    answer: z.object({ keys: z.array(z.record(z.string(), z.string())) }),
+    response: z.object({ keys: z.array(z.record(z.string(), z.string())) }),
     errors: [],
     handle: async () => jsonWebKeySet(await keysigner.publishedKeys()),
   });
@@ -193,7 +193,7 @@ function scopedKeyData({ clients }: WebheadService): Route {
     summary: 'Returns the data that a client needs to derive its scoped keys from kB.',
     authentication: 'sessionToken',
     body: z.object({ client_id: hex(16), scope: requestedScope }),
-    answer: z.record(
+    response: z.record(
       z.string(),
       z.object({
         identifier: z.string(),
@@ -202,13 +202,13 @@ function scopedKeyData({ clients }: WebheadService): Route {
       }),
     ),
     errors: ['UNKNOWN_CLIENT', 'INVALID_SCOPES', 'UNVERIFIED_ACCOUNT'],
-    handle: async ({ live: { account }, body }) => {
-      const decided = decideScope(clients, { clientId: body.client_id, scope: body.scope });
-      if (decided.refusal !== undefined) throw serviceError(decided.refusal);
+    handle: async ({ auth: { account }, body }) => {
+      const decision = decideScope(clients, { clientId: body.client_id, scope: body.scope });
+      if (decision.refusal !== undefined) throw serviceError(decision.refusal);
       if (!account.verified) throw serviceError('UNVERIFIED_ACCOUNT');
-      const keyed = (parseScopes(decided.scope) ?? []).filter((one) => SYNC_SCOPES.includes(one));
-      const rotation = { keyRotationSecret: NO_ROTATION, keyRotationTimestamp: account.keysChangedAt };
-      return Object.fromEntries(keyed.map((identifier) => [identifier, { identifier, ...rotation }]));
+      const syncScopes = (parseScopes(decision.scope) ?? []).filter((scope) => SYNC_SCOPES.includes(scope));
+      const rotation = { keyRotationSecret: ZERO_ROTATION_SECRET, keyRotationTimestamp: account.keysChangedAt };
+      return Object.fromEntries(syncScopes.map((identifier) => [identifier, { identifier, ...rotation }]));
     },
   });
 }

@@ -9,7 +9,7 @@ import { findAccountByAddress } from '../../../storage/account-lookup.ts';
 import type { CommandOutcome } from '../../../storage/commands/table.ts';
 import { devicesToNotify, notifyDevices } from '../device-notices.ts';
 import { mailFailedAt, mailFailure } from '../mail-failures.ts';
-import { PASSWORD_ERRORS, stretchNewPassword, withPassword } from '../passwords.ts';
+import { hashNewPassword, PASSWORD_ERRORS, withPassword } from '../passwords.ts';
 import { defineRoute, invalidParameter, missingParameter, type Route } from '../route.ts';
 import type { WebheadService } from '../service.ts';
 import {
@@ -24,7 +24,7 @@ import {
 
 /** The length of the emailed code, before hex encoding. */
 const CODE_BYTES = 16;
-const UNAVAILABLE_SECONDS = 30;
+const RETRY_AFTER_SECONDS = 30;
 
 const passwordSetResponse = z.object({
   uid: z.string().optional(),
@@ -67,7 +67,7 @@ function startChange(service: WebheadService): Route {
     summary: 'Starts a password change by verifying the old password.',
     authentication: 'none',
     body: z.object({ email: emailAddress, oldAuthPW: hex(64) }),
-    answer: z.object({ keyFetchToken: z.string(), passwordChangeToken: z.string(), verified: z.boolean() }),
+    response: z.object({ keyFetchToken: z.string(), passwordChangeToken: z.string(), verified: z.boolean() }),
     errors: [...PASSWORD_ERRORS, 'TOO_MANY_REQUESTS'],
     handle: async ({ body: { email, oldAuthPW }, context, disconnectSignal }) => {
       const signal = disconnectSignal();
@@ -98,16 +98,16 @@ function finishChange(service: WebheadService): Route {
       email: saltingEmail,
       ...unsupported(...KEY_STRETCHING_V2_FIELDS),
     }),
-    answer: passwordSetResponse,
+    response: passwordSetResponse,
     errors: ['TOO_MANY_REQUESTS'],
-    handle: async ({ live: { account }, body, query, proof, context, disconnectSignal }) => {
+    handle: async ({ auth: { account }, body, query, proof, context, disconnectSignal }) => {
       const signal = disconnectSignal();
       const { authPW, wrapKb, sessionToken, email: typedEmail } = body;
-      refuseOtherEmail(account, typedEmail);
+      requireAccountEmail(account, typedEmail);
       const devices = devicesToNotify(service, account);
-      const password = await stretchNewPassword(service, { authPW, signal, requester: context });
+      const password = await hashNewPassword(service, { authPW, signal, requester: context });
       const wantsSession = sessionToken !== undefined;
-      const set = await service.writer.finishPasswordChange({
+      const result = await service.writer.finishPasswordChange({
         proof,
         password,
         wrapKb,
@@ -118,8 +118,8 @@ function finishChange(service: WebheadService): Route {
         request: context,
       });
       const by = sessionToken === undefined ? undefined : storedTokenId(sessionToken);
-      if (set.outcome === 'password-set') notifyDevices(service, devices, { event: 'password_changed', by });
-      return passwordSetBody(set);
+      if (result.outcome === 'password-set') notifyDevices(service, devices, { event: 'password_changed', by });
+      return passwordSetBody(result);
     },
   });
 }
@@ -139,19 +139,19 @@ function resetAccount(service: WebheadService): Route {
       // Recovery keys, which preserve kB across a reset, are not supported.
       ...unsupported(...KEY_STRETCHING_V2_FIELDS, 'wrapKb', 'recoveryKeyId'),
     }),
-    answer: passwordSetResponse,
+    response: passwordSetResponse,
     errors: ['TOO_MANY_REQUESTS'],
-    handle: async ({ live: { account }, body, query, proof, context, disconnectSignal }) => {
+    handle: async ({ auth: { account }, body, query, proof, context, disconnectSignal }) => {
       const signal = disconnectSignal();
       const { authPW, sessionToken: wantsSession = false, email: typedEmail } = body;
       if (query.keys && !wantsSession) throw missingParameter('sessionToken');
-      refuseOtherEmail(account, typedEmail);
+      requireAccountEmail(account, typedEmail);
       const devices = devicesToNotify(service, account);
-      const password = await stretchNewPassword(service, { authPW, signal, requester: context });
+      const password = await hashNewPassword(service, { authPW, signal, requester: context });
       const input = { proof, password, wantsSession, wantsKeys: query.keys, typedEmail, request: context };
-      const set = await service.writer.resetAccount(input);
-      if (set.outcome === 'password-set') notifyDevices(service, devices, { event: 'password_reset' });
-      return passwordSetBody(set);
+      const result = await service.writer.resetAccount(input);
+      if (result.outcome === 'password-set') notifyDevices(service, devices, { event: 'password_reset' });
+      return passwordSetBody(result);
     },
   });
 }
@@ -160,14 +160,14 @@ function resetAccount(service: WebheadService): Route {
  * Rejects an email address that is not the account's. The client salts the password with the address, so the user could
  * never sign in with that password.
  */
-function refuseOtherEmail(account: { readonly email: string }, typedEmail: string | undefined): void {
+function requireAccountEmail(account: { readonly email: string }, typedEmail: string | undefined): void {
   if (typedEmail !== undefined && normalizeEmail(typedEmail) !== normalizeEmail(account.email))
     throw invalidParameter('email');
 }
 
-function passwordSetBody(set: CommandOutcome<'resetAccount'>): z.infer<typeof passwordSetResponse> {
-  if (set.outcome === 'invalid-token') throw serviceError('INVALID_TOKEN');
-  const { uid, verified, session } = set;
+function passwordSetBody(result: CommandOutcome<'resetAccount'>): z.infer<typeof passwordSetResponse> {
+  if (result.outcome === 'invalid-token') throw serviceError('INVALID_TOKEN');
+  const { uid, verified, session } = result;
   return session === undefined ? {} : { uid, verified, ...session };
 }
 
@@ -180,7 +180,7 @@ function sendForgotCode(service: WebheadService): Route {
     authentication: 'none',
     query: serviceQuery,
     body: z.object({ email: emailAddress, ...mailFields(service.redirectDomain) }),
-    answer: z.object(forgotResponse),
+    response: z.object(forgotResponse),
     errors: ['UNKNOWN_ACCOUNT', 'TOO_MANY_REQUESTS'],
     handle: async ({ body: { email, ...mail }, query, context }) => {
       await limiter.check({ action: 'passwordForgotSendCode', clientAddress: context.clientAddress, email });
@@ -196,7 +196,7 @@ function sendForgotCode(service: WebheadService): Route {
           return { passwordForgotToken, ttl, codeLength: CODE_BYTES, tries, ...lastFailure };
         }
         case 'mail-unavailable':
-          throw serviceError('SERVICE_UNAVAILABLE', { extras: { retryAfter: UNAVAILABLE_SECONDS } });
+          throw serviceError('SERVICE_UNAVAILABLE', { extras: { retryAfter: RETRY_AFTER_SECONDS } });
         case 'unknown-account':
           throw serviceError('UNKNOWN_ACCOUNT', { extras: { email } });
       }
@@ -214,9 +214,9 @@ function resendForgotCode(service: WebheadService): Route {
     authentication: 'passwordForgotToken',
     query: serviceQuery,
     body: z.object({ email: emailAddress.optional(), ...mailFields(service.redirectDomain) }),
-    answer: z.object(forgotResponse),
+    response: z.object(forgotResponse),
     errors: ['TOO_MANY_REQUESTS'],
-    handle: async ({ live: { account }, body: { email: _same, ...mail }, query, proof, context }) => {
+    handle: async ({ auth: { account }, body: { email: _ignored, ...mail }, query, proof, context }) => {
       const { clientAddress } = context;
       await limiter.check({ action: 'passwordForgotResendCode', clientAddress, email: account.email });
       const lastFailure = await mailFailure(service, { uid: account.uid, kind: 'reset-password' });
@@ -231,7 +231,7 @@ function resendForgotCode(service: WebheadService): Route {
             ...lastFailure,
           };
         case 'mail-unavailable':
-          throw serviceError('SERVICE_UNAVAILABLE', { extras: { retryAfter: UNAVAILABLE_SECONDS } });
+          throw serviceError('SERVICE_UNAVAILABLE', { extras: { retryAfter: RETRY_AFTER_SECONDS } });
         case 'invalid-token':
           throw serviceError('INVALID_TOKEN');
       }
@@ -249,7 +249,7 @@ function verifyForgotCode({ writer }: WebheadService): Route {
       code: hex(32),
       accountResetWithRecoveryKey: z.boolean().optional().describe('Ignored: the owner is always notified.'),
     }),
-    answer: z.object({ accountResetToken: z.string() }),
+    response: z.object({ accountResetToken: z.string() }),
     errors: ['INVALID_VERIFICATION_CODE'],
     handle: async ({ body: { code }, proof, context }) => {
       const verified = await writer.verifyForgotCode({ proof, code, notify: true, request: context });
@@ -273,9 +273,9 @@ function forgotStatus(service: WebheadService): Route {
     path: '/v1/password/forgot/status',
     summary: "Returns the code's remaining tries and lifetime in seconds, and whether its email failed.",
     authentication: 'passwordForgotToken',
-    answer: z.object({ tries: z.int(), ttl: z.int(), ...mailFailedAt }),
+    response: z.object({ tries: z.int(), ttl: z.int(), ...mailFailedAt }),
     errors: [],
-    handle: async ({ live: { token, account } }) => ({
+    handle: async ({ auth: { token, account } }) => ({
       tries: token.triesLeft,
       ttl: ttlSeconds('passwordForgotToken', token, service.now()),
       ...(await mailFailure(service, { uid: account.uid, kind: 'reset-password' })),

@@ -14,7 +14,7 @@ export function profileRoutes({ publicUrl }: WebheadService): readonly Route[] {
       summary: "Returns the profile of the access token's user. Supports If-None-Match.",
       authentication: 'accessToken',
       hasEntityTag: true,
-      answer: z.object({
+      response: z.object({
         uid: z.string(),
         sub: z.string(),
         email: z.string(),
@@ -24,7 +24,7 @@ export function profileRoutes({ publicUrl }: WebheadService): readonly Route[] {
         avatarDefault: z.boolean(),
       }),
       errors: ['INVALID_SCOPES'],
-      handle: async ({ live: { account, scopes } }) => {
+      handle: async ({ auth: { account, scopes } }) => {
         if (!isGranted('profile:email', scopes)) throw serviceError('INVALID_SCOPES');
         const { uid, email, locale } = account;
         const avatar = `${publicUrl}/pages/assets/avatar.svg`;

@@ -13,7 +13,7 @@ export function randomBytesRoutes({ random }: WebheadService): readonly Route[] 
       path: '/v1/get_random_bytes',
       summary: 'Returns random bytes, for clients with a weak entropy source.',
       authentication: 'none',
-      answer: z.object({ data: z.string() }),
+      response: z.object({ data: z.string() }),
       errors: [],
       handle: async () => ({ data: random(RANDOM_BYTES).toString('hex') }),
     }),

@@ -8,7 +8,7 @@ import type { WebheadService } from '../service.ts';
 import { hex, mailFields, serviceQuery } from '../values.ts';
 import { emailLinkUid } from './account-lock.ts';
 
-const UNAVAILABLE_SECONDS = 30;
+const RETRY_AFTER_SECONDS = 30;
 
 export function recoveryEmailRoutes(service: WebheadService): readonly Route[] {
   return [emailStatus(service), resendCode(service), verifyCode(service)];
@@ -20,7 +20,7 @@ function emailStatus(service: WebheadService): Route {
     path: '/v1/recovery_email/status',
     summary: 'Returns the email address and whether it is verified.',
     authentication: 'sessionToken',
-    answer: z.object({
+    response: z.object({
       email: z.string(),
       verified: z.boolean(),
       emailVerified: z.boolean(),
@@ -28,8 +28,8 @@ function emailStatus(service: WebheadService): Route {
       ...mailFailedAt,
     }),
     errors: [],
-    handle: async ({ live, proof, context }) => {
-      const { token, account } = live;
+    handle: async ({ auth, proof, context }) => {
+      const { token, account } = auth;
       service.toucher.touch({ token, account, proof, context });
       const { uid, email, verified } = account;
       const failure = verified ? {} : await mailFailure(service, { uid, kind: 'verify-email' });
@@ -48,9 +48,9 @@ function resendCode(service: WebheadService): Route {
     authentication: 'sessionToken',
     query: serviceQuery,
     body: z.object(mailFields(redirectDomain)),
-    answer: z.object(mailFailedAt),
+    response: z.object(mailFailedAt),
     errors: ['TOO_MANY_REQUESTS'],
-    handle: async ({ live: { account }, proof, body, query, context }) => {
+    handle: async ({ auth: { account }, proof, body, query, context }) => {
       const { clientAddress } = context;
       await limiter.check({ action: 'recoveryEmailResendCode', clientAddress, email: account.email });
       // Read the status before the new email replaces it.
@@ -62,7 +62,7 @@ function resendCode(service: WebheadService): Route {
         case 'done':
           return lastFailure;
         case 'mail-unavailable':
-          throw serviceError('SERVICE_UNAVAILABLE', { extras: { retryAfter: UNAVAILABLE_SECONDS } });
+          throw serviceError('SERVICE_UNAVAILABLE', { extras: { retryAfter: RETRY_AFTER_SECONDS } });
         case 'invalid-token':
           throw serviceError('INVALID_TOKEN');
       }
@@ -79,10 +79,10 @@ function verifyCode({ reader, writer, push, log }: WebheadService): Route {
     authentication: 'optionalSessionToken',
     ignoresInvalidToken: true,
     body: z.object({ uid: emailLinkUid, code: hex(32) }),
-    answer: emptyResponse,
+    response: emptyResponse,
     errors: ['UNKNOWN_ACCOUNT', 'INVALID_VERIFICATION_CODE'],
-    handle: async ({ live, proof, body: { uid, code }, context }) => {
-      const result = await writer.verifyEmail({ uid, code, ...(live && { proof }), request: context });
+    handle: async ({ auth, proof, body: { uid, code }, context }) => {
+      const result = await writer.verifyEmail({ uid, code, ...(auth && { proof }), request: context });
       switch (result.outcome) {
         case 'session-required':
           throw serviceError('INVALID_VERIFICATION_CODE', {

@@ -20,9 +20,9 @@ function sessionStatus(): Route {
     path: '/v1/session/status',
     summary: 'Checks whether the session is valid.',
     authentication: 'sessionToken',
-    answer: z.object({ uid: z.string(), state: z.string().describe('verified or unverified') }),
+    response: z.object({ uid: z.string(), state: z.string().describe('verified or unverified') }),
     errors: [],
-    handle: async ({ live: { account } }) => ({
+    handle: async ({ auth: { account } }) => ({
       uid: account.uid,
       state: account.verified ? 'verified' : 'unverified',
     }),
@@ -37,10 +37,10 @@ function destroySession(service: WebheadService): Route {
       'Revokes only this session. With the token id of another session of the account, signs out that client instead.',
     authentication: 'sessionToken',
     body: z.object({ customSessionToken: hex(64).optional() }),
-    answer: emptyResponse,
+    response: emptyResponse,
     errors: [],
-    handle: async ({ live, proof, body: { customSessionToken: otherTokenId }, context }) => {
-      const { outcome } = await withSignOutNotices(service, live, () =>
+    handle: async ({ auth, proof, body: { customSessionToken: otherTokenId }, context }) => {
+      const { outcome } = await withSignOutNotices(service, auth, () =>
         service.writer.destroySession({ proof, otherTokenId, request: context }),
       );
       if (outcome === 'invalid-token') throw serviceError('INVALID_TOKEN');
@@ -56,9 +56,9 @@ function fetchKeys({ writer }: WebheadService): Route {
     summary:
       'Returns the encrypted keys and consumes the key fetch token. The token is not consumed while the account is unverified.',
     authentication: 'keyFetchToken',
-    answer: z.object({ bundle: z.string() }),
+    response: z.object({ bundle: z.string() }),
     errors: ['UNVERIFIED_ACCOUNT'],
-    handle: async ({ live: { account }, proof, context }) => {
+    handle: async ({ auth: { account }, proof, context }) => {
       if (!account.verified) throw serviceError('UNVERIFIED_ACCOUNT');
       const fetched = await writer.fetchKeys({ proof, request: context });
       switch (fetched.outcome) {
@@ -82,10 +82,10 @@ function signCertificate({ keysigner, toucher }: WebheadService): Route {
     signedPayload: true,
     query: z.object({ service: serviceName.optional() }),
     body: z.object({ publicKey: clientPublicKey, duration: duration(MAX_CERTIFICATE_LIFETIME_MS) }),
-    answer: z.object({ cert: z.string() }),
+    response: z.object({ cert: z.string() }),
     errors: ['UNVERIFIED_ACCOUNT', 'TOO_MANY_REQUESTS'],
-    handle: async ({ live, body: { publicKey, duration: durationMs }, proof, context, headers, setHeader }) => {
-      const { token, account } = live;
+    handle: async ({ auth, body: { publicKey, duration: durationMs }, proof, context, headers, setHeader }) => {
+      const { token, account } = auth;
       if (!account.verified) throw serviceError('UNVERIFIED_ACCOUNT');
       const missing = missingKeyField(publicKey);
       if (missing !== undefined) throw missingParameter(missing);

@@ -21,7 +21,7 @@ function measure({ writer }: WebheadService): Route {
     path: '/v1/account/sync_data',
     summary: "Returns the account's Firefox Sync storage usage. Used only by the account page.",
     authentication: 'sessionToken',
-    answer: z.object({ isStoredHere, collections: z.record(z.string(), z.int()).describe('bytes') }),
+    response: z.object({ isStoredHere, collections: z.record(z.string(), z.int()).describe('bytes') }),
     errors: [],
     handle: async ({ proof, context }) => {
       const measured = await writer.measureSyncData({ proof, request: context });
@@ -45,7 +45,7 @@ function destroy(service: WebheadService): Route {
       "Deletes the account's Firefox Sync data. Signed-in devices will upload their data again. Used only by the account page.",
     authentication: 'none',
     body: z.object({ email: emailAddress, authPW: hex(64) }),
-    answer: z.object({ isStoredHere }),
+    response: z.object({ isStoredHere }),
     errors: [...PASSWORD_ERRORS, 'TOO_MANY_REQUESTS'],
     handle: async ({ body: { email, authPW }, context, disconnectSignal }) => {
       const signal = disconnectSignal();

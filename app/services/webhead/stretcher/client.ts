@@ -63,38 +63,38 @@ export function connectStretcher({
    */
   callsMax: number;
 }): Stretcher {
-  const waiting = new Map<number, PendingCall>();
+  const pending = new Map<number, PendingCall>();
   let socket: Socket | undefined;
   let lastId = 0;
 
   const finish = (id: number, settle: (call: PendingCall) => void) => {
-    const call = waiting.get(id);
-    waiting.delete(id);
+    const call = pending.get(id);
+    pending.delete(id);
     if (call !== undefined) settle(call);
   };
 
   /** Connects lazily, and reconnects after the connection is lost. */
   const open = (): Socket => {
     if (socket !== undefined) return socket;
-    const opened = connect(socketPath);
+    const newSocket = connect(socketPath);
     let cause: Error | undefined;
-    opened.on('error', (error) => {
+    newSocket.on('error', (error) => {
       cause = error;
     });
-    opened.on('close', () => {
+    newSocket.on('close', () => {
       socket = undefined;
-      for (const id of [...waiting.keys()])
+      for (const id of [...pending.keys()])
         finish(id, ({ reject }) => reject(new StretcherBusy('lost the connection to the stretcher', { cause })));
     });
-    readMessages(opened, stretcherResponse, (response) => {
+    readMessages(newSocket, stretcherResponse, (response) => {
       finish(response.id, ({ resolve, reject }) => {
         if (!('refused' in response)) resolve({ verifyHash: response.verifyHash, wrapwrapKey: response.wrapwrapKey });
         else if (response.isOverShare) reject(new TooManyHashes(response.refused));
         else reject(new StretcherBusy(`the stretcher refused: ${response.refused}`));
       });
     });
-    socket = opened;
-    return opened;
+    socket = newSocket;
+    return newSocket;
   };
 
   const requestHash = ({
@@ -104,13 +104,13 @@ export function connectStretcher({
     signal,
     site,
   }: PasswordToStretch & { verifierVersion: 1 | 2 }) => {
-    const isSiteWaiting = () => [...waiting.values()].some((call) => call.site === site);
-    if (waiting.size >= 2 * callsMax || (waiting.size >= callsMax && isSiteWaiting()))
+    const isSiteWaiting = () => [...pending.values()].some((call) => call.site === site);
+    if (pending.size >= 2 * callsMax || (pending.size >= callsMax && isSiteWaiting()))
       throw new StretcherBusy(`more than ${callsMax} password hashes are pending`);
     lastId += 1;
     const id = lastId;
     const { promise, resolve, reject } = Promise.withResolvers<StretchedKeys>();
-    waiting.set(id, { resolve, reject, site });
+    pending.set(id, { resolve, reject, site });
     const cancel = (reason: string) =>
       finish(id, (call) => {
         if (socket !== undefined) writeMessage(socket, { id, gone: true });
@@ -131,7 +131,7 @@ export function connectStretcher({
     stretch: async (password) => {
       const { authSalt, verifierVersion } = password;
       const keys =
-        verifierVersion === 0 ? await stretchWeakly(password) : await requestHash({ ...password, verifierVersion });
+        verifierVersion === 0 ? await hashForTests(password) : await requestHash({ ...password, verifierVersion });
       return { authSalt, verifierVersion, ...keys };
     },
     close: async () => {
@@ -141,7 +141,7 @@ export function connectStretcher({
 }
 
 /** Version 0 is test-only and cheap, so it runs in this process. */
-async function stretchWeakly({ authPW, authSalt }: PasswordToStretch) {
+async function hashForTests({ authPW, authSalt }: PasswordToStretch) {
   const keys = await stretchPassword({
     authPW: Buffer.from(authPW, 'hex'),
     authSalt: Buffer.from(authSalt, 'hex'),

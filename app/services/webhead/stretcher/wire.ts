@@ -43,15 +43,15 @@ export function readMessages<Schema extends z.ZodType>(
   schema: Schema,
   onMessage: (message: z.infer<Schema>) => void,
 ): void {
-  let rest = '';
+  let partialLine = '';
   socket.setEncoding('utf8').on('data', (text: string) => {
-    const lines = (rest + text).split('\n');
-    rest = lines.pop() ?? '';
+    const lines = (partialLine + text).split('\n');
+    partialLine = lines.pop() ?? '';
     for (const line of lines) {
       const parsed = schema.safeParse(tryParseJson(line));
       if (parsed.success) onMessage(parsed.data);
       else socket.destroy();
     }
-    if (rest.length > LINE_CHARACTERS_MAX) socket.destroy();
+    if (partialLine.length > LINE_CHARACTERS_MAX) socket.destroy();
   });
 }

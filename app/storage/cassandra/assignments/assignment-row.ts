@@ -30,18 +30,18 @@ export function storedAssignment(row: Row | undefined): StoredAssignment | undef
  * Returns the assignment as services see it. The local node list may be stale, so a user keeps a node that is not
  * listed yet.
  */
-export function assignmentOf(
+export function resolveAssignment(
   stored: StoredAssignment | undefined,
   { nodes, removed }: Pick<NodeListSnapshot, 'nodes' | 'removed'>,
 ): Assignment | undefined {
   if (stored === undefined) return undefined;
-  const node = nodes.find(({ node: address }) => address === stored.node);
+  const node = nodes.find(({ node: nodeUrl }) => nodeUrl === stored.node);
   const { placedAt, isUnassigned, changeId: version, ...user } = stored;
   const isNodeValid = node === undefined ? !removed.has(stored.node) : placedAt > node.revokedAt;
   return { ...user, version, hasNode: isNodeValid && !isUnassigned };
 }
 
 /** Whether the user has stopped using this uid, so that its data can be purged. */
-export function hasLeft(stored: Omit<StoredAssignment, 'changeId'> | undefined, uid: number): boolean {
+export function hasAbandonedUid(stored: Omit<StoredAssignment, 'changeId'> | undefined, uid: number): boolean {
   return stored?.uid !== uid || stored.isUnassigned || stored.generation === RETIRED_GENERATION;
 }

@@ -1,6 +1,15 @@
 /** Column mappings for the assignment and storage node tables. */
 
-import { bigNumber, type Column, flag, number, reads, text, writes, writesPartial } from '../mapping.ts';
+import {
+  bigNumber,
+  type Column,
+  createPartialRowWriter,
+  createRowReader,
+  createRowWriter,
+  flag,
+  number,
+  text,
+} from '../mapping.ts';
 
 /** Number of previous client states to retain. Older ones are dropped. */
 const CLIENT_STATES_MAX = 100;
@@ -23,8 +32,8 @@ export const ASSIGNMENT = {
   isUnassigned: flag('unassigned'),
   changeId: text('change_id'),
 };
-export const assignmentRecord = reads(ASSIGNMENT);
-export const assignmentValues = writes(ASSIGNMENT);
+export const assignmentRecord = createRowReader(ASSIGNMENT);
+export const assignmentValues = createRowWriter(ASSIGNMENT);
 
 export const NODE = {
   node: text('node'),
@@ -33,11 +42,11 @@ export const NODE = {
   down: flag('down'),
   revokedAt: number('revoked_at'),
 };
-export const nodeRecord = reads(NODE);
-export const nodeValues = writesPartial(NODE);
+export const nodeRecord = createRowReader(NODE);
+export const nodeValues = createPartialRowWriter(NODE);
 
 /** Columns of the purge queue, which lists the obsolete data that users left on storage nodes. */
-export const LEFT = {
+export const PURGE_ENTRY = {
   cursor: text('cursor'),
   email: text('email'),
   uid: number('uid'),
@@ -46,5 +55,5 @@ export const LEFT = {
   keysChangedAt: bigNumber('keys_changed_at'),
   clientState: text('client_state'),
 };
-export const leftRecord = reads(LEFT);
-export const leftValues = writes(LEFT);
+export const purgeEntryRecord = createRowReader(PURGE_ENTRY);
+export const purgeEntryValues = createRowWriter(PURGE_ENTRY);

@@ -6,7 +6,7 @@
 import { StoreUnavailable } from '../../errors.ts';
 import type { Row } from '../client.ts';
 import { numberOf, textOf } from '../columns.ts';
-import { deadlineOf, pause, type StoreContext, type Swap, swapRow } from '../operation.ts';
+import { operationDeadline, randomBackoff, type StoreContext, type Swap, swapRow } from '../operation.ts';
 import { ASSIGNMENT_STATEMENTS } from './statements.ts';
 
 const { readNumber: read, createNumber: create, changeNumber: change } = ASSIGNMENT_STATEMENTS;
@@ -33,34 +33,34 @@ export async function readLocalCounter({ client }: Pick<StoreContext, 'client'>,
 
 /**
  * Updates a counter, which starts at 0.
- * @param next returns the new value, or undefined to leave it unchanged.
+ * @param computeValue returns the new value, or undefined to leave it unchanged.
  * @param options.isRecount whether the new value is independent of the old one.
  * @returns the previous value. If a response was lost, the update may have been applied twice, which wastes a few uids
  * or slots.
  */
-export async function changeNumber(
+export async function updateCounter(
   context: StoreContext,
   name: string,
-  next: (before: CounterState) => number | undefined,
+  computeValue: (current: CounterState) => number | undefined,
   { isRecount = false } = {},
 ): Promise<CounterState> {
-  const deadline = deadlineOf(context);
+  const deadline = operationDeadline(context);
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
     const [row] = await context.client.read(read, { name }, { confirmed: 'serial' });
-    const before = toCounterState(row);
-    const after = next(before);
-    if (after === undefined) return before;
-    const recounts = (before.recounts + Number(isRecount)).toString(16).padStart(RECOUNTS_DIGITS, '0');
+    const current = toCounterState(row);
+    const newValue = computeValue(current);
+    if (newValue === undefined) return current;
+    const recountsHex = (current.recounts + Number(isRecount)).toString(16).padStart(RECOUNTS_DIGITS, '0');
     const swap: Swap = {
       scope: 'world',
       statements: { read, create, change },
       keys: { name },
-      values: { number: after },
+      values: { number: newValue },
       seenId: textOf(row, 'change_id'),
-      changeId: recounts + context.newId().slice(RECOUNTS_DIGITS),
+      changeId: recountsHex + context.newId().slice(RECOUNTS_DIGITS),
     };
-    if (await swapRow(context, swap, deadline)) return before;
-    await pause();
+    if (await swapRow(context, swap, deadline)) return current;
+    await randomBackoff();
   }
   throw new StoreUnavailable(
     `a counter was modified concurrently ${ATTEMPTS_MAX} times: too many dbwriters for one storage node`,

@@ -6,8 +6,8 @@
 import type { AssignmentStore, LeftData } from '../../assignment-ports.ts';
 import type { NamedValues } from '../client.ts';
 import { numberOf, textOf } from '../columns.ts';
-import { hasLeft, storedAssignment } from './assignment-row.ts';
-import { leftRecord } from './columns.ts';
+import { hasAbandonedUid, storedAssignment } from './assignment-row.ts';
+import { purgeEntryRecord } from './columns.ts';
 import { ASSIGNMENT_STATEMENTS } from './statements.ts';
 import { bucketOf, cursorAt, dayOf, readAssignment } from './user-change.ts';
 import type { AssignmentContext } from './user-operations.ts';
@@ -15,7 +15,7 @@ import type { AssignmentContext } from './user-operations.ts';
 const DAYS_MAX = 4000;
 const PAGE_SIZE = 100;
 /** Days for which a past day's partition may still receive entries, to allow for clock skew. */
-const DAYS_OPEN = 2;
+const GRACE_DAYS = 2;
 
 interface DayQuery {
   readonly day: number;
@@ -24,7 +24,7 @@ interface DayQuery {
   readonly rowsMax: number;
 }
 
-export type LeftEntry = Omit<LeftData, 'isNodeDown'> & { readonly node: string };
+export type PurgeEntry = Omit<LeftData, 'isNodeDown'> & { readonly node: string };
 
 type Client = AssignmentContext['client'];
 
@@ -32,20 +32,20 @@ export function createLeftDataOperations(context: AssignmentContext): Pick<Assig
   const { client, nodesOf, now } = context;
 
   /** Returns false if the data is already purged, or if the reassignment that queued it was never applied. */
-  const needsPurge = async (service: string, { email, uid, node }: LeftEntry): Promise<boolean> => {
-    const [known] = await client.read(ASSIGNMENT_STATEMENTS.readNodeUser, userKeys(service, { node, uid }));
-    return known !== undefined && hasLeft(await readAssignment(context, { service, email }), uid);
+  const needsPurge = async (service: string, { email, uid, node }: PurgeEntry): Promise<boolean> => {
+    const [nodeUserRow] = await client.read(ASSIGNMENT_STATEMENTS.readNodeUser, userKeys(service, { node, uid }));
+    return nodeUserRow !== undefined && hasAbandonedUid(await readAssignment(context, { service, email }), uid);
   };
-  const leftOnDay = async (service: string, { day, after, end, rowsMax }: DayQuery) => {
-    const found: LeftEntry[] = [];
-    for await (const page of pagesOf(client, { service, day, after })) {
-      const old = page.filter(({ cursor }) => cursor < end);
-      const needPurge = await Promise.all(old.map((entry) => needsPurge(service, entry)));
-      found.push(...old.filter((_, index) => needPurge[index]));
-      if (found.length >= rowsMax || old.length < page.length)
-        return { entries: found.slice(0, rowsMax), isWholeDay: false };
+  const readDueEntries = async (service: string, { day, after, end: endCursor, rowsMax }: DayQuery) => {
+    const dueEntries: PurgeEntry[] = [];
+    for await (const page of readPages(client, { service, day, after })) {
+      const beforeCutoff = page.filter(({ cursor }) => cursor < endCursor);
+      const needPurge = await Promise.all(beforeCutoff.map((entry) => needsPurge(service, entry)));
+      dueEntries.push(...beforeCutoff.filter((_, index) => needPurge[index]));
+      if (dueEntries.length >= rowsMax || beforeCutoff.length < page.length)
+        return { entries: dueEntries.slice(0, rowsMax), isWholeDay: false };
     }
-    return { entries: found, isWholeDay: true };
+    return { entries: dueEntries, isWholeDay: true };
   };
   const dropDay = async (service: string, day: number) => {
     await client.write(ASSIGNMENT_STATEMENTS.dropLeftData, { service, day, written_at: client.timestamp() });
@@ -55,19 +55,19 @@ export function createLeftDataOperations(context: AssignmentContext): Pick<Assig
   return {
     leftData: async (service, { leftBefore, after = '', rowsMax }) => {
       const { nodes } = await nodesOf(service);
-      const end = cursorAt(leftBefore);
+      const endCursor = cursorAt(leftBefore);
       const firstDay = after === '' ? 0 : dayOf(after);
       const data: LeftData[] = [];
-      for (const day of await daysOf(client, { service, firstDay })) {
-        const query = { day, after, end, rowsMax: rowsMax - data.length };
-        const { entries, isWholeDay } = await leftOnDay(service, query);
+      for (const day of await listDays(client, { service, firstDay })) {
+        const query = { day, after, end: endCursor, rowsMax: rowsMax - data.length };
+        const { entries, isWholeDay } = await readDueEntries(service, query);
         for (const entry of entries) {
           const storageNode = nodes.find(({ node }) => node === entry.node);
           data.push({ ...entry, node: storageNode?.node, isNodeDown: storageNode?.down === true });
         }
         if (!isWholeDay) break;
-        const isClosed = day > firstDay && day < dayOf(cursorAt(now())) - DAYS_OPEN;
-        if (isClosed && entries.length === 0) await dropDay(service, day);
+        const canDropDay = day > firstDay && day < dayOf(cursorAt(now())) - GRACE_DAYS;
+        if (canDropDay && entries.length === 0) await dropDay(service, day);
       }
       return data;
     },
@@ -82,34 +82,35 @@ export function createLeftDataOperations(context: AssignmentContext): Pick<Assig
 }
 
 /** Counts the former users with unpurged data on each node, using local reads. */
-export async function countLeft(client: Client, service: string): Promise<ReadonlyMap<string, number>> {
+export async function countUnpurgedUsers(client: Client, service: string): Promise<ReadonlyMap<string, number>> {
   const counts = new Map<string, number>();
   // Two concurrent changes of a user queue the same uid twice.
-  const seen = new Set<number>();
-  const count = async ({ email, uid, node }: LeftEntry) => {
-    if (seen.has(uid)) return;
-    seen.add(uid);
-    const [[known], [row]] = await Promise.all([
+  const countedUids = new Set<number>();
+  const countEntry = async ({ email, uid, node }: PurgeEntry) => {
+    if (countedUids.has(uid)) return;
+    countedUids.add(uid);
+    const [[nodeUserRow], [row]] = await Promise.all([
       client.read(ASSIGNMENT_STATEMENTS.readNodeUser, userKeys(service, { node, uid })),
       client.read(ASSIGNMENT_STATEMENTS.readAssignment, { service, email }),
     ]);
-    if (known !== undefined && hasLeft(storedAssignment(row), uid)) counts.set(node, (counts.get(node) ?? 0) + 1);
+    if (nodeUserRow !== undefined && hasAbandonedUid(storedAssignment(row), uid))
+      counts.set(node, (counts.get(node) ?? 0) + 1);
   };
-  for (const day of await daysOf(client, { service, firstDay: 0 }))
-    for await (const page of pagesOf(client, { service, day, after: '' })) await Promise.all(page.map(count));
+  for (const day of await listDays(client, { service, firstDay: 0 }))
+    for await (const page of readPages(client, { service, day, after: '' })) await Promise.all(page.map(countEntry));
   return counts;
 }
 
 /** Returns all entries without paging, including those already purged. */
-export async function allLeftEntries(client: Client, service: string): Promise<readonly LeftEntry[]> {
-  const entries: LeftEntry[] = [];
-  for (const day of await daysOf(client, { service, firstDay: 0 }))
-    for await (const page of pagesOf(client, { service, day, after: '' })) entries.push(...page);
+export async function listPurgeEntries(client: Client, service: string): Promise<readonly PurgeEntry[]> {
+  const entries: PurgeEntry[] = [];
+  for (const day of await listDays(client, { service, firstDay: 0 }))
+    for await (const page of readPages(client, { service, day, after: '' })) entries.push(...page);
   return entries;
 }
 
 /** Lists the days that have entries, oldest first. */
-async function daysOf(
+async function listDays(
   client: Client,
   { service, firstDay }: { readonly service: string; readonly firstDay: number },
 ): Promise<readonly number[]> {
@@ -118,18 +119,18 @@ async function daysOf(
 }
 
 /** Yields the entries of a day, one page at a time. */
-async function* pagesOf(
+async function* readPages(
   client: Client,
   { service, day, after }: { readonly service: string; readonly day: number; readonly after: string },
-): AsyncGenerator<readonly LeftEntry[]> {
-  let entries: readonly LeftEntry[] = [];
+): AsyncGenerator<readonly PurgeEntry[]> {
+  let entries: readonly PurgeEntry[] = [];
   do {
     const query = { service, day, after: entries.at(-1)?.cursor ?? after, rows_max: PAGE_SIZE };
-    entries = (await client.read(ASSIGNMENT_STATEMENTS.readLeftData, query)).map(leftRecord);
+    entries = (await client.read(ASSIGNMENT_STATEMENTS.readLeftData, query)).map(purgeEntryRecord);
     yield entries;
   } while (entries.length === PAGE_SIZE);
 }
 
-function userKeys(service: string, { node, uid }: Pick<LeftEntry, 'node' | 'uid'>): NamedValues {
+function userKeys(service: string, { node, uid }: Pick<PurgeEntry, 'node' | 'uid'>): NamedValues {
   return { service, node, bucket: bucketOf(uid), uid };
 }

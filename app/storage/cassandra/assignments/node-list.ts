@@ -28,7 +28,7 @@ export function createNodeList({ client, now }: { client: Pick<CassandraClient, 
   forget(): void;
 } {
   /** `freshUntil` uses the monotonic clock, so that setting the system clock back does not extend the TTL. */
-  const lists = new Map<string, { readonly freshUntil: number; readonly read: Promise<NodeListSnapshot> }>();
+  const cache = new Map<string, { readonly freshUntil: number; readonly read: Promise<NodeListSnapshot> }>();
   const read = async (service: string): Promise<NodeListSnapshot> => {
     const readAt = now();
     const rows = await client.read(ASSIGNMENT_STATEMENTS.readNodes, { service });
@@ -39,14 +39,14 @@ export function createNodeList({ client, now }: { client: Pick<CassandraClient, 
   };
   return {
     nodesOf: (service) => {
-      const cached = lists.get(service);
+      const cached = cache.get(service);
       if (cached !== undefined && performance.now() < cached.freshUntil) return cached.read;
-      const list = { freshUntil: performance.now() + CACHE_TTL_MS, read: read(service) };
-      lists.set(service, list);
+      const entry = { freshUntil: performance.now() + CACHE_TTL_MS, read: read(service) };
+      cache.set(service, entry);
       // Do not cache failures: current callers get the error, and the next caller reads again.
-      list.read.catch(() => lists.delete(service));
-      return list.read;
+      entry.read.catch(() => cache.delete(service));
+      return entry.read;
     },
-    forget: () => lists.clear(),
+    forget: () => cache.clear(),
   };
 }

@@ -8,7 +8,7 @@ import type { AssignmentStore, NodeRecord } from '../../assignment-ports.ts';
 import type { Row } from '../client.ts';
 import { numberOf, textOf } from '../columns.ts';
 import { nodeValues } from './columns.ts';
-import { countLeft } from './left-data-operations.ts';
+import { countUnpurgedUsers } from './left-data-operations.ts';
 import { ASSIGNMENT_STATEMENTS } from './statements.ts';
 import { bucketOf, changeAssignment, nextBucket } from './user-change.ts';
 import type { AssignmentContext } from './user-operations.ts';
@@ -19,19 +19,19 @@ type NodeOperations = Pick<
 >;
 
 interface NodeContext extends AssignmentContext {
-  readonly forgetNodes: () => void;
+  readonly invalidateNodeCache: () => void;
 }
 
 const PAGE_SIZE = 1000;
 
 export function createNodeOperations(context: NodeContext): NodeOperations {
-  const { client, nodesOf, forgetNodes, slots, now } = context;
-  const freshNodesOf = async (service: string) => {
-    forgetNodes();
+  const { client, nodesOf, invalidateNodeCache, slots, now } = context;
+  const reloadNodes = async (service: string) => {
+    invalidateNodeCache();
     return (await nodesOf(service)).nodes;
   };
   const isKnown = async (service: string, node: string) =>
-    (await freshNodesOf(service)).some((one) => one.node === node);
+    (await reloadNodes(service)).some((candidate) => candidate.node === node);
   /** Writes only the given fields, so that it cannot undo a revocation that has not yet replicated to this region. */
   const write = async (
     service: string,
@@ -40,15 +40,15 @@ export function createNodeOperations(context: NodeContext): NodeOperations {
   ) => {
     const values = { service, ...nodeValues(storageNode), removed };
     await client.write(ASSIGNMENT_STATEMENTS.writeNode, { ...values, written_at: client.timestamp() });
-    forgetNodes();
+    invalidateNodeCache();
   };
   return {
     nodesOf: async (service) => {
-      const nodes = await freshNodesOf(service);
+      const nodes = await reloadNodes(service);
       return Promise.all(
         nodes.map(async (storageNode) => ({
           ...storageNode,
-          load: await slots.takenNow({ service, node: storageNode.node }),
+          load: await slots.readLoad({ service, node: storageNode.node }),
         })),
       );
     },
@@ -81,27 +81,27 @@ export function createNodeOperations(context: NodeContext): NodeOperations {
       const unassign = async (row: Row) => {
         const uid = numberOf(row, 'uid');
         const email = textOf(row, 'email');
-        let isOurs = false;
+        let isAssignedHere = false;
         await changeAssignment(context, { service, email }, (stored) => {
-          isOurs = stored.uid === uid && !stored.isUnassigned;
-          return isOurs ? { ...stored, isUnassigned: true } : undefined;
+          isAssignedHere = stored.uid === uid && !stored.isUnassigned;
+          return isAssignedHere ? { ...stored, isUnassigned: true } : undefined;
         });
-        if (isOurs) unassigned += 1;
+        if (isAssignedHere) unassigned += 1;
       };
       await Promise.all(rows.map(unassign));
-      const next = rows.length < usersMax ? nextBucket(bucket) : bucketOf(numberOf(rows.at(-1), 'uid'));
-      const from = rows.length < usersMax ? 0 : numberOf(rows.at(-1), 'uid');
-      return { unassigned, next: next === undefined ? undefined : `${next}-${from}` };
+      const cursorBucket = rows.length < usersMax ? nextBucket(bucket) : bucketOf(numberOf(rows.at(-1), 'uid'));
+      const cursorUid = rows.length < usersMax ? 0 : numberOf(rows.at(-1), 'uid');
+      return { unassigned, next: cursorBucket === undefined ? undefined : `${cursorBucket}-${cursorUid}` };
     },
 
-    recountNodes: async ({ service, node: only }) => {
-      const nodes = (await freshNodesOf(service)).map(({ node }) => node);
+    recountNodes: async ({ service, node: selectedNode }) => {
+      const nodes = (await reloadNodes(service)).map(({ node }) => node);
       // When a single node is recounted, former users with unpurged data count toward its load.
-      const left = only === undefined ? await countLeft(client, service) : undefined;
-      for (const node of nodes.filter((one) => only === undefined || one === only)) {
+      const unpurgedCounts = selectedNode === undefined ? await countUnpurgedUsers(client, service) : undefined;
+      for (const node of nodes.filter((candidate) => selectedNode === undefined || candidate === selectedNode)) {
         let users = 0;
         for await (const _user of scanNodeUsers(client, { service, node })) users += 1;
-        await slots.recount({ service, node }, Math.max(0, users - (left?.get(node) ?? 0)));
+        await slots.recount({ service, node }, Math.max(0, users - (unpurgedCounts?.get(node) ?? 0)));
       }
     },
   };

@@ -5,7 +5,7 @@
 
 import { catchUnavailable } from '../lwt.ts';
 import type { StoreContext } from '../operation.ts';
-import { type CounterState, changeNumber, readLocalCounter } from './counters.ts';
+import { type CounterState, readLocalCounter, updateCounter } from './counters.ts';
 
 /**
  * Slots reserved per batch, unless more callers are waiting. If a dbwriter crashes, the node's load is too high by up
@@ -34,7 +34,7 @@ export interface NodeSlots {
   /** Returns the number of used and reserved slots, from a local read that is cached for a few seconds. */
   taken(serviceNode: ServiceNode): Promise<number>;
   /** Returns the number of used and reserved slots, bypassing the cache. */
-  takenNow(serviceNode: ServiceNode): Promise<number>;
+  readLoad(serviceNode: ServiceNode): Promise<number>;
   /** Releases all reserved slots. */
   close(): Promise<void>;
 }
@@ -64,10 +64,10 @@ interface SlotPool {
 
 export function createNodeSlots(context: StoreContext): NodeSlots {
   const pools = new Map<string, SlotPool>();
-  const nameOf = ({ service, node }: ServiceNode) => `room ${service} ${node}`;
-  const poolOf = (serviceNode: ServiceNode): SlotPool => {
-    const id = nameOf(serviceNode);
-    const none = {
+  const counterName = ({ service, node }: ServiceNode) => `room ${service} ${node}`;
+  const getOrCreatePool = (serviceNode: ServiceNode): SlotPool => {
+    const id = counterName(serviceNode);
+    const emptyPool = {
       left: 0,
       leftBeyond: 0,
       recounts: 0,
@@ -78,7 +78,7 @@ export function createNodeSlots(context: StoreContext): NodeSlots {
       taken: Promise.resolve(0),
       takenFreshUntil: 0,
     };
-    const pool = pools.get(id) ?? { serviceNode, ...none };
+    const pool = pools.get(id) ?? { serviceNode, ...emptyPool };
     pools.set(id, pool);
     return pool;
   };
@@ -90,31 +90,31 @@ export function createNodeSlots(context: StoreContext): NodeSlots {
     if (recounts > pool.recounts) Object.assign(pool, { left: 0, leftBeyond: 0, recounts });
     return number;
   };
-  const change = (pool: SlotPool, next: (taken: number) => number | undefined) =>
-    changeNumber(context, nameOf(pool.serviceNode), (counted) => next(observeCounter(pool, counted)));
+  const updateLoad = (pool: SlotPool, next: (load: number) => number | undefined) =>
+    updateCounter(context, counterName(pool.serviceNode), (counter) => next(observeCounter(pool, counter)));
   /** @returns a function that puts one slot back in the pool, unless a recount has invalidated the reservation. */
-  const giveBackTo = (pool: SlotPool, part: 'left' | 'leftBeyond'): ReturnSlot => {
+  const createReturnSlot = (pool: SlotPool, field: 'left' | 'leftBeyond'): ReturnSlot => {
     const { recounts } = pool;
     return () => {
-      if (pool.recounts === recounts) pool[part] += 1;
+      if (pool.recounts === recounts) pool[field] += 1;
     };
   };
-  const takenNow = async (pool: SlotPool) =>
-    observeCounter(pool, await readLocalCounter(context, nameOf(pool.serviceNode)));
+  const readLoad = async (pool: SlotPool) =>
+    observeCounter(pool, await readLocalCounter(context, counterName(pool.serviceNode)));
 
   const reserve = async (pool: SlotPool, capacity: number): Promise<boolean> => {
-    let more = 0;
+    let granted = 0;
     let { recounts } = pool;
-    await change(pool, (taken) => {
+    await updateLoad(pool, (load) => {
       recounts = pool.recounts;
-      const free = capacity - taken;
-      const wanted = Math.max(pool.waiting, Math.min(BATCH_SIZE, Math.ceil(free * MAX_BATCH_SHARE)));
-      more = Math.max(0, Math.min(free, wanted));
-      return more === 0 ? undefined : taken + more;
+      const free = capacity - load;
+      const batchSize = Math.max(pool.waiting, Math.min(BATCH_SIZE, Math.ceil(free * MAX_BATCH_SHARE)));
+      granted = Math.max(0, Math.min(free, batchSize));
+      return granted === 0 ? undefined : load + granted;
     });
     // The reservation is invalid if the node was recounted before the response arrived.
-    if (pool.recounts === recounts) pool.left += more;
-    return more > 0;
+    if (pool.recounts === recounts) pool.left += granted;
+    return granted > 0;
   };
   const takeFrom = async (
     pool: SlotPool,
@@ -128,13 +128,13 @@ export function createNodeSlots(context: StoreContext): NodeSlots {
       return beyond ? takeOverCapacity(pool) : undefined;
     }
     pool.left -= 1;
-    return giveBackTo(pool, 'left');
+    return createReturnSlot(pool, 'left');
   };
 
   const takeOverCapacity = async (pool: SlotPool): Promise<ReturnSlot> => {
     if (pool.leftBeyond > 0) pool.leftBeyond -= 1;
-    else await change(pool, (taken) => taken + 1);
-    return giveBackTo(pool, 'leftBeyond');
+    else await updateLoad(pool, (load) => load + 1);
+    return createReturnSlot(pool, 'leftBeyond');
   };
 
   const flushReleases = async (pool: SlotPool): Promise<void> => {
@@ -142,7 +142,7 @@ export function createNodeSlots(context: StoreContext): NodeSlots {
       while (pool.gone > 0) {
         const { gone } = pool;
         pool.gone = 0;
-        await catchUnavailable(change(pool, (taken) => Math.max(0, taken - gone)));
+        await catchUnavailable(updateLoad(pool, (load) => Math.max(0, load - gone)));
       }
     } finally {
       // Reset synchronously, so that the next release starts a new write.
@@ -152,7 +152,7 @@ export function createNodeSlots(context: StoreContext): NodeSlots {
 
   return {
     take: async (serviceNode, options) => {
-      const pool = poolOf(serviceNode);
+      const pool = getOrCreatePool(serviceNode);
       pool.waiting += 1;
       try {
         return await takeFrom(pool, options);
@@ -161,22 +161,22 @@ export function createNodeSlots(context: StoreContext): NodeSlots {
       }
     },
     release: (serviceNode) => {
-      const pool = poolOf(serviceNode);
+      const pool = getOrCreatePool(serviceNode);
       pool.gone += 1;
       pool.release ??= flushReleases(pool);
       return pool.release;
     },
     recount: async (serviceNode, users) => {
-      const pool = poolOf(serviceNode);
-      const before = await changeNumber(context, nameOf(serviceNode), () => users, { isRecount: true });
+      const pool = getOrCreatePool(serviceNode);
+      const before = await updateCounter(context, counterName(serviceNode), () => users, { isRecount: true });
       observeCounter(pool, { number: users, recounts: before.recounts + 1 });
       pool.takenFreshUntil = 0;
     },
     taken: (serviceNode) => {
-      const pool = poolOf(serviceNode);
+      const pool = getOrCreatePool(serviceNode);
       if (performance.now() >= pool.takenFreshUntil) {
         pool.takenFreshUntil = performance.now() + LOAD_CACHE_TTL_MS;
-        pool.taken = takenNow(pool);
+        pool.taken = readLoad(pool);
         // Do not cache failures: current callers get the error, and the next caller reads again.
         pool.taken.catch(() => {
           pool.takenFreshUntil = 0;
@@ -184,14 +184,14 @@ export function createNodeSlots(context: StoreContext): NodeSlots {
       }
       return pool.taken;
     },
-    takenNow: (serviceNode) => takenNow(poolOf(serviceNode)),
+    readLoad: (serviceNode) => readLoad(getOrCreatePool(serviceNode)),
     close: async () => {
-      const returned = [...pools.values()].map(async (pool) => {
+      const releases = [...pools.values()].map(async (pool) => {
         const unused = () => pool.left + pool.leftBeyond;
-        if (unused() > 0) await change(pool, (taken) => (unused() > 0 ? Math.max(0, taken - unused()) : undefined));
+        if (unused() > 0) await updateLoad(pool, (load) => (unused() > 0 ? Math.max(0, load - unused()) : undefined));
         Object.assign(pool, { left: 0, leftBeyond: 0 });
       });
-      await Promise.allSettled(returned);
+      await Promise.allSettled(releases);
     },
   };
 }

@@ -1,9 +1,9 @@
 /** Reads which Sync storage node a user is assigned to, from the local Cassandra data center. */
 
 import { SERVICE_PATTERNS } from '../../../domain/assignments/services.ts';
-import type { AssignmentReader, FoundUser, ServiceUser } from '../../assignment-ports.ts';
+import type { AssignmentReader, ServiceUser, UserLookupResult } from '../../assignment-ports.ts';
 import type { CassandraClient, NamedValues, Row } from '../client.ts';
-import { assignmentOf, storedAssignment } from './assignment-row.ts';
+import { resolveAssignment, storedAssignment } from './assignment-row.ts';
 import { createNodeList, type NodeListSnapshot } from './node-list.ts';
 import { ASSIGNMENT_STATEMENTS } from './statements.ts';
 
@@ -12,14 +12,17 @@ interface UserSources {
   readonly nodesOf: (service: string) => Promise<NodeListSnapshot>;
 }
 
-export async function findUser({ service, email }: ServiceUser, { read, nodesOf }: UserSources): Promise<FoundUser> {
+export async function findUser(
+  { service, email }: ServiceUser,
+  { read, nodesOf }: UserSources,
+): Promise<UserLookupResult> {
   const pattern = SERVICE_PATTERNS[service];
   if (pattern === undefined) return { pattern, user: undefined };
   const [[row], nodes] = await Promise.all([
     read(ASSIGNMENT_STATEMENTS.readAssignment, { service, email }),
     nodesOf(service),
   ]);
-  return { pattern, user: assignmentOf(storedAssignment(row), nodes) };
+  return { pattern, user: resolveAssignment(storedAssignment(row), nodes) };
 }
 
 /** Creates a reader on a connected client. Closing the reader closes the client. */

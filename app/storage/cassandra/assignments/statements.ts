@@ -3,17 +3,17 @@
  * a `seen_` parameter is the expected value in an LWT condition.
  */
 
-import { inserted, listed, namesOf, set } from '../mapping.ts';
-import { ASSIGNMENT, LEFT, NODE } from './columns.ts';
+import { insertClause, namesOf, selectList, setClause } from '../mapping.ts';
+import { ASSIGNMENT, NODE, PURGE_ENTRY } from './columns.ts';
 
 const NODES_MAX = 1000;
 
 export const ASSIGNMENT_STATEMENTS = {
   // picl_claims.assignments
-  readAssignment: `SELECT ${listed(ASSIGNMENT)} FROM picl_claims.assignments WHERE service = :service AND email = :email`,
-  createAssignment: `UPDATE picl_claims.assignments SET ${set(ASSIGNMENT)} WHERE service = :service AND email = :email
+  readAssignment: `SELECT ${selectList(ASSIGNMENT)} FROM picl_claims.assignments WHERE service = :service AND email = :email`,
+  createAssignment: `UPDATE picl_claims.assignments SET ${setClause(ASSIGNMENT)} WHERE service = :service AND email = :email
     IF change_id = null`,
-  changeAssignment: `UPDATE picl_claims.assignments SET ${set(ASSIGNMENT)} WHERE service = :service AND email = :email
+  changeAssignment: `UPDATE picl_claims.assignments SET ${setClause(ASSIGNMENT)} WHERE service = :service AND email = :email
     IF change_id = :seen_change_id`,
   dropAssignment: `DELETE FROM picl_claims.assignments WHERE service = :service AND email = :email
     IF change_id = :seen_change_id`,
@@ -26,26 +26,26 @@ export const ASSIGNMENT_STATEMENTS = {
     IF change_id = :seen_change_id`,
 
   // picl.nodes
-  readNodes: `SELECT ${listed(NODE)}, removed FROM picl.nodes WHERE service = :service LIMIT ${NODES_MAX}`,
-  writeNode: `INSERT INTO picl.nodes ${inserted(['service', ...namesOf(NODE), 'removed'])} USING TIMESTAMP :written_at`,
+  readNodes: `SELECT ${selectList(NODE)}, removed FROM picl.nodes WHERE service = :service LIMIT ${NODES_MAX}`,
+  writeNode: `INSERT INTO picl.nodes ${insertClause(['service', ...namesOf(NODE), 'removed'])} USING TIMESTAMP :written_at`,
 
   // picl.node_users
   readNodeUsers: `SELECT uid, email FROM picl.node_users
     WHERE service = :service AND node = :node AND bucket = :bucket AND uid > :after LIMIT :rows_max`,
   readNodeUser: `SELECT uid, email FROM picl.node_users
     WHERE service = :service AND node = :node AND bucket = :bucket AND uid = :uid`,
-  writeNodeUser: `INSERT INTO picl.node_users ${inserted(['service', 'node', 'bucket', 'uid', 'email'])}
+  writeNodeUser: `INSERT INTO picl.node_users ${insertClause(['service', 'node', 'bucket', 'uid', 'email'])}
     USING TIMESTAMP :written_at`,
   dropNodeUser: `DELETE FROM picl.node_users USING TIMESTAMP :written_at
     WHERE service = :service AND node = :node AND bucket = :bucket AND uid = :uid`,
 
   // picl.left_data: the queue of obsolete user data to purge. picl.left_days: the days that have queue entries.
   readLeftDays: 'SELECT day FROM picl.left_days WHERE service = :service AND day >= :day LIMIT :rows_max',
-  writeLeftDay: `INSERT INTO picl.left_days ${inserted(['service', 'day'])} USING TIMESTAMP :written_at`,
+  writeLeftDay: `INSERT INTO picl.left_days ${insertClause(['service', 'day'])} USING TIMESTAMP :written_at`,
   dropLeftDay: 'DELETE FROM picl.left_days USING TIMESTAMP :written_at WHERE service = :service AND day = :day',
-  readLeftData: `SELECT ${listed(LEFT)} FROM picl.left_data WHERE service = :service AND day = :day AND cursor > :after
+  readLeftData: `SELECT ${selectList(PURGE_ENTRY)} FROM picl.left_data WHERE service = :service AND day = :day AND cursor > :after
     LIMIT :rows_max`,
   readLeft: 'SELECT node FROM picl.left_data WHERE service = :service AND day = :day AND cursor = :cursor',
-  writeLeftData: `INSERT INTO picl.left_data ${inserted(['service', 'day', ...namesOf(LEFT)])} USING TIMESTAMP :written_at`,
+  writeLeftData: `INSERT INTO picl.left_data ${insertClause(['service', 'day', ...namesOf(PURGE_ENTRY)])} USING TIMESTAMP :written_at`,
   dropLeftData: 'DELETE FROM picl.left_data USING TIMESTAMP :written_at WHERE service = :service AND day = :day',
 } as const;

@@ -7,14 +7,14 @@ import { DAY_MS } from '../../../platform/durations.ts';
 import type { ServiceUser } from '../../assignment-ports.ts';
 import { StoreUnavailable } from '../../errors.ts';
 import { type StoreContext, swapRow } from '../operation.ts';
-import { hasLeft, type StoredAssignment, storedAssignment } from './assignment-row.ts';
-import { assignmentValues, leftValues } from './columns.ts';
+import { hasAbandonedUid, type StoredAssignment, storedAssignment } from './assignment-row.ts';
+import { assignmentValues, purgeEntryValues } from './columns.ts';
 import type { NodeSlots } from './node-slots.ts';
 import { ASSIGNMENT_STATEMENTS } from './statements.ts';
 
 const { readAssignment: read, createAssignment: create, changeAssignment: change } = ASSIGNMENT_STATEMENTS;
 
-const MS_DIGITS = 15;
+const TIMESTAMP_DIGITS = 15;
 const BUCKETS = 64;
 /** Maximum attempts when concurrent writers win the race. */
 const MAX_ATTEMPTS = 5;
@@ -56,47 +56,47 @@ export async function changeAssignment(
   user: ServiceUser,
   change: (stored: StoredAssignment) => Omit<StoredAssignment, 'changeId'> | undefined,
 ): Promise<StoredAssignment | undefined> {
-  for (let changes = 0; changes < MAX_ATTEMPTS; changes += 1) {
+  for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt += 1) {
     const stored = await readAssignment(context, user);
     const changed = stored && change(stored);
     if (stored === undefined || changed === undefined) return stored;
     // Queue the purge first. In the other order, a crash between the two writes would leave the data on the node
     // forever.
-    const leaves = hasLeft(changed, stored.uid) && !hasLeft(stored, stored.uid);
-    if (leaves) await writeLeftData(context, user, stored);
+    const isLeavingNode = hasAbandonedUid(changed, stored.uid) && !hasAbandonedUid(stored, stored.uid);
+    if (isLeavingNode) await queueForPurge(context, user, stored);
     const next = { ...changed, changeId: context.newId() };
     if (!(await replaceAssignment(context, user, { seenId: stored.changeId, next }))) continue;
-    if (leaves) await context.slots.release({ service: user.service, node: stored.node });
+    if (isLeavingNode) await context.slots.release({ service: user.service, node: stored.node });
     return next;
   }
   throw new StoreUnavailable(`the user's assignment was modified concurrently ${MAX_ATTEMPTS} times: try again`);
 }
 
 /** Queues a user's data for purging. The purge rechecks the assignment before it deletes anything. */
-export async function writeLeftData(
+export async function queueForPurge(
   { client, now }: StoreContext,
   { service, email }: ServiceUser,
   stored: StoredAssignment,
 ): Promise<void> {
   const { uid } = stored;
   // Already queued.
-  if (hasLeft(stored, uid)) return;
-  const at = now();
-  const day = Math.floor(at / DAY_MS);
-  const cursor = `${cursorAt(at)}-${uid}`;
+  if (hasAbandonedUid(stored, uid)) return;
+  const queuedAt = now();
+  const day = Math.floor(queuedAt / DAY_MS);
+  const cursor = `${cursorAt(queuedAt)}-${uid}`;
   await client.write(ASSIGNMENT_STATEMENTS.writeLeftDay, { service, day, written_at: client.timestamp() });
-  const values = { service, day, ...leftValues({ ...stored, cursor, email }) };
+  const values = { service, day, ...purgeEntryValues({ ...stored, cursor, email }) };
   await client.write(ASSIGNMENT_STATEMENTS.writeLeftData, { ...values, written_at: client.timestamp() });
 }
 
 /** Returns the day partition that holds a cursor's entry. */
 export function dayOf(cursor: string): number {
-  return Math.floor(Number(cursor.slice(0, MS_DIGITS)) / DAY_MS);
+  return Math.floor(Number(cursor.slice(0, TIMESTAMP_DIGITS)) / DAY_MS);
 }
 
 /** Returns the cursor prefix for a time. */
 export function cursorAt(ms: number): string {
-  return String(Math.max(0, ms)).padStart(MS_DIGITS, '0');
+  return String(Math.max(0, ms)).padStart(TIMESTAMP_DIGITS, '0');
 }
 
 /** Returns the `node_users` bucket of a uid. */

@@ -3,20 +3,20 @@
  * concurrent change won.
  */
 
-import { clientStatesBefore, RETIRED_GENERATION } from '../../../domain/assignments/decide-user.ts';
-import { leastUid } from '../../../domain/assignments/least-uid.ts';
+import { RETIRED_GENERATION, supersededClientStates } from '../../../domain/assignments/decide-user.ts';
+import { minNewUid } from '../../../domain/assignments/least-uid.ts';
 import { SERVICE_PATTERNS } from '../../../domain/assignments/services.ts';
 import type { AssignmentStore, ServiceUser } from '../../assignment-ports.ts';
 import { StoreUnavailable } from '../../errors.ts';
 import { catchUnavailable } from '../lwt.ts';
 import type { StoreContext } from '../operation.ts';
-import { assignmentOf, hasLeft, type StoredAssignment } from './assignment-row.ts';
-import { type CounterState, changeNumber } from './counters.ts';
+import { hasAbandonedUid, resolveAssignment, type StoredAssignment } from './assignment-row.ts';
+import { type CounterState, updateCounter } from './counters.ts';
 import type { ListedStorageNode, NodeListSnapshot } from './node-list.ts';
 import type { NodeSlots, ReturnSlot } from './node-slots.ts';
 import { findUser } from './reader.ts';
 import { ASSIGNMENT_STATEMENTS } from './statements.ts';
-import { bucketOf, changeAssignment, readAssignment, replaceAssignment, writeLeftData } from './user-change.ts';
+import { bucketOf, changeAssignment, queueForPurge, readAssignment, replaceAssignment } from './user-change.ts';
 
 /** Number of uids that a dbwriter reserves at a time. Uids that remain when it exits are never used. */
 const UID_BLOCK_SIZE = 100;
@@ -36,7 +36,10 @@ export function createUserOperations(context: AssignmentContext): UserOperations
   const { confirmations, nodesOf } = context;
   const nextUid = createUidAllocator(context);
   /** @returns whether any service knows the user. */
-  const inEveryService = async (email: string, change: Parameters<typeof changeAssignment>[2]): Promise<boolean> => {
+  const updateInAllServices = async (
+    email: string,
+    change: Parameters<typeof changeAssignment>[2],
+  ): Promise<boolean> => {
     let isKnown = false;
     for (const service of Object.keys(SERVICE_PATTERNS))
       if ((await changeAssignment(context, { service, email }, change)) !== undefined) isKnown = true;
@@ -57,23 +60,23 @@ export function createUserOperations(context: AssignmentContext): UserOperations
     assignUser: (user, options) => assignUser(context, user, { ...options, nextUid }),
 
     retireUser: async (email) => {
-      const isKnown = await inEveryService(email, (stored) =>
+      const isKnown = await updateInAllServices(email, (stored) =>
         stored.generation === RETIRED_GENERATION ? undefined : { ...stored, generation: RETIRED_GENERATION },
       );
       return isKnown ? 'retired' : 'unknown-user';
     },
 
     endOlderCredentials: async (email, { generation }) => {
-      await inEveryService(email, (stored) => {
-        const last = BigInt(generation - 1);
-        return stored.generation < last ? { ...stored, generation: last } : undefined;
+      await updateInAllServices(email, (stored) => {
+        const lastRevokedGeneration = BigInt(generation - 1);
+        return stored.generation < lastRevokedGeneration ? { ...stored, generation: lastRevokedGeneration } : undefined;
       });
     },
 
     unassignUser: async (user) => {
       const isRetired = ({ generation }: StoredAssignment) => generation === RETIRED_GENERATION;
-      const stored = await changeAssignment(context, user, (found) =>
-        found.isUnassigned || isRetired(found) ? undefined : { ...found, isUnassigned: true },
+      const stored = await changeAssignment(context, user, (current) =>
+        current.isUnassigned || isRetired(current) ? undefined : { ...current, isUnassigned: true },
       );
       return stored === undefined || isRetired(stored) ? 'unknown-user' : 'unassigned';
     },
@@ -89,11 +92,11 @@ function createUidAllocator(context: StoreContext): (service: string) => Promise
     for (;;) {
       const uid = block.uids.pop();
       if (uid !== undefined) return uid;
-      const least = leastUid(context.now());
-      const firstAfter = ({ number }: CounterState) => Math.max(number + 1, least);
-      block.refill ??= changeNumber(context, `uid ${service}`, (given) => firstAfter(given) + UID_BLOCK_SIZE - 1)
-        .then((given) => {
-          const first = firstAfter(given);
+      const minUid = minNewUid(context.now());
+      const firstAfter = ({ number }: CounterState) => Math.max(number + 1, minUid);
+      block.refill ??= updateCounter(context, `uid ${service}`, (counter) => firstAfter(counter) + UID_BLOCK_SIZE - 1)
+        .then((counter) => {
+          const first = firstAfter(counter);
           block.uids.push(...Array.from({ length: UID_BLOCK_SIZE }, (_, index) => first + UID_BLOCK_SIZE - 1 - index));
         })
         .finally(() => {
@@ -116,48 +119,49 @@ async function assignUser(
   const list = await nodesOf(service);
   const { nodes, readAt } = list;
   // Use the current node list, because the user's node may have been revoked since `seen` was read.
-  const known = assignmentOf(stored, list);
-  const address = node ?? (known?.hasNode === true ? known.node : undefined);
-  const wanted = nodes.find((one) => one.node === address);
-  if (node !== undefined && wanted === undefined) return { outcome: 'unknown-node' };
+  const current = resolveAssignment(stored, list);
+  const preferredUrl = node ?? (current?.hasNode === true ? current.node : undefined);
+  const preferredNode = nodes.find((candidate) => candidate.node === preferredUrl);
+  if (node !== undefined && preferredNode === undefined) return { outcome: 'unknown-node' };
   // A user still holds a slot on the node that has their data, even if that node was revoked.
-  const held = stored === undefined || hasLeft(stored, stored.uid) ? undefined : stored.node;
-  const taken =
-    wanted === undefined
-      ? await chooseNode(context, { service, nodes, held })
-      : await takeNode(context, { service, place: wanted, held, beyond: true });
-  if (taken === undefined) return { outcome: 'no-capacity' };
+  const currentNodeUrl = stored === undefined || hasAbandonedUid(stored, stored.uid) ? undefined : stored.node;
+  const reservation =
+    preferredNode === undefined
+      ? await chooseNode(context, { service, nodes, held: currentNodeUrl })
+      : await reserveSlot(context, { service, place: preferredNode, currentNodeUrl, beyond: true });
+  if (reservation === undefined) return { outcome: 'no-capacity' };
 
-  const { place, giveBack } = taken;
+  const { place: storageNode, returnSlot } = reservation;
   const uid = await nextUid(service).catch((error: unknown) => {
-    giveBack();
+    returnSlot();
     throw error;
   });
   const next: StoredAssignment = {
     ...claims,
     uid,
-    node: place.node,
+    node: storageNode.node,
     isUnassigned: false,
-    oldClientStates: clientStatesBefore(claims, known),
-    placedAt: Math.max(readAt, place.revokedAt + 1),
+    oldClientStates: supersededClientStates(claims, current),
+    placedAt: Math.max(readAt, storageNode.revokedAt + 1),
     changeId: context.newId(),
   };
-  const assigned = assignmentOf(next, { nodes: [place], removed: new Set() });
-  const isPlaced = await assignNode(context, user, { stored, next, giveBack });
-  if (isPlaced && held !== undefined && held !== place.node) await context.slots.release({ service, node: held });
-  return isPlaced && assigned !== undefined ? { outcome: 'assigned', user: assigned } : { outcome: 'moved' };
+  const assigned = resolveAssignment(next, { nodes: [storageNode], removed: new Set() });
+  const isAssigned = await assignNode(context, user, { stored, next, returnSlot });
+  if (isAssigned && currentNodeUrl !== undefined && currentNodeUrl !== storageNode.node)
+    await context.slots.release({ service, node: currentNodeUrl });
+  return isAssigned && assigned !== undefined ? { outcome: 'assigned', user: assigned } : { outcome: 'moved' };
 }
 
 /** A storage node on which a slot (capacity for one user) was reserved. */
-interface TakenNode {
+interface SlotReservation {
   readonly place: ListedStorageNode;
-  readonly giveBack: ReturnSlot;
+  readonly returnSlot: ReturnSlot;
 }
 
 interface Placement {
   readonly stored: StoredAssignment | undefined;
   readonly next: StoredAssignment;
-  readonly giveBack: ReturnSlot;
+  readonly returnSlot: ReturnSlot;
 }
 
 /**
@@ -168,30 +172,30 @@ interface Placement {
 async function assignNode(
   context: AssignmentContext,
   user: ServiceUser,
-  { stored, next, giveBack }: Placement,
+  { stored, next, returnSlot }: Placement,
 ): Promise<boolean> {
   const { client } = context;
   const entry = { service: user.service, node: next.node, bucket: bucketOf(next.uid), uid: next.uid };
-  let placed: boolean | StoreUnavailable;
+  let writeResult: boolean | StoreUnavailable;
   try {
-    const written = { ...entry, email: user.email, written_at: client.timestamp() };
-    await client.write(ASSIGNMENT_STATEMENTS.writeNodeUser, written);
-    if (stored !== undefined) await writeLeftData(context, user, stored);
-    placed = await catchUnavailable(replaceAssignment(context, user, { seenId: stored?.changeId ?? '', next }));
-    if (placed === true) return true;
-    if (placed instanceof StoreUnavailable && placed.outcomeUnknown) throw placed;
+    const indexValues = { ...entry, email: user.email, written_at: client.timestamp() };
+    await client.write(ASSIGNMENT_STATEMENTS.writeNodeUser, indexValues);
+    if (stored !== undefined) await queueForPurge(context, user, stored);
+    writeResult = await catchUnavailable(replaceAssignment(context, user, { seenId: stored?.changeId ?? '', next }));
+    if (writeResult === true) return true;
+    if (writeResult instanceof StoreUnavailable && writeResult.outcomeUnknown) throw writeResult;
     // The write may have been applied and then overwritten before its outcome was known. In that case the user has the
     // new uid.
-    if (placed === false && (await readAssignment(context, user))?.uid === next.uid) return false;
+    if (writeResult === false && (await readAssignment(context, user))?.uid === next.uid) return false;
     await client.write(ASSIGNMENT_STATEMENTS.dropNodeUser, { ...entry, written_at: client.timestamp() });
   } catch (error) {
     // The outcome is unknown, so let the purge resolve it: if the user has another uid, the purge removes the entry and
     // its recount frees the slot.
-    await writeLeftData(context, user, next).catch(() => undefined);
+    await queueForPurge(context, user, next).catch(() => undefined);
     throw error;
   }
-  giveBack();
-  if (placed instanceof StoreUnavailable) throw placed;
+  returnSlot();
+  if (writeResult instanceof StoreUnavailable) throw writeResult;
   return false;
 }
 
@@ -204,42 +208,42 @@ async function chooseNode(
   {
     service,
     nodes,
-    held,
+    held: currentNodeUrl,
   }: { readonly service: string; readonly nodes: readonly ListedStorageNode[]; readonly held: string | undefined },
-): Promise<TakenNode | undefined> {
-  const open = nodes.filter(({ closed, down }) => !closed && !down);
-  const used = await Promise.all(
-    open.map(async (place) => ({
-      place,
+): Promise<SlotReservation | undefined> {
+  const availableNodes = nodes.filter(({ closed, down }) => !closed && !down);
+  const utilizations = await Promise.all(
+    availableNodes.map(async (storageNode) => ({
+      place: storageNode,
       // The fraction of the node's capacity that is in use.
-      part: (await context.slots.taken({ service, node: place.node })) / place.capacity,
+      part: (await context.slots.taken({ service, node: storageNode.node })) / storageNode.capacity,
     })),
   );
-  used.sort((left, right) => left.part - right.part);
-  const [first, second, ...others] = used;
+  utilizations.sort((left, right) => left.part - right.part);
+  const [first, second, ...others] = utilizations;
   const ordered =
-    first !== undefined && second !== undefined && Math.random() < 0.5 ? [second, first, ...others] : used;
+    first !== undefined && second !== undefined && Math.random() < 0.5 ? [second, first, ...others] : utilizations;
   for (const { place } of ordered) {
-    const taken = await takeNode(context, { service, place, held, beyond: false });
-    if (taken !== undefined) return taken;
+    const reservation = await reserveSlot(context, { service, place, currentNodeUrl, beyond: false });
+    if (reservation !== undefined) return reservation;
   }
   return undefined;
 }
 
-interface WantedNode {
+interface SlotRequest {
   readonly service: string;
   readonly place: ListedStorageNode;
   /** The node on which the user already has a slot. */
-  readonly held: string | undefined;
+  readonly currentNodeUrl: string | undefined;
   /** Takes the slot even if the node is full. */
   readonly beyond: boolean;
 }
 
-async function takeNode(
+async function reserveSlot(
   { slots }: AssignmentContext,
-  { service, place, held, beyond }: WantedNode,
-): Promise<TakenNode | undefined> {
-  if (place.node === held) return { place, giveBack: () => undefined };
-  const giveBack = await slots.take({ service, node: place.node }, { capacity: place.capacity, beyond });
-  return giveBack && { place, giveBack };
+  { service, place: storageNode, currentNodeUrl, beyond }: SlotRequest,
+): Promise<SlotReservation | undefined> {
+  if (storageNode.node === currentNodeUrl) return { place: storageNode, returnSlot: () => undefined };
+  const returnSlot = await slots.take({ service, node: storageNode.node }, { capacity: storageNode.capacity, beyond });
+  return returnSlot && { place: storageNode, returnSlot };
 }

@@ -13,11 +13,11 @@ import type { Migration } from './table.ts';
 export const MIGRATIONS: readonly Migration[] = [accounts, assignments, oauth, spellings, mails, syncTimes, lineage];
 
 /** For example `0001-accounts`. */
-export function titleOf({ number, name }: Pick<Migration, 'number' | 'name'>): string {
+export function migrationTitle({ number, name }: Pick<Migration, 'number' | 'name'>): string {
   return `${String(number).padStart(4, '0')}-${name}`;
 }
 
 /** SHA-256 of a migration's statements, in hex. */
-export function digestOf({ statements }: Migration): string {
+export function migrationChecksum({ statements }: Migration): string {
   return createHash('sha256').update(JSON.stringify(statements)).digest('hex');
 }

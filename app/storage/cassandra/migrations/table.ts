@@ -4,7 +4,7 @@
  */
 
 /** Options for all tables. A table takes either plain writes or LWTs, never both; its CQL comment says which. */
-const COMMON = [
+const COMMON_TABLE_OPTIONS = [
   // Rows are small and read one at a time, so larger chunks would waste I/O and decompression.
   "compression = {'class': 'LZ4Compressor', 'chunk_length_in_kb': 4}",
   // Tombstones are kept for ten days, and repairs run every three days. Revocations are stored as values, so they do
@@ -43,6 +43,6 @@ export function table(
   columns: string,
   { compaction, comment }: { compaction: string; comment: string },
 ): string {
-  const options = [compaction, ...COMMON, `comment = '${comment}'`].join('\n  AND ');
+  const options = [compaction, ...COMMON_TABLE_OPTIONS, `comment = '${comment}'`].join('\n  AND ');
   return `CREATE TABLE IF NOT EXISTS ${name} (${columns.trimEnd()}\n) WITH ${options}`;
 }

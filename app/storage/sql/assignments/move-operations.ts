@@ -5,13 +5,14 @@
 import type { AssignmentStore } from '../../assignment-ports.ts';
 import type { SqlStoreContext } from '../dialect/dialect.ts';
 import { createTransactionRunner, withStoreErrors } from '../unavailable.ts';
-import { findNode, leaveNodes } from './node-choice.ts';
+import { findNode, releaseAssignments } from './node-choice.ts';
 
-type MoveSteps = Pick<AssignmentStore, 'usersOf' | 'renameUsers' | 'moveNodeUsers'>;
+type MoveOperations = Pick<AssignmentStore, 'usersOf' | 'renameUsers' | 'moveNodeUsers'>;
 
-export function createMoveOperations({ connection: { database }, now }: SqlStoreContext): MoveSteps {
+export function createMoveOperations({ connection: { database }, now }: SqlStoreContext): MoveOperations {
   const inTransaction = createTransactionRunner(database);
-  const idOf = (service: string) => database.selectFrom('services').select('id').where('service', '=', service);
+  const serviceIdQuery = (service: string) =>
+    database.selectFrom('services').select('id').where('service', '=', service);
   return {
     usersOf: (service) =>
       withStoreErrors(async () => {
@@ -19,7 +20,7 @@ export function createMoveOperations({ connection: { database }, now }: SqlStore
           .selectFrom('users')
           .select('email')
           .distinct()
-          .where('service', '=', idOf(service))
+          .where('service', '=', serviceIdQuery(service))
           .execute();
         return rows.map(({ email }) => email);
       }),
@@ -27,18 +28,18 @@ export function createMoveOperations({ connection: { database }, now }: SqlStore
     renameUsers: (service, renames) =>
       inTransaction(async (transaction) => {
         for (const { from, to } of renames) {
-          const taken = await transaction
+          const existingUser = await transaction
             .selectFrom('users')
             .select('uid')
             .where('email', '=', to)
-            .where('service', '=', idOf(service))
+            .where('service', '=', serviceIdQuery(service))
             .executeTakeFirst();
-          if (taken !== undefined) throw new Error(`${from} cannot be renamed: there is already a user ${to}`);
+          if (existingUser !== undefined) throw new Error(`${from} cannot be renamed: there is already a user ${to}`);
           await transaction
             .updateTable('users')
             .set({ email: to })
             .where('email', '=', from)
-            .where('service', '=', idOf(service))
+            .where('service', '=', serviceIdQuery(service))
             .execute();
         }
       }),
@@ -48,14 +49,14 @@ export function createMoveOperations({ connection: { database }, now }: SqlStore
         const source = await findNode(transaction, service, from);
         const target = await findNode(transaction, service, to);
         if (source === undefined || target === undefined) return 'unknown-node';
-        const revoked = await transaction
+        const revokedUsers = await transaction
           .selectFrom('users')
           .select('uid')
           .where('nodeid', '=', source.id)
           .where('replaced_at', 'is', null)
           .where('created_at', '<=', source.revokedBefore)
           .execute();
-        for (const { uid } of revoked) await leaveNodes(transaction, { uids: [uid], leftAt: now() });
+        for (const { uid } of revokedUsers) await releaseAssignments(transaction, { uids: [uid], leftAt: now() });
         // An earlier revocation of the target node must not apply to the moved users.
         await transaction
           .updateTable('users')

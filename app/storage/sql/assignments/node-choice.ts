@@ -15,17 +15,20 @@ export interface ChosenNode {
 
 /**
  * Returns the least utilized node of a service, or undefined if all are full.
- * @param held nodes on which the user already has a slot. They qualify even when full.
+ * @param currentNodeIds nodes on which the user already has a slot. They qualify even when full.
  */
 export async function chooseNode(
   transaction: Transaction<Tables>,
   service: string,
-  held: readonly number[],
+  currentNodeIds: readonly number[],
 ): Promise<ChosenNode | undefined> {
-  const best = () =>
+  const findLeastUtilized = () =>
     nodeQuery(transaction, service)
       .where(({ and, eb, or, ref }) =>
-        or([and([eb('n.available', '>', 0), eb('n.capacity', '>', ref('n.current_load'))]), eb('n.id', 'in', held)]),
+        or([
+          and([eb('n.available', '>', 0), eb('n.capacity', '>', ref('n.current_load'))]),
+          eb('n.id', 'in', currentNodeIds),
+        ]),
       )
       .where('n.downed', '=', 0)
       .where('n.backoff', '=', 0)
@@ -33,10 +36,10 @@ export async function chooseNode(
       .orderBy('n.id')
       .limit(1)
       .executeTakeFirst();
-  const found = await best();
-  if (found !== undefined) return found;
+  const candidate = await findLeastUtilized();
+  if (candidate !== undefined) return candidate;
   await releaseCapacity(transaction, service);
-  return best();
+  return findLeastUtilized();
 }
 
 /** Finds a node by URL, even if it is full. */
@@ -67,19 +70,19 @@ export async function takeSlot(transaction: Transaction<Tables>, nodeId: number)
 }
 
 /** Marks assignments as replaced and frees their slots. Skips those that are already replaced. */
-export async function leaveNodes(
+export async function releaseAssignments(
   transaction: Transaction<Tables>,
   { uids, leftAt }: { readonly uids: readonly number[]; readonly leftAt: number },
 ): Promise<void> {
   if (uids.length === 0) return;
-  const left = await transaction
+  const replacedRows = await transaction
     .updateTable('users')
     .set({ replaced_at: leftAt })
     .where('uid', 'in', uids)
     .where('replaced_at', 'is', null)
     .returning('nodeid')
     .execute();
-  for (const [node, { length }] of Map.groupBy(left, ({ nodeid }) => nodeid)) {
+  for (const [node, { length }] of Map.groupBy(replacedRows, ({ nodeid }) => nodeid)) {
     await transaction
       .updateTable('nodes')
       .set({ current_load: sql`max(current_load - ${length}, 0)`, available: sql`available + ${length}` })

@@ -7,7 +7,7 @@ import { sql } from 'kysely';
 import type { AssignmentStore } from '../../assignment-ports.ts';
 import type { SqlStoreContext } from '../dialect/dialect.ts';
 import { createTransactionRunner, withStoreErrors } from '../unavailable.ts';
-import { findNode, leaveNodes, releaseBatchSize } from './node-choice.ts';
+import { findNode, releaseAssignments, releaseBatchSize } from './node-choice.ts';
 
 type NodeOperations = Pick<
   AssignmentStore,
@@ -33,36 +33,36 @@ export function createNodeOperations({ connection: { database }, now }: SqlStore
 
     addNode: (service, { node, capacity }) =>
       inTransaction(async (transaction) => {
-        const found = await transaction
+        const serviceRow = await transaction
           .selectFrom('services')
           .select('id')
           .where('service', '=', service)
           .executeTakeFirst();
-        if (found === undefined) return 'unknown-service';
+        if (serviceRow === undefined) return 'unknown-service';
         if ((await findNode(transaction, service, node)) !== undefined) return 'known-node';
-        const unused = { current_load: 0, downed: 0, backoff: 0 };
+        const initialState = { current_load: 0, downed: 0, backoff: 0 };
         await transaction
           .insertInto('nodes')
-          .values({ service: found.id, node, capacity, available: releaseBatchSize(capacity), ...unused })
+          .values({ service: serviceRow.id, node, capacity, available: releaseBatchSize(capacity), ...initialState })
           .execute();
         return 'added';
       }),
 
     updateNode: (service, { node, capacity, closed, down, revokedAt }) =>
       inTransaction(async (transaction) => {
-        const found = await findNode(transaction, service, node);
-        if (found === undefined) return 'unknown-node';
+        const storedNode = await findNode(transaction, service, node);
+        if (storedNode === undefined) return 'unknown-node';
         await transaction
           .updateTable('nodes')
           // Kysely skips undefined fields. A capacity change resets `available` to 0, and `chooseNode` refills it on
           // demand.
           .set({ node, capacity, available: capacity && 0, backoff: asNumber(closed), downed: asNumber(down) })
-          .where('id', '=', found.id)
+          .where('id', '=', storedNode.id)
           .execute();
         if (revokedAt !== undefined) {
           await transaction
             .insertInto('node_meta')
-            .values({ node_id: found.id, revoked_before: revokedAt })
+            .values({ node_id: storedNode.id, revoked_before: revokedAt })
             .onConflict((conflict) => conflict.column('node_id').doUpdateSet({ revoked_before: revokedAt }))
             .execute();
         }
@@ -71,38 +71,38 @@ export function createNodeOperations({ connection: { database }, now }: SqlStore
 
     removeNode: (service, node) =>
       inTransaction(async (transaction) => {
-        const found = await findNode(transaction, service, node);
-        if (found === undefined) return 'unknown-node';
-        await transaction.deleteFrom('node_meta').where('node_id', '=', found.id).execute();
-        await transaction.deleteFrom('nodes').where('id', '=', found.id).execute();
+        const storedNode = await findNode(transaction, service, node);
+        if (storedNode === undefined) return 'unknown-node';
+        await transaction.deleteFrom('node_meta').where('node_id', '=', storedNode.id).execute();
+        await transaction.deleteFrom('nodes').where('id', '=', storedNode.id).execute();
         return 'removed';
       }),
 
     unassignNode: (service, { node, after = '0', usersMax }) =>
       inTransaction(async (transaction) => {
-        const found = await findNode(transaction, service, node);
-        if (found === undefined) return { unassigned: 0, next: undefined };
+        const storedNode = await findNode(transaction, service, node);
+        if (storedNode === undefined) return { unassigned: 0, next: undefined };
         const users = await transaction
           .selectFrom('users')
           .select('uid')
-          .where('nodeid', '=', found.id)
+          .where('nodeid', '=', storedNode.id)
           .where('replaced_at', 'is', null)
           .where('uid', '>', Number(after))
           .orderBy('uid')
           .limit(usersMax)
           .execute();
         const uids = users.map(({ uid }) => uid);
-        await leaveNodes(transaction, { uids, leftAt: now() });
+        await releaseAssignments(transaction, { uids, leftAt: now() });
         return { unassigned: uids.length, next: uids.length < usersMax ? undefined : uids.at(-1)?.toString() };
       }),
 
     recountNodes: ({ service, node }) =>
       inTransaction(async (transaction) => {
         // When a single node is recounted, former users with unpurged data count toward its load.
-        const counted = node === undefined ? sql`and users.replaced_at is null` : sql``;
+        const userFilter = node === undefined ? sql`and users.replaced_at is null` : sql``;
         await transaction
           .updateTable('nodes')
-          .set({ current_load: sql`(select count(*) from users where users.nodeid = nodes.id ${counted})` })
+          .set({ current_load: sql`(select count(*) from users where users.nodeid = nodes.id ${userFilter})` })
           .where('service', '=', ({ selectFrom }) =>
             selectFrom('services').select('id').where('services.service', '=', service),
           )

@@ -2,7 +2,7 @@
 
 import { type CompiledQuery, sql, type Transaction } from 'kysely';
 import { RETIRED_GENERATION } from '../../../domain/assignments/decide-user.ts';
-import type { AssignmentReader, FoundUser, ServiceUser } from '../../assignment-ports.ts';
+import type { AssignmentReader, ServiceUser, UserLookupResult } from '../../assignment-ports.ts';
 import type { SqlConnection } from '../dialect/dialect.ts';
 import type { Database, Tables } from '../schema.ts';
 import { withStoreErrors } from '../unavailable.ts';
@@ -19,7 +19,7 @@ export function createAssignmentReader(connection: SqlConnection): AssignmentRea
   const findUser = async ({ email, service }: ServiceUser) => {
     // Prepared lazily, because the reader may be created before the tables exist.
     prepared ??= connection.prepareAll(userQuery(connection.database, { email: '', service: '' }).compile());
-    return foundUser(await prepared([email, service]));
+    return toLookupResult(await prepared([email, service]));
   };
   return {
     findUser: (user) => withStoreErrors(() => findUser(user)),
@@ -29,8 +29,11 @@ export function createAssignmentReader(connection: SqlConnection): AssignmentRea
 }
 
 /** Finds a user within a transaction. */
-export async function findUserIn(transaction: Transaction<Tables>, user: ServiceUser): Promise<FoundUser> {
-  return foundUser(await userQuery(transaction, user).execute());
+export async function findUserInTransaction(
+  transaction: Transaction<Tables>,
+  user: ServiceUser,
+): Promise<UserLookupResult> {
+  return toLookupResult(await userQuery(transaction, user).execute());
 }
 
 function userQuery(database: Database, { email, service }: ServiceUser) {
@@ -51,7 +54,7 @@ function userQuery(database: Database, { email, service }: ServiceUser) {
 type UserRow = ReturnType<ReturnType<typeof userQuery>['compile']> extends CompiledQuery<infer Row> ? Row : never;
 
 /** The current row is the newest one with the highest generation. The other rows supply the old client states. */
-function foundUser(rows: readonly UserRow[]): FoundUser {
+function toLookupResult(rows: readonly UserRow[]): UserLookupResult {
   const pattern = rows[0]?.pattern ?? undefined;
   const [current, ...older] = rows.length > 1 ? [...rows].sort(byGeneration) : rows;
   if (current === undefined || current.uid === null) return { pattern, user: undefined };

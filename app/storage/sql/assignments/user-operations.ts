@@ -5,15 +5,15 @@
 
 import { sql, type Transaction } from 'kysely';
 import { RETIRED_GENERATION, type UserClaims } from '../../../domain/assignments/decide-user.ts';
-import { leastUid } from '../../../domain/assignments/least-uid.ts';
+import { minNewUid } from '../../../domain/assignments/least-uid.ts';
 import type { Assignment, AssignmentStore, ServiceUser } from '../../assignment-ports.ts';
 import type { CredentialOperations } from '../../revoke-credentials.ts';
 import type { SqlStoreContext } from '../dialect/dialect.ts';
 import type { Tables } from '../schema.ts';
 import { createTransactionRunner } from '../unavailable.ts';
 import { createMoveOperations } from './move-operations.ts';
-import { type ChosenNode, chooseNode, findNode, leaveNodes, takeSlot } from './node-choice.ts';
-import { createAssignmentReader, findUserIn } from './reader.ts';
+import { type ChosenNode, chooseNode, findNode, releaseAssignments, takeSlot } from './node-choice.ts';
+import { createAssignmentReader, findUserInTransaction } from './reader.ts';
 
 type UserOperations = Pick<
   AssignmentStore,
@@ -38,8 +38,8 @@ export function createUserOperations(context: SqlStoreContext): UserOperations {
 
     raiseUser: (user, { seen, claims }) =>
       inTransaction(async (transaction) => {
-        const { user: found } = await findUserIn(transaction, user);
-        if (found?.version !== seen?.version) return 'moved';
+        const { user: current } = await findUserInTransaction(transaction, user);
+        if (current?.version !== seen?.version) return 'moved';
         await transaction
           .updateTable('users')
           .set({ generation: claims.generation, keys_changed_at: claims.keysChangedAt || null })
@@ -50,13 +50,13 @@ export function createUserOperations(context: SqlStoreContext): UserOperations {
 
     assignUser: (user, { seen, claims, node }) =>
       inTransaction(async (transaction) => {
-        const { user: found } = await findUserIn(transaction, user);
-        if (found?.version !== seen?.version) return { outcome: 'moved' };
-        const held = await heldNodes(transaction, user);
-        const place = await nodeFor(transaction, user, { seen, node, held });
-        if (place === undefined) return { outcome: node === undefined ? 'no-capacity' : 'unknown-node' };
-        await insertUser(transaction, { user, claims, place, held, now: now() });
-        const { user: assigned } = await findUserIn(transaction, user);
+        const { user: current } = await findUserInTransaction(transaction, user);
+        if (current?.version !== seen?.version) return { outcome: 'moved' };
+        const activeAssignments = await readActiveAssignments(transaction, user);
+        const storageNode = await selectNode(transaction, user, { seen, node, held: activeAssignments });
+        if (storageNode === undefined) return { outcome: node === undefined ? 'no-capacity' : 'unknown-node' };
+        await insertUser(transaction, { user, claims, storageNode, activeAssignments, now: now() });
+        const { user: assigned } = await findUserInTransaction(transaction, user);
         return assigned === undefined ? { outcome: 'moved' } : { outcome: 'assigned', user: assigned };
       }),
 
@@ -66,9 +66,9 @@ export function createUserOperations(context: SqlStoreContext): UserOperations {
 
     unassignUser: (user) =>
       inTransaction(async (transaction) => {
-        const { user: found } = await findUserIn(transaction, user);
-        if (found === undefined || found.generation === RETIRED_GENERATION) return 'unknown-user';
-        await leaveNodes(transaction, { uids: [found.uid], leftAt: now() });
+        const { user: current } = await findUserInTransaction(transaction, user);
+        if (current === undefined || current.generation === RETIRED_GENERATION) return 'unknown-user';
+        await releaseAssignments(transaction, { uids: [current.uid], leftAt: now() });
         return 'unassigned';
       }),
   };
@@ -78,9 +78,9 @@ export function createUserOperations(context: SqlStoreContext): UserOperations {
 export function credentialOperationsIn(transaction: Transaction<Tables>, now: number): CredentialOperations {
   return {
     retireUser: async (email) => {
-      const uids = await newestRows(transaction, email);
+      const uids = await findNewestUids(transaction, email);
       await transaction.updateTable('users').set({ generation: RETIRED_GENERATION }).where('uid', 'in', uids).execute();
-      await leaveNodes(transaction, { uids, leftAt: now });
+      await releaseAssignments(transaction, { uids, leftAt: now });
       return uids.length > 0 ? 'retired' : 'unknown-user';
     },
     // Store `generation - 1`: the first credential with the new generation must still count as newer, because it may
@@ -89,7 +89,7 @@ export function credentialOperationsIn(transaction: Transaction<Tables>, now: nu
       await transaction
         .updateTable('users')
         .set({ generation: generation - 1 })
-        .where('uid', 'in', await newestRows(transaction, email))
+        .where('uid', 'in', await findNewestUids(transaction, email))
         .where('generation', '<', generation - 1)
         .execute();
     },
@@ -100,7 +100,7 @@ export function credentialOperationsIn(transaction: Transaction<Tables>, now: nu
  * Returns the uid of the user's newest row for each service. The next credential is compared with that row, even if the
  * user is unassigned.
  */
-async function newestRows(transaction: Transaction<Tables>, email: string): Promise<readonly number[]> {
+async function findNewestUids(transaction: Transaction<Tables>, email: string): Promise<readonly number[]> {
   const rows = await transaction
     .selectFrom('users')
     .select(({ fn }) => fn.max('uid').as('uid'))
@@ -111,9 +111,12 @@ async function newestRows(transaction: Transaction<Tables>, email: string): Prom
 }
 
 /** A user's assignments that are not yet replaced: one, or none for a new user. */
-type Held = readonly { readonly uid: number; readonly nodeid: number }[];
+type ActiveAssignments = readonly { readonly uid: number; readonly nodeid: number }[];
 
-function heldNodes(transaction: Transaction<Tables>, { service, email }: ServiceUser): Promise<Held> {
+function readActiveAssignments(
+  transaction: Transaction<Tables>,
+  { service, email }: ServiceUser,
+): Promise<ActiveAssignments> {
   return transaction
     .selectFrom('services as s')
     .innerJoin('users as u', 'u.service', 's.id')
@@ -125,51 +128,58 @@ function heldNodes(transaction: Transaction<Tables>, { service, email }: Service
 }
 
 /** Chooses a node: the requested one, else the user's current one, else the one with the most free capacity. */
-function nodeFor(
+function selectNode(
   transaction: Transaction<Tables>,
   { service }: ServiceUser,
-  { seen, node, held }: { seen: Assignment | undefined; node: string | undefined; held: Held },
+  {
+    seen,
+    node,
+    held: activeAssignments,
+  }: { seen: Assignment | undefined; node: string | undefined; held: ActiveAssignments },
 ): Promise<ChosenNode | undefined> {
-  const wanted = node ?? (seen?.hasNode === true ? seen.node : undefined);
-  if (wanted !== undefined) return findNode(transaction, service, wanted);
+  const preferredUrl = node ?? (seen?.hasNode === true ? seen.node : undefined);
+  if (preferredUrl !== undefined) return findNode(transaction, service, preferredUrl);
   return chooseNode(
     transaction,
     service,
-    held.map(({ nodeid }) => nodeid),
+    activeAssignments.map(({ nodeid }) => nodeid),
   );
 }
 
 interface NewRow {
   readonly user: ServiceUser;
   readonly claims: UserClaims;
-  readonly place: ChosenNode;
-  readonly held: Held;
+  readonly storageNode: ChosenNode;
+  readonly activeAssignments: ActiveAssignments;
   readonly now: number;
 }
 
-async function insertUser(transaction: Transaction<Tables>, { user, claims, place, held, now }: NewRow): Promise<void> {
-  const { last } = await transaction
+async function insertUser(
+  transaction: Transaction<Tables>,
+  { user, claims, storageNode, activeAssignments, now }: NewRow,
+): Promise<void> {
+  const { last: lastCreatedAt } = await transaction
     .selectFrom('users')
     .select(({ fn }) => fn.max('created_at').as('last'))
     .where('email', '=', user.email)
-    .where('service', '=', place.service)
+    .where('service', '=', storageNode.service)
     .executeTakeFirstOrThrow();
   // Must be later than the user's previous row and the node's last revocation, even if the clock went back.
-  const createdAt = Math.max(now, Number(last ?? 0) + 1, place.revokedBefore + 1);
-  await leaveNodes(transaction, { uids: held.map(({ uid }) => uid), leftAt: createdAt });
-  await takeSlot(transaction, place.id);
+  const createdAt = Math.max(now, Number(lastCreatedAt ?? 0) + 1, storageNode.revokedBefore + 1);
+  await releaseAssignments(transaction, { uids: activeAssignments.map(({ uid }) => uid), leftAt: createdAt });
+  await takeSlot(transaction, storageNode.id);
   await transaction
     .insertInto('users')
     .values({
       // The time-based minimum prevents uids from being reused after a restore from backup.
-      uid: sql`max(${leastUid(now)}, 1 + coalesce((select seq from sqlite_sequence where name = 'users'), 0))`,
-      service: place.service,
+      uid: sql`max(${minNewUid(now)}, 1 + coalesce((select seq from sqlite_sequence where name = 'users'), 0))`,
+      service: storageNode.service,
       email: user.email,
       generation: claims.generation,
       client_state: claims.clientState,
       created_at: createdAt,
       replaced_at: null,
-      nodeid: place.id,
+      nodeid: storageNode.id,
       keys_changed_at: claims.keysChangedAt || null,
     })
     .execute();

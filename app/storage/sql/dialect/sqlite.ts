@@ -12,7 +12,7 @@ import {
   SqliteDriver,
 } from 'kysely';
 import { LRUCache } from 'lru-cache';
-import { handOver, ownerOfFolder } from '../../../platform/file-owner.ts';
+import { chownFromRoot, ownerOfFolder } from '../../../platform/file-owner.ts';
 import type { Tables } from '../schema.ts';
 import type { SqlConnection } from './dialect.ts';
 
@@ -51,33 +51,33 @@ export function openSqlite({ file, readOnly }: SqliteOptions): SqlConnection {
   const database = new Kysely<Tables>({ dialect: new EmbeddedDialect(sqlite) });
   // Reads use a separate connection, because the writer's connection would expose an open transaction's uncommitted
   // data.
-  let reads = readOnly ? sqlite : undefined;
+  let readConnection = readOnly ? sqlite : undefined;
   let closed = false;
   const prepare = (query: { sql: string }) => {
-    reads ??= openForReading(file);
-    return reads.prepare(query.sql);
+    readConnection ??= openForReading(file);
+    return readConnection.prepare(query.sql);
   };
   return {
     database,
     prepareFirst: <Row>(query: { sql: string }) => {
       const statement = prepare(query);
-      const rowOf = readsArrays<Row>(statement);
+      const toRow = useArrayResults<Row>(statement);
       return async (parameters: readonly unknown[]) => {
         const values = statement.get(...(parameters as SQLInputValue[]));
-        return values === undefined ? undefined : rowOf(values);
+        return values === undefined ? undefined : toRow(values);
       };
     },
     prepareAll: <Row>(query: { sql: string }) => {
       const statement = prepare(query);
-      const rowOf = readsArrays<Row>(statement);
-      return async (parameters: readonly unknown[]) => statement.all(...(parameters as SQLInputValue[])).map(rowOf);
+      const toRow = useArrayResults<Row>(statement);
+      return async (parameters: readonly unknown[]) => statement.all(...(parameters as SQLInputValue[])).map(toRow);
     },
     isUniqueViolation: (error) =>
       typeof error === 'object' && error !== null && 'errcode' in error && UNIQUE_VIOLATIONS.has(Number(error.errcode)),
     close: async () => {
       if (closed) return;
       closed = true;
-      if (reads?.isOpen === true && reads !== sqlite) reads.close();
+      if (readConnection?.isOpen === true && readConnection !== sqlite) readConnection.close();
       // Kysely closes a database only if it was used; closing it here as well would throw.
       await database.destroy();
       if (sqlite.isOpen) sqlite.close();
@@ -90,12 +90,12 @@ export function openSqlite({ file, readOnly }: SqliteOptions): SqlConnection {
  * dictionary-mode object.
  * @returns a function that converts such an array to a row.
  */
-function readsArrays<Row>(statement: StatementSync): (values: unknown) => Row {
+function useArrayResults<Row>(statement: StatementSync): (values: unknown) => Row {
   statement.setReturnArrays(true);
   const names = statement.columns().map(({ name }) => name);
-  const blank = Object.fromEntries<unknown>(names.map((name) => [name, null]));
+  const template = Object.fromEntries<unknown>(names.map((name) => [name, null]));
   return (values) => {
-    const row = { ...blank };
+    const row = { ...template };
     for (let index = 0; index < names.length; index += 1) row[names[index] as string] = (values as unknown[])[index];
     return row as Row;
   };
@@ -112,7 +112,7 @@ function openForWriting(file: string): DatabaseSync {
   try {
     // When running as root, give the file to the directory's owner. SQLite then gives its -wal and -shm files the same
     // owner.
-    handOver(file, ownerOfFolder(dirname(file)));
+    chownFromRoot(file, ownerOfFolder(dirname(file)));
     // With FULL, an acknowledged write survives a host crash as well as a process crash.
     sqlite.exec(`PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA journal_size_limit = ${WAL_SIZE_LIMIT_BYTES};
       PRAGMA cache_size = -${CACHE_KIB}; PRAGMA foreign_keys = OFF`);
@@ -127,7 +127,7 @@ function openForWriting(file: string): DatabaseSync {
 class EmbeddedDialect extends SqliteDialect {
   readonly #sqlite: DatabaseSync;
   constructor(sqlite: DatabaseSync) {
-    super({ database: adapted(sqlite) });
+    super({ database: toKyselyDatabase(sqlite) });
     this.#sqlite = sqlite;
   }
   override createDriver() {
@@ -148,7 +148,7 @@ class EmbeddedAdapter extends SqliteAdapter {
 class EmbeddedDriver extends SqliteDriver {
   readonly #sqlite: DatabaseSync;
   constructor(sqlite: DatabaseSync) {
-    super({ database: adapted(sqlite) });
+    super({ database: toKyselyDatabase(sqlite) });
     this.#sqlite = sqlite;
   }
   override async beginTransaction(connection: DatabaseConnection) {
@@ -163,7 +163,7 @@ class EmbeddedDriver extends SqliteDriver {
 }
 
 /** Adapts node:sqlite to kysely's interface for SQLite. */
-function adapted(sqlite: DatabaseSync): SqliteDatabase {
+function toKyselyDatabase(sqlite: DatabaseSync): SqliteDatabase {
   const statements = statementCache(sqlite);
   return {
     close: () => sqlite.close(),
@@ -192,7 +192,7 @@ export function lockForWriting(file: string): () => void {
     throw new Error(`${file}.writer cannot be opened`, { cause });
   }
   try {
-    handOver(`${file}.writer`, ownerOfFolder(dirname(file)));
+    chownFromRoot(`${file}.writer`, ownerOfFolder(dirname(file)));
     lock.exec('PRAGMA journal_mode = DELETE; BEGIN EXCLUSIVE');
   } catch (cause) {
     lock.close();
@@ -208,8 +208,8 @@ export function lockForWriting(file: string): () => void {
 function statementCache(sqlite: DatabaseSync): (sql: string) => StatementSync {
   const statements = new LRUCache<string, StatementSync>({ max: STATEMENTS_MAX });
   return (sql) => {
-    const known = statements.get(sql);
-    if (known !== undefined) return known;
+    const cached = statements.get(sql);
+    if (cached !== undefined) return cached;
     const statement = sqlite.prepare(sql);
     statements.set(sql, statement);
     return statement;

@@ -1,7 +1,7 @@
 /** Adds planned nodes to a Cassandra cluster that has data. Each node receives its data before it serves reads. */
 
 import { groupByStartOrder, type PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
-import { ClusterRefused } from '../../../../app/cassandra/admin/gate.ts';
+import { ClusterRefused } from '../../../../app/cassandra/admin/wait-for-condition.ts';
 import { joinNode } from '../join-node.ts';
 import type { OperationContext } from '../operation.ts';
 import { repairNode } from '../repair/steps.ts';
@@ -17,15 +17,15 @@ export async function findNewNodes({
   hosts,
 }: Pick<OperationContext, 'plan' | 'hosts'>): Promise<readonly PlannedNode[]> {
   const statuses = await Promise.all(plan.nodes.map((node) => hosts.ask(node, 'status').catch(() => undefined)));
-  const view = statuses.find(
+  const clusterStatus = statuses.find(
     (status) => status?.operationMode === 'NORMAL' && status.keyspaces.includes('picl_claims'),
   );
-  if (view === undefined) {
+  if (clusterStatus === undefined) {
     throw new ClusterRefused('no initialized node responds: to create a cluster, run picl-idp cluster init');
   }
   return groupByStartOrder(plan, 1)
     .flat()
-    .filter(({ address }) => !view.members.includes(address) || view.joining.includes(address));
+    .filter(({ address }) => !clusterStatus.members.includes(address) || clusterStatus.joining.includes(address));
 }
 
 /**
@@ -65,6 +65,6 @@ export async function addNodes(context: OperationContext): Promise<readonly stri
 }
 
 async function repairRegion(dataCentre: string, context: OperationContext): Promise<void> {
-  for (const node of context.plan.nodes.filter((one) => one.dataCentre === dataCentre))
+  for (const node of context.plan.nodes.filter((candidate) => candidate.dataCentre === dataCentre))
     await repairNode(STEPS.fillReplica(node.name), node, context);
 }

@@ -14,8 +14,8 @@ export function addAndPrint(
 ): Promise<void> {
   return runOperation(environment, { ...options, ...terminal }, async (context) => {
     const { name, nodes } = context.plan;
-    const newcomers = await findNewNodes(context);
-    const names = newcomers.map((node) => node.name);
+    const newNodes = await findNewNodes(context);
+    const names = newNodes.map((node) => node.name);
     return {
       announcement:
         names.length === 0
@@ -28,7 +28,7 @@ export function addAndPrint(
               'Nodes join one at a time, and receive their data before they serve reads. The service stays available.',
             ],
       summary: () => ({ dryRun: options.dryRun, nodes: names }),
-      downNodes: newcomers,
+      downNodes: newNodes,
       run: addNodes,
       outcome: () => `all ${nodes.length} nodes have their data`,
     };

@@ -87,21 +87,21 @@ async function runInteractive({
 }: RunDeps & { input: NodeJS.ReadStream; prompt: string }) {
   const terminal: Interface = createInterface({ input, output: process.stdout, prompt });
   let pending = '';
-  const ask = () => {
+  const showPrompt = () => {
     terminal.setPrompt(pending === '' ? prompt : `${'...> '.padStart(prompt.length)}`);
     terminal.prompt();
   };
   terminal.on('SIGINT', () => {
     pending = '';
     process.stdout.write('\n');
-    ask();
+    showPrompt();
   });
-  ask();
+  showPrompt();
   for await (const line of terminal) {
     const { statements, rest } = splitStatements(`${pending}${line}\n`);
     await runAll(statements, { runner, output });
     pending = rest.trim() === '' ? '' : rest;
-    ask();
+    showPrompt();
   }
   return EXIT_OK;
 }

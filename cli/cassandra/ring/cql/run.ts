@@ -1,7 +1,7 @@
 /** Runs CQL statements and prints their results one page at a time. */
 
 import type cassandra from 'cassandra-driver';
-import { withoutControls } from '../../../../app/cli/log-search/line.ts';
+import { sanitizeForTerminal } from '../../../../app/cli/log-search/line.ts';
 import type { Output } from '../../../../app/cli/options.ts';
 import { STATEMENT_TIMEOUT_MS } from '../../../../app/storage/cassandra/migrate.ts';
 import { tableLines } from '../table-lines.ts';
@@ -26,41 +26,41 @@ const CONSISTENCY = /^(SERIAL\s+)?CONSISTENCY(?:\s+(\w+))?$/i;
 
 /** Consistency levels, by their names in the driver. */
 interface Levels {
-  consistency: keyof Allowed;
-  serialConsistency: keyof Allowed;
+  consistency: keyof DriverLevels;
+  serialConsistency: keyof DriverLevels;
 }
-type Allowed = typeof cassandra.types.consistencies;
+type DriverLevels = typeof cassandra.types.consistencies;
 
 export function createRunner(deps: RunnerDeps): CqlRunner {
   const levels: Levels = { consistency: 'localQuorum', serialConsistency: 'serial' };
   return {
     run: async (statement) => {
-      const [isChoice, serial, named] = CONSISTENCY.exec(statement) ?? [];
-      if (isChoice === undefined) return runStatement(statement, levels, deps);
-      const which = serial === undefined ? 'consistency' : 'serialConsistency';
-      if (named !== undefined) levels[which] = levelOf(which, named, deps.driver.types.consistencies);
-      if (!deps.json) deps.output.log(`${serial ?? ''}CONSISTENCY ${inCql(levels[which])}`);
+      const [match, serial, levelName] = CONSISTENCY.exec(statement) ?? [];
+      if (match === undefined) return runStatement(statement, levels, deps);
+      const setting = serial === undefined ? 'consistency' : 'serialConsistency';
+      if (levelName !== undefined) levels[setting] = parseLevel(setting, levelName, deps.driver.types.consistencies);
+      if (!deps.json) deps.output.log(`${serial ?? ''}CONSISTENCY ${toCqlName(levels[setting])}`);
     },
   };
 }
 
-function levelOf(which: keyof Levels, named: string, allowed: Allowed): keyof Allowed {
-  const names = Object.keys(allowed) as (keyof Allowed)[];
-  const known = which === 'consistency' ? names : names.filter((name) => /serial$/i.test(name));
-  const level = known.find((name) => inCql(name) === named.toUpperCase());
+function parseLevel(setting: keyof Levels, levelName: string, driverLevels: DriverLevels): keyof DriverLevels {
+  const names = Object.keys(driverLevels) as (keyof DriverLevels)[];
+  const validNames = setting === 'consistency' ? names : names.filter((name) => /serial$/i.test(name));
+  const level = validNames.find((name) => toCqlName(name) === levelName.toUpperCase());
   if (level !== undefined) return level;
-  throw new Error(`consistency: got ${named}, allowed: ${known.map(inCql).join(', ')}`);
+  throw new Error(`consistency: got ${levelName}, allowed: ${validNames.map(toCqlName).join(', ')}`);
 }
 
 async function runStatement(statement: string, levels: Levels, deps: RunnerDeps): Promise<void> {
   const { driver, client, json, output } = deps;
-  const { consistencies: allowed } = driver.types;
+  const { consistencies: driverLevels } = driver.types;
   let pageState: string | undefined;
   let count = 0;
   do {
     const result: cassandra.types.ResultSet = await client.execute(statement, [], {
-      consistency: allowed[levels.consistency],
-      serialConsistency: allowed[levels.serialConsistency],
+      consistency: driverLevels[levels.consistency],
+      serialConsistency: driverLevels[levels.serialConsistency],
       fetchSize: PAGE_ROWS,
       readTimeout: STATEMENT_TIMEOUT_MS,
       ...(pageState === undefined ? {} : { pageState }),
@@ -99,7 +99,7 @@ function printRows(
 }
 
 /** Converts `localQuorum` to `LOCAL_QUORUM`. */
-function inCql(level: string): string {
+function toCqlName(level: string): string {
   return level.replace(/[A-Z]/g, '_$&').toUpperCase();
 }
 
@@ -111,7 +111,7 @@ function plainValue(value: unknown): unknown {
   if (value instanceof Date) return value.toISOString();
   if (typeof value !== 'object') return value;
   if (Object.getPrototypeOf(value) === Object.prototype) {
-    return Object.fromEntries(Object.entries(value).map(([name, member]) => [name, plainValue(member)]));
+    return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, plainValue(field)]));
   }
   const number = Number(value);
   return 'toNumber' in value && Number.isSafeInteger(number) ? number : String(value);
@@ -120,7 +120,7 @@ function plainValue(value: unknown): unknown {
 /** Strips control characters, because user data could contain terminal escape sequences. */
 function cellText(value: unknown): string {
   const plain = plainValue(value);
-  return withoutControls(typeof plain === 'string' ? plain : JSON.stringify(plain));
+  return sanitizeForTerminal(typeof plain === 'string' ? plain : JSON.stringify(plain));
 }
 
 /** Returns a row's values in column order. */

@@ -19,16 +19,16 @@ const OPEN_BATCH = /^BEGIN\b(?![\s\S]*\bAPPLY\s+BATCH$)/i;
 
 export function splitStatements(text: string): SplitResult {
   const statements: string[] = [];
-  let open = '';
-  let openFrom = 0;
-  for (const { 0: part, index } of text.matchAll(TOKENS)) {
-    if (part === ';' && !OPEN_BATCH.test(open.trim())) {
-      if (open.trim() !== '') statements.push(open.trim());
-      open = '';
-      openFrom = index + 1;
-    } else open += COMMENT.test(part) ? ' ' : part;
+  let current = '';
+  let currentStart = 0;
+  for (const { 0: token, index } of text.matchAll(TOKENS)) {
+    if (token === ';' && !OPEN_BATCH.test(current.trim())) {
+      if (current.trim() !== '') statements.push(current.trim());
+      current = '';
+      currentStart = index + 1;
+    } else current += COMMENT.test(token) ? ' ' : token;
   }
-  return { statements, rest: open.trim() === '' && !isOpenComment(text) ? '' : text.slice(openFrom) };
+  return { statements, rest: current.trim() === '' && !isOpenComment(text) ? '' : text.slice(currentStart) };
 }
 
 /** Whether the text ends inside a block comment. */

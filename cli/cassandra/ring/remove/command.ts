@@ -3,7 +3,7 @@
  */
 
 import { servingRegions } from '../../../../app/cassandra/admin/cluster-plan.ts';
-import { ClusterRefused } from '../../../../app/cassandra/admin/gate.ts';
+import { ClusterRefused } from '../../../../app/cassandra/admin/wait-for-condition.ts';
 import { findNode } from '../find-node.ts';
 import {
   type ClusterContext,
@@ -53,10 +53,10 @@ function planNodeRemoval(name: string, options: OperationOptions, context: Clust
 function planRegionRemoval(region: string, options: OperationOptions, context: ClusterContext): Operation {
   const allowed = servingRegions(context.plan);
   if (!allowed.includes(region)) throw new ClusterRefused(`--region: got "${region}", allowed: ${allowed.join(', ')}`);
-  const lost = context.plan.nodes.filter(({ dataCentre }) => dataCentre === region);
+  const lostNodes = context.plan.nodes.filter(({ dataCentre }) => dataCentre === region);
   return {
     announcement: [
-      `${region} will be removed, with ${lost.map(({ name }) => name).join(', ')}. Expect five minutes, plus one per GiB.`,
+      `${region} will be removed, with ${lostNodes.map(({ name }) => name).join(', ')}. Expect five minutes, plus one per GiB.`,
       'DATA THAT ONLY THESE NODES HAVE WILL BE LOST. Other regions keep serving.',
       "These nodes must never start on their old volumes. Delete the region's VPC peering from the surviving side before AWS restores the region.",
     ],
@@ -64,7 +64,7 @@ function planRegionRemoval(region: string, options: OperationOptions, context: C
     // The lock needs a global quorum, which may be missing. Skipping it is safe, because all other commands refuse to
     // run while these nodes are down.
     skipLock: true,
-    downNodes: lost,
+    downNodes: lostNodes,
     run: (context) => removeRegion(region, context),
     outcome: () => `removed ${region}: use picl-idp ring add to rebuild it or to add another region`,
   };

@@ -10,10 +10,10 @@ import {
   serialMajority,
   servingRegions,
 } from '../../../../app/cassandra/admin/cluster-plan.ts';
-import { ClusterRefused, waitForCondition } from '../../../../app/cassandra/admin/gate.ts';
-import { dataCentresClause, readReplication } from '../../../../app/cassandra/admin/replication.ts';
+import { networkTopologyClause, readReplication } from '../../../../app/cassandra/admin/replication.ts';
 import { SYSTEM_KEYSPACES } from '../../../../app/cassandra/admin/steps/system-keyspaces.ts';
-import { activeFence, FENCES } from '../../../../app/storage/cassandra/fences.ts';
+import { ClusterRefused, waitForCondition } from '../../../../app/cassandra/admin/wait-for-condition.ts';
+import { activeFence, SELECT_FENCES } from '../../../../app/storage/cassandra/fences.ts';
 import { awaitAgreement } from '../../../../app/storage/cassandra/schema-agreement.ts';
 import type { OperationContext } from '../operation.ts';
 import { repairAll } from '../repair/steps.ts';
@@ -21,21 +21,21 @@ import { requireHealthyPeers } from '../require-healthy.ts';
 import { STEPS } from '../step-names.ts';
 import { runStep } from '../steps.ts';
 
-const LEAVE_MS_MAX = 12 * 3_600_000;
+const REMOVAL_TIMEOUT_MS = 12 * 3_600_000;
 
 /** @throws ClusterRefused if the node is the last in its rack or another node is unhealthy; GateClosed on a timeout. */
 export async function removeNode(node: PlannedNode, context: OperationContext): Promise<void> {
   const { plan, hosts, lock } = context;
-  const others = plan.nodes.filter(({ name }) => name !== node.name);
-  const isLastOfRegion = !others.some(({ dataCentre }) => dataCentre === node.dataCentre);
-  assertRemovable(node, context, { others, isLastOfRegion });
-  await requireHealthyPeers(others, { ...context, name: node.name });
+  const remainingNodes = plan.nodes.filter(({ name }) => name !== node.name);
+  const isLastOfRegion = !remainingNodes.some(({ dataCentre }) => dataCentre === node.dataCentre);
+  assertRemovable(node, context, { others: remainingNodes, isLastOfRegion });
+  await requireHealthyPeers(remainingNodes, { ...context, name: node.name });
   await lock?.record(`remove:leaving:${node.name}`);
   // Dropping the witness is safe: an old quorum (4 of 7) overlaps every new quorum (4 of 6) on another replica.
   if (isLastOfRegion) await dropReplicas(node.dataCentre, KEYSPACES, context);
-  const isAlive = (await hosts.ask(firstOf(others), 'status')).live.includes(node.address);
+  const isAlive = (await hosts.ask(requireFirstNode(remainingNodes), 'status')).live.includes(node.address);
   if (!isAlive && !isLastOfRegion) await repairAll(context, [node]);
-  await leave(node, { ...context, others, isAlive });
+  await removeFromCluster(node, { ...context, others: remainingNodes, isAlive });
   // Cassandra requires system_auth replicas in every data center that has a node, so drop these last.
   if (isLastOfRegion) await dropReplicas(node.dataCentre, SYSTEM_KEYSPACES, context);
   await runStep(STEPS.terminate(node.name), context, () => hosts.retire(node));
@@ -48,51 +48,51 @@ export async function removeNode(node: PlannedNode, context: OperationContext): 
  */
 export async function removeRegion(region: string, context: OperationContext): Promise<void> {
   const { plan, hosts, session } = context;
-  const lost = plan.nodes.filter(({ dataCentre }) => dataCentre === region);
-  const others = plan.nodes.filter((node) => !lost.includes(node));
+  const lostNodes = plan.nodes.filter(({ dataCentre }) => dataCentre === region);
+  const remainingNodes = plan.nodes.filter((node) => !lostNodes.includes(node));
   // If the region is added again, the fence keeps its services from serving incomplete data.
-  if (activeFence(await session.read(FENCES), servingRegions(plan))?.region !== region)
+  if (activeFence(await session.read(SELECT_FENCES), servingRegions(plan))?.region !== region)
     throw new ClusterRefused(`${region} is not fenced: run picl-idp region fence ${region} first`);
-  await requireHealthyPeers(others, { ...context, name: region });
-  const { live } = await hosts.ask(firstOf(others), 'status');
-  const alive = lost.filter(({ address }) => live.includes(address)).map(({ name }) => name);
+  await requireHealthyPeers(remainingNodes, { ...context, name: region });
+  const { live } = await hosts.ask(requireFirstNode(remainingNodes), 'status');
+  const alive = lostNodes.filter(({ address }) => live.includes(address)).map(({ name }) => name);
   if (alive.length > 0)
     throw new ClusterRefused(
       `${region} is not lost, because peers see ${alive.join(', ')} up: use picl-idp ring replace for single nodes`,
     );
   // Three of the four replicas that accepted an LWT may be lost. Repair before the quorum shrinks, so that the fourth
   // spreads the write. Without a global quorum, repair immediately afterwards instead.
-  const { left, needed } = serialMajority(replicationOf(plan, 'picl_claims'), region);
-  if (left >= needed) await repairAll(context, lost);
+  const { left: remainingReplicas, needed } = serialMajority(replicationOf(plan, 'picl_claims'), region);
+  if (remainingReplicas >= needed) await repairAll(context, lostNodes);
   await dropReplicas(region, KEYSPACES, context);
-  if (left < needed) await repairAll(context, lost);
-  for (const node of lost) await leave(node, { ...context, others, isAlive: false });
+  if (remainingReplicas < needed) await repairAll(context, lostNodes);
+  for (const node of lostNodes) await removeFromCluster(node, { ...context, others: remainingNodes, isAlive: false });
   await dropReplicas(region, SYSTEM_KEYSPACES, context);
 }
 
-function firstOf([other]: readonly PlannedNode[]): PlannedNode {
-  if (other === undefined) throw new ClusterRefused('cannot remove every node of the cluster');
-  return other;
+function requireFirstNode([peer]: readonly PlannedNode[]): PlannedNode {
+  if (peer === undefined) throw new ClusterRefused('cannot remove every node of the cluster');
+  return peer;
 }
 
-function leave(
+function removeFromCluster(
   node: PlannedNode,
   {
-    others,
+    others: remainingNodes,
     isAlive,
     ...context
   }: OperationContext & { readonly others: readonly PlannedNode[]; readonly isAlive: boolean },
 ): Promise<void> {
   const { hosts, clock } = context;
-  const other = firstOf(others);
+  const peer = requireFirstNode(remainingNodes);
   return runStep(STEPS.remove(node.name), context, (onWaiting) =>
-    waitForCondition({ what: `remove ${node.name}`, msMax: LEAVE_MS_MAX, clock, onWaiting }, async () => {
-      const views = await Promise.all(others.map((one) => hosts.ask(one, 'status')));
-      if (!views.some(({ members }) => members.includes(node.address))) return undefined;
+    waitForCondition({ what: `remove ${node.name}`, msMax: REMOVAL_TIMEOUT_MS, clock, onWaiting }, async () => {
+      const statuses = await Promise.all(remainingNodes.map((member) => hosts.ask(member, 'status')));
+      if (!statuses.some(({ members }) => members.includes(node.address))) return undefined;
       // `leave` is nodetool decommission, and `forget` is nodetool removenode.
       const { state } = isAlive
         ? await hosts.ask(node, 'leave')
-        : await hosts.ask(other, 'forget', { address: node.address });
+        : await hosts.ask(peer, 'forget', { address: node.address });
       return state === 'running' ? 'streaming its data to other nodes' : 'some peers still list the node';
     }),
   );
@@ -102,11 +102,14 @@ function leave(
 function assertRemovable(
   node: PlannedNode,
   { plan }: OperationContext,
-  { others, isLastOfRegion }: { readonly others: readonly PlannedNode[]; readonly isLastOfRegion: boolean },
+  {
+    others: remainingNodes,
+    isLastOfRegion,
+  }: { readonly others: readonly PlannedNode[]; readonly isLastOfRegion: boolean },
 ): void {
   const region = plan.dataCentres.find(({ name }) => name === node.dataCentre);
   if (isLastOfRegion && region?.holds === 'claims') return;
-  if (others.some(({ dataCentre, rack }) => dataCentre === node.dataCentre && rack === node.rack)) return;
+  if (remainingNodes.some(({ dataCentre, rack }) => dataCentre === node.dataCentre && rack === node.rack)) return;
   throw new ClusterRefused(
     `${node.name} is the only node in rack ${node.rack}, which holds one replica of ${node.dataCentre}: add another node to that rack first`,
   );
@@ -118,13 +121,13 @@ async function dropReplicas(
   { plan, session, clock }: OperationContext,
 ): Promise<void> {
   const nodes = plan.nodes.map(({ address }) => address);
-  const away = plan.nodes.filter((node) => node.dataCentre === dataCentre).map(({ address }) => address);
+  const removedAddresses = plan.nodes.filter((node) => node.dataCentre === dataCentre).map(({ address }) => address);
   for (const keyspace of keyspaces) {
-    const found = await readReplication(session, keyspace);
-    if (found?.strategy !== 'data-centres' || !(dataCentre in found.replicas)) continue;
-    await awaitAgreement(session, { nodes, away, ...clock });
-    const { [dataCentre]: _gone, ...left } = found.replicas;
-    await session.change(`ALTER KEYSPACE ${keyspace} WITH replication = ${dataCentresClause(left)}`);
+    const replication = await readReplication(session, keyspace);
+    if (replication?.strategy !== 'data-centres' || !(dataCentre in replication.replicas)) continue;
+    await awaitAgreement(session, { nodes, downNodes: removedAddresses, ...clock });
+    const { [dataCentre]: _gone, ...remainingReplicas } = replication.replicas;
+    await session.change(`ALTER KEYSPACE ${keyspace} WITH replication = ${networkTopologyClause(remainingReplicas)}`);
   }
-  await awaitAgreement(session, { nodes, away, ...clock });
+  await awaitAgreement(session, { nodes, downNodes: removedAddresses, ...clock });
 }

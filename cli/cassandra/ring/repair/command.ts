@@ -27,13 +27,13 @@ export async function repairAndPrint(
   // A repair is always safe, so it needs no confirmation.
   const unattended = { ...options, output, yes: true, dryRun: false, ask: async () => undefined };
   await runOperation(environment, unattended, ({ target, plan, hosts, clock }) => {
-    const only = name === undefined ? undefined : findNode(plan, name);
-    const nodes = only === undefined ? plan.nodes : [only];
+    const selectedNode = name === undefined ? undefined : findNode(plan, name);
+    const nodes = selectedNode === undefined ? plan.nodes : [selectedNode];
     const begunAt = new Date(begun ?? clock.now()).toISOString();
-    const resume = `npx picl-idp ring repair ${target.named}${name === undefined ? '' : ` --node ${name}`} --begun ${begunAt}`;
+    const resumeCommand = `npx picl-idp ring repair ${target.named}${name === undefined ? '' : ` --node ${name}`} --begun ${begunAt}`;
     return {
-      announcement: [...announcement(plan, only)],
-      resumeHint: [`If you interrupt this command, the node finishes its current repair. To resume: ${resume}`],
+      announcement: [...announcement(plan, selectedNode)],
+      resumeHint: [`If you interrupt this command, the node finishes its current repair. To resume: ${resumeCommand}`],
       summary: () => ({ begunAt, nodes: nodes.map((node) => node.name) }),
       beforeLock: async () => {
         if (nodes[0] !== undefined) await waitForPeers(nodes[0], { plan, hosts, clock, onProgress });
@@ -41,32 +41,32 @@ export async function repairAndPrint(
       onLockProgress: (state, detail) => onProgress({ node: 'the ring', keyspace: undefined, state, detail }),
       run: async (context) => {
         await requireSameMajorVersion(hosts, plan.nodes);
-        await repairCluster({ ...context, onProgress, only, since: begun });
+        await repairCluster({ ...context, onProgress, selectedNode, since: begun });
       },
       outcome: () => 'repaired',
     };
   });
 }
 
-function* announcement({ name, nodes }: ClusterPlan, only: PlannedNode | undefined): Iterable<string> {
-  yield only === undefined
+function* announcement({ name, nodes }: ClusterPlan, selectedNode: PlannedNode | undefined): Iterable<string> {
+  yield selectedNode === undefined
     ? `${name}: repairing the primary ranges of ${nodes.length} Cassandra nodes, one node at a time`
-    : `${name}: repairing all ranges that ${only.name} replicates`;
+    : `${name}: repairing all ranges that ${selectedNode.name} replicates`;
   yield 'The service stays available while every replica is read once. Expect one minute per node, plus one per GiB.';
 }
 
 function progressText({ node, keyspace, state, detail }: RepairProgress): string {
-  const what = keyspace === undefined ? node : `${node}: ${keyspace}`;
+  const label = keyspace === undefined ? node : `${node}: ${keyspace}`;
   switch (state) {
     case 'waiting':
-      return `${what}: waiting: ${detail}`;
+      return `${label}: waiting: ${detail}`;
     case 'warning':
-      return `${what}: WARNING: ${detail}`;
+      return `${label}: WARNING: ${detail}`;
     case 'begun':
-      return `${what}: repairing`;
+      return `${label}: repairing`;
     case 'already':
-      return `${what}: already repaired`;
+      return `${label}: already repaired`;
     case 'done':
-      return `${what}: done`;
+      return `${label}: done`;
   }
 }

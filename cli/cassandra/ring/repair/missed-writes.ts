@@ -20,7 +20,7 @@ export function droppedHintsFor(
 }
 
 /** Returns the most hints that any one peer has dropped for the node since its last manual repair started. */
-export function missedWritesOf({ node, overview }: NodeReport, reports: readonly NodeReport[]): number {
-  const counted = Object.entries(droppedHintsFor(node, reports));
-  return Math.max(0, ...counted.map(([counter, count]) => count - (overview?.hintsMadeUp?.[counter] ?? 0)));
+export function countMissedWrites({ node, overview }: NodeReport, reports: readonly NodeReport[]): number {
+  const droppedByPeer = Object.entries(droppedHintsFor(node, reports));
+  return Math.max(0, ...droppedByPeer.map(([peerKey, count]) => count - (overview?.hintsMadeUp?.[peerKey] ?? 0)));
 }

@@ -3,7 +3,7 @@
 import type { ClusterHosts } from '../../../../app/cassandra/admin/cluster-hosts.ts';
 import type { ClusterPlan, PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
 import type { CqlSession } from '../../../../app/cassandra/admin/cql-session.ts';
-import { type Clock, ClusterRefused, waitForCondition } from '../../../../app/cassandra/admin/gate.ts';
+import { type Clock, ClusterRefused, waitForCondition } from '../../../../app/cassandra/admin/wait-for-condition.ts';
 import type { NodeParameters } from '../../../../app/cassandra/node/commands/table.ts';
 import { surveyNodes } from '../survey.ts';
 import { droppedHintsFor } from './missed-writes.ts';
@@ -12,7 +12,7 @@ import { type RepairQuery, repairedSince } from './repaired-since.ts';
 /** `picl_claims` comes first, because its account rows determine who can sign in. */
 const REPAIRED_KEYSPACES = ['picl_claims', 'picl', 'system_auth', 'system_distributed'];
 /** A region that was down for days has a lot of data to receive. */
-const KEYSPACE_MS_MAX = 12 * 3_600_000;
+const KEYSPACE_TIMEOUT_MS = 12 * 3_600_000;
 /** Allows for a peer that is restarting. */
 const PEERS_TIMEOUT_MS = 900_000;
 /** Polling backs off, because a small cluster finishes in seconds and a large one takes much longer. */
@@ -26,7 +26,7 @@ const POLL_BACKOFF = 1.2;
  */
 const ATTEMPTS_MAX = 3;
 /** This wait reason is not printed, because the start of the repair was already reported. */
-const RUNS = 'the repair is running';
+const RUNNING_REASON = 'the repair is running';
 
 export interface RepairProgress {
   readonly node: string;
@@ -42,7 +42,7 @@ interface RepairContext {
   readonly hosts: ClusterHosts;
   readonly session: Pick<CqlSession, 'read'>;
   /** Repairs all ranges of this node. @default - the primary ranges of every node */
-  readonly only: PlannedNode | undefined;
+  readonly selectedNode: PlannedNode | undefined;
   /** Skips what was repaired manually since this time, in ms. @default - skips nothing */
   readonly since: number | undefined;
   /** Skips replicas that are down. @default false, so the repair fails if one is down */
@@ -56,11 +56,11 @@ interface RepairContext {
  * minutes.
  */
 export async function repairCluster(context: RepairContext): Promise<void> {
-  const { plan, hosts, only, onProgress } = context;
-  const nodes = only === undefined ? plan.nodes : [only];
+  const { plan, hosts, selectedNode, onProgress } = context;
+  const nodes = selectedNode === undefined ? plan.nodes : [selectedNode];
   // Only an uninterrupted repair with all replicas is certain to cover the hints dropped so far.
   const isComplete = context.since === undefined && context.withoutAway !== true;
-  const before = isComplete ? await surveyNodes(hosts, plan.nodes) : [];
+  const reportsBeforeRepair = isComplete ? await surveyNodes(hosts, plan.nodes) : [];
   for (const node of nodes) {
     await waitForPeers(node, context);
     const { keyspaces } = await hosts.ask(node, 'status');
@@ -71,8 +71,8 @@ export async function repairCluster(context: RepairContext): Promise<void> {
     onProgress({ node: node.name, keyspace: undefined, state: 'done' });
   }
   for (const node of nodes) {
-    const hintsMadeUp = droppedHintsFor(node, before);
-    if (Object.keys(hintsMadeUp).length > 0) await hosts.ask(node, 'repair-note-hints', { hintsMadeUp });
+    const coveredHints = droppedHintsFor(node, reportsBeforeRepair);
+    if (Object.keys(coveredHints).length > 0) await hosts.ask(node, 'repair-note-hints', { hintsMadeUp: coveredHints });
   }
 }
 
@@ -90,27 +90,36 @@ export async function waitForPeers(
 }
 
 async function repairKeyspace(node: PlannedNode, keyspace: string, context: RepairContext): Promise<void> {
-  const { hosts, session, only, since, withoutAway = false, clock, onProgress } = context;
-  const ranges = only === undefined ? 'primary' : 'own';
+  const { hosts, session, selectedNode, since, withoutAway: skipDownReplicas = false, clock, onProgress } = context;
+  const ranges = selectedNode === undefined ? 'primary' : 'own';
   const report = (state: RepairProgress['state'], detail?: string) =>
     onProgress({ node: node.name, keyspace, state, ...(detail === undefined ? {} : { detail }) });
-  const waits = { what: `repair ${keyspace} of ${node.name}`, msMax: KEYSPACE_MS_MAX, clock: withBackoff(clock) };
+  const waitOptions = {
+    what: `repair ${keyspace} of ${node.name}`,
+    msMax: KEYSPACE_TIMEOUT_MS,
+    clock: withBackoff(clock),
+  };
   const onWaiting = (detail: string) => {
-    if (detail !== RUNS) report('waiting', detail);
+    if (detail !== RUNNING_REASON) report('waiting', detail);
   };
   if (since !== undefined) {
-    const asked: RepairQuery = { keyspace, address: node.address, ranges, since };
-    await waitForCondition({ ...waits, onWaiting }, async () =>
-      (await repairedSince(session, asked)) === 'running' ? 'an earlier repair is still running' : undefined,
+    const historyQuery: RepairQuery = { keyspace, address: node.address, ranges, since };
+    await waitForCondition({ ...waitOptions, onWaiting }, async () =>
+      (await repairedSince(session, historyQuery)) === 'running' ? 'an earlier repair is still running' : undefined,
     );
-    if ((await repairedSince(session, asked)) === 'done') return report('already');
+    if ((await repairedSince(session, historyQuery)) === 'done') return report('already');
   }
   report('begun');
-  const request = { keyspace, what: 'rows', ranges, ...(withoutAway ? { withoutAway } : {}) } as const;
+  const request = {
+    keyspace,
+    what: 'rows',
+    ranges,
+    ...(skipDownReplicas ? { withoutAway: skipDownReplicas } : {}),
+  } as const;
   for (let attempt = 1; ; attempt += 1) {
-    const failure = await tryRepair(node, request, { hosts, waits: { ...waits, onWaiting } });
+    const failure = await tryRepair(node, request, { hosts, waits: { ...waitOptions, onWaiting } });
     if (failure === undefined) return report('done');
-    if (attempt === ATTEMPTS_MAX) throw notRepaired(node, keyspace, failure);
+    if (attempt === ATTEMPTS_MAX) throw repairError(node, keyspace, failure);
     report('waiting', `retrying: ${failure}`);
   }
 }
@@ -122,26 +131,29 @@ async function repairKeyspace(node: PlannedNode, keyspace: string, context: Repa
 async function tryRepair(
   node: PlannedNode,
   request: NodeParameters<'repair-begin'>,
-  { hosts, waits }: { readonly hosts: ClusterHosts; readonly waits: Parameters<typeof waitForCondition>[0] },
+  {
+    hosts,
+    waits: waitOptions,
+  }: { readonly hosts: ClusterHosts; readonly waits: Parameters<typeof waitForCondition>[0] },
 ): Promise<string | undefined> {
   const { number, startedAt } = await hosts.ask(node, 'repair-begin', request);
   // Repair number 0 means that there are no other replicas.
   if (number === 0) return undefined;
   let failure: string | undefined;
-  await waitForCondition(waits, async () => {
+  await waitForCondition(waitOptions, async () => {
     const status = await hosts.ask(node, 'repair-look', { number });
-    const isLost = startedAt === undefined ? status.state === 'unknown' : status.startedAt !== startedAt;
-    if (isLost) throw notRepaired(node, request.keyspace, 'Cassandra restarted during the repair');
+    const hasRestarted = startedAt === undefined ? status.state === 'unknown' : status.startedAt !== startedAt;
+    if (hasRestarted) throw repairError(node, request.keyspace, 'Cassandra restarted during the repair');
     // Remove the long list of token ranges from the message.
     if (status.state === 'failed') failure = status.said.replace(/ for range \[.*\]\]/, '');
     // The state is `unknown` while the repair is queued.
-    return status.state === 'running' || status.state === 'unknown' ? RUNS : undefined;
+    return status.state === 'running' || status.state === 'unknown' ? RUNNING_REASON : undefined;
   });
   return failure;
 }
 
-function notRepaired({ name }: PlannedNode, keyspace: string, why: string): ClusterRefused {
-  return new ClusterRefused(`the repair of ${keyspace} on ${name} failed: ${why}`);
+function repairError({ name }: PlannedNode, keyspace: string, reason: string): ClusterRefused {
+  return new ClusterRefused(`the repair of ${keyspace} on ${name} failed: ${reason}`);
 }
 
 /** Wraps a clock so that its sleeps back off exponentially. */
@@ -149,9 +161,9 @@ function withBackoff(clock: Clock): Clock {
   let ms = INITIAL_POLL_MS;
   return {
     now: clock.now,
-    sleep: (asked) => {
+    sleep: (requestedMs) => {
       const next = ms;
-      ms = Math.min(Math.ceil(POLL_BACKOFF * ms), Math.max(asked, MAX_POLL_MS));
+      ms = Math.min(Math.ceil(POLL_BACKOFF * ms), Math.max(requestedMs, MAX_POLL_MS));
       return clock.sleep(next);
     },
   };

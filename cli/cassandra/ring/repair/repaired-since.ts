@@ -27,9 +27,9 @@ export async function repairedSince(
     'SELECT parent_id, coordinator FROM system_distributed.repair_history WHERE keyspace_name = ? AND columnfamily_name = ? AND id > minTimeuuid(?)',
     [keyspace, String(tables[0]?.['table_name']), new Date(since)],
   );
-  const own = history.filter(({ coordinator }) => String(coordinator) === address);
+  const coordinatedByNode = history.filter(({ coordinator }) => String(coordinator) === address);
   const repairs = await Promise.all(
-    [...new Set(own.map((part) => String(part['parent_id'])))].map((id) =>
+    [...new Set(coordinatedByNode.map((row) => String(row['parent_id'])))].map((id) =>
       session.read(
         'SELECT finished_at, exception_message, options FROM system_distributed.parent_repair_history WHERE parent_id = ?',
         [id],
@@ -51,7 +51,7 @@ function isManual(ranges: RepairQuery['ranges']): (row: Row) => boolean {
   };
 }
 
-function stateOf({ finished_at: finishedAt, exception_message: fault }: Row): 'done' | 'running' | 'failed' {
-  if (fault !== null && fault !== undefined) return 'failed';
+function stateOf({ finished_at: finishedAt, exception_message: errorMessage }: Row): 'done' | 'running' | 'failed' {
+  if (errorMessage !== null && errorMessage !== undefined) return 'failed';
   return finishedAt === null || finishedAt === undefined ? 'running' : 'done';
 }

@@ -2,7 +2,7 @@
 
 import { type ClusterPlan, type PlannedNode, servingRegions } from '../../../../app/cassandra/admin/cluster-plan.ts';
 import type { CqlSession } from '../../../../app/cassandra/admin/cql-session.ts';
-import { waitForCondition } from '../../../../app/cassandra/admin/gate.ts';
+import { waitForCondition } from '../../../../app/cassandra/admin/wait-for-condition.ts';
 import { STEPS, type StepName } from '../step-names.ts';
 import { runStep, type StepContext } from '../steps.ts';
 import { type RepairProgress, repairCluster } from './repair.ts';
@@ -13,49 +13,49 @@ type RepairStepContext = StepContext & { readonly session: Pick<CqlSession, 'rea
 const MARK_DOWN_TIMEOUT_MS = 600_000;
 
 /** Repairs every range that a node replicates. */
-export function repairNode(step: StepName, only: PlannedNode, context: RepairStepContext): Promise<void> {
+export function repairNode(step: StepName, targetNode: PlannedNode, context: RepairStepContext): Promise<void> {
   return runStep(step, context, (onWaiting) =>
-    repairCluster({ ...context, only, since: undefined, onProgress: toWaitMessages(onWaiting) }),
+    repairCluster({ ...context, selectedNode: targetNode, since: undefined, onProgress: toWaitMessages(onWaiting) }),
   );
 }
 
 /**
  * Repairs all data and Paxos state. A write may have reached only two of three replicas. If one of those is lost, the
  * repair copies the write to the third.
- * @param lost nodes to exclude.
+ * @param lostNodes nodes to exclude.
  */
-export function repairAll(context: RepairStepContext, lost: readonly PlannedNode[] = []): Promise<void> {
+export function repairAll(context: RepairStepContext, lostNodes: readonly PlannedNode[] = []): Promise<void> {
   const { hosts, clock } = context;
-  const plan = { ...context.plan, nodes: context.plan.nodes.filter((node) => !lost.includes(node)) };
-  const withoutAway = lost.length > 0;
-  return runStep(withoutAway ? STEPS.repairOthers : STEPS.repairAll, context, async (onWaiting) => {
+  const plan = { ...context.plan, nodes: context.plan.nodes.filter((node) => !lostNodes.includes(node)) };
+  const skipDownReplicas = lostNodes.length > 0;
+  return runStep(skipDownReplicas ? STEPS.repairOthers : STEPS.repairAll, context, async (onWaiting) => {
     // A repair would wait for a dead node that is still marked up, and then fail.
-    for (const { name, address } of lost) {
+    for (const { name, address } of lostNodes) {
       await waitForCondition(
         { what: `${name} marked as down`, msMax: MARK_DOWN_TIMEOUT_MS, clock, onWaiting },
         async () => {
-          const views = await Promise.all(plan.nodes.map((other) => hosts.ask(other, 'status')));
-          return views.some(({ live }) => live.includes(address)) ? `peers still see ${name} up` : undefined;
+          const statuses = await Promise.all(plan.nodes.map((other) => hosts.ask(other, 'status')));
+          return statuses.some(({ live }) => live.includes(address)) ? `peers still see ${name} up` : undefined;
         },
       );
     }
-    for (const only of findIntactRack(context.plan, lost))
+    for (const targetNode of findIntactRack(context.plan, lostNodes))
       await repairCluster({
         ...context,
         plan,
-        only,
+        selectedNode: targetNode,
         since: undefined,
-        withoutAway,
+        withoutAway: skipDownReplicas,
         onProgress: toWaitMessages(onWaiting),
       });
   });
 }
 
 /** Returns the nodes of a rack that has no lost node. Together they hold one replica of every row. */
-function findIntactRack(plan: ClusterPlan, lost: readonly PlannedNode[]): readonly PlannedNode[] {
+function findIntactRack(plan: ClusterPlan, lostNodes: readonly PlannedNode[]): readonly PlannedNode[] {
   const serving = plan.nodes.filter(({ dataCentre }) => servingRegions(plan).includes(dataCentre));
   const racks = Map.groupBy(serving, ({ dataCentre, rack }) => `${dataCentre} ${rack}`);
-  return [...racks.values()].find((nodes) => !nodes.some((node) => lost.includes(node))) ?? [];
+  return [...racks.values()].find((nodes) => !nodes.some((node) => lostNodes.includes(node))) ?? [];
 }
 
 /** Converts repair progress to wait messages that name the current keyspace. */

@@ -5,7 +5,7 @@
 
 import type { PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
 import type { CqlSession } from '../../../../app/cassandra/admin/cql-session.ts';
-import { ClusterRefused } from '../../../../app/cassandra/admin/gate.ts';
+import { ClusterRefused } from '../../../../app/cassandra/admin/wait-for-condition.ts';
 import type { Admission } from '../../../../app/cassandra/node/configuration/admit.ts';
 import { explain } from '../../../../app/cli/explain.ts';
 import { joinNode } from '../join-node.ts';
@@ -34,15 +34,15 @@ type Stage = (typeof STAGES)[number];
 export async function replaceNode(context: ReplaceContext): Promise<void> {
   const { plan, node, newVolume, hosts, lock } = context;
   const stateAt = (stage: Stage) => `replace:${stage}:${node.name}` as const;
-  const others = plan.nodes.filter(({ name }) => name !== node.name);
-  await requireHealthyPeers(others, { ...context, name: node.name });
-  const recorded = STAGES.find((stage) => wasInterruptedAt(lock, stateAt(stage)));
-  const resumeAt = recorded !== undefined && (await isLostAgain(context)) ? undefined : recorded;
+  const peers = plan.nodes.filter(({ name }) => name !== node.name);
+  await requireHealthyPeers(peers, { ...context, name: node.name });
+  const recordedStage = STAGES.find((stage) => wasInterruptedAt(lock, stateAt(stage)));
+  const resumeAt = recordedStage !== undefined && (await isLostAgain(context)) ? undefined : recordedStage;
   if (resumeAt === undefined || resumeAt === 'pre-repair') {
-    const volume = await inspectVolume(context);
-    if (volume !== 'joining') {
+    const volumeState = await inspectVolume(context);
+    if (volumeState !== 'joining') {
       await lock?.record(stateAt('pre-repair'));
-      if (newVolume && volume !== 'empty')
+      if (newVolume && volumeState !== 'empty')
         await runStep(STEPS.replaceVolume(node.name), context, () => hosts.newVolume(node));
       // Repair only after the node has stopped. Otherwise a write that it acknowledged could be left with one replica.
       await repairAll(context, [node]);
@@ -64,23 +64,23 @@ export async function replaceNode(context: ReplaceContext): Promise<void> {
 /** Whether the node has lost its data again since the interrupted run, which may be months ago. */
 async function isLostAgain({ node, newVolume, hosts }: ReplaceContext): Promise<boolean> {
   // Without a join mode, `admit` only reads the volume's state.
-  const volume = await hosts.admit(node).catch(() => undefined);
-  if (volume === 'empty') return true;
-  return newVolume && volume !== 'joining' && (await describeUnhealthy(hosts, [node])) !== undefined;
+  const volumeState = await hosts.admit(node).catch(() => undefined);
+  if (volumeState === 'empty') return true;
+  return newVolume && volumeState !== 'joining' && (await describeUnhealthy(hosts, [node])) !== undefined;
 }
 
 /** @throws ClusterRefused unless the volume is empty, is still streaming, or will be replaced. */
 async function inspectVolume({ node, newVolume, hosts }: ReplaceContext): Promise<Admission | 'unknown' | undefined> {
-  let why = `${node.name} still has data`;
+  let reason = `${node.name} still has data`;
   try {
-    const volume = await hosts.admit(node);
+    const volumeState = await hosts.admit(node);
     // An abandoned restore also reports `joining`, but has no stream to resume.
-    const isRestoring = volume === 'joining' && (await hosts.ask(node, 'restore-look')).stage !== 'none';
+    const isRestoring = volumeState === 'joining' && (await hosts.ask(node, 'restore-look')).stage !== 'none';
     if (isRestoring && newVolume) return 'restored';
-    if (volume === 'empty' || (volume === 'joining' && !isRestoring) || newVolume) return volume;
+    if (volumeState === 'empty' || (volumeState === 'joining' && !isRestoring) || newVolume) return volumeState;
   } catch (error) {
     if (newVolume) return undefined;
-    why = `cannot inspect the volume of ${node.name}: ${explain(error)}`;
+    reason = `cannot inspect the volume of ${node.name}: ${explain(error)}`;
   }
-  throw new ClusterRefused(`${why}; pass --new-volume to replace the volume anyway`);
+  throw new ClusterRefused(`${reason}; pass --new-volume to replace the volume anyway`);
 }

@@ -5,12 +5,12 @@
  */
 
 import type { ClusterPlan, PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
-import { ClusterRefused } from '../../../../app/cassandra/admin/gate.ts';
+import { ClusterRefused } from '../../../../app/cassandra/admin/wait-for-condition.ts';
 import { MAX_DOWNTIME_DAYS } from '../../../../app/cassandra/node/configuration/volume.ts';
 import { joinNode } from '../join-node.ts';
 import { STEPS } from '../step-names.ts';
 import { awaitStep, type StepContext } from '../steps.ts';
-import { describeUnhealthy, statusAtStart } from '../survey.ts';
+import { describeUnhealthy, readStatusDuringStartup } from '../survey.ts';
 import { type BackupSet, requireBackupQuorum } from './backup-sets.ts';
 import { isAtStage, prepareVolumes, type RestoreState, readRestoreState, switchVolume } from './volumes.ts';
 
@@ -19,7 +19,7 @@ export interface RestoreContext extends StepContext {
    * Locks services out of the old cluster. `wasClosed` means that an interrupted run already did this and switched a
    * region to restored volumes, so that region cannot be queried.
    */
-  readonly close: (how: { readonly wasClosed: boolean }) => Promise<void>;
+  readonly close: (options: { readonly wasClosed: boolean }) => Promise<void>;
   /** Reopens the restored cluster once all its nodes are up. */
   readonly open: (plan: ClusterPlan) => Promise<void>;
 }
@@ -31,20 +31,25 @@ export interface RestoreContext extends StepContext {
 export async function restoreCluster(set: Pick<BackupSet, 'at' | 'backups'>, context: RestoreContext): Promise<void> {
   const { plan, hosts, onProgress } = context;
   await switchVolumes(set.backups, context);
-  const restored = await discardStaleBackups(set, context);
-  await Promise.all(restored.map((node) => hosts.admit(node, 'restore-ring')));
+  const restoredNodes = await discardStaleBackups(set, context);
+  await Promise.all(restoredNodes.map((node) => hosts.admit(node, 'restore-ring')));
   await awaitStep(STEPS.startRestored, context, async () => {
-    for (const node of restored)
-      await statusAtStart(hosts, node).catch((cause: unknown) => Promise.reject(new Error(node.name, { cause })));
-    return describeUnhealthy(hosts, restored);
+    for (const node of restoredNodes)
+      await readStatusDuringStartup(hosts, node).catch((cause: unknown) =>
+        Promise.reject(new Error(node.name, { cause })),
+      );
+    return describeUnhealthy(hosts, restoredNodes);
   });
-  const nodes = await membersOf(restored, context);
-  const empty = nodes.filter((node) => !restored.includes(node));
-  requireBackupQuorum(plan, { backedUp: restored.map(({ name }) => name), without: empty.map(({ name }) => name) });
-  const together = [...restored];
-  for (const node of empty) {
-    together.push(node);
-    await joinNode(node, context, { mode: 'replace', members: together, mayHaveJoined: true });
+  const nodes = await findMembersAtBackupTime(restoredNodes, context);
+  const emptyNodes = nodes.filter((node) => !restoredNodes.includes(node));
+  requireBackupQuorum(plan, {
+    backedUp: restoredNodes.map(({ name }) => name),
+    without: emptyNodes.map(({ name }) => name),
+  });
+  const joinedNodes = [...restoredNodes];
+  for (const node of emptyNodes) {
+    joinedNodes.push(node);
+    await joinNode(node, context, { mode: 'replace', members: joinedNodes, mayHaveJoined: true });
   }
   const dataCentres = plan.dataCentres.filter(({ name }) => nodes.some(({ dataCentre }) => dataCentre === name));
   await context.open({ ...plan, dataCentres, nodes });
@@ -59,35 +64,36 @@ export async function restoreCluster(set: Pick<BackupSet, 'at' | 'backups'>, con
 }
 
 async function switchVolumes(backups: BackupSet['backups'], context: RestoreContext): Promise<void> {
-  const seen = await Promise.all(
+  const nodeStates = await Promise.all(
     context.plan.nodes.map(async (node) => ({
       node,
       backup: backups.get(node.name),
       volume: await readRestoreState(node, context),
     })),
   );
-  const usesOtherBackup = seen.some(
+  const usesOtherBackup = nodeStates.some(
     ({ volume, backup }) => volume.stage === 'restore-ring' && volume.backup !== backup?.id,
   );
   // No node is admitted until all nodes have their new volumes, so one admitted node shows that an earlier run
   // completed the switch.
-  const hasStarted = !usesOtherBackup && seen.some(({ volume }) => volume.stage === 'restore-ring');
-  const regionsWith = (matches: (volume: RestoreState) => boolean) =>
+  const hasStarted = !usesOtherBackup && nodeStates.some(({ volume }) => volume.stage === 'restore-ring');
+  const regionsWithQuorumOf = (matches: (volume: RestoreState) => boolean) =>
     context.plan.dataCentres.filter(
       ({ name, holds, replicationFactor }) =>
         holds === 'everything' &&
-        2 * seen.filter(({ node, volume }) => node.dataCentre === name && matches(volume)).length > replicationFactor,
+        2 * nodeStates.filter(({ node, volume }) => node.dataCentre === name && matches(volume)).length >
+          replicationFactor,
     );
-  const mayServe = regionsWith(({ stage }) => stage !== 'waits' && stage !== 'no volume').length > 0;
-  const lacking = seen.filter(({ volume, backup }) =>
+  const mayStillServe = regionsWithQuorumOf(({ stage }) => stage !== 'waits' && stage !== 'no volume').length > 0;
+  const nodesToSwitch = nodeStates.filter(({ volume, backup }) =>
     hasStarted ? backup !== undefined && volume.backup !== backup.id : !isAtStage(volume, backup, 'waits'),
   );
   // Create all volumes before stopping any node, so that the cluster keeps serving if a volume cannot be created.
-  await prepareVolumes(lacking, context);
+  await prepareVolumes(nodesToSwitch, context);
   // Skip this if an earlier run has closed the old cluster and too few of its nodes remain to query.
-  if (!hasStarted && (mayServe || !seen.some(({ volume }) => volume.stage === 'waits')))
-    await context.close({ wasClosed: regionsWith(({ stage }) => stage === 'waits').length > 0 });
-  await Promise.all(lacking.map(({ node, backup }) => switchVolume(node, backup, context)));
+  if (!hasStarted && (mayStillServe || !nodeStates.some(({ volume }) => volume.stage === 'waits')))
+    await context.close({ wasClosed: regionsWithQuorumOf(({ stage }) => stage === 'waits').length > 0 });
+  await Promise.all(nodesToSwitch.map(({ node, backup }) => switchVolume(node, backup, context)));
 }
 
 /**
@@ -99,9 +105,11 @@ async function discardStaleBackups(
   context: StepContext,
 ): Promise<readonly PlannedNode[]> {
   const nodes = context.plan.nodes.filter(({ name }) => backups.has(name));
-  const times = await Promise.all(nodes.map(async (node) => (await context.hosts.ask(node, 'restore-look')).memberAt));
-  const oldest = Math.max(1, Math.min(at, Math.max(...times)) - MAX_DOWNTIME_DAYS * 86_400_000);
-  const stale = nodes.filter((_, index) => (times[index] ?? 0) < oldest);
+  const lastUpTimes = await Promise.all(
+    nodes.map(async (node) => (await context.hosts.ask(node, 'restore-look')).memberAt),
+  );
+  const cutoff = Math.max(1, Math.min(at, Math.max(...lastUpTimes)) - MAX_DOWNTIME_DAYS * 86_400_000);
+  const stale = nodes.filter((_, index) => (lastUpTimes[index] ?? 0) < cutoff);
   await prepareVolumes(
     stale.map((node) => ({ node, backup: undefined })),
     context,
@@ -111,11 +119,11 @@ async function discardStaleBackups(
 }
 
 /** Returns the planned nodes that were members at backup time. @throws ClusterRefused if there were other members. */
-async function membersOf(
-  restored: readonly PlannedNode[],
+async function findMembersAtBackupTime(
+  restoredNodes: readonly PlannedNode[],
   { plan, hosts }: StepContext,
 ): Promise<readonly PlannedNode[]> {
-  const statuses = await Promise.all(restored.map((node) => hosts.ask(node, 'status')));
+  const statuses = await Promise.all(restoredNodes.map((node) => hosts.ask(node, 'status')));
   const members = new Set(statuses.flatMap((status) => status.members));
   const unplanned = [...members].filter((member) => !plan.nodes.some(({ address }) => address === member));
   if (unplanned.length === 0) return plan.nodes.filter(({ address }) => members.has(address));

@@ -4,7 +4,7 @@
  */
 
 import { type ClusterPlan, servingRegions } from '../../../../app/cassandra/admin/cluster-plan.ts';
-import { ClusterRefused } from '../../../../app/cassandra/admin/gate.ts';
+import { ClusterRefused } from '../../../../app/cassandra/admin/wait-for-condition.ts';
 import { BACKUP_TIME_TAG, type Backup, type Backups } from '../../cluster/target.ts';
 
 export interface BackupSet {
@@ -27,43 +27,45 @@ const MAX_SET_SPAN_MS = 2 * 3_600_000;
  * nightly set.
  */
 export function backupSets(backups: Backups): readonly BackupSet[] {
-  const all = [...backups].flatMap(([node, own]) => own.map(({ at }) => ({ node, at })));
-  const begun: { readonly at: number; readonly nodes: Set<string> }[] = [];
-  for (const { node, at } of all.sort((one, other) => one.at - other.at)) {
-    const last = begun.at(-1);
-    if (last === undefined || last.nodes.has(node) || at - last.at > MAX_SET_SPAN_MS)
-      begun.push({ at, nodes: new Set([node]) });
-    else last.nodes.add(node);
+  const allSnapshots = [...backups].flatMap(([node, nodeBackups]) => nodeBackups.map(({ at }) => ({ node, at })));
+  const groups: { readonly at: number; readonly nodes: Set<string> }[] = [];
+  for (const { node, at } of allSnapshots.sort((left, right) => left.at - right.at)) {
+    const lastGroup = groups.at(-1);
+    if (lastGroup === undefined || lastGroup.nodes.has(node) || at - lastGroup.at > MAX_SET_SPAN_MS)
+      groups.push({ at, nodes: new Set([node]) });
+    else lastGroup.nodes.add(node);
   }
   // A copy can have the same time as its original, and two sets must not have the same name.
-  const distinct = begun.filter(({ at }, index) => index === 0 || timeText(at) !== timeText(begun[index - 1]?.at ?? 0));
+  const distinct = groups.filter(
+    ({ at }, index) => index === 0 || formatBackupTime(at) !== formatBackupTime(groups[index - 1]?.at ?? 0),
+  );
   return distinct.map(({ at }) => {
-    const apart = (backup: Backup) => Math.abs(backup.at - at);
-    const nearest = [...backups].flatMap(([node, own]) => {
-      const [backup] = own.toSorted((one, other) => apart(one) - apart(other));
-      return backup !== undefined && apart(backup) <= MAX_SET_SPAN_MS ? [[node, backup] as const] : [];
+    const distanceMs = (backup: Backup) => Math.abs(backup.at - at);
+    const nearest = [...backups].flatMap(([node, nodeBackups]) => {
+      const [backup] = nodeBackups.toSorted((left, right) => distanceMs(left) - distanceMs(right));
+      return backup !== undefined && distanceMs(backup) <= MAX_SET_SPAN_MS ? [[node, backup] as const] : [];
     });
-    const chosen = new Map(nearest);
+    const backupsByNode = new Map(nearest);
     const failed = [...backups]
-      .filter(([node, own]) => !chosen.has(node) && own.some((one) => one.at < at))
+      .filter(([node, nodeBackups]) => !backupsByNode.has(node) && nodeBackups.some((backup) => backup.at < at))
       .map(([node]) => node);
-    const until = timeText(Math.max(...nearest.map(([, backup]) => backup.at)));
-    return { name: timeText(at), at, until, failed, backups: chosen };
+    const until = formatBackupTime(Math.max(...nearest.map(([, backup]) => backup.at)));
+    return { name: formatBackupTime(at), at, until, failed, backups: backupsByNode };
   });
 }
 
 /** Formats a time as ISO 8601 without milliseconds. */
-export function timeText(ms: number): string {
+export function formatBackupTime(ms: number): string {
   return new Date(ms).toISOString().replace(/\.\d+/, '');
 }
 
-/** @param typed a set's name or a unique prefix of it. @throws ClusterRefused listing the candidates. */
-export function findBackupSet(sets: readonly BackupSet[], typed: string): BackupSet {
-  const begin = typed.trim().toUpperCase().replace(' ', 'T');
-  const found = sets.filter(({ name }) => begin !== '' && name.startsWith(begin));
-  if (found[0] !== undefined && found.length === 1) return found[0];
-  const allowed = (found.length > 1 ? found : sets).map(({ name }) => name).join(', ');
-  throw new ClusterRefused(`--backup: got "${typed}", allowed: ${allowed || 'nothing, the cluster has no backups'}`);
+/** @param input a set's name or a unique prefix of it. @throws ClusterRefused listing the candidates. */
+export function findBackupSet(sets: readonly BackupSet[], input: string): BackupSet {
+  const prefix = input.trim().toUpperCase().replace(' ', 'T');
+  const matches = sets.filter(({ name }) => prefix !== '' && name.startsWith(prefix));
+  if (matches[0] !== undefined && matches.length === 1) return matches[0];
+  const allowed = (matches.length > 1 ? matches : sets).map(({ name }) => name).join(', ');
+  throw new ClusterRefused(`--backup: got "${input}", allowed: ${allowed || 'nothing, the cluster has no backups'}`);
 }
 
 /**
@@ -76,16 +78,18 @@ export function requireBackupQuorum(
   nodes: { readonly backedUp: readonly string[]; readonly without: readonly string[] },
 ): void {
   for (const region of servingRegions(plan)) {
-    const own = plan.nodes.filter(({ dataCentre }) => dataCentre === region);
-    const racks = [...Map.groupBy(own, ({ rack }) => rack).values()].map((rack) => rack.map(({ name }) => name));
-    const broken = racks.filter(
+    const regionNodes = plan.nodes.filter(({ dataCentre }) => dataCentre === region);
+    const racks = [...Map.groupBy(regionNodes, ({ rack }) => rack).values()].map((rack) =>
+      rack.map(({ name }) => name),
+    );
+    const incompleteRacks = racks.filter(
       (rack) =>
         rack.some((name) => nodes.without.includes(name)) || !rack.some((name) => nodes.backedUp.includes(name)),
     );
-    if (2 * broken.length < racks.length) continue;
-    const without = broken.flat().filter((name) => !nodes.backedUp.includes(name));
+    if (2 * incompleteRacks.length < racks.length) continue;
+    const missingNodes = incompleteRacks.flat().filter((name) => !nodes.backedUp.includes(name));
     throw new ClusterRefused(
-      `this backup has no snapshot of ${without.join(', ')}, which leaves ${region} without a quorum: choose another backup, or tag copies from the other region with ${BACKUP_TIME_TAG} (docs/ring-restore.md#copies-from-the-other-region)`,
+      `this backup has no snapshot of ${missingNodes.join(', ')}, which leaves ${region} without a quorum: choose another backup, or tag copies from the other region with ${BACKUP_TIME_TAG} (docs/ring-restore.md#copies-from-the-other-region)`,
     );
   }
 }

@@ -4,7 +4,7 @@
  */
 
 import { servingRegions } from '../../../../app/cassandra/admin/cluster-plan.ts';
-import { ClusterRefused } from '../../../../app/cassandra/admin/gate.ts';
+import { ClusterRefused } from '../../../../app/cassandra/admin/wait-for-condition.ts';
 import { explain } from '../../../../app/cli/explain.ts';
 import type { Output } from '../../../../app/cli/options.ts';
 import { openTarget } from '../../cluster/open-target.ts';
@@ -19,8 +19,8 @@ import {
 } from '../operation.ts';
 import { tableLines } from '../table-lines.ts';
 import { restoreCluster } from './all-nodes.ts';
-import { type BackupSet, backupSets, findBackupSet, requireBackupQuorum, timeText } from './backup-sets.ts';
-import { readSummary } from './journals.ts';
+import { type BackupSet, backupSets, findBackupSet, formatBackupTime, requireBackupQuorum } from './backup-sets.ts';
+import { summarizeJournal } from './journals.ts';
 import { restoreNode } from './one-node.ts';
 import { closeCluster, openRestored } from './service-access.ts';
 
@@ -45,10 +45,10 @@ export async function restoreAndPrint(
     return listBackups(await openTarget({ environment, ring, contact }), options, terminal.output);
   }
   return runOperation(environment, { ...options, ...terminal }, async (context) => {
-    const set = findBackupSet(backupSets(await context.target.readBackups()), backup ?? '');
+    const backupSet = findBackupSet(backupSets(await context.target.readBackups()), backup ?? '');
     return node === undefined
-      ? planClusterRestore(set, options, context)
-      : planNodeRestore(set, { ...options, node }, context);
+      ? planClusterRestore(backupSet, options, context)
+      : planNodeRestore(backupSet, { ...options, node }, context);
   });
 }
 
@@ -57,10 +57,10 @@ async function listBackups(
   { json }: RestoreOptions,
   output: Output,
 ): Promise<void> {
-  const backups = backupSets(await readBackups()).map((set) => ({
-    name: set.name,
-    until: set.until,
-    nodes: [...set.backups.keys()],
+  const backups = backupSets(await readBackups()).map((backupSet) => ({
+    name: backupSet.name,
+    until: backupSet.until,
+    nodes: [...backupSet.backups.keys()],
   }));
   if (json) output.log(JSON.stringify({ ring: plan.name, backups }));
   else if (backups.length === 0) output.log(`${plan.name} has no backup`);
@@ -73,21 +73,21 @@ async function listBackups(
 }
 
 function planNodeRestore(
-  set: BackupSet,
+  backupSet: BackupSet,
   { node: name, dryRun }: RestoreOptions & { readonly node: string },
   context: ClusterContext,
 ): Operation {
   const node = findNode(context.plan, name);
-  const backup = set.backups.get(name);
+  const backup = backupSet.backups.get(name);
   if (backup === undefined)
-    throw new ClusterRefused(`${set.name} has no backup of ${name}: use picl-idp ring replace, which needs none`);
+    throw new ClusterRefused(`${backupSet.name} has no backup of ${name}: use picl-idp ring replace, which needs none`);
   return {
     announcement: [
-      `${name} will be restored from its backup of ${timeText(backup.at)}. Expect ten minutes on AWS, plus one per GiB.`,
+      `${name} will be restored from its backup of ${formatBackupTime(backup.at)}. Expect ten minutes on AWS, plus one per GiB.`,
       'The node is repaired from its peers before it serves reads. No data is lost.',
       'The service stays available. Do not stop another Cassandra node in this region until the command finishes.',
     ],
-    summary: () => ({ dryRun, node: name, backup: set.name }),
+    summary: () => ({ dryRun, node: name, backup: backupSet.name }),
     downNodes: [node],
     run: (context) => restoreNode(node, backup, context),
     outcome: () => `restored ${name}`,
@@ -95,54 +95,54 @@ function planNodeRestore(
 }
 
 async function planClusterRestore(
-  set: BackupSet,
+  backupSet: BackupSet,
   { thoughUnrecorded, dryRun }: RestoreOptions,
   context: ClusterContext,
 ): Promise<Operation> {
   const { plan, target, clock } = context;
-  requireBackupQuorum(plan, { backedUp: [...set.backups.keys()], without: set.failed });
-  const journals = await Promise.all(
+  requireBackupQuorum(plan, { backedUp: [...backupSet.backups.keys()], without: backupSet.failed });
+  const journalLines = await Promise.all(
     servingRegions(plan).map(async (region) => {
-      const place = target.journals.get(region);
-      let lack = `does not reach back to ${set.name}`;
-      const unreadable = (error: unknown) => {
-        lack = `cannot be read (${explain(error)})`;
+      const location = target.journals.get(region);
+      let failureReason = `does not reach back to ${backupSet.name}`;
+      const onReadError = (error: unknown) => {
+        failureReason = `cannot be read (${explain(error)})`;
         return undefined;
       };
-      const read =
-        place === undefined
+      const summary =
+        location === undefined
           ? undefined
-          : await readSummary(place, { from: set.at, now: clock.now() }).catch(unreadable);
-      if (read !== undefined)
-        return `Journal of ${region}, last written at ${timeText(read.until)}. Since the backup: deletions ${read.deletions}, new passwords ${read.passwords}.`;
-      const problem = `the journal of ${region} ${lack}, so deleted accounts and replaced passwords may come back`;
+          : await summarizeJournal(location, { from: backupSet.at, now: clock.now() }).catch(onReadError);
+      if (summary !== undefined)
+        return `Journal of ${region}, last written at ${formatBackupTime(summary.until)}. Since the backup: deletions ${summary.deletions}, new passwords ${summary.passwords}.`;
+      const problem = `the journal of ${region} ${failureReason}, so deleted accounts and replaced passwords may come back`;
       if (thoughUnrecorded) return `WARNING: ${problem}.`;
       throw new ClusterRefused(`${problem}: pass --though-unrecorded to restore anyway`);
     }),
   );
-  const empty = plan.nodes.filter(({ name }) => !set.backups.has(name)).map(({ name }) => name);
+  const nodesWithoutBackup = plan.nodes.filter(({ name }) => !backupSet.backups.has(name)).map(({ name }) => name);
   return {
     announcement: [
-      `${plan.name}: THE ENTIRE CLUSTER WILL BE RESTORED TO ${set.name}, and all regions return 503 meanwhile. Expect 20 minutes on AWS, plus one per GiB on a node.`,
-      `The last snapshot was taken at ${set.until}. Earlier changes are NOT undone.`,
+      `${plan.name}: THE ENTIRE CLUSTER WILL BE RESTORED TO ${backupSet.name}, and all regions return 503 meanwhile. Expect 20 minutes on AWS, plus one per GiB on a node.`,
+      `The last snapshot was taken at ${backupSet.until}. Earlier changes are NOT undone.`,
       'Accounts created since the backup are lost. All users are signed out.',
       'Deleted accounts stay deleted. Users who set a password since the backup must reset it by email.',
-      ...journals,
-      ...(empty.length === 0
+      ...journalLines,
+      ...(nodesWithoutBackup.length === 0
         ? []
-        : [`These nodes have no backup and will stream from their peers: ${empty.join(', ')}.`]),
+        : [`These nodes have no backup and will stream from their peers: ${nodesWithoutBackup.join(', ')}.`]),
       'This command cannot take the operator lock. Make sure that no other operator command is running.',
     ],
-    summary: () => ({ dryRun, backup: set.name }),
+    summary: () => ({ dryRun, backup: backupSet.name }),
     skipLock: true,
     run: () =>
-      restoreCluster(set, {
+      restoreCluster(backupSet, {
         ...context,
         close: ({ wasClosed }) =>
-          closeCluster(context, { at: set.at, thoughUnrecorded: thoughUnrecorded || wasClosed }),
-        open: (members) => openRestored({ ...context, plan: members }, { at: set.at, thoughUnrecorded }),
+          closeCluster(context, { at: backupSet.at, thoughUnrecorded: thoughUnrecorded || wasClosed }),
+        open: (members) => openRestored({ ...context, plan: members }, { at: backupSet.at, thoughUnrecorded }),
       }),
     outcome: () =>
-      `restored to ${set.name}: reapply later changes to storage nodes and fences, then run picl-idp doctor`,
+      `restored to ${backupSet.name}: reapply later changes to storage nodes and fences, then run picl-idp doctor`,
   };
 }

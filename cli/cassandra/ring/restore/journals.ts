@@ -10,7 +10,7 @@ import type { CassandraClient } from '../../../../app/storage/cassandra/client.t
 import { textOf } from '../../../../app/storage/cassandra/columns.ts';
 import { createEventFeed, cursorAt } from '../../../../app/storage/cassandra/events.ts';
 import { STATEMENTS } from '../../../../app/storage/cassandra/statements.ts';
-import { entriesOf } from '../../../../app/storage/journal/entries.ts';
+import { toJournalEntries } from '../../../../app/storage/journal/entries.ts';
 import { JOURNAL_READER, openJournal } from '../../../../app/storage/journal/journal.ts';
 import { JOURNAL_DAYS } from '../../../../lib/names.ts';
 import type { ClusterTarget } from '../../cluster/target.ts';
@@ -21,7 +21,7 @@ import { withStore } from './operator-store.ts';
 const STALE_AFTER_MS = 3_600_000;
 /** The longest gap in a journal that dbwriters can fill from the event feed, which retains a month. */
 const MAX_GAP_MS = 28 * DAY_MS;
-const EVENTS_AT_ONCE = 500;
+const EVENT_BATCH_SIZE = 500;
 
 interface Summary {
   /** Time of the last entry, in ms. */
@@ -40,29 +40,29 @@ interface Summary {
  * Summarizes a journal from the time `from`, in ms.
  * @returns undefined if the journal has a gap that the feed can no longer fill.
  */
-export async function readSummary(
-  place: string,
+export async function summarizeJournal(
+  location: string,
   { from, now }: { readonly from: number; readonly now: number },
 ): Promise<Summary | undefined> {
   if (now - from > (JOURNAL_DAYS - 1) * DAY_MS) return undefined;
   const since = from - STALE_AFTER_MS;
   // Entries can be duplicated.
-  const [deleted, changed] = [new Set<string>(), new Set<string>()];
+  const [deletedUids, passwordChangedUids] = [new Set<string>(), new Set<string>()];
   let until = 0;
-  const beats: number[] = [];
-  for await (const entry of openJournal(place).read(since)) {
+  const heartbeatTimes: number[] = [];
+  for await (const entry of openJournal(location).read(since)) {
     const { kind, at } = entry;
-    if (kind === 'heartbeat' && at >= since) beats.push(at);
+    if (kind === 'heartbeat' && at >= since) heartbeatTimes.push(at);
     until = Math.max(until, at);
-    if (at >= from && entry.kind === 'delete') deleted.add(entry.uid);
-    if (at >= from && 'generation' in entry) changed.add(entry.uid);
+    if (at >= from && entry.kind === 'delete') deletedUids.add(entry.uid);
+    if (at >= from && 'generation' in entry) passwordChangedUids.add(entry.uid);
   }
-  const [first, ...later] = beats.sort((one, other) => one - other);
+  const [first, ...later] = heartbeatTimes.sort((left, right) => left - right);
   if (first === undefined) return undefined;
-  const isYounger = first > from;
-  const gaps = isYounger ? [now - from] : [...later, now].map((at, index) => at - (beats[index] ?? at));
+  const startsLate = first > from;
+  const gaps = startsLate ? [now - from] : [...later, now].map((at, index) => at - (heartbeatTimes[index] ?? at));
   if (gaps.some((ms) => ms > MAX_GAP_MS)) return undefined;
-  return { until, deletions: deleted.size, passwords: changed.size, isYounger };
+  return { until, deletions: deletedUids.size, passwords: passwordChangedUids.size, isYounger: startsLate };
 }
 
 /** Reports the regions whose journal is stale or unreadable, which would block a restore. */
@@ -70,15 +70,15 @@ export async function findStaleJournals(
   { journals }: Pick<ClusterTarget, 'journals'>,
   now: number,
 ): Promise<readonly NodeProblem[]> {
-  const needs: NodeProblem[] = [];
-  for (const [region, place] of journals) {
-    const what = await readSummary(place, { from: now, now }).then(
+  const problems: NodeProblem[] = [];
+  for (const [region, location] of journals) {
+    const what = await summarizeJournal(location, { from: now, now }).then(
       (summary) => (summary === undefined ? 'has not written its journal for an hour' : undefined),
       (error: unknown) => `has a journal that cannot be read: ${explain(error)}`,
     );
-    if (what !== undefined) needs.push({ node: region, what, remedy: 'docs/ring-restore.md, The journal' });
+    if (what !== undefined) problems.push({ node: region, what, remedy: 'docs/ring-restore.md, The journal' });
   }
-  return needs;
+  return problems;
 }
 
 /**
@@ -87,32 +87,36 @@ export async function findStaleJournals(
  * @throws StoreUnavailable; Error if events may be missing.
  */
 export async function completeJournals(target: ClusterTarget, from: number): Promise<void> {
-  const starts = new Map<string, string>();
-  for (const [region, place] of target.journals) {
+  const startCursors = new Map<string, string>();
+  for (const [region, location] of target.journals) {
     // If the journal is unreadable, the append below fails too and reports the error.
-    const summary = await readSummary(place, { from, now: Date.now() }).catch(() => undefined);
-    if (summary?.isYounger !== false) starts.set(region, cursorAt(from - STALE_AFTER_MS));
+    const summary = await summarizeJournal(location, { from, now: Date.now() }).catch(() => undefined);
+    if (summary?.isYounger !== false) startCursors.set(region, cursorAt(from - STALE_AFTER_MS));
   }
   // Read at LOCAL_QUORUM first, so that those events are saved even if another region is down.
-  for (const reading of [(client: CassandraClient) => client, withStrictReads])
+  for (const wrapClient of [(client: CassandraClient) => client, withStrictReads])
     for (const [region, place] of target.journals)
       await withStore(target, region, (_store, client) =>
-        copyFeed(reading(client), { region, place, start: starts.get(region) }),
+        copyFeed(wrapClient(client), { region, place, start: startCursors.get(region) }),
       );
 }
 
 /** @param start a feed cursor, or undefined to continue from the dbwriters' position. */
 async function copyFeed(
   client: CassandraClient,
-  { region, place, start }: { readonly region: string; readonly place: string; readonly start: string | undefined },
+  {
+    region,
+    place: location,
+    start,
+  }: { readonly region: string; readonly place: string; readonly start: string | undefined },
 ): Promise<void> {
-  const journal = openJournal(place);
+  const journal = openJournal(location);
   const feed = createEventFeed({ client, region, now: Date.now, stepMsMax: 0 });
   const [reader] = await client.read(STATEMENTS.readFeedReader, { region, reader: JOURNAL_READER });
   let cursor = start ?? (textOf(reader, 'cursor') || undefined);
   do {
-    const events = await feed.after(cursor, EVENTS_AT_ONCE);
-    await journal.append(entriesOf(events));
+    const events = await feed.after(cursor, EVENT_BATCH_SIZE);
+    await journal.append(toJournalEntries(events));
     cursor = events.at(-1)?.cursor;
   } while (cursor !== undefined);
 }
@@ -120,11 +124,13 @@ async function copyFeed(
 /** Reads events at EACH_QUORUM. Wraps errors, because the feed would silently treat StoreUnavailable as its end. */
 function withStrictReads(client: CassandraClient): CassandraClient {
   const fail = (cause: unknown) => Promise.reject(new Error('the event feed could only be read in part', { cause }));
-  const everywhere: readonly string[] = [STATEMENTS.eventHoursFrom, STATEMENTS.eventsAfter];
+  const crossRegionStatements: readonly string[] = [STATEMENTS.eventHoursFrom, STATEMENTS.eventsAfter];
   return {
     ...client,
     read: (cql, values, options) =>
-      client.read(cql, values, everywhere.includes(cql) ? { confirmed: 'each-quorum' } : options).catch(fail),
+      client
+        .read(cql, values, crossRegionStatements.includes(cql) ? { confirmed: 'each-quorum' } : options)
+        .catch(fail),
     write: (cql, values) => client.write(cql, values).catch(fail),
   };
 }

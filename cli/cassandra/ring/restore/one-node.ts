@@ -6,7 +6,7 @@
  */
 
 import type { PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
-import { ClusterRefused } from '../../../../app/cassandra/admin/gate.ts';
+import { ClusterRefused } from '../../../../app/cassandra/admin/wait-for-condition.ts';
 import { MAX_DOWNTIME_DAYS } from '../../../../app/cassandra/node/configuration/volume.ts';
 import { DAY_MS } from '../../../../app/platform/durations.ts';
 import type { Backup } from '../../cluster/target.ts';
@@ -17,8 +17,8 @@ import { wasInterruptedAt } from '../resume-state.ts';
 import { rewriteSstables } from '../rewrite-sstables.ts';
 import { STEPS } from '../step-names.ts';
 import { awaitStep } from '../steps.ts';
-import { describeUnhealthy, statusAtStart } from '../survey.ts';
-import { isAtStage, prepareVolumes, readRestoreState, refuseHalfRestored, switchVolume } from './volumes.ts';
+import { describeUnhealthy, readStatusDuringStartup } from '../survey.ts';
+import { assertNoUnfinishedRestore, isAtStage, prepareVolumes, readRestoreState, switchVolume } from './volumes.ts';
 
 const ALTERNATIVES = 'choose a newer backup, or use picl-idp ring replace --new-volume, which needs none';
 
@@ -30,18 +30,18 @@ const ALTERNATIVES = 'choose a newer backup, or use picl-idp ring replace --new-
 export async function restoreNode(node: PlannedNode, backup: Backup, context: OperationContext): Promise<void> {
   const { plan, hosts, lock } = context;
   const { name } = node;
-  const others = plan.nodes.filter((one) => one !== node);
-  await requireHealthyPeers(others, { ...context, name });
-  const repaired = `restore:repaired:${name}:${backup.id}` as const;
+  const peers = plan.nodes.filter((candidate) => candidate !== node);
+  await requireHealthyPeers(peers, { ...context, name });
+  const repairedState = `restore:repaired:${name}:${backup.id}` as const;
   const volume = await readRestoreState(node, context);
   // Also check health, because the volume of a node that has just joined may still be at the stage `restore-node`.
   const isUnjoined =
     isAtStage(volume, backup, 'restore-node') && (await describeUnhealthy(hosts, [node])) !== undefined;
   // Repair again if the node has not joined, because the recorded repair could be arbitrarily old.
-  if (!wasInterruptedAt(lock, repaired) || isUnjoined) {
-    await refuseHalfRestored(hosts, others);
-    await refuseStale(backup.at, others, context);
-    const hostId = await hostIdOf(node, others, context);
+  if (!wasInterruptedAt(lock, repairedState) || isUnjoined) {
+    await assertNoUnfinishedRestore(hosts, peers);
+    await assertDataIsRecent(backup.at, peers, context);
+    const hostId = await readHostId(node, peers, context);
     await lock?.record(`restore:restoring:${name}`);
     if (!isUnjoined) {
       if (!isAtStage(volume, backup, 'waits')) {
@@ -49,21 +49,21 @@ export async function restoreNode(node: PlannedNode, backup: Backup, context: Op
         await switchVolume(node, backup, context);
       }
       // A recent snapshot can hold old data, because a node's volume is also backed up while the node is down.
-      await refuseStale((await hosts.ask(node, 'restore-look')).memberAt, others, context);
+      await assertDataIsRecent((await hosts.ask(node, 'restore-look')).memberAt, peers, context);
       await repairAll(context, [node]);
       await hosts.admit(node, 'restore-node');
     }
     await awaitStep(STEPS.startUnjoined(name), context, async () => {
-      const { live, schemaVersions, hostId: restored } = await statusAtStart(hosts, node);
+      const { live, schemaVersions, hostId: restoredHostId } = await readStatusDuringStartup(hosts, node);
       // A node that was removed and added again has a new host ID and different ranges.
-      if (restored !== hostId)
+      if (restoredHostId !== hostId)
         throw new ClusterRefused(`the backup is of a node that has since left the cluster: ${ALTERNATIVES}`);
       if ((await hosts.ask(node, 'restore-meet')).state === 'starting') return 'Cassandra is starting';
-      if (!others.every(({ address }) => live.includes(address))) return 'the node does not see all its peers';
+      if (!peers.every(({ address }) => live.includes(address))) return 'the node does not see all its peers';
       return Object.keys(schemaVersions).length === 1 ? undefined : "the node still has the backup's schema";
     });
     await repairNode(STEPS.repairRestored(name), node, context);
-    await lock?.record(repaired);
+    await lock?.record(repairedState);
   }
   await awaitStep(STEPS.join(name), context, async () => {
     // The node may have restarted since its repair, which isolates it again.
@@ -77,34 +77,34 @@ export async function restoreNode(node: PlannedNode, backup: Backup, context: Op
   await rewriteSstables(node, 'cleanup', context);
 }
 
-/** Rejects data that is too old, because a repair would spread it to the peers. @param at time of the data, in ms. */
-async function refuseStale(
-  at: number,
-  others: readonly PlannedNode[],
+/** Rejects data that is too old, because a repair would spread it to the peers. @param dataTime time of the data, in ms. */
+async function assertDataIsRecent(
+  dataTime: number,
+  peers: readonly PlannedNode[],
   { hosts, clock }: OperationContext,
 ): Promise<void> {
-  if (clock.now() - at > MAX_DOWNTIME_DAYS * DAY_MS)
+  if (clock.now() - dataTime > MAX_DOWNTIME_DAYS * DAY_MS)
     throw new ClusterRefused(
       `the backup is not of a node that was up in the last ${MAX_DOWNTIME_DAYS} days, and could resurrect deleted data: ${ALTERNATIVES}`,
     );
-  const volumes = await Promise.all(others.map((other) => hosts.ask(other, 'restore-look')));
-  if (volumes.some(({ ringRestoredAt }) => ringRestoredAt > at))
+  const volumes = await Promise.all(peers.map((peer) => hosts.ask(peer, 'restore-look')));
+  if (volumes.some(({ ringRestoredAt }) => ringRestoredAt > dataTime))
     throw new ClusterRefused(
       `this backup predates a full-cluster restore, and has the sessions that the restore revoked: ${ALTERNATIVES}`,
     );
 }
 
 /** Returns the node's host ID according to its peers. @throws ClusterRefused if no peer reports one. */
-async function hostIdOf(
+async function readHostId(
   node: PlannedNode,
-  others: readonly PlannedNode[],
+  peers: readonly PlannedNode[],
   { hosts }: OperationContext,
 ): Promise<string> {
-  const views = await Promise.all(others.map((other) => hosts.ask(other, 'status')));
-  const [hostId] = views.flatMap(({ hostIds }) => hostIds?.[node.address] ?? []);
+  const statuses = await Promise.all(peers.map((peer) => hosts.ask(peer, 'status')));
+  const [hostId] = statuses.flatMap(({ hostIds }) => hostIds?.[node.address] ?? []);
   if (hostId !== undefined) return hostId;
   throw new ClusterRefused(
-    views.some(({ hostIds }) => hostIds !== undefined)
+    statuses.some(({ hostIds }) => hostIds !== undefined)
       ? `${node.name} is not a cluster member: use picl-idp ring add`
       : "the release on the other nodes cannot verify the backup's host ID: use picl-idp ring replace --new-volume, which needs no backup",
   );

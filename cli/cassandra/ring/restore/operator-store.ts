@@ -11,7 +11,7 @@ import type { ClusterTarget } from '../../cluster/target.ts';
 
 const REQUESTS_MAX = 1024;
 /** Allows for a port forward from a distant network. */
-const REQUEST_MS_MAX = 15_000;
+const REQUEST_TIMEOUT_MS = 15_000;
 
 /** @param region the region whose event feed the store reads. @throws LoginRefused, StoreUnavailable */
 export async function withStore<Result>(
@@ -25,7 +25,7 @@ export async function withStore<Result>(
     dataCentre: region,
     roleSecret: 'ring-role/operator',
     requestsMax: REQUESTS_MAX,
-    requestMsMax: REQUEST_MS_MAX,
+    requestMsMax: REQUEST_TIMEOUT_MS,
     timestamp: createMicrosecondClock({ now: Date.now }),
     report: () => undefined,
   });

@@ -15,7 +15,7 @@ interface ReplayDeps {
   readonly now: () => number;
 }
 
-export type Replayed = 'deleted' | 'verified' | 'mustReset';
+export type ReplayOutcome = 'deleted' | 'verified' | 'mustReset';
 
 /**
  * @returns the change made, or undefined if the backup already has the change or lacks the account.
@@ -24,7 +24,7 @@ export type Replayed = 'deleted' | 'verified' | 'mustReset';
 export async function replayEntry(
   entry: JournalEntry,
   { store, accountsHost, now }: ReplayDeps,
-): Promise<Replayed | undefined> {
+): Promise<ReplayOutcome | undefined> {
   if (entry.kind === 'heartbeat') return undefined;
   const details: Record<string, number> = 'generation' in entry ? { generation: entry.generation } : {};
   // Clients may still hold certificates and access tokens that were issued before this event.
@@ -38,12 +38,12 @@ export async function replayEntry(
       // users' data.
       const deleteEvents = [{ kind: 'delete', uid: entry.uid, at: entry.at, details }] as const;
       // Use the current time, so that the deletion marker outlives a backup taken during the restore.
-      const deleted = await store.deleteAccount(account, {
+      const outcome = await store.deleteAccount(account, {
         deadAt: now(),
         onlyUnverified: false,
         events: deleteEvents,
       });
-      return deleted === 'deleted' ? deleted : undefined;
+      return outcome === 'deleted' ? outcome : undefined;
     }
     case 'verified':
       // If the account stayed unverified, anyone could replace it by signing up with its email address.

@@ -4,15 +4,15 @@
  */
 
 import { type CqlSession, openCqlSession } from '../../../../app/cassandra/admin/cql-session.ts';
-import { ClusterRefused, waitForCondition } from '../../../../app/cassandra/admin/gate.ts';
 import { initializeCluster } from '../../../../app/cassandra/admin/initialize-cluster.ts';
-import type { RingRole } from '../../../../app/cassandra/admin/logins.ts';
+import type { CassandraRole } from '../../../../app/cassandra/admin/logins.ts';
 import { revokePermissions, unplannedRoleFix } from '../../../../app/cassandra/admin/steps/roles.ts';
+import { ClusterRefused, waitForCondition } from '../../../../app/cassandra/admin/wait-for-condition.ts';
 import { explain } from '../../../../app/cli/explain.ts';
 import { forEachConcurrent } from '../../../../app/platform/for-each-concurrent.ts';
 import { openJournal } from '../../../../app/storage/journal/journal.ts';
-import { runner } from '../../../this-process.ts';
-import { type ClusterTarget, loginsOf } from '../../cluster/target.ts';
+import { processLabel } from '../../../this-process.ts';
+import { type ClusterTarget, readAllLogins } from '../../cluster/target.ts';
 import type { ClusterContext } from '../operation.ts';
 import { repairAll } from '../repair/steps.ts';
 import { openSession } from '../session.ts';
@@ -20,17 +20,17 @@ import { STEPS } from '../step-names.ts';
 import { runStep } from '../steps.ts';
 import { completeJournals } from './journals.ts';
 import { withStore } from './operator-store.ts';
-import { type Replayed, replayEntry } from './replay.ts';
+import { type ReplayOutcome, replayEntry } from './replay.ts';
 
 /**
  * How long after revoking permissions the last account event can appear. Nodes cache permissions for 10 s, and the
  * event feed delays an event by 15 s.
  */
-const LAST_EVENT_MS = 27_000;
+const EVENT_SETTLE_MS = 27_000;
 /** Allows for nodes that have just started, and for the load balancer's health checks. */
 const RETRY_TIMEOUT_MS = 300_000;
-const ENTRIES_AT_ONCE = 16;
-const REPORT_EVERY = 1000;
+const REPLAY_CONCURRENCY = 16;
+const ENTRIES_PER_REPORT = 1000;
 /** Cassandra rejects write timestamps that are further in the future. */
 const MAX_CLOCK_LEAD_MS = 3_600_000;
 
@@ -40,7 +40,7 @@ export const CREDENTIAL_TABLES = [
   ...['devices', 'session_devices', 'device_commands', 'mails', 'newest_mails'],
 ];
 
-interface Restore {
+interface RestoreSettings {
   /** Time of the backup, in ms. */
   readonly at: number;
   /** Continues with the available journal entries if the cluster or a journal is unreachable. */
@@ -51,20 +51,23 @@ interface Restore {
  * Revokes the services' permissions and copies the last events to the journals.
  * @throws ClusterRefused if either fails.
  */
-export function closeCluster(context: ClusterContext, { at, thoughUnrecorded }: Restore): Promise<void> {
+export function closeCluster(
+  context: ClusterContext,
+  { at, thoughUnrecorded: allowIncompleteJournal }: RestoreSettings,
+): Promise<void> {
   const { target, clock, onProgress } = context;
   const step = STEPS.closeCluster;
-  const failed = (error: unknown) => {
-    if (thoughUnrecorded) return onProgress({ ...step, state: 'warning', detail: explain(error) });
+  const onFailure = (error: unknown) => {
+    if (allowIncompleteJournal) return onProgress({ ...step, state: 'warning', detail: explain(error) });
     throw new ClusterRefused(
       `cannot save the cluster's last events: ${explain(error)}. Pass --though-unrecorded to continue with the journals as they are, or run picl-idp cluster init to reopen a cluster that still has its volumes`,
     );
   };
   return runStep(step, context, async () => {
-    const logins = await loginsOf(target);
-    await withSession(target, (session) => revokePermissions(session, logins)).catch(failed);
-    await clock.sleep(LAST_EVENT_MS);
-    await completeJournals(target, at).catch(failed);
+    const logins = await readAllLogins(target);
+    await withSession(target, (session) => revokePermissions(session, logins)).catch(onFailure);
+    await clock.sleep(EVENT_SETTLE_MS);
+    await completeJournals(target, at).catch(onFailure);
   });
 }
 
@@ -72,9 +75,15 @@ export function closeCluster(context: ClusterContext, { at, thoughUnrecorded }: 
  * Repairs the restored cluster, updates its schema and role passwords, reapplies revocations, and grants services
  * access.
  */
-export async function openRestored(given: ClusterContext, { at, thoughUnrecorded }: Restore): Promise<void> {
+export async function openRestored(
+  baseContext: ClusterContext,
+  { at, thoughUnrecorded: allowIncompleteJournal }: RestoreSettings,
+): Promise<void> {
   // The restored cluster has the role passwords from the time of the backup.
-  const context = { ...given, target: { ...given.target, login: (role: RingRole) => given.target.login(role, at) } };
+  const context = {
+    ...baseContext,
+    target: { ...baseContext.target, login: (role: CassandraRole) => baseContext.target.login(role, at) },
+  };
   const { target, plan, hosts, clock, onProgress } = context;
   await runStep(STEPS.logIn, context, (onWaiting) =>
     waitForCondition({ what: "log in with the backup's password", msMax: RETRY_TIMEOUT_MS, clock, onWaiting }, () =>
@@ -85,17 +94,17 @@ export async function openRestored(given: ClusterContext, { at, thoughUnrecorded
   await withSession(target, (session) => repairAll({ ...context, session }));
   const step = STEPS.openCluster;
   await runStep(step, context, async (onWaiting) => {
-    const otherRoles = await initializeCluster({
-      ...{ plan, hosts, clock, contact: target.contact, logins: await loginsOf(target) },
-      ...{ atOnce: plan.nodes.length, runner: runner(), open: openCqlSession },
+    const unplannedRoles = await initializeCluster({
+      ...{ plan, hosts, clock, contact: target.contact, logins: await readAllLogins(target) },
+      ...{ atOnce: plan.nodes.length, runner: processLabel(), open: openCqlSession },
       onProgress: (progress) => progress.state === 'begun' && onWaiting(progress.step),
-      beforeRights: async () => {
+      beforePermissions: async () => {
         await deleteCredentials(context);
-        for (const [region, place] of target.journals)
-          await replayJournal({ region, place, thoughUnrecorded }, context);
+        for (const [region, location] of target.journals)
+          await replayJournal({ region, place: location, thoughUnrecorded: allowIncompleteJournal }, context);
       },
     });
-    for (const role of otherRoles)
+    for (const role of unplannedRoles)
       onProgress({ ...step, state: 'warning', detail: `role ${role} is not planned; ${unplannedRoleFix(role)}` });
   });
 }
@@ -116,38 +125,46 @@ function deleteCredentials(context: ClusterContext): Promise<void> {
 
 /** Replays the entire journal, because the backup may itself have been taken during a restore. */
 function replayJournal(
-  { region, place, thoughUnrecorded }: { readonly region: string; readonly place: string } & Omit<Restore, 'at'>,
+  {
+    region,
+    place: location,
+    thoughUnrecorded: allowIncompleteJournal,
+  }: { readonly region: string; readonly place: string } & Omit<RestoreSettings, 'at'>,
   context: ClusterContext,
 ): Promise<void> {
   const { target, clock, onProgress } = context;
   const step = STEPS.replayJournal(region);
-  async function* readable() {
+  async function* readEntries() {
     try {
-      yield* openJournal(place).read(0);
+      yield* openJournal(location).read(0);
     } catch (error) {
-      if (!thoughUnrecorded) throw error;
+      if (!allowIncompleteJournal) throw error;
       onProgress({ ...step, state: 'warning', detail: `the journal could only be read in part: ${explain(error)}` });
     }
   }
   return runStep(step, context, (onWaiting) =>
     withStore(target, region, async (store) => {
-      const changed: Record<Replayed, Set<string>> = { deleted: new Set(), verified: new Set(), mustReset: new Set() };
-      let [entries, highest] = [0, 0];
-      await forEachConcurrent(readable(), { atOnce: ENTRIES_AT_ONCE }, async (entry) => {
+      const changed: Record<ReplayOutcome, Set<string>> = {
+        deleted: new Set(),
+        verified: new Set(),
+        mustReset: new Set(),
+      };
+      let [entryCount, highestGeneration] = [0, 0];
+      await forEachConcurrent(readEntries(), { atOnce: REPLAY_CONCURRENCY }, async (entry) => {
         await waitForCondition({ what: step.title, msMax: RETRY_TIMEOUT_MS, clock, onWaiting }, async () => {
           const replayed = await replayEntry(entry, { store, accountsHost: target.accountsHost, now: clock.now });
           if (replayed !== undefined && 'uid' in entry) changed[replayed].add(entry.uid);
           return undefined;
         });
-        if ('generation' in entry) highest = Math.max(highest, entry.generation);
-        entries += 1;
-        if (entries % REPORT_EVERY === 0) onWaiting(`${entries} entries so far`);
+        if ('generation' in entry) highestGeneration = Math.max(highestGeneration, entry.generation);
+        entryCount += 1;
+        if (entryCount % ENTRIES_PER_REPORT === 0) onWaiting(`${entryCount} entries so far`);
       });
       // A generation is the time at which a password was set. New generations must exceed any that a host with a fast
       // clock issued.
-      if (highest > clock.now()) {
+      if (highestGeneration > clock.now()) {
         onWaiting('the clock has not reached the highest generation yet');
-        await clock.sleep(Math.min(highest - clock.now(), MAX_CLOCK_LEAD_MS));
+        await clock.sleep(Math.min(highestGeneration - clock.now(), MAX_CLOCK_LEAD_MS));
       }
       return `accounts deleted: ${changed.deleted.size}, verified: ${changed.verified.size}, requiring a password reset: ${changed.mustReset.size}`;
     }),

@@ -6,7 +6,7 @@
 
 import { type ClusterHosts, CommandUnknown } from '../../../../app/cassandra/admin/cluster-hosts.ts';
 import type { PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
-import { ClusterRefused, waitForCondition } from '../../../../app/cassandra/admin/gate.ts';
+import { ClusterRefused, waitForCondition } from '../../../../app/cassandra/admin/wait-for-condition.ts';
 import type { NodeResult } from '../../../../app/cassandra/node/commands/table.ts';
 import { explain } from '../../../../app/cli/explain.ts';
 import type { Backup } from '../../cluster/target.ts';
@@ -39,18 +39,20 @@ export async function readRestoreState(
   return hosts.ask(node, 'restore-look');
 }
 
-interface WantedVolume {
+interface VolumeRequest {
   readonly node: PlannedNode;
   /** Undefined for an empty volume. */
   readonly backup: Backup | undefined;
 }
 
 /** Creates the nodes' next volumes without stopping a node. @throws Error that names each volume that could not be created. */
-export async function prepareVolumes(wanted: readonly WantedVolume[], context: StepContext): Promise<void> {
+export async function prepareVolumes(requests: readonly VolumeRequest[], context: StepContext): Promise<void> {
   const { hosts } = context;
-  if (hosts.prepareVolume === undefined || wanted.length === 0) return;
-  await runStep(STEPS.createVolumes(wanted.map(({ node }) => node.name).join(', ')), context, async () => {
-    const results = await Promise.allSettled(wanted.map(({ node, backup }) => hosts.prepareVolume?.(node, backup?.id)));
+  if (hosts.prepareVolume === undefined || requests.length === 0) return;
+  await runStep(STEPS.createVolumes(requests.map(({ node }) => node.name).join(', ')), context, async () => {
+    const results = await Promise.allSettled(
+      requests.map(({ node, backup }) => hosts.prepareVolume?.(node, backup?.id)),
+    );
     const errors = results.flatMap((result) => (result.status === 'rejected' ? [explain(result.reason)] : []));
     if (errors.length > 0) throw new Error(errors.join('\n'));
   });
@@ -75,11 +77,11 @@ export function switchVolume(node: PlannedNode, backup: Backup | undefined, cont
     }
     await hosts.newVolume(node, backup?.id);
     await waitForCondition({ what: step.title, msMax: INSTANCE_TIMEOUT_MS, clock, onWaiting }, async () => {
-      const isThere =
+      const isAttached =
         backup === undefined
           ? (await hosts.admit(node)) === 'empty'
           : isAtStage(await hosts.ask(node, 'restore-look'), backup, 'waits');
-      return isThere ? undefined : 'the new volume is not attached yet';
+      return isAttached ? undefined : 'the new volume is not attached yet';
     });
   });
 }
@@ -94,11 +96,11 @@ export function isAtStage(
 }
 
 /** @throws ClusterRefused if a full restore is unfinished; Error if a node does not respond. */
-export async function refuseHalfRestored(
+export async function assertNoUnfinishedRestore(
   hosts: Pick<ClusterHosts, 'ask'>,
   nodes: readonly PlannedNode[],
 ): Promise<void> {
-  const stageOf = (node: PlannedNode) =>
+  const readStage = (node: PlannedNode) =>
     hosts.ask(node, 'restore-look').then(
       ({ stage }) => stage,
       (error: unknown) => {
@@ -106,7 +108,7 @@ export async function refuseHalfRestored(
         throw error;
       },
     );
-  if (!(await Promise.all(nodes.map(stageOf))).includes('restore-ring')) return;
+  if (!(await Promise.all(nodes.map(readStage))).includes('restore-ring')) return;
   throw new ClusterRefused(
     'the cluster is half restored and stays closed to services, because it has revoked credentials: run picl-idp ring restore again to finish',
   );

@@ -27,7 +27,8 @@ export async function rollAndPrint(
   terminal: Terminal,
 ): Promise<void> {
   const { json, node, all, dryRun } = options;
-  const print = (progress: RollProgress) => terminal.output.log(json ? JSON.stringify(progress) : rollText(progress));
+  const print = (progress: RollProgress) =>
+    terminal.output.log(json ? JSON.stringify(progress) : formatRollProgress(progress));
   let unhealthy: readonly NodeReport[] = [];
   try {
     await runOperation(environment, { ...options, ...terminal }, async ({ plan, hosts, clock }) => {
@@ -37,15 +38,15 @@ export async function rollAndPrint(
       };
       const selected = selectNodes(plan, selection).map(({ name }) => name);
       const reports = await surveyNodes(hosts, plan.nodes);
-      const due = reports.filter(
+      const toRestart = reports.filter(
         (report) => selected.includes(report.node.name) && restartReason(report, selection) !== undefined,
       );
       unhealthy = reports.filter(({ fault }) => fault !== undefined);
       let restarted: readonly string[] | undefined;
       return {
-        announcement: [...announcement(plan, { reports, due, selection })],
-        ...(due.length === 0 ? { nothingToDo: true, resumeHint: [] } : {}),
-        summary: () => ({ dryRun, nodes: restarted ?? due.map((report) => report.node.name) }),
+        announcement: [...announcement(plan, { reports, toRestart, selection })],
+        ...(toRestart.length === 0 ? { nothingToDo: true, resumeHint: [] } : {}),
+        summary: () => ({ dryRun, nodes: restarted ?? toRestart.map((report) => report.node.name) }),
         downNodes: unhealthy.map((report) => report.node),
         onLockProgress: (state, detail) => print({ node: 'the ring', state, detail }),
         run: async (context) => {
@@ -61,27 +62,29 @@ export async function rollAndPrint(
 }
 
 /** The lowest replication factor that keeps a quorum with one replica down. */
-const REPLICAS_TO_SPARE = 3;
+const MIN_REDUNDANT_REPLICAS = 3;
 
-interface Announced {
+interface AnnouncementData {
   readonly reports: readonly NodeReport[];
-  readonly due: readonly NodeReport[];
+  readonly toRestart: readonly NodeReport[];
   readonly selection: RollSelection;
 }
 
-function* announcement(plan: ClusterPlan, { reports, due, selection }: Announced): Iterable<string> {
-  const ring = plan.name;
-  if (due.length === 0) {
-    yield `${ring}: no Cassandra node needs a restart; pass --all to restart them anyway`;
+function* announcement(plan: ClusterPlan, { reports, toRestart, selection }: AnnouncementData): Iterable<string> {
+  const clusterName = plan.name;
+  if (toRestart.length === 0) {
+    yield `${clusterName}: no Cassandra node needs a restart; pass --all to restart them anyway`;
     return;
   }
-  const minutes = due.length * MINUTES_PER_RESTART;
-  yield `${ring}: ${due.length} of ${reports.length} Cassandra nodes will restart, one at a time. Expect about ${minutes} minutes on AWS.`;
-  for (const report of due) yield `${report.node.name}: ${restartReason(report, selection)}`;
+  const minutes = toRestart.length * MINUTES_PER_RESTART;
+  yield `${clusterName}: ${toRestart.length} of ${reports.length} Cassandra nodes will restart, one at a time. Expect about ${minutes} minutes on AWS.`;
+  for (const report of toRestart) yield `${report.node.name}: ${restartReason(report, selection)}`;
   for (const { node, fault } of reports) if (fault !== undefined) yield `UNHEALTHY: ${node.name}: ${fault}`;
   const withoutRedundancy = plan.dataCentres.filter(
     ({ name, holds, replicationFactor: replicas }) =>
-      holds === 'everything' && replicas < REPLICAS_TO_SPARE && due.some(({ node }) => node.dataCentre === name),
+      holds === 'everything' &&
+      replicas < MIN_REDUNDANT_REPLICAS &&
+      toRestart.some(({ node }) => node.dataCentre === name),
   );
   if (withoutRedundancy.length === 0)
     yield 'The service stays available: only one of three replicas is down at a time.';
@@ -93,7 +96,7 @@ function* announcement(plan: ClusterPlan, { reports, due, selection }: Announced
   }
 }
 
-export function rollText({ node, state, detail, seconds }: RollProgress): string {
+export function formatRollProgress({ node, state, detail, seconds }: RollProgress): string {
   switch (state) {
     case 'begun':
       return `${node}: restarting: ${detail}`;

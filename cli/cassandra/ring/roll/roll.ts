@@ -5,11 +5,11 @@
 
 import type { ClusterHosts } from '../../../../app/cassandra/admin/cluster-hosts.ts';
 import type { ClusterPlan, PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
-import { type Clock, ClusterRefused, waitForCondition } from '../../../../app/cassandra/admin/gate.ts';
+import { type Clock, ClusterRefused, waitForCondition } from '../../../../app/cassandra/admin/wait-for-condition.ts';
 import type { ClusterLock } from '../lock.ts';
 import { wasInterruptedAt } from '../resume-state.ts';
 import { INSTANCE_TIMEOUT_MS } from '../steps.ts';
-import { describeUnhealthy, type NodeReport, statusAtStart, surveyNodes } from '../survey.ts';
+import { describeUnhealthy, type NodeReport, readStatusDuringStartup, surveyNodes } from '../survey.ts';
 import { type RollSelection, restartReason, selectNodes } from './selection.ts';
 
 export interface RollProgress {
@@ -32,9 +32,9 @@ export interface RollContext {
 }
 
 /** A busy node may miss gossip for a second or two. A longer gap means that it is unhealthy. */
-const SETTLED_MS_MAX = 20_000;
+const SETTLE_TIMEOUT_MS = 20_000;
 /** Allows for several minutes of hints, replayed at 1.3 MiB/s from each peer. */
-const HINTS_MS_MAX = 60 * 60_000;
+const HINT_DELIVERY_TIMEOUT_MS = 60 * 60_000;
 /** Cassandra dispatches hints every ten seconds, and must close the current hint file before sending it. */
 const HINT_DISPATCH_MS = 21_000;
 
@@ -49,21 +49,22 @@ export async function rollingRestart(context: RollContext): Promise<readonly str
   const restarted: string[] = [];
   for (const node of selectNodes(plan, selection)) {
     const reports = await waitForHealthyPeers(context, node);
-    const own = reports.find((report) => report.node.name === node.name);
-    const why = own && restartReason(own, selection);
+    const nodeReport = reports.find((report) => report.node.name === node.name);
+    const reason = nodeReport && restartReason(nodeReport, selection);
     // An unresponsive node cannot report whether it has pending changes.
-    if (own !== undefined && own.overview === undefined && why === undefined) throw unhealthyError([own]);
-    if (own === undefined || why === undefined) {
+    if (nodeReport !== undefined && nodeReport.overview === undefined && reason === undefined)
+      throw unhealthyError([nodeReport]);
+    if (nodeReport === undefined || reason === undefined) {
       onProgress({ node: node.name, state: 'needs nothing' });
       continue;
     }
-    onProgress({ node: node.name, state: 'begun', detail: why });
+    onProgress({ node: node.name, state: 'begun', detail: reason });
     await lock?.record(`roll:restarting:${node.name}`);
-    const begunAt = context.clock.now();
+    const startedAt = context.clock.now();
     // If the node has no instance, starting one is enough.
-    await (own.machine === undefined ? hosts.raise(node) : hosts.renew(node));
-    await waitForRejoin(context, { node, formerId: own.machine?.id });
-    const seconds = Math.round((context.clock.now() - begunAt) / 1000);
+    await (nodeReport.machine === undefined ? hosts.raise(node) : hosts.renew(node));
+    await waitForRejoin(context, { node, formerId: nodeReport.machine?.id });
+    const seconds = Math.round((context.clock.now() - startedAt) / 1000);
     await waitForHints(context, node);
     await lock?.record('');
     onProgress({ node: node.name, state: 'done', seconds });
@@ -91,21 +92,21 @@ async function waitForHealthyPeers(
   { plan, hosts, clock }: RollContext,
   except: PlannedNode,
 ): Promise<readonly NodeReport[]> {
-  const until = clock.now() + SETTLED_MS_MAX;
+  const deadline = clock.now() + SETTLE_TIMEOUT_MS;
   for (;;) {
     const reports = await surveyNodes(hosts, plan.nodes);
     const unhealthy = reports.filter(({ node, fault }) => node.name !== except.name && fault !== undefined);
     if (unhealthy.length === 0) return reports;
-    if (clock.now() >= until) throw unhealthyError(unhealthy);
+    if (clock.now() >= deadline) throw unhealthyError(unhealthy);
     await clock.sleep(1000);
   }
 }
 
 /** Builds the error that lists the unhealthy nodes. */
 export function unhealthyError(unhealthy: readonly NodeReport[], cause?: Error): ClusterRefused {
-  const faults = unhealthy.map(({ node, fault }) => `${node.name}: ${fault}`);
+  const problems = unhealthy.map(({ node, fault }) => `${node.name}: ${fault}`);
   return new ClusterRefused(
-    `cannot restart a node while another is unhealthy: ${faults.join('; ')}; fix it, then run this command again`,
+    `cannot restart a node while another is unhealthy: ${problems.join('; ')}; fix it, then run this command again`,
     { cause },
   );
 }
@@ -122,7 +123,7 @@ async function waitForRejoin(
       const { id } = await hosts.machine(node);
       if (id === formerId) return `the old instance ${id} is terminating`;
       // Poll only this node until it is NORMAL, and only then survey the cluster.
-      const { operationMode } = await statusAtStart(hosts, node);
+      const { operationMode } = await readStatusDuringStartup(hosts, node);
       if (operationMode !== 'NORMAL') return `it is ${operationMode}`;
       return describeUnhealthy(hosts, plan.nodes);
     },
@@ -132,14 +133,19 @@ async function waitForRejoin(
 /** Waits until all peers have delivered their hints to the node. */
 async function waitForHints({ plan, hosts, clock, onProgress }: RollContext, node: PlannedNode): Promise<void> {
   const onWaiting = (detail: string) => onProgress({ node: node.name, state: 'waiting', detail });
-  const seenAt = clock.now() + HINT_DISPATCH_MS;
-  await waitForCondition({ what: `hints for ${node.name}`, msMax: HINTS_MS_MAX, clock, onWaiting }, async () => {
-    const reports = await surveyNodes(hosts, plan.nodes);
-    const hostId = reports.find((report) => report.node.name === node.name)?.overview?.status?.hostId ?? '';
-    const holding = reports.filter(({ overview }) => mayHaveHints(overview, { hostId, isSeen: clock.now() >= seenAt }));
-    if (holding.length === 0) return undefined;
-    return `${holding.map((report) => report.node.name).join(', ')} may still have hints for it`;
-  });
+  const dispatchedBy = clock.now() + HINT_DISPATCH_MS;
+  await waitForCondition(
+    { what: `hints for ${node.name}`, msMax: HINT_DELIVERY_TIMEOUT_MS, clock, onWaiting },
+    async () => {
+      const reports = await surveyNodes(hosts, plan.nodes);
+      const hostId = reports.find((report) => report.node.name === node.name)?.overview?.status?.hostId ?? '';
+      const peersWithHints = reports.filter(({ overview }) =>
+        mayHaveHints(overview, { hostId, isSeen: clock.now() >= dispatchedBy }),
+      );
+      if (peersWithHints.length === 0) return undefined;
+      return `${peersWithHints.map((report) => report.node.name).join(', ')} may still have hints for it`;
+    },
+  );
 }
 
 /**
@@ -148,8 +154,8 @@ async function waitForHints({ plan, hosts, clock, onProgress }: RollContext, nod
  */
 function mayHaveHints(
   overview: NodeReport['overview'],
-  { hostId, isSeen }: { readonly hostId: string; readonly isSeen: boolean },
+  { hostId, isSeen: hasDispatchDelayPassed }: { readonly hostId: string; readonly isSeen: boolean },
 ): boolean {
   if ((overview?.hintFiles?.[hostId] ?? 0) > 0) return true;
-  return overview?.storedHintBytes !== 0 && !isSeen;
+  return overview?.storedHintBytes !== 0 && !hasDispatchDelayPassed;
 }

@@ -19,8 +19,8 @@ function rollOrder({ dataCentres, nodes }: ClusterPlan): readonly PlannedNode[] 
   const witnesses = dataCentres.filter(({ holds }) => holds === 'claims');
   const serving = dataCentres.filter(({ holds }) => holds === 'everything');
   return [...witnesses, ...serving].flatMap(({ name }) => {
-    const own = nodes.filter(({ dataCentre }) => dataCentre === name);
-    return [...Map.groupBy(own, ({ rack }) => rack).values()].flat();
+    const regionNodes = nodes.filter(({ dataCentre }) => dataCentre === name);
+    return [...Map.groupBy(regionNodes, ({ rack }) => rack).values()].flat();
   });
 }
 
@@ -31,9 +31,9 @@ export function selectNodes(plan: ClusterPlan, { node }: RollSelection): readonl
 
 /** Returns why a node needs a restart, or undefined if it needs none. */
 export function restartReason({ machine, overview }: NodeReport, { startedBefore }: RollSelection): string | undefined {
-  const settings = overview?.waitsForRestart ?? [];
+  const pendingSettings = overview?.waitsForRestart ?? [];
   if (machine?.isCurrent === false) return 'the launch template changed';
-  if (settings.length > 0) return `pending settings: ${settings.join(', ')}`;
+  if (pendingSettings.length > 0) return `pending settings: ${pendingSettings.join(', ')}`;
   if (startedBefore === undefined) return undefined;
   // Treat an unknown start time as old.
   return (overview?.startedAt ?? 0) < startedBefore ? 'requested' : undefined;

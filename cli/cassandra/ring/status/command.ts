@@ -24,23 +24,29 @@ export async function printStatus(
   const target = await openTarget({ environment, ring, contact: undefined });
   const hosts = target.openHosts();
   try {
-    const [surveyed, backups] = await Promise.all([surveyNodes(hosts, target.plan.nodes), backupsOf(target, output)]);
+    const [nodeReports, backups] = await Promise.all([
+      surveyNodes(hosts, target.plan.nodes),
+      tryReadBackups(target, output),
+    ]);
     const now = systemClock.now();
-    const reports = surveyed.map((report) => ({ ...report, backupAt: newestOf(backups.get(report.node.name)) }));
-    const needs = [
+    const reports = nodeReports.map((report) => ({
+      ...report,
+      backupAt: latestBackupTime(backups.get(report.node.name)),
+    }));
+    const problems = [
       ...findNodeProblems(reports, { named: target.named, now }),
       ...(backups.size > 0 ? await findStaleJournals(target, now) : []),
     ];
-    if (json) output.log(JSON.stringify(toJsonReport(target.plan.name, reports, needs)));
-    else for (const line of statusPage(target.plan, { reports, needs, now })) output.log(line);
-    return needs.length === 0 ? EXIT_OK : EXIT_FAILURE;
+    if (json) output.log(JSON.stringify(toJsonReport(target.plan.name, reports, problems)));
+    else for (const line of statusPage(target.plan, { reports, needs: problems, now })) output.log(line);
+    return problems.length === 0 ? EXIT_OK : EXIT_FAILURE;
   } finally {
     await hosts.close();
   }
 }
 
 /** A failure to list backups must not prevent the rest of the report. */
-async function backupsOf({ readBackups }: ClusterTarget, output: Output): Promise<Backups> {
+async function tryReadBackups({ readBackups }: ClusterTarget, output: Output): Promise<Backups> {
   try {
     return await readBackups();
   } catch (error) {
@@ -49,15 +55,15 @@ async function backupsOf({ readBackups }: ClusterTarget, output: Output): Promis
   }
 }
 
-function newestOf(backups: readonly Backup[] | undefined): ReportedNode['backupAt'] {
+function latestBackupTime(backups: readonly Backup[] | undefined): ReportedNode['backupAt'] {
   return backups && (backups.length === 0 ? null : Math.max(...backups.map(({ at }) => at)));
 }
 
 /**
- * In the `--json` format, `ring` is the cluster name, `well` means healthy, `machine` is the instance, and `needs`
+ * In the `--json` format, `ring` is the cluster name, `well` means healthy, `machine` is the instance, and `problems`
  * lists the problems.
  */
-function toJsonReport(ring: string, reports: readonly ReportedNode[], needs: readonly NodeProblem[]) {
+function toJsonReport(ring: string, reports: readonly ReportedNode[], problems: readonly NodeProblem[]) {
   const nodes = reports.map(({ node, machine, overview, fault, backupAt }) => ({
     name: node.name,
     region: node.dataCentre,
@@ -69,5 +75,5 @@ function toJsonReport(ring: string, reports: readonly ReportedNode[], needs: rea
     backupAt: typeof backupAt === 'number' ? new Date(backupAt).toISOString() : null,
     overview: overview ?? null,
   }));
-  return { ring, nodes, needs };
+  return { ring, nodes, needs: problems };
 }

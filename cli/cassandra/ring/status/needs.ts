@@ -5,7 +5,7 @@
 
 import { CERTIFICATE_DAYS_MIN, REPAIR_DAYS_MAX, VOLUME_PERCENT_MAX } from '../../../../app/cassandra/node/config.ts';
 import { HOUR_MS } from '../../../../app/platform/durations.ts';
-import { missedWritesOf } from '../repair/missed-writes.ts';
+import { countMissedWrites } from '../repair/missed-writes.ts';
 import type { NodeReport } from '../survey.ts';
 
 export interface NodeProblem {
@@ -28,11 +28,11 @@ export function findNodeProblems(
   { named, now }: { readonly named: string; readonly now: number },
 ): readonly NodeProblem[] {
   return reports.flatMap((report) => {
-    const need = (what: string, remedy: string): NodeProblem => ({ node: report.node.name, what, remedy });
+    const createProblem = (what: string, remedy: string): NodeProblem => ({ node: report.node.name, what, remedy });
     return [
-      ...localProblems(report, named, need),
-      ...missedWrites(report, { all: reports, named, need }),
-      ...backupProblems(report, now, need),
+      ...localProblems(report, named, createProblem),
+      ...missedWrites(report, { all: reports, named, need: createProblem }),
+      ...backupProblems(report, now, createProblem),
     ];
   });
 }
@@ -42,31 +42,35 @@ type CreateProblem = (what: string, remedy: string) => NodeProblem;
 function* localProblems(
   { machine, overview, fault }: ReportedNode,
   named: string,
-  need: CreateProblem,
+  createProblem: CreateProblem,
 ): Iterable<NodeProblem> {
   if (fault !== undefined) {
     const remedy =
       machine === undefined
         ? `npx picl-idp cluster init ${named} starts its instance`
         : runbookEntry('Cassandra node is down');
-    yield need(`is unhealthy: ${fault}`, remedy);
+    yield createProblem(`is unhealthy: ${fault}`, remedy);
   }
   const { waitsForRestart, volumeUsedPercent, certificateDays, repairs } = overview ?? {};
-  const waits = waitsForRestart?.length ?? 0;
-  if (machine?.isCurrent === false) yield need('has an outdated launch template', `npx picl-idp ring roll ${named}`);
-  else if (waits > 0)
-    yield need(
-      `needs a restart for ${waits} ${waits === 1 ? 'setting' : 'settings'}`,
+  const pendingSettings = waitsForRestart?.length ?? 0;
+  if (machine?.isCurrent === false)
+    yield createProblem('has an outdated launch template', `npx picl-idp ring roll ${named}`);
+  else if (pendingSettings > 0)
+    yield createProblem(
+      `needs a restart for ${pendingSettings} ${pendingSettings === 1 ? 'setting' : 'settings'}`,
       `npx picl-idp ring roll ${named}`,
     );
   if ((volumeUsedPercent ?? 0) > VOLUME_PERCENT_MAX) {
-    yield need(`has used ${volumeUsedPercent} % of its volume`, runbookEntry('Cassandra disk usage is high'));
+    yield createProblem(`has used ${volumeUsedPercent} % of its volume`, runbookEntry('Cassandra disk usage is high'));
   }
   if ((certificateDays ?? CERTIFICATE_DAYS_MIN) < CERTIFICATE_DAYS_MIN) {
-    yield need(`has a certificate that expires in ${certificateDays} days`, `npx picl-idp keys renew ${named}`);
+    yield createProblem(
+      `has a certificate that expires in ${certificateDays} days`,
+      `npx picl-idp keys renew ${named}`,
+    );
   }
   if ((repairs?.days ?? 0) > REPAIR_DAYS_MAX) {
-    yield need(`was not repaired for ${repairs?.days} days`, `npx picl-idp ring repair ${named}`);
+    yield createProblem(`was not repaired for ${repairs?.days} days`, `npx picl-idp ring repair ${named}`);
   }
 }
 
@@ -76,19 +80,26 @@ function runbookEntry(title: string): string {
 
 function missedWrites(
   report: ReportedNode,
-  { all, named, need }: { readonly all: readonly ReportedNode[]; readonly named: string; readonly need: CreateProblem },
+  {
+    all: reports,
+    named,
+    need: createProblem,
+  }: { readonly all: readonly ReportedNode[]; readonly named: string; readonly need: CreateProblem },
 ): readonly NodeProblem[] {
-  const most = missedWritesOf(report, all);
-  if (most === 0) return [];
+  const missedCount = countMissedWrites(report, reports);
+  if (missedCount === 0) return [];
   return [
-    need(`missed ${most} writes that have no hints`, `npx picl-idp ring repair ${named} --node ${report.node.name}`),
+    createProblem(
+      `missed ${missedCount} writes that have no hints`,
+      `npx picl-idp ring repair ${named} --node ${report.node.name}`,
+    ),
   ];
 }
 
-function backupProblems({ backupAt }: ReportedNode, now: number, need: CreateProblem): readonly NodeProblem[] {
+function backupProblems({ backupAt }: ReportedNode, now: number, createProblem: CreateProblem): readonly NodeProblem[] {
   if (backupAt === undefined) return [];
   const hours = backupAt === null ? undefined : Math.floor((now - backupAt) / HOUR_MS);
   if (hours !== undefined && hours <= BACKUP_HOURS_MAX) return [];
   const what = hours === undefined ? 'has no backup' : `has had no backup for ${hours} hours`;
-  return [need(what, runbookEntry('Daily backup is missing'))];
+  return [createProblem(what, runbookEntry('Daily backup is missing'))];
 }

@@ -33,13 +33,13 @@ export function* statusPage({ name, nodes }: ClusterPlan, { reports, needs, now 
   yield `${name}: ${healthy} of ${nodes.length} Cassandra nodes are healthy`;
   yield* tableLines(
     HEADINGS,
-    reports.map((report) => cells(report, now)),
+    reports.map((report) => nodeCells(report, now)),
   );
   if (needs.length === 0) yield 'No node needs attention.';
   for (const { node, what, remedy } of needs) yield `${node} ${what}: ${remedy}`;
 }
 
-function cells({ node, overview, fault, backupAt }: ReportedNode, now: number): readonly string[] {
+function nodeCells({ node, overview, fault, backupAt }: ReportedNode, now: number): readonly string[] {
   const {
     status,
     startedAt,
@@ -51,17 +51,19 @@ function cells({ node, overview, fault, backupAt }: ReportedNode, now: number): 
   return [
     ...[node.name, node.dataCentre, node.rack, fault === undefined ? 'healthy' : 'UNHEALTHY'],
     status?.releaseVersion ?? NOT_KNOWN,
-    known(startedAt, (at) => duration(now - at)),
-    known(used, (percent) => `${percent} %`),
-    known(hints, (bytes) => (bytes === 0 ? 'none' : `${Math.ceil(bytes / MIB)} MiB`)),
-    known(repairs, ({ rows }) => (rows === null ? 'never' : `${duration(now - Date.parse(rows))} ago`)),
-    known(days, (count) => `${count} days`),
+    formatIfKnown(startedAt, (at) => duration(now - at)),
+    formatIfKnown(used, (percent) => `${percent} %`),
+    formatIfKnown(hints, (bytes) => (bytes === 0 ? 'none' : `${Math.ceil(bytes / MIB)} MiB`)),
+    formatIfKnown(repairs, ({ rows: lastFullRepairAt }) =>
+      lastFullRepairAt === null ? 'never' : `${duration(now - Date.parse(lastFullRepairAt))} ago`,
+    ),
+    formatIfKnown(days, (count) => `${count} days`),
     backupAt === undefined ? '-' : backupAt === null ? 'NONE' : `${duration(now - backupAt)} ago`,
   ];
 }
 
-function known<Value>(value: Value | null | undefined, text: (value: Value) => string): string {
-  return value === null || value === undefined ? NOT_KNOWN : text(value);
+function formatIfKnown<Value>(value: Value | null | undefined, format: (value: Value) => string): string {
+  return value === null || value === undefined ? NOT_KNOWN : format(value);
 }
 
 /** Formats as hours (`5 h`) below two days, and otherwise as days (`12 days`). */

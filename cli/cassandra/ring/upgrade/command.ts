@@ -23,11 +23,11 @@ export function upgradeAndPrint(
       // Whether the node still needs an instance from the new launch template.
       waits: machine?.isCurrent === false,
     }));
-    const due = nodes.filter(({ waits }) => waits).length;
+    const outdatedCount = nodes.filter(({ waits }) => waits).length;
     const downNodes = reports.filter(({ fault }) => fault !== undefined).map(({ node }) => node);
     return {
       announcement: [
-        `${plan.name}: ${due} of ${nodes.length} Cassandra nodes will get a new instance. Expect about ${due * MINUTES_PER_RESTART} minutes on AWS, plus two per GiB on a node.`,
+        `${plan.name}: ${outdatedCount} of ${nodes.length} Cassandra nodes will get a new instance. Expect about ${outdatedCount * MINUTES_PER_RESTART} minutes on AWS, plus two per GiB on a node.`,
         ...nodes.map(
           ({ name, version, waits }) =>
             `${name}: ${version ?? 'not responding'}${waits ? ', the launch template changed' : ''}`,

@@ -1,14 +1,14 @@
 /** Upgrades the cluster to the Cassandra version of its deployed images. */
 
 import { servingRegions } from '../../../../app/cassandra/admin/cluster-plan.ts';
-import { ClusterRefused } from '../../../../app/cassandra/admin/gate.ts';
-import { majorsOf, requireSameMajorVersion } from '../../cluster/major-version.ts';
+import { ClusterRefused } from '../../../../app/cassandra/admin/wait-for-condition.ts';
+import { distinctMajorVersions, requireSameMajorVersion } from '../../cluster/major-version.ts';
 import type { Backups } from '../../cluster/target.ts';
 import type { OperationContext } from '../operation.ts';
 import { repairAll } from '../repair/steps.ts';
 import { requireHealthy } from '../require-healthy.ts';
 import { rewriteSstables } from '../rewrite-sstables.ts';
-import { rollText } from '../roll/command.ts';
+import { formatRollProgress } from '../roll/command.ts';
 import { rollingRestart } from '../roll/roll.ts';
 import { BACKUP_HOURS_MAX } from '../status/needs.ts';
 import { STEPS } from '../step-names.ts';
@@ -23,18 +23,22 @@ export async function upgradeCluster(context: OperationContext, backups: Backups
   const { plan, hosts, clock, lock } = context;
   const reports = await surveyNodes(hosts, plan.nodes);
   const serving = reports.filter(({ node }) => servingRegions(plan).includes(node.dataCentre));
-  const isMixed = (some: typeof reports) =>
-    majorsOf(some.flatMap(({ overview }) => overview?.status?.releaseVersion ?? [])).length > 1;
+  const hasMixedVersions = (nodeReports: typeof reports) =>
+    distinctMajorVersions(nodeReports.flatMap(({ overview }) => overview?.status?.releaseVersion ?? [])).length > 1;
   // Once a serving node runs the new version, the upgrade has to continue, so skip the preconditions.
-  if (!isMixed(serving) && reports.some(({ machine }) => machine?.isCurrent === false)) {
+  if (!hasMixedVersions(serving) && reports.some(({ machine }) => machine?.isCurrent === false)) {
     requireBackups(backups, clock.now());
     await requireHealthy(plan.nodes, context, 'the upgrade restarts all nodes');
     // Repairs cannot run while versions are mixed. Repairing now leaves a week to finish the upgrade before the next
     // repair is overdue.
-    if (!isMixed(reports)) await repairAll(context);
+    if (!hasMixedVersions(reports)) await repairAll(context);
   }
   await runStep(STEPS.rollingRestart, context, async (onWaiting) => {
-    await rollingRestart({ ...context, selection: {}, onProgress: (progress) => onWaiting(rollText(progress)) });
+    await rollingRestart({
+      ...context,
+      selection: {},
+      onProgress: (progress) => onWaiting(formatRollProgress(progress)),
+    });
   });
   await requireSameMajorVersion(hosts, plan.nodes);
   await lock?.record('upgrade:sstables');
@@ -43,9 +47,9 @@ export async function upgradeCluster(context: OperationContext, backups: Backups
 
 function requireBackups(backups: Backups, now: number): void {
   const isFresh = ({ at }: { readonly at: number }) => now - at <= BACKUP_HOURS_MAX * 3_600_000;
-  const without = [...backups].filter(([, own]) => !own.some(isFresh)).map(([name]) => name);
-  if (without.length === 0) return;
+  const nodesWithoutBackup = [...backups].filter(([, nodeBackups]) => !nodeBackups.some(isFresh)).map(([name]) => name);
+  if (nodesWithoutBackup.length === 0) return;
   throw new ClusterRefused(
-    `a rollback needs backups, and there is none of ${without.join(', ')} from the last ${BACKUP_HOURS_MAX} hours: docs/runbook.md, Daily backup is missing`,
+    `a rollback needs backups, and there is none of ${nodesWithoutBackup.join(', ')} from the last ${BACKUP_HOURS_MAX} hours: docs/runbook.md, Daily backup is missing`,
   );
 }

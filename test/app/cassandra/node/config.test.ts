@@ -1,18 +1,18 @@
 /** Tests parsing and validation of a Cassandra node's settings. */
 
 import { expect, test } from '@jest/globals';
-import { readRingNodeConfig } from '../../../../app/cassandra/node/config.ts';
+import { readCassandraNodeConfig } from '../../../../app/cassandra/node/config.ts';
 import { RING_NODE } from './settings.ts';
 
 test('parses addresses, numbers and the interface tag', () => {
-  const config = readRingNodeConfig(RING_NODE);
+  const config = readCassandraNodeConfig(RING_NODE);
   expect(config.RING_NODE_SEEDS).toEqual(['10.20.40.20', '10.21.40.20']);
   expect(config.RING_NODE_REPLICATION_FACTOR).toBe(3);
   expect(config.RING_NODE_INTERFACE_TAG).toEqual({ key: 'picl-idp:interface', value: 'test/ring-1' });
 });
 
 test.each(Object.keys(RING_NODE))('requires %s', (name) => {
-  expect(() => readRingNodeConfig({ ...RING_NODE, [name]: undefined })).toThrow(new RegExp(`${name}: is missing`));
+  expect(() => readCassandraNodeConfig({ ...RING_NODE, [name]: undefined })).toThrow(new RegExp(`${name}: is missing`));
 });
 
 test.each([
@@ -29,19 +29,19 @@ test.each([
   ['RING_NODE_CONFIGURATION_FOLDER', 'etc', 'an absolute path'],
   ['RING_NODE_CQL_PORT', '0', 'a whole number from 1 to 65535'],
 ])('rejects %s set to %j', (name, value, allowed) => {
-  expect(() => readRingNodeConfig({ ...RING_NODE, [name]: value })).toThrow(
+  expect(() => readCassandraNodeConfig({ ...RING_NODE, [name]: value })).toThrow(
     `${name}: got "${value}", allowed: ${allowed}`,
   );
 });
 
 test('rejects a duplicate port', () => {
-  expect(() => readRingNodeConfig({ ...RING_NODE, RING_NODE_JMX_PORT: '7000' })).toThrow(
+  expect(() => readCassandraNodeConfig({ ...RING_NODE, RING_NODE_JMX_PORT: '7000' })).toThrow(
     'RING_NODE_JMX_PORT: got "7000", allowed: a port other than RING_NODE_STORAGE_PORT',
   );
 });
 
 test('suggests the correct name for a misspelled setting', () => {
-  expect(() => readRingNodeConfig({ ...RING_NODE, RING_NODE_SEED: '10.20.40.20' })).toThrow(
+  expect(() => readCassandraNodeConfig({ ...RING_NODE, RING_NODE_SEED: '10.20.40.20' })).toThrow(
     'RING_NODE_SEED: is no setting, did you mean RING_NODE_SEEDS?',
   );
 });

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { openDataFolder } from '../../../../app/box/data-folder.ts';
-import { lockWork } from '../../../../app/cli/backup/files.ts';
+import { lockWorkFolder } from '../../../../app/cli/backup/files.ts';
 import { command, fillRecords } from '../../../support/cli/backups.ts';
 import { makeStoppedBox, type StoppedBox, testFolder } from '../../../support/cli/stopped-box.ts';
 
@@ -38,8 +38,8 @@ test('a backup removes the work folder of a killed backup', async () => {
 test('a backup keeps unrelated folders and those of running backups', async () => {
   const [stale, running, unrelated] = ['.monday.tar.gz.0123abcd', '.tuesday.tar.gz.0123abcd', '.others.0123abcd'];
   for (const name of [stale, running, unrelated]) await mkdir(join(folder.path, name));
-  lockWork(join(folder.path, stale))();
-  const unlock = lockWork(join(folder.path, running));
+  lockWorkFolder(join(folder.path, stale))();
+  const unlock = lockWorkFolder(join(folder.path, running));
   await backUp('tuesday.tar.gz');
   expect((await workFolders()).sort()).toEqual([unrelated, running]);
   unlock();

@@ -4,7 +4,12 @@ import fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { realPathOf } from '../../../../app/cli/backup/layout.ts';
-import { completeRestore, isInterrupted, replaceData, startStaging } from '../../../../app/cli/backup/replacing.ts';
+import {
+  completeRestore,
+  isRestoreInterrupted,
+  replaceData,
+  startStaging,
+} from '../../../../app/cli/backup/replacing.ts';
 import { otherFileSystemFolder, testFolder } from '../../../support/cli/stopped-box.ts';
 
 const OLD = {
@@ -103,7 +108,7 @@ test.each<[string, readonly string[]]>([
     write(staging, STAGED);
     isStopped = stoppedAt(step, () => replaceData(data, staging));
     const isCommitted = !fs.existsSync(staging);
-    outcomes.add(`committed: ${isCommitted}, interrupted: ${isInterrupted(data)}`);
+    outcomes.add(`committed: ${isCommitted}, interrupted: ${isRestoreInterrupted(data)}`);
     await completeRestore(data);
 
     expect({ step, files: read(data) }).toEqual({ step, files: isCommitted ? NEW : OLD });

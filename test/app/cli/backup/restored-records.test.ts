@@ -4,9 +4,9 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import {
-  forgetOtherAddresses,
+  deleteOtherAddresses,
   readAddresses,
-  rememberAddress,
+  saveCurrentAddress,
 } from '../../../../app/services/syncstorage/store/addresses.ts';
 import { openRecords } from '../../../../app/services/syncstorage/store/database.ts';
 import { ANAS, command, fillRecords, GLOBAL, KEYS, META, record, syncIdIn } from '../../../support/cli/backups.ts';
@@ -100,8 +100,8 @@ test.each([
   const open = () => openRecords(join(box.folder, 'records.sqlite'));
   const moveTo = (address: string) => {
     using records = open();
-    rememberAddress(records, address);
-    forgetOtherAddresses(records, address);
+    saveCurrentAddress(records, address);
+    deleteOtherAddresses(records, address);
   };
   moveTo('https://old.example');
   await backUp();

@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { createAccountsClient } from '../../../../app/client/client.ts';
 import { AGENT_FIELDS, LINE_FIELDS, LOGGER_FIELDS } from '../../../../app/platform/log-fields.ts';
-import { mailsOf } from '../../../../tools/prove/services/mailbox.ts';
+import { waitForEmails } from '../../../../tools/prove/services/mailbox.ts';
 import { startBox, type TestBox } from '../../../support/box.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
 import { until } from '../../../support/until.ts';
@@ -27,7 +27,7 @@ test(
   "a sign-up's request id finds its webhead, dbwriter and email log lines",
   async () => {
     await createAccountsClient({ url: box.accountsUrl }).createAccount({ email: EMAIL, password: 'a password' });
-    await mailsOf(box.mailUrl, EMAIL, 1);
+    await waitForEmails(box.mailUrl, EMAIL, 1);
     await until('the email log line', () => box.logs().includes('"msg":"email sent"'));
     await until('the request log line', () => box.logs().includes('"route":"/v1/account/create"'));
     const [line = ''] = await find('--role', 'webhead', '--text', 'request', '--route', '/v1/account/create');

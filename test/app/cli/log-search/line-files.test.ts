@@ -112,7 +112,7 @@ test('follow yields each complete line once, including lines in new files', asyn
   const messages: unknown[] = [];
   const following = (async () => {
     for await (const lines of source.follow(ALL, ending.signal))
-      messages.push(...lines.map(({ members }) => members['msg']));
+      messages.push(...lines.map(({ fields }) => fields['msg']));
   })();
   await until('the first line', () => messages.length === 1);
   appendFileSync(join(folder, FILE), '"level":30,"msg":"cut"}\n');
@@ -142,7 +142,7 @@ test('follow yields crash output without a timestamp from a long-idle process', 
   await until('the crash output', () => lines.length === 2);
   ending.abort();
   await following;
-  expect(lines.map(({ members }) => members['msg'])).toEqual(['other', 'FATAL ERROR: heap out of memory']);
+  expect(lines.map(({ fields }) => fields['msg'])).toEqual(['other', 'FATAL ERROR: heap out of memory']);
   expect(lines[1]?.writtenAt).toBeGreaterThanOrEqual(now);
 });
 

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { AGENT_FIELDS, LINE_FIELDS, LOGGER_FIELDS } from '../../../../app/platform/log-fields.ts';
 import { toLogDocument } from '../../../../app/services/log-router/documents.ts';
 import { createSearchClient, type SearchClient } from '../../../../app/services/log-router/search/client.ts';
-import { logsOfEnvironmentsCommand } from '../../../../cli/logs/command.ts';
+import { environmentLogsCommand } from '../../../../cli/logs/command.ts';
 import { VIEWS } from '../../../../cli/logs/views.ts';
 import { runInProcess } from '../../../support/cli/picl-idp.ts';
 import { OPENSEARCH_START_TIMEOUT_MS, useOpenSearch } from '../../../support/opensearch.ts';
@@ -35,7 +35,7 @@ beforeAll(async () => {
 afterAll(() => client?.close());
 
 const logs = (...parameters: readonly string[]) =>
-  runInProcess([logsOfEnvironmentsCommand()], ['logs', ...parameters, '--url', url]);
+  runInProcess([environmentLogsCommand()], ['logs', ...parameters, '--url', url]);
 const findMine = (...options: readonly string[]) => logs('find', '--machine', MACHINE, '--json', ...options);
 
 /** Indexes a line as a router would. @returns the bulk item statuses */
@@ -177,7 +177,7 @@ test('logs tail prints each new line once, until Ctrl-C', async () => {
   const { log } = console;
   console.log = (line: string) => void printed.push(line);
   try {
-    const following = logsOfEnvironmentsCommand().parseAsync(['tail', '--machine', machine, '--url', url], {
+    const following = environmentLogsCommand().parseAsync(['tail', '--machine', machine, '--url', url], {
       from: 'user',
     });
     for (const msg of ['first', 'second']) {

@@ -7,9 +7,9 @@ import fc from 'fast-check';
 import {
   AssertionRefused,
   type AttestedUser,
-  attestedUser,
   checkCertificateTimes,
   readBackedAssertion,
+  validateAndExtractUser,
 } from '../../../../app/domain/browserid/assertion.ts';
 import { createSignatureVerifier } from '../../../../app/domain/browserid/signatures.ts';
 import type { BrowserIdAlgorithm } from '../../../../app/domain/browserid/verification-key.ts';
@@ -35,7 +35,7 @@ interface Trust {
 /** Runs all of a relying service's checks in order. */
 function verify(text: string, { audience = AUDIENCE, now = NOW, issuerKeys }: Trust): AttestedUser {
   const backed = readBackedAssertion(text);
-  const user = attestedUser(backed, { audience, now });
+  const user = validateAndExtractUser(backed, { audience, now });
   checkCertificateTimes(backed, now);
   const keys = issuerKeys.map((key) => JSON.stringify(key));
   const { certificate, assertion } = backed;

@@ -1,7 +1,7 @@
 /** Tests the IMDSv2 client against a local fake. */
 
 import { afterEach, describe, expect, test } from '@jest/globals';
-import { readMachineIdentity, readSubnetOf } from '../../../../app/host/boot/metadata.ts';
+import { readInstanceIdentity, readSubnetOf } from '../../../../app/host/boot/metadata.ts';
 import { startMetadata } from './rig.ts';
 
 const METADATA = { 'instance-id': 'i-0123456789abcdef0', 'placement/availability-zone': 'us-east-1a' };
@@ -14,7 +14,7 @@ afterEach(() => {
 async function identityFrom(answers: Readonly<Record<string, string>>) {
   const metadata = await startMetadata(answers);
   opened.push(metadata);
-  return readMachineIdentity({ AWS_EC2_METADATA_SERVICE_ENDPOINT: metadata.url });
+  return readInstanceIdentity({ AWS_EC2_METADATA_SERVICE_ENDPOINT: metadata.url });
 }
 
 test('reads the instance id and zone with a session token', async () =>
@@ -33,7 +33,7 @@ test('fails if the zone is missing', () =>
   }));
 
 test('fails if the metadata service is unreachable', () =>
-  expect(readMachineIdentity({ AWS_EC2_METADATA_SERVICE_ENDPOINT: 'http://127.0.0.1:1' })).rejects.toMatchObject({
+  expect(readInstanceIdentity({ AWS_EC2_METADATA_SERVICE_ENDPOINT: 'http://127.0.0.1:1' })).rejects.toMatchObject({
     code: 'METADATA_UNAVAILABLE',
     message: 'cannot read instance metadata: no response to /latest/api/token',
   }));

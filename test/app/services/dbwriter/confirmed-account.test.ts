@@ -2,7 +2,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { makeCode, sealSecrets } from '../../../../app/services/dbwriter/commands/account-secrets.ts';
+import { encryptSecrets, generateCode } from '../../../../app/services/dbwriter/commands/account-secrets.ts';
 import { StoreUnavailable } from '../../../../app/storage/errors.ts';
 import type { AccountStore } from '../../../../app/storage/ports.ts';
 import type { SealedAccountRecord } from '../../../../app/storage/records.ts';
@@ -96,7 +96,7 @@ const changePassword = async (from: string, to: string) => {
 const withOtherVerifier = (account: SealedAccountRecord): SealedAccountRecord => {
   const secrets = { kA: OTHER_BYTES, wrapWrapKb: OTHER_BYTES, verifyHash: OTHER_BYTES };
   const random = (bytes: number) => Buffer.alloc(bytes, 1);
-  return { ...account, sealedSecrets: sealSecrets(secrets, account, { keyring: TEST_KEYRING, random }) };
+  return { ...account, sealedSecrets: encryptSecrets(secrets, account, { keyring: TEST_KEYRING, random }) };
 };
 
 test('a correct password needs no cross-region read', async () => {
@@ -179,7 +179,7 @@ test('sets a password with a current token while the local row is stale', async 
 
 test('can unlock an account that was locked in another region', async () => {
   const account = await signUp('first');
-  const { code, sealed } = makeCode(`unlock-code:${account.uid}`, { keyring: TEST_KEYRING, random: randomBytes });
+  const { code, sealed } = generateCode(`unlock-code:${account.uid}`, { keyring: TEST_KEYRING, random: randomBytes });
   await fixture.store.lockAccount(account, { lockedAt: fixture.clock.now, sealedUnlockCode: sealed });
   olderByUid = account;
   const args = { uid: account.uid, request: CONTEXT };

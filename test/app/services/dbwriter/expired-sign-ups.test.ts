@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from '@jest/globals';
 import { DAY_MS } from '../../../../app/platform/durations.ts';
-import { openCode } from '../../../../app/services/dbwriter/commands/account-secrets.ts';
+import { decryptCode } from '../../../../app/services/dbwriter/commands/account-secrets.ts';
 import { startLimitedService } from '../../../support/account-requests.ts';
 import { CONTEXT, TEST_KEYRING } from '../../../support/store-fixture.ts';
 import { STORES } from '../../../support/stores.ts';
@@ -24,8 +24,8 @@ describe.each(STORES)('on $name', ({ open }) => {
     const sealedEmailCode = marked.sealedEmailCode.split('.', 2).join('.');
     const old = { ...marked, uid: 'a'.repeat(32), sealedEmailCode };
     await store.createAccount(old, { replacesUid: uid, events: [] });
-    expect(openCode(marked.sealedEmailCode, `email-code:${uid}`, TEST_KEYRING)).toBe(
-      openCode(sealedEmailCode, `email-code:${uid}`, TEST_KEYRING),
+    expect(decryptCode(marked.sealedEmailCode, `email-code:${uid}`, TEST_KEYRING)).toBe(
+      decryptCode(sealedEmailCode, `email-code:${uid}`, TEST_KEYRING),
     );
 
     const existingAfter = async (ms: number) => {

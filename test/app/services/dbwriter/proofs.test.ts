@@ -7,7 +7,7 @@ import { writeHawkHeader } from '../../../../app/platform/hawk/header.ts';
 import { hawkMac, hawkPayloadHash } from '../../../../app/platform/hawk/mac.ts';
 import { handleBounce } from '../../../../app/services/dbwriter/bounces.ts';
 import { checkPassword } from '../../../../app/services/dbwriter/commands/account-secrets.ts';
-import { callerOf, createDbwriterServer } from '../../../../app/services/dbwriter/server.ts';
+import { createDbwriterServer, defineCaller } from '../../../../app/services/dbwriter/server.ts';
 import { type AccountWriter, COMMANDS, type CommandInput } from '../../../../app/storage/commands/table.ts';
 import { StoreUnavailable } from '../../../../app/storage/errors.ts';
 import {
@@ -163,7 +163,7 @@ test('a bounce deletes an unverified account but not a verified one', async () =
 
 describe('the HTTP server', () => {
   const callers = (commands: AccountWriter) => ({
-    webhead: callerOf(COMMANDS, { commands, secrets: { current: SECRET } }),
+    webhead: defineCaller(COMMANDS, { commands, secrets: { current: SECRET } }),
   });
   const serve = (options: Partial<Parameters<typeof createDbwriterServer>[0]> = {}) =>
     createDbwriterServer({

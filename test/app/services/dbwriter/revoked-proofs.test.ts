@@ -35,7 +35,7 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
   afterEach(() => opened.close());
 
   const settle = (email: string, { generation = CREATED_AT, clientState = 'aa' } = {}) =>
-    createAssignmentCommands(store, { accountOf }).settleUser({
+    createAssignmentCommands(store, { lookUpAccount: accountOf }).settleUser({
       ...{ service, email, clientState, newUsers: true },
       ...{ generation: String(generation), keysChangedAt: String(CREATED_AT) },
     });

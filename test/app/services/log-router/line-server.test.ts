@@ -32,7 +32,7 @@ beforeEach(async () => {
     host: '127.0.0.1',
     port: 0,
     certificate: ours.reference,
-    identityEveryMs: 20,
+    certificateReloadMs: 20,
     append: async (frames) => {
       await mayStore;
       stored.push(...frames.map(String));

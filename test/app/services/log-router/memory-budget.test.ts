@@ -11,18 +11,18 @@ function budgetOf(bytesMax: number) {
 
 test('the connection that holds most is evicted, not the one that came last', () => {
   const { budget, evicted } = budgetOf(100);
-  budget.hold('large', 60);
-  budget.hold('medium', 40);
-  budget.hold('small', 1);
+  budget.setBuffered('large', 60);
+  budget.setBuffered('medium', 40);
+  budget.setBuffered('small', 1);
   expect(evicted).toEqual(['large']);
 });
 
 test('releasing a connection twice, or after its eviction, does not raise the bound', () => {
   const { budget, evicted } = budgetOf(100);
-  budget.hold('first', 101);
-  budget.hold('first', 0);
-  budget.hold('first', 0);
-  budget.hold('second', 101);
+  budget.setBuffered('first', 101);
+  budget.setBuffered('first', 0);
+  budget.setBuffered('first', 0);
+  budget.setBuffered('second', 101);
   expect(evicted).toEqual(['first', 'second']);
 });
 
@@ -30,10 +30,10 @@ test('frames that wait for the queue count until they are stored or rejected', a
   const { budget, evicted } = budgetOf(100);
   const disk = Promise.withResolvers<void>();
   const storing = budget.pin(90, () => disk.promise);
-  budget.hold('during', 11);
+  budget.setBuffered('during', 11);
   disk.reject(new Error('no room'));
   await expect(storing).rejects.toThrow('no room');
-  budget.hold('after', 100);
+  budget.setBuffered('after', 100);
   expect(evicted).toEqual(['during']);
 });
 

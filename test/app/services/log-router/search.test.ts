@@ -9,7 +9,7 @@ import { openQueue, type Queue } from '../../../../app/services/log-router/queue
 import type { QueueReader } from '../../../../app/services/log-router/queue/reader.ts';
 import { createSearchClient, type LineToStore } from '../../../../app/services/log-router/search/client.ts';
 import { createDelivery } from '../../../../app/services/log-router/search/deliver.ts';
-import { createRefusedLines, type RefusedLines } from '../../../../app/services/log-router/search/refused-lines.ts';
+import { createDeadLetterFile, type DeadLetterFile } from '../../../../app/services/log-router/search/refused-lines.ts';
 import { sendToSearch } from '../../../../app/services/log-router/search/send-to-search.ts';
 import { memoryTmpdir } from '../../../support/memory-tmpdir.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
@@ -26,7 +26,7 @@ let queue: Queue;
 let reader: QueueReader;
 let retryQueue: Queue;
 let postponed: QueueReader;
-let refused: RefusedLines;
+let refused: DeadLetterFile;
 let stop: () => Promise<void>;
 
 beforeEach(async () => {
@@ -37,7 +37,7 @@ beforeEach(async () => {
   // The retry queue's clock is a day ahead, to simulate a long postponement.
   retryQueue = await openQueue({ folder: join(folder, 'postponed'), bytesMax: 1e9, now: () => NOW + 86_400_000, log });
   postponed = await retryQueue.openReader('search');
-  refused = createRefusedLines(folder);
+  refused = createDeadLetterFile(folder);
   stop = start();
 });
 
@@ -165,7 +165,7 @@ test('a permanently rejected line is saved and counted, and the others are index
 test('a failure to save rejected lines blocks nothing and is logged once', async () => {
   const messages: string[] = [];
   const loud = pino({}, { write: (text: string) => void messages.push(JSON.parse(text).msg) });
-  const nowhere = createRefusedLines(join(folder, 'missing'));
+  const nowhere = createDeadLetterFile(join(folder, 'missing'));
   const client = createSearchClient({ url: search.url, sign: undefined, connectionsMax: 1 });
   const deliver = createDelivery({ client, refused: nowhere, postpone: async () => {}, log: loud });
   search.judge = () => ({ status: 400, type: 'mapper_parsing_exception' });

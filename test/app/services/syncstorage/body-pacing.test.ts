@@ -4,11 +4,11 @@ import type { IncomingMessage } from 'node:http';
 import { PassThrough } from 'node:stream';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
-import { createBodyPacing } from '../../../../app/services/syncstorage/requests/body.ts';
+import { createBodyThrottle } from '../../../../app/services/syncstorage/requests/body.ts';
 
 test('an iteration reads 256 KiB and then one more piece of each body, until all have arrived', async () => {
   let pieces = 0;
-  const pace = createBodyPacing(() => {
+  const pace = createBodyThrottle(() => {
     pieces += 1;
   });
   const bodies = [0, 1].map(() => new PassThrough({ objectMode: true }));
@@ -28,7 +28,7 @@ test('an iteration reads 256 KiB and then one more piece of each body, until all
 });
 
 test('at most 32 bodies are paused, because each holds a buffer', () => {
-  const pace = createBodyPacing(() => undefined);
+  const pace = createBodyThrottle(() => undefined);
   const bodies = Array.from({ length: 40 }, () => new PassThrough());
   for (const body of bodies) {
     pace(body as unknown as IncomingMessage);

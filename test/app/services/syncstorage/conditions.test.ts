@@ -1,7 +1,7 @@
 /** Tests timestamps and conditional requests. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { hundredthsOf, parseTime, timeText } from '../../../../app/services/syncstorage/times.ts';
+import { formatSyncTime, parseTime, toSyncTime } from '../../../../app/services/syncstorage/times.ts';
 import { openStorageService, type SendRequest, type StorageService } from './support/storage-service.ts';
 
 let service: StorageService;
@@ -20,7 +20,7 @@ describe('a timestamp', () => {
     [1_700_000_000_109, '1700000000.10'],
     [1_700_000_000_000, '1700000000.00'],
     [70, '0.07'],
-  ])('of %d ms is formatted as %s', (ms, text) => expect(timeText(hundredthsOf(ms))).toBe(text));
+  ])('of %d ms is formatted as %s', (ms, text) => expect(formatSyncTime(toSyncTime(ms))).toBe(text));
 
   test.each([
     ['0', 0],
@@ -82,7 +82,7 @@ describe('X-If-Unmodified-Since', () => {
   });
 
   test.each(REQUESTS)('%s %s gets 412 and changes nothing for a time just before %s', async (method, path, time) => {
-    const headers = { 'x-if-unmodified-since': timeText((parseTime(time) ?? 0) - 1) };
+    const headers = { 'x-if-unmodified-since': formatSyncTime((parseTime(time) ?? 0) - 1) };
     const { status, text, headers: responseHeaders } = await send(method, path, { ...bodyFor(method), headers });
     expect([status, text, responseHeaders['x-last-modified']]).toEqual([412, '', time]);
     expect(responseHeaders['x-weave-timestamp']).toBe('1700000002.00');

@@ -3,7 +3,7 @@
 import { afterAll, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { HOUR_MS } from '../../../../app/platform/durations.ts';
-import { parseTime, timeText } from '../../../../app/services/syncstorage/times.ts';
+import { formatSyncTime, parseTime } from '../../../../app/services/syncstorage/times.ts';
 import { CHANGES, type Change, createModel, DELETIONS, type Model, type Request } from './support/model.ts';
 import { openStorageService, type SendRequest, START, type StorageResponse } from './support/storage-service.ts';
 
@@ -109,7 +109,7 @@ async function write(state: TestState, request: Request): Promise<void> {
   const response = await send(state, request);
   const expected = model.answer(request);
   const { status, headers } = response;
-  const lastModified = expected.lastModified === undefined ? undefined : timeText(expected.lastModified);
+  const lastModified = expected.lastModified === undefined ? undefined : formatSyncTime(expected.lastModified);
   expect({ request, status, lastModified: headers['x-last-modified'] }).toEqual({
     request,
     status: expected.status,
@@ -141,7 +141,7 @@ function send(
 ): Promise<StorageResponse> {
   const [method, path] = ROUTES[kind](changes.map(({ id }) => id).join(), batches[batch]?.id ?? 'none');
   const headers: Record<string, string> =
-    unmodifiedSince === undefined ? {} : { 'x-if-unmodified-since': timeText(unmodifiedSince) };
+    unmodifiedSince === undefined ? {} : { 'x-if-unmodified-since': formatSyncTime(unmodifiedSince) };
   const body = method === 'PUT' ? changes[0] : changes;
   return ask(method, kind === 'deleteAll' ? '/storage' : `/storage/${collection}${path}`, {
     headers,
@@ -157,7 +157,7 @@ async function read(
   const { device, collection } = from;
   const replica = replicas[device]?.[collection];
   if (replica === undefined) return;
-  const { json, headers } = await ask('GET', `/storage/${collection}?full=1&newer=${timeText(replica.readUpTo)}`);
+  const { json, headers } = await ask('GET', `/storage/${collection}?full=1&newer=${formatSyncTime(replica.readUpTo)}`);
   for (const { id, ...record } of json as { id: string }[]) replica.records.set(id, record);
   replica.readUpTo = Math.max(replica.readUpTo, parseTime(String(headers['x-last-modified'])) ?? 0);
   const lasting = [...model.records(collection)].filter(([id]) => !expiring.has(`${collection}/${id}`));
@@ -166,7 +166,7 @@ async function read(
 
 async function expectSameStore({ ask, model }: TestState): Promise<void> {
   const { json, headers } = await ask('GET', '/info/collections');
-  expect(headers['x-last-modified']).toBe(timeText(model.modified()));
+  expect(headers['x-last-modified']).toBe(formatSyncTime(model.modified()));
   expect(json).toEqual(Object.fromEntries(model.collections().map(({ name, modified }) => [name, modified / 100])));
   for (const collection of COLLECTIONS) {
     const list = await ask('GET', `/storage/${collection}?full=1`);

@@ -22,9 +22,9 @@ describe('admission', () => {
 
   test("a request has siblings only while the same user's other requests are in flight", () => {
     const [first, ofAnother, second] = [admit(1), admit(2), admit(1)];
-    expect([first, ofAnother, second].map((slot) => slot.hasSiblings())).toEqual([true, false, true]);
+    expect([first, ofAnother, second].map((slot) => slot.userHasOtherRequests())).toEqual([true, false, true]);
     first.release();
-    expect(second.hasSiblings()).toBe(false);
+    expect(second.userHasOtherRequests()).toBe(false);
   });
 
   test('a user holds at most 6 MiB, and has them back when a request ends', () => {
@@ -41,7 +41,7 @@ describe('admission', () => {
     admit(1).waitForClient(1000);
     const working = admit(2);
     working.waitForClient(3 * MIB);
-    working.work();
+    working.markProcessing();
     for (const uid of [3, 4, 5]) admit(uid).waitForClient(6 * MIB);
     expect(evicted).toEqual([3]);
   });
@@ -49,7 +49,7 @@ describe('admission', () => {
   test('when all bytes are being worked on, a large request is rejected and a small one admitted', () => {
     for (const slot of [1, 2, 3, 4].map(admit)) {
       slot.waitForClient(4 * MIB);
-      slot.work();
+      slot.markProcessing();
     }
     expect(() => admit(5).waitForClient(MIB)).toThrow('more than 16777216 bytes');
     admit(5).waitForClient(1000);

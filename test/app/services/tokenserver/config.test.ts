@@ -4,7 +4,7 @@ import { expect, test } from '@jest/globals';
 import { SYNC_SCOPE } from '../../../../app/domain/oauth/scopes.ts';
 import { ConfigError } from '../../../../app/platform/config.ts';
 import { readTokenserverConfig } from '../../../../app/services/tokenserver/config.ts';
-import { discoveryOf } from '../../../../app/services/tokenserver/discovery.ts';
+import { buildDiscoveryDocument } from '../../../../app/services/tokenserver/discovery.ts';
 
 const GOOD = {
   TOKENSERVER_LISTEN_HOST: '0.0.0.0',
@@ -54,7 +54,7 @@ test('in loadtest, the well-known key is allowed only on loopback', () => {
 test('the discovery document lists the trusted issuers', () => {
   const others = { TOKENSERVER_OTHER_ISSUERS: 'https://a.example', TOKENSERVER_OAUTH_URL: 'https://oauth.example' };
   const trusted = ['accounts.example.org', 'a.example'];
-  expect(discoveryOf(readTokenserverConfig({ ...GOOD, ...others }))).toEqual({
+  expect(buildDiscoveryDocument(readTokenserverConfig({ ...GOOD, ...others }))).toEqual({
     services: { sync: ['1.5'] },
     auth: 'https://tokens.example.org',
     browserid: { allowed_issuers: trusted, trusted_issuers: trusted },

@@ -131,16 +131,16 @@ describe('an issuer is reported unavailable within the timeout, and retried afte
 describe('issuer trust', () => {
   test('configured issuers are trusted for all hosts, and others for none', async () => {
     const { host, issuers } = issuersAt('http://127.0.0.1:1');
-    expect(await issuers.maySpeakFor(host, 'example.org')).toBe(true);
-    expect(await issuers.maySpeakFor('example.org', 'example.org')).toBe(false);
+    expect(await issuers.isTrustedFor(host, 'example.org')).toBe(true);
+    expect(await issuers.isTrustedFor('example.org', 'example.org')).toBe(false);
   });
 
   test('an issuer with a preconfigured key is trusted only for its own users, without a fetch', async () => {
     const known = new Map([['loadtest.local', ['key']]]);
     const { issuers } = issuersAt('http://127.0.0.1:1', { known });
     expect(await issuers.keysOf('loadtest.local')).toEqual(['key']);
-    expect(await issuers.maySpeakFor('loadtest.local', 'loadtest.local')).toBe(true);
-    expect(await issuers.maySpeakFor('loadtest.local', 'example.org')).toBe(false);
+    expect(await issuers.isTrustedFor('loadtest.local', 'loadtest.local')).toBe(true);
+    expect(await issuers.isTrustedFor('loadtest.local', 'example.org')).toBe(false);
   });
 
   test('with any issuer allowed, hosts certify their own users and may delegate a limited number of times', async () => {
@@ -157,12 +157,12 @@ describe('issuer trust', () => {
     for (let n = 0; n < 10; n += 1) publish(`${n}.example`, { authority: `${n + 1}.example` });
     publish('round.example', { authority: 'round.example' });
     const { issuers } = issuersAt('http://127.0.0.1:1', { any: true, guardedAgent: mock });
-    expect(await issuers.maySpeakFor('z.example', 'z.example')).toBe(true);
-    expect(await issuers.maySpeakFor('c.example', 'a.example')).toBe(true);
-    expect(await issuers.maySpeakFor('a.example', 'c.example')).toBe(false);
-    expect(await issuers.maySpeakFor('6.example', '0.example')).toBe(true);
-    expect(await issuers.maySpeakFor('9.example', '0.example')).toBe(false);
-    expect(await issuers.maySpeakFor('x.example', 'round.example')).toBe(false);
+    expect(await issuers.isTrustedFor('z.example', 'z.example')).toBe(true);
+    expect(await issuers.isTrustedFor('c.example', 'a.example')).toBe(true);
+    expect(await issuers.isTrustedFor('a.example', 'c.example')).toBe(false);
+    expect(await issuers.isTrustedFor('6.example', '0.example')).toBe(true);
+    expect(await issuers.isTrustedFor('9.example', '0.example')).toBe(false);
+    expect(await issuers.isTrustedFor('x.example', 'round.example')).toBe(false);
     await mock.close();
   });
 
@@ -170,7 +170,7 @@ describe('issuer trust', () => {
     const guardedAgent = createGuardedAgent({
       connectionsMax: 1,
       timeoutMs: 30_000,
-      answerBytesMax: 1000,
+      responseBytesMax: 1000,
       allowPrivate: false,
     });
     const { issuers } = issuersAt('http://127.0.0.1:1', { any: true, guardedAgent });

@@ -186,7 +186,7 @@ describe('a failed assertion gets the right response and metric', () => {
 
   test('for an unreachable issuer (503 with Retry-After)', async () => {
     const gone = () => Promise.reject(new IssuerUnavailable('gone'));
-    await restart({ issuers: { keysOf: gone, maySpeakFor: async () => true } });
+    await restart({ issuers: { keysOf: gone, isTrustedFor: async () => true } });
     const { status, headers, body } = await service.ask(signed());
     expect([status, Number(headers['retry-after']) >= 30, body['status']]).toEqual([503, true, 'error']);
     expect(body['errors']).toEqual([{ location: 'body', name: '', description: 'Resource is not available' }]);

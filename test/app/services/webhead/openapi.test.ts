@@ -3,7 +3,7 @@
 import { readFile } from 'node:fs/promises';
 import { expect, test } from '@jest/globals';
 import { SERVICE_ERRORS } from '../../../../app/domain/accounts/service-errors.ts';
-import { errorsOf, openApiDocument } from '../../../../app/services/webhead/openapi.ts';
+import { listRouteErrors, openApiDocument } from '../../../../app/services/webhead/openapi.ts';
 import { allRoutes } from '../../../../app/services/webhead/routes/all.ts';
 import type { WebheadService } from '../../../../app/services/webhead/service.ts';
 
@@ -15,7 +15,7 @@ test('the committed document is up to date (regenerate with npm run openapi)', a
 });
 
 test('every error is declared by a route or is a known exception', () => {
-  const declared = new Set(routes.flatMap((route) => errorsOf(route)));
+  const declared = new Set(routes.flatMap((route) => listRouteErrors(route)));
   // These are returned independently of the route, or are unused but kept for clients.
   const elsewhere = [
     'NOT_FOUND',

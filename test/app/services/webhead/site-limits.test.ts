@@ -1,7 +1,7 @@
 /** The limits per client address: sign-ups, emails and wrong passwords. */
 
 import { afterEach, describe, expect, test } from '@jest/globals';
-import { createSiteOf } from '../../../../app/platform/client-sites.ts';
+import { createSiteResolver } from '../../../../app/platform/client-sites.ts';
 import { startLimitedService } from '../../../support/account-requests.ts';
 import { bearer } from '../../../support/bearer-fetch.ts';
 import { STORES } from '../../../support/stores.ts';
@@ -89,6 +89,6 @@ test.each([
   ['fd00::1', 'fd00::1'],
   ['unknown', 'unknown'],
 ])('the site of %s is %s', (clientAddress, site) => {
-  const siteOf = createSiteOf(['198.51.100.0/24', '203.0.113.9', '2001:db8:7::/48', '2001:db8:9:1::5']);
+  const siteOf = createSiteResolver(['198.51.100.0/24', '203.0.113.9', '2001:db8:7::/48', '2001:db8:9:1::5']);
   expect(siteOf(clientAddress)).toBe(site);
 });

@@ -2,23 +2,23 @@
 
 import { expect, test } from '@jest/globals';
 import {
+  allNullCondition,
   bigNumber,
-  emptied,
+  clearClause,
+  createExpectedValuesReader,
+  createPartialRowWriter,
+  createRowReader,
+  createRowWriter,
   flag,
-  inserted,
+  insertClause,
   json,
-  listed,
   number,
   numberOrNull,
-  reads,
-  readsSeen,
-  set,
+  selectList,
+  setClause,
   text,
   textOrNull,
-  unchanged,
-  unwritten,
-  writes,
-  writesPartial,
+  unchangedCondition,
 } from '../../../../app/storage/cassandra/mapping.ts';
 
 const COLUMNS = {
@@ -41,7 +41,7 @@ test('round-trips a record without writing null', () => {
     size: 2n ** 64n,
     details: { of: 'x' },
   };
-  const written = writes(COLUMNS)(record);
+  const written = createRowWriter(COLUMNS)(record);
   expect(written).toEqual({
     name: 'a',
     hits: 1,
@@ -51,12 +51,12 @@ test('round-trips a record without writing null', () => {
     size: '18446744073709551616',
     details: '{"of":"x"}',
   });
-  expect(reads(COLUMNS)(written as Parameters<ReturnType<typeof reads>>[0])).toEqual(record);
+  expect(createRowReader(COLUMNS)(written as Parameters<ReturnType<typeof createRowReader>>[0])).toEqual(record);
 });
 
 test('binds missing fields as undefined, because the driver requires every parameter', () => {
   const { name, nickname } = COLUMNS;
-  const written = writesPartial({ name, nickname })({ nickname: null });
+  const written = createPartialRowWriter({ name, nickname })({ nickname: null });
   expect(Object.entries(written)).toEqual([
     ['name', undefined],
     ['nickname', ''],
@@ -66,7 +66,11 @@ test('binds missing fields as undefined, because the driver requires every param
 test('generates a parameter per column, and a seen_ parameter for conditions', () => {
   const { name, count } = COLUMNS;
   const columns = { name, count };
-  expect([listed, inserted, set, emptied, unwritten, unchanged].map((made) => made(columns))).toEqual([
+  expect(
+    [selectList, insertClause, setClause, clearClause, allNullCondition, unchangedCondition].map((made) =>
+      made(columns),
+    ),
+  ).toEqual([
     'name, hits',
     '(name, hits) VALUES (:name, :hits)',
     'name = :name, hits = :hits',
@@ -74,5 +78,8 @@ test('generates a parameter per column, and a seen_ parameter for conditions', (
     'name = null AND hits = null',
     'name = :seen_name AND hits = :seen_hits',
   ]);
-  expect(readsSeen(columns)({ name: 'a', hits: 1, more: true })).toEqual({ seen_name: 'a', seen_hits: 1 });
+  expect(createExpectedValuesReader(columns)({ name: 'a', hits: 1, more: true })).toEqual({
+    seen_name: 'a',
+    seen_hits: 1,
+  });
 });

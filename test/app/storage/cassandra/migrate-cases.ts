@@ -11,7 +11,7 @@ import {
   type MigrationProgress,
   migrateCassandra,
 } from '../../../../app/storage/cassandra/migrate.ts';
-import { MIGRATIONS, titleOf } from '../../../../app/storage/cassandra/migrations/list.ts';
+import { MIGRATIONS, migrationTitle } from '../../../../app/storage/cassandra/migrations/list.ts';
 import type { Migration } from '../../../../app/storage/cassandra/migrations/table.ts';
 import { checkSchema } from '../../../../app/storage/cassandra/schema-version.ts';
 import { ringFileTarget } from '../../../../cli/cassandra/cluster/ring-file.ts';
@@ -32,7 +32,7 @@ function extraMigration(distance: number, compatibleWith = FIRST): Migration {
   };
 }
 /** Returns the title of such a migration. */
-const title = (distance: number) => titleOf(extraMigration(distance));
+const title = (distance: number) => migrationTitle(extraMigration(distance));
 const WITH_ONE = [...MIGRATIONS, extraMigration(1)];
 const WITH_TWO = [...WITH_ONE, extraMigration(2)];
 const WITH_THREE = [...WITH_TWO, extraMigration(3)];
@@ -50,7 +50,7 @@ export function migrateCases(getCluster: () => TestCluster): void {
     runner,
     migrations,
     onProgress: (event) => progress.push(event),
-    silentMsMax: 6000,
+    heartbeatTimeoutMs: 6000,
   });
   describe('migrations', () => {
     beforeAll(async () => {
@@ -165,14 +165,14 @@ export function migrateCases(getCluster: () => TestCluster): void {
           `the Cassandra schema has ${title(2)} with digest`,
         );
         await expect(listPendingMigrations(session, renamed)).rejects.toThrow(
-          `this release has ${titleOf({ ...extraMigration(2), name: 'renamed' })} with digest`,
+          `this release has ${migrationTitle({ ...extraMigration(2), name: 'renamed' })} with digest`,
         );
         const early = { number: FIRST + 6, name: 'early' };
         await session.decide('INSERT INTO picl_claims.schema_migrations (number, name) VALUES (?, ?) IF NOT EXISTS', [
           early.number,
           early.name,
         ]);
-        const gap = `the Cassandra schema has ${titleOf(early)} without migration ${FIRST + 5}: migrations must run in order`;
+        const gap = `the Cassandra schema has ${migrationTitle(early)} without migration ${FIRST + 5}: migrations must run in order`;
         await expect(checkSchema(session)).rejects.toThrow(gap);
         await expect(migrateCassandra(session, optionsFor('x', WITH_FOUR))).rejects.toThrow(gap);
         await session.decide('DELETE FROM picl_claims.schema_migrations WHERE number = ? IF EXISTS', [early.number]);

@@ -4,7 +4,7 @@
 
 import { describe, expect, test } from '@jest/globals';
 import { migrateCassandra } from '../../../../app/storage/cassandra/migrate.ts';
-import { digestOf, MIGRATIONS, titleOf } from '../../../../app/storage/cassandra/migrations/list.ts';
+import { MIGRATIONS, migrationChecksum, migrationTitle } from '../../../../app/storage/cassandra/migrations/list.ts';
 import {
   checkSchema,
   type SchemaReader,
@@ -23,7 +23,9 @@ const DIGESTS: Readonly<Record<string, string>> = {
 };
 
 test('no migration has been modified', () => {
-  expect(Object.fromEntries(MIGRATIONS.map((step) => [titleOf(step), digestOf(step)]))).toEqual(DIGESTS);
+  expect(Object.fromEntries(MIGRATIONS.map((step) => [migrationTitle(step), migrationChecksum(step)]))).toEqual(
+    DIGESTS,
+  );
 });
 
 test('migrations are numbered consecutively and have a valid compatibleWith', () => {

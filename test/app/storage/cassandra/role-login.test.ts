@@ -56,11 +56,11 @@ test('falls back to the previous password until Cassandra has the new one', asyn
   await write('new');
   const login = await open();
   expect(sent(login)).toBe('webhead new');
-  login.failed(NODE, REFUSED);
+  login.reportFailure(NODE, REFUSED);
   expect(await login.edition()).toBe(1);
   expect(sent(login)).toBe('webhead old');
   now += 60_000;
-  login.failed(NODE, REFUSED);
+  login.reportFailure(NODE, REFUSED);
   expect(await login.edition()).toBe(2);
   expect(sent(login)).toBe('webhead new');
   expect(lines).toEqual([
@@ -76,7 +76,7 @@ test('picks up a rotated password after a rejection', async () => {
   await writePrevious('old');
   await write('new');
   expect(sent(login)).toBe('webhead old');
-  login.failed(NODE, REFUSED);
+  login.reportFailure(NODE, REFUSED);
   await login.edition();
   expect(sent(login)).toBe('webhead new');
 });
@@ -86,10 +86,10 @@ test('switches only once when several nodes reject the same password', async () 
   await write('new');
   const login = await open();
   for (const endpoint of [NODE, OTHER_NODE]) sent(login, endpoint);
-  login.failed(NODE, REFUSED);
+  login.reportFailure(NODE, REFUSED);
   await login.edition();
   now += 60_000;
-  login.failed(OTHER_NODE, REFUSED);
+  login.reportFailure(OTHER_NODE, REFUSED);
   expect(await login.edition()).toBe(1);
   expect(sent(login)).toBe('webhead old');
 });
@@ -98,8 +98,8 @@ test('keeps the credentials if authentication is unavailable or there is no alte
   await write('only');
   const login = await open();
   sent(login);
-  login.failed(NODE, UNREADABLE);
-  login.failed(NODE, REFUSED);
+  login.reportFailure(NODE, UNREADABLE);
+  login.reportFailure(NODE, REFUSED);
   expect(await login.edition()).toBe(0);
   expect(lines).toEqual([]);
 });
@@ -109,7 +109,7 @@ test('reloads the CA after an untrusted certificate', async () => {
   const login = await open();
   await write('password', { by: 'first and second' });
   expect(login.authorities()).toBe(caPem('first'));
-  login.failed(NODE, UNTRUSTED);
+  login.reportFailure(NODE, UNTRUSTED);
   expect(await login.edition()).toBe(1);
   expect(login.authorities()).toBe(caPem('first and second'));
 });
@@ -119,7 +119,7 @@ test('keeps the credentials and logs an error if the secret cannot be reloaded',
   const login = await open();
   await rm(join(folder, 'webhead.json'));
   sent(login);
-  login.failed(NODE, REFUSED);
+  login.reportFailure(NODE, REFUSED);
   expect(await login.edition()).toBe(0);
   expect(sent(login)).toBe('webhead password');
   expect(lines).toEqual(['cannot reload the Cassandra secret: using the last known credentials']);

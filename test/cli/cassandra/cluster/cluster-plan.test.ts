@@ -10,7 +10,7 @@ import {
   systemReplication,
 } from '../../../../app/cassandra/admin/cluster-plan.ts';
 import { resourcesOf, stacksOf, tagOf } from '../../../../cli/assembly.ts';
-import { ringTargetOf } from '../../../../cli/cassandra/cluster/environment-target.ts';
+import { createClusterTarget } from '../../../../cli/cassandra/cluster/environment-target.ts';
 import { smallEnvironment } from '../../../support/cli/environment.ts';
 import { DEV, LOADTEST, PROD } from '../../../support/construct-stack.ts';
 import { sharedStacks } from '../../../support/topology/assembly.ts';
@@ -64,12 +64,12 @@ describe('replication', () => {
 });
 
 test('an environment without Cassandra nodes has no cluster', () => {
-  expect(ringTargetOf(DEV, { contact: undefined })).toBeUndefined();
+  expect(createClusterTarget(DEV, { contact: undefined })).toBeUndefined();
 });
 
 describe("an environment's cluster plan", () => {
   test('matches the configuration, with the witness last and not a seed', () =>
-    expect(ringTargetOf(smallEnvironment('test'), { contact: undefined })?.plan).toEqual({
+    expect(createClusterTarget(smallEnvironment('test'), { contact: undefined })?.plan).toEqual({
       name: 'test',
       dataCentres: [
         { name: 'us-east-1', holds: 'everything', replicationFactor: 1 },
@@ -97,7 +97,7 @@ describe("an environment's cluster plan", () => {
     }));
 
   test.each([LOADTEST, PROD])('$name: each node has a tagged Auto Scaling group in its region', (environment) => {
-    const { nodes } = ringTargetOf(environment, { contact: undefined })?.plan ?? { nodes: [] };
+    const { nodes } = createClusterTarget(environment, { contact: undefined })?.plan ?? { nodes: [] };
     const groups = resourcesOf(stacksOf(sharedStacks(), environment.name), 'AWS::AutoScaling::AutoScalingGroup');
     const tagged = groups.map(({ stack, resource }) => `${stack.name} ${tagOf(resource, 'Name')}`);
     expect(nodes.length).toBeGreaterThan(0);

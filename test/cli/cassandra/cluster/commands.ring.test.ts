@@ -23,7 +23,7 @@ describeRing('an initially stopped cluster', () => {
   beforeAll(async () => {
     ring = await startTestCluster({ nodesPerRegion: 1, begins: 'bare' });
   }, CLUSTER_WAIT_TIMEOUT_MS);
-  afterAll(() => ring?.end());
+  afterAll(() => ring?.destroy());
 
   // The order matters: the first group initializes the cluster for the others.
   initCases(theRing);

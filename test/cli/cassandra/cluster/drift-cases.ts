@@ -6,7 +6,7 @@ import type { ClusterPlan } from '../../../../app/cassandra/admin/cluster-plan.t
 import { openCqlSession } from '../../../../app/cassandra/admin/cql-session.ts';
 import { initializeCluster } from '../../../../app/cassandra/admin/initialize-cluster.ts';
 import { ringFileTarget } from '../../../../cli/cassandra/cluster/ring-file.ts';
-import { type ClusterTarget, loginsOf } from '../../../../cli/cassandra/cluster/target.ts';
+import { type ClusterTarget, readAllLogins } from '../../../../cli/cassandra/cluster/target.ts';
 import type { TestCluster } from '../../../../tools/prove/cluster/test-cluster.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
 
@@ -175,7 +175,7 @@ async function tryInit(
         },
       },
       contact: target.contact,
-      logins: await loginsOf(target),
+      logins: await readAllLogins(target),
       atOnce: 1,
       runner: 'test',
       open: openCqlSession,

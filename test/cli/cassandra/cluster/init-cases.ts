@@ -9,9 +9,9 @@ import {
   initializeCluster,
   type StepProgress,
 } from '../../../../app/cassandra/admin/initialize-cluster.ts';
-import { MIGRATIONS, titleOf } from '../../../../app/storage/cassandra/migrations/list.ts';
+import { MIGRATIONS, migrationTitle } from '../../../../app/storage/cassandra/migrations/list.ts';
 import { ringFileTarget } from '../../../../cli/cassandra/cluster/ring-file.ts';
-import { loginsOf } from '../../../../cli/cassandra/cluster/target.ts';
+import { readAllLogins } from '../../../../cli/cassandra/cluster/target.ts';
 import { checkCassandra } from '../../../../cli/doctor/cassandra.ts';
 import type { TestCluster } from '../../../../tools/prove/cluster/test-cluster.ts';
 import { CLUSTER_WAIT_TIMEOUT_MS } from '../../../../tools/prove/cluster/use-cluster.ts';
@@ -49,7 +49,7 @@ export function initCases(theRing: () => TestCluster): void {
       'completes without repeating work if it crashes after the first action of each step',
       async () => {
         const target = ringFileTarget(theRing().file, { contact: undefined });
-        const logins = await loginsOf(target);
+        const logins = await readAllLogins(target);
         const fate = createFate();
         const seen: StepProgress[][] = [];
         let isMade = false;
@@ -108,7 +108,7 @@ export function initCases(theRing: () => TestCluster): void {
             ring: theRing().description.clusterName,
             nodes: 2,
             replication: { picl: { 'us-east-1': 1, 'us-west-2': 1 }, picl_claims: { 'us-east-1': 1, 'us-west-2': 1 } },
-            schema: MIGRATIONS.map(titleOf),
+            schema: MIGRATIONS.map(migrationTitle),
             otherRoles: [],
           },
         ]);

@@ -3,7 +3,7 @@
 import { expect, test } from '@jest/globals';
 import type { PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
 import type { CqlSession } from '../../../../app/cassandra/admin/cql-session.ts';
-import { loginsReplicatedStep } from '../../../../app/cassandra/admin/steps/system-keyspaces.ts';
+import { replicateAuthStep } from '../../../../app/cassandra/admin/steps/system-keyspaces.ts';
 
 const DATA_CENTRES = ['east', 'west'];
 const NODES = ['10.0.0.1', '10.0.0.2', '10.0.1.1', '10.0.1.2'].map(
@@ -44,13 +44,13 @@ async function replicateLogins(others: readonly string[]): Promise<readonly stri
     },
   };
   const asSuperuser = async () => session as CqlSession;
-  const step = loginsReplicatedStep({
+  const step = replicateAuthStep({
     plan: {
       name: 'test',
       dataCentres: DATA_CENTRES.map((name) => ({ name, holds: 'everything', replicationFactor: 2 })),
       nodes: NODES,
     },
-    sessions: { asSuperuser, asOperator: asSuperuser, takes: async () => true, close: async () => undefined },
+    sessions: { asSuperuser, asOperator: asSuperuser, acceptsLogin: async () => true, close: async () => undefined },
     clock: { now: () => 0, sleep: async () => undefined },
   });
   await step.run(() => undefined);

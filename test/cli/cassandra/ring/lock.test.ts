@@ -142,7 +142,7 @@ test('retries a CREATE TABLE that timed out', async () => {
 test('ignores the schema version of a node that is known to be down', async () => {
   const ring = simulateLockTable({ hasTable: false, agrees: false });
   const before = ring.now();
-  const lock = await acquireLock(ring.options('one', { away: ['10.0.0.2'] }));
+  const lock = await acquireLock(ring.options('one', { downNodes: ['10.0.0.2'] }));
   expect({ hasLock: lock !== undefined, waited: ring.now() - before }).toEqual({ hasLock: true, waited: 0 });
   await lock?.release(true);
 });

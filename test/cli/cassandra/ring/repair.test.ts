@@ -56,7 +56,7 @@ async function repairing({ only, since, isOlder = false, looks = [], live = [], 
   });
   const repaired = repairCluster({
     ...{ plan: PLAN, hosts, since },
-    only: NODES.find(({ name }) => name === only),
+    selectedNode: NODES.find(({ name }) => name === only),
     session: { read: async (cql) => (cql.includes('parent_repair_history') ? repairs : [PART]) },
     clock: {
       now: () => now,

@@ -9,7 +9,7 @@ import type { OperationContext } from '../../../../cli/cassandra/ring/operation.
 import { restoreCluster } from '../../../../cli/cassandra/ring/restore/all-nodes.ts';
 import { restoreNode } from '../../../../cli/cassandra/ring/restore/one-node.ts';
 import { CREDENTIAL_TABLES } from '../../../../cli/cassandra/ring/restore/service-access.ts';
-import { type RestoreState, refuseHalfRestored } from '../../../../cli/cassandra/ring/restore/volumes.ts';
+import { assertNoUnfinishedRestore, type RestoreState } from '../../../../cli/cassandra/ring/restore/volumes.ts';
 import { stubNodeHosts } from '../../../support/cli/stub-node-hosts.ts';
 import { PLAN, simulateCluster } from './simulated-ring.ts';
 
@@ -140,9 +140,9 @@ test('if any volume cannot be created, the cluster keeps serving and each failur
 
 test('prevents other commands from reopening a half-restored cluster', async () => {
   const { context, restore } = simulateVolumes();
-  await refuseHalfRestored(context.hosts, PLAN.nodes);
+  await assertNoUnfinishedRestore(context.hosts, PLAN.nodes);
   await expect(restore('monday', { deeds: WHOLE.indexOf('open 5') })).rejects.toThrow('stopped');
-  await expect(refuseHalfRestored(context.hosts, PLAN.nodes)).rejects.toThrow('the cluster is half restored');
+  await expect(assertNoUnfinishedRestore(context.hosts, PLAN.nodes)).rejects.toThrow('the cluster is half restored');
 });
 
 test('leaves out a node added after the backup, and requires one removed since', async () => {

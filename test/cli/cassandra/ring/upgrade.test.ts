@@ -2,7 +2,7 @@
 
 import { expect, test } from '@jest/globals';
 import type { PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
-import { refuseMixedMajors } from '../../../../cli/cassandra/cluster/major-version.ts';
+import { assertSingleMajorVersion } from '../../../../cli/cassandra/cluster/major-version.ts';
 import type { OperationContext } from '../../../../cli/cassandra/ring/operation.ts';
 import { upgradeCluster } from '../../../../cli/cassandra/ring/upgrade/upgrade.ts';
 import { stubNodeHosts } from '../../../support/cli/stub-node-hosts.ts';
@@ -66,6 +66,6 @@ test('upgrades no SSTables while a node runs the old version', async () =>
   ]));
 
 test('treats 5.1 as a new major version, but not 5.0.10', () => {
-  expect(() => refuseMixedMajors(['5.0.9', '5.1.0'])).toThrow('5.0 and 5.1');
-  expect(() => refuseMixedMajors(['5.0.9', '5.0.10'])).not.toThrow();
+  expect(() => assertSingleMajorVersion(['5.0.9', '5.1.0'])).toThrow('5.0 and 5.1');
+  expect(() => assertSingleMajorVersion(['5.0.9', '5.0.10'])).not.toThrow();
 });

@@ -1,7 +1,7 @@
 /** Helpers that render a review of two sets of stacks and split it into sections. */
 
 import type { AssembledStack } from '../../../../cli/assembly.ts';
-import type { Accepted } from '../../../../cli/guard/accepted.ts';
+import type { AcceptedChanges } from '../../../../cli/guard/accepted.ts';
 import { compareStacks } from '../../../../cli/guard/compare.ts';
 import { reviewMarkdown } from '../../../../cli/review/markdown.ts';
 import { reviewChange } from '../../../../cli/review/review.ts';
@@ -25,7 +25,7 @@ export function reviewText(
   before: readonly AssembledStack[],
   after: readonly AssembledStack[],
   sources = NO_SOURCES,
-  accepted?: Accepted,
+  accepted?: AcceptedChanges,
 ): string {
   return reviewMarkdown(reviewChange(BASE, compareStacks({ before, after }, accepted), sources));
 }

@@ -6,7 +6,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterEach, expect, test } from '@jest/globals';
-import { namespacesOf } from '../../../../tools/prove/cluster/network.ts';
+import { listNamespaces } from '../../../../tools/prove/cluster/network.ts';
 import type { TestClusterDescription } from '../../../../tools/prove/cluster/plan.ts';
 import { identityOf, isAlive, type ProcessIdentity } from '../../../../tools/prove/cluster/process-identity.ts';
 import { runFiles } from '../../../../tools/prove/cluster/run-files.ts';
@@ -68,7 +68,7 @@ async function spawnOwner(): Promise<Owned> {
 function leftoversOf({ processes, runFolder, slot }: Owned) {
   return {
     processes: processes.filter(isAlive).length,
-    namespaces: namespacesOf(slot).length,
+    namespaces: listNamespaces(slot).length,
     folder: existsSync(runFolder),
   };
 }
@@ -100,7 +100,7 @@ describeRing('a test cluster', () => {
         // One node per region, the witness, and a spare.
         expect(nodes).toEqual(['stopped', 'stopped', 'stopped', 'stopped']);
       } finally {
-        await next.end();
+        await next.destroy();
       }
       expect(leftoversOf(owned)).toEqual({ processes: 0, namespaces: 0, folder: false });
     },

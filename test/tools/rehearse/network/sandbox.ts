@@ -9,9 +9,9 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readTopology } from '../../../../cli/topology/model.ts';
-import { tryFlows, wrongAttempts } from '../../../../tools/rehearse/network/flows.ts';
+import { findViolations, probeFlows } from '../../../../tools/rehearse/network/flows.ts';
 import { openNetwork } from '../../../../tools/rehearse/network/network.ts';
-import { INTERNET, type Link, publicAddressOf } from '../../../../tools/rehearse/world.ts';
+import { INTERNET, type NetworkInterface, publicAddressOf } from '../../../../tools/rehearse/types.ts';
 import { createResourceRegistry } from '../../../../tools/trial/resource-registry.ts';
 import { readRegistry } from './registry-file.ts';
 import { stubHosts } from './stub-hosts.ts';
@@ -59,11 +59,11 @@ const ring1 = host('us-east-1-data.RingRing1Interface');
 const ring2 = host('us-east-1-data.RingRing2Interface');
 const ring4 = host('us-west-2-data.RingRing4Interface');
 
-const attempts = await tryFlows(registry, topology.flows, { hosts });
+const attempts = await probeFlows(registry, topology.flows, { hosts });
 results['flows'] = {
   areMeant: attempts.filter(({ isMeant }) => isMeant).length > 500,
   areForbidden: attempts.filter(({ isMeant }) => !isMeant).length > 1000,
-  wrong: wrongAttempts(attempts).map(({ from, to, port, outcome }) => `${from} to ${to} on ${port}: ${outcome}`),
+  wrong: findViolations(attempts).map(({ from, to, port, outcome }) => `${from} to ${to} on ${port}: ${outcome}`),
 };
 
 results['seenAs'] = {
@@ -106,12 +106,12 @@ results['lostZone'] = {
   names: await seenAs(webheads, '10.40.0.2', 53),
   wayOutOfOtherZones: await seenAs(webheads, INTERNET.client, 443),
 };
-await network.bringBack('us-east-1a');
+await network.reconnect('us-east-1a');
 results['zoneIsBack'] = await seenAs({ name: SANDBOX_NAMESPACE }, lost ?? '', 443);
 
 await network.lose('us-west-2');
 const inLostRegion = await seenAs(ring1, ring4.links[0].address, 7000);
-await network.bringBack('us-west-2');
+await network.reconnect('us-west-2');
 results['region'] = { lost: inLostRegion, back: await seenAs(ring1, ring4.links[0].address, 7000) };
 
 // Move a Cassandra node's interface to a replacement instance, and configure it as that instance would.
@@ -139,7 +139,10 @@ await network.close();
 console.log(JSON.stringify(results));
 process.exit();
 
-function host(start: string): { readonly name: string; readonly links: readonly [Link, ...Link[]] } {
+function host(start: string): {
+  readonly name: string;
+  readonly links: readonly [NetworkInterface, ...NetworkInterface[]];
+} {
   const found = hosts.find((one) => one.name.includes(start));
   const [first, ...rest] = found?.links ?? [];
   if (found === undefined || first === undefined) throw new RangeError(`no host matches ${start}`);

@@ -15,11 +15,11 @@ const FIRST_ADDRESS = 4;
 export function stubHosts(registry: ResourceRegistry, { groups }: Topology): readonly Host[] {
   const idOf = (offset: { readonly stack: { readonly name: string }; readonly id: string }) =>
     registry.byLogicalId(offset.stack.name, offset.id)?.physicalId ?? '';
-  const bearers = new Map(
-    groups.flatMap(({ bearers: own }) => own.map((one) => [`${one.stack.name}.${one.id}`, one] as const)),
+  const attachedTo = new Map(
+    groups.flatMap(({ attachedTo: own }) => own.map((one) => [`${one.stack.name}.${one.id}`, one] as const)),
   );
   const taken = new Map<string, number>();
-  return [...bearers]
+  return [...attachedTo]
     .filter(([, { resource }]) => resource.Type !== 'AWS::EC2::VPCEndpoint')
     .map(([name, bearer]) => ({
       name,
@@ -37,7 +37,7 @@ export function stubHosts(registry: ResourceRegistry, { groups }: Topology): rea
             ...address.split('.').map((part) => Number(part).toString(16).padStart(2, '0')),
           ].join(':'),
           securityGroupIds: groups
-            .filter(({ bearers: own }) => own.some((one) => one.id === bearer.id && one.stack === bearer.stack))
+            .filter(({ attachedTo: own }) => own.some((one) => one.id === bearer.id && one.stack === bearer.stack))
             .map(idOf),
           isPublic: internetAccessOf(subnet) === 'internet',
         };

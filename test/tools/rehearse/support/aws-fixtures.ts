@@ -1,13 +1,13 @@
 /** Fixtures for the AWS emulation tests: one instance with its role and VPC. */
 
 import type { AssembledStack, Properties } from '../../../../cli/assembly.ts';
-import type { Link, Machine, Machines } from '../../../../tools/rehearse/world.ts';
+import type { InstanceManager, NetworkInterface, RunningInstance } from '../../../../tools/rehearse/types.ts';
 import { createResourceRegistry, type WritableRegistry } from '../../../../tools/trial/resource-registry.ts';
 
 export const ACCOUNT = '222222222222';
 export const REGION = 'us-east-1';
 
-export const LINK: Link = {
+export const LINK: NetworkInterface = {
   region: REGION,
   subnetId: 'subnet-1',
   address: '127.0.0.1',
@@ -16,7 +16,7 @@ export const LINK: Link = {
   isPublic: false,
 };
 
-export const MACHINE: Machine = {
+export const MACHINE: RunningInstance = {
   name: 'ring-1',
   instanceId: 'i-57e97bc9a8490aed2',
   region: REGION,
@@ -28,7 +28,7 @@ export const MACHINE: Machine = {
   pid: undefined,
 };
 
-export function machinesWith(run: Machines['run'] = async () => ({ code: 0, stdout: '', stderr: '' })) {
+export function machinesWith(run: InstanceManager['run'] = async () => ({ code: 0, stdout: '', stderr: '' })) {
   return { running: [MACHINE], run };
 }
 

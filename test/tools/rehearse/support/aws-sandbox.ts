@@ -9,9 +9,9 @@ import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { startMoto } from '../../../../tools/moto/moto.ts';
-import { openAws } from '../../../../tools/rehearse/aws/aws.ts';
+import { startAwsEndpoints } from '../../../../tools/rehearse/aws/aws.ts';
 import { createRehearsalCa } from '../../../../tools/rehearse/ca.ts';
-import { INTERNET } from '../../../../tools/rehearse/world.ts';
+import { INTERNET } from '../../../../tools/rehearse/types.ts';
 import { ACCOUNT, LINK, MACHINE, NETWORK, REGION, ROLE, registryWith } from './aws-fixtures.ts';
 import { run, runInNamespace } from './run-in-namespace.ts';
 
@@ -72,7 +72,7 @@ writeFileSync('/run/authority.pem', authority.certificate);
 const secret = { Name: SECRET, SecretString: 'a secret' };
 await moto.call({ service: 'secretsmanager', region: REGION, operation: 'CreateSecret', parameters: secret });
 const machine = { ...MACHINE, links: [{ ...LINK, address: ADDRESS }] };
-const aws = await openAws(
+const aws = await startAwsEndpoints(
   { account: ACCOUNT, moto, authority, registry: registryWith({ ...NETWORK, ...ROLE }) },
   {
     machines: { running: [machine], run: (_, command) => runInNamespace(machine.name, command) },

@@ -6,7 +6,7 @@
 import { execFile } from 'node:child_process';
 import { stacksOf } from '../../../../cli/assembly.ts';
 import { startMoto } from '../../../../tools/moto/moto.ts';
-import { openAws } from '../../../../tools/rehearse/aws/aws.ts';
+import { startAwsEndpoints } from '../../../../tools/rehearse/aws/aws.ts';
 import { createRehearsalCa } from '../../../../tools/rehearse/ca.ts';
 import { startDns } from '../../../../tools/rehearse/dns/dns.ts';
 import { openNetwork } from '../../../../tools/rehearse/network/network.ts';
@@ -35,8 +35,8 @@ const world = { account: LOADTEST.account, moto, registry: deployment.registry, 
 const authorityFile = configureSandbox(authority);
 await openNetwork(world);
 await startDns(world, { balancers: NO_HEALTH });
-await openAws(world, { machines: NO_MACHINES, balancers: NO_HEALTH, deployment: stacks });
-const { environment } = openOperatorWorkstation(world, { machines: NO_MACHINES, authorityFile });
+await startAwsEndpoints(world, { machines: NO_MACHINES, balancers: NO_HEALTH, deployment: stacks });
+const { environment } = openOperatorWorkstation(world, { instances: NO_MACHINES, caBundleFile: authorityFile });
 
 // Run it asynchronously, because this process serves its API calls.
 const ended = await new Promise<object>((resolve) => {

@@ -18,8 +18,8 @@ import { readInstances } from '../../../../tools/rehearse/instances/instances.ts
 import { readLoadBalancers } from '../../../../tools/rehearse/load-balancers/declared.ts';
 import { startLoadBalancers } from '../../../../tools/rehearse/load-balancers/load-balancers.ts';
 import { openNetwork } from '../../../../tools/rehearse/network/network.ts';
-import { startOpenSearchDomain } from '../../../../tools/rehearse/opensearch/search.ts';
-import { INTERNET } from '../../../../tools/rehearse/world.ts';
+import { startOpenSearchDomain } from '../../../../tools/rehearse/opensearch/domain.ts';
+import { INTERNET } from '../../../../tools/rehearse/types.ts';
 import { createDeployment } from '../../../../tools/trial/deploy.ts';
 import type { CreatedResource, ResourceRegistry } from '../../../../tools/trial/resource-registry.ts';
 import { prepareAccount } from '../../../../tools/trial/try-deploy.ts';

@@ -6,10 +6,10 @@ import { covers, prefixLength } from '../../../../cli/topology/cidr.ts';
 import { type DnsConfig, readDnsConfig } from '../../../../tools/rehearse/dns/declared.ts';
 import { type RoutingState, resolveQuery } from '../../../../tools/rehearse/dns/resolver.ts';
 import { type LoadBalancer, readLoadBalancers } from '../../../../tools/rehearse/load-balancers/declared.ts';
-import { addressIn, awsAddresses } from '../../../../tools/rehearse/network/aws-addresses.ts';
+import { awsAddresses, getAssignedAddress } from '../../../../tools/rehearse/network/aws-addresses.ts';
 import { type Peer, type RegionNetwork, readRegionNetworks } from '../../../../tools/rehearse/network/declared.ts';
-import { searchLink } from '../../../../tools/rehearse/opensearch/declared.ts';
-import { INTERNET, publicAddressOf } from '../../../../tools/rehearse/world.ts';
+import { openSearchInterface } from '../../../../tools/rehearse/opensearch/declared.ts';
+import { INTERNET, publicAddressOf } from '../../../../tools/rehearse/types.ts';
 import type { ResourceRegistry } from '../../../../tools/trial/resource-registry.ts';
 import { type CalledEndpoint, type Caller, endpointsCalled, readCallers, type SourceInterface } from './callers.ts';
 
@@ -55,11 +55,15 @@ export function readEnvironment(registry: ResourceRegistry): Environment {
       ),
       ...networks.flatMap(({ endpoints }) =>
         endpoints.flatMap(({ id, subnetIds, groupIds }) =>
-          subnetIds.map((subnetId) => ({ address: addressIn(addresses, id, subnetId), port: HTTPS_PORT, groupIds })),
+          subnetIds.map((subnetId) => ({
+            address: getAssignedAddress(addresses, id, subnetId),
+            port: HTTPS_PORT,
+            groupIds,
+          })),
         ),
       ),
       ...registry.ofType('AWS::OpenSearchService::Domain').map((domain) => {
-        const { address, securityGroupIds: groupIds } = searchLink(registry, domain);
+        const { address, securityGroupIds: groupIds } = openSearchInterface(registry, domain);
         return { address, port: HTTPS_PORT, groupIds };
       }),
       ...callers.flatMap(({ own, settings }) =>
@@ -134,7 +138,7 @@ function rulesAllow(
 ): boolean {
   return rules.some(
     (rule) =>
-      rule.way === way &&
+      rule.direction === way &&
       own.groupIds.includes(rule.groupId) &&
       isPeer(rule.peer, other) &&
       (rule.protocol === '-1' || (rule.protocol === 'tcp' && rule.fromPort <= port && port <= rule.toPort)),

@@ -1,7 +1,7 @@
 /** Runs programs in the sandbox, and shell commands in an instance's network namespace. */
 
 import { execFile } from 'node:child_process';
-import type { CommandResult } from '../../../../tools/rehearse/world.ts';
+import type { CommandResult } from '../../../../tools/rehearse/types.ts';
 
 const RUN_TIMEOUT_MS = 30_000;
 

@@ -1,16 +1,16 @@
 /** Deploys the small test stack in a sandbox, with emulated networking and AWS APIs. */
 
 import { startMoto } from '../../../../tools/moto/moto.ts';
-import { openAws } from '../../../../tools/rehearse/aws/aws.ts';
+import { startAwsEndpoints } from '../../../../tools/rehearse/aws/aws.ts';
 import { createRehearsalCa } from '../../../../tools/rehearse/ca.ts';
-import { openMachines } from '../../../../tools/rehearse/instances/machines.ts';
+import { startInstanceManager } from '../../../../tools/rehearse/instances/instance-manager.ts';
 import { openNetwork } from '../../../../tools/rehearse/network/network.ts';
-import type { EmulatedAccount, Machines, TargetHealth } from '../../../../tools/rehearse/world.ts';
+import type { EmulatedAccount, InstanceManager, TargetHealth } from '../../../../tools/rehearse/types.ts';
 import { deploy } from '../../../../tools/trial/deploy.ts';
 import { IMAGE_PARAMETER, REGION, SMALL_STACK } from './small-stack.ts';
 
 export interface SmallEnvironment {
-  readonly machines: Machines;
+  readonly machines: InstanceManager;
   /** Sets the target health that the fake load balancers report. */
   setHealth(health: readonly TargetHealth[]): void;
   call(service: string, operation: string, parameters: object): Promise<unknown>;
@@ -40,9 +40,9 @@ export async function startSmallEnvironment({
   const balancers = { refresh: nothing, health: () => health, close: nothing };
   const network = await openNetwork(world);
   const images = new Map([[IMAGE_PARAMETER, image]]);
-  const machines = await openMachines(world, { network, balancers, images, folder, onChange: () => undefined });
+  const machines = await startInstanceManager(world, { network, balancers, images, folder, onChange: () => undefined });
   const deployment = { stacks: [], delete: nothing, cancelUpdate: nothing, continueRollback: nothing };
-  await openAws(world, { machines, balancers, deployment });
+  await startAwsEndpoints(world, { machines, balancers, deployment });
   return {
     machines,
     call,

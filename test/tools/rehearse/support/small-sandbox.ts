@@ -4,7 +4,7 @@
  */
 
 import { createInterface } from 'node:readline';
-import type { TargetHealth } from '../../../../tools/rehearse/world.ts';
+import type { TargetHealth } from '../../../../tools/rehearse/types.ts';
 import { startSmallEnvironment } from './small-environment.ts';
 
 /** The methods that a test can call remotely. */

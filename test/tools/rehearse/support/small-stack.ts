@@ -4,7 +4,7 @@
  */
 
 import type { AssembledStack, Properties, Resource } from '../../../../cli/assembly.ts';
-import { INTERNET } from '../../../../tools/rehearse/world.ts';
+import { INTERNET } from '../../../../tools/rehearse/types.ts';
 
 export const REGION = 'us-east-1';
 export const IMAGE_PARAMETER = '/imagebuilder/picl-idp/small/image/service/1';

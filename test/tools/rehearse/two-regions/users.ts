@@ -38,7 +38,7 @@ const keyPair = await makeBrowserIdKeyPair();
 const { sessionToken, ...keys } = await client.login({ email, password, keys: true });
 const { kB } = await client.fetchKeys({ keyFetchToken: '', ...keys });
 const sign = () => client.signCertificate(sessionToken, { publicKey: keyPair.publicKey, durationMs: HOUR_MS });
-const headers = await syncHeaders(keyPair, { certificate: await sign(), kB, tokensUrl, lastsMs: HOUR_MS });
+const headers = await syncHeaders(keyPair, { certificate: await sign(), kB, tokensUrl, lifetimeMs: HOUR_MS });
 console.log('begun');
 await Promise.all([
   repeat('page', () => get(`${url}/pages/`)),

@@ -4,7 +4,7 @@ import type { AccountsClient } from '../../../../client/client.ts';
 import { AccountsError } from '../../../../client/errors.ts';
 import { listClients } from './attached-clients.ts';
 import { findFirefox, notifySignedOut, sendPasswordChange } from './firefox.ts';
-import { element, field, newPassword, onPress, onSubmit, Refusal, runAction } from './form.ts';
+import { element, field, newPassword, onPress, onSubmit, runAction, UserFacingError } from './form.ts';
 import { withUnlockEmail } from './locked.ts';
 import { message } from './messages.ts';
 import { runSignIn, type SignedInUser } from './sign-in.ts';
@@ -14,14 +14,14 @@ import { show } from './views.ts';
 
 export function runAccountPage(client: AccountsClient, query: URLSearchParams): void {
   /** The user who is signed in on this page. */
-  let current: SignedInUser | undefined;
+  let currentUser: SignedInUser | undefined;
   const firefox = findFirefox();
 
   const signIn = runSignIn(client, {
     query,
     firefox,
     done: async (user) => {
-      current = user;
+      currentUser = user;
       await showAccount();
     },
   });
@@ -30,7 +30,7 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
     // Clear the stored session even if the current session came from Firefox, because this tab may have stored an
     // earlier session.
     forgetSession();
-    current = undefined;
+    currentUser = undefined;
     for (const form of document.forms) form.reset();
     signIn.begin();
   };
@@ -51,26 +51,26 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
    * Runs an action, and returns to sign-in if the session was revoked. Another device can change the password or delete
    * the account at any time.
    */
-  const inSession = async (action: (user: SignedInUser) => Promise<string>): Promise<string> => {
-    if (current === undefined) return '';
+  const withSession = async (action: (user: SignedInUser) => Promise<string>): Promise<string> => {
+    if (currentUser === undefined) return '';
     try {
-      return await action(current);
+      return await action(currentUser);
     } catch (error) {
       if (!isSessionRevoked(error)) throw error;
       returnToSignIn();
-      throw new Refusal(message('sessionEnded'));
+      throw new UserFacingError(message('sessionEnded'));
     }
   };
 
   const showAccount = async (): Promise<void> => {
-    await inSession(async (shown) => {
-      const { email, sessionToken } = shown;
+    await withSession(async (displayedUser) => {
+      const { email, sessionToken } = displayedUser;
       const clients = await client.attachedClients(sessionToken);
       element('who').textContent = email;
       for (const owner of document.querySelectorAll('[name=owner]')) owner.setAttribute('value', email);
-      listClients(clients, (one) =>
-        inSession(async (user) => {
-          await client.endAttachedClient(user.sessionToken, one);
+      listClients(clients, (attachedClient) =>
+        withSession(async (user) => {
+          await client.endAttachedClient(user.sessionToken, attachedClient);
           await showAccount();
           return message('signedOutThere');
         }),
@@ -80,37 +80,37 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
       void client
         .syncData(sessionToken)
         .catch(() => undefined)
-        .then((syncData) => current === shown && showSyncData(syncData));
+        .then((syncData) => currentUser === displayedUser && showSyncData(syncData));
       return '';
     });
   };
 
   onSubmit('change', (fields) =>
-    inSession(async (user) => {
+    withSession(async (user) => {
       const passwords = { oldPassword: field(fields, 'oldPassword'), newPassword: newPassword(fields) };
       const { email, sessionToken } = user;
       const session = await withUnlockEmail(client, user, () =>
         client.changePassword({ email, ...passwords, sessionToken }),
       );
       element<HTMLFormElement>('change').reset();
-      const changed = { ...user, sessionToken: session?.sessionToken ?? sessionToken };
-      current = changed;
-      if (user.firefox === undefined) storeSession(changed);
+      const updatedUser = { ...user, sessionToken: session?.sessionToken ?? sessionToken };
+      currentUser = updatedUser;
+      if (user.firefox === undefined) storeSession(updatedUser);
       // If a later step fails, still report that the password has changed. Otherwise the user would keep trying the old
       // password.
       const failures: string[] = [];
       if (user.firefox !== undefined)
-        await sendPasswordChange(user.firefox, changed).catch(() => failures.push(message('firefoxNotTold')));
+        await sendPasswordChange(user.firefox, updatedUser).catch(() => failures.push(message('firefoxNotTold')));
       await showAccount().catch((error: unknown) =>
-        failures.push(error instanceof Refusal ? error.message : message('listOutdated')),
+        failures.push(error instanceof UserFacingError ? error.message : message('listOutdated')),
       );
-      if (failures.length > 0) throw new Refusal([message('passwordChanged'), ...failures].join(' '));
+      if (failures.length > 0) throw new UserFacingError([message('passwordChanged'), ...failures].join(' '));
       return message('passwordChanged');
     }),
   );
 
   onSubmit('delete-stored', (fields) =>
-    inSession(async (user) => {
+    withSession(async (user) => {
       const credentials = { email: user.email, password: field(fields, 'password') };
       const { isStoredHere } = await withUnlockEmail(client, user, () => client.deleteSyncData(credentials));
       element<HTMLFormElement>('delete-stored').reset();
@@ -120,7 +120,7 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
   );
 
   onSubmit('destroy', (fields) =>
-    inSession(async (user) => {
+    withSession(async (user) => {
       const credentials = { email: user.email, password: field(fields, 'password') };
       await withUnlockEmail(client, user, () => client.destroyAccount(credentials));
       return finishSignOut(user, 'destroyed');
@@ -128,7 +128,7 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
   );
 
   onPress('sign-out-others', () =>
-    inSession(async (user) => {
+    withSession(async (user) => {
       await client.endOtherClients(user.sessionToken);
       await showAccount();
       return message('signedOutElsewhere');
@@ -136,30 +136,33 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
   );
 
   onPress('sign-out', () =>
-    inSession(async (user) => {
+    withSession(async (user) => {
       // Revoke the whole attached client, which may also hold refresh tokens, for example on a phone.
-      const own = (await client.attachedClients(user.sessionToken)).find(({ isCurrentSession }) => isCurrentSession);
-      await (own === undefined
+      const currentClient = (await client.attachedClients(user.sessionToken)).find(
+        ({ isCurrentSession }) => isCurrentSession,
+      );
+      await (currentClient === undefined
         ? client.destroySession(user.sessionToken)
-        : client.endAttachedClient(user.sessionToken, own));
+        : client.endAttachedClient(user.sessionToken, currentClient));
       return finishSignOut(user, 'signedOut');
     }),
   );
 
   // Recheck the session when the user returns to this tab, because another tab or device may have revoked it.
   document.addEventListener('visibilitychange', async () => {
-    const user = current;
+    const user = currentUser;
     if (document.hidden || user === undefined) return;
     const error = await client.sessionStatus(user.sessionToken).catch((reason: unknown) => reason);
     // A password change on this page may have replaced the session meanwhile.
-    if (isSessionRevoked(error) && current === user) void runAction([], () => inSession(() => Promise.reject(error)));
+    if (isSessionRevoked(error) && currentUser === user)
+      void runAction([], () => withSession(() => Promise.reject(error)));
   });
 
-  void Promise.all([firefox, signIn.begun]).then(([found]) => {
-    const { email, uid, sessionToken, verified } = found?.user ?? {};
+  void Promise.all([firefox, signIn.begun]).then(([detectedFirefox]) => {
+    const { email, uid, sessionToken, verified } = detectedFirefox?.user ?? {};
     // After an interrupted sign-in, Firefox has a session but no keys, so the user must sign in again.
     if (!email || !uid || !sessionToken || !verified || signIn.isWanted()) return;
-    current = { email, uid, sessionToken, firefox: found };
+    currentUser = { email, uid, sessionToken, firefox: detectedFirefox };
     void runAction([], async () => {
       await showAccount();
       return '';

@@ -17,13 +17,13 @@ export function listClients(
   clients: readonly AttachedClient[],
   signOut: (client: AttachedClient) => Promise<string>,
 ): void {
-  const here = clients.filter(({ isCurrentSession }) => isCurrentSession);
-  const elsewhere = clients.filter(({ isCurrentSession }) => !isCurrentSession);
-  element('sign-out-others').hidden = elsewhere.length === 0;
+  const currentClients = clients.filter(({ isCurrentSession }) => isCurrentSession);
+  const otherClients = clients.filter(({ isCurrentSession }) => !isCurrentSession);
+  element('sign-out-others').hidden = otherClients.length === 0;
   element('clients').replaceChildren(
-    ...[...here, ...elsewhere].map((client) => {
+    ...[...currentClients, ...otherClients].map((client) => {
       const item = document.createElement('li');
-      const browser = browserOf(client.userAgent);
+      const browser = browserLabel(client.userAgent);
       const title = document.createElement('strong');
       title.textContent = client.name ?? browser ?? message('aBrowser');
       const hint = document.createElement('span');
@@ -40,7 +40,7 @@ export function listClients(
 }
 
 /** Returns a label such as "Firefox on Linux", or whichever part is known. */
-function browserOf(userAgent: string): string | undefined {
+function browserLabel(userAgent: string): string | undefined {
   const { program, system } = parseUserAgent(userAgent);
   return program !== undefined && system !== undefined ? `${program} ${message('on')} ${system}` : (program ?? system);
 }

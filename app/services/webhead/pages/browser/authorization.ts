@@ -3,11 +3,11 @@
 import type { AccountsClient, AuthorizationParameters, Session } from '../../../../client/client.ts';
 import { deriveSyncKey, encryptForBrowser } from '../../../../client/scoped-keys.ts';
 import { type BrowserUser, beginFlow, type EngineChoice, type Firefox, sendAccount, sendCode } from './firefox.ts';
-import { Refusal } from './form.ts';
+import { UserFacingError } from './form.ts';
 import { message } from './messages.ts';
 
 /** A session, plus the key fetch credentials if it is new and keys were requested. */
-export type OpenedSession = BrowserUser & Partial<Pick<Session, 'keyFetchToken' | 'unwrapBkey'>>;
+export type NewSession = BrowserUser & Partial<Pick<Session, 'keyFetchToken' | 'unwrapBkey'>>;
 
 /** The authorization parameters. Includes the URL's other query parameters, which the service ignores. */
 interface Authorization extends AuthorizationParameters {
@@ -17,21 +17,21 @@ interface Authorization extends AuthorizationParameters {
 
 /** Reads the authorization request from the query. @returns undefined if the page was not opened for an OAuth flow */
 export function requestedAuthorization(query: URLSearchParams): Authorization | undefined {
-  const asked: object = Object.fromEntries(query);
+  const parameters: object = Object.fromEntries(query);
   // Without a PKCE challenge, a third-party request still counts, so that the server rejects it with a clear error.
   // Firefox (which sends `context`) can start its flow later instead.
-  const isRequested = 'client_id' in asked && ('code_challenge' in asked || !('context' in asked));
-  return isRequested ? (asked as Authorization) : undefined;
+  const isRequested = 'client_id' in parameters && ('code_challenge' in parameters || !('context' in parameters));
+  return isRequested ? (parameters as Authorization) : undefined;
 }
 
 interface FirefoxSignIn {
   readonly firefox: Firefox;
-  readonly opened: OpenedSession;
+  readonly opened: NewSession;
   readonly engines: EngineChoice | undefined;
 }
 
 /** Hands the session over to Firefox. @returns the keys, which Firefox later receives with its authorization code */
-export async function openInFirefox(
+export async function sendSessionToFirefox(
   client: AccountsClient,
   { firefox, opened, engines }: FirefoxSignIn,
 ): Promise<Keys> {
@@ -50,7 +50,7 @@ export async function signInFirefox(
   { firefox, opened, engines, keys, asked }: FirefoxSignIn & { keys: Keys; asked: Authorization | undefined },
 ): Promise<void> {
   const parameters = ((await beginFlow(firefox)) as Authorization | undefined) ?? asked;
-  if (parameters === undefined) throw new Refusal(message('openFromFirefox'));
+  if (parameters === undefined) throw new UserFacingError(message('openFromFirefox'));
   const { code, state } = await authorize(client, { opened, keys, asked: parameters });
   await sendCode(firefox, { code, state }, engines);
 }
@@ -61,7 +61,7 @@ export async function signInFirefox(
  */
 export async function authorizeRelyingService(
   client: AccountsClient,
-  { opened, asked }: { opened: OpenedSession; asked: Authorization },
+  { opened, asked }: { opened: NewSession; asked: Authorization },
 ): Promise<string> {
   const keys = await fetchKeys(client, opened);
   return (await authorize(client, { opened, keys, asked })).redirect;
@@ -70,26 +70,26 @@ export async function authorizeRelyingService(
 type Keys = { readonly kB: string } | undefined;
 
 /** Fetches the account's keys. Call this only once per session, because the key fetch token is single-use. */
-async function fetchKeys(client: AccountsClient, { keyFetchToken, unwrapBkey }: OpenedSession): Promise<Keys> {
-  if (crypto.subtle === undefined) throw new Refusal(message('insecure'));
+async function fetchKeys(client: AccountsClient, { keyFetchToken, unwrapBkey }: NewSession): Promise<Keys> {
+  if (crypto.subtle === undefined) throw new UserFacingError(message('insecure'));
   if (keyFetchToken === undefined || unwrapBkey === undefined) return undefined;
   return client.fetchKeys({ keyFetchToken, unwrapBkey });
 }
 
 async function authorize(
   client: AccountsClient,
-  { opened, keys, asked }: { opened: OpenedSession; keys: Keys; asked: Authorization },
+  { opened, keys, asked }: { opened: NewSession; keys: Keys; asked: Authorization },
 ) {
   const { keys_jwk: keysJwk, ...parameters } = asked;
   const { client_id: clientId, scope } = parameters;
   if (keys === undefined || keysJwk === undefined) return client.authorize(opened.sessionToken, parameters);
   const keyData = await client.scopedKeyData(opened.sessionToken, { clientId, scope });
-  const scopedKeys = Object.entries(keyData).map(([one, { keyRotationTimestamp: keysChangedAt }]) =>
-    deriveSyncKey({ kB: keys.kB, keysChangedAt, scope: one }),
+  const scopedKeys = Object.entries(keyData).map(([keyScope, { keyRotationTimestamp: keysChangedAt }]) =>
+    deriveSyncKey({ kB: keys.kB, keysChangedAt, scope: keyScope }),
   );
   if (scopedKeys.length === 0) return client.authorize(opened.sessionToken, parameters);
   const encrypted = await encryptForBrowser(scopedKeys, keysJwk).catch((cause: unknown) => {
-    throw new Refusal(`${message('invalidRequest')} keys_jwk`, { cause });
+    throw new UserFacingError(`${message('invalidRequest')} keys_jwk`, { cause });
   });
   return client.authorize(opened.sessionToken, { ...parameters, keys_jwe: encrypted });
 }

@@ -2,7 +2,7 @@
 
 import type { AccountsClient } from '../../../../client/client.ts';
 import { AccountsError } from '../../../../client/errors.ts';
-import { element, emailAddress, onSubmit, Refusal } from './form.ts';
+import { element, emailAddress, onSubmit, UserFacingError } from './form.ts';
 import { POLL_EVERY_MS, showMailStatus } from './mail-status.ts';
 import { message } from './messages.ts';
 
@@ -10,17 +10,17 @@ import { message } from './messages.ts';
 const MAX_POLLS = 45;
 
 export function runForgotPage(client: AccountsClient, query: URLSearchParams): void {
-  const given = query.get('email');
-  if (given !== null) element('forgot').querySelector('input')?.setAttribute('value', given);
+  const prefilledEmail = query.get('email');
+  if (prefilledEmail !== null) element('forgot').querySelector('input')?.setAttribute('value', prefilledEmail);
 
   /** The token from the latest request. */
-  let newest: string | undefined;
+  let latestToken: string | undefined;
   const watchMail = async (passwordForgotToken: string): Promise<void> => {
-    newest = passwordForgotToken;
+    latestToken = passwordForgotToken;
     for (let polls = 0; polls < MAX_POLLS; polls += 1) {
       await new Promise((resolve) => setTimeout(resolve, POLL_EVERY_MS));
       const status = await client.forgotStatus(passwordForgotToken).catch(() => undefined);
-      if (newest !== passwordForgotToken) return;
+      if (latestToken !== passwordForgotToken) return;
       if (status !== undefined) showMailStatus(status);
     }
   };
@@ -30,7 +30,7 @@ export function runForgotPage(client: AccountsClient, query: URLSearchParams): v
       .sendForgotCode(emailAddress(fields))
       .catch((error: unknown) => {
         throw error instanceof AccountsError && error.is('TOO_MANY_REQUESTS')
-          ? new Refusal(message('resetLimited'))
+          ? new UserFacingError(message('resetLimited'))
           : error;
       });
     void watchMail(passwordForgotToken);

@@ -4,7 +4,7 @@ import { isEmailAddress } from '../../../../domain/accounts/email-address.ts';
 import { failureMessage, message } from './messages.ts';
 
 /** An error that the user can correct. Its message is displayed as is. */
-export class Refusal extends Error {}
+export class UserFacingError extends Error {}
 
 export function element<Kind extends HTMLElement>(id: string): Kind {
   const found = document.getElementById(id);
@@ -26,7 +26,7 @@ export async function runAction(buttons: readonly HTMLButtonElement[], action: (
   try {
     showStatus(await action());
   } catch (error) {
-    showStatus(error instanceof Refusal ? error.message : failureMessage(error), { refused: true });
+    showStatus(error instanceof UserFacingError ? error.message : failureMessage(error), { refused: true });
   } finally {
     for (const button of buttons) button.disabled = false;
     restoreFocus(focused);
@@ -68,13 +68,13 @@ export function field(fields: FormData, name: string): string {
 /** Returns the email field as typed, trimmed. @throws Refusal if it is invalid */
 export function emailAddress(fields: FormData): string {
   const email = field(fields, 'email').trim();
-  if (!isEmailAddress(email)) throw new Refusal(message('noAddress'));
+  if (!isEmailAddress(email)) throw new UserFacingError(message('noAddress'));
   return email;
 }
 
 /** Returns the new password. @throws Refusal if its confirmation differs */
 export function newPassword(fields: FormData): string {
   const password = field(fields, 'newPassword');
-  if (password !== field(fields, 'again')) throw new Refusal(message('passwordsDiffer'));
+  if (password !== field(fields, 'again')) throw new UserFacingError(message('passwordsDiffer'));
   return password;
 }

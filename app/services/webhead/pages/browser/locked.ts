@@ -2,7 +2,7 @@
 
 import type { AccountsClient } from '../../../../client/client.ts';
 import { AccountsError } from '../../../../client/errors.ts';
-import { Refusal } from './form.ts';
+import { UserFacingError } from './form.ts';
 import { message } from './messages.ts';
 
 /**
@@ -18,13 +18,13 @@ export async function withUnlockEmail<Result>(
     return await action();
   } catch (error) {
     if (!(error instanceof AccountsError && error.is('ACCOUNT_LOCKED'))) throw error;
-    const mailFailedAt = await mailLink(client, email);
-    throw mailFailedAt === undefined ? error : new Refusal(message('lockedUnsent'));
+    const mailFailedAt = await resendUnlockLink(client, email);
+    throw mailFailedAt === undefined ? error : new UserFacingError(message('lockedUnsent'));
   }
 }
 
 /** @returns the time at which the previous unlock email failed, if it did. */
-async function mailLink(client: AccountsClient, email: string): Promise<number | undefined> {
+async function resendUnlockLink(client: AccountsClient, email: string): Promise<number | undefined> {
   try {
     return (await client.sendUnlockCode(email)).mailFailedAt;
   } catch (error) {

@@ -6,7 +6,7 @@ import { type AccountsClient, createAccountsClient } from '../../../../client/cl
 import { isRedirectUrl } from '../../../../domain/accounts/redirect-url.ts';
 import { runAccountPage } from './account.ts';
 import { runForgotPage } from './forgot.ts';
-import { element, newPassword, onSubmit, Refusal } from './form.ts';
+import { element, newPassword, onSubmit, UserFacingError } from './form.ts';
 import { message } from './messages.ts';
 import { runVerifyPage } from './verify.ts';
 
@@ -17,9 +17,9 @@ const { page = '', url = '', redirectDomain = '' } = document.body.dataset;
 const query = new URLSearchParams(location.search);
 
 /** Returns a query parameter of the emailed link. @throws Refusal if it is missing */
-function ofLink(name: string): string {
+function linkParameter(name: string): string {
   const value = query.get(name);
-  if (value === null || value === '') throw new Refusal(message('linkBroken'));
+  if (value === null || value === '') throw new UserFacingError(message('linkBroken'));
   return value;
 }
 
@@ -31,10 +31,10 @@ function finish(form: string): void {
   element(form).hidden = true;
   const redirectTo = query.get('redirectTo') ?? '';
   if (!isRedirectUrl(redirectTo, redirectDomain)) return;
-  const onward = element<HTMLAnchorElement>('onward');
-  onward.href = redirectTo;
-  onward.textContent = `${message('continueTo')} ${onward.hostname}`;
-  onward.hidden = false;
+  const continueLink = element<HTMLAnchorElement>('onward');
+  continueLink.href = redirectTo;
+  continueLink.textContent = `${message('continueTo')} ${continueLink.hostname}`;
+  continueLink.hidden = false;
 }
 
 function runResetPage(client: AccountsClient): void {
@@ -45,21 +45,21 @@ function runResetPage(client: AccountsClient): void {
     ?.setAttribute('value', query.get('email') ?? '');
   onSubmit('reset', async (fields) => {
     const password = newPassword(fields);
-    accountResetToken ??= await client.verifyForgotCode(ofLink('token'), ofLink('code'));
-    await client.resetAccount({ accountResetToken, email: ofLink('email'), newPassword: password });
+    accountResetToken ??= await client.verifyForgotCode(linkParameter('token'), linkParameter('code'));
+    await client.resetAccount({ accountResetToken, email: linkParameter('email'), newPassword: password });
     finish('reset');
     return message('passwordSet');
   });
 }
 
-const RUN: Readonly<Record<string, (client: AccountsClient) => void>> = {
+const PAGE_HANDLERS: Readonly<Record<string, (client: AccountsClient) => void>> = {
   account: (client) => runAccountPage(client, query),
   forgot: (client) => runForgotPage(client, query),
   reset: runResetPage,
-  verify: (client) => runVerifyPage(client, { ofLink, finish }),
+  verify: (client) => runVerifyPage(client, { linkParameter, finish }),
   unlock: (client) =>
     onSubmit('unlock', async () => {
-      await client.unlockAccount({ uid: ofLink('uid'), code: ofLink('code') });
+      await client.unlockAccount({ uid: linkParameter('uid'), code: linkParameter('code') });
       finish('unlock');
       return message('unlocked');
     }),
@@ -69,7 +69,7 @@ const { origin } = new URL(url);
 if (location.origin === origin) {
   // Emailed links contain a secret. Keep it out of the browser history and away from bystanders.
   if (page !== 'account') history.replaceState(null, '', location.pathname);
-  RUN[page]?.(createAccountsClient({ url, retryAfterMsMax: RETRY_AFTER_MS_MAX }));
+  PAGE_HANDLERS[page]?.(createAccountsClient({ url, retryAfterMsMax: RETRY_AFTER_MS_MAX }));
 } else {
   // Signatures are valid only for the public origin, so redirect there. A server-side redirect could loop behind a
   // proxy.

@@ -168,8 +168,8 @@ const BY_ERRNO: ReadonlyMap<number, MessageName> = new Map([
 export function failureMessage(error: unknown): string {
   if (error instanceof BrowserRefused) return `${message('browserRefused')} ${error.message}`;
   if (!(error instanceof AccountsError)) return message('failed');
-  const known = BY_ERRNO.get(error.errno);
-  if (known !== undefined) return message(known);
+  const messageName = BY_ERRNO.get(error.errno);
+  if (messageName !== undefined) return message(messageName);
   if (error.statusCode >= 500) return message('failed');
   const { param, validation } = error.extras as { param?: string; validation?: { keys?: readonly string[] } };
   const field = param ?? validation?.keys?.join(', ');

@@ -8,13 +8,13 @@ import { AccountsError } from '../../../../client/errors.ts';
 import { DEVICES_MAX } from '../../../../domain/accounts/device-limit.ts';
 import {
   authorizeRelyingService,
-  type OpenedSession,
-  openInFirefox,
+  type NewSession,
   requestedAuthorization,
+  sendSessionToFirefox,
   signInFirefox,
 } from './authorization.ts';
 import { type BrowserUser, type EngineChoice, type Firefox, findFirefox, mayLink } from './firefox.ts';
-import { element, emailAddress, field, newPassword, onPress, onSubmit, Refusal, runAction } from './form.ts';
+import { element, emailAddress, field, newPassword, onPress, onSubmit, runAction, UserFacingError } from './form.ts';
 import { withUnlockEmail } from './locked.ts';
 import { POLL_EVERY_MS, showMailStatus } from './mail-status.ts';
 import { message } from './messages.ts';
@@ -37,16 +37,16 @@ export interface SignedInUser extends BrowserUser {
 }
 
 export function runSignIn(client: AccountsClient, { query, firefox, done }: SignInOptions) {
-  const asked = requestedAuthorization(query);
+  const oauthRequest = requestedAuthorization(query);
   /** Whether Firefox opened the page to sign itself in. */
   const isForFirefox = query.get('context')?.includes('webchannel') === true;
   // Whether the user opened the page directly, to manage the account.
-  const isForAccount = !isForFirefox && asked === undefined;
-  let waiting: { readonly opened: OpenedSession; readonly engines: EngineChoice | undefined } | undefined;
+  const isForAccount = !isForFirefox && oauthRequest === undefined;
+  let pendingVerification: { readonly opened: NewSession; readonly engines: EngineChoice | undefined } | undefined;
   let hasBegun = false;
 
   const begin = () => {
-    waiting = undefined;
+    pendingVerification = undefined;
     show(query.get('action') === 'signup' ? 'signing-up' : 'signing-in');
   };
 
@@ -57,13 +57,14 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
   const findRequestingFirefox = async (): Promise<Firefox | undefined> => {
     if (!isForFirefox) return undefined;
     // Probe again only if the first probe succeeded, because a timeout takes seconds.
-    const found = (await firefox) && (await findFirefox());
+    const detectedFirefox = (await firefox) && (await findFirefox());
     // Firefox never responds to a page that is not served over HTTPS.
-    if (found === undefined) throw new Refusal(message(isSecureContext ? 'openFromFirefox' : 'insecure'));
-    return found;
+    if (detectedFirefox === undefined)
+      throw new UserFacingError(message(isSecureContext ? 'openFromFirefox' : 'insecure'));
+    return detectedFirefox;
   };
 
-  const beginWork = async (): Promise<void> => {
+  const startAttempt = async (): Promise<void> => {
     hasBegun = true;
     await findRequestingFirefox();
   };
@@ -83,47 +84,47 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
 
   /** @throws Refusal if the user declines to link this account to the browser */
   const checkLink = async (account: { readonly email: string; readonly uid?: string }): Promise<void> => {
-    if (isForFirefox && !(await mayLink(account))) throw new Refusal(message('notLinked'));
+    if (isForFirefox && !(await mayLink(account))) throw new UserFacingError(message('notLinked'));
   };
 
-  const store = (session: StoredSession): void => {
-    const before = storedSession();
+  const replaceStoredSession = (session: StoredSession): void => {
+    const previous = storedSession();
     // Revoke an earlier session that could not be resumed because the service was unavailable.
-    if (before !== undefined && before.sessionToken !== session.sessionToken) revokeInBackground(before);
+    if (previous !== undefined && previous.sessionToken !== session.sessionToken) revokeInBackground(previous);
     storeSession(session);
   };
 
   const completeOrAwaitVerification = async (
-    session: Omit<OpenedSession, 'email'>,
+    session: Omit<NewSession, 'email'>,
     engines?: EngineChoice,
   ): Promise<string> => {
-    if (isForAccount) store(session);
+    if (isForAccount) replaceStoredSession(session);
     // Use the account's stored spelling of the address, which is where email is sent.
     const { email, verified, ...mail } = await client.emailStatus(session.sessionToken);
     const opened = { ...session, email };
     if (verified) return completeSignIn(opened, engines);
-    waiting = { opened, engines };
+    pendingVerification = { opened, engines };
     element('unconfirmed').textContent = email;
     showMailStatus(mail);
     show('confirming');
-    void pollVerification(waiting);
+    void pollVerification(pendingVerification);
     return '';
   };
 
   /** Polls until the address is verified or the user leaves this step. */
-  const pollVerification = async (wait: NonNullable<typeof waiting>): Promise<void> => {
+  const pollVerification = async (pending: NonNullable<typeof pendingVerification>): Promise<void> => {
     for (let polls = 1; ; polls += 1) {
       await new Promise((resolve) => setTimeout(resolve, POLL_EVERY_MS));
-      const status = await client.emailStatus(wait.opened.sessionToken).catch((error: unknown) => error);
-      if (waiting !== wait) return;
+      const status = await client.emailStatus(pending.opened.sessionToken).catch((error: unknown) => error);
+      if (pendingVerification !== pending) return;
       showMailStatus(status as MailStatus);
       const isVerified = (status as { readonly verified?: boolean }).verified === true;
-      const isOver = polls === MAX_POLLS || (status instanceof AccountsError && status.is('INVALID_TOKEN'));
-      if (!isVerified && !isOver) continue;
+      const shouldGiveUp = polls === MAX_POLLS || (status instanceof AccountsError && status.is('INVALID_TOKEN'));
+      if (!isVerified && !shouldGiveUp) continue;
       await runAction([], async () => {
         try {
-          if (!isVerified) throw new Refusal(message('sessionEnded'));
-          return await completeSignIn(wait.opened, wait.engines);
+          if (!isVerified) throw new UserFacingError(message('sessionEnded'));
+          return await completeSignIn(pending.opened, pending.engines);
         } catch (error) {
           // Keys can be fetched only once, so a failed sign-in must start over.
           begin();
@@ -134,36 +135,38 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
     }
   };
 
-  const completeSignIn = async (opened: OpenedSession, engines: EngineChoice | undefined): Promise<string> => {
+  const completeSignIn = async (opened: NewSession, engines: EngineChoice | undefined): Promise<string> => {
     // Firefox or a relying service may own the session from here on, so switching accounts must not revoke it.
-    waiting = undefined;
+    pendingVerification = undefined;
     const { email, uid, sessionToken } = opened;
-    const requester = await revokeOnError(opened, findRequestingFirefox);
+    const requestingFirefox = await revokeOnError(opened, findRequestingFirefox);
     // Check the device limit here, because Firefox registers its own device and does not report a rejection.
-    const devices = requester === undefined ? [] : await client.devices(sessionToken).catch(() => []);
-    if (requester !== undefined) {
-      const signIn = { firefox: requester, opened, engines };
-      const keys = await revokeOnError(opened, () => openInFirefox(client, signIn));
-      await signInFirefox(client, { ...signIn, keys, asked });
-    } else if (asked !== undefined) {
-      location.assign(await revokeOnError(opened, () => authorizeRelyingService(client, { opened, asked })));
+    const devices = requestingFirefox === undefined ? [] : await client.devices(sessionToken).catch(() => []);
+    if (requestingFirefox !== undefined) {
+      const signIn = { firefox: requestingFirefox, opened, engines };
+      const keys = await revokeOnError(opened, () => sendSessionToFirefox(client, signIn));
+      await signInFirefox(client, { ...signIn, keys, asked: oauthRequest });
+    } else if (oauthRequest !== undefined) {
+      location.assign(
+        await revokeOnError(opened, () => authorizeRelyingService(client, { opened, asked: oauthRequest })),
+      );
       return message('working');
     }
-    await done({ email, uid, sessionToken, firefox: requester });
-    if (devices.length >= DEVICES_MAX) throw new Refusal(message('tooManyDevices'));
+    await done({ email, uid, sessionToken, firefox: requestingFirefox });
+    if (devices.length >= DEVICES_MAX) throw new UserFacingError(message('tooManyDevices'));
     return isForFirefox ? message('firefoxSignedIn') : '';
   };
 
-  const keys = isForFirefox || asked !== undefined;
+  const keys = isForFirefox || oauthRequest !== undefined;
   onSubmit('sign-in', async (fields) => {
-    await beginWork();
+    await startAttempt();
     const credentials = { email: emailAddress(fields), password: field(fields, 'password') };
     const session = await withUnlockEmail(client, credentials, () => client.login({ ...credentials, keys }));
     await revokeOnError(session, () => checkLink({ email: credentials.email, uid: session.uid }));
     return completeOrAwaitVerification(session);
   });
   onSubmit('sign-up', async (fields) => {
-    await beginWork();
+    await startAttempt();
     const credentials = { email: emailAddress(fields), password: newPassword(fields) };
     await checkLink({ email: credentials.email });
     const session = await client.createAccount({ ...credentials, keys });
@@ -171,13 +174,13 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
   });
 
   onPress('resend', async () => {
-    if (waiting === undefined) return '';
-    const { mailFailedAt } = await client.resendVerifyCode(waiting.opened.sessionToken);
+    if (pendingVerification === undefined) return '';
+    const { mailFailedAt } = await client.resendVerifyCode(pendingVerification.opened.sessionToken);
     return message(mailFailedAt === undefined ? 'mailSent' : 'mailTriedAgain');
   });
   onPress('leave', async () => {
-    if (waiting !== undefined) revokeInBackground(waiting.opened);
-    waiting = undefined;
+    if (pendingVerification !== undefined) revokeInBackground(pendingVerification.opened);
+    pendingVerification = undefined;
     if (isForAccount) forgetSession();
     show('signing-in');
     return '';
@@ -192,9 +195,9 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
   });
 
   fillEmail(query.get('email'));
-  void firefox.then((found) => {
-    fillEmail(found?.user?.email);
-    if (isForFirefox && found !== undefined) offerEngines(found.engines);
+  void firefox.then((detectedFirefox) => {
+    fillEmail(detectedFirefox?.user?.email);
+    if (isForFirefox && detectedFirefox !== undefined) offerEngines(detectedFirefox.engines);
   });
 
   /** Resumes the stored session after a page reload. */
@@ -207,7 +210,7 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
       begin();
       if (!(error instanceof AccountsError && error.is('INVALID_TOKEN'))) throw error;
       forgetSession();
-      throw new Refusal(message('sessionEnded'));
+      throw new UserFacingError(message('sessionEnded'));
     }
   };
   const stored = isForAccount ? storedSession() : undefined;
@@ -220,7 +223,7 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
      * Whether the user started a sign-in or the page was opened for one. Firefox can request one even if it has a
      * session.
      */
-    isWanted: () => hasBegun || asked !== undefined,
+    isWanted: () => hasBegun || oauthRequest !== undefined,
   };
 }
 
@@ -231,8 +234,8 @@ function fillEmail(email: string | null | undefined): void {
 
 /** Shows only the Sync engines that this browser supports. */
 function offerEngines(engines: readonly string[]): void {
-  const boxes = [...element('engines').querySelectorAll('input')];
-  for (const box of boxes) if (!engines.includes(box.value)) box.closest('label')?.remove();
+  const checkboxes = [...element('engines').querySelectorAll('input')];
+  for (const checkbox of checkboxes) if (!engines.includes(checkbox.value)) checkbox.closest('label')?.remove();
   element('engines').hidden = engines.length === 0;
 }
 

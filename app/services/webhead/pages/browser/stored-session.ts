@@ -3,7 +3,7 @@
  * read it, and it is deleted when the tab closes. Keys and sessions owned by Firefox are never stored.
  */
 
-const NAME = 'picl-idp.session';
+const STORAGE_KEY = 'picl-idp.session';
 
 export interface StoredSession {
   readonly uid: string;
@@ -13,7 +13,7 @@ export interface StoredSession {
 /** @returns undefined if there is no session or storage is disabled */
 export function storedSession(): StoredSession | undefined {
   try {
-    return JSON.parse(sessionStorage.getItem(NAME) ?? 'null') ?? undefined;
+    return JSON.parse(sessionStorage.getItem(STORAGE_KEY) ?? 'null') ?? undefined;
   } catch {
     return undefined;
   }
@@ -21,7 +21,7 @@ export function storedSession(): StoredSession | undefined {
 
 export function storeSession({ uid, sessionToken }: StoredSession): void {
   try {
-    sessionStorage.setItem(NAME, JSON.stringify({ uid, sessionToken }));
+    sessionStorage.setItem(STORAGE_KEY, JSON.stringify({ uid, sessionToken }));
   } catch {
     // Without storage, the session lives as long as the page.
   }
@@ -29,7 +29,7 @@ export function storeSession({ uid, sessionToken }: StoredSession): void {
 
 export function forgetSession(): void {
   try {
-    sessionStorage.removeItem(NAME);
+    sessionStorage.removeItem(STORAGE_KEY);
   } catch {
     // Without storage, there is nothing to delete.
   }

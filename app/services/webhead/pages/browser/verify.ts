@@ -5,27 +5,27 @@
 
 import type { AccountsClient } from '../../../../client/client.ts';
 import { AccountsError } from '../../../../client/errors.ts';
-import { element, field, onSubmit, Refusal } from './form.ts';
+import { element, field, onSubmit, UserFacingError } from './form.ts';
 import { message } from './messages.ts';
 
 interface VerifyPageOptions {
   /** Reads a parameter of the link. */
-  readonly ofLink: (name: string) => string;
+  readonly linkParameter: (name: string) => string;
   readonly finish: (form: string) => void;
 }
 
-export function runVerifyPage(client: AccountsClient, { ofLink, finish }: VerifyPageOptions): void {
-  const owner = element('contested').querySelector('[name=owner]') as HTMLInputElement;
-  const link = () => ({ uid: ofLink('uid'), code: ofLink('code') });
+export function runVerifyPage(client: AccountsClient, { linkParameter, finish }: VerifyPageOptions): void {
+  const emailInput = element('contested').querySelector('[name=owner]') as HTMLInputElement;
+  const link = () => ({ uid: linkParameter('uid'), code: linkParameter('code') });
 
   onSubmit('verify', async () => {
     try {
       await client.verifyEmail(link());
     } catch (error) {
       if (!(error instanceof AccountsError)) throw error;
-      if (error.is('UNKNOWN_ACCOUNT')) throw new Refusal(message('signUpReplaced'));
+      if (error.is('UNKNOWN_ACCOUNT')) throw new UserFacingError(message('signUpReplaced'));
       if (error.extras['sessionRequired'] !== true) throw error;
-      owner.value = String(error.extras['email']);
+      emailInput.value = String(error.extras['email']);
       element('verify').hidden = true;
       element('contested').hidden = false;
       element('contested').querySelector<HTMLInputElement>('[name=password]')?.focus();
@@ -36,7 +36,7 @@ export function runVerifyPage(client: AccountsClient, { ofLink, finish }: Verify
   });
 
   onSubmit('contested', async (fields) => {
-    const { sessionToken } = await client.login({ email: owner.value, password: field(fields, 'password') });
+    const { sessionToken } = await client.login({ email: emailInput.value, password: field(fields, 'password') });
     try {
       await client.verifyEmail({ ...link(), sessionToken });
     } finally {

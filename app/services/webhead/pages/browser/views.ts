@@ -7,8 +7,8 @@ type View = (typeof VIEWS)[number];
 
 /** Shows one section and focuses its first empty field or its heading. */
 export function show(view: View): void {
-  for (const one of VIEWS) element(one).hidden = one !== view;
+  for (const id of VIEWS) element(id).hidden = id !== view;
   const fields = [...element(view).querySelectorAll<HTMLInputElement>('form input')];
-  const next = view.startsWith('signing') ? fields.find(({ value }) => value === '') : undefined;
-  (next ?? element(view).querySelector('h1'))?.focus();
+  const firstEmptyField = view.startsWith('signing') ? fields.find(({ value }) => value === '') : undefined;
+  (firstEmptyField ?? element(view).querySelector('h1'))?.focus();
 }

@@ -5,12 +5,12 @@ import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeAll, beforeEach, expect, test } from '@jest/globals';
 import { pino } from 'pino';
-import { readRingNodeConfig } from '../../../../../app/cassandra/node/config.ts';
+import { readCassandraNodeConfig } from '../../../../../app/cassandra/node/config.ts';
 import { configurationCommand } from '../../../../../app/cassandra/node/configuration/command.ts';
+import { configurationDrift } from '../../../../../app/cassandra/node/configuration/expected-configuration.ts';
 import { endIsolation } from '../../../../../app/cassandra/node/configuration/isolation.ts';
 import { clearJoinMode, writeJoinMode } from '../../../../../app/cassandra/node/configuration/joining.ts';
 import type { NodeSecret } from '../../../../../app/cassandra/node/configuration/node-secret.ts';
-import { configurationDrift } from '../../../../../app/cassandra/node/configuration/own-configuration.ts';
 import { DAY_MS } from '../../../../../app/platform/durations.ts';
 import { tempDir } from '../../../../support/temp-dir.ts';
 import { RING_NODE } from '../settings.ts';
@@ -87,7 +87,7 @@ test('reports no drift after rendering', async () => {
   ]);
   expect(await run(['show'])).toBe(0);
   expect(printed).toEqual(['Cassandra is not responding: only files were checked']);
-  expect(await configurationDrift(readRingNodeConfig(environment))).toEqual([]);
+  expect(await configurationDrift(readCassandraNodeConfig(environment))).toEqual([]);
 });
 
 test('configures an empty node to stream, and requires no restart after it joins', async () => {
@@ -99,7 +99,7 @@ test('configures an empty node to stream, and requires no restart after it joins
   await mkdir(join(folder, 'data/data/system'), { recursive: true });
   await clearJoinMode(join(folder, 'data'));
   expect(await run(['show'])).toBe(0);
-  expect(await configurationDrift(readRingNodeConfig(environment))).toEqual([]);
+  expect(await configurationDrift(readCassandraNodeConfig(environment))).toEqual([]);
   await run(['render']);
   expect(await readFile(join(folder, 'conf/java-arguments'), 'utf8')).not.toContain('replace_address');
   expect(await readFile(join(folder, 'conf/cassandra.yaml'), 'utf8')).toContain('auto_bootstrap: false');
@@ -123,7 +123,7 @@ test('shows and corrects manual changes', async () => {
   await run(['render']);
   await change('cassandra.yaml', 'read_request_timeout: 1500ms', 'read_request_timeout: 9000ms');
   await change('java-arguments', '-Xss256k', '-Xss512k');
-  expect(await configurationDrift(readRingNodeConfig(environment))).toEqual(['cassandra.yaml', 'java-arguments']);
+  expect(await configurationDrift(readCassandraNodeConfig(environment))).toEqual(['cassandra.yaml', 'java-arguments']);
   expect(await run(['show'])).toBe(1);
   expect(printed[0]?.split('\n')).toEqual([
     'drift that `configuration correct` fixes at runtime:',

@@ -2,7 +2,7 @@
 
 import { rm } from 'node:fs/promises';
 import { expect, test } from '@jest/globals';
-import { readRingNodeConfig } from '../../../../../app/cassandra/node/config.ts';
+import { readCassandraNodeConfig } from '../../../../../app/cassandra/node/config.ts';
 import { writeJoinMode } from '../../../../../app/cassandra/node/configuration/joining.ts';
 import { validateVolume } from '../../../../../app/cassandra/node/configuration/volume.ts';
 import { RING_NODE } from '../settings.ts';
@@ -11,7 +11,7 @@ const START = { now: Date.parse('2026-10-20T12:00:00Z'), claimVolume: false, tho
 
 test('accepts a mounted volume', async () => {
   // This path is a separate file system on every Linux host.
-  const config = readRingNodeConfig({
+  const config = readCassandraNodeConfig({
     ...RING_NODE,
     RING_NODE_VOLUME: 'mounted',
     RING_NODE_DATA_FOLDER: '/dev/shm',

@@ -1,11 +1,11 @@
 /** Fixtures for the configuration tests: node descriptions and secrets. */
 
-import type { RingNodeDescription } from '../../../../../app/cassandra/node/configuration/description.ts';
+import type { CassandraNodeDescription } from '../../../../../app/cassandra/node/configuration/description.ts';
 import type { NodeSecret } from '../../../../../app/cassandra/node/configuration/node-secret.ts';
 import { createCa, createNodeCertificate } from '../../../../../app/cli/keys/certificates.ts';
 
 /** A small node, as used in test clusters. */
-export const SMALL_NODE: RingNodeDescription = {
+export const SMALL_NODE: CassandraNodeDescription = {
   name: 'ring-1',
   address: '198.18.1.1',
   cluster: 'picl-idp-test',

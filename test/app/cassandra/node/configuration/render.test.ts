@@ -1,24 +1,24 @@
 /** Tests the rendered configuration of deployed and test nodes, and the validation of their secrets. */
 
 import { expect, test } from '@jest/globals';
-import { readRingNodeConfig } from '../../../../../app/cassandra/node/config.ts';
+import { readCassandraNodeConfig } from '../../../../../app/cassandra/node/config.ts';
 import { describeNode } from '../../../../../app/cassandra/node/configuration/description.ts';
 import { renderNode, renderSettings } from '../../../../../app/cassandra/node/configuration/render.ts';
 import { seedTokens } from '../../../../../app/cassandra/node/configuration/tokens.ts';
-import { yamlSettings } from '../../../../../app/cassandra/node/configuration/yaml.ts';
+import { parseYamlSettings } from '../../../../../app/cassandra/node/configuration/yaml.ts';
 import { RING_NODE } from '../settings.ts';
 import { nodeSecret, SMALL_NODE } from './node.ts';
 
 const NOW = Date.parse('2026-10-01T00:00:00Z');
 const MACHINE = { memoryMiB: 15_700, processors: 2 };
-const SERVER = describeNode(readRingNodeConfig(RING_NODE), MACHINE);
+const SERVER = describeNode(readCassandraNodeConfig(RING_NODE), MACHINE);
 
 function textOf(files: readonly { name: string; text: string }[], name: string): string {
   return files.find((file) => file.name === name)?.text ?? `no ${name}`;
 }
 
 function settings(description = SERVER): Readonly<Record<string, string>> {
-  return Object.fromEntries(yamlSettings(textOf(renderSettings(description), 'cassandra.yaml')));
+  return Object.fromEntries(parseYamlSettings(textOf(renderSettings(description), 'cassandra.yaml')));
 }
 
 test('gives a deployed node 16 tokens, no bootstrap and its configured address', () => {
@@ -37,14 +37,14 @@ test('gives a deployed node 16 tokens, no bootstrap and its configured address',
 });
 
 test('uses token allocation for a non-seed', () => {
-  const later = describeNode(readRingNodeConfig({ ...RING_NODE, RING_NODE_SEEDS: '10.20.41.20' }), MACHINE);
+  const later = describeNode(readCassandraNodeConfig({ ...RING_NODE, RING_NODE_SEEDS: '10.20.41.20' }), MACHINE);
   expect(settings(later)).toMatchObject({ num_tokens: '16', allocate_tokens_for_local_replication_factor: '3' });
   expect(settings(later)).not.toHaveProperty('initial_token');
   expect(settings()).not.toHaveProperty('allocate_tokens_for_local_replication_factor');
 });
 
 test('removes a replaced seed from its own seed list', () => {
-  const replaced = describeNode(readRingNodeConfig(RING_NODE), { ...MACHINE, joins: 'replace' });
+  const replaced = describeNode(readCassandraNodeConfig(RING_NODE), { ...MACHINE, joins: 'replace' });
   expect(settings(replaced)).toMatchObject({
     auto_bootstrap: 'true',
     'seed_provider.parameters.seeds': '"10.21.40.20"',
@@ -55,7 +55,7 @@ test('removes a replaced seed from its own seed list', () => {
 });
 
 test('uses token allocation for a bootstrapping seed', () => {
-  const newcomer = describeNode(readRingNodeConfig(RING_NODE), { ...MACHINE, joins: 'bootstrap' });
+  const newcomer = describeNode(readCassandraNodeConfig(RING_NODE), { ...MACHINE, joins: 'bootstrap' });
   expect(settings(newcomer)).toMatchObject({
     auto_bootstrap: 'true',
     allocate_tokens_for_local_replication_factor: '3',
@@ -65,7 +65,7 @@ test('uses token allocation for a bootstrapping seed', () => {
 });
 
 test.each(['new', 'rebuild'] as const)('disables bootstrap in join mode %s', (joins) => {
-  const node = describeNode(readRingNodeConfig(RING_NODE), { ...MACHINE, joins });
+  const node = describeNode(readCassandraNodeConfig(RING_NODE), { ...MACHINE, joins });
   expect(settings(node)).toEqual(settings());
 });
 
@@ -182,11 +182,11 @@ test.each([
   [16_384, 8192],
   [65_536, 8192],
 ])('an instance with %d MiB gets a %d MiB heap', (memoryMiB, heapMiB) => {
-  expect(describeNode(readRingNodeConfig(RING_NODE), { memoryMiB, processors: 2 }).sizing.heapMiB).toBe(heapMiB);
+  expect(describeNode(readCassandraNodeConfig(RING_NODE), { memoryMiB, processors: 2 }).sizing.heapMiB).toBe(heapMiB);
 });
 
 test('rejects an instance with too little memory', () => {
-  expect(() => describeNode(readRingNodeConfig(RING_NODE), { memoryMiB: 1900, processors: 1 })).toThrow(
+  expect(() => describeNode(readCassandraNodeConfig(RING_NODE), { memoryMiB: 1900, processors: 1 })).toThrow(
     'a Cassandra node needs at least 2048 MiB of memory, got 1900',
   );
 });

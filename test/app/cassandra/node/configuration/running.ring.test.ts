@@ -6,9 +6,9 @@ import { connect } from 'node:tls';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import cassandra from 'cassandra-driver';
 import {
+  applyRuntimeSettings,
+  diffRuntimeSettings,
   reloadCertificates,
-  runningDifferences,
-  setRunning,
 } from '../../../../../app/cassandra/node/configuration/running.ts';
 import {
   createManagementClient,
@@ -195,18 +195,18 @@ describeRing('a Cassandra node', () => {
     'runs with the rendered settings, and can be corrected at runtime',
     async () => {
       const yaml = await configuration('cassandra.yaml');
-      expect(await runningDifferences(management, yaml)).toEqual([]);
+      expect(await diffRuntimeSettings(management, yaml)).toEqual([]);
       await management.ask(
         jmxWrite('org.apache.cassandra.db:type=StorageService', 'CompactionThroughputMbPerSec', 16),
         jmxWrite('org.apache.cassandra.db:type=StorageProxy', 'MaxHintWindow', 10_700_000),
       );
-      const differences = await runningDifferences(management, yaml);
+      const differences = await diffRuntimeSettings(management, yaml);
       expect(differences.map(({ difference }) => difference)).toEqual([
         { place: 'Cassandra', setting: 'compaction_throughput', before: '16', after: '64', applies: 'live' },
         { place: 'Cassandra', setting: 'max_hint_window', before: '10700000', after: '10800000', applies: 'live' },
       ]);
-      await setRunning(management, differences);
-      expect(await runningDifferences(management, yaml)).toEqual([]);
+      await applyRuntimeSettings(management, differences);
+      expect(await diffRuntimeSettings(management, yaml)).toEqual([]);
     },
     ANSWER_MS_MAX,
   );

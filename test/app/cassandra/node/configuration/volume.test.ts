@@ -3,7 +3,7 @@
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeEach, expect, test } from '@jest/globals';
-import { readRingNodeConfig } from '../../../../../app/cassandra/node/config.ts';
+import { readCassandraNodeConfig } from '../../../../../app/cassandra/node/config.ts';
 import { admitNode } from '../../../../../app/cassandra/node/configuration/admit.ts';
 import {
   clearJoinMode,
@@ -11,7 +11,7 @@ import {
   markJoined,
   readJoinMode,
 } from '../../../../../app/cassandra/node/configuration/joining.ts';
-import { markSeen, validateVolume } from '../../../../../app/cassandra/node/configuration/volume.ts';
+import { recordLastSeenTime, validateVolume } from '../../../../../app/cassandra/node/configuration/volume.ts';
 import { writeOrigin } from '../../../../../app/host/boot/origin.ts';
 import { DAY_MS } from '../../../../../app/platform/durations.ts';
 import { tempDir } from '../../../../support/temp-dir.ts';
@@ -26,7 +26,7 @@ beforeEach(() => {
 });
 
 function node(settings: Readonly<Record<string, string>> = {}) {
-  return readRingNodeConfig({
+  return readCassandraNodeConfig({
     ...RING_NODE,
     RING_NODE_VOLUME: 'folder',
     RING_NODE_DATA_FOLDER: join(folder, 'own'),
@@ -97,7 +97,7 @@ test("writes the node's identity to an admitted empty volume", async () => {
 test('returns the downtime without updating the last-seen time', async () => {
   await beginNew();
   await hasRows();
-  await markSeen(join(folder, 'own'), NOW + DAY_MS);
+  await recordLastSeenTime(join(folder, 'own'), NOW + DAY_MS);
   expect(await validateVolume(node(), { ...START, now: NOW + 10 * DAY_MS })).toBe(9 * DAY_MS);
   expect(await readFile(join(folder, 'own/last-seen'), 'utf8')).toBe('2026-10-21T12:00:00.000Z\n');
 });
@@ -135,7 +135,7 @@ test('requires --claim-volume for data without an identity file', async () => {
   await hasRows();
   await expect(validateVolume(node(), START)).rejects.toMatchObject({ code: 'UNKNOWN_DATA' });
   expect(await readdir(join(folder, 'own'))).toEqual(['data']);
-  await markSeen(join(folder, 'own'), NOW - DAY_MS);
+  await recordLastSeenTime(join(folder, 'own'), NOW - DAY_MS);
   expect(await validateVolume(node(), { ...START, claimVolume: true })).toBe(DAY_MS);
   expect(await validateVolume(node(), START)).toBe(DAY_MS);
 });
@@ -145,7 +145,7 @@ test.each([
   ['has no last-seen time', undefined, 'UNREADABLE'],
 ])('--claim-volume does not admit data that %s', async (_what, seenAt, code) => {
   await hasRows();
-  if (seenAt !== undefined) await markSeen(join(folder, 'own'), seenAt);
+  if (seenAt !== undefined) await recordLastSeenTime(join(folder, 'own'), seenAt);
   await expect(validateVolume(node(), { ...START, claimVolume: true })).rejects.toMatchObject({ code });
   expect(await readdir(join(folder, 'own'))).not.toContain('ring-node.json');
   expect(await validateVolume(node(), { ...START, claimVolume: true, thoughAway: true })).toBe(

@@ -1,7 +1,7 @@
 /** Tests the YAML writer and the settings parser. */
 
 import { expect, test } from '@jest/globals';
-import { writeYaml, yamlSettings } from '../../../../../app/cassandra/node/configuration/yaml.ts';
+import { parseYamlSettings, writeYaml } from '../../../../../app/cassandra/node/configuration/yaml.ts';
 
 const SECTION = {
   comment: 'A part.',
@@ -48,7 +48,7 @@ test.each(['true', 'No', 'null', '1e3', '0x10', '007', '', '#', 'a: b', '-1'])('
 });
 
 test('reads each setting by its dotted path', () => {
-  const settings = yamlSettings(writeYaml([], [SECTION]));
+  const settings = parseYamlSettings(writeYaml([], [SECTION]));
   expect(Object.fromEntries(settings)).toEqual({
     name: 'picl-idp',
     address: '"10.0.0.1"',
@@ -66,6 +66,6 @@ test('reads each setting by its dotted path', () => {
 });
 
 test('appends unrecognized lines to the previous setting', () => {
-  const settings = yamlSettings('folders:\n  - /data/a\n  - /data/b\n# threads: 1\nthreads: 2 # more\n');
+  const settings = parseYamlSettings('folders:\n  - /data/a\n  - /data/b\n# threads: 1\nthreads: 2 # more\n');
   expect(Object.fromEntries(settings)).toEqual({ folders: '- /data/a - /data/b', threads: '2 # more' });
 });

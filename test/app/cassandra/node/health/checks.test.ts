@@ -1,14 +1,14 @@
 /** Tests each health check and its failure reason. */
 
 import { describe, expect, test } from '@jest/globals';
-import { readRingNodeConfig } from '../../../../../app/cassandra/node/config.ts';
-import { evaluateChecks, type Findings } from '../../../../../app/cassandra/node/health/checks.ts';
-import type { OwnState } from '../../../../../app/cassandra/node/health/node-view.ts';
+import { readCassandraNodeConfig } from '../../../../../app/cassandra/node/config.ts';
+import { evaluateChecks, type HealthReadings } from '../../../../../app/cassandra/node/health/checks.ts';
+import type { LocalNodeState } from '../../../../../app/cassandra/node/health/node-view.ts';
 import { ManagementError } from '../../../../../app/cassandra/node/management/client.ts';
 import { RING_NODE } from '../settings.ts';
 
-const CONFIG = readRingNodeConfig(RING_NODE);
-const STATE: OwnState = {
+const CONFIG = readCassandraNodeConfig(RING_NODE);
+const STATE: LocalNodeState = {
   OperationMode: 'NORMAL',
   Joined: true,
   GossipRunning: true,
@@ -22,14 +22,14 @@ const STATE: OwnState = {
   MovingNodes: [],
 };
 const VOLUME = { mounted: true, usedBytes: 40, freeBytes: 60, usedPercent: 40 };
-const WELL: Findings = {
+const WELL: HealthReadings = {
   cassandra: { value: STATE },
   volume: { value: VOLUME },
   drift: { value: [] },
   routing: { value: { problem: undefined } },
 };
 
-function unwell(findings: Partial<Findings>, config = CONFIG) {
+function unwell(findings: Partial<HealthReadings>, config = CONFIG) {
   return evaluateChecks({ ...WELL, ...findings }, config)
     .filter(({ well }) => !well)
     .map(({ check, why }) => `${check}: ${why}`);
@@ -108,7 +108,7 @@ describe('a node is unhealthy', () => {
 });
 
 test('a node in folder mode needs no mounted volume', () => {
-  const config = readRingNodeConfig({ ...RING_NODE, RING_NODE_VOLUME: 'folder' });
+  const config = readCassandraNodeConfig({ ...RING_NODE, RING_NODE_VOLUME: 'folder' });
   expect(unwell({ volume: { value: { ...VOLUME, mounted: false } } }, config)).toEqual([]);
 });
 

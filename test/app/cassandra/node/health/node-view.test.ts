@@ -2,9 +2,9 @@
 
 import { expect, test } from '@jest/globals';
 import {
-  gossip,
+  gossipRequest,
+  type LocalNodeState,
   nodeStates,
-  type OwnState,
   schemaVersions,
 } from '../../../../../app/cassandra/node/health/node-view.ts';
 
@@ -35,7 +35,7 @@ function shown(
 
 const OLD = 'd03783d7-b468-3c1a-82f1-8e30b2edde8b';
 const NEW = '2207c2a9-f598-3971-986b-2926e09e239d';
-const { AllEndpointStates: GOSSIPED } = gossip.answer.parse({
+const { AllEndpointStates: GOSSIPED } = gossipRequest.answer.parse({
   AllEndpointStates:
     shown('10.20.40.20', { schema: NEW, status: 'NORMAL,0', dataCentre: 'us-east-1' }) +
     shown('10.20.41.20', { schema: NEW, status: 'NORMAL,1', dataCentre: 'us-east-1' }) +
@@ -43,7 +43,7 @@ const { AllEndpointStates: GOSSIPED } = gossip.answer.parse({
     shown('10.21.41.20', { schema: OLD, status: 'shutdown,true', dataCentre: 'us-west-2' }) +
     shown('10.21.42.20', { schema: OLD, status: 'LEFT,4,1795999999', dataCentre: 'us-west-2' }),
 });
-const OWN: OwnState = {
+const OWN: LocalNodeState = {
   OperationMode: 'NORMAL',
   Joined: true,
   GossipRunning: true,

@@ -1,6 +1,6 @@
 /** Test program that runs one routing step in the current network namespace. Arguments: ADDRESS SUBNET MAC [STEP]. */
 
-import { readRingNodeConfig } from '../../../../../app/cassandra/node/config.ts';
+import { readCassandraNodeConfig } from '../../../../../app/cassandra/node/config.ts';
 import { createObserver } from '../../../../../app/cassandra/node/health/observer.ts';
 import { createRouteRestorer } from '../../../../../app/cassandra/node/identity/keep-routes.ts';
 import { excludeFromNetworkd, writeNodeRoute } from '../../../../../app/cassandra/node/identity/node-route.ts';
@@ -32,7 +32,7 @@ if (step === 'route') {
 /** @returns why the routing check of `/health` fails, or an empty string. */
 async function routingCheck(): Promise<string> {
   const folders = { RING_NODE_DATA_FOLDER: '/run/missing', RING_NODE_CONFIGURATION_FOLDER: '/run/missing' };
-  const config = readRingNodeConfig({ ...RING_NODE, ...folders, RING_NODE_SECRET: 'file:/run/missing' });
+  const config = readCassandraNodeConfig({ ...RING_NODE, ...folders, RING_NODE_SECRET: 'file:/run/missing' });
   const management = { ask: () => Promise.reject(new Error('no Cassandra')) } as unknown as ManagementClient;
   const { checks } = await createObserver({ config, management, now: Date.now }).health();
   const found = checks.find(({ check }) => check.includes('network interface'));

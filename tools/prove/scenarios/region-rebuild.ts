@@ -3,10 +3,10 @@
  * removed from the cluster, and rebuilt with the same IP addresses.
  */
 
-import { untilUnreachable } from '../cluster/management.ts';
+import { waitUntilSeenDown } from '../cluster/management.ts';
 import { runOperatorCommand } from '../environment/commands.ts';
 import { expectZero, resultFromFindings, type Scenario } from '../scenario.ts';
-import { clientIn, observeRequest, retryAccountRequest, retryRequest } from '../services/client.ts';
+import { observeRequest, regionClient, retryRequest, signUpWithRetries } from '../services/client.ts';
 import { PASSWORD } from '../services/fixtures.ts';
 import { createUnreadAccounts } from './topology-change.ts';
 
@@ -17,30 +17,30 @@ export const regionRebuild: Scenario = {
   run: async (context) => {
     const { environment, runName } = context;
     const { cluster } = environment;
-    const [survivor, region] = environment.regions;
-    const lost = cluster.nodes.filter(({ dataCentre }) => dataCentre === region);
+    const [survivor, lostRegion] = environment.regions;
+    const lostNodes = cluster.nodes.filter(({ dataCentre }) => dataCentre === lostRegion);
     const services = await environment.services();
-    const replicasOn = await createUnreadAccounts(context);
-    await Promise.all([services.kill(region), ...lost.map(cluster.erase)]);
-    await untilUnreachable(lost, { by: cluster.nodes.filter((node) => !lost.includes(node)) });
+    const checkReplicas = await createUnreadAccounts(context);
+    await Promise.all([services.kill(lostRegion), ...lostNodes.map(cluster.erase)]);
+    await waitUntilSeenDown(lostNodes, { by: cluster.nodes.filter((node) => !lostNodes.includes(node)) });
     await environment.runRegionCommand('fence');
-    const removed = await runOperatorCommand(context, `ring remove --region ${region} --yes`);
+    const removeSeconds = await runOperatorCommand(context, `ring remove --region ${lostRegion} --yes`);
     const account = { email: `${runName}@example.org`, password: PASSWORD, preVerified: true };
-    const signUp = await observeRequest(() => retryAccountRequest(clientIn(services, survivor), account));
-    const added = await runOperatorCommand(context, 'ring add --yes');
-    const replicas = await replicasOn(lost);
+    const signUp = await observeRequest(() => signUpWithRetries(regionClient(services, survivor), account));
+    const addSeconds = await runOperatorCommand(context, 'ring add --yes');
+    const replicaFinding = await checkReplicas(lostNodes);
     await environment.runRegionCommand('unfence');
     await services.startMissing();
-    const signIn = await observeRequest(() => retryRequest(() => clientIn(services, region).login(account)));
+    const signIn = await observeRequest(() => retryRequest(() => regionClient(services, lostRegion).login(account)));
     const findings = [
-      replicas,
+      replicaFinding,
       expectZero('failed sign-ups in the surviving region', Number(signUp.outcome !== 'served')),
       expectZero('failed sign-ins to that account in the rebuilt region', Number(signIn.outcome !== 'served')),
     ];
     return {
-      tried: `${region} erased, removed in ${removed} s, and rebuilt in ${added} s`,
+      tried: `${lostRegion} erased, removed in ${removeSeconds} s, and rebuilt in ${addSeconds} s`,
       ...resultFromFindings(findings),
-      details: { removed, added },
+      details: { removed: removeSeconds, added: addSeconds },
     };
   },
 };

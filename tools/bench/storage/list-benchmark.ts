@@ -1,13 +1,13 @@
 /** The `storage.list` benchmark: checks that the cost of listing a Sync collection grows linearly with its size. */
 
-import { type BenchRow, median } from '../bench-row.ts';
-import { cpuTimeOf } from '../cpu-time.ts';
+import { type Benchmark, median } from '../benchmark.ts';
+import { readCpuMs } from '../cpu-time.ts';
 import { sendOk } from './client.ts';
-import { type StorageService, startStorage } from './environment.ts';
+import { type StorageUnderTest, startStorage } from './environment.ts';
 import { fillCollection } from './fill-records.ts';
 
-const SHORT = 30_000;
-const TIMES_LONGER = 10;
+const SHORT_COLLECTION_RECORDS = 30_000;
+const SIZE_FACTOR = 10;
 const ROUNDS = 3;
 const UID = 1;
 /**
@@ -29,48 +29,54 @@ const QUERIES = [
  * Compares the CPU time to list 300,000 records with the CPU time to list 30,000, and reports the query with the worst
  * ratio.
  */
-export const storageList: BenchRow = {
+export const storageList: Benchmark = {
   name: 'storage.list',
   targetRatio: 12,
   lowerIsBetter: true,
   run: async (bench) => {
-    const records = bench.count(SHORT);
+    const records = bench.count(SHORT_COLLECTION_RECORDS);
     const service = await startStorage(bench, {
       users: 1,
       recordsEach: 1,
       fill: (file) => {
         fillCollection(file, { uid: UID, name: 'short', records });
-        fillCollection(file, { uid: UID, name: 'long', records: records * TIMES_LONGER });
+        fillCollection(file, { uid: UID, name: 'long', records: records * SIZE_FACTOR });
       },
     });
     const { pid } = service.services.process('syncstorage');
-    const cpuMsOf = async (path: string, times: number) => {
-      const before = await cpuTimeOf(pid);
-      for (let time = 0; time < times; time += 1) await readAllPages(service, path);
+    const measureCpuMs = async (path: string, repetitions: number) => {
+      const before = await readCpuMs(pid);
+      for (let repetition = 0; repetition < repetitions; repetition += 1) await readAllPages(service, path);
       // CPU time has a resolution of 10 ms, so a smoke test may measure 0. Use at least 1 to keep the ratio finite.
-      return Math.max(1, (await cpuTimeOf(pid)) - before) / times;
+      return Math.max(1, (await readCpuMs(pid)) - before) / repetitions;
     };
     const results: { query: string; value: number; baseline: number; ratio: number }[] = [];
     for (const query of QUERIES) {
       bench.progress(query);
       // Warm up.
       await readAllPages(service, `/storage/short?${query}`);
-      const [shorts, longs]: [number[], number[]] = [[], []];
+      const [shortSamples, longSamples]: [number[], number[]] = [[], []];
       for (let round = 0; round < bench.rounds(ROUNDS); round += 1) {
-        shorts.push(await cpuMsOf(`/storage/short?${query}`, TIMES_LONGER));
-        longs.push(await cpuMsOf(`/storage/long?${query}`, 1));
+        shortSamples.push(await measureCpuMs(`/storage/short?${query}`, SIZE_FACTOR));
+        longSamples.push(await measureCpuMs(`/storage/long?${query}`, 1));
       }
-      results.push({ query, value: median(longs), baseline: median(shorts), ratio: median(longs) / median(shorts) });
+      results.push({
+        query,
+        value: median(longSamples),
+        baseline: median(shortSamples),
+        ratio: median(longSamples) / median(shortSamples),
+      });
     }
-    const { value, baseline, ratio } = results.reduce((worst, one) => (one.ratio > worst.ratio ? one : worst));
+    const { value, baseline, ratio } = results.reduce((worst, result) => (result.ratio > worst.ratio ? result : worst));
     const details = results.map(
-      (one) => `${one.query}: ${one.baseline.toFixed(0)} and ${one.value.toFixed(0)} ms, ${one.ratio.toFixed(1)} times`,
+      (result) =>
+        `${result.query}: ${result.baseline.toFixed(0)} and ${result.value.toFixed(0)} ms, ${result.ratio.toFixed(1)} times`,
     );
     return { value, baseline, ratio, unit: 'ms of CPU', details };
   },
 };
 
-async function readAllPages(service: StorageService, path: string): Promise<void> {
+async function readAllPages(service: StorageUnderTest, path: string): Promise<void> {
   for (let offset: string | undefined = ''; offset !== undefined; ) {
     const page: string = offset === '' ? path : `${path}&offset=${offset}`;
     offset = (await sendOk(service, { uid: UID, method: 'GET', path: page })).nextOffset;

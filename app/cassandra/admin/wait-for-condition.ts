@@ -39,12 +39,12 @@ export async function waitForCondition(
   { what, msMax, clock, onWaiting }: WaitOptions,
   check: () => Promise<string | undefined>,
 ): Promise<void> {
-  const until = clock.now() + msMax;
+  const deadline = clock.now() + msMax;
   let lastReason: string | undefined;
   for (;;) {
     const reason = await reasonToWait(check);
     if (reason === undefined) return;
-    if (clock.now() >= until) {
+    if (clock.now() >= deadline) {
       throw new GateClosed(
         `${what}: timed out after ${Math.round(msMax / 1000)} s: ${reason}; fix the cause, then run this command again to resume`,
       );

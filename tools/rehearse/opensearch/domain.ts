@@ -7,8 +7,8 @@ import { startOpenSearch } from '../../opensearch/server.ts';
 import type { CreatedResource, ResourceRegistry } from '../../trial/resource-registry.ts';
 import { certificateNames, readableName } from '../load-balancers/declared.ts';
 import { startHaproxy } from '../load-balancers/haproxy.ts';
-import type { EmulatedAccount, Network } from '../world.ts';
-import { searchLink } from './declared.ts';
+import type { EmulatedAccount, Network } from '../types.ts';
+import { openSearchInterface } from './declared.ts';
 
 /** The data directory. A rehearsal has a private `/run`, so the indexed logs are discarded when it exits. */
 const FOLDER = '/run/search';
@@ -20,24 +20,24 @@ const RESPONSE_TIMEOUT_SECONDS = 300;
  * (`tools/opensearch/server.ts`) beforehand.
  */
 export async function startOpenSearchDomain(
-  { registry, authority }: Pick<EmulatedAccount, 'registry' | 'authority'>,
+  { registry, authority: ca }: Pick<EmulatedAccount, 'registry' | 'authority'>,
   { network }: { readonly network: Network },
 ): Promise<{ close(): Promise<void> }> {
-  const [domain, ...others] = registry.ofType('AWS::OpenSearchService::Domain');
+  const [domain, ...extraDomains] = registry.ofType('AWS::OpenSearchService::Domain');
   if (domain === undefined) return { close: () => Promise.resolve() };
-  if (others.length > 0) throw new RangeError('OpenSearch domains: got several, allowed: one');
-  const link = searchLink(registry, domain);
+  if (extraDomains.length > 0) throw new RangeError('OpenSearch domains: got several, allowed: one');
+  const link = openSearchInterface(registry, domain);
   const namespace = `${readableName(domain.id)}.${link.region}`;
   await mkdir(FOLDER, { recursive: true });
   const [opensearch, { certificate, privateKey }] = await Promise.all([
     startOpenSearch(join(FOLDER, 'data')),
-    authority.issue(namesOf(registry, domain)),
+    ca.issue(domainHostNames(registry, domain)),
     network.addHost(namespace, [link]),
   ]);
   const [control, pem] = [join(FOLDER, 'control.sock'), join(FOLDER, 'domain.pem')];
   await writeFile(pem, `${certificate.trim()}\n${privateKey.trim()}\n`, { mode: 0o600 });
   // HAProxy listens in the domain's namespace and connects to OpenSearch in this process's namespace.
-  const text = `global
+  const haproxyConfig = `global
   stats socket ${control} mode 600 level admin
   nbthread 1
   maxconn 1000
@@ -50,7 +50,7 @@ listen domain
   bind ${link.address}:443 namespace ${namespace} ssl crt ${pem} alpn h2,http/1.1
   server opensearch ${new URL(opensearch.url).host}
 `;
-  const proxy = await startHaproxy(text, { folder: FOLDER, control });
+  const proxy = await startHaproxy(haproxyConfig, { folder: FOLDER, control });
   return {
     close: async () => {
       await proxy.stop();
@@ -61,8 +61,8 @@ listen domain
 }
 
 /** Returns the names in the custom endpoint's certificate, plus the AWS-assigned endpoint. */
-function namesOf(registry: ResourceRegistry, domain: CreatedResource): readonly string[] {
+function domainHostNames(registry: ResourceRegistry, domain: CreatedResource): readonly string[] {
   const { CustomEndpointCertificateArn: arn } = asObject(domain.declared['DomainEndpointOptions']);
-  const own = typeof arn === 'string' ? certificateNames(registry, arn, domain.stack.region) : [];
-  return [...own, String(domain.attributes['DomainEndpoint'])];
+  const customNames = typeof arn === 'string' ? certificateNames(registry, arn, domain.stack.region) : [];
+  return [...customNames, String(domain.attributes['DomainEndpoint'])];
 }

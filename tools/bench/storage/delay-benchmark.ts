@@ -6,44 +6,44 @@
 import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as wait } from 'node:timers/promises';
 import { LIMITS } from '../../../app/services/syncstorage/limits.ts';
-import type { BenchRow } from '../bench-row.ts';
+import type { Benchmark } from '../benchmark.ts';
 import { readLoopDelay } from '../read-loop-delay.ts';
 import type { Workbench } from '../workbench.ts';
-import { send, sendOk, type UserCall } from './client.ts';
-import { type StorageService, startStorage } from './environment.ts';
+import { send, sendOk, type UserRequest } from './client.ts';
+import { type StorageUnderTest, startStorage } from './environment.ts';
 import { fillCollection } from './fill-records.ts';
 
-const [HEAVY, BYSTANDER] = [1, 2];
-const LONG_RECORDS = 300_000;
+const [HEAVY_UID, BYSTANDER_UID] = [1, 2];
+const LONG_COLLECTION_RECORDS = 300_000;
 const BYSTANDER_PAUSE_MS = 5;
-const AT_ONCE = 10;
+const CONCURRENT_UPLOADS = 10;
 /**
  * How long to keep measuring after a load. A SQLite checkpoint, or the rest of a commit, may run after the response.
  */
-const AFTERMATH_MS = 1500;
+const SETTLE_MS = 1500;
 
 /** Reports the bystander's highest read or write latency over all loads. */
-export const storageDelay: BenchRow = {
+export const storageDelay: Benchmark = {
   name: 'storage.delay',
   targetRatio: 250,
   lowerIsBetter: true,
   run: async (bench) => {
     const fill = (file: string) =>
-      fillCollection(file, { uid: HEAVY, name: 'long', records: bench.count(LONG_RECORDS) });
+      fillCollection(file, { uid: HEAVY_UID, name: 'long', records: bench.count(LONG_COLLECTION_RECORDS) });
     const service = await startStorage(bench, { users: 2, recordsEach: 1, fill, reportsDelay: true });
-    const served = service.services.process('syncstorage');
+    const storageProcess = service.services.process('syncstorage');
     const details: string[] = [];
     let value = 0;
-    for (const [name, load] of Object.entries(loadsOf(bench, service))) {
+    for (const [name, load] of Object.entries(createLoads(bench, service))) {
       bench.progress(name);
       // Reset the service's event loop statistics.
-      await readLoopDelay(served, { withCpu: true });
-      const longest = await longestWaitDuring(service, () => load().then(() => wait(bench.ms(AFTERMATH_MS))));
-      const { longest: blocked, longestCpu } = await readLoopDelay(served);
+      await readLoopDelay(storageProcess, { withCpu: true });
+      const maxLatencyMs = await measureBystanderLatency(service, () => load().then(() => wait(bench.ms(SETTLE_MS))));
+      const { longest: loopDelayMs, longestCpu } = await readLoopDelay(storageProcess);
       details.push(
-        `${name}: ${longest.toFixed(0)} ms; longest event loop delay ${blocked.toFixed(0)} ms, ${longestCpu.toFixed(0)} ms of CPU`,
+        `${name}: ${maxLatencyMs.toFixed(0)} ms; longest event loop delay ${loopDelayMs.toFixed(0)} ms, ${longestCpu.toFixed(0)} ms of CPU`,
       );
-      value = Math.max(value, longest);
+      value = Math.max(value, maxLatencyMs);
     }
     return { value, baseline: 1, ratio: value, unit: 'ms', details };
   },
@@ -52,31 +52,36 @@ export const storageDelay: BenchRow = {
 /**
  * Returns the heavy user's loads by name. Their order matters, because later loads use the records of earlier loads.
  */
-function loadsOf(bench: Workbench, service: StorageService): Readonly<Record<string, () => Promise<unknown>>> {
-  const ask = (method: UserCall['method'], path: string, records?: readonly object[]) =>
-    sendOk(service, { uid: HEAVY, method, path, ...(records === undefined ? {} : { body: JSON.stringify(records) }) });
-  const uploads = bench.count(LIMITS.max_total_records / LIMITS.max_post_records);
+function createLoads(bench: Workbench, service: StorageUnderTest): Readonly<Record<string, () => Promise<unknown>>> {
+  const sendAsHeavyUser = (method: UserRequest['method'], path: string, records?: readonly object[]) =>
+    sendOk(service, {
+      uid: HEAVY_UID,
+      method,
+      path,
+      ...(records === undefined ? {} : { body: JSON.stringify(records) }),
+    });
+  const uploadsPerBatch = bench.count(LIMITS.max_total_records / LIMITS.max_post_records);
   const uploadBatch = async (name: string, recordsEach: number) => {
     const payload = 'x'.repeat(Math.floor(LIMITS.max_post_bytes / recordsEach) - 30);
     // `batch=true` starts a batch. The response contains the batch id for the following uploads.
     let batch = 'true';
-    for (let upload = 0; upload < uploads; upload += 1) {
+    for (let upload = 0; upload < uploadsPerBatch; upload += 1) {
       const records = Array.from({ length: recordsEach }, (_, index) => ({ id: `${index}-${upload}`, payload }));
-      const { start } = await ask('POST', `/storage/${name}?batch=${batch}`, records);
-      batch = /"batch":"([^"]+)"/.exec(start)?.[1] ?? '';
+      const { bodyStart } = await sendAsHeavyUser('POST', `/storage/${name}?batch=${batch}`, records);
+      batch = /"batch":"([^"]+)"/.exec(bodyStart)?.[1] ?? '';
     }
-    await ask('POST', `/storage/${name}?batch=${batch}&commit=true`, []);
+    await sendAsHeavyUser('POST', `/storage/${name}?batch=${batch}&commit=true`, []);
   };
-  const largeIds = Array.from({ length: uploads }, (_, upload) => `0-${upload}`);
+  const largeIds = Array.from({ length: uploadsPerBatch }, (_, upload) => `0-${upload}`);
   // Build the large bodies in advance, so that building them does not inflate the latency that this process measures.
-  const manyIds = Buffer.from(
+  const manyIdsBody = Buffer.from(
     JSON.stringify(Array.from({ length: bench.count(170_000) }, (_, index) => ({ id: index.toString(16) }))),
   );
-  const nested = Buffer.from('['.repeat(bench.count(1_300_000)) + ']'.repeat(bench.count(1_300_000)));
+  const nestedBody = Buffer.from('['.repeat(bench.count(1_300_000)) + ']'.repeat(bench.count(1_300_000)));
   const flood = (body: Buffer) =>
     Promise.all(
-      Array.from({ length: bench.count(AT_ONCE) }, () =>
-        send(service, { uid: HEAVY, method: 'POST', path: '/storage/forms', body }),
+      Array.from({ length: bench.count(CONCURRENT_UPLOADS) }, () =>
+        send(service, { uid: HEAVY_UID, method: 'POST', path: '/storage/forms', body }),
       ),
     );
   return {
@@ -89,45 +94,45 @@ function loadsOf(bench: Workbench, service: StorageService): Readonly<Record<str
       await uploadBatch('large', 1);
     },
     'new sortindex for those 100': () =>
-      ask(
+      sendAsHeavyUser(
         'POST',
         '/storage/large',
         largeIds.map((id) => ({ id, sortindex: 1 })),
       ),
-    'reading those 100 by id': () => ask('GET', `/storage/large?full=1&ids=${largeIds}`),
-    'deleting those 100 by id': () => ask('DELETE', `/storage/large?ids=${largeIds}`),
+    'reading those 100 by id': () => sendAsHeavyUser('GET', `/storage/large?full=1&ids=${largeIds}`),
+    'deleting those 100 by id': () => sendAsHeavyUser('DELETE', `/storage/large?ids=${largeIds}`),
     'lists and counts of 300,000 records': async () => {
       for (const query of ['full=1', 'sort=index&older=1', 'offset=299999', 'limit=299999'])
-        await ask('GET', `/storage/long?${query}`);
-      await ask('GET', '/info/collection_counts');
+        await sendAsHeavyUser('GET', `/storage/long?${query}`);
+      await sendAsHeavyUser('GET', '/info/collection_counts');
     },
-    '10 uploads of 170,000 ids': () => flood(manyIds),
-    '10 uploads nested 1,300,000 deep': () => flood(nested),
+    '10 uploads of 170,000 ids': () => flood(manyIdsBody),
+    '10 uploads nested 1,300,000 deep': () => flood(nestedBody),
     'deleting everything, then the largest batch again': async () => {
-      await ask('DELETE', '/storage');
+      await sendAsHeavyUser('DELETE', '/storage');
       await uploadBatch('many', LIMITS.max_post_records);
     },
   };
 }
 
 /** Alternates bystander writes and reads while the load runs, and returns their highest latency in ms. */
-async function longestWaitDuring(service: StorageService, load: () => Promise<unknown>): Promise<number> {
-  let [longest, isOver] = [0, false];
-  const askOften = async () => {
-    for (let count = 0; !isOver; count += 1) {
+async function measureBystanderLatency(service: StorageUnderTest, load: () => Promise<unknown>): Promise<number> {
+  let [maxLatencyMs, isDone] = [0, false];
+  const runBystander = async () => {
+    for (let count = 0; !isDone; count += 1) {
       const write = { method: 'POST', path: '/storage/tabs', body: `[{"id":"a","payload":"${count}"}]` } as const;
       const startedAt = performance.now();
       await sendOk(service, {
-        uid: BYSTANDER,
+        uid: BYSTANDER_UID,
         ...(count % 2 === 0 ? write : { method: 'GET', path: '/info/collections' }),
       });
-      longest = Math.max(longest, performance.now() - startedAt);
+      maxLatencyMs = Math.max(maxLatencyMs, performance.now() - startedAt);
       await wait(BYSTANDER_PAUSE_MS);
     }
   };
   const loading = load().finally(() => {
-    isOver = true;
+    isDone = true;
   });
-  await Promise.all([askOften(), loading]);
-  return longest;
+  await Promise.all([runBystander(), loading]);
+  return maxLatencyMs;
 }

@@ -8,18 +8,18 @@ import { fetchCassandra } from '../../../cli/cassandra/jars.ts';
 import { missingClusterPrerequisites } from '../../prove/cluster/prerequisites.ts';
 import type { TestCluster } from '../../prove/cluster/test-cluster.ts';
 import { startTestCluster, useTestCluster } from '../../prove/cluster/use-cluster.ts';
-import { type BenchRow, compareWithBaseline } from '../bench-row.ts';
+import { type Benchmark, compareWithBaseline } from '../benchmark.ts';
 import { createCpuMeter } from '../cpu-time.ts';
 import { type Services, startServices } from '../services.ts';
-import { expectOk, rateOfAll, startBareCassandra, startCreateLoad, startGenerator } from '../workers.ts';
+import { checkedRate, measureTotalRate, startCassandraBaseline, startCreateLoad, startGenerator } from '../workers.ts';
 import type { Sequence } from './bare-ring.ts';
-import { createAll } from './create.ts';
-import { createRecorder } from './creations.ts';
+import { createAccounts } from './create.ts';
+import { createStatementRecorder } from './creations.ts';
 
 const CORES = availableParallelism();
 const ROUNDS = 9;
-const SIGNERS = 40;
-const SIGNERS_AT_ONCE = 4;
+const ACCOUNTS = 40;
+const SETUP_CONCURRENCY = 4;
 /** Concurrency of both the polls and the baseline's reads. */
 const POLLS_IN_FLIGHT = 16 * CORES;
 const POLL_MS = 1500;
@@ -27,11 +27,11 @@ const POLL_WARM_UP_MS = 8000;
 const CREATIONS = 200;
 const CREATIONS_IN_FLIGHT = 16;
 /** Concurrency of the warm-up rounds. It ramps up because cold JVMs time out under full load. */
-const WARM_UPS_IN_FLIGHT = [2, 4, 8, CREATIONS_IN_FLIGHT];
+const WARM_UP_CONCURRENCIES = [2, 4, 8, CREATIONS_IN_FLIGHT];
 
 const missing = () => (hasRunningCluster() ? [] : missingClusterPrerequisites());
 
-export const ringReady: BenchRow = {
+export const clusterReady: Benchmark = {
   name: 'ring.ready',
   targetRatio: 90,
   lowerIsBetter: true,
@@ -48,7 +48,7 @@ export const ringReady: BenchRow = {
 /**
  * Compares status polls through the public API with the two CQL reads that a poll needs: the session and its account.
  */
-export const cassandraStatusPoll: BenchRow = {
+export const cassandraStatusPoll: Benchmark = {
   name: 'cassandra.status.poll',
   targetRatio: 0.85,
   missing,
@@ -57,22 +57,22 @@ export const cassandraStatusPoll: BenchRow = {
     const { region } = servingRegionsOf(cluster);
     const services = await startServices(bench, { ring: cluster.access(region) });
     const generator = startGenerator(bench);
-    const readers = Array.from({ length: CORES }, () => startBareCassandra(bench));
-    await rateOfAll(readers, { kind: 'connect', settings: cluster.settings(region, 'webhead') });
-    const creations = bench.count(SIGNERS);
-    const { signers } = await createAll({ ...dbwriterOf(services), creations, inFlight: SIGNERS_AT_ONCE });
+    const readers = Array.from({ length: CORES }, () => startCassandraBaseline(bench));
+    await measureTotalRate(readers, { kind: 'connect', settings: cluster.settings(region, 'webhead') });
+    const creations = bench.count(ACCOUNTS);
+    const { signers } = await createAccounts({ ...dbwriterEndpoint(services), creations, inFlight: SETUP_CONCURRENCY });
     const sequences = signers.map(({ id, email }) => pollSequence(storedTokenId(id), normalizeEmail(email)));
     const request = { url: services.url('webhead'), method: 'GET', path: '/v1/recovery_email/status' } as const;
     const poll = (ms: number) => generator.run({ ...request, signers, connections: POLLS_IN_FLIGHT, ms: bench.ms(ms) });
-    const read = (ms: number) =>
-      rateOfAll(readers, { kind: 'repeat', sequences, inFlight: POLLS_IN_FLIGHT / CORES, ms: bench.ms(ms) });
-    await read(POLL_WARM_UP_MS);
+    const readDirectly = (ms: number) =>
+      measureTotalRate(readers, { kind: 'repeat', sequences, inFlight: POLLS_IN_FLIGHT / CORES, ms: bench.ms(ms) });
+    await readDirectly(POLL_WARM_UP_MS);
     await poll(POLL_WARM_UP_MS);
     const meter = createCpuMeter(services);
     const result = await compareWithBaseline(bench, {
       rounds: ROUNDS,
-      measureBaseline: () => read(POLL_MS),
-      measure: async () => expectOk(await meter.during(() => poll(POLL_MS))),
+      measureBaseline: () => readDirectly(POLL_MS),
+      measure: async () => checkedRate(await meter.during(() => poll(POLL_MS))),
     });
     return { ...result, unit: 'polls/s', cpuMsPerRequest: meter.perRequest() };
   },
@@ -90,7 +90,7 @@ function pollSequence(storedId: string, normalizedEmail: string): Sequence {
 }
 
 /** Compares account creation through the dbwriter service with executing the same CQL statements directly. */
-export const cassandraCreate: BenchRow = {
+export const cassandraCreate: Benchmark = {
   name: 'cassandra.create',
   targetRatio: 0.7,
   missing,
@@ -98,25 +98,26 @@ export const cassandraCreate: BenchRow = {
     const { cluster } = await useSharedCluster();
     const { region, regions } = servingRegionsOf(cluster);
     const services = await startServices(bench, { ring: cluster.access(region) });
-    const creator = startCreateLoad(bench);
-    const baselineWorker = startBareCassandra(bench);
-    const record = createRecorder({ region, regions });
+    const createWorker = startCreateLoad(bench);
+    const baselineWorker = startCassandraBaseline(bench);
+    const recordStatements = createStatementRecorder({ region, regions });
     await baselineWorker.run({ kind: 'connect', settings: cluster.settings(region, 'dbwriter') });
     const creations = bench.count(CREATIONS);
-    const create = (inFlight = CREATIONS_IN_FLIGHT) => creator.run({ ...dbwriterOf(services), creations, inFlight });
-    const send = async (inFlight = CREATIONS_IN_FLIGHT) => {
+    const create = (inFlight = CREATIONS_IN_FLIGHT) =>
+      createWorker.run({ ...dbwriterEndpoint(services), creations, inFlight });
+    const replayStatements = async (inFlight = CREATIONS_IN_FLIGHT) => {
       const sequences: Sequence[] = [];
-      while (sequences.length < creations) sequences.push(await record());
+      while (sequences.length < creations) sequences.push(await recordStatements());
       return (await baselineWorker.run({ kind: 'once', sequences, inFlight })).perSecond;
     };
-    for (const inFlight of WARM_UPS_IN_FLIGHT) {
+    for (const inFlight of WARM_UP_CONCURRENCIES) {
       await create(inFlight);
-      await send(inFlight);
+      await replayStatements(inFlight);
     }
     const meter = createCpuMeter(services);
     const result = await compareWithBaseline(bench, {
       rounds: ROUNDS,
-      measureBaseline: () => send(),
+      measureBaseline: () => replayStatements(),
       measure: async () => (await meter.during(() => create())).perSecond,
     });
     return { ...result, unit: 'creations/s', cpuMsPerRequest: meter.perRequest() };
@@ -124,7 +125,7 @@ export const cassandraCreate: BenchRow = {
 };
 
 /** Returns the dbwriter's URL and a reference to the secret that webheads sign calls with. */
-function dbwriterOf(services: Services): { readonly url: string; readonly secret: string } {
+function dbwriterEndpoint(services: Services): { readonly url: string; readonly secret: string } {
   return { url: services.url('dbwriter'), secret: services.secrets.webheadToDbwriter };
 }
 
@@ -140,18 +141,18 @@ interface SharedCluster {
   readonly readySeconds: number;
 }
 
-let shared: Promise<SharedCluster> | undefined;
+let sharedCluster: Promise<SharedCluster> | undefined;
 
 /**
  * The Cassandra cluster that benchmarks share. It starts on first use and stops with the run, unless it was already
  * running.
  */
 function useSharedCluster(): Promise<SharedCluster> {
-  shared ??= start();
-  return shared;
+  sharedCluster ??= startSharedCluster();
+  return sharedCluster;
 }
 
-async function start(): Promise<SharedCluster> {
+async function startSharedCluster(): Promise<SharedCluster> {
   if (!hasRunningCluster()) await fetchCassandra();
   const startedAt = performance.now();
   const cluster = await (hasRunningCluster() ? useTestCluster() : startTestCluster());

@@ -15,7 +15,7 @@ export interface BenchResult {
   readonly cpuMsPerRequest?: Readonly<Record<string, number>>;
 }
 
-export interface BenchRow {
+export interface Benchmark {
   readonly name: string;
   /** The target for the result's `ratio`. It is a minimum, unless `lowerIsBetter` is set. */
   readonly targetRatio: number;
@@ -25,7 +25,7 @@ export interface BenchRow {
   run(bench: Workbench): Promise<BenchResult>;
 }
 
-interface Slices {
+interface ComparisonOptions {
   /** Takes one baseline measurement. */
   readonly measureBaseline: () => Promise<number>;
   /** Takes one measurement of our code. */
@@ -40,18 +40,18 @@ interface Slices {
  */
 export async function compareWithBaseline(
   bench: Workbench,
-  { measureBaseline, measure, rounds: wholeRounds }: Slices,
+  { measureBaseline, measure, rounds: fullRounds }: ComparisonOptions,
 ): Promise<{ value: number; baseline: number; ratio: number }> {
-  const rounds = bench.rounds(wholeRounds);
+  const rounds = bench.rounds(fullRounds);
   const samples: { value: number; baseline: number; ratio: number }[] = [];
-  let before = await measureBaseline();
+  let baselineBefore = await measureBaseline();
   for (let round = 1; round <= rounds; round += 1) {
     const value = await measure();
-    const after = bench.isBrief ? before : await measureBaseline();
-    const baseline = (before + after) / 2;
+    const baselineAfter = bench.isBrief ? baselineBefore : await measureBaseline();
+    const baseline = (baselineBefore + baselineAfter) / 2;
     samples.push({ value, baseline, ratio: value / baseline });
     bench.progress(`round ${round} of ${rounds}: ${(value / baseline).toFixed(2)}`);
-    before = after;
+    baselineBefore = baselineAfter;
   }
   return {
     value: median(samples.map(({ value }) => value)),

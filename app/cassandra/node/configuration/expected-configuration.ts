@@ -4,8 +4,8 @@ import { availableParallelism, totalmem } from 'node:os';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { readJsonSecret } from '../../../platform/secrets.ts';
-import type { RingNodeConfig } from '../config.ts';
-import { describeNode, type RingNodeDescription } from './description.ts';
+import type { CassandraNodeConfig } from '../config.ts';
+import { type CassandraNodeDescription, describeNode } from './description.ts';
 import { type FileTexts, fileDifferences } from './differences.ts';
 import { type RenderedFile, readFileIfExists } from './files.ts';
 import { JOIN_MODES, type JoinMode } from './joining.ts';
@@ -17,15 +17,15 @@ import type { Difference } from './running.ts';
 export const STARTED_WITH_FILE = 'started-with.json';
 const BYTES_PER_MIB = 1_048_576;
 
-const startedWithSchema = z.strictObject({
+const startupRecordSchema = z.strictObject({
   at: z.string(),
   files: z.record(z.string(), z.string()),
   /** The join mode of this start. The configuration keeps it until the next start, even after the node has joined. */
   joins: z.enum(JOIN_MODES).optional(),
 });
-type StartedWith = z.infer<typeof startedWithSchema>;
+type StartupRecord = z.infer<typeof startupRecordSchema>;
 
-interface WantedOptions {
+interface RenderOptions {
   readonly now: number;
   readonly joins: JoinMode | undefined;
 }
@@ -34,8 +34,8 @@ interface WantedOptions {
  * Renders all expected files. @throws SecretUnavailable, NodeSecretUnusable; RangeError if the instance is too small.
  */
 export async function renderExpectedFiles(
-  config: RingNodeConfig,
-  { now, joins }: WantedOptions,
+  config: CassandraNodeConfig,
+  { now, joins }: RenderOptions,
 ): Promise<readonly RenderedFile[]> {
   const secret = await readJsonSecret(config.RING_NODE_SECRET, nodeSecretSchema);
   return renderNode(describeLocalNode(config, joins), secret, { now });
@@ -48,48 +48,48 @@ export async function filesOnDisk(folder: string, names: readonly string[]): Pro
 }
 
 /** Returns the contents of `started-with.json`. */
-export function startedWithText(files: readonly RenderedFile[], { now, joins }: WantedOptions): string {
-  const open = files.filter(({ secret }) => !secret).map(({ name, text }) => [name, text]);
-  const startedWith: StartedWith = {
+export function serializeStartupRecord(files: readonly RenderedFile[], { now, joins }: RenderOptions): string {
+  const nonSecretFiles = files.filter(({ secret }) => !secret).map(({ name, text }) => [name, text]);
+  const startupRecord: StartupRecord = {
     at: new Date(now).toISOString(),
-    files: Object.fromEntries(open),
+    files: Object.fromEntries(nonSecretFiles),
     ...(joins === undefined ? {} : { joins }),
   };
-  return `${JSON.stringify(startedWith, null, 2)}\n`;
+  return `${JSON.stringify(startupRecord, null, 2)}\n`;
 }
 
 /** @returns undefined if the file is invalid, or missing because this program did not configure the last start. */
-export async function readStartedWith(folder: string): Promise<StartedWith | undefined> {
+export async function readStartupRecord(folder: string): Promise<StartupRecord | undefined> {
   const text = await readFileIfExists(join(folder, STARTED_WITH_FILE));
   if (text === undefined) return undefined;
   try {
-    return startedWithSchema.parse(JSON.parse(text));
+    return startupRecordSchema.parse(JSON.parse(text));
   } catch {
     return undefined;
   }
 }
 
 /** Returns the settings that changed since Cassandra started and need a restart. */
-export async function waitsForRestart(config: RingNodeConfig): Promise<readonly Difference[]> {
-  const startedWith = await readStartedWith(config.RING_NODE_CONFIGURATION_FOLDER);
-  if (startedWith === undefined) return [];
-  return fileDifferences(startedWith.files, renderSettings(describeLocalNode(config, startedWith.joins))).filter(
+export async function findSettingsNeedingRestart(config: CassandraNodeConfig): Promise<readonly Difference[]> {
+  const startupRecord = await readStartupRecord(config.RING_NODE_CONFIGURATION_FOLDER);
+  if (startupRecord === undefined) return [];
+  return fileDifferences(startupRecord.files, renderSettings(describeLocalNode(config, startupRecord.joins))).filter(
     ({ applies }) => applies === 'restart',
   );
 }
 
 /** Returns the names of drifted files, excluding certificates and keys. Cheap enough to run every minute. */
-export async function configurationDrift(config: RingNodeConfig): Promise<readonly string[]> {
-  const startedWith = await readStartedWith(config.RING_NODE_CONFIGURATION_FOLDER);
-  const wanted = renderSettings(describeLocalNode(config, startedWith?.joins));
-  const found = await filesOnDisk(
+export async function configurationDrift(config: CassandraNodeConfig): Promise<readonly string[]> {
+  const startupRecord = await readStartupRecord(config.RING_NODE_CONFIGURATION_FOLDER);
+  const expectedFiles = renderSettings(describeLocalNode(config, startupRecord?.joins));
+  const actualFiles = await filesOnDisk(
     config.RING_NODE_CONFIGURATION_FOLDER,
-    wanted.map(({ name }) => name),
+    expectedFiles.map(({ name }) => name),
   );
-  return [...new Set(fileDifferences(found, wanted).map(({ place }) => place))];
+  return [...new Set(fileDifferences(actualFiles, expectedFiles).map(({ place }) => place))];
 }
 
-function describeLocalNode(config: RingNodeConfig, joins: JoinMode | undefined): RingNodeDescription {
+function describeLocalNode(config: CassandraNodeConfig, joins: JoinMode | undefined): CassandraNodeDescription {
   return describeNode(config, {
     memoryMiB: Math.floor(totalmem() / BYTES_PER_MIB),
     processors: availableParallelism(),

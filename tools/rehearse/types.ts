@@ -7,7 +7,7 @@ import type { Moto } from '../moto/moto.ts';
 import type { ResourceRegistry } from '../trial/resource-registry.ts';
 
 /** An EC2 network interface, emulated as a Linux link in a network namespace. */
-export interface Link {
+export interface NetworkInterface {
   readonly region: string;
   readonly subnetId: string;
   /** For example 10.40.8.4. Regions have disjoint CIDR blocks, so the address is globally unique. */
@@ -26,12 +26,12 @@ export interface Link {
  */
 export interface Network {
   /** Creates a namespace with the interfaces `ens5`, `ens6` and so on. The default route uses the first one. */
-  addHost(name: string, links: readonly Link[]): Promise<void>;
+  addHost(name: string, links: readonly NetworkInterface[]): Promise<void>;
   /**
    * Attaches an interface to a running host, with a MAC address but no IP address.
    * @returns its device name.
    */
-  addLink(name: string, link: Link): Promise<string>;
+  addLink(name: string, link: NetworkInterface): Promise<string>;
   /** Moves an Elastic IP to the interface with this MAC address. Undefined disassociates it. */
   associate(macAddress: string, elasticAddress: string | undefined): Promise<void>;
   /** Deletes the namespace. Packets to the host are then dropped silently, as for a crashed instance. */
@@ -44,15 +44,15 @@ export interface Network {
   /** Sets the one-way latency between regions. */
   delay(milliseconds: number): Promise<void>;
   /** Drops all traffic to and from a region or zone, such as `us-east-1` or `us-east-1a`. */
-  lose(place: string): Promise<void>;
-  bringBack(place: string): Promise<void>;
+  lose(regionOrZone: string): Promise<void>;
+  reconnect(regionOrZone: string): Promise<void>;
   /** Returns whether a subnet is in a failed zone or region, where instances cannot launch. */
   isLost(subnetId: string): boolean;
   close(): Promise<void>;
 }
 
 /** A running EC2 instance, emulated as a container. */
-export interface Machine {
+export interface RunningInstance {
   /** The display name and network namespace name, such as `webhead-1.us-east-1` or `ring-1`. */
   readonly name: string;
   readonly instanceId: string;
@@ -61,7 +61,7 @@ export interface Machine {
   readonly zone: string;
   /** The tag `picl-idp:role`. */
   readonly role: string;
-  readonly links: readonly Link[];
+  readonly links: readonly NetworkInterface[];
   /** The decoded user data of the launch template. */
   readonly userData: string;
   /** The name of its IAM role, from its instance profile. */
@@ -77,13 +77,13 @@ export interface CommandResult {
 }
 
 /** The containers that mirror the instances, volumes and interfaces in moto (the AWS API mock). */
-export interface Machines {
-  readonly running: readonly Machine[];
+export interface InstanceManager {
+  readonly running: readonly RunningInstance[];
   /**
    * Runs a shell command as root on an instance.
    * @throws RangeError if the instance is not running.
    */
-  run(instanceId: string, command: string, secondsMax: number): Promise<CommandResult>;
+  run(instanceId: string, command: string, timeoutSeconds: number): Promise<CommandResult>;
   /** Kills an instance, like a hardware failure. Auto Scaling then replaces it. */
   kill(name: string): Promise<void>;
   /** Shuts down an instance and leaves it stopped until `start` is called. */
@@ -152,7 +152,10 @@ export const INTERNET = {
 } as const;
 
 /** Returns the internet-facing address of a public interface. */
-export function publicAddressOfLink({ address, elasticAddress }: Pick<Link, 'address' | 'elasticAddress'>): string {
+export function publicAddressOfLink({
+  address,
+  elasticAddress,
+}: Pick<NetworkInterface, 'address' | 'elasticAddress'>): string {
   return elasticAddress ?? publicAddressOf(address);
 }
 

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import type { Browser, Page } from 'playwright-core';
 import { EXECUTABLE, startBrowser } from '../../test/support/browser.ts';
-import { type BenchRow, median } from './bench-row.ts';
+import { type Benchmark, median } from './benchmark.ts';
 import { startServices } from './services.ts';
 import type { Workbench } from './workbench.ts';
 
@@ -11,13 +11,13 @@ const ROUNDS = 15;
 const missing = () => (existsSync(EXECUTABLE) ? [] : [`a browser: ${EXECUTABLE}`]);
 
 /** The compressed transfer size of the page and its resources, including response headers. */
-export const pagesSize: BenchRow = {
+export const pagesSize: Benchmark = {
   name: 'pages.size',
   targetRatio: 60,
   lowerIsBetter: true,
   missing,
   run: async (bench) => {
-    const [responses = []] = await measureColdLoads(bench, { rounds: 1, open: sizesOf });
+    const [responses = []] = await measureColdLoads(bench, { rounds: 1, open: measureTransferSizes });
     const value = responses.reduce((sum, { bytes }) => sum + bytes, 0) / 1000;
     const details = responses.map(({ path, bytes }) => `${path}: ${(bytes / 1000).toFixed(1)} kB`);
     return { value, baseline: 1, ratio: value, unit: 'kB', details };
@@ -25,13 +25,13 @@ export const pagesSize: BenchRow = {
 };
 
 /** The time from the first byte until the page's script has run and the first field has focus. */
-export const pagesReady: BenchRow = {
+export const pagesReady: Benchmark = {
   name: 'pages.ready',
   targetRatio: 150,
   lowerIsBetter: true,
   missing,
   run: async (bench) => {
-    const times = await measureColdLoads(bench, { rounds: bench.rounds(ROUNDS), open: readyMsOf });
+    const times = await measureColdLoads(bench, { rounds: bench.rounds(ROUNDS), open: measureReadyMs });
     const value = median(times);
     const details = [`slowest of ${times.length}: ${Math.max(...times).toFixed(1)} ms`];
     return { value, baseline: 1, ratio: value, unit: 'ms', details };
@@ -57,29 +57,31 @@ async function measureColdLoads<Sample>(
 async function openBrowser(bench: Workbench): Promise<Browser> {
   // The benchmark handles signals itself and closes the browser.
   const browser = await startBrowser({ handleSIGINT: false, handleSIGTERM: false, handleSIGHUP: false });
-  bench.atEnd(() => browser.close());
+  bench.addCleanup(() => browser.close());
   return browser;
 }
 
-async function sizesOf(page: Page, url: string): Promise<readonly { path: string; bytes: number }[]> {
+async function measureTransferSizes(page: Page, url: string): Promise<readonly { path: string; bytes: number }[]> {
   const sizes: Promise<{ path: string; bytes: number }>[] = [];
   page.on('requestfinished', (request) => {
     const { pathname } = new URL(request.url());
-    const sized = request.sizes();
-    sizes.push(sized.then((size) => ({ path: pathname, bytes: size.responseHeadersSize + size.responseBodySize })));
+    const pendingSize = request.sizes();
+    sizes.push(
+      pendingSize.then((size) => ({ path: pathname, bytes: size.responseHeadersSize + size.responseBodySize })),
+    );
   });
   await page.goto(url, { waitUntil: 'networkidle' });
   // A resource that is used twice is transferred only once.
   return (await Promise.all(sizes)).filter(({ bytes }) => bytes > 0);
 }
 
-async function readyMsOf(page: Page, url: string): Promise<number> {
+async function measureReadyMs(page: Page, url: string): Promise<number> {
   await page.goto(url);
   if (!(await page.locator('#sign-in [name=email]').evaluate((field) => field === document.activeElement)))
     throw new Error('the first field does not have focus');
   // Module scripts run before DOMContentLoaded.
   return page.evaluate(() => {
-    const [opened] = performance.getEntriesByType('navigation') as PerformanceNavigationTiming[];
-    return opened === undefined ? Number.NaN : opened.domContentLoadedEventStart - opened.responseStart;
+    const [navigation] = performance.getEntriesByType('navigation') as PerformanceNavigationTiming[];
+    return navigation === undefined ? Number.NaN : navigation.domContentLoadedEventStart - navigation.responseStart;
   });
 }

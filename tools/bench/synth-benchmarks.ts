@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type BenchResult, type BenchRow, compareWithBaseline } from './bench-row.ts';
+import { type Benchmark, type BenchResult, compareWithBaseline } from './benchmark.ts';
 import { timeCommand } from './processes.ts';
 import type { Workbench } from './workbench.ts';
 
@@ -16,12 +16,12 @@ const BUNDLE = '.build/idp.cjs';
 const COMPILE_CACHE = { NODE_COMPILE_CACHE: '.build/compile-cache' };
 const WITHOUT_VALIDATION = { CDK_VALIDATION: 'false' };
 /** The baseline: loading aws-cdk-lib. The library loads its modules lazily, so every export is accessed. */
-const LIBRARY = "Object.values(require('aws-cdk-lib'))";
+const LOAD_LIBRARY_SCRIPT = "Object.values(require('aws-cdk-lib'))";
 
-export const synthCold: BenchRow = againstCommandLine('synth.cold', 2.2, WITHOUT_VALIDATION);
-export const synthValidated: BenchRow = againstCommandLine('synth.validated', 5, {});
+export const synthCold: Benchmark = createCliBenchmark('synth.cold', 2.2, WITHOUT_VALIDATION);
+export const synthValidated: Benchmark = createCliBenchmark('synth.validated', 5, {});
 
-export const synthApp: BenchRow = {
+export const synthApp: Benchmark = {
   name: 'synth.app',
   targetRatio: 8,
   lowerIsBetter: true,
@@ -38,7 +38,7 @@ export const synthApp: BenchRow = {
     if (!bench.isBrief || !existsSync(BUNDLE)) await synthesize(bench, WITHOUT_VALIDATION);
     const result = await compareWithBaseline(bench, {
       rounds: ROUNDS,
-      measureBaseline: () => timeCommand(bench, [process.execPath, '--eval', LIBRARY], COMPILE_CACHE),
+      measureBaseline: () => timeCommand(bench, [process.execPath, '--eval', LOAD_LIBRARY_SCRIPT], COMPILE_CACHE),
       measure: async () => {
         await rm(assembly, { recursive: true, force: true });
         return timeCommand(bench, [process.execPath, BUNDLE], environment);
@@ -49,11 +49,11 @@ export const synthApp: BenchRow = {
 };
 
 /** Compares `npm run synth` with `npx cdk --version`. Both include npm's startup. */
-function againstCommandLine(
+function createCliBenchmark(
   name: string,
   targetRatio: number,
   environment: Readonly<Record<string, string>>,
-): BenchRow {
+): Benchmark {
   return {
     name,
     targetRatio,

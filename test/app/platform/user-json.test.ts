@@ -2,9 +2,9 @@
 
 import { expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { readBox } from '../../../app/box/options.ts';
+import { loadBoxConfig } from '../../../app/box/options.ts';
 import { smtpLogin } from '../../../app/mail/smtp-login.ts';
-import { decodeText, describeIssues, parseTypedJson } from '../../../app/platform/typed-json.ts';
+import { decodeText, describeIssues, parseUserJson } from '../../../app/platform/user-json.ts';
 
 const LOGIN = '{"username":"zoë","password":"hunter2"}';
 
@@ -14,7 +14,7 @@ test.each([
   ['UTF-16LE', Buffer.from(`\uFEFF${LOGIN}\r\n`, 'utf16le')],
   ['UTF-16BE', Buffer.from(`\uFEFF${LOGIN}`, 'utf16le').swap16()],
 ])('reads %s', (_encoding, bytes) => {
-  expect(parseTypedJson(decodeText(bytes))).toEqual({ username: 'zoë', password: 'hunter2' });
+  expect(parseUserJson(decodeText(bytes))).toEqual({ username: 'zoë', password: 'hunter2' });
 });
 
 test.each([
@@ -34,13 +34,13 @@ test.each([
   ['{} {}', 'expected the end of the text at line 1, column 4'],
   ['['.repeat(60_000), 'expected a value at line 1, column 60001, but the text ends there'],
 ])('locates syntax error %#', (text, message) => {
-  expect(() => parseTypedJson(text)).toThrow(new Error(message));
+  expect(() => parseUserJson(text)).toThrow(new Error(message));
 });
 
 test('finds junk after any valid JSON at its exact column', () => {
   fc.assert(
     fc.property(fc.json(), (json) => {
-      expect(() => parseTypedJson(`${json} ?`)).toThrow(`the end of the text at line 1, column ${json.length + 2}`);
+      expect(() => parseUserJson(`${json} ?`)).toThrow(`the end of the text at line 1, column ${json.length + 2}`);
     }),
     { seed: 1 },
   );
@@ -53,7 +53,7 @@ test('a schema error names missing and unknown keys', () => {
   );
 });
 
-const readClients = (json: string) => readBox({ parameters: ['--oauth-clients', json], environment: {} });
+const readClients = (json: string) => loadBoxConfig({ parameters: ['--oauth-clients', json], environment: {} });
 
 test('--oauth-clients accepts a byte-order mark', () => {
   const client = { id: '0123456789abcdef', name: 'App', redirectUri: 'https://app.example.org/', scope: 'profile' };

@@ -9,14 +9,14 @@ import { startServices } from './services.ts';
 import type { Workbench } from './workbench.ts';
 
 /** Enough accounts to stay below the per-account rate limits. */
-const SIGNER_COUNT = 40;
-const SIGNERS_AT_ONCE = 4;
-const TRIES_MAX = 10;
-const TRY_AGAIN_MS = 1000;
+const ACCOUNT_COUNT = 40;
+const CONCURRENCY = 4;
+const MAX_ATTEMPTS = 10;
+const RETRY_DELAY_MS = 1000;
 export const BENCH_PASSWORD = 'a password for the benchmark';
 
 /** An account with the credentials that sign its requests. */
-export interface Signer {
+export interface HawkAccount {
   readonly email: string;
   /** The Hawk id. Like the key, it has 64 hex characters. */
   readonly id: string;
@@ -24,36 +24,36 @@ export interface Signer {
 }
 
 /** Creates enough accounts for a throughput benchmark. */
-export async function makeManySigners(bench: Workbench): Promise<readonly Signer[]> {
+export async function createLoadAccounts(bench: Workbench): Promise<readonly HawkAccount[]> {
   const services = await bench.shared(startServices);
-  return makeSigners(services.url('webhead'), bench.count(SIGNER_COUNT));
+  return createHawkAccounts(services.url('webhead'), bench.count(ACCOUNT_COUNT));
 }
 
 /** Creates verified accounts, a few at a time. */
-export async function makeSigners(url: string, count: number): Promise<readonly Signer[]> {
+export async function createHawkAccounts(url: string, count: number): Promise<readonly HawkAccount[]> {
   const client = createAccountsClient({ url });
-  const signers: Signer[] = [];
-  while (signers.length < count) {
-    const length = Math.min(SIGNERS_AT_ONCE, count - signers.length);
-    signers.push(...(await Promise.all(Array.from({ length }, () => makeSigner(client, TRIES_MAX)))));
+  const accounts: HawkAccount[] = [];
+  while (accounts.length < count) {
+    const length = Math.min(CONCURRENCY, count - accounts.length);
+    accounts.push(...(await Promise.all(Array.from({ length }, () => createHawkAccount(client, MAX_ATTEMPTS)))));
   }
-  return signers;
+  return accounts;
 }
 
-async function makeSigner(client: AccountsClient, triesMax: number): Promise<Signer> {
+async function createHawkAccount(client: AccountsClient, attemptsLeft: number): Promise<HawkAccount> {
   const email = `bench-${randomUUID()}@example.org`;
   try {
     const { sessionToken } = await client.createAccount({ email, password: BENCH_PASSWORD, preVerified: true });
-    return signerOf({ email, sessionToken });
+    return toHawkAccount({ email, sessionToken });
   } catch (error) {
     // A cold service on a busy host sheds load with a 503, so retry.
-    if (triesMax === 1 || !(error instanceof AccountsError && error.is('SERVICE_UNAVAILABLE'))) throw error;
-    await wait(TRY_AGAIN_MS);
-    return makeSigner(client, triesMax - 1);
+    if (attemptsLeft === 1 || !(error instanceof AccountsError && error.is('SERVICE_UNAVAILABLE'))) throw error;
+    await wait(RETRY_DELAY_MS);
+    return createHawkAccount(client, attemptsLeft - 1);
   }
 }
 
-export function signerOf({ email, sessionToken }: { email: string; sessionToken: string }): Signer {
+export function toHawkAccount({ email, sessionToken }: { email: string; sessionToken: string }): HawkAccount {
   const { id, hawkKey } = deriveTokenKeys('sessionToken', sessionToken);
   return { email, id, key: Buffer.from(hawkKey).toString('hex') };
 }

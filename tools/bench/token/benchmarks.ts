@@ -4,44 +4,44 @@
  */
 
 import { availableParallelism } from 'node:os';
-import { type BenchResult, type BenchRow, compareWithBaseline, median } from '../bench-row.ts';
+import { type Benchmark, type BenchResult, compareWithBaseline, median } from '../benchmark.ts';
 import { createCpuMeter } from '../cpu-time.ts';
 import type { Workbench } from '../workbench.ts';
-import { expectOk, rateOfAll, startBareVerification, startGenerator } from '../workers.ts';
+import { checkedRate, measureTotalRate, startGenerator, startVerificationBaseline } from '../workers.ts';
 import type { Verification } from './bare-verification.ts';
 import { openTokenEnvironment, type TokenServer } from './environment.ts';
 
 const CORES = availableParallelism();
-const MANY = 1_000_000;
+const MANY_USERS = 1_000_000;
 const ROUNDS = 9;
-const SLICE_MS = 700;
-const LOAD_MS = 1000;
+const BASELINE_SAMPLE_MS = 700;
+const SAMPLE_MS = 1000;
 const WARM_UP_MS = 3000;
 const LIBRARY_ROUNDS = 3;
 const LIBRARY_MS = 3000;
 const LAG_ROUNDS = 3;
 const LAG_MS = 5000;
 /** The load during `token.loop-lag`, as a fraction of the server's maximum throughput. */
-const LAG_LOAD = 0.9;
+const LAG_UTILIZATION = 0.9;
 const HEARTBEATS_PER_SECOND = 100;
 
-export const tokenBrowserId: BenchRow = {
+export const tokenBrowserId: Benchmark = {
   name: 'token.browserid',
   targetRatio: 0.5,
-  run: (bench) => againstVerification(bench, {}),
+  run: (bench) => compareWithVerification(bench, {}),
 };
 
-export const tokenOneCore: BenchRow = {
+export const tokenOneCore: Benchmark = {
   name: 'token.one-core',
   targetRatio: 0.5,
-  run: (bench) => againstVerification(bench, { core: 0 }),
+  run: (bench) => compareWithVerification(bench, { core: 0 }),
 };
 
 /** Compares whole requests with verification by `browserid-local-verify`, both on all cores. */
-export const tokenVsLibrary: BenchRow = {
+export const tokenVsLibrary: Benchmark = {
   name: 'token.vs-library',
   targetRatio: 8,
-  run: (bench) => againstVerification(bench, { by: 'library', rounds: LIBRARY_ROUNDS, baselineMs: LIBRARY_MS }),
+  run: (bench) => compareWithVerification(bench, { by: 'library', rounds: LIBRARY_ROUNDS, baselineMs: LIBRARY_MS }),
 };
 
 interface Comparison {
@@ -53,63 +53,64 @@ interface Comparison {
   readonly baselineMs?: number;
 }
 
-const serveFew = async (bench: Workbench) => (await bench.shared(openTokenEnvironment)).serve();
-const startVerifiers = (bench: Workbench) => Array.from({ length: CORES }, () => startBareVerification(bench));
+const startSmallServer = async (bench: Workbench) => (await bench.shared(openTokenEnvironment)).startServer();
+const startVerifiers = (bench: Workbench) => Array.from({ length: CORES }, () => startVerificationBaseline(bench));
 /** A separate factory for a second generator, because `bench.shared` caches one instance per function. */
 const startProber = (bench: Workbench) => startGenerator(bench);
 
 /** Compares one server's throughput with raw verification on the same cores. */
-async function againstVerification(
+async function compareWithVerification(
   bench: Workbench,
-  { by = 'us', core, rounds = ROUNDS, baselineMs = SLICE_MS }: Comparison,
+  { by = 'us', core, rounds = ROUNDS, baselineMs = BASELINE_SAMPLE_MS }: Comparison,
 ): Promise<BenchResult> {
   const environment = await bench.shared(openTokenEnvironment);
-  const server = await (core === undefined ? bench.shared(serveFew) : environment.serve({ core }));
+  const server = await (core === undefined ? bench.shared(startSmallServer) : environment.startServer({ core }));
   const generator = core === undefined ? bench.shared(startGenerator) : startGenerator(bench, CORES - 1);
-  const verifiers = core === undefined ? bench.shared(startVerifiers) : [startBareVerification(bench, core)];
-  const measureBaseline = () => rateOfAll(verifiers, environment.verification(by, baselineMs));
+  const verifiers = core === undefined ? bench.shared(startVerifiers) : [startVerificationBaseline(bench, core)];
+  const measureBaseline = () => measureTotalRate(verifiers, environment.verification(by, baselineMs));
   await generator.run(server.load({ ms: WARM_UP_MS }));
   await measureBaseline();
   const meter = createCpuMeter(server.services);
-  const measure = async () => expectOk(await meter.during(() => generator.run(server.load({ ms: LOAD_MS }))));
+  const measure = async () => checkedRate(await meter.during(() => generator.run(server.load({ ms: SAMPLE_MS }))));
   const result = await compareWithBaseline(bench, { rounds, measureBaseline, measure });
   return { ...result, unit: 'tokens/s', cpuMsPerRequest: meter.perRequest() };
 }
 
 /** Compares our verifier with `browserid-local-verify`, in one process each. */
-export const verifyVsLibrary: BenchRow = {
+export const verifyVsLibrary: Benchmark = {
   name: 'verify.vs-library',
   targetRatio: 15,
   run: async (bench) => {
     const { verification } = await bench.shared(openTokenEnvironment);
-    const verifier = startBareVerification(bench);
-    const by = async (who: Verification['by'], ms: number) => (await verifier.run(verification(who, ms))).perSecond;
+    const verifier = startVerificationBaseline(bench);
+    const measureRate = async (implementation: Verification['by'], ms: number) =>
+      (await verifier.run(verification(implementation, ms))).perSecond;
     // Warm up both verifiers.
-    await by('us', SLICE_MS);
-    await by('library', SLICE_MS);
+    await measureRate('us', BASELINE_SAMPLE_MS);
+    await measureRate('library', BASELINE_SAMPLE_MS);
     const result = await compareWithBaseline(bench, {
       rounds: LIBRARY_ROUNDS,
-      measureBaseline: () => by('library', LIBRARY_MS),
-      measure: () => by('us', LOAD_MS),
+      measureBaseline: () => measureRate('library', LIBRARY_MS),
+      measure: () => measureRate('us', SAMPLE_MS),
     });
     return { ...result, unit: 'assertions/s' };
   },
 };
 
 /** Health check latency while the server runs at 90 % of its capacity. */
-export const tokenLoopLag: BenchRow = {
+export const tokenLoopLag: Benchmark = {
   name: 'token.loop-lag',
   targetRatio: 5,
   lowerIsBetter: true,
   run: async (bench) => {
-    const { idle, loaded, loopDelay, perSecond } = await lagOf(bench);
+    const { idle, loaded, loopDelay, perSecond } = await measureHeartbeatLatency(bench);
     const details = [`p99 event loop delay at ${perSecond.toFixed(0)} tokens/s: ${loopDelay.toFixed(1)} ms`];
     return { value: loaded, baseline: idle, ratio: loaded / idle, unit: 'ms p99', details };
   },
 };
 
-async function lagOf(bench: Workbench) {
-  const server = await (await bench.shared(openTokenEnvironment)).serve({ reportsDelay: true });
+async function measureHeartbeatLatency(bench: Workbench) {
+  const server = await (await bench.shared(openTokenEnvironment)).startServer({ reportsDelay: true });
   const generator = bench.shared(startGenerator);
   const prober = bench.shared(startProber);
   const probeHeartbeat = async () => {
@@ -117,7 +118,7 @@ async function lagOf(bench: Workbench) {
     return (await prober.run({ ...request, ms: bench.ms(LAG_MS), rate: HEARTBEATS_PER_SECOND })).p99;
   };
   await generator.run(server.load({ ms: WARM_UP_MS }));
-  const perSecond = LAG_LOAD * expectOk(await generator.run(server.load({ ms: WARM_UP_MS })));
+  const perSecond = LAG_UTILIZATION * checkedRate(await generator.run(server.load({ ms: WARM_UP_MS })));
   const samples: { idle: number; loaded: number; loopDelay: number }[] = [];
   for (let round = 0; round < bench.rounds(LAG_ROUNDS); round += 1) {
     const idle = await probeHeartbeat();
@@ -125,31 +126,31 @@ async function lagOf(bench: Workbench) {
     await server.loopDelay();
     const load = server.load({ ms: LAG_MS, rate: perSecond });
     const [report, loaded] = await Promise.all([generator.run(load), probeHeartbeat()]);
-    expectOk(report);
+    checkedRate(report);
     samples.push({ idle, loaded, loopDelay: await server.loopDelay() });
     bench.progress(`${loaded.toFixed(1)} ms, idle ${idle.toFixed(1)} ms`);
   }
-  await server.services.process('tokenserver').end();
-  const medianOf = (name: 'idle' | 'loaded' | 'loopDelay') => median(samples.map((one) => one[name]));
+  await server.services.process('tokenserver').kill();
+  const medianOf = (name: 'idle' | 'loaded' | 'loopDelay') => median(samples.map((sample) => sample[name]));
   return { perSecond, idle: medianOf('idle'), loaded: medianOf('loaded'), loopDelay: medianOf('loopDelay') };
 }
 
 /** Compares the throughput for a million stored users with a baseline of a thousand. */
-export const tokenGrowth: BenchRow = {
+export const tokenGrowth: Benchmark = {
   name: 'token.growth',
   targetRatio: 0.9,
   run: async (bench) => {
-    const { serve } = await bench.shared(openTokenEnvironment);
-    const few = await bench.shared(serveFew);
-    const many = await serve({ users: MANY });
+    const { startServer } = await bench.shared(openTokenEnvironment);
+    const smallServer = await bench.shared(startSmallServer);
+    const largeServer = await startServer({ users: MANY_USERS });
     const generator = bench.shared(startGenerator);
-    const meter = createCpuMeter(many.services);
+    const meter = createCpuMeter(largeServer.services);
     const runLoad = ({ load }: TokenServer, ms: number) => generator.run(load({ ms }));
-    for (const server of [few, many]) await runLoad(server, WARM_UP_MS);
+    for (const server of [smallServer, largeServer]) await runLoad(server, WARM_UP_MS);
     const result = await compareWithBaseline(bench, {
       rounds: ROUNDS,
-      measureBaseline: async () => expectOk(await runLoad(few, LOAD_MS)),
-      measure: async () => expectOk(await meter.during(() => runLoad(many, LOAD_MS))),
+      measureBaseline: async () => checkedRate(await runLoad(smallServer, SAMPLE_MS)),
+      measure: async () => checkedRate(await meter.during(() => runLoad(largeServer, SAMPLE_MS))),
     });
     return { ...result, unit: 'tokens/s', cpuMsPerRequest: meter.perRequest() };
   },

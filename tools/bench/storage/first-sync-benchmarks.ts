@@ -1,28 +1,28 @@
 /** Benchmarks of a large first sync: its duration, its memory use, and the delay that it causes for other users. */
 
 import { setTimeout as wait } from 'node:timers/promises';
-import { type BenchRow, median } from '../bench-row.ts';
-import { memoryOfTree } from '../memory.ts';
+import { type Benchmark, median } from '../benchmark.ts';
+import { measureTreeMemory } from '../memory.ts';
 import { readLoopDelay } from '../read-loop-delay.ts';
-import { startBareStorage } from '../workers.ts';
+import { startSqliteBaseline } from '../workers.ts';
 import { startStorage } from './environment.ts';
-import { readAll, uploadAll, uploadsOf } from './first-sync.ts';
+import { buildUploadBodies, readAll, uploadAll } from './first-sync.ts';
 
 const RECORDS = 30_000;
 const UPLOAD_RECORDS = 100;
 const ROUNDS = 3;
-const SYNCS_AT_ONCE = 10;
-const MEMORY_EVERY_MS = 50;
+const CONCURRENT_SYNCS = 10;
+const MEMORY_POLL_MS = 50;
 
 /** Compares the upload time with writing the same records directly to SQLite. */
-export const storageFirstSync: BenchRow = {
+export const storageFirstSync: Benchmark = {
   name: 'storage.first-sync',
   targetRatio: 4,
   lowerIsBetter: true,
   run: async (bench) => {
     const service = await startStorage(bench, { users: 1, recordsEach: 1, reportsDelay: true });
-    const baselineWorker = startBareStorage(bench);
-    const bodies = uploadsOf(bench.count(RECORDS));
+    const baselineWorker = startSqliteBaseline(bench);
+    const bodies = buildUploadBodies(bench.count(RECORDS));
     const samples: {
       value: number;
       baseline: number;
@@ -37,13 +37,13 @@ export const storageFirstSync: BenchRow = {
       const longestStall = async () => (await readLoopDelay(service.services.process('syncstorage'))).longest;
       // Each call reports the delay since the previous call, so this one only resets the measurement.
       await longestStall();
-      const value = await secondsOf(() => uploadAll(service, uid, bodies));
+      const value = await measureSeconds(() => uploadAll(service, uid, bodies));
       const uploadStallMs = await longestStall();
-      const readSeconds = await secondsOf(() => readAll(service, uid));
+      const readSeconds = await measureSeconds(() => readAll(service, uid));
       samples.push({ value, baseline, uploadStallMs, readSeconds, readStallMs: await longestStall() });
       bench.progress(`round ${round + 1}: ${value.toFixed(1)} s`);
     }
-    const medianOf = (name: keyof (typeof samples)[number]) => median(samples.map((one) => one[name]));
+    const medianOf = (name: keyof (typeof samples)[number]) => median(samples.map((sample) => sample[name]));
     return {
       value: medianOf('value'),
       baseline: medianOf('baseline'),
@@ -58,29 +58,29 @@ export const storageFirstSync: BenchRow = {
 };
 
 /** Peak memory during simultaneous first syncs. */
-export const storageMemory: BenchRow = {
+export const storageMemory: Benchmark = {
   name: 'storage.memory',
   targetRatio: 90,
   lowerIsBetter: true,
   run: async (bench) => {
     const service = await startStorage(bench, { users: 1, recordsEach: 1 });
     const { pid } = service.services.process('syncstorage');
-    const bodies = uploadsOf(bench.count(RECORDS));
-    const before = await memoryOfTree(pid);
-    let [value, isOver] = [before, false];
-    const watch = async () => {
-      for (; !isOver; await wait(MEMORY_EVERY_MS)) value = Math.max(value, await memoryOfTree(pid));
+    const bodies = buildUploadBodies(bench.count(RECORDS));
+    const initialMb = await measureTreeMemory(pid);
+    let [value, isDone] = [initialMb, false];
+    const trackPeakMemory = async () => {
+      for (; !isDone; await wait(MEMORY_POLL_MS)) value = Math.max(value, await measureTreeMemory(pid));
     };
-    const syncs = Array.from({ length: SYNCS_AT_ONCE }, (_, index) => uploadAll(service, 100 + index, bodies));
-    const watching = watch();
+    const syncs = Array.from({ length: CONCURRENT_SYNCS }, (_, index) => uploadAll(service, 100 + index, bodies));
+    const tracking = trackPeakMemory();
     await Promise.all(syncs);
-    isOver = true;
-    await watching;
-    return { value, baseline: 1, ratio: value, unit: 'MB', details: [`${before.toFixed(0)} MB before`] };
+    isDone = true;
+    await tracking;
+    return { value, baseline: 1, ratio: value, unit: 'MB', details: [`${initialMb.toFixed(0)} MB before`] };
   },
 };
 
-async function secondsOf(run: () => Promise<unknown>): Promise<number> {
+async function measureSeconds(run: () => Promise<unknown>): Promise<number> {
   const startedAt = performance.now();
   await run();
   return (performance.now() - startedAt) / 1000;

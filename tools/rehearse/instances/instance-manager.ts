@@ -8,7 +8,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { EmulatedAccount, LoadBalancers, Machines, Network } from '../world.ts';
+import type { EmulatedAccount, InstanceManager, LoadBalancers, Network } from '../types.ts';
 import { backUp } from './back-up.ts';
 import { runInContainer } from './command.ts';
 import { createFleet } from './fleet.ts';
@@ -17,8 +17,8 @@ import { createContainerFactory } from './prepare.ts';
 import { createVolumes } from './volumes.ts';
 
 /** The pause between reconciliations. Listing a region's instances costs moto about 20 ms of CPU time. */
-const POLL_INTERVAL_MS = 500;
-const POLL_MS = 50;
+const RECONCILE_INTERVAL_MS = 500;
+const WAIT_POLL_INTERVAL_MS = 50;
 /** How long to wait for an instance to start or stop. It covers the longest stop timeout, which is Cassandra's. */
 const WAIT_TIMEOUT_MS = 120_000;
 /** Systemd uses about seven inotify instances per container, so the default of 128 is too low for twenty containers. */
@@ -28,9 +28,9 @@ const INOTIFY_FILE = '/proc/sys/fs/inotify/max_user_instances';
  * The tmpfs directory for root file systems. Anything that an instance writes outside its volumes is discarded with the
  * instance.
  */
-const MEMORY_FOLDER = '/run/machines';
+const TMPFS_DIRECTORY = '/run/machines';
 
-interface MachinesOptions {
+interface InstanceManagerOptions {
   readonly network: Network;
   readonly balancers: LoadBalancers;
   /** Image directories by the SSM parameter that launch templates reference. */
@@ -43,65 +43,68 @@ interface MachinesOptions {
   readonly onChange: () => void;
 }
 
-export async function openMachines(world: EmulatedAccount, options: MachinesOptions): Promise<Machines> {
-  const { network, balancers, images, folder, only, onChange } = options;
+export async function startInstanceManager(
+  emulator: EmulatedAccount,
+  options: InstanceManagerOptions,
+): Promise<InstanceManager> {
+  const { network, balancers, images, folder, only: onlyRegion, onChange } = options;
   // The limit is not restored afterwards, because another rehearsal may depend on it.
   if (Number(readFileSync(INOTIFY_FILE, 'utf8')) < INOTIFY_INSTANCES_MIN) {
     writeFileSync(INOTIFY_FILE, String(INOTIFY_INSTANCES_MIN));
   }
-  await mkdir(MEMORY_FOLDER, { recursive: true });
+  await mkdir(TMPFS_DIRECTORY, { recursive: true });
 
-  const volumes = createVolumes(world, join(folder, 'volumes'));
-  const prepare = createContainerFactory(world, { network, volumes, images, folder: MEMORY_FOLDER });
+  const volumes = createVolumes(emulator, join(folder, 'volumes'));
+  const prepare = createContainerFactory(emulator, { network, volumes, images, folder: TMPFS_DIRECTORY });
   const closing = new AbortController();
-  const fleet = createFleet(world, {
+  const fleet = createFleet(emulator, {
     network,
     balancers,
-    only,
+    onlyRegion,
     prepare,
     onStep: () => !closing.signal.aborted && onChange(),
   });
-  const loop = reconcileLoop(fleet.look, closing.signal);
+  const loop = reconcileLoop(fleet.reconcile, closing.signal);
 
   const memberByName = (name: string) => {
     const member = fleet.members.get(resolveInstanceName([...fleet.members.keys()], name));
     if (member === undefined) throw new RangeError(`${name} is gone`);
     return member;
   };
-  const locals = () => [...fleet.members.values()].flatMap(({ local }) => local ?? []);
+  const containers = () => [...fleet.members.values()].flatMap(({ container }) => container ?? []);
   const callEc2 = async (operation: 'StartInstances' | 'StopInstances', name: string) => {
     const { id, region } = memberByName(name).instance;
-    await world.moto.call({ service: 'ec2', region, operation, parameters: { InstanceIds: [id] } });
+    await emulator.moto.call({ service: 'ec2', region, operation, parameters: { InstanceIds: [id] } });
   };
 
   return {
     get running() {
-      return locals().flatMap(({ isOnNetwork, description }) => (isOnNetwork ? description : []));
+      return containers().flatMap(({ isOnNetwork, description }) => (isOnNetwork ? description : []));
     },
-    run: async (instanceId, command, secondsMax) => {
-      const leader = locals().find(({ description }) => description.instanceId === instanceId)?.leader;
-      if (leader === undefined) throw new RangeError(`instance ${instanceId} is not running`);
-      return runInContainer(leader, command, secondsMax);
+    run: async (instanceId, command, timeoutSeconds) => {
+      const initPid = containers().find(({ description }) => description.instanceId === instanceId)?.leader;
+      if (initPid === undefined) throw new RangeError(`instance ${instanceId} is not running`);
+      return runInContainer(initPid, command, timeoutSeconds);
     },
-    kill: async (name) => memberByName(name).local?.end('killed'),
+    kill: async (name) => memberByName(name).container?.stop('killed'),
     stop: async (name) => {
       const member = memberByName(name);
       member.isHeld = true;
       await callEc2('StopInstances', name);
-      await until(() => member.isDown && member.work === undefined, `${name} did not shut down`);
+      await waitUntil(() => member.isDown && member.pendingStep === undefined, `${name} did not shut down`);
     },
     start: async (name) => {
       const member = memberByName(name);
       await callEc2('StartInstances', name);
-      await until(() => !member.isDown && member.work === undefined, `${name} did not start`);
+      await waitUntil(() => !member.isDown && member.pendingStep === undefined, `${name} did not start`);
       member.isHeld = false;
     },
-    backUp: () => backUp(fleet, { moto: world.moto, volumes }),
+    backUp: () => backUp(fleet, { moto: emulator.moto, volumes }),
     close: async () => {
       closing.abort();
       await loop;
       await fleet.close();
-      await rm(MEMORY_FOLDER, { recursive: true, force: true });
+      await rm(TMPFS_DIRECTORY, { recursive: true, force: true });
     },
   };
 }
@@ -114,14 +117,14 @@ async function reconcileLoop(reconcile: () => Promise<void>, signal: AbortSignal
       if (!signal.aborted && String(error) !== lastError) process.stderr.write(`instances: ${String(error)}\n`);
       lastError = String(error);
     });
-    await sleep(POLL_INTERVAL_MS, undefined, { signal }).catch(() => undefined);
+    await sleep(RECONCILE_INTERVAL_MS, undefined, { signal }).catch(() => undefined);
   }
 }
 
-async function until(isDone: () => boolean, message: string): Promise<void> {
+async function waitUntil(isDone: () => boolean, message: string): Promise<void> {
   const deadline = Date.now() + WAIT_TIMEOUT_MS;
   while (!isDone()) {
     if (Date.now() > deadline) throw new Error(`${message} within ${WAIT_TIMEOUT_MS / 1000} s`);
-    await sleep(POLL_MS);
+    await sleep(WAIT_POLL_INTERVAL_MS);
   }
 }

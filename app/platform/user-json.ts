@@ -18,8 +18,8 @@ export function decodeText(bytes: Uint8Array): string {
 }
 
 /** Parses JSON that may start with a byte-order mark. @throws JsonSyntaxError */
-export function parseTypedJson(typed: string): unknown {
-  const text = typed.replace(/^\uFEFF/, '');
+export function parseUserJson(input: string): unknown {
+  const text = input.replace(/^\uFEFF/, '');
   try {
     return JSON.parse(text);
   } catch {
@@ -36,8 +36,8 @@ function describeSyntaxError(text: string): string {
   const { offset, key } = scanner;
   const lines = text.slice(0, offset).split('\n');
   const position = `line ${lines.length}, column ${(lines.at(-1) ?? '').length + 1}`;
-  const after = key === undefined ? '' : `, after the key ${printableKey(key)}`;
-  return `expected ${expected} at ${position}${after}${offset === text.length ? ', but the text ends there' : ''}`;
+  const keyHint = key === undefined ? '' : `, after the key ${printableKey(key)}`;
+  return `expected ${expected} at ${position}${keyHint}${offset === text.length ? ', but the text ends there' : ''}`;
 }
 
 const WHITESPACE = /[ \t\r\n]*/y;

@@ -10,43 +10,43 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { createAccountsClient } from '../../app/client/client.ts';
 import { AccountsError } from '../../app/client/errors.ts';
 import { descendantProcesses } from '../../test/support/processes.ts';
-import { type BenchRow, median } from './bench-row.ts';
-import { memoryOfTree } from './memory.ts';
+import { type Benchmark, median } from './benchmark.ts';
+import { BENCH_PASSWORD, createHawkAccounts } from './hawk-accounts.ts';
+import { measureTreeMemory } from './memory.ts';
 import { manageProcess } from './processes.ts';
-import { BENCH_PASSWORD, makeSigners } from './signers.ts';
 import type { Workbench } from './workbench.ts';
 
-const READY = /^ready (\S+)(?: \S+)? in \d+ ms$/m;
+const READY_LINE = /^ready (\S+)(?: \S+)? in \d+ ms$/m;
 const STARTS = 3;
 const IDLE_MS = 5000;
 
 /** Memory of the idle process tree after one login. */
-export const boxMemory: BenchRow = {
+export const boxMemory: Benchmark = {
   name: 'box.memory',
   targetRatio: 440,
   lowerIsBetter: true,
   run: async (bench) => {
     const { url, pid } = await bench.shared(startBox);
-    const [signer] = await makeSigners(url, 1);
+    const [signer] = await createHawkAccounts(url, 1);
     await createAccountsClient({ url }).login({ email: signer?.email ?? '', password: BENCH_PASSWORD });
     await wait(bench.ms(IDLE_MS));
-    const value = await memoryOfTree(pid);
+    const value = await measureTreeMemory(pid);
     return { value, baseline: 1, ratio: value, unit: 'MB' };
   },
 };
 
-export const boxReady: BenchRow = {
+export const boxReady: Benchmark = {
   name: 'box.ready',
   targetRatio: 3000,
   lowerIsBetter: true,
   run: async (bench) => {
-    const times: number[] = [];
+    const durationsMs: number[] = [];
     for (let start = 0; start < bench.rounds(STARTS); start += 1) {
       const { readyMs, stop } = await (bench.isBrief ? bench.shared(startBox) : startBox(bench));
-      times.push(readyMs);
+      durationsMs.push(readyMs);
       if (!bench.isBrief) await stop();
     }
-    const value = median(times);
+    const value = median(durationsMs);
     return { value, baseline: 1, ratio: value, unit: 'ms' };
   },
 };
@@ -55,7 +55,7 @@ export const boxReady: BenchRow = {
  * The slowest response, 503s included, while the dbwriter, the keysigner or the stretcher (the password hashing
  * process) hangs.
  */
-export const boxUnavailable: BenchRow = {
+export const boxUnavailable: Benchmark = {
   name: 'box.unavailable',
   targetRatio: 2000,
   lowerIsBetter: true,
@@ -71,24 +71,24 @@ export const boxUnavailable: BenchRow = {
       () => client.putDevice(sessionToken, { id, name: 'renamed' }),
       () => client.signCertificate(sessionToken, { publicKey, durationMs: 60_000 }),
     ];
-    const times: number[] = [];
+    const durationsMs: number[] = [];
     for (const role of ['dbwriter', 'keysigner', 'stretcher']) {
-      const frozen = (await descendantProcesses(pid)).filter(({ command }) => command.includes(`/${role}.js`));
-      if (frozen.length === 0) throw new Error(`npm start has no ${role} process`);
-      for (const one of frozen) process.kill(one.pid, 'SIGSTOP');
+      const roleProcesses = (await descendantProcesses(pid)).filter(({ command }) => command.includes(`/${role}.js`));
+      if (roleProcesses.length === 0) throw new Error(`npm start has no ${role} process`);
+      for (const child of roleProcesses) process.kill(child.pid, 'SIGSTOP');
       try {
-        for (const request of requests) times.push(await latencyOf(request));
+        for (const request of requests) durationsMs.push(await measureLatency(request));
       } finally {
-        for (const one of frozen) process.kill(one.pid, 'SIGCONT');
+        for (const child of roleProcesses) process.kill(child.pid, 'SIGCONT');
       }
     }
-    const value = Math.max(...times);
+    const value = Math.max(...durationsMs);
     return { value, baseline: 1, ratio: value, unit: 'ms' };
   },
 };
 
 /** Milliseconds until the request succeeds or gets a 503. */
-async function latencyOf(request: () => Promise<unknown>): Promise<number> {
+async function measureLatency(request: () => Promise<unknown>): Promise<number> {
   const startedAt = performance.now();
   await request().catch((error: unknown) => {
     if (!(error instanceof AccountsError && error.statusCode === 503)) throw error;
@@ -107,18 +107,18 @@ interface Box {
 /** Runs `npm start` and waits for its ready line. */
 async function startBox(bench: Workbench): Promise<Box> {
   const startedAt = performance.now();
-  const data = await mkdtemp(join(bench.folder, 'data-'));
-  const parameters = ['start', '--', '--port', '0', '--mail-port', '0', '--data', data];
-  const { pid, child, end } = manageProcess(bench, 'npm start', (output) =>
-    spawn('npm', parameters, { stdio: ['ignore', 'pipe', output], env: { ...process.env, TMPDIR: bench.folder } }),
+  const dataFolder = await mkdtemp(join(bench.folder, 'data-'));
+  const args = ['start', '--', '--port', '0', '--mail-port', '0', '--data', dataFolder];
+  const { pid, child, kill } = manageProcess(bench, 'npm start', (output) =>
+    spawn('npm', args, { stdio: ['ignore', 'pipe', output], env: { ...process.env, TMPDIR: bench.folder } }),
   );
-  let text = '';
+  let stdout = '';
   const url = await new Promise<string>((resolve) => {
     child.stdout?.setEncoding('utf8').on('data', (chunk: string) => {
-      text += chunk;
-      const [, ready] = READY.exec(text) ?? [];
-      if (ready !== undefined) resolve(ready);
+      stdout += chunk;
+      const [, readyUrl] = READY_LINE.exec(stdout) ?? [];
+      if (readyUrl !== undefined) resolve(readyUrl);
     });
   });
-  return { url, pid, readyMs: performance.now() - startedAt, stop: end };
+  return { url, pid, readyMs: performance.now() - startedAt, stop: kill };
 }

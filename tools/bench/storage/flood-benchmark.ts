@@ -6,13 +6,13 @@
 import { readFile } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';
 import { setTimeout as wait } from 'node:timers/promises';
-import type { BenchRow } from '../bench-row.ts';
+import type { Benchmark } from '../benchmark.ts';
 import type { Workbench } from '../workbench.ts';
 import { send, sendOk } from './client.ts';
-import { type StorageService, startStorage } from './environment.ts';
+import { type StorageUnderTest, startStorage } from './environment.ts';
 
 const USERS = 40;
-const BYSTANDER = 1000;
+const BYSTANDER_UID = 1000;
 const PAYLOAD_BYTES = 2_600_000;
 const SETTLE_MS = 2000;
 
@@ -20,84 +20,93 @@ const SETTLE_MS = 2000;
  * Runs the loads in order and leaves their connections open, so that the effects add up. After each load, an upload by
  * an unrelated user must still succeed.
  */
-export const storageFlood: BenchRow = {
+export const storageFlood: Benchmark = {
   name: 'storage.flood',
   targetRatio: 200,
   lowerIsBetter: true,
   run: async (bench) => {
     const service = await startStorage(bench, { users: 1, recordsEach: 1 });
     const { pid } = service.services.process('syncstorage');
-    const details = [`at the start: ${await peakMemoryOf(pid)} MB`];
-    for (const [name, load] of Object.entries(loadsOf(bench, service))) {
+    const details = [`at the start: ${await readPeakMemory(pid)} MB`];
+    for (const [name, load] of Object.entries(createLoads(bench, service))) {
       bench.progress(name);
       await load();
       await wait(bench.ms(SETTLE_MS));
-      await sendOk(service, { uid: BYSTANDER, method: 'POST', path: '/storage/tabs', body: uploadOf('a') });
-      details.push(`after ${name}: ${await peakMemoryOf(pid)} MB`);
+      await sendOk(service, { uid: BYSTANDER_UID, method: 'POST', path: '/storage/tabs', body: largeUploadBody('a') });
+      details.push(`after ${name}: ${await readPeakMemory(pid)} MB`);
     }
-    const value = await peakMemoryOf(pid);
+    const value = await readPeakMemory(pid);
     return { value, baseline: 1, ratio: value, unit: 'MB', details };
   },
 };
 
-const uploadOf = (id: string) => JSON.stringify([{ id, payload: 'x'.repeat(PAYLOAD_BYTES) }]);
+const largeUploadBody = (id: string) => JSON.stringify([{ id, payload: 'x'.repeat(PAYLOAD_BYTES) }]);
 
-function loadsOf(bench: Workbench, service: StorageService): Readonly<Record<string, () => Promise<unknown>>> {
+function createLoads(bench: Workbench, service: StorageUnderTest): Readonly<Record<string, () => Promise<unknown>>> {
   const { hostname: host, port } = new URL(service.url);
   const sockets: Socket[] = [];
-  bench.atEnd(() => {
+  bench.addCleanup(() => {
     for (const socket of sockets) socket.destroy();
   });
   /** Opens connections that send something and read nothing. The service closes many of them. */
-  const hold = async (count: number, partsOf: (index: number) => readonly (string | Buffer)[]) => {
+  const openStalledConnections = async (
+    count: number,
+    buildChunks: (index: number) => readonly (string | Buffer)[],
+  ) => {
     for (let index = 0; index < bench.count(count); index += 1) {
       const socket = connect({ host, port: Number(port) }).pause();
       sockets.push(socket);
-      for (const part of partsOf(index)) socket.write(part);
+      for (const chunk of buildChunks(index)) socket.write(chunk);
       await new Promise((resolve) => socket.once('connect', resolve).on('error', resolve));
     }
   };
   const users = bench.count(USERS);
-  const signed = (method: 'GET' | 'POST', uid: number, path: string) => {
+  const signedRequestHead = (method: 'GET' | 'POST', uid: number, path: string) => {
     const request = service.request(method, uid, path);
     return `${method} ${request.path} HTTP/1.1\r\nhost: ${host}\r\n${request.headers}`;
   };
   // The body is one byte shorter than its declared length.
-  const unfinished = [`content-length: ${PAYLOAD_BYTES + 1}\r\n\r\n`, Buffer.alloc(PAYLOAD_BYTES, 'x')];
+  const unfinishedBody = [`content-length: ${PAYLOAD_BYTES + 1}\r\n\r\n`, Buffer.alloc(PAYLOAD_BYTES, 'x')];
   const longQuery = Array.from({ length: 3500 }, (_, index) => index.toString(36)).join('&');
-  const eachUser = (ask: (uid: number) => Promise<unknown>) =>
-    Promise.all(Array.from({ length: users }, (_, index) => ask(index + 1)));
+  const forEachUser = (action: (uid: number) => Promise<unknown>) =>
+    Promise.all(Array.from({ length: users }, (_, index) => action(index + 1)));
   return {
     '40 users upload 4 records of 2.6 MB at once': () =>
-      eachUser(async (uid) => {
+      forEachUser(async (uid) => {
         for (const id of 'abcd') {
-          const call = { uid, method: 'POST', path: '/storage/large', body: uploadOf(id) } as const;
+          const call = { uid, method: 'POST', path: '/storage/large', body: largeUploadBody(id) } as const;
           while ((await send(service, call)).status === 503) await wait(SETTLE_MS);
         }
       }),
     '200 unfinished uploads without a token': () =>
-      hold(200, (index) => [
+      openStalledConnections(200, (index) => [
         `POST ${['/1.5/1/nothing', '/1.5/1/storage/tabs', '/v1/usage'][index % 3]} HTTP/1.1\r\nhost: ${host}\r\n`,
-        ...unfinished,
+        ...unfinishedBody,
       ]),
     '200 unfinished uploads of 40 users': () =>
-      hold(200, (index) => [signed('POST', 1 + (index % users), '/storage/tabs'), ...unfinished]),
+      openStalledConnections(200, (index) => [
+        signedRequestHead('POST', 1 + (index % users), '/storage/tabs'),
+        ...unfinishedBody,
+      ]),
     '200 unread responses of 40 users': () =>
-      hold(200, (index) => [signed('GET', 1 + (index % users), '/storage/large?full=1'), '\r\n']),
+      openStalledConnections(200, (index) => [
+        signedRequestHead('GET', 1 + (index % users), '/storage/large?full=1'),
+        '\r\n',
+      ]),
     '1,000 uploads of 100 users with long URLs, never sent': () =>
-      hold(1000, (index) => [
-        signed('POST', 100 + (index % 100), `/storage/tabs?${longQuery}`),
+      openStalledConnections(1000, (index) => [
+        signedRequestHead('POST', 100 + (index % 100), `/storage/tabs?${longQuery}`),
         'content-length: 9\r\n\r\n',
       ]),
     '100 connections with 2,000 pipelined requests': () =>
-      hold(100, () => ['GET /a HTTP/1.1\r\nhost: a\r\n\r\n'.repeat(2000)]),
+      openStalledConnections(100, () => ['GET /a HTTP/1.1\r\nhost: a\r\n\r\n'.repeat(2000)]),
     '3,000 connections with unfinished headers': () =>
-      hold(3000, () => [`GET /?${'a'.repeat(8000)} HTTP/1.1\r\n${'ab: cd\r\n'.repeat(1000)}`]),
+      openStalledConnections(3000, () => [`GET /?${'a'.repeat(8000)} HTTP/1.1\r\n${'ab: cd\r\n'.repeat(1000)}`]),
   };
 }
 
 /** Returns the peak resident memory of a process in MB. */
-async function peakMemoryOf(pid: number): Promise<number> {
+async function readPeakMemory(pid: number): Promise<number> {
   const status = await readFile(`/proc/${pid}/status`, 'utf8');
   return Math.round(Number(/^VmHWM:\s+(\d+) kB$/m.exec(status)?.[1]) / 1024);
 }

@@ -1,0 +1,66 @@
+/** All benchmarks, in execution order. */
+
+import { oauthToken, signEndToEnd, signVsServices, statusPoll } from './accounts-benchmarks.ts';
+import { accountsGrowth } from './accounts-growth.ts';
+import type { Benchmark } from './benchmark.ts';
+import { boxMemory, boxReady, boxUnavailable } from './box-benchmarks.ts';
+import { cassandraCreate, cassandraStatusPoll, clusterReady } from './cassandra/benchmarks.ts';
+import { keysignerSign } from './keysigner-sign.ts';
+import { login, loginCpu, loginFlood } from './login-benchmarks.ts';
+import { logsLag } from './logs/lag.ts';
+import { logsThroughput } from './logs/throughput.ts';
+import { pagesReady, pagesSize } from './pages-benchmarks.ts';
+import { storageDelay } from './storage/delay-benchmark.ts';
+import { storageFirstSync, storageMemory } from './storage/first-sync-benchmarks.ts';
+import { storageFlood } from './storage/flood-benchmark.ts';
+import { storageList } from './storage/list-benchmark.ts';
+import { storageGrowth, storageRead, storageWrite } from './storage/throughput-benchmarks.ts';
+import { synthApp, synthCold, synthValidated } from './synth-benchmarks.ts';
+import {
+  tokenBrowserId,
+  tokenGrowth,
+  tokenLoopLag,
+  tokenOneCore,
+  tokenVsLibrary,
+  verifyVsLibrary,
+} from './token/benchmarks.ts';
+
+/** Benchmarks that need Cassandra. They run last, because the cluster keeps running and would slow down the others. */
+export const CASSANDRA_BENCHMARKS: readonly Benchmark[] = [clusterReady, cassandraStatusPoll, cassandraCreate];
+
+export const BENCHMARKS: readonly Benchmark[] = [
+  keysignerSign,
+  signEndToEnd,
+  signVsServices,
+  oauthToken,
+  statusPoll,
+  login,
+  loginCpu,
+  loginFlood,
+  accountsGrowth,
+  tokenBrowserId,
+  tokenOneCore,
+  verifyVsLibrary,
+  tokenVsLibrary,
+  tokenLoopLag,
+  tokenGrowth,
+  storageWrite,
+  storageRead,
+  storageFirstSync,
+  storageMemory,
+  storageGrowth,
+  storageDelay,
+  storageList,
+  storageFlood,
+  logsThroughput,
+  logsLag,
+  boxMemory,
+  boxReady,
+  boxUnavailable,
+  pagesSize,
+  pagesReady,
+  synthCold,
+  synthValidated,
+  synthApp,
+  ...CASSANDRA_BENCHMARKS,
+];

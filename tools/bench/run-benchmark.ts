@@ -1,0 +1,87 @@
+/** Runs one benchmark and formats its result for `--json` and for the terminal. */
+
+import { explain } from '../../app/cli/explain.ts';
+import type { Benchmark, BenchResult } from './benchmark.ts';
+import { type WorkbenchOptions, withWorkbench } from './workbench.ts';
+
+/** The terminal output omits processes that use less CPU time per request than this. */
+const MIN_CPU_MS = 0.005;
+
+/** A benchmark's result, as `--json` writes it. */
+export interface BenchmarkReport {
+  readonly name: string;
+  /** All measurements are `null` if the benchmark failed. */
+  readonly value: number | null;
+  readonly unit: string | null;
+  /** The baseline that `value` is compared with. */
+  readonly limit: number | null;
+  readonly ratio: number | null;
+  /** The target for `ratio`. */
+  readonly bar: number;
+  /** `null` in a smoke test (`--brief`), which does not check targets. */
+  readonly pass: boolean | null;
+  readonly details: readonly string[];
+  /** CPU time per request in ms, by process. */
+  readonly processorMs?: BenchResult['cpuMsPerRequest'];
+  /** Why the benchmark failed. */
+  readonly error?: string;
+}
+
+export async function runBenchmark(benchmark: Benchmark, options: WorkbenchOptions): Promise<BenchmarkReport> {
+  const { name, targetRatio, lowerIsBetter = false } = benchmark;
+  try {
+    const { value, unit, baseline, ratio, details = [], cpuMsPerRequest } = await withWorkbench(options, benchmark.run);
+    if (!Number.isFinite(ratio)) throw new Error(`a ratio must be a number, got ${value} / ${baseline}`);
+    const pass = lowerIsBetter ? ratio <= targetRatio : ratio >= targetRatio;
+    const result = {
+      value,
+      unit,
+      limit: baseline,
+      ratio,
+      bar: targetRatio,
+      pass: options.isBrief ? null : pass,
+      details,
+    };
+    return { name, ...result, ...(cpuMsPerRequest === undefined ? {} : { processorMs: cpuMsPerRequest }) };
+  } catch (error) {
+    const noMeasurements = { value: null, unit: null, limit: null, ratio: null };
+    return { name, ...noMeasurements, bar: targetRatio, pass: false, details: [], error: explain(error) };
+  }
+}
+
+/** Formats a result as one line, followed by its details. */
+export function formatResult(
+  { lowerIsBetter = false }: Benchmark,
+  report: BenchmarkReport,
+  nameWidth: number,
+): readonly string[] {
+  const {
+    value,
+    unit,
+    limit: baseline,
+    ratio,
+    bar: targetRatio,
+    pass,
+    details,
+    processorMs: cpuMsPerRequest = {},
+    error,
+  } = report;
+  const name = report.name.padEnd(nameWidth);
+  if (error !== undefined) return [`${name} FAILED: ${error.replaceAll('\n', '\n  ')}`];
+  const columns = [
+    name,
+    value?.toFixed(1).padStart(9),
+    unit?.padEnd(15),
+    `baseline ${baseline?.toFixed(1)}`.padEnd(18),
+    `ratio ${ratio?.toFixed(2)}`,
+  ];
+  const verdict = pass === null ? 'not checked' : pass ? 'pass' : 'MISSED';
+  const processes = Object.entries(cpuMsPerRequest)
+    .filter(([, ms]) => ms >= MIN_CPU_MS)
+    .map(([process, ms]) => `${process} ${ms.toFixed(2)} ms`);
+  return [
+    `${columns.join(' ')}  target ${lowerIsBetter ? '<=' : '>='} ${targetRatio}  ${verdict}`,
+    ...details.map((line) => `  ${line}`),
+    ...(processes.length === 0 ? [] : [`  CPU time per request: ${processes.join(', ')}`]),
+  ];
+}
