@@ -50,19 +50,19 @@ export class Box extends Construct {
       from: INTERNET,
       to: securityGroup,
       port: HTTPS_PORT,
-      why: 'clients call the service',
+      why: 'client requests',
     });
     allow(this, 'HttpFromInternet', {
       from: INTERNET,
       to: securityGroup,
       port: HTTP_PORT,
-      why: 'clients that forgot TLS, and the authority that proves the name',
+      why: 'redirect from HTTP to HTTPS, and ACME domain validation',
     });
     allow(this, 'ToInternet', {
       from: securityGroup,
       to: INTERNET,
       port: HTTPS_PORT,
-      why: 'AWS, pushes and the authority',
+      why: 'AWS API calls, push notifications and ACME certificate requests',
     });
     const { elasticAddress } = new StatefulMachine(this, 'Machine', {
       environment,

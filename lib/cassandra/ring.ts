@@ -112,7 +112,7 @@ export class Ring extends Construct {
     for (const otherRegion of environment.regions.filter(({ name }) => name !== region.name)) {
       const peers = { cidr: kindCidr(otherRegion, 'ring') };
       const name = pascal(otherRegion.name);
-      const why = `replication with ${otherRegion.name}`;
+      const why = `cross-region replication with ${otherRegion.name}`;
       allow(this, `NodesTo${name}`, { from: nodes, to: peers, port: STORAGE_PORT, why });
       allow(this, `${name}ToNodes`, { from: peers, to: nodes, port: STORAGE_PORT, why });
     }
@@ -120,18 +120,18 @@ export class Ring extends Construct {
 
   private allowMachines({ endpoints, logs }: RingProps): void {
     const from = this.machines;
-    allow(this, 'MachinesToEndpoints', { from, to: endpoints, port: HTTPS_PORT, why: 'ring nodes call AWS' });
-    allow(this, 'MachinesToLogs', { from, to: logs, port: LOG_PORT, why: 'lines go to the log routers' });
+    allow(this, 'MachinesToEndpoints', { from, to: endpoints, port: HTTPS_PORT, why: 'AWS API calls' });
+    allow(this, 'MachinesToLogs', { from, to: logs, port: LOG_PORT, why: 'log shipping' });
   }
 
   private allowBalancer(from: SecurityGroup): void {
     const to = this.nodes;
-    allow(this, 'BalancerToNodes', { from, to, port: CQL_PORT, why: 'sessions of operators through the balancer' });
+    allow(this, 'BalancerToNodes', { from, to, port: CQL_PORT, why: 'port-forwarded CQL connections from operators' });
     allow(this, 'BalancerAsksNodes', {
       from,
       to,
       port: HEALTH_PORT,
-      why: 'the balancer asks nodes whether they are well',
+      why: 'health checks',
     });
   }
 }

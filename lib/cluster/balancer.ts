@@ -175,12 +175,12 @@ export function allowInternet(
     from: INTERNET,
     to: securityGroup,
     port: HTTPS_PORT,
-    why: `clients call ${name}`,
+    why: `client requests to ${name}`,
   });
   allow(scope, 'HttpFromInternet', {
     from: INTERNET,
     to: securityGroup,
     port: HTTP_PORT,
-    why: 'clients that forgot TLS are sent to it',
+    why: 'redirect from HTTP to HTTPS',
   });
 }

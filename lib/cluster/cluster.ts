@@ -103,7 +103,7 @@ export class Cluster extends Construct {
       from: this.balancerGroup,
       to: this.machines,
       port: MACHINES_PORT,
-      why: `the balancer forwards to ${plan.role}s and probes them`,
+      why: 'forwarded traffic and health checks',
     });
     if (plan.exposure === 'public') allowInternet(this, { securityGroup: this.balancerGroup, name: plan.role });
     else {
@@ -115,7 +115,7 @@ export class Cluster extends Construct {
         from: this.machines,
         to: endpoints,
         port: HTTPS_PORT,
-        why: `${plan.role}s call AWS`,
+        why: 'AWS API calls',
       });
     }
     this.groupName = this.addMachines(props);

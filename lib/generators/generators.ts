@@ -40,9 +40,9 @@ export class Generators extends Construct {
       from,
       to: INTERNET,
       port: HTTPS_PORT,
-      why: 'generators call the services as clients do',
+      why: 'load test requests to the public endpoints',
     });
-    allow(this, 'ToEndpoints', { from, to: endpoints, port: HTTPS_PORT, why: 'operators open sessions' });
+    allow(this, 'ToEndpoints', { from, to: endpoints, port: HTTPS_PORT, why: 'SSM sessions' });
     const group = createMachineGroup(this, 'Machines', {
       environment,
       role: 'generator',

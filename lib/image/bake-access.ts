@@ -28,13 +28,13 @@ export class BakeAccess extends Construct {
       from: buildGroup,
       to: INTERNET,
       port: HTTPS_PORT,
-      why: 'AWS, packages, Node and Cassandra',
+      why: 'AWS API calls, and downloads of OS packages, Node and Cassandra',
     });
     allow(this, 'Http', {
       from: buildGroup,
       to: INTERNET,
       port: HTTP_PORT,
-      why: 'packages of the distribution, which are signed',
+      why: 'downloads of signed OS packages',
     });
     if (endpoints !== undefined) {
       allow(this, 'Endpoints', {

@@ -100,21 +100,21 @@ export class LogRouters extends Construct {
       from: balancerGroup,
       to: machines,
       port: LOG_PORT,
-      why: 'the balancer passes lines on to log routers and probes them',
+      why: 'forwarded traffic and health checks',
     });
     // Routers send their own logs through the load balancer, like every other instance.
     allow(this, 'RoutersToBalancer', {
       from: machines,
       to: balancerGroup,
       port: LOG_PORT,
-      why: 'lines of log routers go the same way as all others',
+      why: 'log shipping',
     });
     // Routers call EC2 to attach their volumes, and SSM for operator sessions.
     allow(this, 'RoutersToEndpoints', {
       from: machines,
       to: endpoints,
       port: HTTPS_PORT,
-      why: 'log routers take their volumes; operators open sessions',
+      why: 'attaching EBS volumes, and SSM sessions',
     });
     if (archiveName !== undefined) {
       allow(this, 'RoutersToArchive', {
@@ -130,7 +130,7 @@ export class LogRouters extends Construct {
       from: { cidr: kindCidr(witness, 'ring') },
       to: balancerGroup,
       port: LOG_PORT,
-      why: `the ring node of ${witness.name} has no log routers of its own`,
+      why: `log shipping from the witness in ${witness.name}`,
     });
   }
 

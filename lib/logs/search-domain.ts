@@ -56,7 +56,7 @@ export class SearchDomain extends Construct {
     const domain = this.addDomain(props, securityGroup);
     this.endpoint = domain.attrDomainEndpoint;
     addSearchName(this, { environment, network, endpoint: this.endpoint });
-    const why = 'log routers write lines, and operators search through them';
+    const why = 'indexing logs, and port-forwarded searches from operators';
     allow(this, 'FromRouters', { from: props.routers, to: securityGroup, port: HTTPS_PORT, why });
     for (const otherRegion of servingRegions(environment)) {
       if (otherRegion === region) continue;

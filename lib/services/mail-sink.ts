@@ -83,16 +83,16 @@ export class MailSink extends Construct {
 
   private addRules({ environment, endpoints }: MailSinkProps): void {
     const { machines, balancerGroup } = this;
-    const why = 'the balancer passes on to the sink and probes it';
+    const why = 'forwarded traffic and health checks';
     allow(this, 'SmtpToSink', { from: balancerGroup, to: machines, port: SMTP_PORT, why });
     allow(this, 'InboxToSink', { from: balancerGroup, to: machines, port: INBOX_PORT, why });
-    allow(this, 'SinkToEndpoints', { from: machines, to: endpoints, port: HTTPS_PORT, why: 'operators open sessions' });
+    allow(this, 'SinkToEndpoints', { from: machines, to: endpoints, port: HTTPS_PORT, why: 'SSM sessions' });
     for (const region of servingRegions(environment)) {
       allow(this, `DbwritersOf${region.name}`, {
         from: { cidr: kindCidr(region, 'dbwriter') },
         to: balancerGroup,
         port: SMTP_PORT,
-        why: `mails of the dbwriters of ${region.name} end in the sink`,
+        why: `test emails from the dbwriters in ${region.name}`,
       });
     }
   }

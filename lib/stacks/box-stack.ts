@@ -20,7 +20,7 @@ export interface BoxStackProps extends RegionStackProps {
 export class BoxStack extends RegionStack {
   constructor(scope: Construct, props: BoxStackProps) {
     const { environment, region, size, images } = props;
-    super(scope, 'box', props, `The whole of ${environment.name} on one machine.`);
+    super(scope, 'box', props, `All services of ${environment.name} on one instance.`);
     const [zone] = region.zones;
     if (zone === undefined) throw new RangeError(`${region.name} has no zone`);
     const network = new RegionNetwork(this, 'Network', { environment, region, natGateways: 'one' });

@@ -33,7 +33,7 @@ export class DataStack extends RegionStack {
 
   constructor(scope: Construct, props: DataStackProps) {
     const { environment, region, networkStack, logsStack, images, idpKeys } = props;
-    super(scope, 'data', props, `The ring nodes of ${environment.name} in ${region.name}.`);
+    super(scope, 'data', props, `The Cassandra nodes of ${environment.name} in ${region.name}.`);
     if (logsStack === undefined) addRemoteRouters(this, { environment, network: networkStack.network });
     if (idpKeys !== undefined) new IdpKeyReplicas(this, 'IdpKeys', { environment, keys: idpKeys });
     if (!isWitness(environment, region)) new Journal(this, 'Journal', { environment });

@@ -21,7 +21,7 @@ export class EdgeStack extends RegionStack {
 
   constructor(scope: Construct, props: EdgeStackProps) {
     const { environment, region, servicesStack, generatorAddresses } = props;
-    super(scope, 'edge', props, `What faces the internet for ${environment.name} in ${region.name}.`);
+    super(scope, 'edge', props, `The internet-facing resources of ${environment.name} in ${region.name}.`);
     const { balancer: accountsLoadBalancer } = servicesStack.webhead;
     const tokenLoadBalancer = servicesStack.tokenserver.balancer;
     const { accountsName, tokensName } = environment;

@@ -23,7 +23,7 @@ export interface GeneratorsStackProps extends RegionStackProps {
 export class GeneratorsStack extends RegionStack {
   constructor(scope: Construct, props: GeneratorsStackProps) {
     const { environment, region, networkStack, logsStack, image } = props;
-    super(scope, 'generators', props, `What makes the load of ${environment.name}, and where its mails end.`);
+    super(scope, 'generators', props, `The load generators and mail sink of ${environment.name}.`);
     const { generators: size } = twoRegionsOf(environment);
     if (size === undefined) throw new RangeError(`${environment.name} has no generators`);
     const commonProps = {
@@ -39,9 +39,9 @@ export class GeneratorsStack extends RegionStack {
       from: generators.machines,
       to: sink.balancerGroup,
       port: INBOX_PORT,
-      why: 'generators read the mails of their users',
+      why: 'reading test emails',
     });
-    const toLogs = { to: logsStack.routers.balancerGroup, port: LOG_PORT, why: 'lines go to the log routers' };
+    const toLogs = { to: logsStack.routers.balancerGroup, port: LOG_PORT, why: 'log shipping' };
     allow(this, 'GeneratorsToLogs', { from: generators.machines, ...toLogs });
     allow(this, 'SinkToLogs', { from: sink.machines, ...toLogs });
   }

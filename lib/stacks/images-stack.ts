@@ -17,7 +17,7 @@ export interface ImagesStackProps extends RegionStackProps {
 export class ImagesStack extends RegionStack {
   constructor(scope: Construct, props: ImagesStackProps) {
     const { environment, region, networkStack, images } = props;
-    super(scope, 'images', props, `The machine images of ${environment.name} in ${region.name}.`);
+    super(scope, 'images', props, `The AMIs of ${environment.name} in ${region.name}.`);
     const { network, endpoints } = networkStack;
     const access = new BakeAccess(this, 'Access', {
       vpcId: network.vpcId,

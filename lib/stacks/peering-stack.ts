@@ -20,7 +20,7 @@ export class PeeringStack extends RegionStack {
 
   constructor(scope: Construct, props: PeeringStackProps) {
     const { environment, region, here, asking: requesterStacks, asked: accepters } = props;
-    super(scope, 'peering', props, `The ways from ${region.name} to the other regions of ${environment.name}.`);
+    super(scope, 'peering', props, `VPC peering from ${region.name} to the other regions of ${environment.name}.`);
     this.here = here;
     for (const there of accepters) {
       const connectionId = connectRegions(this, `To${pascal(there.region.name)}`, { here, there });

@@ -49,7 +49,7 @@ class ReleaseStack extends Stack {
     { place: { account, region, kinds }, images }: { readonly place: BakeLocation; readonly images: Images },
   ) {
     super(scope, `release-${region}`, {
-      description: `Bakes the machine images of releases in ${region}.`,
+      description: `Builds the release AMIs in ${region}.`,
       env: { account, region },
       terminationProtection: true,
     });

@@ -55,7 +55,7 @@ export class ServicesStack extends RegionStack {
       this.allowFrom(newCluster, 'Logs', {
         to: logsStack.routers.balancerGroup,
         port: LOG_PORT,
-        why: 'lines go to the log routers',
+        why: 'log shipping',
       });
       return newCluster;
     };
@@ -69,55 +69,55 @@ export class ServicesStack extends RegionStack {
     this.allowFrom(webhead, 'Keysigners', {
       to: keysigner.balancerGroup,
       port: HTTPS_PORT,
-      why: 'webheads ask for signatures',
+      why: 'signing requests',
     });
     this.allowFrom(webhead, 'Dbwriters', {
       to: dbwriter.balancerGroup,
       port: HTTPS_PORT,
-      why: 'webheads send commands',
+      why: 'database write commands',
     });
     this.allowFrom(webhead, 'Ring', {
       to: dataStack.ring.nodes,
       port: CQL_PORT,
-      why: 'webheads read, with a login that cannot write',
+      why: 'read-only CQL queries',
     });
     // For push notifications.
     this.allowFrom(webhead, 'Internet', {
       to: INTERNET,
       port: HTTPS_PORT,
-      why: 'webheads push to the servers of devices',
+      why: 'push notifications',
     });
     this.allowFrom(tokenserver, 'Dbwriters', {
       to: dbwriter.balancerGroup,
       port: HTTPS_PORT,
-      why: 'token servers send commands',
+      why: 'database write commands',
     });
     this.allowFrom(tokenserver, 'Ring', {
       to: dataStack.ring.nodes,
       port: CQL_PORT,
-      why: 'token servers read, with a login that cannot write',
+      why: 'read-only CQL queries',
     });
     this.allowFrom(tokenserver, 'Internet', {
       to: INTERNET,
       port: HTTPS_PORT,
-      why: 'token servers read keys of issuers, and account events',
+      why: 'fetching public keys of token issuers and reading account events',
     });
-    this.allowFrom(dbwriter, 'Ring', { to: dataStack.ring.nodes, port: CQL_PORT, why: 'dbwriters read and write' });
+    this.allowFrom(dbwriter, 'Ring', { to: dataStack.ring.nodes, port: CQL_PORT, why: 'CQL reads and writes' });
     // Operators reach Cassandra by forwarding a port through a dbwriter instance.
     this.allowFrom(dbwriter, 'RingBalancer', {
       to: dataStack.ring.balancerGroup,
       port: CQL_PORT,
-      why: 'sessions of operators through a dbwriter',
+      why: 'port-forwarded CQL connections from operators',
     });
     // For publishing account events (SNS), sending email (SES) and reading bounces (SQS).
     this.allowFrom(dbwriter, 'Internet', {
       to: INTERNET,
       port: HTTPS_PORT,
-      why: 'dbwriters tell services of accounts, send mail and read bounces',
+      why: 'publishing account events, sending email and reading bounces',
     });
     if (environment.mail.via === 'sink') {
       const sink = { cidr: kindCidr(primaryRegion(environment), 'generator') };
-      this.allowFrom(dbwriter, 'MailSink', { to: sink, port: SMTP_PORT, why: 'mails of a load test end in the sink' });
+      this.allowFrom(dbwriter, 'MailSink', { to: sink, port: SMTP_PORT, why: 'delivering test emails by SMTP' });
     }
   }
 

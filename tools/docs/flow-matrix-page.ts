@@ -3,7 +3,7 @@
 import { endpointName, type Flow } from '../../cli/topology/flows.ts';
 import type { Topology } from '../../cli/topology/model.ts';
 import { PARTIES, type Party, partyOf } from '../../cli/topology/parties.ts';
-import { displayEndpoint, displayPurpose } from './display-names.ts';
+import { displayEndpoint } from './display-names.ts';
 
 /** One flow of an environment, merged across regions. */
 interface MatrixRow {
@@ -174,7 +174,7 @@ function purposeOf(flows: readonly Flow[]): string {
     return (out.length > 0 ? out : rules).map(({ why }) => why);
   });
   const reasons = descriptions.map((why) => why.replace(/ (with|of) [a-z]{2}-[a-z]+-\d$/, ''));
-  return [...new Set(reasons.map(displayPurpose))].join('; ');
+  return [...new Set(reasons)].join('; ');
 }
 
 function regionsText(flows: readonly Flow[], regions: readonly string[]): string {

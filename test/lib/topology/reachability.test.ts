@@ -182,7 +182,7 @@ describe('the checks detect', () => {
     });
     expect(unused(halved)).toEqual([
       ...unused(prod),
-      expect.stringMatching(/^WebheadMachinesToRingIn\w+: webheads read, with a login that cannot write$/),
+      expect.stringMatching(/^WebheadMachinesToRingIn\w+: read-only CQL queries$/),
     ]);
   });
 
