@@ -32,7 +32,7 @@ export function readFlows(groups: readonly SecurityGroup[], networks: Networks):
   ]);
 }
 
-/** Returns a flow endpoint's name. For a security group, this is its description. */
+/** Returns a flow endpoint's name. */
 export function endpointName(endpoint: Flow['from'] | Flow['to']): string {
   return typeof endpoint === 'string' ? endpoint : endpoint.name;
 }

@@ -3,21 +3,21 @@
  * service's instances and its load balancer form one party.
  */
 
-/** Maps each party, in display order, to a pattern for its security group descriptions and instance roles. */
+/** Maps each party, in display order, to a pattern for its security group names and instance roles. */
 const PATTERNS = {
   internet: /^internet$/,
   webhead: /^webhead\b/,
   keysigner: /^keysigner\b/,
   dbwriter: /^dbwriter\b/,
   tokenserver: /^tokenserver\b/,
-  Cassandra: /^ring\b/,
-  'log routers': /^(log|logs)\b/,
-  OpenSearch: /^search\b/,
-  generator: /^generator\b/,
+  Cassandra: /^(Cassandra|ring)\b/,
+  'log routers': /^log\b/,
+  OpenSearch: /^OpenSearch\b/,
+  generator: /^(load )?generator\b/,
   'mail sink': /^mail\b/,
-  'image baking': /^machines that bake /,
-  'the box': /^(the )?box$/,
-  'VPC endpoints': /^endpoints /,
+  'image baking': /^AMI build /,
+  'the box': /^box$/,
+  'VPC endpoints': /^VPC endpoints$/,
   S3: /^S3$/,
 } as const;
 
@@ -26,7 +26,7 @@ export type Party = keyof typeof PATTERNS;
 export const PARTIES = Object.keys(PATTERNS) as readonly Party[];
 
 /**
- * @param name a security group description, an instance role or another flow endpoint.
+ * @param name a security group name, an instance role or another flow endpoint.
  * @throws RangeError if no party matches.
  */
 export function partyOf(name: string): Party {

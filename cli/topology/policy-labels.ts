@@ -1,13 +1,14 @@
 /** Labels for IAM roles, policies and conditions, shared by the review and docs/permissions.md. */
 
+import { roleName } from './deployed-names.ts';
 import { readableText, referenceName } from './readable.ts';
 import type { IamRole, Statement } from './roles.ts';
 import type { Target } from './values.ts';
 
-/** Returns a role's description without its environment and region. */
+/** Returns a role's description in standard terms, without its environment and region. */
 export function roleTitle({ description, stack }: Pick<IamRole, 'description' | 'stack'>): string {
   const text = readableText(description, stack);
-  return text.replace(/ of ENV in REGION$/, '').replace(/ in REGION$/, '');
+  return roleName(text.replace(/ of ENV in REGION$/, '').replace(/ in REGION$/, ''));
 }
 
 /** Titles a policy by the resource that it governs. In a policy embedded in a resource, `*` means that resource. */

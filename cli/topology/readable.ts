@@ -4,6 +4,7 @@
  */
 
 import { type AssembledStack, type StackResource, tagOf } from '../assembly.ts';
+import { RESOURCE_LABELS } from './deployed-names.ts';
 import type { Target } from './values.ts';
 
 const ARN = /^arn:aws:([a-z0-9-]*):([a-z0-9-]*):(\d*|aws):(.+)$/;
@@ -13,14 +14,15 @@ const REWRITE_RULES: readonly (readonly [RegExp, string])[] = [
   [/^logs log-group:/, 'log group '],
   [/^cloudformation stack\/(.*)\/\*$/, 'stack $1'],
   // A resolved reference already includes its resource kind.
-  [/^[a-z0-9]+ [a-z-]+\/(?=(volume|interface|address) of )/, ''],
+  [/^[a-z0-9]+ [a-z-]+\/(?=(volume|network interface|Elastic IP address) of )/, ''],
   [/^ec2 (instance|volume|snapshot|network-interface)\/\*$/, 'any $1'],
-  [/^kms key\/\*$/, 'any key'],
+  [/^kms key\/\*$/, 'any KMS key'],
   [/^kms key\/mrk-\*$/, 'any multi-Region key'],
-  [/^backup backup-vault:/, 'vault '],
+  [/^backup backup-vault:/, 'backup vault '],
   [/^es domain\//, 'OpenSearch domain '],
-  [/^s3 /, 'bucket '],
-  [/^sqs /, 'queue '],
+  [/^s3 /, 'S3 bucket '],
+  [/^sns /, 'SNS topic '],
+  [/^sqs /, 'SQS queue '],
   [/^iam root$/, 'the account, through its IAM policies'],
   [/^iam role\/(.*\/)?/, 'role '],
 ];
@@ -55,23 +57,24 @@ export function referenceName({
     .map((property) => properties[property])
     .find((value) => typeof value === 'string');
   const name = tagOf(resource, 'Name') ?? nameProperty ?? id.replace(ID_HASH, '');
-  return `${kind} ${withPlaceholders(String(name), stack).replace(/ of ENV in REGION$/, '')}`;
+  const label = `${kind} ${withPlaceholders(String(name), stack).replace(/ of ENV in REGION$/, '')}`;
+  return RESOURCE_LABELS[label] ?? label;
 }
 
 /** The label prefix for each resource type. `referenceName` appends the resource's name. */
 const LABEL_PREFIXES: Readonly<Record<string, string>> = {
-  'AWS::EC2::EIP': 'address of',
-  'AWS::EC2::NetworkInterface': 'interface of',
+  'AWS::EC2::EIP': 'Elastic IP address of',
+  'AWS::EC2::NetworkInterface': 'network interface of',
   'AWS::EC2::Volume': 'volume of',
-  'AWS::KMS::Key': 'key of',
-  'AWS::KMS::ReplicaKey': 'key of',
+  'AWS::KMS::Key': 'KMS key for',
+  'AWS::KMS::ReplicaKey': 'KMS key for',
   'AWS::OpenSearchService::Domain': 'OpenSearch domain',
-  'AWS::S3::Bucket': 'bucket',
-  'AWS::S3::BucketPolicy': 'bucket by',
-  'AWS::SNS::Topic': 'topic',
-  'AWS::SNS::TopicPolicy': 'topic by',
-  'AWS::SQS::Queue': 'queue',
-  'AWS::SQS::QueuePolicy': 'queue by',
+  'AWS::S3::Bucket': 'S3 bucket',
+  'AWS::S3::BucketPolicy': 'S3 bucket by',
+  'AWS::SNS::Topic': 'SNS topic',
+  'AWS::SNS::TopicPolicy': 'SNS topic by',
+  'AWS::SQS::Queue': 'SQS queue',
+  'AWS::SQS::QueuePolicy': 'SQS queue by',
   'AWS::Logs::ResourcePolicy': 'log groups by',
 };
 
@@ -80,7 +83,8 @@ function withPlaceholders(text: string, { environment = 'release', account, regi
     text
       // The operator's domain, from which email is sent.
       .replaceAll(/(\bidentity\/|@)[a-z0-9-]+(\.[a-z0-9-]+)+/g, '$1ZONE')
-      .replaceAll(new RegExp(`\\b${environment}\\b`, 'g'), 'ENV')
+      // The secret `loadtest-key` has that name in every environment.
+      .replaceAll(new RegExp(`\\b(?!loadtest-key/)${environment}\\b`, 'g'), 'ENV')
       .replaceAll(account, 'ACCOUNT')
       .replaceAll(region, 'REGION')
       .replaceAll(/\b[a-z]{2}-[a-z]+-\d\b/g, 'OTHER-REGION')

@@ -10,6 +10,7 @@ import {
   type StackResource,
   type TemplateValue,
 } from '../assembly.ts';
+import { groupName } from './deployed-names.ts';
 import type { ResolvedInstanceGroup } from './instances.ts';
 import type { Networks, Subnet } from './network.ts';
 import type { ValueResolver } from './values.ts';
@@ -21,7 +22,7 @@ interface GroupMember extends StackResource {
 
 export interface SecurityGroup extends StackResource {
   readonly key: string;
-  /** The group's description, for example `keysigner machines`. */
+  /** The group's description in standard terms, for example `keysigner instances`. */
   readonly name: string;
   /** The resources that the group is attached to. */
   readonly attachedTo: readonly GroupMember[];
@@ -65,7 +66,7 @@ export function readSecurityGroups(
     return {
       ...entry,
       key,
-      name: String(entry.resource.Properties?.['GroupDescription']),
+      name: groupName(String(entry.resource.Properties?.['GroupDescription'])),
       attachedTo: groupMembers,
       subnets: [...new Set(groupMembers.flatMap(({ subnets }) => subnets))],
       rules: rules.filter(({ group }) => group === key),

@@ -3,7 +3,6 @@
 import { endpointName, type Flow } from '../../cli/topology/flows.ts';
 import type { Topology } from '../../cli/topology/model.ts';
 import { PARTIES, type Party, partyOf } from '../../cli/topology/parties.ts';
-import { displayEndpoint } from './display-names.ts';
 
 /** One flow of an environment, merged across regions. */
 interface MatrixRow {
@@ -135,17 +134,12 @@ function table(rows: readonly MatrixRow[]): readonly string[] {
   return [
     '| source | destination | port | purpose | regions |',
     '|---|---|---|---|---|',
-    ...rows.map(
-      ({ from, to, port, why, where }) =>
-        `| ${displayEndpoint(from)} | ${displayEndpoint(to)} | ${port} | ${why} | ${where} |`,
-    ),
+    ...rows.map(({ from, to, port, why, where }) => `| ${from} | ${to} | ${port} | ${why} | ${where} |`),
   ];
 }
 
 function list(rows: readonly MatrixRow[]): string {
-  return rows
-    .map(({ from, to, port }) => `${displayEndpoint(from)} to ${displayEndpoint(to)} on port ${port}`)
-    .join('; ');
+  return rows.map(({ from, to, port }) => `${from} to ${to} on port ${port}`).join('; ');
 }
 
 function partiesIn(names: readonly string[]): readonly Party[] {

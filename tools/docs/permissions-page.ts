@@ -5,7 +5,6 @@ import type { Topology } from '../../cli/topology/model.ts';
 import { operatorText, resourceTitle, roleTitle } from '../../cli/topology/policy-labels.ts';
 import { readableText, referenceName } from '../../cli/topology/readable.ts';
 import { type IamRole, readResourcePolicies, readRoles, type Statement } from '../../cli/topology/roles.ts';
-import { displayResource, displayRole } from './display-names.ts';
 
 /** The Markdown cells of one table row. */
 interface Row {
@@ -57,7 +56,7 @@ const INTRODUCTION = [
 export function permissionsPage(environments: Readonly<Record<string, Topology>>): string {
   const roles = mergeSections(environments, (topology) =>
     readRoles(topology.stacks, topology.values, referenceName).map((role) => ({
-      title: displayRole(roleTitle(role)),
+      title: roleTitle(role),
       summary: roleSummary(role),
       rows: role.statements.flatMap((statement) => statementRows(statement, role.stack)),
     })),
@@ -65,7 +64,7 @@ export function permissionsPage(environments: Readonly<Record<string, Topology>>
   const resources = mergeSections(environments, (topology) =>
     readResourcePolicies(topology.stacks, topology.values, referenceName).map(
       ({ stack, statements, ...policyResource }) => ({
-        title: displayResource(resourceTitle(statements, { stack, attribute: 'Ref', ...policyResource })),
+        title: resourceTitle(statements, { stack, attribute: 'Ref', ...policyResource }),
         summary: '',
         rows: statements.flatMap((statement) => statementRows(statement, stack)),
       }),
@@ -178,7 +177,7 @@ function statementRows(
   stack: AssembledStack,
 ): readonly Row[] {
   const formatList = (texts: readonly string[], separator = '<br>') =>
-    [...new Set(texts.map((text) => `\`${displayResource(readableText(text, stack))}\``))].join(separator);
+    [...new Set(texts.map((text) => `\`${readableText(text, stack)}\``))].join(separator);
   const row = {
     effect: effect === 'Deny' ? '**Deny**' : effect,
     principals: formatList(principals),

@@ -186,9 +186,9 @@ test('deletes a removed generators stack after deploying its importers and befor
     '- dbwriter: DBWRITER_MAIL_TRANSPORT smtp -> ses (loadtest, both regions)',
   );
   expect(sections['Network access']).toContain(
-    '- generator machines -> mail balancer, port 8025: reading test emails (loadtest: us-east-1)',
+    '- load generator instances -> mail sink load balancer, port 8025: reading test emails (loadtest: us-east-1)',
   );
-  expect(sections['IAM permissions']).toContain('- generators is gone (loadtest, us-east-1)');
+  expect(sections['IAM permissions']).toContain('- load generators is gone (loadtest, us-east-1)');
   expectInOrder(sections['How to deploy it'], [
     /^npx cdk deploy .*-services/,
     /delete-stack .* loadtest-us-east-1-generators$/,

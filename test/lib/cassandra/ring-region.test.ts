@@ -24,50 +24,50 @@ const rules = (direction: 'in' | 'out', { name }: AssembledStack, groupName: str
 
 describe('inbound traffic to Cassandra nodes', () => {
   test('is allowed from other nodes on port 7000, and from services and the load balancer on 9042', () =>
-    expect(rules('in', EAST, 'ring nodes')).toEqual([
+    expect(rules('in', EAST, 'Cassandra nodes')).toEqual([
       'in 7000 from 10.21.40.0/21',
       'in 7000 from 10.22.40.0/21',
-      'in 7000 from ring nodes',
-      'in 8080 from ring balancer',
-      'in 9042 from prod-us-east-1-services dbwriter machines',
-      'in 9042 from prod-us-east-1-services tokenserver machines',
-      'in 9042 from prod-us-east-1-services webhead machines',
-      'in 9042 from ring balancer',
+      'in 7000 from Cassandra nodes',
+      'in 8080 from Cassandra load balancer',
+      'in 9042 from Cassandra load balancer',
+      'in 9042 from prod-us-east-1-services dbwriter instances',
+      'in 9042 from prod-us-east-1-services tokenserver instances',
+      'in 9042 from prod-us-east-1-services webhead instances',
     ]));
 
   test('is allowed only from other nodes on the witness', () =>
-    expect(rules('in', WITNESS, 'ring nodes')).toEqual([
+    expect(rules('in', WITNESS, 'Cassandra nodes')).toEqual([
       'in 7000 from 10.20.40.0/21',
       'in 7000 from 10.21.40.0/21',
-      'in 7000 from ring nodes',
+      'in 7000 from Cassandra nodes',
     ]));
 
   test("is not allowed on the instance's primary interface", () => {
     for (const stack of [EAST, WEST, WITNESS, ...LOADTEST_DATA]) {
-      expect(rules('out', stack, 'ring-node machines')).toHaveLength(2);
-      expect(rules('in', stack, 'ring-node machines')).toEqual([]);
+      expect(rules('out', stack, 'Cassandra instances')).toHaveLength(2);
+      expect(rules('in', stack, 'Cassandra instances')).toEqual([]);
     }
   });
 });
 
 describe('outbound traffic from Cassandra nodes', () => {
   test('goes only to other nodes from the fixed address', () =>
-    expect(rules('out', EAST, 'ring nodes')).toEqual([
+    expect(rules('out', EAST, 'Cassandra nodes')).toEqual([
       'out 7000 to 10.21.40.0/21',
       'out 7000 to 10.22.40.0/21',
-      'out 7000 to ring nodes',
+      'out 7000 to Cassandra nodes',
     ]));
 
   test('goes only to VPC endpoints and local log routers from the primary interface', () =>
-    expect(rules('out', EAST, 'ring-node machines')).toEqual([
-      'out 2514 to prod-us-east-1-logs logs balancer',
-      'out 443 to prod-us-east-1-network endpoints of AWS',
+    expect(rules('out', EAST, 'Cassandra instances')).toEqual([
+      'out 2514 to prod-us-east-1-logs log router load balancer',
+      'out 443 to prod-us-east-1-network VPC endpoints',
     ]));
 
   test("goes to VPC endpoints and the primary region's log router subnets from the witness", () =>
-    expect(rules('out', WITNESS, 'ring-node machines')).toEqual([
+    expect(rules('out', WITNESS, 'Cassandra instances')).toEqual([
       'out 2514 to 10.20.48.0/21',
-      'out 443 to prod-us-east-2-network endpoints of AWS',
+      'out 443 to prod-us-east-2-network VPC endpoints',
     ]));
 });
 

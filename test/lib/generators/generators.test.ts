@@ -22,11 +22,11 @@ describe('the generators', () => {
   });
 
   test('can reach the internet, AWS, the inbox and the log routers, and accept no inbound traffic', () =>
-    expect(rulesOf(topology, STACK, 'generator machines')).toEqual([
-      'out 2514 to loadtest-us-east-1-logs logs balancer',
+    expect(rulesOf(topology, STACK, 'load generator instances')).toEqual([
+      'out 2514 to loadtest-us-east-1-logs log router load balancer',
       'out 443 to 0.0.0.0/0',
-      'out 443 to loadtest-us-east-1-network endpoints of AWS',
-      'out 8025 to mail balancer',
+      'out 443 to loadtest-us-east-1-network VPC endpoints',
+      'out 8025 to mail sink load balancer',
     ]));
 
   test('cannot be created for an environment that does not configure them', () => {
@@ -81,18 +81,18 @@ describe('the mail sink', () => {
   });
 
   test('accepts SMTP only from dbwriters, and inbox requests only from generators', () =>
-    expect(rulesOf(topology, STACK, 'mail balancer')).toEqual([
+    expect(rulesOf(topology, STACK, 'mail sink load balancer')).toEqual([
       'in 2525 from 10.40.24.0/21',
       'in 2525 from 10.41.24.0/21',
-      'in 8025 from generator machines',
-      'out 2525 to mail sink machines',
-      'out 8025 to mail sink machines',
+      'in 8025 from load generator instances',
+      'out 2525 to mail sink instances',
+      'out 8025 to mail sink instances',
     ]));
 
   test('can reach only VPC endpoints and the log routers, so no email can leave', () =>
-    expect(rulesOf(topology, STACK, 'mail sink machines').filter((rule) => rule.startsWith('out'))).toEqual([
-      'out 2514 to loadtest-us-east-1-logs logs balancer',
-      'out 443 to loadtest-us-east-1-network endpoints of AWS',
+    expect(rulesOf(topology, STACK, 'mail sink instances').filter((rule) => rule.startsWith('out'))).toEqual([
+      'out 2514 to loadtest-us-east-1-logs log router load balancer',
+      'out 443 to loadtest-us-east-1-network VPC endpoints',
     ]));
 
   test('has valid settings', () => {

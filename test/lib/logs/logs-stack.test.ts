@@ -108,41 +108,41 @@ describe('a router', () => {
 
 describe("the routers' security groups", () => {
   test('allow inbound traffic only from the load balancer, and no internet access', () => {
-    expect(rulesOf(prod, EAST, 'log router machines')).toEqual([
-      'in 2514 from logs balancer',
-      'out 2514 to logs balancer',
+    expect(rulesOf(prod, EAST, 'log router instances')).toEqual([
+      'in 2514 from log router load balancer',
+      'out 2514 to log router load balancer',
+      'out 443 to OpenSearch domain',
       'out 443 to pl-63a5400a',
-      'out 443 to prod-us-east-1-network endpoints of AWS',
-      'out 443 to search domain',
+      'out 443 to prod-us-east-1-network VPC endpoints',
     ]);
-    expect(rulesOf(prod, WEST, 'log router machines')).toEqual([
-      'in 2514 from logs balancer',
-      'out 2514 to logs balancer',
+    expect(rulesOf(prod, WEST, 'log router instances')).toEqual([
+      'in 2514 from log router load balancer',
+      'out 2514 to log router load balancer',
       'out 443 to 10.20.56.0/21',
       'out 443 to pl-68a54001',
-      'out 443 to prod-us-west-2-network endpoints of AWS',
+      'out 443 to prod-us-west-2-network VPC endpoints',
     ]);
   });
 
   test('accept logs from instances in the same region, and from the witness in the primary region', () => {
-    expect(rulesOf(prod, EAST, 'logs balancer')).toEqual([
+    expect(rulesOf(prod, EAST, 'log router load balancer')).toEqual([
       'in 2514 from 10.22.40.0/21',
-      'in 2514 from log router machines',
-      'in 2514 from prod-us-east-1-data ring-node machines',
-      'in 2514 from prod-us-east-1-services dbwriter machines',
-      'in 2514 from prod-us-east-1-services keysigner machines',
-      'in 2514 from prod-us-east-1-services tokenserver machines',
-      'in 2514 from prod-us-east-1-services webhead machines',
-      'out 2514 to log router machines',
+      'in 2514 from log router instances',
+      'in 2514 from prod-us-east-1-data Cassandra instances',
+      'in 2514 from prod-us-east-1-services dbwriter instances',
+      'in 2514 from prod-us-east-1-services keysigner instances',
+      'in 2514 from prod-us-east-1-services tokenserver instances',
+      'in 2514 from prod-us-east-1-services webhead instances',
+      'out 2514 to log router instances',
     ]);
-    expect(rulesOf(prod, WEST, 'logs balancer')).toEqual([
-      'in 2514 from log router machines',
-      'in 2514 from prod-us-west-2-data ring-node machines',
-      'in 2514 from prod-us-west-2-services dbwriter machines',
-      'in 2514 from prod-us-west-2-services keysigner machines',
-      'in 2514 from prod-us-west-2-services tokenserver machines',
-      'in 2514 from prod-us-west-2-services webhead machines',
-      'out 2514 to log router machines',
+    expect(rulesOf(prod, WEST, 'log router load balancer')).toEqual([
+      'in 2514 from log router instances',
+      'in 2514 from prod-us-west-2-data Cassandra instances',
+      'in 2514 from prod-us-west-2-services dbwriter instances',
+      'in 2514 from prod-us-west-2-services keysigner instances',
+      'in 2514 from prod-us-west-2-services tokenserver instances',
+      'in 2514 from prod-us-west-2-services webhead instances',
+      'out 2514 to log router instances',
     ]);
   });
 });
@@ -165,11 +165,11 @@ test('routers have no archive setting or S3 access without keepsData', () => {
     ['log-router-1', undefined],
     ['log-router-2', undefined],
   ]);
-  expect(rulesOf(loadtest, LOADTEST_EAST, 'log router machines')).toEqual([
-    'in 2514 from logs balancer',
-    'out 2514 to logs balancer',
-    'out 443 to loadtest-us-east-1-network endpoints of AWS',
-    'out 443 to search domain',
+  expect(rulesOf(loadtest, LOADTEST_EAST, 'log router instances')).toEqual([
+    'in 2514 from log router load balancer',
+    'out 2514 to log router load balancer',
+    'out 443 to OpenSearch domain',
+    'out 443 to loadtest-us-east-1-network VPC endpoints',
   ]);
 });
 
@@ -203,9 +203,9 @@ describe('the OpenSearch domain', () => {
   });
 
   test('is reachable only from the log routers of both regions', () => {
-    expect(rulesOf(prod, EAST, 'search domain')).toEqual([
+    expect(rulesOf(prod, EAST, 'OpenSearch domain')).toEqual([
       'in 443 from 10.21.48.0/21',
-      'in 443 from log router machines',
+      'in 443 from log router instances',
     ]);
   });
 

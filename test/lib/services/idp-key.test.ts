@@ -159,17 +159,17 @@ describe('with the key in KMS', () => {
     const policies = readResourcePolicies(prod, createValueResolver(prod));
     expect(policies.filter(({ resource }) => resource.Type === 'AWS::KMS::ReplicaKey')).toHaveLength(2);
     const sections = permissionsPage({ prod: readTopology(prod) }).split('\n### ');
-    const aliases = '`kms:ResourceAliases` has `alias/picl-idp/ENV/idp-1`<br>`alias/picl-idp/ENV/idp-2`';
+    const aliases = '`kms:ResourceAliases` has `alias/picl-idp/ENV/idp-1` or `alias/picl-idp/ENV/idp-2`';
     const way = '`kms:SigningAlgorithm` is `RSASSA_PKCS1_V1_5_SHA_256`<br>and `kms:MessageType` is `DIGEST`';
-    const signing = `| \`kms:Sign\` | \`any multi-Region key\` | ${aliases}<br>and ${way} |  |`;
+    const signing = `| Allow | \`kms:Sign\` | \`any multi-Region key\` | ${aliases}<br>and ${way} |  |`;
     expect(sections.filter((one) => one.includes('`kms:Sign`')).map((one) => one.split('\n')[0])).toEqual([
-      'keysigner machines',
+      'keysigner instances',
     ]);
-    expect(sections.find((one) => one.startsWith('keysigner machines'))?.split('\n')).toContain(signing);
+    expect(sections.find((one) => one.startsWith('keysigner instances'))?.split('\n')).toContain(signing);
     const titles = sections.map((one) => one.split('\n')[0]);
-    expect(titles.filter((title) => title?.startsWith('key of certificates'))).toEqual([
-      'key of certificates of ENV: idp-1',
-      'key of certificates of ENV: idp-2',
+    expect(titles.filter((title) => title?.startsWith('KMS key for certificates'))).toEqual([
+      'KMS key for certificates of ENV: idp-1',
+      'KMS key for certificates of ENV: idp-2',
     ]);
   });
 

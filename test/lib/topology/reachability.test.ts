@@ -42,18 +42,18 @@ describe.each(TWO_REGIONS)('in %s', (environment) => {
   const topology = of(environment);
 
   test('only Cassandra nodes can reach the internode port', () =>
-    expect(sourcesOf(topology, STORAGE_PORT, 'ring nodes')).toEqual(['ring nodes']));
+    expect(sourcesOf(topology, STORAGE_PORT, 'Cassandra nodes')).toEqual(['Cassandra nodes']));
 
   test("only dbwriters, token servers, webheads and the operators' load balancer can reach CQL", () =>
-    expect(sourcesOf(topology, CQL_PORT, 'ring nodes')).toEqual([
-      'dbwriter machines',
-      'ring balancer',
-      'tokenserver machines',
-      'webhead machines',
+    expect(sourcesOf(topology, CQL_PORT, 'Cassandra nodes')).toEqual([
+      'Cassandra load balancer',
+      'dbwriter instances',
+      'tokenserver instances',
+      'webhead instances',
     ]));
 
   test('only dbwriters can reach the Cassandra load balancer', () =>
-    expect(sourcesOf(topology, CQL_PORT, 'ring balancer')).toEqual(['dbwriter machines']));
+    expect(sourcesOf(topology, CQL_PORT, 'Cassandra load balancer')).toEqual(['dbwriter instances']));
 
   test('CQL never crosses regions', () => {
     expect(crossRegionFlows(topology).length).toBeGreaterThan(0);
@@ -61,27 +61,27 @@ describe.each(TWO_REGIONS)('in %s', (environment) => {
   });
 
   test('only webheads can reach keysigners, through the load balancer', () => {
-    expect(sourcesOf(topology, 443, 'keysigner balancer')).toEqual(['webhead machines']);
-    expect(sourcesOf(topology, 8443, 'keysigner machines')).toEqual(['keysigner balancer']);
+    expect(sourcesOf(topology, 443, 'keysigner load balancer')).toEqual(['webhead instances']);
+    expect(sourcesOf(topology, 8443, 'keysigner instances')).toEqual(['keysigner load balancer']);
   });
 
   test('keysigners can reach only VPC endpoints and log routers', () =>
-    expect([...new Set(destinationsOf(topology, 'keysigner machines'))].sort()).toEqual([
-      'endpoints of AWS 443',
-      'logs balancer 2514',
+    expect([...new Set(destinationsOf(topology, 'keysigner instances'))].sort()).toEqual([
+      'VPC endpoints 443',
+      'log router load balancer 2514',
     ]));
 
   test('only token servers and webheads can reach dbwriters, through the load balancer', () => {
-    expect(sourcesOf(topology, 443, 'dbwriter balancer')).toEqual(['tokenserver machines', 'webhead machines']);
-    expect(sourcesOf(topology, 8443, 'dbwriter machines')).toEqual(['dbwriter balancer']);
+    expect(sourcesOf(topology, 443, 'dbwriter load balancer')).toEqual(['tokenserver instances', 'webhead instances']);
+    expect(sourcesOf(topology, 8443, 'dbwriter instances')).toEqual(['dbwriter load balancer']);
   });
 
   test('only log routers can reach OpenSearch', () =>
-    expect(sourcesOf(topology, 443, 'search domain')).toEqual(['log router machines']));
+    expect(sourcesOf(topology, 443, 'OpenSearch domain')).toEqual(['log router instances']));
 
   test('the internet can reach only the token server and webhead load balancers, on ports 443 and 80', () => {
     const flows = topology.flows.filter(({ from }) => from === INTERNET);
-    expect(toNames(flows)).toEqual(['tokenserver balancer', 'webhead balancer']);
+    expect(toNames(flows)).toEqual(['tokenserver load balancer', 'webhead load balancer']);
     expect([...new Set(flows.map(({ fromPort, toPort }) => `${fromPort}-${toPort}`))].sort()).toEqual([
       '443-443',
       '80-80',
@@ -94,8 +94,8 @@ describe.each(TWO_REGIONS)('in %s', (environment) => {
   });
 
   test('keysigners and Cassandra nodes have no route to the internet', () => {
-    const closed = topology.groups.filter(({ name }) => /^(keysigner|ring)/.test(name));
-    expect(closed.map(({ name }) => name)).toEqual(expect.arrayContaining(['keysigner machines', 'ring nodes']));
+    const closed = topology.groups.filter(({ name }) => /^(keysigner|Cassandra)/.test(name));
+    expect(closed.map(({ name }) => name)).toEqual(expect.arrayContaining(['keysigner instances', 'Cassandra nodes']));
     expect(closed.flatMap(({ subnets }) => subnets).filter((subnet) => internetAccessOf(subnet) !== 'none')).toEqual(
       [],
     );
@@ -104,18 +104,18 @@ describe.each(TWO_REGIONS)('in %s', (environment) => {
 
 test('in prod only webheads (push), token servers (issuer keys) and dbwriters (email, account events) can reach the internet', () =>
   expect(fromNames(prod.flows.filter(({ to }) => to === INTERNET))).toEqual([
-    'dbwriter machines',
-    'tokenserver machines',
-    'webhead machines',
+    'dbwriter instances',
+    'tokenserver instances',
+    'webhead instances',
   ]));
 
 test('in loadtest, load generators and Image Builder instances can also reach the internet', () =>
   expect(fromNames(of('loadtest').flows.filter(({ to }) => to === INTERNET))).toEqual([
-    'dbwriter machines',
-    'generator machines',
-    'machines that bake images',
-    'tokenserver machines',
-    'webhead machines',
+    'AMI build instances',
+    'dbwriter instances',
+    'load generator instances',
+    'tokenserver instances',
+    'webhead instances',
   ]));
 
 test('only Cassandra replication, logs and load test email cross regions', () => {
@@ -128,23 +128,23 @@ test('only Cassandra replication, logs and load test email cross regions', () =>
       ),
     ].sort();
   expect(pairs('prod')).toEqual([
-    'log router machines -> search domain 443',
-    'ring nodes -> ring nodes 7000',
-    'ring-node machines -> logs balancer 2514',
+    'Cassandra instances -> log router load balancer 2514',
+    'Cassandra nodes -> Cassandra nodes 7000',
+    'log router instances -> OpenSearch domain 443',
   ]);
   expect(pairs('loadtest')).toEqual([
-    'dbwriter machines -> mail balancer 2525',
-    'log router machines -> search domain 443',
-    'ring nodes -> ring nodes 7000',
+    'Cassandra nodes -> Cassandra nodes 7000',
+    'dbwriter instances -> mail sink load balancer 2525',
+    'log router instances -> OpenSearch domain 443',
   ]);
 });
 
 test('the box accepts HTTP and HTTPS from the internet and has outbound HTTPS', () =>
   expect(
     of('dev')
-      .flows.filter(({ from, to }) => [endpointName(from), endpointName(to)].includes('the box'))
+      .flows.filter(({ from, to }) => [endpointName(from), endpointName(to)].includes('box'))
       .map(({ from, to, fromPort }) => `${endpointName(from)} -> ${endpointName(to)} ${fromPort}`),
-  ).toEqual(['internet -> the box 443', 'internet -> the box 80', 'the box -> internet 443']));
+  ).toEqual(['internet -> box 443', 'internet -> box 80', 'box -> internet 443']));
 
 describe.each(['dev', 'loadtest', 'prod'])('in %s', (environment) => {
   const topology = of(environment);
@@ -173,7 +173,7 @@ describe('the checks detect', () => {
         Object.assign(resourceIn(template, type, 'WebheadMachinesToRing').Properties, { FromPort: 7000, ToPort: 9042 });
       }
     });
-    expect(sourcesOf(widened, STORAGE_PORT, 'ring nodes')).toEqual(['ring nodes', 'webhead machines']);
+    expect(sourcesOf(widened, STORAGE_PORT, 'Cassandra nodes')).toEqual(['Cassandra nodes', 'webhead instances']);
   });
 
   test('an ingress rule without a matching egress rule', () => {
@@ -212,7 +212,7 @@ describe('the checks detect', () => {
       const launch = resourceIn(template, 'AWS::EC2::LaunchTemplate', 'prod keysigner');
       Object.assign(launch.Properties['LaunchTemplateData'] as object, { SecurityGroupIds: [] });
     });
-    expect(unattachedGroups(bare)).toEqual(['keysigner machines']);
+    expect(unattachedGroups(bare)).toEqual(['keysigner instances']);
   });
 
   test('the default allow-all egress of a group without rules', () => {

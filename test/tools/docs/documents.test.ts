@@ -13,63 +13,63 @@ const FILES = ['docs/deploy-policy.json', 'docs/flow-matrix.md', 'docs/permissio
 
 /** The flows allowed in every two-region environment. Maintained manually: never generate this list. */
 const ALLOWED = [
-  'internet -> webhead balancer 443',
-  'internet -> webhead balancer 80',
-  'webhead balancer -> webhead machines 8443',
-  'webhead machines -> dbwriter balancer 443',
-  'webhead machines -> endpoints of AWS 443',
-  'webhead machines -> internet 443',
-  'webhead machines -> keysigner balancer 443',
-  'webhead machines -> logs balancer 2514',
-  'webhead machines -> ring nodes 9042',
-  'internet -> tokenserver balancer 443',
-  'internet -> tokenserver balancer 80',
-  'tokenserver balancer -> tokenserver machines 8443',
-  'tokenserver machines -> dbwriter balancer 443',
-  'tokenserver machines -> endpoints of AWS 443',
-  'tokenserver machines -> internet 443',
-  'tokenserver machines -> logs balancer 2514',
-  'tokenserver machines -> ring nodes 9042',
-  'keysigner balancer -> keysigner machines 8443',
-  'keysigner machines -> endpoints of AWS 443',
-  'keysigner machines -> logs balancer 2514',
-  'dbwriter balancer -> dbwriter machines 8443',
-  'dbwriter machines -> endpoints of AWS 443',
-  'dbwriter machines -> internet 443',
-  'dbwriter machines -> logs balancer 2514',
-  'dbwriter machines -> ring balancer 9042',
-  'dbwriter machines -> ring nodes 9042',
-  'ring balancer -> ring nodes 8080',
-  'ring balancer -> ring nodes 9042',
-  'ring nodes -> ring nodes 7000',
-  'ring-node machines -> endpoints of AWS 443',
-  'ring-node machines -> logs balancer 2514',
-  'log router machines -> endpoints of AWS 443',
-  'log router machines -> logs balancer 2514',
-  'log router machines -> search domain 443',
-  'logs balancer -> log router machines 2514',
+  'internet -> webhead load balancer 443',
+  'internet -> webhead load balancer 80',
+  'webhead load balancer -> webhead instances 8443',
+  'webhead instances -> dbwriter load balancer 443',
+  'webhead instances -> VPC endpoints 443',
+  'webhead instances -> internet 443',
+  'webhead instances -> keysigner load balancer 443',
+  'webhead instances -> log router load balancer 2514',
+  'webhead instances -> Cassandra nodes 9042',
+  'internet -> tokenserver load balancer 443',
+  'internet -> tokenserver load balancer 80',
+  'tokenserver load balancer -> tokenserver instances 8443',
+  'tokenserver instances -> dbwriter load balancer 443',
+  'tokenserver instances -> VPC endpoints 443',
+  'tokenserver instances -> internet 443',
+  'tokenserver instances -> log router load balancer 2514',
+  'tokenserver instances -> Cassandra nodes 9042',
+  'keysigner load balancer -> keysigner instances 8443',
+  'keysigner instances -> VPC endpoints 443',
+  'keysigner instances -> log router load balancer 2514',
+  'dbwriter load balancer -> dbwriter instances 8443',
+  'dbwriter instances -> VPC endpoints 443',
+  'dbwriter instances -> internet 443',
+  'dbwriter instances -> log router load balancer 2514',
+  'dbwriter instances -> Cassandra load balancer 9042',
+  'dbwriter instances -> Cassandra nodes 9042',
+  'Cassandra load balancer -> Cassandra nodes 8080',
+  'Cassandra load balancer -> Cassandra nodes 9042',
+  'Cassandra nodes -> Cassandra nodes 7000',
+  'Cassandra instances -> VPC endpoints 443',
+  'Cassandra instances -> log router load balancer 2514',
+  'log router instances -> VPC endpoints 443',
+  'log router instances -> log router load balancer 2514',
+  'log router instances -> OpenSearch domain 443',
+  'log router load balancer -> log router instances 2514',
 ];
-const ALLOWED_IN_PROD = ['log router machines -> S3 443'];
+const ALLOWED_IN_PROD = ['log router instances -> S3 443'];
 const ALLOWED_IN_LOADTEST = [
-  'dbwriter machines -> mail balancer 2525',
-  'generator machines -> endpoints of AWS 443',
-  'generator machines -> internet 443',
-  'generator machines -> logs balancer 2514',
-  'generator machines -> mail balancer 8025',
-  'mail balancer -> mail sink machines 2525',
-  'mail balancer -> mail sink machines 8025',
-  'mail sink machines -> endpoints of AWS 443',
-  'mail sink machines -> logs balancer 2514',
-  'machines that bake images -> endpoints of AWS 443',
-  'machines that bake images -> internet 443',
-  'machines that bake images -> internet 80',
+  'dbwriter instances -> mail sink load balancer 2525',
+  'load generator instances -> VPC endpoints 443',
+  'load generator instances -> internet 443',
+  'load generator instances -> log router load balancer 2514',
+  'load generator instances -> mail sink load balancer 8025',
+  'mail sink load balancer -> mail sink instances 2525',
+  'mail sink load balancer -> mail sink instances 8025',
+  'mail sink instances -> VPC endpoints 443',
+  'mail sink instances -> log router load balancer 2514',
+  'AMI build instances -> VPC endpoints 443',
+  'AMI build instances -> internet 443',
+  'AMI build instances -> internet 80',
 ];
 const ALLOWED_IN_DEV = [
-  'internet -> the box 443',
-  'internet -> the box 80',
-  'the box -> internet 443',
-  'machines that bake images -> internet 443',
-  'machines that bake images -> internet 80',
+  'internet -> box 443',
+  'internet -> box 80',
+  'box -> internet 443',
+  'AMI build instances -> internet 443',
+  'AMI build instances -> internet 80',
 ];
 
 const flowsOf = (topology: ReturnType<typeof sharedTopology>) =>
@@ -90,9 +90,9 @@ describe('the flow matrix', () => {
     const places = new Map(
       matrixRows(sharedTopology('prod')).map(({ from, to, where }) => [`${from} -> ${to}`, where]),
     );
-    expect(places.get('log router machines -> search domain')).toBe('us-east-1; us-west-2 to us-east-1');
-    expect(places.get('ring nodes -> ring nodes')).toMatch(/; between all regions$/);
-    expect(places.get('webhead machines -> ring nodes')).toBe('us-east-1, us-west-2');
+    expect(places.get('log router instances -> OpenSearch domain')).toBe('us-east-1; us-west-2 to us-east-1');
+    expect(places.get('Cassandra nodes -> Cassandra nodes')).toMatch(/; between all regions$/);
+    expect(places.get('webhead instances -> Cassandra nodes')).toBe('us-east-1, us-west-2');
   });
 
   test('shows a widened security group rule', () => {
@@ -101,7 +101,7 @@ describe('the flow matrix', () => {
         Object.assign(resourceIn(template, type, 'WebheadMachinesToRing').Properties, { ToPort: 9043 });
       }
     });
-    expect(flowsOf(wide)).toContain('webhead machines -> ring nodes 9042-9043');
+    expect(flowsOf(wide)).toContain('webhead instances -> Cassandra nodes 9042-9043');
   });
 });
 

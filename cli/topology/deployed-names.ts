@@ -1,0 +1,52 @@
+/**
+ * Translates the deployed descriptions that must not change into standard terms. CloudFormation replaces a security
+ * group whose description changes, and the review identifies roles and KMS keys by theirs. Other text is left as it is.
+ */
+
+type RewriteRules = readonly (readonly [pattern: RegExp, replacement: string])[];
+
+const GROUP_RULES: RewriteRules = [
+  [/^machines that bake images$/, 'AMI build instances'],
+  [/^endpoints of AWS$/, 'VPC endpoints'],
+  [/^search domain$/, 'OpenSearch domain'],
+  [/^the box$/, 'box'],
+  [/^ring(-node)? /, 'Cassandra '],
+  [/^logs /, 'log router '],
+  [/^generator /, 'load generator '],
+  [/^mail balancer$/, 'mail sink load balancer'],
+  [/ machines$/, ' instances'],
+  [/(?<! load) balancer$/, ' load balancer'],
+];
+
+const ROLE_RULES: RewriteRules = [
+  [/ machines$/, ' instances'],
+  [/^ring-N$/, 'Cassandra node (ring-N)'],
+  [/^log-router-N$/, 'log router (log-router-N)'],
+  [/^generators$/, 'load generators'],
+  [/^deletes the stacks$/, 'Scheduled stack deletion'],
+  [/^picl-idp-ENV-(\w+) while it is baked$/, 'Image Builder build instance ($1 AMI)'],
+  [/^removes old ENV (\w+) images$/, 'Image Builder lifecycle policy ($1 AMI)'],
+  [/\bring AMI\b/, 'Cassandra AMI'],
+  [/^takes and copies snapshots of the ring volumes$/, 'AWS Backup for Cassandra volumes'],
+  [/^writes refused packets$/, 'VPC flow logs'],
+];
+
+/** Returns the name of a security group, given its description. */
+export const groupName = (description: string) => applyRules(GROUP_RULES, description);
+
+/** Returns the name of an IAM role, given its description with placeholders. */
+export const roleName = (description: string) => applyRules(ROLE_RULES, description);
+
+/** Labels for KMS keys, and for SNS topics that would otherwise be shown by logical id. */
+export const RESOURCE_LABELS: Readonly<Record<string, string>> = {
+  'KMS key for disks and backups of the ring nodes': 'KMS key for Cassandra volumes and backups',
+  'KMS key for requests that the firewall of ENV blocked': 'KMS key for WAF logs',
+  'SNS topic AccountEventsTopic': 'SNS topic ENV-account-events',
+  'SNS topic MailBounces': 'SNS topic for email bounces',
+  'SNS topic Topic': 'SNS topic for operator alerts',
+};
+
+/** Applies the rules in order. Each rule sees the result of the previous rules. */
+function applyRules(rules: RewriteRules, original: string): string {
+  return rules.reduce((text, [pattern, replacement]) => text.replace(pattern, replacement), original);
+}
