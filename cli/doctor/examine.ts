@@ -24,6 +24,7 @@ import { orphanedResourcesCheck } from './orphaned-resources.ts';
 import { quotasCheck } from './quotas.ts';
 import { regionFactsCheck } from './region-facts.ts';
 import { sharedImagesCheck } from './shared-images.ts';
+import { titleOf } from './titles.ts';
 
 export interface DoctorOptions extends TemplatesOptions {
   readonly fix: boolean;
@@ -114,7 +115,7 @@ async function checkCredentials({ environment }: CheckContext): Promise<Finding>
 
 function* textLines(environment: string, findings: readonly Finding[]) {
   for (const { subject, verdict, detail, remedy } of findings) {
-    yield `${VERDICT_TEXTS[verdict].padEnd(VERDICT_WIDTH)}${subject}: ${detail}`;
+    yield `${VERDICT_TEXTS[verdict].padEnd(VERDICT_WIDTH)}${titleOf(subject)}: ${detail}`;
     if (remedy !== undefined) yield `${' '.repeat(VERDICT_WIDTH)}-> ${remedy}`;
   }
   const count = (verdict: Verdict) => findings.filter((finding) => finding.verdict === verdict).length;

@@ -26,6 +26,8 @@ import { type Clock, waitForCondition } from './wait-for-condition.ts';
 
 export interface StepProgress {
   readonly step: string;
+  /** The description of the step, shown in text output. */
+  readonly title: string;
   /** `already`: the step was done before. */
   readonly state: 'already' | 'begun' | 'waiting' | 'done';
   /** The reason for waiting. */
@@ -107,25 +109,25 @@ async function runWithRetries(
       return;
     } catch (error) {
       if (!(error instanceof StoreUnavailable) || attempt === ATTEMPTS_MAX) throw error;
-      onProgress({ step: step.name, state: 'waiting', detail: error.message });
+      onProgress({ step: step.name, title: step.title, state: 'waiting', detail: error.message });
       await clock.sleep(RETRY_DELAY_MS);
     }
   }
 }
 
 async function runStep(
-  { name: step, isDone, run }: Step,
+  { name: step, title, isDone, run }: Step,
   { clock, onProgress }: Pick<InitializeOptions, 'clock' | 'onProgress'>,
 ): Promise<void> {
   if (await isDone()) {
-    onProgress({ step, state: 'already' });
+    onProgress({ step, title, state: 'already' });
     return;
   }
-  const onWaiting = (detail: string) => onProgress({ step, state: 'waiting', detail });
-  onProgress({ step, state: 'begun' });
+  const onWaiting = (detail: string) => onProgress({ step, title, state: 'waiting', detail });
+  onProgress({ step, title, state: 'begun' });
   await run(onWaiting);
-  await waitForCondition({ what: step, msMax: PROPAGATION_TIMEOUT_MS, clock, onWaiting }, async () =>
+  await waitForCondition({ what: title, msMax: PROPAGATION_TIMEOUT_MS, clock, onWaiting }, async () =>
     (await isDone()) ? undefined : 'the change is not visible yet',
   );
-  onProgress({ step, state: 'done' });
+  onProgress({ step, title, state: 'done' });
 }

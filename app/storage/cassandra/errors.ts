@@ -3,25 +3,24 @@
 import { StoreUnavailable } from '../errors.ts';
 
 /**
- * The text that HTTP responses may show for each kind of failure. It contains no addresses, names or credentials. In
- * these released messages, "ring" means the Cassandra cluster, "authority" the CA, and "right" a permission. A "fenced"
- * region was declared lost by an operator.
+ * The text that HTTP responses may show for each kind of failure. It contains no addresses, names or credentials. A
+ * "fenced" region was declared lost by an operator.
  */
 const PUBLIC_REASONS = {
-  unreachable: 'no ring node answers',
-  'half-up': 'too few ring nodes of this region answer',
-  'other-region': 'too few ring nodes of all regions answer',
-  slow: 'the ring does not answer in time',
-  busy: 'too much is asked of the ring',
-  full: 'the disk of a ring node is full',
-  'data-centre': 'the ring has no data centre of the name that the settings give',
-  authority: 'the authority that the settings give did not sign what ring nodes present',
-  certificate: 'ring nodes present no valid certificate',
-  address: "the settings name an address that is not a ring node's own",
-  login: "the ring refuses the service's login",
-  rights: "the service's login lacks a right",
-  secret: "the service's login cannot be read",
-  schema: "the ring's schema is not one that this release can live with",
+  unreachable: 'no Cassandra node responds',
+  'half-up': 'too few Cassandra nodes respond in this region',
+  'other-region': 'too few Cassandra nodes respond across all regions',
+  slow: 'the Cassandra request timed out',
+  busy: 'Cassandra is overloaded',
+  full: 'the disk of a Cassandra node is full',
+  'data-centre': 'the configured Cassandra data center does not exist',
+  authority: 'the Cassandra certificates are not signed by the configured CA',
+  certificate: 'the Cassandra nodes have no valid certificate',
+  address: "a configured address is not the Cassandra node's own",
+  login: "Cassandra rejected the service's credentials",
+  rights: "the service's Cassandra role lacks a permission",
+  secret: "the service's Cassandra credentials cannot be read",
+  schema: 'the Cassandra schema is incompatible with this release',
   fenced: 'this region is fenced',
 } as const;
 /** The suggested fix contains addresses and secret names, so the public text only says where to find it. */

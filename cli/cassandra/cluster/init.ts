@@ -75,7 +75,7 @@ function* summaryLines(plan: ClusterPlan, unplannedRoles: readonly string[]) {
 
 /** Prints one line per progress event, as text or JSON. */
 function printSteps({ json, output }: { json: boolean; output: Output }): (progress: StepProgress) => void {
-  return (progress) => output.log(json ? JSON.stringify(progress) : stepText(progress));
+  return (progress) => output.log(json ? stepJson(progress) : stepText(progress));
 }
 
 const STATE_LABELS: Readonly<Record<Exclude<StepProgress['state'], 'waiting'>, string>> = {
@@ -84,6 +84,10 @@ const STATE_LABELS: Readonly<Record<Exclude<StepProgress['state'], 'waiting'>, s
   done: 'done',
 };
 
-function stepText({ step, state, detail }: StepProgress): string {
-  return state === 'waiting' ? `${step}: waiting: ${detail}` : `${step}: ${STATE_LABELS[state]}`;
+function stepJson({ title: _title, ...progress }: StepProgress): string {
+  return JSON.stringify(progress);
+}
+
+function stepText({ title, state, detail }: StepProgress): string {
+  return state === 'waiting' ? `${title}: waiting: ${detail}` : `${title}: ${STATE_LABELS[state]}`;
 }

@@ -86,13 +86,13 @@ test('times out a call after two seconds, and keeps opening in the background', 
 
 test('includes the public reason in each error', async () => {
   const open = async (): Promise<{ answer(): Promise<void>; close(): Promise<void> }> => {
-    throw new StoreUnavailable('10.0.0.1 is down', { publicReason: 'no ring node answers' });
+    throw new StoreUnavailable('10.0.0.1 is down', { publicReason: 'no Cassandra node responds' });
   };
   const store = createLazyStore(open, { now: () => 0, log: pino({ level: 'silent' }) });
   for (let call = 0; call < 2; call += 1)
     await expect(store.answer()).rejects.toMatchObject({
       message: 'the store cannot be opened',
-      publicReason: 'no ring node answers',
+      publicReason: 'no Cassandra node responds',
     });
 });
 

@@ -46,7 +46,9 @@ test.each([['dbwriter'], ['webhead']] as const)(
     expect(heartbeat.status).toBe(503);
     // The webhead has no keysigner here either, and reports whichever failure comes first.
     if (role === 'dbwriter')
-      expect(await heartbeat.json()).toEqual({ reason: 'no ring node answers: see the log, and picl-idp doctor' });
+      expect(await heartbeat.json()).toEqual({
+        reason: 'no Cassandra node responds: see the log, and picl-idp doctor',
+      });
     expect(child.exitCode).toBeNull();
     child.kill('SIGTERM');
     expect(await exit).toBe(0);

@@ -46,7 +46,7 @@ describe('an operator', () => {
     async () => {
       expect(await piclIdp('ring replace $E --node ring-5 --new-volume --yes')).toMatch(/rebuilt ring-5$/);
       expect(await piclIdp(`doctor $E --assembly ${rehearsal.assembly}`)).toMatch(
-        /ring nodes: 6 are sending heartbeats/,
+        /Cassandra nodes: 6 are sending heartbeats/,
       );
     },
     TEST_TIMEOUT_MS,
@@ -60,7 +60,7 @@ describe('an operator', () => {
       const restored = await piclIdp(`ring restore $E --node ring-2 --backup ${backup} --yes`);
       expect(restored).toMatch(/restored ring-2$/);
       expect(await piclIdp(`doctor $E --assembly ${rehearsal.assembly}`)).toMatch(
-        /ring nodes: 6 are sending heartbeats/,
+        /Cassandra nodes: 6 are sending heartbeats/,
       );
     },
     TEST_TIMEOUT_MS,

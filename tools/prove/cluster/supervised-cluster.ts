@@ -95,8 +95,8 @@ export async function superviseCluster({
     bringUp: async () => {
       for (const node of servingNodes) await processes.admit(node, 'new');
       await startAndWait(servingNodes, { processes, reportProgress });
-      const onProgress = ({ step, state }: StepProgress) => {
-        if (state === 'done') reportProgress(`${step}: after ${elapsed()}`);
+      const onProgress = ({ title, state }: StepProgress) => {
+        if (state === 'done') reportProgress(`${title}: after ${elapsed()}`);
       };
       await initializeSchema(files.ring, onProgress);
     },

@@ -21,6 +21,7 @@ export function operatorStep({ sessions, logins }: Deps): Step {
   const { operator } = logins;
   return {
     name: 'role operator',
+    title: 'set up role operator',
     isDone: async () => {
       if (!(await sessions.acceptsLogin(operator))) return false;
       return (await readRoleState(await sessions.asOperator(), operator.username))?.isSuperuser === true;
@@ -33,6 +34,7 @@ export function operatorStep({ sessions, logins }: Deps): Step {
 export function defaultSuperuserStep({ sessions }: Deps): Step {
   return {
     name: 'default superuser gone',
+    title: 'drop the default superuser',
     isDone: async () => (await readRoleState(await sessions.asOperator(), DEFAULT_SUPERUSER)) === undefined,
     run: async () => (await sessions.asOperator()).change(`DROP ROLE IF EXISTS ${DEFAULT_SUPERUSER}`),
   };
@@ -43,6 +45,7 @@ export function serviceRoleStep(role: ServiceRole, { sessions, logins }: Deps): 
   const login = logins[role];
   return {
     name: `role ${role}`,
+    title: `set up role ${role}`,
     isDone: async () => {
       const state = await readRoleState(await sessions.asOperator(), login.username);
       return state?.isSuperuser === false && (await sessions.acceptsLogin(login));
@@ -59,6 +62,7 @@ export function permissionsStep({ sessions, logins }: Deps): Step {
   };
   return {
     name: 'rights of roles',
+    title: 'grant permissions',
     isDone: async () => (await diffAllRoles()).every(({ missing, excess }) => missing.length + excess.length === 0),
     run: async () => {
       const session = await sessions.asOperator();

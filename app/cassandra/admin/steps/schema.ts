@@ -18,6 +18,7 @@ export function keyspacesStep({ plan, sessions, clock }: Deps): Step {
   };
   return {
     name: `keyspaces ${KEYSPACES.join(' and ')}`,
+    title: 'create the keyspaces',
     isDone: async () => (await findMissing(await sessions.asOperator())).length === 0,
     run: async () => {
       const session = await sessions.asOperator();
@@ -35,6 +36,7 @@ export function migrationsStep({ plan, sessions, clock, runner }: Deps): Step {
   const nodes = plan.nodes.map(({ address }) => address);
   return {
     name: 'migrations',
+    title: 'run the migrations',
     isDone: async () => (await listPendingMigrations(await sessions.asOperator())).length === 0,
     run: async (onWaiting) => {
       const onProgress = (progress: MigrationProgress) => onWaiting(migrationText(progress));

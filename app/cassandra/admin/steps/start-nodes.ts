@@ -35,6 +35,7 @@ function startGroupStep(
   };
   return {
     name: `raise ${names}`,
+    title: `start ${names}`,
     isDone: async () => (await findFirstProblem()) === undefined,
     run: async (onWaiting) => {
       const isNew = await isNewCluster(group, { plan, hosts });

@@ -18,7 +18,10 @@ export interface InitDeps {
 
 /** A step can be interrupted and rerun, because it reads its progress from the cluster. */
 export interface Step {
+  /** The `step` field of `--json` output. Scripts match it, so it must not change. */
   readonly name: string;
+  /** The description of the step, shown in text output. */
+  readonly title: string;
   /** @throws ClusterRefused if the cluster does not meet the step's preconditions. */
   isDone(): Promise<boolean>;
   /** @param onWaiting receives the reason for waiting. */

@@ -29,6 +29,7 @@ export function replicateAuthStep({ plan, sessions, clock }: Deps): Step {
   const nodes = plan.nodes.map(({ address }) => address);
   return {
     name: 'logins in every data centre',
+    title: 'replicate system_auth',
     isDone: async () => matchesReplication(await readReplication(await sessions.asSuperuser(), AUTH_KEYSPACE), planned),
     run: async () => {
       const session = await sessions.asSuperuser();
@@ -67,6 +68,7 @@ export function replicateOtherKeyspacesStep({ plan, sessions, clock }: Deps): St
   };
   return {
     name: `${OTHER_SYSTEM_KEYSPACES.join(' and ')} in every data centre`,
+    title: `replicate ${OTHER_SYSTEM_KEYSPACES.join(' and ')}`,
     isDone: async () => (await findPendingKeyspaces(await sessions.asSuperuser())).length === 0,
     run: async () => {
       const session = await sessions.asSuperuser();
@@ -83,6 +85,7 @@ export function replicateOtherKeyspacesStep({ plan, sessions, clock }: Deps): St
 export function repairAuthStep({ sessions }: Deps): Step {
   return {
     name: 'logins on every ring node',
+    title: 'repair system_auth',
     isDone: async () => {
       await readRepairAuth(await sessions.asOperator());
       return true;

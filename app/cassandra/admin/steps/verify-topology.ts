@@ -35,6 +35,7 @@ type Deps = Pick<InitDeps, 'plan' | 'sessions' | 'clock'>;
 export function replicationUnchangedStep({ plan, sessions }: Deps): Step {
   return {
     name: 'replication as planned, if the ring is there',
+    title: 'check the replication of an existing cluster',
     isDone: async () => {
       const session = await sessions.asOperator().catch((error: unknown) => {
         if (error instanceof LoginRefused || error instanceof StoreUnavailable) return undefined;
@@ -61,6 +62,7 @@ export function verifyTopologyStep({ plan, sessions, clock }: Deps): Step {
   };
   return {
     name: 'data centres and racks as planned, one schema',
+    title: 'check data centers, racks and schema agreement',
     isDone: () => isConditionMet(check),
     run: (onWaiting) =>
       waitForCondition({ what: 'verify the cluster topology', msMax: FIRST_LOGIN_TIMEOUT_MS, clock, onWaiting }, check),

@@ -97,7 +97,7 @@ export async function openRestored(
     const unplannedRoles = await initializeCluster({
       ...{ plan, hosts, clock, contact: target.contact, logins: await readAllLogins(target) },
       ...{ atOnce: plan.nodes.length, runner: processLabel(), open: openCqlSession },
-      onProgress: (progress) => progress.state === 'begun' && onWaiting(progress.step),
+      onProgress: (progress) => progress.state === 'begun' && onWaiting(progress.title),
       beforePermissions: async () => {
         await deleteCredentials(context);
         for (const [region, location] of target.journals)

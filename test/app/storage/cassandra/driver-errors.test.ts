@@ -169,11 +169,15 @@ test('returns undefined for programming errors', () => {
 });
 
 test('finds the diagnosis through error causes, and keeps addresses out of the public reason', () => {
-  const diagnosis = { kind: 'unreachable', what: 'no ring node answers: 10.0.0.1 down', remedy: 'start it' } as const;
+  const diagnosis = {
+    kind: 'unreachable',
+    what: 'no Cassandra node responds: 10.0.0.1 down',
+    remedy: 'start it',
+  } as const;
   const thrown = cassandraUnavailable(diagnosis, { outcomeUnknown: true });
   expect(thrown).toMatchObject({
-    message: 'no ring node answers: 10.0.0.1 down: start it',
-    publicReason: 'no ring node answers: see the log, and picl-idp doctor',
+    message: 'no Cassandra node responds: 10.0.0.1 down: start it',
+    publicReason: 'no Cassandra node responds: see the log, and picl-idp doctor',
     outcomeUnknown: true,
   });
   expect(findCassandraFailure(new Error('around it', { cause: thrown }))).toBe(diagnosis);

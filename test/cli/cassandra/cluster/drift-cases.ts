@@ -65,7 +65,11 @@ export function driftCases(theRing: () => TestCluster): void {
         const { code, stdout } = await piclIdp(['cluster', 'init', '--ring', theRing().file]);
         expect(code).toBe(0);
         const done = stdout.split('\n').filter((line) => line.endsWith(': done'));
-        expect(done).toEqual(['default superuser gone: done', 'role tokenserver: done', 'rights of roles: done']);
+        expect(done).toEqual([
+          'drop the default superuser: done',
+          'set up role tokenserver: done',
+          'grant permissions: done',
+        ]);
         expect(stdout.trimEnd().split('\n').slice(-2)).toEqual([
           '  WARNING: role alice is not planned; if it is not intended, run in picl-idp ring cql: DROP ROLE "alice"',
           '  WARNING: role bob is not planned; if it is not intended, run in picl-idp ring cql: DROP ROLE "bob"',

@@ -73,7 +73,7 @@ export function keysCases(theRing: () => TestCluster): void {
         );
         const init = await piclIdp(['cluster', 'init', '--ring', theRing().file]);
         expect(init).toMatchObject({ code: 0, stderr: expect.stringContaining('the previous one was used') });
-        expect(init.stdout).toContain('role operator: done');
+        expect(init.stdout).toContain('set up role operator: done');
         await sleep(PASSWORD_MS);
         for (const driver of [running, started]) await comesBack(driver);
         await started.shutdown();

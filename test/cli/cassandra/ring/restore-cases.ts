@@ -45,7 +45,7 @@ export function restoreCases(theRing: () => TestCluster): void {
       const { code, stdout, stderr } = await ring(...restore, '--though-unrecorded');
       expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
       // Permissions are granted only after the journal replay.
-      expect(stdout).toMatch(/accounts deleted: 1,.*rights of roles/s);
+      expect(stdout).toMatch(/accounts deleted: 1,.*grant permissions/s);
       await inStore(async (store) => {
         expect(await store.sealedAccountByUid(lost.uid, ASKER)).toEqual(lost);
         expect(await store.sealedAccountByEmail(deleted.normalizedEmail, ASKER)).toBeUndefined();
