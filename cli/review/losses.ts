@@ -82,7 +82,7 @@ function removedStacks(removed: readonly AssembledStack[], allStacks: readonly A
     return {
       what: `${group.length === 1 ? 'stack' : 'stacks'} ${group.map(({ layer, name }) => `\`${layer ?? name}\``).join(', ')}`,
       where,
-      fate: 'no longer in the app, which leaves it deployed until somebody deletes it',
+      fate: 'no longer in the app, which leaves it deployed until an operator deletes it',
       because: [],
       lost: stateful.length === 0 ? undefined : formatTypeCounts(stateful),
     };

@@ -15,7 +15,7 @@ test.each([
   ['a skipped test fails the run', undefined, 'pending', true],
   ['a todo test fails the run', undefined, 'todo', true],
   ['a test excluded by the name pattern does not fail the run', 'a webhead', 'pending', false],
-  ['a skipped test that matches the name pattern fails the run', 'A ring', 'pending', true],
+  ['a skipped test that matches the name pattern fails the run', 'A Cassandra', 'pending', true],
 ])('in CI, %s', (_, testNamePattern, status, fails) => {
   process.env['CI'] = 'true';
   const reporter = new ClosingLineReporter({
@@ -23,7 +23,7 @@ test.each([
     testPathPatterns: { isSet: () => true },
     testNamePattern,
   });
-  const testResults = [{ fullName: 'when lost a ring node', status }];
+  const testResults = [{ fullName: 'when lost a Cassandra node', status }];
   reporter.onRunComplete(new Set(), {
     numPassedTests: 1,
     numFailedTests: 0,

@@ -13,6 +13,6 @@ export function generateLines(prefix: string, count: number): readonly SampleLin
     const id = `${prefix}-${index}`;
     const request = { requestId: `${id}-request`, route: '/v1/account/login', method: 'POST', statusCode: 200, ms: 12 };
     const fields = { level: 30, time, id, service: 'webhead', pid: 4711, uid: 'ab'.repeat(16), ...request };
-    return { id, text: JSON.stringify({ ...fields, msg: 'somebody logged in' }) };
+    return { id, text: JSON.stringify({ ...fields, msg: 'the user logged in' }) };
   });
 }

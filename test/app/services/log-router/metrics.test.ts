@@ -71,7 +71,7 @@ test('aggregates the metrics of all instances per minute', async () => {
     line({ figures: { 'restarts.worker': 4 } }, 59),
     line({ figures: { 'restarts.worker': 8 } }, 60),
     line({ figures: { 'requests.2xx': 8 } }, 120),
-    line({ msg: 'no figures' }),
+    line({ msg: 'no metrics' }),
   ]);
   await until('the metrics', () => found('ProcessesRestarted').length > 0);
   expect(found('ProcessesRestarted')).toEqual([

@@ -43,7 +43,7 @@ function setup({
 
 const unreachable = async (level: ReadOptions['confirmed']): Promise<readonly Row[]> => {
   if (level === undefined) return [{ uid: 'of this region' }];
-  throw new StoreUnavailable('too few ring nodes of all regions answer');
+  throw new StoreUnavailable('too few Cassandra nodes respond across all regions');
 };
 
 describe('with another active region', () => {

@@ -12,7 +12,7 @@ function slowCluster(late: number) {
   let reads = 0;
   const read = async (cql: string) => {
     reads += 1;
-    if (reads <= late) throw new StoreUnavailable('a ring node did not answer in time', { outcomeUnknown: true });
+    if (reads <= late) throw new StoreUnavailable('a Cassandra node did not respond in time', { outcomeUnknown: true });
     return cql.includes('system.local') ? [{ address: ADDRESS, schema_version: 'one' }] : [];
   };
   const sleep = async (milliseconds: number) => {
@@ -29,5 +29,5 @@ test('retries after a timeout', async () => {
 test('fails with the last error if the node never responds', async () => {
   const { client, parts } = slowCluster(Number.POSITIVE_INFINITY);
   await expect(awaitAgreement(client, parts)).rejects.toThrow(SchemaDisagreement);
-  await expect(awaitAgreement(client, parts)).rejects.toThrow('a ring node did not answer in time');
+  await expect(awaitAgreement(client, parts)).rejects.toThrow('a Cassandra node did not respond in time');
 });

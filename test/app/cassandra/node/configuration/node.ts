@@ -26,7 +26,7 @@ export const SMALL_NODE: CassandraNodeDescription = {
 /** Creates a secret in the same way as `keys init`. */
 export async function nodeSecret(address: string, now: number): Promise<NodeSecret> {
   const [nodes, clients] = await Promise.all([
-    createCa('picl-idp test ring nodes', now),
+    createCa('picl-idp test Cassandra nodes', now),
     createCa('picl-idp test ring clients', now),
   ]);
   const identity = { address, domainNames: ['ring-1.test.internal', 'ring.test.internal'] } as const;
