@@ -39,7 +39,7 @@ export async function readPositions(folder: string): Promise<readonly Position[]
       const state = parseState(await readFile(stateFile, 'utf8').catch(() => ''));
       if (state === undefined) return [];
       const { filename: segment, curr_offs: offset, set_back: isRewound = false } = state;
-      return [{ noteFile: stateFile, segment, offset, isRewound: isRewound }];
+      return [{ noteFile: stateFile, segment, offset, isRewound }];
     }),
   );
   return positions.flat();

@@ -100,9 +100,9 @@ test('an oversized body gets 413', async () => {
 });
 
 test('the request timeout defaults to 30 s and can be overridden', () => {
-  const secondsOf = (options: { requestMsMax?: number }) =>
+  const secondsOf = (options: { requestTimeoutMs?: number }) =>
     createHttpServer({ bodyBytesMax: 1, drainMs: 0, ...options }).server.requestTimeout / 1000;
-  expect([secondsOf({}), secondsOf({ requestMsMax: 120_000 })]).toEqual([30, 120]);
+  expect([secondsOf({}), secondsOf({ requestTimeoutMs: 120_000 })]).toEqual([30, 120]);
 });
 
 describe('the health check routes', () => {
