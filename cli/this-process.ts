@@ -15,7 +15,7 @@ export function processLabel(): string {
 }
 
 /** Prompts on the terminal. @returns the reply, or undefined if stdin is not a TTY. */
-export async function askOnTerminal(question: string): Promise<string | undefined> {
+export async function promptOnTerminal(question: string): Promise<string | undefined> {
   if (process.stdin.isTTY !== true) return undefined;
   // Prompt on stderr, to keep stdout machine-readable.
   const terminal = createInterface({ input: process.stdin, output: process.stderr });

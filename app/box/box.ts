@@ -119,11 +119,11 @@ export async function runBox({
       output.log.warn(`the HTTPS certificate was replaced: import ${certificate.authorityFile} into browsers again`);
     const slowStartMs = SLOW_START_MS[store];
     const slowStartTimer = setTimeout(
-      () => output.log.error({ readyMsMax: slowStartMs }, 'not ready yet; see the lines above'),
+      () => output.log.error({ readyTimeoutMs: slowStartMs }, 'not ready yet; see the lines above'),
       slowStartMs,
     );
     const extraCaFile = environment['NODE_EXTRA_CA_CERTS'];
-    const trustedFile = certificate && (await buildCaBundle(certificate, extraCaFile));
+    const caBundleFile = certificate && (await buildCaBundle(certificate, extraCaFile));
     const authorityFile = certificate?.authorityFile;
     const ca = authorityFile === undefined ? undefined : readFileSync(authorityFile, 'utf8');
     const context = {
@@ -133,7 +133,7 @@ export async function runBox({
       output,
       release,
       certificate,
-      trustedFile,
+      caBundleFile,
       keyring,
       ca,
       isStoragePortTaken,
@@ -204,7 +204,7 @@ interface StartContext {
   readonly output: Output;
   readonly release: string;
   readonly certificate: BoxCertificate | undefined;
-  readonly trustedFile: string | undefined;
+  readonly caBundleFile: string | undefined;
   /** The CA certificate that signed `certificate`, as PEM. */
   readonly ca: string | undefined;
   readonly keyring: SealingKeyring;
@@ -213,7 +213,7 @@ interface StartContext {
 
 /** Installs the shutdown handlers and starts all processes. Cassandra is ready before its clients start. */
 async function startAll(context: StartContext): Promise<BoxPlan> {
-  const { config, data, ports, output, release, certificate, trustedFile } = context;
+  const { config, data, ports, output, release, certificate, caBundleFile } = context;
   const children: Child[] = [];
   const shutdown = createShutdown(children, async () => {
     await output.ended();
@@ -223,7 +223,7 @@ async function startAll(context: StartContext): Promise<BoxPlan> {
   process.on('SIGINT', () => void shutdown.exit(0));
   const cassandra =
     config.BOX_STORE === 'cassandra' ? await bringUpCassandra(context, { children, ending: shutdown }) : undefined;
-  const plan = planBox(config, { ports, data, release, ring: cassandra, certificate, trustedFile });
+  const plan = planBox(config, { ports, data, release, ring: cassandra, certificate, caBundleFile });
   await migrateToCurrentUrl({ data, plan, log: output.log });
   const healthUrl = await startHealthServer(plan, context);
   // If a shutdown signal arrived during `migrateToCurrentUrl`, start nothing more and wait for the process to exit.

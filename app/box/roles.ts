@@ -69,12 +69,12 @@ interface PlanOptions {
   /** The HTTPS certificate, or undefined for plain HTTP. */
   readonly certificate?: BoxCertificate | undefined;
   /** Path of the CA bundle, which includes the CA of `certificate`. */
-  readonly trustedFile?: string | undefined;
+  readonly caBundleFile?: string | undefined;
 }
 
 export function planBox(
   config: BoxConfig,
-  { ports, data, release, ring, certificate, trustedFile }: PlanOptions,
+  { ports, data, release, ring, certificate, caBundleFile }: PlanOptions,
 ): BoxPlan {
   const scheme = certificate === undefined ? 'http' : 'https';
   const listenHost = listenHostOf(config);
@@ -106,7 +106,7 @@ export function planBox(
     config.BOX_TOKEN_URL ?? (config.BOX_PRODUCTION ? undefined : localUrl('tokenserver', ports.tokenserver));
   const hasStorage = ports.syncstorage !== 0 && node !== undefined;
   const storage = hasStorage ? { node, url: localUrl('syncstorage', ports.syncstorage) } : undefined;
-  const context = { config, ports, data, publicUrl, storage, ring, certificate, trustedFile };
+  const context = { config, ports, data, publicUrl, storage, ring, certificate, caBundleFile };
   return {
     publicUrl,
     mailUrl,
@@ -141,7 +141,7 @@ interface RoleContext {
   readonly storage: BuiltInStorage | undefined;
   readonly ring: CassandraConnection | undefined;
   readonly certificate: BoxCertificate | undefined;
-  readonly trustedFile: string | undefined;
+  readonly caBundleFile: string | undefined;
 }
 
 function tlsSettings(role: 'WEBHEAD' | 'TOKENSERVER' | 'SYNCSTORAGE', certificate: BoxCertificate | undefined) {
@@ -169,7 +169,7 @@ function keysignerSettings({ config, ports, data, publicUrl }: RoleContext) {
 }
 
 function dbwriterSettings(context: RoleContext) {
-  const { config, ports, data, publicUrl, storage, ring, trustedFile } = context;
+  const { config, ports, data, publicUrl, storage, ring, caBundleFile } = context;
   return {
     DBWRITER_PORT: ports.dbwriter,
     DBWRITER_URL: `http://${LOOPBACK}:${ports.dbwriter}`,
@@ -184,7 +184,7 @@ function dbwriterSettings(context: RoleContext) {
     DBWRITER_OPERATOR_SECRET: data.secrets.operatorToDbwriter,
     ...optional('DBWRITER_STORAGE_NODE', resolveStorageNode(config, ports.syncstorage)),
     ...optional('DBWRITER_STORAGE_URL', storage?.url),
-    ...(storage?.url.startsWith('https:') === true ? optional('NODE_EXTRA_CA_CERTS', trustedFile) : {}),
+    ...(storage?.url.startsWith('https:') === true ? optional('NODE_EXTRA_CA_CERTS', caBundleFile) : {}),
     ...optional('DBWRITER_STORAGE_SECRET', storage && data.secrets.dbwriterToSyncstorage),
     // Keep open sign-up from filling the disk.
     ...(config.BOX_PRODUCTION && storage ? { DBWRITER_STORAGE_NODE_CAPACITY: STORAGE_USERS_MAX } : {}),
@@ -254,13 +254,13 @@ function webheadSettings(
 }
 
 function tokenserverSettings(context: RoleContext, tokenUrl: string) {
-  const { config, ports, data, publicUrl, ring, certificate, trustedFile } = context;
+  const { config, ports, data, publicUrl, ring, certificate, caBundleFile } = context;
   return {
     TOKENSERVER_LISTEN_HOST: listenHostOf(config),
     TOKENSERVER_PORT: ports.tokenserver,
     ...tlsSettings('TOKENSERVER', certificate),
     // The token server fetches keys from the webhead, as any client would.
-    ...optional('NODE_EXTRA_CA_CERTS', trustedFile),
+    ...optional('NODE_EXTRA_CA_CERTS', caBundleFile),
     TOKENSERVER_PUBLIC_URL: tokenUrl,
     ...storeSettings('TOKENSERVER', { data, ring }),
     TOKENSERVER_DBWRITER_URL: `http://${LOOPBACK}:${ports.dbwriter}`,

@@ -17,18 +17,18 @@ export const FIREFOX_SYNC = { clientId: '5882386c6d801776', scope: SYNC_SCOPE };
 
 /** Returns the scenarios by name. `prepare` sends the setup request that fetches the service's public key. */
 export async function createAccountScenarios(accounts: Accounts, prepare: Timed) {
-  const { client, draw, signUp, fetchKb, readCode } = accounts;
+  const { client, pickAccount, signUp, fetchKb, readCode } = accounts;
   const { publicKey } = await makeBrowserIdKeyPair();
   const supportDocument = await prepare('support document', () => client.supportDocument());
   const issuer = importVerificationKey(serializedKeySchema.parse(supportDocument['public-key']));
   check(issuer !== undefined, 'the support document has no usable key');
 
   return {
-    poll: (timed) => timed('poll', () => checkEmailStatus(accounts, draw())),
+    poll: (timed) => timed('poll', () => checkEmailStatus(accounts, pickAccount())),
 
     certificate: (timed) =>
       timed('certificate', async () => {
-        const { uid, sessionToken } = draw();
+        const { uid, sessionToken } = pickAccount();
         const certificate = await client.signCertificate(sessionToken, {
           publicKey,
           durationMs: CERTIFICATE_LIFETIME_MS,
@@ -45,7 +45,7 @@ export async function createAccountScenarios(accounts: Accounts, prepare: Timed)
       }),
 
     login: async (timed) => {
-      const { email, authPW, uid, kB } = draw();
+      const { email, authPW, uid, kB } = pickAccount();
       const session = await timed('login', async () => {
         const newSession = await client.login({ email, password: authPW, keys: true, service: 'sync' });
         check(newSession.uid === uid && newSession.verified, 'the session is of another account, or unverified');
@@ -74,7 +74,7 @@ export async function createAccountScenarios(accounts: Accounts, prepare: Timed)
       await timed('keys', async () => check((await fetchKb(session)) !== kB, 'a password reset kept kB'));
     },
 
-    'oauth-token': (timed) => timed('oauth-token', () => fetchAccessToken(accounts, draw())),
+    'oauth-token': (timed) => timed('oauth-token', () => fetchAccessToken(accounts, pickAccount())),
   } satisfies Record<string, Scenario>;
 }
 

@@ -35,7 +35,7 @@ export interface Account {
 export interface Accounts {
   readonly client: AccountsClient;
   /** Returns a random existing account. Scenarios must not change its password. */
-  draw(): Account;
+  pickAccount(): Account;
   /** Creates an account, verifies its email address, and fetches its keys. */
   signUp(timed: Timed): Promise<Account>;
   fetchKb(session: Session | undefined): Promise<string>;
@@ -108,7 +108,7 @@ export async function prepareAccounts(plan: Plan, http: Http, prepare: Timed): P
       kB: kBOf(accountIndex),
     };
   };
-  return { client, draw: pickAccount, signUp, fetchKb, readCode };
+  return { client, pickAccount, signUp, fetchKb, readCode };
 }
 
 export function randomAuthPW(): string {

@@ -82,7 +82,7 @@ export async function createSyncScenarios(plan: Plan & { tokensUrl: string }, { 
   };
 
   const setupToken = await prepare('Sync token', () =>
-    fetchFirstToken(oauthCredentials(accounts, accounts.draw()), (_name, request) => request()),
+    fetchFirstToken(oauthCredentials(accounts, accounts.pickAccount()), (_name, request) => request()),
   );
   return {
     /** Requests a new account's first Sync token with OAuth, as Firefox does. */

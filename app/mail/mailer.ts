@@ -54,7 +54,7 @@ export interface Mailer {
 }
 
 export function openMailer({ transport, ...settings }: MailSettings & { transport: MailTransport }): Mailer {
-  const queue = createWorkQueue({ runningMax: SENDS_MAX, waitingMax: SENDS_WAITING_MAX, waitMsMax: SEND_TIMEOUT_MS });
+  const queue = createWorkQueue({ runningMax: SENDS_MAX, waitingMax: SENDS_WAITING_MAX, maxWaitMs: SEND_TIMEOUT_MS });
   return {
     send: async (mail, id) => {
       const rendered = renderMail(mail, { ...settings, id });

@@ -15,14 +15,14 @@ interface SesOptions {
   /** @default - the default configuration set of the sender's identity */
   readonly configurationSet?: string | undefined;
   /** @default 60,000 */
-  readonly attemptMsMax?: number;
+  readonly attemptTimeoutMs?: number;
 }
 
 /** Creates the transport, using the credentials of the instance role. */
 export async function openSesTransport({
   region,
   configurationSet,
-  attemptMsMax = ATTEMPT_TIMEOUT_MS,
+  attemptTimeoutMs = ATTEMPT_TIMEOUT_MS,
 }: SesOptions): Promise<MailTransport> {
   // Imported lazily, because the SDK uses more memory than the rest of a small service.
   const { default: ses } = await import('@aws-sdk/client-sesv2');
@@ -32,7 +32,7 @@ export async function openSesTransport({
     maxAttempts: ATTEMPTS_MAX,
     requestHandler: {
       connectionTimeout: CONNECT_TIMEOUT_MS,
-      requestTimeout: attemptMsMax,
+      requestTimeout: attemptTimeoutMs,
       throwOnRequestTimeout: true,
     },
   });

@@ -1,8 +1,8 @@
 /** Timeouts and request coalescing for calls that are expensive, slow or may hang. */
 
 /** The call did not return in time. */
-class AskTimedOut extends Error {
-  override readonly name = 'AskTimedOut';
+class CallTimedOut extends Error {
+  override readonly name = 'CallTimedOut';
 }
 
 /**
@@ -44,11 +44,11 @@ export function singleFlight<Result>(timeoutMs: number, call: () => Promise<Resu
   };
 }
 
-/** Rejects with AskTimedOut if `promise` does not settle in time. */
+/** Rejects with CallTimedOut if `promise` does not settle in time. */
 export function withTimeout<Value>(promise: Promise<Value>, timeoutMs: number): Promise<Value> {
   // This allocates one promise. Promise.race and finally would add five to every Cassandra read.
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => reject(new AskTimedOut(`no response within ${timeoutMs} ms`)), timeoutMs);
+    const timer = setTimeout(() => reject(new CallTimedOut(`no response within ${timeoutMs} ms`)), timeoutMs);
     promise.then(
       (value) => {
         clearTimeout(timer);

@@ -32,13 +32,13 @@ interface WorkQueueOptions {
   /** @default waitingMax */
   readonly waitingPerClientMax?: number;
   /** A job is rejected after waiting this long. */
-  readonly waitMsMax: number;
+  readonly maxWaitMs: number;
 }
 
 type Job = PromiseWithResolvers<void>;
 
 export function createWorkQueue(options: WorkQueueOptions): WorkQueue {
-  const { runningMax, waitingMax, waitingPerClientMax = waitingMax, waitMsMax } = options;
+  const { runningMax, waitingMax, waitingPerClientMax = waitingMax, maxWaitMs } = options;
   /** Waiting jobs by client. The map's order is the order in which clients are served; no list is empty. */
   const queues = new Map<string | undefined, Job[]>();
   let waiting = 0;
@@ -87,7 +87,7 @@ export function createWorkQueue(options: WorkQueueOptions): WorkQueue {
     const cancel = (reason: string) => {
       if (remove(client, job)) job.reject(new QueueFull(reason));
     };
-    const timer = setTimeout(() => cancel(`waited ${waitMsMax} ms`), waitMsMax);
+    const timer = setTimeout(() => cancel(`waited ${maxWaitMs} ms`), maxWaitMs);
     const onAbort = () => cancel('the job was aborted');
     signal?.addEventListener('abort', onAbort, { once: true });
     const jobs = queues.get(client) ?? [];

@@ -34,7 +34,7 @@ interface LazyStoreOptions {
   readonly now: () => number;
   readonly log: Log;
   /** Cap on the exponential backoff. Raise it for stores that are expensive to open. @default 250 */
-  readonly retryMsMax?: number;
+  readonly maxBackoffMs?: number;
 }
 
 /**
@@ -43,7 +43,7 @@ interface LazyStoreOptions {
  */
 export function createLazyStore<Store extends Closable>(
   open: () => Promise<Store>,
-  { now, log, retryMsMax = RETRY_MS }: LazyStoreOptions,
+  { now, log, maxBackoffMs = RETRY_MS }: LazyStoreOptions,
 ): Store {
   let opened: Store | undefined;
   let opening: Promise<Store> | undefined;
@@ -57,7 +57,7 @@ export function createLazyStore<Store extends Closable>(
       return opened;
     } catch (error) {
       const hasFailedBefore = lastFailure.at !== Number.NEGATIVE_INFINITY;
-      const retryMs = hasFailedBefore ? Math.min(retryMsMax, 2 * lastFailure.retryMs) : lastFailure.retryMs;
+      const retryMs = hasFailedBefore ? Math.min(maxBackoffMs, 2 * lastFailure.retryMs) : lastFailure.retryMs;
       lastFailure = { at: now(), retryMs, refusal: toOpenError(error) };
       if (mayLog()) log.error({ err: error }, 'the store cannot be opened');
       throw lastFailure.refusal;

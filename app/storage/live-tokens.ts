@@ -16,7 +16,7 @@ export interface LiveToken<Token> {
  */
 export function liveSession(
   stored: TokenWithAccount<SessionRecord> | undefined,
-  options: { now: number; idleMsMax: number },
+  options: { now: number; maxIdleMs: number },
 ): LiveToken<SessionRecord> | undefined {
   return stored?.token.clientId === null ? liveCredential(stored, options) : undefined;
 }
@@ -24,7 +24,7 @@ export function liveSession(
 /** Like {@link liveSession}, but accepts only refresh tokens. */
 export function liveRefreshToken(
   stored: TokenWithAccount<SessionRecord> | undefined,
-  options: { now: number; idleMsMax: number },
+  options: { now: number; maxIdleMs: number },
 ): LiveToken<RefreshTokenRecord> | undefined {
   const live = liveCredential(stored, options);
   return live !== undefined && isRefreshToken(live.token) ? { ...live, token: live.token } : undefined;
@@ -33,7 +33,7 @@ export function liveRefreshToken(
 /** Accepts only refresh tokens with a Sync scope, which lets their client act as a device of the account. */
 export function liveDeviceToken(
   stored: TokenWithAccount<SessionRecord> | undefined,
-  options: { now: number; idleMsMax: number },
+  options: { now: number; maxIdleMs: number },
 ): LiveToken<RefreshTokenRecord> | undefined {
   const live = liveRefreshToken(stored, options);
   return live?.token.scope.split(' ').some((scope) => SYNC_SCOPES.includes(scope)) === true ? live : undefined;
@@ -42,7 +42,7 @@ export function liveDeviceToken(
 /** Accepts both sessions and refresh tokens. */
 export function liveCredential(
   stored: TokenWithAccount<SessionRecord> | undefined,
-  options: { now: number; idleMsMax: number },
+  options: { now: number; maxIdleMs: number },
 ): LiveToken<SessionRecord> | undefined {
   if (stored === undefined || isSessionIdle(stored.token, options)) return undefined;
   return liveToken(stored);

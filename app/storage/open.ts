@@ -36,7 +36,7 @@ export function openReader({ settings, now, log }: OpenReaderOptions): AccountRe
         return createCassandraReader(await connectCassandra({ settings, now, log }));
     }
   };
-  return createLazyStore(open, { now, log, retryMsMax: MAX_BACKOFF_MS[settings.STORE] });
+  return createLazyStore(open, { now, log, maxBackoffMs: MAX_BACKOFF_MS[settings.STORE] });
 }
 
 /** Opens an assignment reader for token servers, like {@link openReader}. */
@@ -49,7 +49,7 @@ export function openAssignmentReader({ settings, now, log }: OpenReaderOptions):
         return createCassandraAssignmentReader({ ...(await connectCassandra({ settings, now, log })), now });
     }
   };
-  return createLazyStore(open, { now, log, retryMsMax: MAX_BACKOFF_MS[settings.STORE] });
+  return createLazyStore(open, { now, log, maxBackoffMs: MAX_BACKOFF_MS[settings.STORE] });
 }
 
 interface OpenStoreOptions extends OpenReaderOptions {
@@ -79,7 +79,7 @@ export function openStore({ settings, migrate, now, log, ...options }: OpenStore
         });
     }
   };
-  return createLazyStore(open, { now, log, retryMsMax: MAX_BACKOFF_MS[settings.STORE] });
+  return createLazyStore(open, { now, log, maxBackoffMs: MAX_BACKOFF_MS[settings.STORE] });
 }
 
 async function openSqliteStore(

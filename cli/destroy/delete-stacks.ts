@@ -37,7 +37,7 @@ interface Progress {
   state: 'waiting' | 'going' | 'gone' | 'left';
   attempts: number;
   /** Time of the first delete request. */
-  askedAt: number;
+  firstRequestedAt: number;
   /** Time of the latest delete request. */
   lastRequestedAt: number;
   /** Set once the stack is found. A deleted stack can be described only by its ARN. */
@@ -54,7 +54,7 @@ export async function deleteStacks({ stacks, log, sleep, now }: DeleteOptions): 
     stack,
     state: 'waiting',
     attempts: 0,
-    askedAt: 0,
+    firstRequestedAt: 0,
     lastRequestedAt: 0,
     arn: undefined,
   }));
@@ -106,7 +106,7 @@ async function startDeletion(
     log(`${name}: does not exist`);
     return;
   }
-  if (progress.attempts === 0) progress.askedAt = now();
+  if (progress.attempts === 0) progress.firstRequestedAt = now();
   await removeGuardDutyResources(progress.stack, { cloudFormation: client, log, sleep });
   progress.arn = deployed.arn;
   progress.lastRequestedAt = now();
@@ -124,7 +124,7 @@ async function pollDeletion(progress: Progress, client: CloudFormationClient, { 
   if (progress.state !== 'going') return;
   const { name } = progress.stack;
   const deployed = await describeStack(client, progress.arn ?? name);
-  const seconds = Math.round((now() - progress.askedAt) / 1000);
+  const seconds = Math.round((now() - progress.firstRequestedAt) / 1000);
   if (deployed === undefined || deployed.status === 'DELETE_COMPLETE') {
     progress.state = 'gone';
     log(`${name}: deleted after ${seconds} s`);
@@ -133,7 +133,7 @@ async function pollDeletion(progress: Progress, client: CloudFormationClient, { 
   } else if (!deployed.status.startsWith('DELETE_') && now() - progress.lastRequestedAt > START_TIMEOUT_MS) {
     // CloudFormation accepts the request, then cancels it if another stack imports one of the exports.
     recordFailure(progress, log, deployed.reason || `it is still ${deployed.status}`);
-  } else if (now() - progress.askedAt > DELETE_TIMEOUT_MS) {
+  } else if (now() - progress.firstRequestedAt > DELETE_TIMEOUT_MS) {
     progress.state = 'left';
     log(`${name}: not deleted, still ${deployed.status} after ${seconds} s`);
   }

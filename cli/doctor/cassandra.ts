@@ -196,12 +196,12 @@ async function checkUnexpectedRoles(session: CqlSession, logins: CassandraLogins
 
 async function checkSchemaState(
   session: CqlSession,
-  { plan, named: targetArgs }: ClusterTarget,
+  { plan, cliArguments: targetArgs }: ClusterTarget,
 ): Promise<readonly Finding[]> {
   const subject = 'ring schema';
   const addresses = plan.nodes.map(({ address }) => address);
   const disagreement = await schemaDisagreement(session, addresses);
-  const remedy = `running nodes agree within seconds: start any that are down, then restart any that still disagree: ${rollCommand({ named: targetArgs })}`;
+  const remedy = `running nodes agree within seconds: start any that are down, then restart any that still disagree: ${rollCommand({ cliArguments: targetArgs })}`;
   const disagreementFindings: readonly Finding[] =
     disagreement === undefined
       ? []

@@ -22,7 +22,7 @@ export async function checkNodeHeartbeats(session: CqlSession, target: ClusterTa
  */
 export async function downNodesFinding(
   downNodes: readonly PlannedNode[],
-  target: Pick<ClusterTarget, 'named' | 'plan' | 'openHosts'>,
+  target: Pick<ClusterTarget, 'cliArguments' | 'plan' | 'openHosts'>,
 ): Promise<Finding> {
   const downtimesMs = await readDowntimes(
     target,
@@ -54,7 +54,7 @@ async function readDowntimes(
   liveNodes: readonly PlannedNode[],
 ): Promise<ReadonlyMap<string, number>> {
   const hosts = openHosts();
-  const statuses = await Promise.all(liveNodes.map((node) => hosts.ask(node, 'status').catch(() => undefined)));
+  const statuses = await Promise.all(liveNodes.map((node) => hosts.runCommand(node, 'status').catch(() => undefined)));
   await hosts.close();
   const longest = new Map<string, number>();
   for (const [address, ms] of statuses.flatMap((status) => Object.entries(status?.awayMs ?? {}))) {

@@ -5,15 +5,15 @@ import type { ClusterTarget } from '../cassandra/cluster/target.ts';
 import type { Finding } from './finding.ts';
 
 export async function checkRepairs({
-  named: targetArgs,
+  cliArguments: targetArgs,
   plan,
   openHosts,
-}: Pick<ClusterTarget, 'named' | 'plan' | 'openHosts'>): Promise<Finding> {
+}: Pick<ClusterTarget, 'cliArguments' | 'plan' | 'openHosts'>): Promise<Finding> {
   const subject = 'ring repairs';
   const hosts = openHosts();
   const reports = await Promise.all(
     plan.nodes.map(async ({ name, ...node }) => {
-      const overview = await hosts.ask({ name, ...node }, 'overview').catch(() => undefined);
+      const overview = await hosts.runCommand({ name, ...node }, 'overview').catch(() => undefined);
       // `days` is the age of the node's last repair.
       return { name, days: overview?.repairs?.days };
     }),

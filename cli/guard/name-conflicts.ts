@@ -67,7 +67,7 @@ function isDeployedBefore(name: string, { dependencies }: AssembledStack, after:
 function nameConflictRefusal(
   entry: StackResource,
   oldResource: StackResource,
-  { called: label, isOverwritten }: TakenName,
+  { label, isOverwritten }: TakenName,
 ): Refusal {
   const resource = keyOf(entry);
   const commonFields =

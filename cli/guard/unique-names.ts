@@ -16,7 +16,7 @@ import type { ValueResolver } from '../topology/values.ts';
 
 interface UniqueConstraint {
   /** The label used in messages. */
-  readonly called: string;
+  readonly label: string;
   /** The properties that together must be unique. */
   readonly keyProperties: readonly string[];
   /** A list property whose items must each be unique. */
@@ -27,9 +27,9 @@ interface UniqueConstraint {
   readonly isOverwritten?: true;
 }
 
-const uniqueName = (...keyProperties: readonly string[]): UniqueConstraint => ({ called: 'name', keyProperties });
+const uniqueName = (...keyProperties: readonly string[]): UniqueConstraint => ({ label: 'name', keyProperties });
 const overwritingConstraint = (label: string, property: string, isList = false): UniqueConstraint => ({
-  called: label,
+  label,
   ...(isList ? { keyProperties: [], listProperty: property } : { keyProperties: [property] }),
   isOverwritten: true,
 });
@@ -44,28 +44,28 @@ const CONSTRAINTS: Readonly<Record<string, UniqueConstraint | readonly UniqueCon
   'AWS::CloudWatch::Alarm': uniqueName('AlarmName'),
   'AWS::CloudWatch::Dashboard': uniqueName('DashboardName'),
   'AWS::EC2::FlowLog': {
-    called: 'destination',
+    label: 'destination',
     keyProperties: ['ResourceId', 'TrafficType', 'LogGroupName', 'LogDestination'],
   },
-  'AWS::EC2::NetworkInterface': { called: 'address', keyProperties: ['SubnetId', 'PrivateIpAddress'] },
-  'AWS::EC2::Route': { called: 'destination', keyProperties: ['RouteTableId', 'DestinationCidrBlock'] },
-  'AWS::EC2::SecurityGroupEgress': { called: 'rule', keyProperties: securityGroupRuleKey('Destination') },
-  'AWS::EC2::SecurityGroupIngress': { called: 'rule', keyProperties: securityGroupRuleKey('Source') },
-  'AWS::EC2::Subnet': { called: 'range', keyProperties: ['VpcId', 'CidrBlock'] },
-  'AWS::EC2::SubnetCidrReservation': { called: 'range', keyProperties: ['SubnetId', 'Cidr'] },
-  'AWS::EC2::SubnetRouteTableAssociation': { called: 'subnet', keyProperties: ['SubnetId'] },
+  'AWS::EC2::NetworkInterface': { label: 'address', keyProperties: ['SubnetId', 'PrivateIpAddress'] },
+  'AWS::EC2::Route': { label: 'destination', keyProperties: ['RouteTableId', 'DestinationCidrBlock'] },
+  'AWS::EC2::SecurityGroupEgress': { label: 'rule', keyProperties: securityGroupRuleKey('Destination') },
+  'AWS::EC2::SecurityGroupIngress': { label: 'rule', keyProperties: securityGroupRuleKey('Source') },
+  'AWS::EC2::Subnet': { label: 'range', keyProperties: ['VpcId', 'CidrBlock'] },
+  'AWS::EC2::SubnetCidrReservation': { label: 'range', keyProperties: ['SubnetId', 'Cidr'] },
+  'AWS::EC2::SubnetRouteTableAssociation': { label: 'subnet', keyProperties: ['SubnetId'] },
   'AWS::EC2::VPCEndpoint': [
     {
-      called: 'private DNS name',
+      label: 'private DNS name',
       keyProperties: ['VpcId', 'ServiceName'],
       appliesTo: ({ PrivateDnsEnabled: isPrivate }) => isPrivate === true,
     },
-    { called: 'route', keyProperties: ['ServiceName'], listProperty: 'RouteTableIds' },
+    { label: 'route', keyProperties: ['ServiceName'], listProperty: 'RouteTableIds' },
   ],
-  'AWS::EC2::VPCGatewayAttachment': { called: 'network', keyProperties: ['VpcId'] },
-  'AWS::EC2::VPCPeeringConnection': { called: 'pair of VPCs', keyProperties: ['VpcId', 'PeerVpcId'] },
-  'AWS::ElasticLoadBalancingV2::Listener': { called: 'port', keyProperties: ['LoadBalancerArn', 'Port'] },
-  'AWS::ElasticLoadBalancingV2::ListenerRule': { called: 'priority', keyProperties: ['ListenerArn', 'Priority'] },
+  'AWS::EC2::VPCGatewayAttachment': { label: 'network', keyProperties: ['VpcId'] },
+  'AWS::EC2::VPCPeeringConnection': { label: 'pair of VPCs', keyProperties: ['VpcId', 'PeerVpcId'] },
+  'AWS::ElasticLoadBalancingV2::Listener': { label: 'port', keyProperties: ['LoadBalancerArn', 'Port'] },
+  'AWS::ElasticLoadBalancingV2::ListenerRule': { label: 'priority', keyProperties: ['ListenerArn', 'Priority'] },
   'AWS::ImageBuilder::DistributionConfiguration': uniqueName('Name'),
   'AWS::ImageBuilder::ImagePipeline': uniqueName('Name'),
   'AWS::ImageBuilder::InfrastructureConfiguration': uniqueName('Name'),
@@ -76,7 +76,7 @@ const CONSTRAINTS: Readonly<Record<string, UniqueConstraint | readonly UniqueCon
   'AWS::OpenSearchService::Domain': uniqueName('DomainName'),
   'AWS::Route53::RecordSet': uniqueName('HostedZoneId', 'Name', 'Type', 'SetIdentifier'),
   'AWS::S3::Bucket': uniqueName('BucketName'),
-  'AWS::S3::BucketPolicy': { called: 'bucket', keyProperties: ['Bucket'] },
+  'AWS::S3::BucketPolicy': { label: 'bucket', keyProperties: ['Bucket'] },
   'AWS::SES::ConfigurationSet': uniqueName('Name'),
   'AWS::SES::EmailIdentity': uniqueName('EmailIdentity'),
   'AWS::SNS::Topic': uniqueName('TopicName'),
@@ -87,7 +87,7 @@ const CONSTRAINTS: Readonly<Record<string, UniqueConstraint | readonly UniqueCon
   'AWS::Scheduler::ScheduleGroup': uniqueName('Name'),
   'AWS::SecretsManager::Secret': uniqueName('Name'),
   'AWS::WAFv2::IPSet': uniqueName('Name', 'Scope'),
-  'AWS::WAFv2::LoggingConfiguration': { called: 'firewall', keyProperties: ['ResourceArn'] },
+  'AWS::WAFv2::LoggingConfiguration': { label: 'firewall', keyProperties: ['ResourceArn'] },
   'AWS::WAFv2::WebACL': uniqueName('Name', 'Scope'),
   'AWS::WAFv2::WebACLAssociation': overwritingConstraint('load balancer', 'ResourceArn'),
 };
@@ -101,7 +101,7 @@ const HASH_MASK = '<hash>';
 export const NAMED_TYPES = Object.keys(CONSTRAINTS);
 
 /** A unique name that a resource occupies in one account and region. */
-export interface TakenName extends Pick<UniqueConstraint, 'called' | 'isOverwritten'> {
+export interface TakenName extends Pick<UniqueConstraint, 'label' | 'isOverwritten'> {
   /** Equal for two resources that cannot coexist. */
   readonly key: string;
 }
@@ -122,11 +122,11 @@ export function takenNames(entry: StackResource, values: ValueResolver): readonl
 
 function constraintsFor(type: string): readonly UniqueConstraint[] {
   const constraints = CONSTRAINTS[type] ?? [];
-  return 'called' in constraints ? [constraints] : constraints;
+  return 'label' in constraints ? [constraints] : constraints;
 }
 
 function buildUniqueKeys(
-  { called: label, keyProperties, listProperty, appliesTo }: UniqueConstraint,
+  { label, keyProperties, listProperty, appliesTo }: UniqueConstraint,
   entry: StackResource,
   values: ValueResolver,
 ): readonly string[] {

@@ -74,7 +74,7 @@ export interface RenewedPassword {
 
 interface PasswordRotationDeps {
   readonly store: SecretStore;
-  readonly target: Pick<ClusterTarget, 'contact' | 'login' | 'named'>;
+  readonly target: Pick<ClusterTarget, 'contact' | 'login' | 'cliArguments'>;
   readonly open: OpenCqlSession;
   readonly dryRun: boolean;
   /** Called with each secret's outcome as soon as it is known. */

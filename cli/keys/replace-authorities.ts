@@ -57,7 +57,7 @@ export async function runCaRotationStep(
       ...{ secrets, store, environment, startedBefore, now: Date.now },
       loadedCertificates: async (nodeName) => {
         const node = cluster.plan.nodes.find((candidate) => candidate.name === nodeName);
-        return node === undefined ? undefined : hosts.ask(node, 'certificates');
+        return node === undefined ? undefined : hosts.runCommand(node, 'certificates');
       },
       pendingPasswords: async () => {
         const pendingRoles = await rolesWithPendingPassword({ target: cluster, open: openCqlSession });

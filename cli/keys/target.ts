@@ -12,7 +12,7 @@ import { openSecretStore, type SecretStore } from './secret-store.ts';
 
 export interface KeysTarget {
   /** The target as command-line arguments: `prod` or `--ring FILE`. */
-  readonly named: string;
+  readonly cliArguments: string;
   /** Used in the CAs' common names. */
   readonly environment: string;
   readonly secrets: readonly DeclaredSecret[];
@@ -31,7 +31,7 @@ export function environmentKeysTarget(environment: Environment): KeysTarget {
       `environment: got ${name}, expected a two-region environment; a single instance generates its own secrets`,
     );
   return {
-    named: name,
+    cliArguments: name,
     environment: name,
     secrets,
     openStore: async () => {
@@ -49,7 +49,7 @@ function clusterFileKeysTarget(file: string): KeysTarget {
   // The witness is the optional tie-breaking Cassandra node in a third region.
   const nodes = [...regions, ...(witness === undefined ? [] : [witness])].flatMap((region) => region.nodes);
   return {
-    named: `--ring ${file}`,
+    cliArguments: `--ring ${file}`,
     environment: CLUSTER_FILE_ENVIRONMENT,
     secrets: clusterSecrets(nodes),
     openStore: async () => openFileStore(secretsFolder),

@@ -39,14 +39,14 @@ const REMOVED_STACK_NOTE = 'cdk deploy does not delete stacks that were removed 
  * unchanged.
  */
 export function deploySteps(name: string, context: DeployContext): readonly DeployStep[] {
-  const { comparison, sources, isBaked, base } = context;
+  const { comparison, sources, bakesImages, base } = context;
   const stackSets = filterByEnvironment(comparison, name);
   const { before, after } = stackSets;
   const stacks = comparison.changes.stacks.flatMap(
     ({ stack }) => after.find((candidate) => candidate.name === stack) ?? [],
   );
   const removedStacks = before.filter((stack) => !after.some((candidate) => candidate.name === stack.name));
-  if (stacks.length + removedStacks.length === 0 && !isBaked)
+  if (stacks.length + removedStacks.length === 0 && !bakesImages)
     return hasOpenSearchSetupChange(after, sources) ? [logsInitStep(name)] : [];
   if (after.length === 0) return removalSteps(name, before, base);
   return [
@@ -100,7 +100,7 @@ function firstDeploySteps(
 }
 
 function updateSteps(name: string, change: EnvironmentChange, context: DeployContext): readonly DeployStep[] {
-  const { comparison, isBaked, migrations, base } = context;
+  const { comparison, bakesImages, migrations, base } = context;
   const { after, removedStacks } = change;
   // The bake changes the AMI id in every stack that still has a placeholder.
   const stacks = after.filter((stack) => change.stacks.includes(stack) || needsBake([stack]));
@@ -109,7 +109,7 @@ function updateSteps(name: string, change: EnvironmentChange, context: DeployCon
   const order = refusals.some(({ isMatterOfOrder }) => isMatterOfOrder) ? deployOrder(change) : undefined;
   const toDeploy = after.filter((stack) => stacks.includes(stack) || recreated.includes(stack));
   const checkNote = postDeployCheck(after);
-  const bakingSteps = isBaked ? [bakingStep(name, checkNote)] : [];
+  const bakingSteps = bakesImages ? [bakingStep(name, checkNote)] : [];
   const joinSteps = cassandraJoinSteps(name, change);
   // New Cassandra nodes must join before the services are deployed in two cases:
   // - Migrations are pending. `cluster migrate` runs before the services are deployed, and needs all planned nodes up.
@@ -136,7 +136,7 @@ function updateSteps(name: string, change: EnvironmentChange, context: DeployCon
         ]),
     ...(order === undefined
       ? [
-          ...(isBaked ? bakingSteps : regionSteps(name, toDeploy, { machines: context.machines, look: checkNote })),
+          ...(bakesImages ? bakingSteps : regionSteps(name, toDeploy, { machines: context.machines, look: checkNote })),
           ...removedStackSteps(removedStacks),
         ]
       : [...orderSteps(order, { waiting: toDeploy, all: after }), ...bakingSteps]),

@@ -30,7 +30,7 @@ export interface DeployContext {
   readonly machines: readonly InstanceChange[];
   readonly sources: SourceChanges;
   /** Whether the deploy bakes (builds) new AMIs because the application code changed. Templates do not show this. */
-  readonly isBaked: boolean;
+  readonly bakesImages: boolean;
   /** The Cassandra migrations that the new services need. */
   readonly migrations: readonly string[];
   /** The base commit. */
@@ -97,11 +97,12 @@ export function cassandraRestartSteps(
   stackSets: BeforeAfter,
   context: DeployContext,
 ): readonly DeployStep[] {
-  const { isBaked, sources } = context;
+  const { bakesImages, sources } = context;
   const nodesToReplace = diffCassandraNodes(stackSets)
     .kept.filter(({ old: oldNode, now: newNode }) => !isFirstBake(imageOf(oldNode.launch), imageOf(newNode.launch)))
     .filter(
-      ({ old: oldNode, now: newNode }) => isBaked || !isDeepStrictEqual(launchDataOf(oldNode), launchDataOf(newNode)),
+      ({ old: oldNode, now: newNode }) =>
+        bakesImages || !isDeepStrictEqual(launchDataOf(oldNode), launchDataOf(newNode)),
     );
   if (nodesToReplace.length === 0) return [];
   const isUpgrade = nodesToReplace.some(({ old: oldNode, now: newNode }) => {

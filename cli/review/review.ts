@@ -112,7 +112,7 @@ export function reviewChange(base: string, comparison: Comparison, sources: Sour
       comparison: deployable,
       machines,
       sources,
-      isBaked: bakingEnvironments.includes(name),
+      bakesImages: bakingEnvironments.includes(name),
       migrations,
       base,
     };

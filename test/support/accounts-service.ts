@@ -156,7 +156,7 @@ async function startKeysigner(domain: string, now: () => number) {
       tokenKeys: keys,
       issuer: PUBLIC_URL,
       domain,
-      durationMsMax: 86_400_000,
+      maxDurationMs: 86_400_000,
       url,
       webheadSecrets: PAIR,
       perUid: createRateLimit({ burst: 1000, perMinute: 1000, keysMax: 1000, now: Date.now }),

@@ -50,9 +50,9 @@ interface TestBoxOptions {
   /** Stores data on a tmpfs, for tests that tolerate no 503. A busy disk can stall a write beyond the call timeout. */
   readonly isInMemory?: boolean;
   /** @default 60,000 */
-  readonly readyMsMax?: number;
+  readonly readyTimeoutMs?: number;
   /** @default 40,000 */
-  readonly stopMsMax?: number;
+  readonly stopTimeoutMs?: number;
 }
 
 export async function startBox(options: TestBoxOptions = {}): Promise<TestBox> {
@@ -60,8 +60,8 @@ export async function startBox(options: TestBoxOptions = {}): Promise<TestBox> {
     parameters = [],
     variables,
     dataFolder,
-    readyMsMax = READY_TIMEOUT_MS,
-    stopMsMax = STOP_TIMEOUT_MS,
+    readyTimeoutMs = READY_TIMEOUT_MS,
+    stopTimeoutMs = STOP_TIMEOUT_MS,
   } = options;
   const folder = dataFolder ?? (await mkdtemp(join(options.isInMemory ? memoryTmpdir() : tmpdir(), 'picl-idp-test-')));
   const args = variables === undefined ? ['--data', folder, '--port', '0', '--mail-port', '0', ...parameters] : [];
@@ -79,7 +79,7 @@ export async function startBox(options: TestBoxOptions = {}): Promise<TestBox> {
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
     output.all += text;
   });
-  if (!(await becomesReady(child, () => READY.test(output.out), readyMsMax))) {
+  if (!(await becomesReady(child, () => READY.test(output.out), readyTimeoutMs))) {
     child.kill('SIGKILL');
     throw new Error(`the box did not become ready:\n${output.all}`);
   }
@@ -104,12 +104,12 @@ export async function startBox(options: TestBoxOptions = {}): Promise<TestBox> {
     logs: () => output.all,
     processes: () => descendantProcesses(child.pid ?? 0),
     stop: async ({ keepData = false, signal = 'SIGTERM' } = {}) => {
-      const code = await stopProcess(child, signal, stopMsMax);
+      const code = await stopProcess(child, signal, stopTimeoutMs);
       if (!keepData) await rm(folder, { recursive: true, force: true });
       return code;
     },
     kill: async () => {
-      await stopProcess(child, 'SIGKILL', stopMsMax);
+      await stopProcess(child, 'SIGKILL', stopTimeoutMs);
     },
   };
 }

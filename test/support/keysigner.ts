@@ -36,7 +36,7 @@ export function keysignerServer(
     tokenKeys: keys,
     issuer: 'https://accounts.example:9000',
     domain: 'accounts.example:9000',
-    durationMsMax: 21_600_000,
+    maxDurationMs: 21_600_000,
     url: KEYSIGNER_ORIGIN,
     webheadSecrets: { current: SECRET, previous: PREVIOUS_SECRET },
     perUid: limitOf(1000),

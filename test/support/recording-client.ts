@@ -59,9 +59,9 @@ export function recordingClient(client: CassandraClient): RecordingClient {
         record(cql, 'write', parameters);
         return track(client.write(cql, parameters));
       },
-      decide: (cql, parameters, scope) => {
+      executeSerial: (cql, parameters, scope) => {
         record(cql, scope === 'world' ? 'world-decision' : 'regional-decision', parameters);
-        return track(client.decide(cql, parameters, scope));
+        return track(client.executeSerial(cql, parameters, scope));
       },
     },
     count: () => recorded.length,

@@ -9,9 +9,9 @@ const RETRY_EVERY_MS = 100;
 export async function until(
   what: string,
   condition: () => boolean | Promise<boolean>,
-  { msMax = WAIT_TIMEOUT_MS, everyMs = POLL_EVERY_MS } = {},
+  { timeoutMs = WAIT_TIMEOUT_MS, everyMs = POLL_EVERY_MS } = {},
 ): Promise<void> {
-  const deadline = Date.now() + msMax;
+  const deadline = Date.now() + timeoutMs;
   while (!(await condition())) {
     if (Date.now() > deadline) throw new Error(`timed out waiting for ${what}`);
     await new Promise((resolve) => setTimeout(resolve, everyMs));
@@ -21,9 +21,9 @@ export async function until(
 /** Retries `attempt` until it does not throw, and returns its result. @throws its last error on timeout. */
 export async function eventually<Value>(
   attempt: () => Value | Promise<Value>,
-  { msMax = WAIT_TIMEOUT_MS, everyMs = RETRY_EVERY_MS } = {},
+  { timeoutMs = WAIT_TIMEOUT_MS, everyMs = RETRY_EVERY_MS } = {},
 ): Promise<Value> {
-  const deadline = Date.now() + msMax;
+  const deadline = Date.now() + timeoutMs;
   for (;;) {
     try {
       return await attempt();

@@ -47,7 +47,7 @@ export async function withRunContext<Result>(
     interrupted.throwIfAborted();
     const context = {
       signal: runController.signal,
-      say: log,
+      log,
       progress,
       defer: (cleanup) => void cleanups.push(cleanup),
     } satisfies RunContext;

@@ -20,7 +20,7 @@ export type InjectedFault = LoadTestResult['faults'][number];
 interface FaultDeps {
   /** Resolves when the fault is active. For `deploy`, it resolves when the deploy has finished. */
   readonly inject: (name: FaultName) => Promise<void>;
-  readonly say: (line: string) => void;
+  readonly log: (line: string) => void;
   /** Aborted when the load has ended. */
   readonly signal: AbortSignal;
 }
@@ -33,13 +33,13 @@ interface FaultDeps {
 export async function injectFaults(
   planned: readonly PlannedFault[],
   startsAt: number,
-  { inject, say, signal }: FaultDeps,
+  { inject, log, signal }: FaultDeps,
 ): Promise<readonly InjectedFault[]> {
   const elapsedSeconds = () => (Date.now() - startsAt) / 1000;
   const faults: { name: FaultName; startsAt: number; endsAt: number | null }[] = [];
   const injectOne = async ({ name, atSeconds }: PlannedFault) => {
     await sleep(Math.max(0, 1000 * (atSeconds - elapsedSeconds())), undefined, { signal });
-    say(`injecting ${name}`);
+    log(`injecting ${name}`);
     const fault = { name, startsAt: elapsedSeconds(), endsAt: null };
     if (name !== 'heal') faults.push(fault);
     await inject(name);

@@ -46,7 +46,7 @@ export async function runLoadTest(target: Target, options: RunOptions, context: 
   const accounts = options.accounts ?? Math.min(target.accountsMax, Math.max(ACCOUNTS_MIN, scaledAccountCount));
   const processes = Math.ceil(Math.max(...steps.map(({ rates }) => totalRate(rates))) / RATE_PER_PROCESS);
 
-  context.say(`${target.name}: profile ${profile} for ${formatDuration(seconds)} at scale ${scale}`);
+  context.log(`${target.name}: profile ${profile} for ${formatDuration(seconds)} at scale ${scale}`);
   const cost = await priceProduction();
   const runningTarget = await target.open({ accounts, processes, seconds }, context);
   const observed = await applyLoad(runningTarget, { steps, sliceSeconds, seconds, faults }, context);
@@ -101,7 +101,7 @@ function checkFaults(target: Target, faults: readonly PlannedFault[], seconds: n
 
 async function applyLoad(runningTarget: RunningTarget, schedule: Schedule, context: RunContext) {
   const { steps, sliceSeconds, seconds } = schedule;
-  const { say, progress } = context;
+  const { log, progress } = context;
   const startsAt = Date.now() + 1000 * runningTarget.startupSeconds;
   const measurements = createMeasurements(sliceSeconds);
   const ready = new Map<string, ReadyLine>();
@@ -115,16 +115,16 @@ async function applyLoad(runningTarget: RunningTarget, schedule: Schedule, conte
   const warnAndReturn =
     <Fallback>(activity: string, fallback: Fallback) =>
     (error: unknown) => {
-      if (!context.signal.aborted) say(`${activity} failed: ${explain(error)}`);
+      if (!context.signal.aborted) log(`${activity} failed: ${explain(error)}`);
       return fallback;
     };
   const onLine = (name: string, line: ReadyLine | SliceLine) => {
     if (line.type === 'ready') {
       if (!ready.has(name))
-        say(
+        log(
           `generator ${name}: ${line.cpu}, scrypt ${line.scryptMs} ms, ${line.rsaSignaturesPerSecond} RSA signatures/s`,
         );
-      if (ready.size === 0 && line.skipped.length > 0) say(`this target does not support: ${line.skipped.join(', ')}`);
+      if (ready.size === 0 && line.skipped.length > 0) log(`this target does not support: ${line.skipped.join(', ')}`);
       ready.set(name, line);
       return;
     }
@@ -160,7 +160,7 @@ async function applyLoad(runningTarget: RunningTarget, schedule: Schedule, conte
   ]);
   const inject = async (fault: PlannedFault['name']) => runningTarget.inject?.(fault, signal);
   const [faults, cpu] = await Promise.all([
-    injectFaults(schedule.faults, startsAt, { inject, say, signal }),
+    injectFaults(schedule.faults, startsAt, { inject, log, signal }),
     measureCpu(runningTarget, schedule, startsAt, context.signal).catch(warnAndReturn('measuring CPU time', [])),
     ...generators,
     ...probes,

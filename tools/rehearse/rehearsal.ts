@@ -67,7 +67,7 @@ export async function openRehearsal({
   const { account } = accountAndRegionOf(stacksToDeploy);
   const moto = withInstanceCache(await startMoto({ accountId: account, managedPolicies: true }));
   await prepareAccount(moto, stacksToDeploy, [environment.publicZone]);
-  const deployment = createDeployment(moto, (changed) => refreshes.follow(changed));
+  const deployment = createDeployment(moto, (changed) => refreshes.applyUpdatePolicy(changed));
   const ca = await createRehearsalCa();
   const caBundleFile = configureSandbox(ca);
   const emulator: EmulatedAccount = { account, moto, registry: deployment.registry, authority: ca };

@@ -7,7 +7,7 @@ import type { AssembledStack } from '../../cli/assembly.ts';
 import { type Moto, MotoRefused } from '../moto/moto.ts';
 import { createOrUpdate } from './create-or-update.ts';
 import { dependenciesOf, resourcesInOrder, stacksInOrder } from './order.ts';
-import { createOutputs, NotMade, type Outputs } from './outputs.ts';
+import { createOutputs, type Outputs, ResourceNotCreated } from './outputs.ts';
 import { type Account, removeObsoleteResources, removeStack } from './removal.ts';
 import { createResourceRegistry, type ResourceRegistry } from './resource-registry.ts';
 import { createScope } from './scope.ts';
@@ -97,7 +97,7 @@ async function deployStack(stack: AssembledStack, account: Account): Promise<rea
     const creation = Promise.all(dependencies).then((failures) => {
       const cause = failures.find((failure) => failure !== undefined);
       return captureFailure({ stack, id, type: template.Resources[id]?.Type ?? '' }, () => {
-        if (cause !== undefined) throw new NotMade(`${stack.name}/${cause.id} was not created`);
+        if (cause !== undefined) throw new ResourceNotCreated(`${stack.name}/${cause.id} was not created`);
         return createOrUpdate(stack, id, scope, account);
       });
     });
@@ -123,6 +123,6 @@ async function captureFailure(
     if (!(error instanceof Error)) throw error;
     // The name of a moto error is the AWS error code.
     const message = error instanceof MotoRefused ? `${error.name}: ${error.message}` : error.message;
-    return { stack: stack.name, id, type, message, waits: error instanceof NotMade };
+    return { stack: stack.name, id, type, message, waits: error instanceof ResourceNotCreated };
   }
 }

@@ -4,8 +4,8 @@ import { type AssembledStack, asObject, type TemplateValue } from '../../cli/ass
 import { evaluate, type Scope } from './evaluate.ts';
 
 /** A value is unavailable because the resource that it depends on failed. */
-export class NotMade extends Error {
-  override readonly name = 'NotMade';
+export class ResourceNotCreated extends Error {
+  override readonly name = 'ResourceNotCreated';
 }
 
 export interface Outputs {
@@ -102,6 +102,7 @@ function tryEvaluate(value: TemplateValue, scope: Scope): Output {
 
 function requireOutput(output: Output | undefined, missingMessage: string): TemplateValue {
   if (output === undefined) throw new RangeError(missingMessage);
-  if ('missing' in output) throw new NotMade(`depends on a resource that was not created: ${output.missing.message}`);
+  if ('missing' in output)
+    throw new ResourceNotCreated(`depends on a resource that was not created: ${output.missing.message}`);
   return output.value;
 }

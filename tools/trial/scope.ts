@@ -8,7 +8,7 @@ import type { AssembledStack, Properties, TemplateValue } from '../../cli/assemb
 import type { Moto } from '../moto/moto.ts';
 import type { Scope } from './evaluate.ts';
 import type { ReadCall } from './handlers/resource-handler.ts';
-import { NotMade, type Outputs } from './outputs.ts';
+import { type Outputs, ResourceNotCreated } from './outputs.ts';
 import { cachedReader } from './resource-context.ts';
 import type { ResourceRegistry } from './resource-registry.ts';
 
@@ -42,7 +42,7 @@ export async function createScope(
     const { Condition: condition } = template.Resources[id] ?? {};
     if (condition !== undefined)
       throw new RangeError(`refers to ${id}, which exists only on the condition ${condition}`);
-    if (id in template.Resources) throw new NotMade(`${name}/${id} was not created`);
+    if (id in template.Resources) throw new ResourceNotCreated(`${name}/${id} was not created`);
     throw new RangeError(`refers to ${id}, which the template does not have`);
   };
   return {

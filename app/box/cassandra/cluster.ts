@@ -92,7 +92,7 @@ export async function startBoxCassandra(options: StartCassandraOptions): Promise
     },
     log,
     isFatalExit: () => !hasBeenReady,
-    onFatalExit: onFatalExit,
+    onFatalExit,
     stopTimeoutMs: STOP_TIMEOUT_MS,
   });
   return {
@@ -158,9 +158,9 @@ async function bringUp({ ports, secrets: { roles }, onServing, onProgress }: Bri
   // Adapts the local node to the interface through which `initializeCluster` manages hosts. Most of its operations
   // do not apply to a box.
   const hosts: ClusterHosts = {
-    raise: async () => undefined,
-    machine: async () => ({ id: NODE_NAME, isCurrent: true }),
-    renew: async () => {
+    startInstance: async () => undefined,
+    describeInstance: async () => ({ id: NODE_NAME, isCurrent: true }),
+    replaceInstance: async () => {
       throw new Error("a box's Cassandra node can only be restarted with the box");
     },
     newVolume: async () => {
@@ -172,7 +172,7 @@ async function bringUp({ ports, secrets: { roles }, onServing, onProgress }: Bri
     // On AWS, this permits a node to start with an empty volume. A box manages its data folder itself and has no other
     // nodes.
     admit: async () => 'unknown',
-    ask: async (_node, command, ...[parameters]) => {
+    runCommand: async (_node, command, ...[parameters]) => {
       const response = await runNodeCommand(command, parameters, node);
       if ('operationMode' in response && response.operationMode === 'NORMAL') onServing();
       return response;
@@ -198,7 +198,7 @@ async function bringUp({ ports, secrets: { roles }, onServing, onProgress }: Bri
         tokenserver: roles.tokenserver.login,
       },
       atOnce: 1,
-      runner: `box ${process.pid}`,
+      ownerName: `box ${process.pid}`,
       open: openCqlSession,
       clock: { now: Date.now, sleep },
       onProgress,

@@ -20,17 +20,17 @@ export interface NodeInstance {
 
 export interface ClusterHosts {
   /** Starts the node's instance if it is not running. Does not wait for the node to join. */
-  raise(node: PlannedNode): Promise<void>;
+  startInstance(node: PlannedNode): Promise<void>;
   /**
    * Returns the node's current instance.
    * @throws Error explaining why the node has no instance in service.
    */
-  machine(node: PlannedNode): Promise<NodeInstance>;
+  describeInstance(node: PlannedNode): Promise<NodeInstance>;
   /**
    * Drains Cassandra and replaces the instance. The new instance has the current settings and the same volume and
    * address. Does not wait for the node to rejoin.
    */
-  renew(node: PlannedNode): Promise<void>;
+  replaceInstance(node: PlannedNode): Promise<void>;
   /**
    * Creates the node's next volume in advance, and waits until it is available. The node keeps running on its current
    * volume. Local clusters, whose volumes are folders, do not implement this method.
@@ -58,7 +58,7 @@ export interface ClusterHosts {
    * Runs a `cassandra-node` command on the node.
    * @throws CommandUnknown; Error explaining why the node does not respond.
    */
-  ask<Name extends NodeCommandName>(
+  runCommand<Name extends NodeCommandName>(
     node: PlannedNode,
     command: Name,
     ...parameters: ParametersOf<Name>

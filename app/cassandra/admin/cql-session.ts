@@ -83,7 +83,7 @@ export const openCqlSession: OpenCqlSession = async (contact, login) => {
       await execute(cql, [], { readTimeout: STATEMENT_TIMEOUT_MS });
     },
     // Runs an LWT, or a SELECT at SERIAL consistency.
-    decide: (cql, parameters) => {
+    executeSerial: (cql, parameters) => {
       const isRead = cql.startsWith('SELECT');
       return execute(cql, parameters, {
         prepare: true,

@@ -42,7 +42,7 @@ export interface InitializeOptions {
   /** Number of nodes to start concurrently, after the first. */
   readonly atOnce: number;
   /** Identifies this process to other operators who wait for it, for example by host name and PID. */
-  readonly runner: string;
+  readonly ownerName: string;
   readonly open: OpenCqlSession;
   readonly clock: Clock;
   /** Runs after the migrations and before services are granted permissions. @default - none */
@@ -58,7 +58,7 @@ const RETRY_DELAY_MS = 1000;
 /**
  * Runs the pending steps in order. Each step queries the cluster to determine whether it is done.
  * @returns the names of manually created roles, which are left unchanged.
- * @throws ClusterRefused or SchemaRefused if a step's precondition fails; GateClosed on a timeout.
+ * @throws ClusterRefused or SchemaRefused if a step's precondition fails; WaitTimedOut on a timeout.
  */
 export async function initializeCluster({
   contact,
@@ -126,7 +126,7 @@ async function runStep(
   const onWaiting = (detail: string) => onProgress({ step, title, state: 'waiting', detail });
   onProgress({ step, title, state: 'begun' });
   await run(onWaiting);
-  await waitForCondition({ what: title, msMax: PROPAGATION_TIMEOUT_MS, clock, onWaiting }, async () =>
+  await waitForCondition({ what: title, timeoutMs: PROPAGATION_TIMEOUT_MS, clock, onWaiting }, async () =>
     (await isDone()) ? undefined : 'the change is not visible yet',
   );
   onProgress({ step, title, state: 'done' });

@@ -10,8 +10,8 @@ export class ClusterRefused extends Error {
 }
 
 /** The wait timed out. The message names the unmet condition, and rerunning the command resumes from there. */
-class GateClosed extends Error {
-  override readonly name = 'GateClosed';
+class WaitTimedOut extends Error {
+  override readonly name = 'WaitTimedOut';
 }
 
 export interface Clock {
@@ -22,7 +22,7 @@ export interface Clock {
 interface WaitOptions {
   /** Names the condition in the timeout error, for example `ring-2 in the cluster`. */
   readonly what: string;
-  readonly msMax: number;
+  readonly timeoutMs: number;
   readonly clock: Clock;
   /** Called when waiting begins, and whenever its reason changes. */
   readonly onWaiting: (reason: string) => void;
@@ -33,20 +33,20 @@ const POLL_MS = 1000;
 /**
  * Polls once per second. The callback returns a reason to keep waiting, or undefined once the condition is met. Errors
  * other than ClusterRefused also count as reasons to wait.
- * @throws GateClosed, ClusterRefused
+ * @throws WaitTimedOut, ClusterRefused
  */
 export async function waitForCondition(
-  { what, msMax, clock, onWaiting }: WaitOptions,
+  { what, timeoutMs, clock, onWaiting }: WaitOptions,
   check: () => Promise<string | undefined>,
 ): Promise<void> {
-  const deadline = clock.now() + msMax;
+  const deadline = clock.now() + timeoutMs;
   let lastReason: string | undefined;
   for (;;) {
     const reason = await reasonToWait(check);
     if (reason === undefined) return;
     if (clock.now() >= deadline) {
-      throw new GateClosed(
-        `${what}: timed out after ${Math.round(msMax / 1000)} s: ${reason}; fix the cause, then run this command again to resume`,
+      throw new WaitTimedOut(
+        `${what}: timed out after ${Math.round(timeoutMs / 1000)} s: ${reason}; fix the cause, then run this command again to resume`,
       );
     }
     if (reason !== lastReason) onWaiting(reason);

@@ -19,7 +19,7 @@ export interface NodeRequest {
   /** The node's secret. */
   readonly secret: string;
   readonly metricsKey: string;
-  readonly msMax: number;
+  readonly timeoutMs: number;
 }
 
 /**
@@ -33,7 +33,7 @@ export async function requestStorageNode({
   user,
   secret,
   metricsKey,
-  msMax,
+  timeoutMs,
 }: NodeRequest): Promise<{ readonly status: number; readonly isStorage: boolean }> {
   const ts = Math.floor(Date.now() / 1000);
   const payload = tokenPayload(
@@ -53,7 +53,7 @@ export async function requestStorageNode({
   const { statusCode, headers, body } = await request(url, {
     method,
     headers: { authorization: writeHawkHeader({ id, ...hawkFields, mac }) },
-    signal: AbortSignal.timeout(msMax),
+    signal: AbortSignal.timeout(timeoutMs),
   });
   await body.dump();
   // Every storage server response has this header. The status is not enough, because a proxy whose backend is missing

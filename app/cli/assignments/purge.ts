@@ -125,7 +125,15 @@ async function deleteData(
     generation: BigInt(abandoned.generation),
     keysChangedAt: BigInt(abandoned.keysChangedAt),
   };
-  const request = { method: 'DELETE', path: '', service, user, secret, metricsKey, msMax: REQUEST_TIMEOUT_MS } as const;
+  const request = {
+    method: 'DELETE',
+    path: '',
+    service,
+    user,
+    secret,
+    metricsKey,
+    timeoutMs: REQUEST_TIMEOUT_MS,
+  } as const;
   const { status, isStorage } = await requestStorageNode(request);
   if (status !== 200 && status !== 404) throw new Error(`the node responded with ${status}`);
   if (!isStorage) throw new Error(`the ${status} response did not come from a storage server`);

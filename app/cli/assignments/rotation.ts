@@ -55,7 +55,7 @@ async function probeNode(
       ...request,
       method: 'GET',
       path: '/info/collections',
-      msMax: PROBE_TIMEOUT_MS,
+      timeoutMs: PROBE_TIMEOUT_MS,
     });
     if (status === 401) return { text: 'it does not accept the new secret yet (401)', isRefusal: true };
     if (status !== 200) return inconclusive(`it responded with ${status}`);

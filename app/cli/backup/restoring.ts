@@ -141,7 +141,7 @@ async function prepare(
   const secrets = await stageSecrets({
     staging,
     folder,
-    isNewer: isFolderNewer,
+    isFolderNewer,
     keepsAccounts,
     keepsKeyring: keyringChoice.from === 'folder',
   });
@@ -158,7 +158,7 @@ async function prepare(
       })
     : 0;
   for (const name of [MANIFEST_FILE, ...(keepsAccounts ? [ACCOUNTS_FILE, BACKUPS_FILE] : [])]) unstage(staging, name);
-  const rollback = keepsAccounts ? [] : rollbackWarnings(folder, { isNewer: isFolderNewer, hasNewerAccounts });
+  const rollback = keepsAccounts ? [] : rollbackWarnings(folder, { isFolderNewer, hasNewerAccounts });
   const warnings = [...rollback, ...keyringChoice.warnings, ...secrets.warnings];
   return { accounts: keepsAccounts ? 'kept' : 'restored', ...secrets, warnings, usersWithDeletedData };
 }
@@ -166,7 +166,7 @@ async function prepare(
 /** Explains why the folder's existing accounts were replaced. */
 function rollbackWarnings(
   folder: string,
-  { isNewer: isFolderNewer, hasNewerAccounts }: Record<'isNewer' | 'hasNewerAccounts', boolean>,
+  { isFolderNewer, hasNewerAccounts }: Record<'isFolderNewer' | 'hasNewerAccounts', boolean>,
 ): readonly string[] {
   if (!existsSync(join(folder, ACCOUNTS_FILE))) return [];
   const reasonIfNewer = hasNewerAccounts

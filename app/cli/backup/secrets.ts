@@ -24,7 +24,7 @@ interface SecretsOptions {
   readonly staging: string;
   readonly folder: string;
   /** Whether the folder's own secrets are at least as new as the backup's. */
-  readonly isNewer: boolean;
+  readonly isFolderNewer: boolean;
   /** Whether the folder keeps its accounts. */
   readonly keepsAccounts: boolean;
   readonly keepsKeyring: boolean;
@@ -58,7 +58,7 @@ export async function stageSecrets(options: SecretsOptions): Promise<StagedSecre
 async function stageSigningSecret({
   staging,
   folder,
-  isNewer,
+  isFolderNewer,
 }: SecretsOptions): Promise<Omit<StagedSecrets, 'lostSecrets'>> {
   const folderSecret = await readSecretFile(join(folder, SIGNING_SECRET), signingSecretSchema);
   const backupSecret = await readSecretFile(join(staging, SIGNING_SECRET), signingSecretSchema);
@@ -67,9 +67,9 @@ async function stageSigningSecret({
   const isFolderSecretValid =
     folderSecret !== undefined && folderSecret.metricsKey === (backupSecret ?? folderSecret).metricsKey;
   // Prefer the folder's secret, so that a restore does not undo rotations made after the backup.
-  if (isFolderSecretValid && (isNewer || backupSecret === undefined || isReadOnly(folder, SIGNING_SECRET))) {
+  if (isFolderSecretValid && (isFolderNewer || backupSecret === undefined || isReadOnly(folder, SIGNING_SECRET))) {
     unstage(staging, SIGNING_SECRET);
-    const mayBeOld = !isNewer && backupSecret !== undefined;
+    const mayBeOld = !isFolderNewer && backupSecret !== undefined;
     return { oldNodeSecrets: [], warnings: mayBeOld ? [readOnlyWarning(SIGNING_SECRET)] : [] };
   }
   if (backupSecret !== undefined)

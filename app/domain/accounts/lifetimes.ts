@@ -47,7 +47,7 @@ export function isTokenExpired(kind: TokenKind | BearerTokenKind, token: { creat
  */
 export function isSessionIdle(
   session: { lastAccessAt: number; deviceId: string | null },
-  { now, idleMsMax }: { now: number; idleMsMax: number },
+  { now, maxIdleMs }: { now: number; maxIdleMs: number },
 ): boolean {
-  return session.deviceId === null && now - session.lastAccessAt > idleMsMax;
+  return session.deviceId === null && now - session.lastAccessAt > maxIdleMs;
 }

@@ -12,8 +12,8 @@ const POLL_INTERVAL_MS = 250;
  * Waits until all lines written so far have been sent.
  * @returns false on timeout, for example when the routers are down.
  */
-export async function waitUntilSent(folders: LogFolders, { msMax = FLUSH_TIMEOUT_MS } = {}): Promise<boolean> {
-  const deadline = performance.now() + msMax;
+export async function waitUntilSent(folders: LogFolders, { timeoutMs = FLUSH_TIMEOUT_MS } = {}): Promise<boolean> {
+  const deadline = performance.now() + timeoutMs;
   let unsent = (await readSegments(folders)).filter(({ sentBytes, bytes }) => sentBytes < bytes);
   while (unsent.length > 0 && performance.now() < deadline) {
     await wait(POLL_INTERVAL_MS);

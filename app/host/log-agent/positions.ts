@@ -21,7 +21,7 @@ const stateSchema = z.object({
 
 interface Position {
   /** Path of the state file. */
-  readonly noteFile: string;
+  readonly stateFile: string;
   readonly segment: string;
   /** Bytes read and sent. The most recent lines may still be unacknowledged. */
   readonly offset: number;
@@ -39,7 +39,7 @@ export async function readPositions(folder: string): Promise<readonly Position[]
       const state = parseState(await readFile(stateFile, 'utf8').catch(() => ''));
       if (state === undefined) return [];
       const { filename: segment, curr_offs: offset, set_back: isRewound = false } = state;
-      return [{ noteFile: stateFile, segment, offset, isRewound }];
+      return [{ stateFile, segment, offset, isRewound }];
     }),
   );
   return positions.flat();
@@ -76,7 +76,7 @@ function parseState(text: string): z.infer<typeof stateSchema> | undefined {
  * State files of deleted segments are removed, because rsyslogd identifies a segment by its inode, which can be reused.
  */
 export async function rewindPositions(folder: string, lines: number): Promise<void> {
-  for (const { noteFile: stateFile, segment, offset, isRewound } of await readPositions(folder)) {
+  for (const { stateFile, segment, offset, isRewound } of await readPositions(folder)) {
     const start = await startOfLastLines(segment, { offset, lines: isRewound ? 0 : lines });
     if (start === undefined) {
       await rm(stateFile, { force: true });

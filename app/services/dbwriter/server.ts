@@ -115,7 +115,7 @@ function registerErrorHandlers(app: FastifyInstance, log: Log): void {
       log.warn({ reason: error.message, statusCode: error.statusCode }, 'refused a call');
       return reply.code(error.statusCode).send({ error: error.message });
     }
-    if (error.name === 'AskTimedOut') {
+    if (error.name === 'CallTimedOut') {
       log.warn({ statusCode: 503, reason: 'no answer in time' }, 'refused a call');
       return reply.code(503).send({ error: 'no answer in time' });
     }

@@ -26,7 +26,7 @@ await runService({
       tokenKeys: await readSigningKeys(config.KEYSIGNER_TOKEN_KEY_SET_SECRET),
       issuer: config.KEYSIGNER_ISSUER,
       domain: config.KEYSIGNER_DOMAIN,
-      durationMsMax: config.KEYSIGNER_DURATION_MS_MAX,
+      maxDurationMs: config.KEYSIGNER_DURATION_MS_MAX,
       url: config.KEYSIGNER_URL,
       webheadSecrets: await readPairSecrets(config.KEYSIGNER_WEBHEAD_SECRET),
       perUid: rateLimit(config.KEYSIGNER_SIGNATURES_PER_MINUTE_PER_UID, UIDS_MAX),

@@ -86,7 +86,7 @@ function send(reply: FastifyReply, { statusCode, body, retryAfter }: SignatureRe
 
 /** Logs an error and converts it to a response. */
 function errorResponse(error: FastifyError, log: Log): SignatureResponse {
-  if (error instanceof SigningUnavailable || error.name === 'AskTimedOut') {
+  if (error instanceof SigningUnavailable || error.name === 'CallTimedOut') {
     log.warn({ err: error }, 'signing is unavailable');
     return { statusCode: 503, body: { error: 'signing unavailable' }, retryAfter: RETRY_AFTER_SECONDS };
   }

@@ -60,7 +60,7 @@ export interface SignerOptions {
   readonly domain: string;
   /** The accounts service's public URL: the issuer of access tokens. */
   readonly issuer: string;
-  readonly durationMsMax: number;
+  readonly maxDurationMs: number;
   readonly perUid: RateLimit;
   readonly perCaller: RateLimit;
   readonly signaturesMax: number;
@@ -88,7 +88,7 @@ export function createSigners(options: SignerOptions): ReadonlyMap<string, Signa
   return new Map(Object.entries(signers));
 }
 
-function certificateSigner({ keys, domain, durationMsMax, now }: SignerOptions, sign: LimitedSigner): SignatureHandler {
+function certificateSigner({ keys, domain, maxDurationMs, now }: SignerOptions, sign: LimitedSigner): SignatureHandler {
   return async (caller, body) => {
     const parsed = certificateRequest.safeParse(body);
     if (!parsed.success) return badRequest('wrong request', formatIssues(parsed.error));
@@ -97,8 +97,8 @@ function certificateSigner({ keys, domain, durationMsMax, now }: SignerOptions, 
     const { uid, publicKey, durationMs, generation } = parsed.data;
     const missing = missingKeyField(publicKey);
     if (missing !== undefined) return badRequest('wrong request', [`publicKey.${missing}: missing`]);
-    if (durationMs > durationMsMax)
-      return badRequest('duration too long', [`durationMs: got ${durationMs}, allowed: up to ${durationMsMax}`]);
+    if (durationMs > maxDurationMs)
+      return badRequest('duration too long', [`durationMs: got ${durationMs}, allowed: up to ${maxDurationMs}`]);
     const signed = await sign(keys, {
       caller,
       uid,

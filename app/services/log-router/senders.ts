@@ -51,7 +51,7 @@ export async function startSenders({ config, environment, queue, log }: SendersO
   const retryQueue = await openQueue({
     folder: join(folder, 'postponed'),
     bytesMax: POSTPONED_BYTES_MAX,
-    spaceMsMax: 0,
+    spaceTimeoutMs: 0,
     now: Date.now,
     log,
   });

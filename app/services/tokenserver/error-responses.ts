@@ -48,7 +48,7 @@ function toTokenError(thrown: unknown): TokenRefused {
   if (thrown instanceof TokenRefused) return thrown;
   const isUnavailable = thrown instanceof StoreUnavailable || thrown instanceof VerifierUnavailable;
   const { statusCode, name } = thrown as Partial<FastifyError>;
-  if (isUnavailable || name === 'AskTimedOut') return new TokenRefused('UNAVAILABLE', { cause: thrown });
+  if (isUnavailable || name === 'CallTimedOut') return new TokenRefused('UNAVAILABLE', { cause: thrown });
   // Client errors raised by Fastify, such as an undecodable path or an overlong parameter.
   if (statusCode !== undefined && statusCode >= 400 && statusCode < 500)
     return new TokenRefused('MALFORMED_REQUEST', { cause: thrown });

@@ -16,7 +16,7 @@ export class VerifierUnavailable extends Error {
 export interface AssertionVerifier {
   /**
    * Whether both signatures of an assertion are valid.
-   * @throws VerifierUnavailable if the queue is full, or AskTimedOut on timeout.
+   * @throws VerifierUnavailable if the queue is full, or CallTimedOut on timeout.
    */
   verify(check: SignatureCheck): Promise<boolean>;
 }

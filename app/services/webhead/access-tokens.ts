@@ -68,7 +68,7 @@ export function createAccessTokens(options: AccessTokensOptions): AccessTokens {
     if (verified === undefined) return undefined;
     const session = liveCredential(await reader.sessionWithAccount(verified.sid, requester), {
       now: now(),
-      idleMsMax: sessionIdleMs,
+      maxIdleMs: sessionIdleMs,
     });
     if (session === undefined || session.account.uid !== verified.sub) return undefined;
     return {

@@ -37,7 +37,7 @@ export async function liveDevices(
   return devices
     .filter(
       ({ session: token }) =>
-        liveCredential({ token, account }, { now: now(), idleMsMax: sessionIdleMs }) !== undefined,
+        liveCredential({ token, account }, { now: now(), maxIdleMs: sessionIdleMs }) !== undefined,
     )
     .map(({ device, session }) => ({ device, lastAccessAt: session.lastAccessAt }));
 }

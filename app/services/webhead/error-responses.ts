@@ -81,7 +81,7 @@ function asServiceError(thrown: unknown): ServiceError {
   if (thrown instanceof StoreUnavailable || thrown instanceof KeysignerUnavailable)
     return unavailable(thrown, RETRY_AFTER_SECONDS);
   const { code, statusCode, name } = thrown as Partial<FastifyError>;
-  if (name === 'AskTimedOut') return unavailable(thrown, RETRY_AFTER_SECONDS);
+  if (name === 'CallTimedOut') return unavailable(thrown, RETRY_AFTER_SECONDS);
   if (code === 'INVALID_JSON') return serviceError('INVALID_JSON');
   if (code === 'JSON_TOO_DEEP') return serviceError('INVALID_JSON', { message: (thrown as Error).message });
   if (statusCode === 413) return serviceError('REQUEST_TOO_LARGE');

@@ -18,7 +18,7 @@ export async function startPrimary(
     program: stretcherProgram,
     threads: config.WEBHEAD_STRETCHER_THREADS,
     waitingMax: config.WEBHEAD_STRETCHER_WAITING_MAX,
-    waitMsMax: config.WEBHEAD_STRETCHER_WAIT_MS_MAX,
+    maxWaitMs: config.WEBHEAD_STRETCHER_WAIT_MS_MAX,
     log,
   });
   const workers = startProcessCluster({

@@ -32,7 +32,7 @@ const TTL_SECONDS_DEFAULT = 0;
 const ACCOUNT_QUEUE = {
   runningMax: ACCOUNT_SENDING_MAX,
   waitingMax: ACCOUNT_IN_FLIGHT_MAX,
-  waitMsMax: QUEUE_TIMEOUT_MS,
+  maxWaitMs: QUEUE_TIMEOUT_MS,
 };
 
 interface PushOptions {

@@ -120,7 +120,7 @@ export function createTokenAuthentication(options: TokenAuthenticationOptions): 
 
   const session: TokenAuthentication['session'] = (request) =>
     authenticate('sessionToken', request, async (storedId, requester) =>
-      liveSession(await reader.sessionWithAccount(storedId, requester), { now: now(), idleMsMax: sessionIdleMs }),
+      liveSession(await reader.sessionWithAccount(storedId, requester), { now: now(), maxIdleMs: sessionIdleMs }),
     );
 
   return {
@@ -129,7 +129,7 @@ export function createTokenAuthentication(options: TokenAuthenticationOptions): 
       const storedId = refreshTokenInHeader(request.authorization);
       if (storedId === undefined) return session(request);
       const lookup = await reader.sessionWithAccount(storedId, request);
-      const live = liveDeviceToken(lookup, { now: now(), idleMsMax: sessionIdleMs });
+      const live = liveDeviceToken(lookup, { now: now(), maxIdleMs: sessionIdleMs });
       if (live === undefined || !clients.has(live.token.clientId)) throw serviceError('INVALID_TOKEN');
       return { live, proof: toProof(request) };
     },

@@ -51,7 +51,7 @@ export async function startWorker({ log, environment }: ServiceContext): Promise
   const { PRIMARY_STRETCHER_SOCKET: stretcherSocket = '', BOX_HEALTH_URL: healthUrl } = environment;
   const stretcher = connectStretcher({
     socketPath: stretcherSocket,
-    waitMsMax: config.WEBHEAD_STRETCHER_WAIT_MS_MAX,
+    maxWaitMs: config.WEBHEAD_STRETCHER_WAIT_MS_MAX,
     callsMax: config.WEBHEAD_STRETCHER_WAITING_MAX + config.WEBHEAD_STRETCHER_THREADS,
   });
   const pages = await readPages(config.WEBHEAD_PAGES_FOLDER);

@@ -184,7 +184,7 @@ async function updateBestEffort(
   { cql, values }: AccountUpdate,
 ): Promise<void> {
   try {
-    await client.decide(cql, { ...values, ...keyOf(account) }, 'world');
+    await client.executeSerial(cql, { ...values, ...keyOf(account) }, 'world');
   } catch (error) {
     if (!(error instanceof StoreUnavailable)) throw error;
   }

@@ -59,7 +59,7 @@ export interface CassandraClient {
    * Runs an LWT without retries. Scope `world` uses SERIAL (for keyspace `picl_claims`), and `region` uses
    * LOCAL_SERIAL. After an error with `outcomeUnknown`, the write may have been applied; see `executeLwt`.
    */
-  decide(cql: string, values: Values, scope: 'world' | 'region'): Promise<LwtResult>;
+  executeSerial(cql: string, values: Values, scope: 'world' | 'region'): Promise<LwtResult>;
   /**
    * Returns an increasing value for USING TIMESTAMP, in microseconds. To overwrite a row, pass its timestamp as
    * `after`, because it may come from a clock that is ahead.
@@ -79,7 +79,7 @@ interface CassandraClientOptions {
    * StoreUnavailable.
    */
   readonly requestsMax: number;
-  readonly requestMsMax: number;
+  readonly requestTimeoutMs: number;
   readonly timestamp: (after?: number) => number;
   /** Called for every failure, without throttling. */
   readonly report: (failure: CassandraFailure, error: unknown) => void;
@@ -112,7 +112,7 @@ export function createCassandraClient({
   report,
   ...options
 }: CassandraClientOptions): CassandraClient {
-  const { dataCentre, roleSecret, requestsMax, requestMsMax } = options;
+  const { dataCentre, roleSecret, requestsMax, requestTimeoutMs } = options;
   const inFlight = { all: 0, ofAllRegions: 0 };
   let isClosed = false;
 
@@ -148,7 +148,7 @@ export function createCassandraClient({
     try {
       // Reads are safe to repeat, but the driver retries only those that are marked idempotent.
       const needsManualRetry = !isWrite && !isIdempotent;
-      return await withTimeout(needsManualRetry ? sendWithRetry(request) : send(request), requestMsMax);
+      return await withTimeout(needsManualRetry ? sendWithRetry(request) : send(request), requestTimeoutMs);
     } catch (error) {
       const failure = diagnoseDriverError(error, { dataCentre, roleSecret, nodes: driver.nodes() });
       if (failure === undefined) throw error;
@@ -180,7 +180,7 @@ export function createCassandraClient({
       const isCrossRegion = confirmed !== undefined;
       await execute({ cql, values, consistency, isIdempotent: !isCrossRegion, isWrite: true, isCrossRegion });
     },
-    decide: async (cql, values, scope) => {
+    executeSerial: async (cql, values, scope) => {
       assertNoNulls(cql, values);
       const { rows } = await execute({
         cql,
@@ -203,7 +203,7 @@ export function createCassandraClient({
     dataCentres: driver.dataCentres,
     close: async () => {
       isClosed = true;
-      const deadline = performance.now() + requestMsMax;
+      const deadline = performance.now() + requestTimeoutMs;
       while (inFlight.all > 0 && performance.now() < deadline) await wait(CLOSE_POLL_MS);
       await driver.shutdown();
     },

@@ -69,7 +69,7 @@ async function initialize(
     dataCentre,
     roleSecret: settings.CASSANDRA_ROLE_SECRET,
     requestsMax: settings.CASSANDRA_REQUESTS_MAX,
-    requestMsMax: settings.CASSANDRA_REQUEST_MS_MAX,
+    requestTimeoutMs: settings.CASSANDRA_REQUEST_MS_MAX,
     timestamp: createMicrosecondClock({ now }),
     // During startup, failures are thrown to the caller instead of logged here.
     report: (failure, error) => isInitialized && logFailure(failure, error),
@@ -125,9 +125,9 @@ function withFenceCheck(
       throwIfFenced();
       return client.write(...args);
     },
-    decide: async (...args) => {
+    executeSerial: async (...args) => {
       throwIfFenced();
-      return client.decide(...args);
+      return client.executeSerial(...args);
     },
     close: async () => {
       fences.close();

@@ -18,12 +18,16 @@ export function isPurgeable(row: Row, now: number): boolean {
  * @throws StoreUnavailable if any replica does not respond.
  */
 export async function purgeDeletedAccount(
-  client: Pick<CassandraClient, 'read' | 'decide'>,
+  client: Pick<CassandraClient, 'read' | 'executeSerial'>,
   { normalizedEmail, now }: { readonly normalizedEmail: string; readonly now: number },
 ): Promise<boolean> {
   const key = { normalized_email: normalizedEmail };
   const [row] = await client.read(STATEMENTS.readWholeAccount, key, { confirmed: 'all' });
   if (row === undefined || !isPurgeable(row, now)) return false;
-  const { applied } = await client.decide(STATEMENTS.forgetDeadAccount, { ...key, seen_uid: row['uid'] }, 'world');
+  const { applied } = await client.executeSerial(
+    STATEMENTS.forgetDeadAccount,
+    { ...key, seen_uid: row['uid'] },
+    'world',
+  );
   return applied;
 }

@@ -202,7 +202,7 @@ function diagnoseConnectionError(error: DriverError, context: DiagnosisContext):
     const remedy = 'add an instance, or raise CASSANDRA_REQUESTS_MAX if Cassandra has spare capacity';
     return { kind: 'busy', what: error.message, remedy };
   }
-  if (error.name === 'OperationTimedOutError' || error.name === 'AskTimedOut') {
+  if (error.name === 'OperationTimedOutError' || error.name === 'CallTimedOut') {
     const upCount = context.nodes.filter(({ isUp }) => isUp).length;
     return 2 * upCount > context.nodes.length ? timeoutFailure(error.message, context) : noLocalQuorum(error, context);
   }

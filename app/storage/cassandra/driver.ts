@@ -129,11 +129,11 @@ export async function connectDriver(
  * newest password yet.
  */
 async function openWithFallbackLogin(open: () => Promise<ClosableClient>, login: RoleLogin): Promise<ClosableClient> {
-  const credentialsVersion = await login.edition();
+  const credentialsVersion = await login.version();
   try {
     return await open();
   } catch (error) {
-    if ((await login.edition()) === credentialsVersion) throw error;
+    if ((await login.version()) === credentialsVersion) throw error;
     return open();
   }
 }
@@ -180,7 +180,7 @@ function clientOptions(driver: typeof cassandra, { settings, login }: ClientDeps
     sslOptions: {
       // The driver copies these options for each connection.
       get ca() {
-        return [login.authorities()];
+        return [login.caCertificates()];
       },
       rejectUnauthorized: true,
     },

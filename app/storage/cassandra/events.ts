@@ -59,7 +59,7 @@ const PENDING_TIMEOUT_MS = 120_000;
 /** Exceeds the event retention, so one read returns every hour. */
 const HOURS_MAX = EVENT_SECONDS / 3600 + 24;
 
-type FeedContext = Pick<StoreContext, 'client' | 'region' | 'now' | 'stepMsMax'>;
+type FeedContext = Pick<StoreContext, 'client' | 'region' | 'now' | 'operationTimeoutMs'>;
 
 export function createEventFeed(context: FeedContext): EventFeed {
   const { client } = context;

@@ -14,7 +14,7 @@ import { isPurgeable, purgeDeletedAccount } from './deleted-accounts.ts';
 import { STATEMENTS } from './statements.ts';
 import { clearEntry, repairEntry, toPermanentEntry } from './uid-index.ts';
 
-type JanitorClient = Pick<CassandraClient, 'read' | 'write' | 'decide' | 'timestamp'>;
+type JanitorClient = Pick<CassandraClient, 'read' | 'write' | 'executeSerial' | 'timestamp'>;
 /** Processes one row. @returns whether it wrote anything. */
 type RowVisitor = (row: Row, now: number) => Promise<boolean>;
 

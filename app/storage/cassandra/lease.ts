@@ -10,7 +10,7 @@ import type { SchemaSession } from './schema-version.ts';
 export interface Lease {
   readonly owner: string;
   /** A display name for the owner, shown by processes that wait for the lock. */
-  readonly runner: string;
+  readonly ownerName: string;
   /** Time of the last heartbeat, or 0 once the lock is released. */
   readonly at: number;
 }
@@ -25,13 +25,13 @@ type LeaseStep<Row> =
  * Creates an owner id for this process, and a function that chooses the next action from the current lock row. To avoid
  * clock skew, the age of a heartbeat is measured from when this process first saw it.
  */
-export function createLeaseContender(runner: string, now: () => number, heartbeatTimeoutMs: number) {
+export function createLeaseContender(ownerName: string, now: () => number, heartbeatTimeoutMs: number) {
   const owner = randomUUID();
   let lastObserved: (Lease & { readonly since: number }) | undefined;
   const nextStep = <Row extends Lease>(row: Row | undefined): LeaseStep<Row> => {
     // This also detects that an earlier LWT with an unknown outcome has succeeded.
     if (row?.owner === owner) return { action: 'hold', row };
-    const newLease = { owner, runner, at: Math.max(now(), (row?.at ?? 0) + 1) };
+    const newLease = { owner, ownerName, at: Math.max(now(), (row?.at ?? 0) + 1) };
     if (row === undefined) return { action: 'insert', newLease };
     if (row.at === 0) return { action: 'take-over', newLease, row };
     const isNewOwner = lastObserved?.owner !== row.owner;
@@ -44,7 +44,7 @@ export function createLeaseContender(runner: string, now: () => number, heartbea
 }
 
 export function leaseOf(row: Readonly<Record<string, unknown>>): Lease {
-  return { owner: String(row['owner']), runner: String(row['runner']), at: Number(row['at']) };
+  return { owner: String(row['owner']), ownerName: String(row['runner']), at: Number(row['at']) };
 }
 
 export interface Statement {
@@ -53,9 +53,12 @@ export interface Statement {
 }
 
 /** Runs an LWT. @returns false if its outcome is unknown. The caller must read the row afterwards in either case. */
-export async function tryLwt(session: Pick<SchemaSession, 'decide'>, { cql, parameters }: Statement): Promise<boolean> {
+export async function tryLwt(
+  session: Pick<SchemaSession, 'executeSerial'>,
+  { cql, parameters }: Statement,
+): Promise<boolean> {
   try {
-    await session.decide(cql, parameters);
+    await session.executeSerial(cql, parameters);
     return true;
   } catch (error) {
     if (error instanceof StoreUnavailable && error.outcomeUnknown) return false;

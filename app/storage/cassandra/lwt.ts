@@ -39,7 +39,7 @@ export interface Lwt {
 export type LwtOutcome = { readonly outcome: 'done' } | { readonly outcome: 'moved'; readonly row: Row | undefined };
 
 export interface LwtOptions {
-  readonly client: Pick<CassandraClient, 'read' | 'decide'>;
+  readonly client: Pick<CassandraClient, 'read' | 'executeSerial'>;
   readonly now: () => number;
   /** No attempt starts after this time, in ms on the `now` clock. */
   readonly deadline: number;
@@ -108,7 +108,7 @@ function tryChange(
   { change, scope }: Pick<Lwt, 'change' | 'scope'>,
   { client }: LwtOptions,
 ): Promise<LwtResult | StoreUnavailable> {
-  return catchUnavailable(client.decide(change.cql, change.values, scope));
+  return catchUnavailable(client.executeSerial(change.cql, change.values, scope));
 }
 
 /** Returns a StoreUnavailable error as a value instead of throwing it. */

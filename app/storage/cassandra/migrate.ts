@@ -26,7 +26,7 @@ export interface MigrationProgress {
 
 export interface MigrateOptions extends AgreementOptions {
   /** Identifies this process to others that wait for the lock, for example by host name and pid. */
-  readonly runner: string;
+  readonly ownerName: string;
   readonly onProgress: (progress: MigrationProgress) => void;
   /** @default the migrations of this release */
   readonly migrations?: readonly Migration[];
@@ -64,8 +64,8 @@ const CREATE_MIGRATIONS_TABLE = `CREATE TABLE IF NOT EXISTS picl_claims.schema_m
   AND comment = 'which steps the schema has seen; conditional writes at SERIAL only'`;
 
 /** This process missed its heartbeats, and another process took over the migration and will complete it. */
-class MigrationLost extends Error {
-  override readonly name = 'MigrationLost';
+class MigrationLockLost extends Error {
+  override readonly name = 'MigrationLockLost';
 }
 
 /** Lists the migrations that have not completed. Read-only. @throws SchemaRefused */
@@ -84,7 +84,7 @@ export async function listPendingMigrations(
  * Runs pending migrations in order, and waits for schema agreement before and after each. A lock ensures that one
  * process runs a migration while others wait. If that process crashes, the migration is rerun.
  * @returns the migrations that this process ran.
- * @throws SchemaRefused, SchemaDisagreement, MigrationLost, or any session error. Retrying is safe.
+ * @throws SchemaRefused, SchemaDisagreement, MigrationLockLost, or any session error. Retrying is safe.
  */
 export async function migrateCassandra(session: SchemaSession, options: MigrateOptions): Promise<readonly string[]> {
   const { migrations = MIGRATIONS } = options;
@@ -127,10 +127,10 @@ interface MigrationState extends Lease {
 async function acquireLock(
   session: SchemaSession,
   migration: Migration,
-  { runner, now, sleep, onProgress, heartbeatTimeoutMs = HEARTBEAT_TIMEOUT_MS }: MigrateOptions,
+  { ownerName, now, sleep, onProgress, heartbeatTimeoutMs = HEARTBEAT_TIMEOUT_MS }: MigrateOptions,
 ): Promise<MigrationLock | undefined> {
   const step = migrationTitle(migration);
-  const { owner, nextStep } = createLeaseContender(runner, now, heartbeatTimeoutMs);
+  const { owner, nextStep } = createLeaseContender(ownerName, now, heartbeatTimeoutMs);
   let unknownOutcomes = 0;
   const attempt = async (statement: Statement) => {
     if (await tryLwt(session, statement)) return;
@@ -147,10 +147,10 @@ async function acquireLock(
     if (next.action === 'insert') {
       await attempt(insertLockStatement(migration, next.newLease));
     } else if (next.action === 'take-over') {
-      onProgress({ step, state: 'taken-over', runner: next.row.runner });
+      onProgress({ step, state: 'taken-over', runner: next.row.ownerName });
       await attempt(takeOverStatement(migration, next.newLease, next.row));
     } else {
-      if (next.isNewOwner) onProgress({ step, state: 'waiting', runner: next.row.runner });
+      if (next.isNewOwner) onProgress({ step, state: 'waiting', runner: next.row.ownerName });
       await sleep(POLL_MS);
     }
   }
@@ -177,7 +177,7 @@ async function runMigration(
     await sendHeartbeat(session, { migration, claim: lock, now: options.now, state: 'done' });
   } catch (error) {
     // Releases the lock, so that the next run need not wait for it to expire. If that fails too, the next run waits.
-    if (!(error instanceof MigrationLost)) await releaseLock(session, migration, lock).catch(() => undefined);
+    if (!(error instanceof MigrationLockLost)) await releaseLock(session, migration, lock).catch(() => undefined);
     throw error;
   }
   options.onProgress({ step, state: 'ran' });
@@ -189,7 +189,7 @@ async function coordinatorId(session: SchemaReader): Promise<unknown> {
   return local?.['host_id'];
 }
 
-/** @throws MigrationLost */
+/** @throws MigrationLockLost */
 async function sendHeartbeat(
   session: SchemaSession,
   {
@@ -206,41 +206,41 @@ async function sendHeartbeat(
   });
   const current = await readMigrationState(session, migration);
   if (current?.owner !== lock.owner || current.at !== at || current.state !== state) {
-    throw new MigrationLost(
-      `${migrationTitle(migration)} was taken over by ${current?.runner ?? 'an unknown process'}: rerun this command to wait for it to finish`,
+    throw new MigrationLockLost(
+      `${migrationTitle(migration)} was taken over by ${current?.ownerName ?? 'an unknown process'}: rerun this command to wait for it to finish`,
     );
   }
   lock.at = at;
 }
 
 async function releaseLock(session: SchemaSession, { number }: Migration, { owner }: MigrationLock): Promise<void> {
-  await session.decide(
+  await session.executeSerial(
     "UPDATE picl_claims.schema_migrations SET at = 0 WHERE number = ? IF owner = ? AND state = 'running'",
     [number, owner],
   );
 }
 
-function insertLockStatement(migration: Migration, { owner, runner, at }: Lease): Statement {
+function insertLockStatement(migration: Migration, { owner, ownerName, at }: Lease): Statement {
   const { number, name, compatibleWith } = migration;
   return {
     cql: 'INSERT INTO picl_claims.schema_migrations (number, name, digest, compatible_with, state, owner, runner, at) VALUES (?, ?, ?, ?, ?, ?, ?, ?) IF NOT EXISTS',
-    parameters: [number, name, migrationChecksum(migration), compatibleWith, 'running', owner, runner, at],
+    parameters: [number, name, migrationChecksum(migration), compatibleWith, 'running', owner, ownerName, at],
   };
 }
 
 function takeOverStatement(
   { number }: Migration,
-  { owner, runner, at }: Lease,
+  { owner, ownerName, at }: Lease,
   currentLock: MigrationState,
 ): Statement {
   return {
     cql: 'UPDATE picl_claims.schema_migrations SET owner = ?, runner = ?, at = ? WHERE number = ? IF owner = ? AND at = ?',
-    parameters: [owner, runner, at, number, currentLock.owner, currentLock.at],
+    parameters: [owner, ownerName, at, number, currentLock.owner, currentLock.at],
   };
 }
 
 async function readMigrationState(session: SchemaSession, { number }: Migration): Promise<MigrationState | undefined> {
-  const [row] = await session.decide(
+  const [row] = await session.executeSerial(
     'SELECT state, owner, runner, at FROM picl_claims.schema_migrations WHERE number = ?',
     [number],
   );

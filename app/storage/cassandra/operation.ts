@@ -21,14 +21,17 @@ export interface StoreContext {
   readonly newId: () => string;
   readonly sessionIdleMs: number;
   /** Time budget of an operation. No attempt starts after it. */
-  readonly stepMsMax: number;
+  readonly operationTimeoutMs: number;
 }
 
 /** Maximum random backoff between attempts, so that competing writers do not collide again. */
 const MAX_BACKOFF_MS = 50;
 
-export function operationDeadline({ now, stepMsMax }: Pick<StoreContext, 'now' | 'stepMsMax'>): number {
-  return now() + stepMsMax;
+export function operationDeadline({
+  now,
+  operationTimeoutMs,
+}: Pick<StoreContext, 'now' | 'operationTimeoutMs'>): number {
+  return now() + operationTimeoutMs;
 }
 
 export function runLwt(context: StoreContext, lwt: Lwt, deadline: number): Promise<LwtOutcome> {

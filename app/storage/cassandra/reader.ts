@@ -219,7 +219,7 @@ function limitConcurrency(client: ReadingContext['client']): ReadingContext['cli
   const queue = createWorkQueue({
     runningMax: TOTAL_READS_MAX,
     waitingMax: SESSIONS_WAITING_MAX,
-    waitMsMax: QUEUE_TIMEOUT_MS,
+    maxWaitMs: QUEUE_TIMEOUT_MS,
   });
   return {
     read: async (...args) => {

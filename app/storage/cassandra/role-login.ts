@@ -20,7 +20,7 @@ export interface RoleLogin {
   /** Authenticates each new connection with the currently selected credentials. */
   readonly provider: cassandra.auth.AuthProvider;
   /** Returns the trusted CA certificates, in PEM. */
-  authorities(): string;
+  caCertificates(): string;
   /**
    * Reports a connection failure. If the credentials were rejected or the node's CA is unknown, reloads the secret. The
    * next connection uses the newest credentials, or the previous ones if Cassandra does not have the newest yet.
@@ -28,7 +28,7 @@ export interface RoleLogin {
    */
   reportFailure(endpoint: string, error: unknown): void;
   /** Waits for any reload in progress. @returns a version number that changes with the credentials or CAs. */
-  edition(): Promise<number>;
+  version(): Promise<number>;
 }
 
 interface RoleLoginOptions {
@@ -53,7 +53,7 @@ const UNTRUSTED = /^(?:SELF_SIGNED_CERT|DEPTH_ZERO|UNABLE_TO_|CERT_SIGNATURE)/;
 /** Reads a role's secret. @throws SecretUnavailable */
 export async function openRoleLogin({ driver, reference, log, now = Date.now }: RoleLoginOptions): Promise<RoleLogin> {
   const newest = await readJsonSecret(reference, credentialsSchema);
-  const state = { login: newest, authorities: newest.authorityPem, edition: 0 };
+  const state = { login: newest, caCertificates: newest.authorityPem, version: 0 };
   /**
    * The credentials last used for each endpoint. The driver opens one connection per endpoint at a time, so a rejection
    * refers to these.
@@ -65,8 +65,8 @@ export async function openRoleLogin({ driver, reference, log, now = Date.now }: 
 
   const reload = async (isLoginRefused: boolean) => {
     const current = await readJsonSecret(reference, credentialsSchema);
-    if (current.authorityPem !== state.authorities) {
-      Object.assign(state, { authorities: current.authorityPem, edition: state.edition + 1 });
+    if (current.authorityPem !== state.caCertificates) {
+      Object.assign(state, { caCertificates: current.authorityPem, version: state.version + 1 });
       log.info('reloaded the Cassandra secret: the CA has changed');
     }
     if (!isLoginRefused) return;
@@ -75,7 +75,7 @@ export async function openRoleLogin({ driver, reference, log, now = Date.now }: 
       (candidate) => candidate !== undefined && !isSameLogin(candidate, state.login),
     );
     if (alternative === undefined) return;
-    Object.assign(state, { login: alternative, edition: state.edition + 1 });
+    Object.assign(state, { login: alternative, version: state.version + 1 });
     if (alternative === current)
       log.info('Cassandra rejected the previous credentials: trying the newest version of the secret');
     else if (mayLog()) {
@@ -97,7 +97,7 @@ export async function openRoleLogin({ driver, reference, log, now = Date.now }: 
 
   return {
     provider,
-    authorities: () => state.authorities,
+    caCertificates: () => state.caCertificates,
     reportFailure: (endpoint, error) => {
       const { name, message, code } = error as Partial<Error & { code: unknown }>;
       const isLoginRefused = name === 'AuthenticationError' && WRONG_LOGIN.test(message ?? '');
@@ -113,9 +113,9 @@ export async function openRoleLogin({ driver, reference, log, now = Date.now }: 
           pendingReload = undefined;
         });
     },
-    edition: async () => {
+    version: async () => {
       await pendingReload;
-      return state.edition;
+      return state.version;
     },
   };
 }

@@ -19,7 +19,7 @@ export interface AgreementOptions {
   readonly now: () => number;
   readonly sleep: (milliseconds: number) => Promise<unknown>;
   /** Timeout. @default 180,000 */
-  readonly waitMsMax?: number;
+  readonly agreementTimeoutMs?: number;
 }
 
 /** A node that missed a schema change pulls it after one minute. */
@@ -33,16 +33,17 @@ const POLL_MS = 250;
  */
 export async function awaitAgreement(
   client: SchemaReader,
-  { nodes, downNodes, now, sleep, waitMsMax = TIMEOUT_MS }: AgreementOptions,
+  { nodes, downNodes, now, sleep, agreementTimeoutMs = TIMEOUT_MS }: AgreementOptions,
 ): Promise<void> {
-  const deadline = now() + waitMsMax;
+  const deadline = now() + agreementTimeoutMs;
   for (;;) {
     const disagreement = await schemaDisagreement(client, nodes, downNodes).catch((error: unknown) => {
       if (!(error instanceof StoreUnavailable)) throw error;
       return error.message;
     });
     if (disagreement === undefined) return;
-    if (now() >= deadline) throw new SchemaDisagreement(`no schema agreement after ${waitMsMax} ms: ${disagreement}`);
+    if (now() >= deadline)
+      throw new SchemaDisagreement(`no schema agreement after ${agreementTimeoutMs} ms: ${disagreement}`);
     await sleep(POLL_MS);
   }
 }

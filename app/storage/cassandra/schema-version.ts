@@ -8,7 +8,7 @@ export interface SchemaSession extends SchemaReader {
   /** Runs a DDL statement without retries, and waits up to STATEMENT_TIMEOUT_MS. */
   change(cql: string): Promise<void>;
   /** Runs an LWT or a read at SERIAL. @throws StoreUnavailable, with `outcomeUnknown` if it may have been applied. */
-  decide(cql: string, parameters: readonly unknown[]): Promise<readonly Readonly<Record<string, unknown>>[]>;
+  executeSerial(cql: string, parameters: readonly unknown[]): Promise<readonly Readonly<Record<string, unknown>>[]>;
 }
 
 /** The schema is missing, incompatible, or being migrated. The message states the problem and the fix. */

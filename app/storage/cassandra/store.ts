@@ -30,7 +30,7 @@ import { createTokenOperations } from './token-operations.ts';
 /** An operation takes longer only if the cluster is partitioned or overloaded, and by then the caller has timed out. */
 const OPERATION_TIMEOUT_MS = 4000;
 
-type OptionalKeys = 'newId' | 'stepMsMax';
+type OptionalKeys = 'newId' | 'operationTimeoutMs';
 
 /**
  * Creates the store on a connected client. The schema must be compatible with this release. Closing the store closes
@@ -38,10 +38,10 @@ type OptionalKeys = 'newId' | 'stepMsMax';
  */
 export function createCassandraStore({
   newId = randomUUID,
-  stepMsMax = OPERATION_TIMEOUT_MS,
+  operationTimeoutMs = OPERATION_TIMEOUT_MS,
   ...options
 }: Omit<StoreContext, OptionalKeys> & Partial<Pick<StoreContext, OptionalKeys>>): AccountStore & AssignmentStore {
-  const context = { ...options, newId, stepMsMax };
+  const context = { ...options, newId, operationTimeoutMs };
   const feed = createEventFeed(context);
   const reader = createCassandraReader(context);
   const assignments = createAssignmentOperations(context);

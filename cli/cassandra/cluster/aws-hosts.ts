@@ -31,12 +31,12 @@ const UNKNOWN_COMMAND = 'error: unknown command';
 
 export function openAwsHosts(environment: Environment, clock: Clock = systemClock): ClusterHosts {
   return {
-    raise: async (node) => {
+    startInstance: async (node) => {
       const { DesiredCapacity: desired = 0, AutoScalingGroupName: name = '' } = await readGroup(environment, node);
       if (desired === 0) await scaleToOne(node.dataCentre, name);
     },
-    machine: (node) => findInstance(environment, node),
-    renew: async (node) => {
+    describeInstance: (node) => findInstance(environment, node),
+    replaceInstance: async (node) => {
       const { id } = await findInstance(environment, node);
       await terminateInstance(node.dataCentre, id);
     },
@@ -66,7 +66,7 @@ export function openAwsHosts(environment: Environment, clock: Clock = systemCloc
         throw error;
       }
     },
-    ask: async (node, command, ...[parameters]) => {
+    runCommand: async (node, command, ...[parameters]) => {
       const line = commandLine(command, parseNodeParameters(command, parameters));
       const { id: instanceId } = await findInstance(environment, node);
       const text = await runOnInstance({ region: node.dataCentre, instanceId, clock }, line);

@@ -76,7 +76,7 @@ export async function switchToNextVolume(request: VolumeRequest): Promise<void> 
     );
     // Tags are eventually consistent, and the next instance must not find the previous volume.
     const what = `${volumeId} as the only volume of ${node.name}`;
-    await waitForCondition({ what, msMax: CONSISTENCY_TIMEOUT_MS, clock, onWaiting: () => undefined }, async () => {
+    await waitForCondition({ what, timeoutMs: CONSISTENCY_TIMEOUT_MS, clock, onWaiting: () => undefined }, async () => {
       const { own: assigned } = await listVolumes(client, request);
       const previous = assigned.filter(({ VolumeId: id }) => id !== volumeId);
       for (const volume of previous) await retireVolume(client, volume);

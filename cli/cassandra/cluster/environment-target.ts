@@ -60,7 +60,7 @@ export function createClusterTarget(
   const certificateName = internalName(environment, 'ring');
   const plan = ringPlan(environment);
   return {
-    named: environment.name,
+    cliArguments: environment.name,
     plan,
     contact: { ...(contact ?? { host: certificateName, port: CQL_PORT }), certificateName },
     otherContacts: [],

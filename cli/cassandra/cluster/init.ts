@@ -42,7 +42,7 @@ export async function initializeAndPrint(
       hosts,
       atOnce,
       beforePermissions,
-      runner: processLabel(),
+      ownerName: processLabel(),
       open: openCqlSession,
       clock: systemClock,
       onProgress: printSteps({ json, output }),

@@ -20,9 +20,9 @@ export function assertSingleMajorVersion(versions: readonly string[]): void {
 
 /** @throws ClusterRefused; Error if a node does not respond. */
 export async function requireSameMajorVersion(
-  hosts: Pick<ClusterHosts, 'ask'>,
+  hosts: Pick<ClusterHosts, 'runCommand'>,
   nodes: readonly PlannedNode[],
 ): Promise<void> {
-  const statuses = await Promise.all(nodes.map((node) => hosts.ask(node, 'status')));
+  const statuses = await Promise.all(nodes.map((node) => hosts.runCommand(node, 'status')));
   assertSingleMajorVersion(statuses.map(({ releaseVersion }) => releaseVersion));
 }

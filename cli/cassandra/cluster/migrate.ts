@@ -64,7 +64,7 @@ async function migrate(
     return await migrateCassandra(session, {
       nodes: plan.nodes.map(({ address }) => address),
       ...systemClock,
-      runner: processLabel(),
+      ownerName: processLabel(),
       onProgress: (progress) => onProgress(migrationText(progress)),
     });
   } finally {

@@ -9,8 +9,8 @@ import type { ClusterTarget } from './target.ts';
 const AGREEMENT_TIMEOUT_MS = 20_000;
 
 /** Returns the command line for a rolling restart. */
-export function rollCommand({ named }: Pick<ClusterTarget, 'named'>): string {
-  return `npx picl-idp ring roll ${named}`;
+export function rollCommand({ cliArguments }: Pick<ClusterTarget, 'cliArguments'>): string {
+  return `npx picl-idp ring roll ${cliArguments}`;
 }
 
 /**
@@ -21,11 +21,11 @@ export function rollCommand({ named }: Pick<ClusterTarget, 'named'>): string {
  */
 export async function requireSchemaAgreement(
   session: Pick<CqlSession, 'read'>,
-  { target, clock }: { readonly target: Pick<ClusterTarget, 'named' | 'plan'>; readonly clock: Clock },
+  { target, clock }: { readonly target: Pick<ClusterTarget, 'cliArguments' | 'plan'>; readonly clock: Clock },
 ): Promise<void> {
   const nodes = target.plan.nodes.map(({ address }) => address);
   try {
-    await awaitAgreement(session, { nodes, ...clock, waitMsMax: AGREEMENT_TIMEOUT_MS });
+    await awaitAgreement(session, { nodes, ...clock, agreementTimeoutMs: AGREEMENT_TIMEOUT_MS });
   } catch (error) {
     if (!(error instanceof SchemaDisagreement)) throw error;
     throw new ClusterRefused(

@@ -68,7 +68,7 @@ export function ringFileTarget(
   if (contactNode === undefined) throw new ClusterRefused(`ring file ${file} has no region but ${lostRegion}`);
   const contactOf = ({ address: host, cqlPort: port }: (typeof plan.nodes)[number]) => ({ host, port });
   return {
-    named: `--ring ${file}`,
+    cliArguments: `--ring ${file}`,
     plan,
     contact: { ...(contact ?? contactOf(contactNode)), certificateName: undefined },
     otherContacts: plan.nodes
@@ -126,11 +126,11 @@ function supervisedHosts({ supervisor, regions, nodesFolder }: RingFile): Cluste
   const postNodeAction = (name: string, action: string) =>
     callSupervisor(supervisor, 'POST', `/nodes/${name}/${action}`);
   return {
-    raise: async ({ name }) => {
+    startInstance: async ({ name }) => {
       await postNodeAction(name, 'start');
     },
     // A local node never has outdated settings, because each start renders them from this source tree.
-    machine: async ({ name }) => {
+    describeInstance: async ({ name }) => {
       const { nodes: processes } = supervisorStatus.parse(
         JSON.parse(await callSupervisor(supervisor, 'GET', '/status')),
       );
@@ -138,7 +138,7 @@ function supervisedHosts({ supervisor, regions, nodesFolder }: RingFile): Cluste
       if (pid === undefined) throw new Error('its process is not running');
       return { id: `process ${pid}`, isCurrent: true };
     },
-    renew: async ({ name }) => {
+    replaceInstance: async ({ name }) => {
       await postNodeAction(name, 'stop');
       await postNodeAction(name, 'start');
     },
@@ -152,7 +152,7 @@ function supervisedHosts({ supervisor, regions, nodesFolder }: RingFile): Cluste
       const text = await postNodeAction(name, mode === undefined ? 'admit' : `admit/${mode}`);
       return admissionResult.parse(JSON.parse(text)).state;
     },
-    ask: async ({ name }, command, ...[parameters]) => {
+    runCommand: async ({ name }, command, ...[parameters]) => {
       const node = nodes.find((candidate) => candidate.name === name);
       if (node === undefined) throw new RangeError(`the file has no node ${name}`);
       const folder = nodesFolder === undefined ? undefined : join(nodesFolder, name);

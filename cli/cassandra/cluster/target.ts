@@ -19,7 +19,7 @@ export type Backups = ReadonlyMap<string, readonly Backup[]>;
 
 export interface ClusterTarget {
   /** The command-line arguments that select this target: `prod`, or `--ring FILE`. */
-  readonly named: string;
+  readonly cliArguments: string;
   readonly plan: ClusterPlan;
   /** The preferred CQL endpoint. */
   readonly contact: CqlContact;
@@ -43,8 +43,8 @@ export interface ClusterTarget {
 }
 
 /** Returns the `cluster init` command line for a target. */
-export function initCommand({ named }: Pick<ClusterTarget, 'named'>): string {
-  return `npx picl-idp cluster init ${named}`;
+export function initCommand({ cliArguments }: Pick<ClusterTarget, 'cliArguments'>): string {
+  return `npx picl-idp cluster init ${cliArguments}`;
 }
 
 export async function readAllLogins({ login }: ClusterTarget): Promise<CassandraLogins> {

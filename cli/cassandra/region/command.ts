@@ -34,10 +34,10 @@ function fenceCommand(verb: 'fence' | 'unfence', description: string): Command {
     .addOption(ignoredAssemblyOption())
     .addOption(jsonOption())
     .action(async (region: string, options: FenceOptions) => {
-      const [{ fenceAndPrint }, { askOnTerminal }] = await Promise.all([
+      const [{ fenceAndPrint }, { promptOnTerminal }] = await Promise.all([
         import('./fence.ts'),
         import('../../this-process.ts'),
       ]);
-      await fenceAndPrint({ region, verb }, options, { output: console, ask: askOnTerminal });
+      await fenceAndPrint({ region, verb }, options, { output: console, prompt: promptOnTerminal });
     });
 }

@@ -34,7 +34,7 @@ interface FenceRequest {
 interface FenceDeps {
   readonly output: Output;
   /** Prompts the operator. Resolves to undefined if there is no terminal. */
-  readonly ask: (question: string) => Promise<string | undefined>;
+  readonly prompt: (question: string) => Promise<string | undefined>;
 }
 
 /** With `fenced` false, `at` is when the fence was lifted. */
@@ -58,7 +58,7 @@ const REASON_CHARACTERS_MAX = 200;
 export async function fenceAndPrint(
   request: FenceRequest,
   options: FenceOptions,
-  { output, ask }: FenceDeps,
+  { output, prompt }: FenceDeps,
 ): Promise<void> {
   const { environment, ring, contact, json, reason = '', yes, dryRun } = options;
   if (reason.length > REASON_CHARACTERS_MAX) {
@@ -74,7 +74,7 @@ export async function fenceAndPrint(
   try {
     await requireOtherRegion(session, request.region, plan);
     const impact = await readImpact(session, request.region, plan);
-    const outcome = await changeFence(session, request, { plan, impact, reason, yes, dryRun, print, ask });
+    const outcome = await changeFence(session, request, { plan, impact, reason, yes, dryRun, print, prompt });
     const rows = await readFences(session);
     const fenced = activeFence(rows, await readReplicatingRegions(session))?.region === request.region;
     // Ignore a row that contradicts the active fence, such as a fence that is inactive because an older one exists.
@@ -93,7 +93,7 @@ export async function fenceAndPrint(
   }
 }
 
-interface ChangeOptions extends Pick<FenceDeps, 'ask'>, Pick<FenceOptions, 'yes' | 'dryRun'> {
+interface ChangeOptions extends Pick<FenceDeps, 'prompt'>, Pick<FenceOptions, 'yes' | 'dryRun'> {
   readonly plan: ClusterPlan;
   readonly impact: FenceImpact;
   readonly reason: string;
@@ -103,7 +103,7 @@ interface ChangeOptions extends Pick<FenceDeps, 'ask'>, Pick<FenceOptions, 'yes'
 async function changeFence(
   session: CqlSession,
   request: FenceRequest,
-  { plan, impact, reason, yes, dryRun, print, ask }: ChangeOptions,
+  { plan, impact, reason, yes, dryRun, print, prompt }: ChangeOptions,
 ): Promise<Outcome> {
   const active = activeFence(await readFencesGlobally(session), await readReplicatingRegions(session));
   const fenced = request.verb === 'fence';
@@ -112,7 +112,7 @@ async function changeFence(
   else await requireRegionUp(session, request.region, plan);
   print(fenced ? describeFence(impact) : describeUnfence(impact));
   if (dryRun) return 'would';
-  if (!yes) await confirm(request, ask);
+  if (!yes) await confirm(request, prompt);
   await writeFence(session, request, reason);
   return 'done';
 }
@@ -162,8 +162,8 @@ async function readImpact(session: CqlSession, region: string, plan: ClusterPlan
   return { ring: plan.name, region, remainingRegions: others, claimsReplication: claims.replicas };
 }
 
-async function confirm({ region, verb }: FenceRequest, ask: FenceDeps['ask']): Promise<void> {
-  const answer = await ask(`Type the region's name to ${verb} it: `);
+async function confirm({ region, verb }: FenceRequest, prompt: FenceDeps['prompt']): Promise<void> {
+  const answer = await prompt(`Type the region's name to ${verb} it: `);
   if (answer === region) return;
   const reason = answer === undefined ? 'there is no terminal to confirm on; pass --yes' : `got "${answer}"`;
   throw new ClusterRefused(`${region} was not changed: ${reason}`);

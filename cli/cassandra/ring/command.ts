@@ -119,8 +119,8 @@ function operationCommand<Options>(
     .addOption(jsonOption())
     .addHelpText('after', '\nYou can interrupt this command at any time. Run it again, from any host, to resume.')
     .action(async (environment: string | undefined, options: Options) => {
-      const [runCommand, { askOnTerminal }] = await Promise.all([load(), import('../../this-process.ts')]);
-      await runCommand(environment, options, { output: console, ask: askOnTerminal });
+      const [runCommand, { promptOnTerminal }] = await Promise.all([load(), import('../../this-process.ts')]);
+      await runCommand(environment, options, { output: console, prompt: promptOnTerminal });
     });
 }
 

@@ -18,7 +18,7 @@ interface JoinOptions {
   readonly mayHaveJoined: boolean;
 }
 
-/** Starts a node, and waits until it has streamed its data and all peers see it. @throws ClusterRefused, GateClosed */
+/** Starts a node, and waits until it has streamed its data and all peers see it. @throws ClusterRefused, WaitTimedOut */
 export async function joinNode(
   node: PlannedNode,
   context: StepContext,
@@ -27,9 +27,9 @@ export async function joinNode(
   const { hosts, clock } = context;
   const { name } = node;
   await runStep(STEPS.start(name), context, async (onWaiting) => {
-    await hosts.raise(node);
+    await hosts.startInstance(node);
     await waitForCondition(
-      { what: `${name} with an empty volume`, msMax: INSTANCE_TIMEOUT_MS, clock, onWaiting },
+      { what: `${name} with an empty volume`, timeoutMs: INSTANCE_TIMEOUT_MS, clock, onWaiting },
       async () => {
         // Cassandra does not start on an empty volume until it is admitted with a join mode.
         const volumeState = await hosts.admit(node, mode);
@@ -44,11 +44,11 @@ export async function joinNode(
     );
   });
   await runStep(STEPS.stream(name), context, (onWaiting) =>
-    waitForCondition({ what: `stream data to ${name}`, msMax: STREAM_TIMEOUT_MS, clock, onWaiting }, async () => {
+    waitForCondition({ what: `stream data to ${name}`, timeoutMs: STREAM_TIMEOUT_MS, clock, onWaiting }, async () => {
       const { operationMode } = await readStatusDuringStartup(hosts, node);
       if (operationMode === 'JOINING_FAILED') {
         // After a restart, Cassandra keeps the ranges that it has streamed and fetches the rest.
-        await hosts.renew(node);
+        await hosts.replaceInstance(node);
         return 'streaming failed: restarting the node';
       }
       if (operationMode !== 'NORMAL') return `it is ${operationMode}`;

@@ -14,7 +14,7 @@ import type { ResumeState } from './resume-state.ts';
 export interface ClusterLock {
   /** The resume state of an interrupted run, or undefined if the previous run finished. */
   readonly previousState: string | undefined;
-  /** Stores the current stage, for waiting commands and for resuming. @throws TurnLost; StoreUnavailable */
+  /** Stores the current stage, for waiting commands and for resuming. @throws ClusterLockLost; StoreUnavailable */
   record(state: ResumeState): Promise<void>;
   /** Releases the lock. @param isDone if false, the resume state is kept for the next holder. */
   release(isDone: boolean): Promise<void>;
@@ -28,7 +28,7 @@ export interface LockOptions {
   /** Addresses of nodes that may be down. @default - none */
   readonly downNodes?: readonly string[];
   /** Identifies this process to waiting commands. */
-  readonly runner: string;
+  readonly ownerName: string;
   readonly clock: Clock;
   readonly onWaiting: (reason: string) => void;
   /** The lock is taken over after this long without a heartbeat. @default 180,000 */
@@ -36,8 +36,8 @@ export interface LockOptions {
 }
 
 /** Another process took over the lock after this one missed its heartbeats. */
-class TurnLost extends Error {
-  override readonly name = 'TurnLost';
+class ClusterLockLost extends Error {
+  override readonly name = 'ClusterLockLost';
 }
 
 /** Longer than a node restart, during which the lock row may be unavailable. */
@@ -112,8 +112,8 @@ async function waitForLock(options: LockOptions): Promise<Acquired> {
 }
 
 /** Returns a function that makes one attempt. It resolves to undefined if another process holds the lock. */
-function createAttempt({ clock, runner, onWaiting }: LockOptions, heartbeatTimeoutMs: number) {
-  const { owner, nextStep } = createLeaseContender(runner, clock.now, heartbeatTimeoutMs);
+function createAttempt({ clock, ownerName, onWaiting }: LockOptions, heartbeatTimeoutMs: number) {
+  const { owner, nextStep } = createLeaseContender(ownerName, clock.now, heartbeatTimeoutMs);
   let previousState: string | undefined;
   return async (session: CqlSession): Promise<Acquired | undefined> => {
     const next = nextStep(await readLock(session));
@@ -123,7 +123,8 @@ function createAttempt({ clock, runner, onWaiting }: LockOptions, heartbeatTimeo
       previousState = next.row.work || undefined;
       await tryLwt(session, takeOverStatement({ ...next.newLease, work: next.row.work }, next.row));
     } else {
-      if (next.isNewOwner) onWaiting([`${next.row.runner} holds the lock`, next.row.work].filter(Boolean).join(': '));
+      if (next.isNewOwner)
+        onWaiting([`${next.row.ownerName} holds the lock`, next.row.work].filter(Boolean).join(': '));
       return undefined;
     }
     const row = await readLock(session);
@@ -141,8 +142,8 @@ function holdLock({ row: acquired, previousState }: Acquired, { open, clock }: L
       await tryLwt(session, heartbeatStatement(next, row.owner));
       const currentRow = await readLock(session);
       if (currentRow?.owner !== row.owner)
-        throw new TurnLost(
-          `lost the lock to ${currentRow?.runner ?? 'another process'}: run this command again to wait for it`,
+        throw new ClusterLockLost(
+          `lost the lock to ${currentRow?.ownerName ?? 'another process'}: run this command again to wait for it`,
         );
       row = currentRow;
     });
@@ -189,7 +190,7 @@ async function ensureTable(session: CqlSession, { nodes, downNodes = [], clock }
   );
   if (tables.length > 0) return true;
   try {
-    await awaitAgreement(session, { nodes, downNodes, ...clock, waitMsMax: AGREEMENT_TIMEOUT_MS });
+    await awaitAgreement(session, { nodes, downNodes, ...clock, agreementTimeoutMs: AGREEMENT_TIMEOUT_MS });
     // Cassandra also grants the creator permissions in every region, which can time out. A superuser does not need
     // them, and the retry finds that the table exists.
     await retryWhileUnavailable(() => session.change(CREATE_LOCK_TABLE), clock);
@@ -202,23 +203,24 @@ async function ensureTable(session: CqlSession, { nodes, downNodes = [], clock }
 }
 
 async function readLock(session: CqlSession): Promise<LockRow | undefined> {
-  const [row] = await session.decide('SELECT owner, runner, work, at FROM picl_claims.operator_turns WHERE name = ?', [
-    LOCK_NAME,
-  ]);
+  const [row] = await session.executeSerial(
+    'SELECT owner, runner, work, at FROM picl_claims.operator_turns WHERE name = ?',
+    [LOCK_NAME],
+  );
   return row && { ...leaseOf(row), work: String(row['work']) };
 }
 
-function insertStatement({ owner, runner, work, at }: LockRow) {
+function insertStatement({ owner, ownerName, work, at }: LockRow) {
   return {
     cql: 'INSERT INTO picl_claims.operator_turns (name, owner, runner, work, at) VALUES (?, ?, ?, ?, ?) IF NOT EXISTS',
-    parameters: [LOCK_NAME, owner, runner, work, at],
+    parameters: [LOCK_NAME, owner, ownerName, work, at],
   };
 }
 
-function takeOverStatement({ owner, runner, work, at }: LockRow, currentRow: LockRow) {
+function takeOverStatement({ owner, ownerName, work, at }: LockRow, currentRow: LockRow) {
   return {
     cql: 'UPDATE picl_claims.operator_turns SET owner = ?, runner = ?, work = ?, at = ? WHERE name = ? IF owner = ? AND at = ?',
-    parameters: [owner, runner, work, at, LOCK_NAME, currentRow.owner, currentRow.at],
+    parameters: [owner, ownerName, work, at, LOCK_NAME, currentRow.owner, currentRow.at],
   };
 }
 

@@ -24,7 +24,7 @@ export interface OperationOptions {
 export interface Terminal {
   readonly output: Output;
   /** Prompts the operator. Resolves to undefined if there is no terminal. */
-  readonly ask: (question: string) => Promise<string | undefined>;
+  readonly prompt: (question: string) => Promise<string | undefined>;
 }
 
 /** Available while an operation is being planned. */
@@ -78,7 +78,7 @@ export async function runOperation(
   options: OperationOptions & Terminal & Pick<TargetOptions, 'awayFrom'>,
   prepare: (cluster: ClusterContext) => Operation | Promise<Operation>,
 ): Promise<void> {
-  const { json, ring, contact, yes, dryRun, output, ask, awayFrom: lostRegion } = options;
+  const { json, ring, contact, yes, dryRun, output, prompt, awayFrom: lostRegion } = options;
   const target = await openTarget({
     environment,
     ring,
@@ -93,7 +93,7 @@ export async function runOperation(
     const { announcement, resumeHint = RESUME_HINT } = operation;
     if (!json) output.log([...announcement, ...resumeHint].join('\n  '));
     if (!dryRun && !operation.nothingToDo) {
-      if (!yes) await confirm(plan.name, ask);
+      if (!yes) await confirm(plan.name, prompt);
       await execute(operation, cluster);
       if (!json) output.log(`${plan.name}: ${operation.outcome()}`);
     }
@@ -103,8 +103,8 @@ export async function runOperation(
   }
 }
 
-async function confirm(name: string, ask: Terminal['ask']): Promise<void> {
-  const answer = await ask(`Type the cluster name, ${name}, to continue: `);
+async function confirm(name: string, prompt: Terminal['prompt']): Promise<void> {
+  const answer = await prompt(`Type the cluster name, ${name}, to continue: `);
   if (answer === name) return;
   const reason = answer === undefined ? 'there is no terminal to confirm on; pass --yes' : `got "${answer}"`;
   throw new ClusterRefused(`${name} was not changed: ${reason}`);
@@ -141,7 +141,7 @@ async function lockCluster(
     open: () => openSession(target, login),
     nodes: plan.nodes.map(({ address }) => address),
     downNodes: downNodes.map(({ address }) => address),
-    runner: processLabel(),
+    ownerName: processLabel(),
     clock,
     onWaiting: (detail) => report('waiting', detail),
   });

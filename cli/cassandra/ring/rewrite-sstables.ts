@@ -18,14 +18,14 @@ export function rewriteSstables(
   const { hosts, clock } = context;
   const step = command === 'cleanup' ? STEPS.cleanup(node.name) : STEPS.upgradeSstables(node.name);
   return runStep(step, context, async (onWaiting) => {
-    const { keyspaces } = await hosts.ask(node, 'status');
+    const { keyspaces } = await hosts.runCommand(node, 'status');
     // An upgrade includes the system keyspaces, which have old SSTables too. A cleanup skips them, because they are
     // small.
     const selectedKeyspaces = command === 'cleanup' ? KEYSPACES.filter((name) => keyspaces.includes(name)) : keyspaces;
     for (const keyspace of selectedKeyspaces) {
       const what = `${keyspace} of ${node.name}`;
-      await waitForCondition({ what, msMax: KEYSPACE_TIMEOUT_MS, clock, onWaiting }, async () => {
-        const { state } = await hosts.ask(node, command, { keyspace });
+      await waitForCondition({ what, timeoutMs: KEYSPACE_TIMEOUT_MS, clock, onWaiting }, async () => {
+        const { state } = await hosts.runCommand(node, command, { keyspace });
         return state === 'done' ? undefined : `rewriting ${what}`;
       });
     }

@@ -45,7 +45,7 @@ export function lazySession(target: ClusterTarget): CqlSession {
     read: async (...args) => (await connect()).read(...args),
     write: async (...args) => (await connect()).write(...args),
     change: async (...args) => (await connect()).change(...args),
-    decide: async (...args) => (await connect()).decide(...args),
+    executeSerial: async (...args) => (await connect()).executeSerial(...args),
     close: async () => (await opening?.catch(() => undefined))?.close(),
   };
 }

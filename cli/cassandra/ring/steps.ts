@@ -50,7 +50,7 @@ export function awaitStep(
   check: () => Promise<string | undefined>,
 ): Promise<void> {
   return runStep(step, context, (onWaiting) =>
-    waitForCondition({ what: step.title, msMax: INSTANCE_TIMEOUT_MS, clock: context.clock, onWaiting }, check),
+    waitForCondition({ what: step.title, timeoutMs: INSTANCE_TIMEOUT_MS, clock: context.clock, onWaiting }, check),
   );
 }
 

@@ -18,7 +18,7 @@ export interface NodeReport {
 
 /** Returns one report per node, in order. Never throws: an unreachable node is reported as unhealthy. */
 export async function surveyNodes(
-  hosts: Pick<ClusterHosts, 'ask' | 'machine'>,
+  hosts: Pick<ClusterHosts, 'runCommand' | 'describeInstance'>,
   nodes: readonly PlannedNode[],
 ): Promise<readonly NodeReport[]> {
   const observations = await Promise.all(nodes.map((node) => inspectNode(hosts, node)));
@@ -27,7 +27,7 @@ export async function surveyNodes(
 
 /** Describes the unhealthy nodes, or returns undefined if all are healthy. */
 export async function describeUnhealthy(
-  hosts: Pick<ClusterHosts, 'ask' | 'machine'>,
+  hosts: Pick<ClusterHosts, 'runCommand' | 'describeInstance'>,
   nodes: readonly PlannedNode[],
 ): Promise<string | undefined> {
   const unhealthy = (await surveyNodes(hosts, nodes)).filter(({ fault }) => fault !== undefined);
@@ -35,8 +35,11 @@ export async function describeUnhealthy(
 }
 
 /** Reads the status of a node that may be starting. @throws Error explaining why it is not available yet. */
-export function readStatusDuringStartup(hosts: Pick<ClusterHosts, 'ask'>, node: PlannedNode): Promise<NodeStatus> {
-  return hosts.ask(node, 'status').catch((error: unknown) => {
+export function readStatusDuringStartup(
+  hosts: Pick<ClusterHosts, 'runCommand'>,
+  node: PlannedNode,
+): Promise<NodeStatus> {
+  return hosts.runCommand(node, 'status').catch((error: unknown) => {
     // This long JMX error only means that Cassandra has not registered its MBeans yet.
     throw /InstanceNotFound/.test(explain(error)) ? new Error('Cassandra is starting') : error;
   });
@@ -44,10 +47,13 @@ export function readStatusDuringStartup(hosts: Pick<ClusterHosts, 'ask'>, node: 
 
 type Observation = Omit<NodeReport, 'fault'> & { readonly contactError: string | undefined };
 
-async function inspectNode(hosts: Pick<ClusterHosts, 'ask' | 'machine'>, node: PlannedNode): Promise<Observation> {
+async function inspectNode(
+  hosts: Pick<ClusterHosts, 'runCommand' | 'describeInstance'>,
+  node: PlannedNode,
+): Promise<Observation> {
   let instance: NodeInstance | undefined;
   try {
-    instance = await hosts.machine(node);
+    instance = await hosts.describeInstance(node);
     return { node, machine: instance, overview: await fetchOverview(hosts, node), contactError: undefined };
   } catch (error) {
     return { node, machine: instance, overview: undefined, contactError: explain(error) };
@@ -55,12 +61,12 @@ async function inspectNode(hosts: Pick<ClusterHosts, 'ask' | 'machine'>, node: P
 }
 
 /** Falls back to `status` on older releases, which lack the `overview` command. */
-async function fetchOverview(hosts: Pick<ClusterHosts, 'ask'>, node: PlannedNode): Promise<NodeOverview> {
+async function fetchOverview(hosts: Pick<ClusterHosts, 'runCommand'>, node: PlannedNode): Promise<NodeOverview> {
   try {
-    return await hosts.ask(node, 'overview');
+    return await hosts.runCommand(node, 'overview');
   } catch (error) {
     if (!(error instanceof CommandUnknown)) throw error;
-    return { ...EMPTY_OVERVIEW, status: await hosts.ask(node, 'status') };
+    return { ...EMPTY_OVERVIEW, status: await hosts.runCommand(node, 'status') };
   }
 }
 

@@ -16,7 +16,7 @@ import { eventually } from '../../support/until.ts';
 
 /** Allows for a busy host and for downloading the jars on the first run. */
 const START_TIMEOUT_MS = 400_000;
-const POLLING = { msMax: START_TIMEOUT_MS, everyMs: 500 };
+const POLLING = { timeoutMs: START_TIMEOUT_MS, everyMs: 500 };
 const STOP_TIMEOUT_MS = 100_000;
 const FAILURE_TIMEOUT_MS = 60_000;
 const PASSWORD = 'a password of the ring';
@@ -24,8 +24,8 @@ const PASSWORD = 'a password of the ring';
 const startOnCassandra = (dataFolder?: string) =>
   startBox({
     parameters: ['--store', 'cassandra'],
-    readyMsMax: START_TIMEOUT_MS,
-    stopMsMax: STOP_TIMEOUT_MS,
+    readyTimeoutMs: START_TIMEOUT_MS,
+    stopTimeoutMs: STOP_TIMEOUT_MS,
     ...(dataFolder === undefined ? {} : { dataFolder }),
   });
 const clientOf = ({ accountsUrl }: TestBox) => createAccountsClient({ url: accountsUrl });

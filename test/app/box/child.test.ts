@@ -26,7 +26,7 @@ test('retries after synchronous and asynchronous spawn failures', async () => {
       return spawn(tries === 2 ? '/nowhere/node' : process.execPath, ['--eval', 'setInterval(() => 0, 1000)']);
     },
   });
-  await until('the process', () => child.pid() !== undefined, { msMax: SPAWN_TIMEOUT_MS });
+  await until('the process', () => child.pid() !== undefined, { timeoutMs: SPAWN_TIMEOUT_MS });
   expect(tries).toBe(3);
   expect(logged).toEqual(['no process to be had', 'spawn /nowhere/node ENOENT']);
   await child.stop();

@@ -135,7 +135,7 @@ describe("a box that trusts the proxy's CA", () => {
     ])('logs %s, without quoting it', async (_what, request) => {
       const before = lines();
       await new Promise((resolve) => connect(ports[port], '127.0.0.1').end(request).resume().on('close', resolve));
-      await until('a log line', () => lines() > before, { msMax: 10_000 });
+      await until('a log line', () => lines() > before, { timeoutMs: 10_000 });
       expect(box.output()).not.toContain('hush');
     });
   });

@@ -10,8 +10,8 @@ const START_MS_MAX = 400_000;
 const STOP_MS_MAX = 100_000;
 const OPTIONS = {
   parameters: ['--store', 'cassandra', '--storage-port', '0', '--processes', '1'],
-  readyMsMax: START_MS_MAX,
-  stopMsMax: STOP_MS_MAX,
+  readyTimeoutMs: START_MS_MAX,
+  stopTimeoutMs: STOP_MS_MAX,
 };
 
 describeRingNode('a box with --store cassandra', () => {

@@ -54,7 +54,7 @@ describeRing('loadtest-store', () => {
       );
     const probes = [start(east, west), start(west, east)];
     const untilBothHave = (what: string, holds: (sample: LagSample) => boolean) =>
-      until(what, () => probes.every(({ lines }) => lines.some(holds)), { msMax: 120_000 });
+      until(what, () => probes.every(({ lines }) => lines.some(holds)), { timeoutMs: 120_000 });
     try {
       await untilBothHave('a first sample', () => true);
       await shared.ring.cut(east, west);

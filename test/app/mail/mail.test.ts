@@ -307,7 +307,7 @@ test('SES retries a hung request and aborts at the deadline', async () => {
     return answers.shift();
   });
   const mail = renderMail({ kind: 'email-verified', to: TO, context: {} }, { ...SETTINGS, id: ID });
-  const impatient = await openSesTransport({ region: 'us-east-1', attemptMsMax: 5000 });
+  const impatient = await openSesTransport({ region: 'us-east-1', attemptTimeoutMs: 5000 });
   await withFakeTimers(async (advance) => {
     const sending = impatient.send(mail, new AbortController().signal);
     await firstArrived.promise;

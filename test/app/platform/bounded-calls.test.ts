@@ -46,7 +46,7 @@ test('a hung call times out and is not repeated before then', async () => {
   const pending = ask();
   clock.now = 5000;
   expect(ask()).toBe(pending);
-  await expect(pending).rejects.toMatchObject({ name: 'AskTimedOut' });
+  await expect(pending).rejects.toMatchObject({ name: 'CallTimedOut' });
   void ask().catch(() => undefined);
   expect(asked).toHaveLength(2);
 });

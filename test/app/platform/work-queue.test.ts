@@ -16,8 +16,8 @@ function heldWork() {
   return { work, state, end: () => resolve('done') };
 }
 
-const makeQueue = ({ runningMax = 1, waitingMax = 1, waitMsMax = 10_000 } = {}) =>
-  createWorkQueue({ runningMax, waitingMax, waitMsMax });
+const makeQueue = ({ runningMax = 1, waitingMax = 1, maxWaitMs = 10_000 } = {}) =>
+  createWorkQueue({ runningMax, waitingMax, maxWaitMs });
 
 test('jobs run in FIFO order', async () => {
   const queue = makeQueue({ waitingMax: 2 });
@@ -55,7 +55,7 @@ test('a job is rejected immediately if the queue is full', async () => {
 });
 
 test('a job that times out in the queue is rejected and never runs', async () => {
-  const queue = makeQueue({ waitMsMax: 10 });
+  const queue = makeQueue({ maxWaitMs: 10 });
   const first = heldWork();
   const late = heldWork();
   const running = queue.run(first.work, newSignal());
@@ -91,7 +91,7 @@ test('a failed job releases its slot', async () => {
 
 /** Queues one job per letter, for the client of that name, behind a running job. @returns the order of the jobs that ran, and the errors */
 async function runBehindHeldJob(clients: string, options: { waitingMax: number; waitingPerClientMax?: number }) {
-  const queue = createWorkQueue({ runningMax: 1, waitMsMax: 10_000, ...options });
+  const queue = createWorkQueue({ runningMax: 1, maxWaitMs: 10_000, ...options });
   const held = heldWork();
   const running = queue.run(held.work);
   const order: string[] = [];

@@ -60,7 +60,7 @@ export function describeStoreConformance(
       const storedId = storedTokenId(deriveToken('sessionToken', Buffer.from(token, 'hex')).tokenId.toString('hex'));
       return liveSession(await fixture.reader.sessionWithAccount(storedId, CONTEXT), {
         now: fixture.clock.now,
-        idleMsMax: SESSION_IDLE_MS,
+        maxIdleMs: SESSION_IDLE_MS,
       });
     };
     const startChange = async () => {

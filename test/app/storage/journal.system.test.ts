@@ -56,8 +56,8 @@ test('a truncated line does not hide later entries', async () => {
 });
 
 test.each([
-  ['was written then, and since', [20, 40, 50], 20, { isYounger: false }],
-  ['was begun later, while the feed still has that day', [40, 50], 35, { isYounger: true }],
+  ['was written then, and since', [20, 40, 50], 20, { startsLate: false }],
+  ['was begun later, while the feed still has that day', [40, 50], 35, { startsLate: true }],
   ['was begun later, perhaps in place of a lost one', [40, 50], 20, undefined],
   ['was silent for longer than the feed remembers', [20, 50], 20, undefined],
   ['has been silent for that long', [20, 30], 20, undefined],

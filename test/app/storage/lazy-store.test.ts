@@ -8,7 +8,7 @@ import { createLazyStore, openAtStart } from '../../../app/storage/lazy-store.ts
 import { withFakeTimers } from '../../support/fake-timers.ts';
 import { until } from '../../support/until.ts';
 
-function setup({ failures = 0, retryMsMax = 250 } = {}) {
+function setup({ failures = 0, maxBackoffMs = 250 } = {}) {
   const counts = { opened: 0, closed: 0 };
   const clock = { now: 0 };
   const reasons: string[] = [];
@@ -27,7 +27,7 @@ function setup({ failures = 0, retryMsMax = 250 } = {}) {
         },
       };
     },
-    { now: () => clock.now, log, retryMsMax },
+    { now: () => clock.now, log, maxBackoffMs },
   );
   return { store, counts, clock, reasons };
 }
@@ -53,7 +53,7 @@ test('rejects calls while opening fails, and retries only after the backoff', as
 });
 
 test('doubles the backoff up to its cap', async () => {
-  const { store, counts, clock } = setup({ failures: 1000, retryMsMax: 1000 });
+  const { store, counts, clock } = setup({ failures: 1000, maxBackoffMs: 1000 });
   const attemptsAt: number[] = [];
   for (clock.now = 0; clock.now < 5000; clock.now += 50) {
     const before = counts.opened;

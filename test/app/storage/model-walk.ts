@@ -172,7 +172,7 @@ const STEPS: Readonly<Record<string, (state: RunState, choice: Choice) => Action
 async function live(subject: Model, { storedId }: SessionRecord) {
   const found = liveSession(await subject.sessionWithAccount(storedId, REQUESTER), {
     now: CREATED_AT,
-    idleMsMax: 1000,
+    maxIdleMs: 1000,
   });
   return found && { token: found.token, uid: found.account.uid };
 }

@@ -228,7 +228,7 @@ describe.each<[string, (calls: { left: number }) => Promise<Killable>]>([
     'the model of Cassandra, after each write',
     async (calls) => {
       const ring = memoryCluster();
-      const client: CassandraClient = dying(ring.client, calls, ['write', 'decide']);
+      const client: CassandraClient = dying(ring.client, calls, ['write', 'executeSerial']);
       return { ...storeOver(ring), doomed: storeOver(ring, { client }).store };
     },
   ],

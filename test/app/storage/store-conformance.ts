@@ -56,7 +56,7 @@ export function describeAccountOperations(
     afterEach(() => opened.close());
 
     const kinds = async () => (await store.eventsAfter(undefined, 100)).map(({ kind }) => kind);
-    const alive = { now: CREATED_AT, idleMsMax: 1000 };
+    const alive = { now: CREATED_AT, maxIdleMs: 1000 };
     const isLive = async (storedId: string) =>
       liveSession(await store.sessionWithAccount(storedId, REQUESTER), alive) !== undefined;
     const create = async (number: number, changes = {}) => {

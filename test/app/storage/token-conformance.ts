@@ -40,7 +40,7 @@ export function describeTokenOperations(
     afterEach(() => opened.close());
 
     const isLive = async (storedId: string, now = CREATED_AT) =>
-      liveSession(await store.sessionWithAccount(storedId, REQUESTER), { now, idleMsMax: 1000 }) !== undefined;
+      liveSession(await store.sessionWithAccount(storedId, REQUESTER), { now, maxIdleMs: 1000 }) !== undefined;
     const createSession = async (number: number, changes = {}) => {
       const session = sessionOf(number, account, changes);
       await store.createSession(session, { normalizedEmail: account.normalizedEmail, events: [] });

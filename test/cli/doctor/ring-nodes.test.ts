@@ -26,7 +26,7 @@ function findSilent(away: Readonly<Record<string, number>>) {
       return { awayMs: { [THIRD.address]: ms } };
     },
   });
-  return downNodesFinding([THIRD], { named: 'prod', plan: PLAN, openHosts: () => hosts });
+  return downNodesFinding([THIRD], { cliArguments: 'prod', plan: PLAN, openHosts: () => hosts });
 }
 
 test('recommends a repair if the longest reported downtime exceeds the hint window', async () => {

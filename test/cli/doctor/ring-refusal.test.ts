@@ -45,7 +45,7 @@ async function findOnly({
   });
   await new Promise<void>((done) => server.listen(0, HOST, done));
   const target: ClusterTarget = {
-    named: 'prod',
+    cliArguments: 'prod',
     plan: { name: 'prod', dataCentres: [], nodes: [] },
     contact: { host: HOST, port: port ?? (server.address() as AddressInfo).port, certificateName },
     otherContacts: [],

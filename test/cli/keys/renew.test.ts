@@ -99,7 +99,7 @@ function rotatorFor(known: Map<string, string>) {
       await store.readPrevious(secret, cassandraLoginSchema),
     );
   };
-  const target = { named: 'prod', login, contact: { host: 'ring', port: 9042, certificateName: undefined } };
+  const target = { cliArguments: 'prod', login, contact: { host: 'ring', port: 9042, certificateName: undefined } };
   return async ({ dryRun = false } = {}) => {
     const found = await renewPasswords(secrets, { store, target, open, dryRun, onRenewed: () => undefined });
     return Object.fromEntries(found.map(({ secret, state }) => [secret.shortName, state]));

@@ -43,7 +43,7 @@ test(
       const healedFrom = Date.now();
       await waitForRecovery({ url: accountsUrl, acknowledgedAfter: healedFrom, people: workload });
       const hasEnough = () => workload.acknowledged() > ACKNOWLEDGED_PER_KILL_MIN * KILLS && workload.hasEachKind();
-      await until('enough acknowledged requests', hasEnough, { msMax: RECOVERY_TIMEOUT_MS });
+      await until('enough acknowledged requests', hasEnough, { timeoutMs: RECOVERY_TIMEOUT_MS });
       await workload.stop();
       expect(workload.unexpectedErrors).toEqual([]);
       // Check that every kind of process was killed at least once.

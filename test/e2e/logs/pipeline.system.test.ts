@@ -27,7 +27,7 @@ const BYTES_BETWEEN_KILLS = 300_000;
 const LONG_LINES = 1500;
 const LONG_CHARACTERS = 8000;
 /** Repeated process restarts are slow on a loaded host. */
-const POLL_OPTIONS = { msMax: 300_000, everyMs: 50 };
+const POLL_OPTIONS = { timeoutMs: 300_000, everyMs: 50 };
 const TEST_TIMEOUT_MS = 1_800_000;
 
 const folder = tempDir();

@@ -13,17 +13,20 @@ type Handlers = {
 };
 
 /** @param handlers handlers by command name. Any other command throws. */
-export function stubNodeHosts(handlers: Handlers, overrides: Partial<Omit<ClusterHosts, 'ask'>> = {}): ClusterHosts {
+export function stubNodeHosts(
+  handlers: Handlers,
+  overrides: Partial<Omit<ClusterHosts, 'runCommand'>> = {},
+): ClusterHosts {
   return {
-    raise: async () => undefined,
-    machine: async ({ name }) => ({ id: name, isCurrent: true }),
-    renew: async () => undefined,
+    startInstance: async () => undefined,
+    describeInstance: async ({ name }) => ({ id: name, isCurrent: true }),
+    replaceInstance: async () => undefined,
     newVolume: async () => undefined,
     retire: async () => undefined,
     admit: async () => 'has-rows',
     close: async () => undefined,
     ...overrides,
-    ask: async <Name extends NodeCommandName>(
+    runCommand: async <Name extends NodeCommandName>(
       node: PlannedNode,
       command: Name,
       parameters?: NodeParameters<Name>,

@@ -14,7 +14,7 @@ test('seeds the requested number of accounts, with live sessions whose Hawk keys
   expect(usable).toHaveLength(10);
   for (const { id, key } of usable) {
     const found = await store.sessionWithAccount(storedTokenId(id), REQUESTER);
-    const live = liveSession(found, { now: Date.now(), idleMsMax: 60_000 });
+    const live = liveSession(found, { now: Date.now(), maxIdleMs: 60_000 });
     expect(live?.account.verified).toBe(true);
     expect(openHawkKey(live?.token.sealedHawkKey ?? '', id).toString('hex')).toBe(key);
   }

@@ -87,7 +87,7 @@ test(
   'an interrupted run stops its box and its generator, and exits with 2',
   async () => {
     const run = start('--target', 'box', '--for', '1h', '--scale', '0.001', '--accounts', '10');
-    await until('the generator', () => run.output.includes('RSA signatures/s'), { msMax: RUN_MS_MAX });
+    await until('the generator', () => run.output.includes('RSA signatures/s'), { timeoutMs: RUN_MS_MAX });
     run.child.kill('SIGTERM');
     expect(await run.exitCode).toBe(2);
     expect(run.output).toContain('loadtest: interrupted');

@@ -19,7 +19,7 @@ function createContext() {
   const ended = new AbortController();
   const cleanups: (() => Promise<unknown>)[] = [];
   const defer = (cleanup: () => Promise<unknown>) => void cleanups.push(cleanup);
-  return { ended, cleanups, signal: ended.signal, say: () => undefined, progress: () => undefined, defer };
+  return { ended, cleanups, signal: ended.signal, log: () => undefined, progress: () => undefined, defer };
 }
 
 test('a generator that exits successfully without its last line ends the run', async () => {
@@ -60,7 +60,7 @@ test("a user's storage node on a host that is not allowed gets no request", asyn
     accessToken: async () => ({ access_token: new UnsecuredJWT({ sub: 'uid' }).encode(), expires_in: 3600 }),
     scopedKeyData: async () => ({}),
   };
-  const accounts = { client, draw: () => ({ uid: 'uid', kB: '00'.repeat(32) }) };
+  const accounts = { client, pickAccount: () => ({ uid: 'uid', kB: '00'.repeat(32) }) };
   const timed: Timed = (_name, request) => request();
   const plan = { tokensUrl: 'http://127.0.0.1', storageHosts: ['127.0.0.1'] };
   const { scenarios } = await createSyncScenarios(plan as never, { accounts, http: { send }, prepare: timed } as never);

@@ -121,7 +121,7 @@ describe('targets', () => {
 });
 
 test('a heal ends the network faults before it, and a fault that cannot be injected ends the run', async () => {
-  const deps = { inject: async () => undefined, say: () => undefined, signal: new AbortController().signal };
+  const deps = { inject: async () => undefined, log: () => undefined, signal: new AbortController().signal };
   const faults = await injectFaults(parseFaults('0s:cut,0s:heal,0s:lose-zone'), Date.now(), deps);
   expect(faults.map(({ name, endsAt }) => [name, endsAt !== null])).toEqual([
     ['cut', true],

@@ -148,7 +148,7 @@ function history(
         [EAST, WEST].map((region) => ({ region, storedId, usable: isValid(storedId, region) })),
       ),
     },
-    lagMsMax: LAG_MS,
+    maxLagMs: LAG_MS,
   };
 }
 

@@ -20,7 +20,7 @@ let found: { service: CommandResult; calls: readonly string[]; shell: CommandRes
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'picl-idp-room-'));
   const program = ['test/tools/rehearse/support/aws-sandbox.ts', await installAwsCli()] as const;
-  found = (await runInSandbox(program, { folder, msMax: SANDBOX_TIMEOUT_MS })) as typeof found;
+  found = (await runInSandbox(program, { folder, timeoutMs: SANDBOX_TIMEOUT_MS })) as typeof found;
 }, SANDBOX_TIMEOUT_MS + INSTALL_TIMEOUT_MS);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 

@@ -82,7 +82,7 @@ beforeAll(async () => {
     authority: { certificate: '', privateKey: '', issue: () => Promise.reject(new Error()) },
   };
   const balancers = { health: () => health };
-  const parts = { machines, balancers, deployment, say: () => undefined };
+  const parts = { machines, balancers, deployment, report: () => undefined };
   server = createApiProxy(createApiProxyDeps(world, parts, log));
   await once(server.listen(0, '127.0.0.1'), 'listening');
   endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;

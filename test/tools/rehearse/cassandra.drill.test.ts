@@ -9,7 +9,7 @@ import { inOperatorShell, shellAfter } from './two-regions/operator-shell.ts';
 import { openRehearsal, START_TIMEOUT_MS, type TestRehearsal } from './two-regions/rehearsal.ts';
 
 const TEST_TIMEOUT_MS = 1_200_000;
-const SLOW_POLLING = { msMax: 240_000, everyMs: 2000 };
+const SLOW_POLLING = { timeoutMs: 240_000, everyMs: 2000 };
 const [SESSION] = shellAfter('## Connecting to the cluster', 'docs/ring-operation.md')
   .replace('.idp.', '.loadtest.idp.')
   .split(' &');

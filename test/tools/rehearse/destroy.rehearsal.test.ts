@@ -18,7 +18,7 @@ beforeAll(async () => {
   sharedStacks();
   found = (await runInSandbox(['test/tools/rehearse/support/destroy-sandbox.ts'], {
     folder,
-    msMax: SANDBOX_TIMEOUT_MS,
+    timeoutMs: SANDBOX_TIMEOUT_MS,
   })) as typeof found;
 }, SANDBOX_TIMEOUT_MS);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));

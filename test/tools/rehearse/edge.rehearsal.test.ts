@@ -23,7 +23,7 @@ beforeAll(async () => {
   await fetchOpenSearch();
   found = (await runInSandbox(['test/tools/rehearse/support/edge-sandbox.ts'], {
     folder,
-    msMax: SANDBOX_TIMEOUT_MS,
+    timeoutMs: SANDBOX_TIMEOUT_MS,
   })) as typeof found;
 }, SANDBOX_TIMEOUT_MS);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));

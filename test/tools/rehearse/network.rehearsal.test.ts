@@ -36,7 +36,7 @@ beforeAll(async () => {
   }
   found = (await runInSandbox(['test/tools/rehearse/network/sandbox.ts'], {
     folder,
-    msMax: SANDBOX_TIMEOUT_MS,
+    timeoutMs: SANDBOX_TIMEOUT_MS,
   })) as typeof found;
 }, MOTO_START_TIMEOUT_MS + SANDBOX_TIMEOUT_MS);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));

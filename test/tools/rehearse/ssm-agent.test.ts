@@ -13,11 +13,11 @@ async function offlineReason({
   missing?: readonly string[];
 }) {
   const logged: string[] = [];
-  const rights = { missing: async () => missing, checkAccess: async () => undefined };
+  const rights = { findMissingActions: async () => missing, checkAccess: async () => undefined };
   const run = async () => ({ code: 0, stdout: unreached.map((service) => `${service}\n`).join(''), stderr: '' });
   const why = await createSsmAgents(
     { run },
-    { authorizer: rights, say: (line) => void logged.push(line) },
+    { authorizer: rights, report: (line) => void logged.push(line) },
   ).offlineReason(MACHINE);
   expect(logged).toEqual(why === undefined ? [] : [`ring-1 is not registered with Systems Manager: ${why}`]);
   return why;

@@ -101,8 +101,8 @@ function recordingClient(regions: readonly string[]): { client: CassandraClient;
       return record({ cql, parameters, consistency }, []);
     },
     write: (cql, parameters) => record({ cql, parameters, consistency: 'localQuorum' }, undefined),
-    // `decide` is a conditional write (LWT). The scope `world` means all regions.
-    decide: (cql, parameters, scope) => {
+    // The scope `world` means all regions.
+    executeSerial: (cql, parameters, scope) => {
       const serialConsistency = scope === 'world' ? 'serial' : 'localSerial';
       return record({ cql, parameters, consistency: 'localQuorum', serialConsistency }, { applied: true });
     },

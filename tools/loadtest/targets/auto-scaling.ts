@@ -89,7 +89,7 @@ function toGroup(group: sdk.AutoScalingGroup, region: string, serviceOrNode: str
 export async function startGenerators(
   environment: Environment,
   { count, secondsMax }: { readonly count: number; readonly secondsMax: number },
-  { defer, say, signal }: RunContext,
+  { defer, log, signal }: RunContext,
 ): Promise<readonly GroupInstance[]> {
   const findGeneratorGroup = async () => {
     const group = (await readGroups(environment)).find(({ role }) => role === 'generator');
@@ -114,7 +114,7 @@ export async function startGenerators(
   signal.throwIfAborted();
   const scaleOutRequest = setCapacity(count);
   defer(async () => {
-    say('stopping the generators');
+    log('stopping the generators');
     await scaleOutRequest.catch(() => undefined);
     await setCapacity(0).catch((cause: unknown) => {
       throw new Error(`the generators run until ${StartTime.toISOString()}, unless you stop them: ${stopCommand}`, {
@@ -125,7 +125,7 @@ export async function startGenerators(
       client.deleteScheduledAction(action, timeoutOptions()),
     );
   });
-  say(`starting ${count} generator ${count === 1 ? 'instance' : 'instances'}`);
+  log(`starting ${count} generator ${count === 1 ? 'instance' : 'instances'}`);
   await scaleOutRequest;
   const requireInService = async () => {
     const { instances } = await findGeneratorGroup();

@@ -50,7 +50,7 @@ export function boxTarget(): Target {
       const [dataDir, secretFile] = [join(folder, 'data'), join(folder, 'seed.json')];
       await writeFile(secretFile, JSON.stringify({ x: generateDsaPrivateKeyHex() }), { mode: 0o600 });
       const secret = `file:${secretFile}`;
-      context.say('starting a box');
+      context.log('starting a box');
       const { pid, ...urls } = await startBox(dataDir, context);
       const storeProgram = localProgram('loadtest-store', context);
       await seed(storeProgram, ['--secret', secret, '--data-dir', dataDir], requirements.accounts, context);
@@ -98,7 +98,7 @@ export function urlTarget(accountsUrl: string, { mailUrl, isAllowed }: UrlOption
       const tokensUrl = await discoverTokenServer(accountsUrl);
       const storageHosts = [...hosts, ...(tokensUrl === undefined ? [] : [requireAllowedHost(tokensUrl)]), '127.0.0.1'];
       if (mailUrl === undefined)
-        context.say('without --mail-url, sign-ups skip their email, which needs a development box');
+        context.log('without --mail-url, sign-ups skip their email, which needs a development box');
       return {
         plan: { accountsUrl, tokensUrl, mailUrl, storageHosts },
         // Allow time for each generator to sign up its accounts before the load starts.

@@ -18,7 +18,7 @@ export interface BusyCores {
 export interface RunContext {
   /** Aborted when the run fails or is interrupted. */
   readonly signal: AbortSignal;
-  say(line: string): void;
+  log(line: string): void;
   /** Shows a progress line, which the next progress line overwrites. */
   progress(line: string): void;
   /** Registers a cleanup. Cleanups run in reverse order, on success or failure. */
@@ -66,7 +66,7 @@ export interface RunningTarget {
 
 /** Runs `loadtest-store seed`, and shows its progress. */
 export async function seed(storeProgram: Program, args: readonly string[], accounts: number, context: RunContext) {
-  context.say(`seeding ${accounts.toLocaleString('en-US')} accounts`);
+  context.log(`seeding ${accounts.toLocaleString('en-US')} accounts`);
   await storeProgram(['seed', '--count', String(accounts), ...args], (line) => {
     const { done } = JSON.parse(line) as { done?: number };
     if (done !== undefined) context.progress(`seeded ${done.toLocaleString('en-US')}`);

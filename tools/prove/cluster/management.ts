@@ -32,7 +32,7 @@ async function callJmx<const Requests extends readonly JmxRequest<unknown>[]>(
 ): Promise<JmxResults<Requests>> {
   const client = createManagementClient({ url: managementUrl, timeoutMs });
   try {
-    return await client.ask(...requests);
+    return await client.request(...requests);
   } finally {
     await client.close();
   }

@@ -254,7 +254,7 @@ async function initializeSchema(file: string, onProgress: InitializeOptions['onP
     ...{ plan, contact, hosts, onProgress },
     logins: await readAllLogins(target),
     atOnce: plan.nodes.length,
-    runner: processLabel(),
+    ownerName: processLabel(),
     open: openCqlSession,
     clock: systemClock,
   };

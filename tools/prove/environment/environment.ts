@@ -149,7 +149,7 @@ export async function openEnvironment({
       };
       await fenceAndPrint({ region: secondRegion, verb }, options, {
         output: SILENT_OUTPUT,
-        ask: async () => undefined,
+        prompt: async () => undefined,
       });
       await wait(FENCE_PROPAGATION_MS);
     },

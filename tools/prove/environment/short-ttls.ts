@@ -37,8 +37,7 @@ export async function openWithShortTtls(
   const client: CassandraClient = {
     ...realClient,
     write: (cql, values, options) => realClient.write(cql, scaleTtl(values, longestMs), options),
-    // `decide` is a conditional write (LWT).
-    decide: (cql, values, scope) => realClient.decide(cql, scaleTtl(values, longestMs), scope),
+    executeSerial: (cql, values, scope) => realClient.executeSerial(cql, scaleTtl(values, longestMs), scope),
   };
   const store = createCassandraStore({
     client,

@@ -9,7 +9,7 @@ export interface History {
   readonly operations: readonly Operation[];
   readonly final: FinalState;
   /** Maximum replication lag to a reachable region, in ms. */
-  readonly lagMsMax: number;
+  readonly maxLagMs: number;
 }
 
 /**

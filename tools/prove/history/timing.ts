@@ -8,8 +8,8 @@ type Timed = Pick<Operation, 'region' | 'invokedAt' | 'completedAt'>;
  * Returns the time in ms from which reads in `region` must see a write: immediately in its own region, and after the
  * maximum lag elsewhere.
  */
-export function readableFrom(write: Timed, region: string, { lagMsMax }: Pick<History, 'lagMsMax'>): number {
-  return write.region === region ? write.completedAt : write.completedAt + lagMsMax;
+export function readableFrom(write: Timed, region: string, { maxLagMs }: Pick<History, 'maxLagMs'>): number {
+  return write.region === region ? write.completedAt : write.completedAt + maxLagMs;
 }
 
 /** Whether the first operation completed before the second was invoked. */

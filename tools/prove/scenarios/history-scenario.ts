@@ -65,7 +65,7 @@ export async function runWhileKillingNodes(
     timeoutMs: CONVERGENCE_TIMEOUT_MS,
     onProgress: (read, total) => progress(`${read} of ${total} accounts and tokens read at the end`),
   });
-  const history = { operations, final, lagMsMax: MAX_LAG_MS };
+  const history = { operations, final, maxLagMs: MAX_LAG_MS };
   return { history, kills: nodeKiller.kills(), ...convergence };
 }
 

@@ -28,7 +28,7 @@ export const roll: Scenario = {
     const selections =
       nodes.length === cluster.nodes.length ? [{ all: true }] : nodes.map(({ name: node }) => ({ node, all: false }));
     for (const selection of selections) {
-      await rollAndPrint(undefined, { ...options, ...selection }, { output, ask: async () => undefined });
+      await rollAndPrint(undefined, { ...options, ...selection }, { output, prompt: async () => undefined });
     }
     const faultInterval = { from, to: realClock.now() };
     await load.stop();

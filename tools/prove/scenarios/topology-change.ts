@@ -84,7 +84,7 @@ export async function runUnderLoad(
   await waitForHintDelivery(environment.cluster, progress);
   const final = await readFinalState(testbed, { operations, atOnce: CONCURRENCY });
   const { findings, violations, violationDetails } = checkGuarantees(
-    { operations, final, lagMsMax: MAX_LAG_MS },
+    { operations, final, maxLagMs: MAX_LAG_MS },
     { 'acknowledged writes that were lost': ['lost-write'], 'stale reads': ['dead-token-alive', 'generation-fell'] },
   );
   const requests = summarizeLoad(load, { from, to: realClock.now() });

@@ -281,7 +281,7 @@ async function checkAccountsAndSessions(
   ).length;
   return [
     ...progressFindings(recorder.operations),
-    ...checkGuarantees({ operations, final, lagMsMax: MAX_LAG_MS }, guarantees).findings,
+    ...checkGuarantees({ operations, final, maxLagMs: MAX_LAG_MS }, guarantees).findings,
     expectZero(
       `active sessions lost in a region, out of ${activeUsers.length}`,
       testbed.regions.length * activeUsers.length - (await countValidSessions(activeUsers, testbed)),

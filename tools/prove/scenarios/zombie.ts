@@ -234,7 +234,7 @@ async function checkFinalState(
 ): Promise<readonly Finding[]> {
   const final = await readFinalState(testbed, { operations, atOnce: READ_CONCURRENCY });
   const { findings } = checkGuarantees(
-    { operations, final, lagMsMax: MAX_LAG_MS },
+    { operations, final, maxLagMs: MAX_LAG_MS },
     {
       'deleted accounts that returned, and other writes that were lost': ['lost-write', 'duplicate-claim'],
       'revoked sessions and used tokens that returned': ['dead-token-alive'],

@@ -195,7 +195,7 @@ export async function isSessionUsable(
   storedId: string,
 ): Promise<boolean> {
   const stored = await region.store.sessionWithAccount(storedId, requester);
-  return liveSession(stored, { now: testbed.clock.time(), idleMsMax: DAY_MS }) !== undefined;
+  return liveSession(stored, { now: testbed.clock.time(), maxIdleMs: DAY_MS }) !== undefined;
 }
 
 /** Builds a new one-time token record. */

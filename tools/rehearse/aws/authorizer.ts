@@ -20,7 +20,7 @@ export interface Authorizer {
    */
   checkAccess(call: AwsCall, instance: RunningInstance, address: string): Promise<string | undefined>;
   /** Returns the actions that the instance's role does not allow on `*`. */
-  missing(instance: RunningInstance, actions: readonly string[]): Promise<readonly string[]>;
+  findMissingActions(instance: RunningInstance, actions: readonly string[]): Promise<readonly string[]>;
 }
 
 /** @param report called once for each managed policy that cannot be read. */
@@ -74,7 +74,7 @@ export function createAuthorizer(
         deniedByEndpoint && accessDeniedMessage(instance, deniedByEndpoint, { account, policyType: 'VPC endpoint' })
       );
     },
-    missing: async (instance, actions) => {
+    findMissingActions: async (instance, actions) => {
       const statements = await readRoleStatements(instance);
       return actions.filter((action) => findDenied(statements, [{ action, resource: '*' }]) !== undefined);
     },

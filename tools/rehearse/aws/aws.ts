@@ -40,7 +40,7 @@ export interface AwsDeps {
    */
   readonly onCall?: (call: LoggedCall) => void;
   /** Logs diagnostics that AWS would not report. @default - writes to stderr */
-  readonly say?: (line: string) => void;
+  readonly report?: (line: string) => void;
 }
 
 export interface AwsEndpoints extends Pick<CallLog, 'calls' | 'refused'> {
@@ -78,9 +78,9 @@ export async function startAwsEndpoints(emulator: EmulatedAccount, deps: AwsDeps
 
 /** Builds the operation handlers and the IAM check for the API proxy. */
 export function createApiProxyDeps(emulator: EmulatedAccount, deps: AwsDeps, log: CallLog): ApiProxyDeps {
-  const { machines: instances, balancers, deployment, refreshes, say: report = console.error } = deps;
+  const { machines: instances, balancers, deployment, refreshes, report = console.error } = deps;
   const authorizer = createAuthorizer(emulator, report);
-  const agents = createSsmAgents(instances, { authorizer, say: report });
+  const agents = createSsmAgents(instances, { authorizer, report });
   return {
     motoUrl: emulator.moto.url,
     machines: instances,

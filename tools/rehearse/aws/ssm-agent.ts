@@ -29,12 +29,12 @@ export interface SsmAgents {
 /** @param report receives the reason why an agent is offline, which AWS does not report. */
 export function createSsmAgents(
   instances: Pick<InstanceManager, 'run'>,
-  { authorizer, say: report }: { readonly authorizer: Authorizer; readonly say: (line: string) => void },
+  { authorizer, report }: { readonly authorizer: Authorizer; readonly report: (line: string) => void },
 ): SsmAgents {
   /** Expiry of the last successful connectivity check by instance ID, in ms since the epoch. */
   const reachableUntil = new Map<string, number>();
   const findOfflineReason = async (instance: RunningInstance): Promise<string | undefined> => {
-    const missing = await authorizer.missing(instance, REQUIRED_ACTIONS);
+    const missing = await authorizer.findMissingActions(instance, REQUIRED_ACTIONS);
     if (missing.length > 0) return `its role ${instance.roleName} lacks ${missing.join(', ')}`;
     if ((reachableUntil.get(instance.instanceId) ?? 0) > Date.now()) return undefined;
     const unreachableServices = await findUnreachableServices(instances, instance);

@@ -23,7 +23,7 @@ const CGROUPS = '/sys/fs/cgroup';
 
 export interface Container {
   /** The PID of the init process, for use with `nsenter`. */
-  readonly leader: number;
+  readonly initPid: number;
   readonly exited: Promise<void>;
   /** Shuts down gracefully, and kills the container after a timeout. */
   shutDown(): Promise<void>;
@@ -86,7 +86,7 @@ export async function startContainer({ name, hostname, root, consoleFile }: Cont
     await exited;
   };
   return {
-    leader: initPid,
+    initPid,
     exited,
     kill,
     shutDown: async () => {

@@ -220,7 +220,7 @@ function containerStateOf({
   isHeld,
   isTerminated,
 }: FleetMember): ContainerState {
-  const isRunning = container?.leader !== undefined;
+  const isRunning = container?.initPid !== undefined;
   const state =
     pendingStep !== undefined ? 'busy' : isTerminated ? 'given up' : isRunning ? 'up' : isDown ? 'down' : 'ended';
   return {

@@ -43,7 +43,7 @@ export interface InstanceContainer {
   /** True from just before boot (when the container fetches its metadata) until its network namespace is removed. */
   readonly isOnNetwork: boolean;
   /** The init PID. Undefined if the container is not running or is being stopped. */
-  readonly leader: number | undefined;
+  readonly initPid: number | undefined;
   /** The last boot time, in ms since the epoch. */
   readonly bootedAt: number;
   readonly volumeIds: readonly string[];
@@ -118,13 +118,13 @@ export function createInstanceContainer(
       const { id: instanceId, region, zone, tags } = initialInstance;
       const { userData, roleName } = launch;
       const role = tags['picl-idp:role'] ?? '';
-      return { name, instanceId, region, zone, role, links, userData, roleName, pid: instanceContainer.leader };
+      return { name, instanceId, region, zone, role, links, userData, roleName, pid: instanceContainer.initPid };
     },
     get isOnNetwork() {
       return hasNamespace;
     },
-    get leader() {
-      return pendingStop === undefined ? container?.leader : undefined;
+    get initPid() {
+      return pendingStop === undefined ? container?.initPid : undefined;
     },
     get bootedAt() {
       return bootedAt;
@@ -164,7 +164,7 @@ export function createInstanceContainer(
     adjust: async (instance) => {
       for (const link of instance.interfaces.map(applyLaunchSettings)) await attachInterface(link);
       if (container === undefined) return;
-      const target = { name, leader: container.leader, region: initialInstance.region };
+      const target = { name, initPid: container.initPid, region: initialInstance.region };
       for (const id of volumeIds.filter((volumeId) => !instance.volumeIds.includes(volumeId))) {
         await volumes.detach(id, target);
         volumeIds = volumeIds.filter((volumeId) => volumeId !== id);

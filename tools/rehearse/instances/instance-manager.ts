@@ -82,7 +82,7 @@ export async function startInstanceManager(
       return containers().flatMap(({ isOnNetwork, description }) => (isOnNetwork ? description : []));
     },
     run: async (instanceId, command, timeoutSeconds) => {
-      const initPid = containers().find(({ description }) => description.instanceId === instanceId)?.leader;
+      const initPid = containers().find(({ description }) => description.instanceId === instanceId)?.initPid;
       if (initPid === undefined) throw new RangeError(`instance ${instanceId} is not running`);
       return runInContainer(initPid, command, timeoutSeconds);
     },

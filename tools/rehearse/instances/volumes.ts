@@ -25,7 +25,7 @@ export interface Volumes extends Pick<VolumeFiles, 'snapshot'> {
 
 interface AttachTarget {
   readonly name: string;
-  readonly leader: number;
+  readonly initPid: number;
   readonly region: string;
 }
 
@@ -42,7 +42,7 @@ export function createVolumes(emulator: Pick<EmulatedAccount, 'moto'>, folder: s
   const { ensureFile, snapshot } = createVolumeFiles(emulator, folder);
   return {
     snapshot,
-    attach: async (volumeId, { name, leader: initPid, region }) => {
+    attach: async (volumeId, { name, initPid, region }) => {
       if (attachments.has(volumeId)) return attachments.get(volumeId)?.instanceName === name;
       const loopDevice = (await runOnHost('losetup', '--find', '--show', await ensureFile(volumeId, region))).trim();
       const handle = await open(loopDevice, 'r');
@@ -61,7 +61,7 @@ export function createVolumes(emulator: Pick<EmulatedAccount, 'moto'>, folder: s
       );
       return true;
     },
-    detach: async (volumeId, { name, leader: initPid }) => {
+    detach: async (volumeId, { name, initPid }) => {
       const attachment = attachments.get(volumeId);
       if (attachment?.instanceName !== name) return;
       await runOrThrow(initPid, `rm -f ${deviceSymlinkPath(volumeId)} ${attachment.device}`);

@@ -52,7 +52,7 @@ export async function startLoadBalancers(
       balancers.map(async (balancer) => {
         const proxy = proxies.get(balancer.name) ?? (await start(balancer));
         proxies.set(balancer.name, proxy);
-        await proxy.follow(balancer, targets.get(balancer.region) ?? new Map());
+        await proxy.update(balancer, targets.get(balancer.region) ?? new Map());
       }),
     );
   };

@@ -19,7 +19,7 @@ import { createTargetTracker, type TargetsByGroup } from './target-tracker.ts';
 
 export interface RunningBalancer {
   /** Applies the current listeners, rules and targets without interrupting in-flight requests. */
-  follow(balancer: LoadBalancer, targets: TargetsByGroup): Promise<void>;
+  update(balancer: LoadBalancer, targets: TargetsByGroup): Promise<void>;
   /** Returns target health, and removes targets that have finished draining. */
   pollHealth(): Promise<readonly TargetHealth[]>;
   close(): Promise<void>;
@@ -64,7 +64,7 @@ export async function startBalancer(
     tracker.prune(balancer.groups);
   };
   return {
-    follow: async (balancer, targets) => {
+    update: async (balancer, targets) => {
       const desiredConfig = renderHaproxyConfig(balancer, files, timing);
       if (desiredConfig !== currentConfig) await reload(balancer);
       currentConfig = desiredConfig;

@@ -54,7 +54,7 @@ export interface Refreshes {
    * has no such policy.
    * @throws Error if the refresh is cancelled.
    */
-  follow(group: CreatedResource): Promise<void>;
+  applyUpdatePolicy(group: CreatedResource): Promise<void>;
   /**
    * Starts a refresh.
    * @throws Error if one is already in progress.
@@ -117,7 +117,7 @@ export function createRefreshes(
 
   return {
     all: runs,
-    follow: async ({ resource, stack: { region }, physicalId: groupName }) => {
+    applyUpdatePolicy: async ({ resource, stack: { region }, physicalId: groupName }) => {
       if (
         resource.Type !== 'AWS::AutoScaling::AutoScalingGroup' ||
         !('AutoScalingInstanceRefresh' in Object(resource.UpdatePolicy))

@@ -7,7 +7,7 @@ import type { CqlSession } from '../cql-session.ts';
 import { networkTopologyClause, readReplication } from '../replication.ts';
 import type { InitDeps, Step } from './step.ts';
 
-type Deps = Pick<InitDeps, 'plan' | 'sessions' | 'clock' | 'runner'>;
+type Deps = Pick<InitDeps, 'plan' | 'sessions' | 'clock' | 'ownerName'>;
 
 /** Creates the missing keyspaces. An earlier step has verified the replication of existing ones. */
 export function keyspacesStep({ plan, sessions, clock }: Deps): Step {
@@ -32,7 +32,7 @@ export function keyspacesStep({ plan, sessions, clock }: Deps): Step {
   };
 }
 
-export function migrationsStep({ plan, sessions, clock, runner }: Deps): Step {
+export function migrationsStep({ plan, sessions, clock, ownerName }: Deps): Step {
   const nodes = plan.nodes.map(({ address }) => address);
   return {
     name: 'migrations',
@@ -40,7 +40,7 @@ export function migrationsStep({ plan, sessions, clock, runner }: Deps): Step {
     isDone: async () => (await listPendingMigrations(await sessions.asOperator())).length === 0,
     run: async (onWaiting) => {
       const onProgress = (progress: MigrationProgress) => onWaiting(migrationText(progress));
-      await migrateCassandra(await sessions.asOperator(), { nodes, ...clock, runner, onProgress });
+      await migrateCassandra(await sessions.asOperator(), { nodes, ...clock, ownerName, onProgress });
     },
   };
 }

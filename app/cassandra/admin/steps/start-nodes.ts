@@ -39,10 +39,10 @@ function startGroupStep(
     isDone: async () => (await findFirstProblem()) === undefined,
     run: async (onWaiting) => {
       const isNew = await isNewCluster(group, { plan, hosts });
-      await Promise.all(group.map((node) => hosts.raise(node)));
+      await Promise.all(group.map((node) => hosts.startInstance(node)));
       const admitted = new Set<PlannedNode>();
       await waitForCondition(
-        { what: `${names} in the cluster`, msMax: START_TIMEOUT_MS, clock, onWaiting },
+        { what: `${names} in the cluster`, timeoutMs: START_TIMEOUT_MS, clock, onWaiting },
         async () => {
           const waiting = group.filter((node) => !admitted.has(node));
           await Promise.all(
@@ -88,7 +88,7 @@ async function isNewCluster(
   group: readonly PlannedNode[],
   { plan, hosts }: Pick<InitDeps, 'plan' | 'hosts'>,
 ): Promise<boolean> {
-  const statuses = await Promise.all(plan.nodes.map((node) => hosts.ask(node, 'status').catch(() => undefined)));
+  const statuses = await Promise.all(plan.nodes.map((node) => hosts.runCommand(node, 'status').catch(() => undefined)));
   const statusesWithData = statuses.filter((status) => KEYSPACES.some((name) => status?.keyspaces.includes(name)));
   const nonMembers = group.filter(({ address }) =>
     statusesWithData.some((status) => !status?.members.includes(address)),
@@ -115,7 +115,7 @@ async function findJoinProblem(
   const node = startedNodes.find((candidate) => candidate.name === name);
   if (node === undefined) return undefined;
   try {
-    const { operationMode, live } = await hosts.ask(node, 'status');
+    const { operationMode, live } = await hosts.runCommand(node, 'status');
     if (operationMode !== 'NORMAL') return `${name} is ${operationMode}`;
     const unseen = startedNodes.filter(({ address }) => !live.includes(address)).map((other) => other.name);
     return unseen.length === 0 ? undefined : `${name} does not see ${unseen.join(', ')} up`;

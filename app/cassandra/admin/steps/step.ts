@@ -13,7 +13,7 @@ export interface InitDeps {
   readonly logins: CassandraLogins;
   readonly clock: Clock;
   /** The host and process that run the command, shown to others who wait for its lock. */
-  readonly runner: string;
+  readonly ownerName: string;
 }
 
 /** A step can be interrupted and rerun, because it reads its progress from the cluster. */

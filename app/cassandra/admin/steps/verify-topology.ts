@@ -57,7 +57,7 @@ export function verifyTopologyStep({ plan, sessions, clock }: Deps): Step {
     const [tokenless] = await nodesWithoutTokens(session);
     if (tokenless !== undefined) throw new Error(`the node at ${tokenless} owns no tokens`);
     await assertReplication(session, plan);
-    await awaitAgreement(session, { nodes, ...clock, waitMsMax: 0 });
+    await awaitAgreement(session, { nodes, ...clock, agreementTimeoutMs: 0 });
     return undefined;
   };
   return {
@@ -65,7 +65,10 @@ export function verifyTopologyStep({ plan, sessions, clock }: Deps): Step {
     title: 'check data centers, racks and schema agreement',
     isDone: () => isConditionMet(check),
     run: (onWaiting) =>
-      waitForCondition({ what: 'verify the cluster topology', msMax: FIRST_LOGIN_TIMEOUT_MS, clock, onWaiting }, check),
+      waitForCondition(
+        { what: 'verify the cluster topology', timeoutMs: FIRST_LOGIN_TIMEOUT_MS, clock, onWaiting },
+        check,
+      ),
   };
 }
 

@@ -83,7 +83,7 @@ async function readOverview(deps: NodeContext): Promise<NodeOverview> {
     pendingSettings,
   ] = await Promise.all([
     readOrNull('status', () => readStatus(management, name)),
-    readOrNull('startedAt', async () => (await management.ask(jvmStartTimeRequest))[0].StartTime),
+    readOrNull('startedAt', async () => (await management.request(jvmStartTimeRequest))[0].StartTime),
     readOrNull('hintFiles', () => readHintFiles(management)),
     readOrNull('storedHintBytes', async () => hintBytes(join(directory('data'), 'hints'))),
     readOrNull('hintsNotKept', () => readDroppedHints(management)),
@@ -106,7 +106,7 @@ async function readOverview(deps: NodeContext): Promise<NodeOverview> {
 }
 
 async function readHintFiles(management: ManagementClient): Promise<Readonly<Record<string, number>>> {
-  const [{ PendingHints: stores }] = await management.ask(pendingHintsRequest);
+  const [{ PendingHints: stores }] = await management.request(pendingHintsRequest);
   return Object.fromEntries(stores.map(({ host_id: hostId, total_files: files }) => [hostId, files]));
 }
 

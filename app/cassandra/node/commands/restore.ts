@@ -55,7 +55,7 @@ export const RESTORE_COMMANDS = {
     resultSchema: z.object({ state: z.enum(['starting', 'done']) }),
     jmxTimeoutMs: CERTIFICATE_RELOAD_TIMEOUT_MS,
     run: async (node) => {
-      const [{ Initialized }] = await node.management.ask(initializedRequest);
+      const [{ Initialized }] = await node.management.request(initializedRequest);
       if (!Initialized) return { state: 'starting' as const };
       await endIsolation(requireFolders(node).configuration, () => reloadCertificates(node.management));
       return { state: 'done' as const };

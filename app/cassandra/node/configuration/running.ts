@@ -95,7 +95,7 @@ export async function diffRuntimeSettings(
   yaml: string,
 ): Promise<readonly RuntimeDifference[]> {
   const expected = parseYamlSettings(yaml);
-  const results = await management.ask(
+  const results = await management.request(
     ...[SERVICE, PROXY, GUARDRAILS].map((bean) =>
       jmxRead(
         bean,
@@ -125,7 +125,8 @@ export async function applyRuntimeSettings(
   management: ManagementClient,
   differences: readonly RuntimeDifference[],
 ): Promise<void> {
-  for (const { setting, value } of differences) await management.ask(jmxWrite(setting.bean, setting.attribute, value));
+  for (const { setting, value } of differences)
+    await management.request(jmxWrite(setting.bean, setting.attribute, value));
 }
 
 /** Cassandra validates new certificates before it uses them, which takes time. */
@@ -133,5 +134,5 @@ export const CERTIFICATE_RELOAD_TIMEOUT_MS = 20_000;
 
 /** Makes Cassandra reload its certificates: new connections use the new ones. @throws ManagementError */
 export async function reloadCertificates(management: ManagementClient): Promise<void> {
-  await management.ask(jmxExec(MESSAGING, { operation: 'reloadSslCertificates', parameters: [] }, z.unknown()));
+  await management.request(jmxExec(MESSAGING, { operation: 'reloadSslCertificates', parameters: [] }, z.unknown()));
 }

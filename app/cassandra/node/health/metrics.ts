@@ -39,7 +39,7 @@ interface CassandraMetrics {
 /** @throws ManagementError */
 export async function readCassandraMetrics(management: ManagementClient): Promise<CassandraMetrics> {
   const [results, droppedHints, messageMs] = await Promise.all([
-    management.ask(localStateRequest, gossipRequest, hints, pendingCompactions, droppedMutations, load, memory),
+    management.request(localStateRequest, gossipRequest, hints, pendingCompactions, droppedMutations, load, memory),
     readDroppedHints(management),
     readMessageDelays(management),
   ]);

@@ -23,7 +23,7 @@ export function logEachMinute({ observer, log, markSeen, everyMs }: ReportOption
   let previouslyFailing: string | undefined;
   const increaseSinceLastReport = createDeltaTracker();
   const report = async () => {
-    const [health, metrics] = await Promise.all([observer.health(), observer.figures()]);
+    const [health, metrics] = await Promise.all([observer.health(), observer.metrics()]);
     // Log the increase, because the cumulative count would report the same dropped hints every minute.
     const newlyDroppedHints =
       metrics.cassandra === null ? {} : increaseSinceLastReport(metrics.cassandra.hints.notKept);

@@ -24,7 +24,7 @@ export const localStateRequest = jmxRead('org.apache.cassandra.db:type=StorageSe
   LeavingNodes: addresses,
   MovingNodes: addresses,
 });
-export type LocalNodeState = z.infer<typeof localStateRequest.answer>;
+export type LocalNodeState = z.infer<typeof localStateRequest.resultSchema>;
 
 /** Whether the node has joined and is gossiping, so that peers send it writes. */
 export function isMember({ OperationMode, Joined, GossipRunning }: LocalNodeState): boolean {
@@ -35,7 +35,7 @@ export function isMember({ OperationMode, Joined, GossipRunning }: LocalNodeStat
 export const gossipRequest = jmxRead('org.apache.cassandra.net:type=FailureDetector', {
   AllEndpointStates: z.string().transform(parseGossipStates),
 });
-type GossipStates = z.infer<typeof gossipRequest.answer>['AllEndpointStates'];
+type GossipStates = z.infer<typeof gossipRequest.resultSchema>['AllEndpointStates'];
 
 /** Gossip states by address, then by name, for example `DC` or `SCHEMA`. */
 function parseGossipStates(text: string): ReadonlyMap<string, ReadonlyMap<string, string>> {

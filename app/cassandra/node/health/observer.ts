@@ -37,7 +37,7 @@ export interface Health {
 
 export interface Observer {
   health(): Promise<Health>;
-  figures(): Promise<NodeMetrics>;
+  metrics(): Promise<NodeMetrics>;
 }
 
 interface ObserverDeps {
@@ -67,7 +67,7 @@ export function createObserver({ config, management, now }: ObserverDeps): Obser
   return {
     health: cachedCall(cacheOptions, async () => {
       const [cassandra, volumeState, driftResult, routingResult] = await Promise.all([
-        tryRead(async () => (await management.ask(localStateRequest))[0]),
+        tryRead(async () => (await management.request(localStateRequest))[0]),
         tryRead(volume),
         tryRead(drift),
         tryRead(routing),
@@ -79,7 +79,7 @@ export function createObserver({ config, management, now }: ObserverDeps): Obser
       const member = 'value' in cassandra && isMember(cassandra.value);
       return { node: name, well: checks.every(({ well }) => well), member, checks };
     }),
-    figures: cachedCall(cacheOptions, async () => {
+    metrics: cachedCall(cacheOptions, async () => {
       const [cassandra, volumeState, storedHintBytes, certificateEnds, repairs, clock] = await Promise.all([
         tryRead(() => readCassandraMetrics(management)),
         tryRead(volume),

@@ -76,7 +76,7 @@ async function queryMatching<Values>(
   request: JmxRequest<Record<string, Values>>,
 ): Promise<Readonly<Record<string, Values>>> {
   try {
-    const [values] = await management.ask(request);
+    const [values] = await management.request(request);
     return values;
   } catch (error) {
     // No MBean matches the pattern yet.
@@ -94,6 +94,6 @@ function jmxReadMatching<Shape extends z.ZodRawShape>(
   return {
     description: `reading ${attribute.join(', ')} of each ${mbean}`,
     request: { type: 'read', mbean, attribute },
-    answer: z.record(z.string(), z.object(attributes)),
+    resultSchema: z.record(z.string(), z.object(attributes)),
   };
 }

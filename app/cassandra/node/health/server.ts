@@ -28,6 +28,6 @@ export function createHealthServer({ observer, log }: { observer: Observer; log:
     const health = await observer.health();
     return reply.code(health.well ? 200 : 503).send(health);
   });
-  app.get('/figures', () => observer.figures());
+  app.get('/figures', () => observer.metrics());
   return app;
 }

@@ -41,7 +41,7 @@ const membershipRequest = jmxRead('org.apache.cassandra.db:type=StorageService',
 /** @throws ManagementError if Cassandra does not respond. */
 export async function readStatus(management: ManagementClient, name: string): Promise<NodeStatus> {
   const [localState, { AllEndpointStates: gossipStates }, { EndpointToHostId: hostIds, Keyspaces: keyspaces }] =
-    await management.ask(localStateRequest, gossipRequest, membershipRequest);
+    await management.request(localStateRequest, gossipRequest, membershipRequest);
   const unreachable = findDownNodes(localState, gossipStates);
   return {
     name,
@@ -65,7 +65,7 @@ async function readDowntimes(
   addresses: readonly string[],
 ): Promise<Readonly<Record<string, number>>> {
   if (addresses.length === 0) return {};
-  const downtimes = await management.ask(
+  const downtimes = await management.request(
     ...addresses.map((address) =>
       jmxExec(
         'org.apache.cassandra.net:type=Gossiper',

@@ -35,7 +35,7 @@ export interface JmxRequest<Result> {
   /** Describes the request in error messages. */
   readonly description: string;
   readonly request: Readonly<Record<string, unknown>>;
-  readonly answer: z.ZodType<Result>;
+  readonly resultSchema: z.ZodType<Result>;
 }
 
 export type JmxResults<Requests extends readonly JmxRequest<unknown>[]> = {
@@ -48,7 +48,7 @@ export interface ManagementClient {
    * @returns the results, in request order.
    * @throws ManagementError if any request fails. The others may still have been executed.
    */
-  ask<const Requests extends readonly JmxRequest<unknown>[]>(...batch: Requests): Promise<JmxResults<Requests>>;
+  request<const Requests extends readonly JmxRequest<unknown>[]>(...batch: Requests): Promise<JmxResults<Requests>>;
   close(): Promise<void>;
 }
 
@@ -63,7 +63,7 @@ export function jmxRead<Shape extends z.ZodRawShape>(
   return {
     description: `reading ${attribute.join(', ')} of ${mbean}`,
     request: { type: 'read', mbean, attribute },
-    answer: z.object(attributes),
+    resultSchema: z.object(attributes),
   };
 }
 
@@ -72,7 +72,7 @@ export function jmxWrite(mbean: string, attribute: string, value: string | numbe
   return {
     description: `setting ${attribute} of ${mbean}`,
     request: { type: 'write', mbean, attribute, value },
-    answer: z.unknown(),
+    resultSchema: z.unknown(),
   };
 }
 
@@ -88,7 +88,7 @@ export function jmxExec<Result>(
   return {
     description: `calling ${operation} of ${mbean}`,
     request: { type: 'exec', mbean, operation, arguments: parameters },
-    answer: resultSchema,
+    resultSchema,
   };
 }
 
@@ -145,7 +145,7 @@ export function createManagementClient({
   };
 
   return {
-    ask: async <const Requests extends readonly JmxRequest<unknown>[]>(...batch: Requests) => {
+    request: async <const Requests extends readonly JmxRequest<unknown>[]>(...batch: Requests) => {
       const replies = REPLIES.safeParse(await send(batch.map(({ request }) => request)));
       if (!replies.success || replies.data.length !== batch.length)
         throw unexpected(`expected ${batch.length} results`);
@@ -156,7 +156,7 @@ export function createManagementClient({
 }
 
 function parseReply<Result>(
-  { description, answer: resultSchema }: JmxRequest<Result>,
+  { description, resultSchema }: JmxRequest<Result>,
   reply: z.infer<typeof REPLIES>[number] | undefined,
 ) {
   if (reply === undefined || 'error' in reply)

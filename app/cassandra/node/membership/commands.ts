@@ -35,7 +35,8 @@ export const MEMBERSHIP_COMMANDS = {
     resultSchema,
     jmxTimeoutMs: JMX_TIMEOUT_MS,
     run: async ({ management, folders }) => {
-      const call = (operation: string) => management.ask(jmxExec(SERVICE, { operation, parameters: [] }, z.unknown()));
+      const call = (operation: string) =>
+        management.request(jmxExec(SERVICE, { operation, parameters: [] }, z.unknown()));
       const result = await toOperationState(call('joinRing()').then(() => call('startNativeTransport()')));
       // Otherwise the next restart would use join_ring=false again, and the node would never join.
       if (result === DONE && folders !== undefined) await markJoined(folders.data);
@@ -48,12 +49,12 @@ export const MEMBERSHIP_COMMANDS = {
     resultSchema,
     jmxTimeoutMs: JMX_TIMEOUT_MS,
     run: async ({ management }) => {
-      const [{ OperationMode: mode }] = await management.ask(jmxRead(SERVICE, { OperationMode: z.string() }));
+      const [{ OperationMode: mode }] = await management.request(jmxRead(SERVICE, { OperationMode: z.string() }));
       if (mode === 'DECOMMISSIONED') return DONE;
       if (mode === 'LEAVING') return RUNNING;
       // Force the decommission: the caller has checked that enough replicas remain.
       return toOperationState(
-        management.ask(jmxExec(SERVICE, { operation: 'decommission', parameters: [true] }, z.unknown())),
+        management.request(jmxExec(SERVICE, { operation: 'decommission', parameters: [true] }, z.unknown())),
       );
     },
   }),
@@ -63,14 +64,14 @@ export const MEMBERSHIP_COMMANDS = {
     resultSchema,
     jmxTimeoutMs: JMX_TIMEOUT_MS,
     run: async ({ management }, { address }) => {
-      const [{ EndpointToHostId: members, LeavingNodes: leaving }] = await management.ask(
+      const [{ EndpointToHostId: members, LeavingNodes: leaving }] = await management.request(
         jmxRead(SERVICE, { EndpointToHostId: z.record(z.string(), z.string()), LeavingNodes: z.array(z.string()) }),
       );
       const hostId = members[address];
       if (hostId === undefined) return DONE;
       if (leaving.includes(address)) return RUNNING;
       return toOperationState(
-        management.ask(jmxExec(SERVICE, { operation: 'removeNode', parameters: [hostId] }, z.unknown())),
+        management.request(jmxExec(SERVICE, { operation: 'removeNode', parameters: [hostId] }, z.unknown())),
       );
     },
   }),
@@ -95,12 +96,12 @@ function rewriteCommand(description: string, { task, operation, parameters }: Re
     resultSchema,
     jmxTimeoutMs: JMX_TIMEOUT_MS,
     run: async ({ management }, { keyspace }) => {
-      const [{ Compactions: activeTasks }] = await management.ask(compactions);
+      const [{ Compactions: activeTasks }] = await management.request(compactions);
       if (activeTasks.some(({ taskType }) => taskType === task)) return RUNNING;
       // A nonzero result means that the operation was aborted.
       const succeeded = z.literal(0);
       return toOperationState(
-        management.ask(jmxExec(SERVICE, { operation, parameters: [keyspace, ...parameters] }, succeeded)),
+        management.request(jmxExec(SERVICE, { operation, parameters: [keyspace, ...parameters] }, succeeded)),
       );
     },
   });

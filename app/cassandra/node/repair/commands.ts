@@ -26,7 +26,7 @@ export const REPAIR_COMMANDS = {
     resultSchema: z.object({ number: z.number(), startedAt }),
     jmxTimeoutMs: START_TIMEOUT_MS,
     run: async ({ management }, request) => {
-      const [number, { StartTime }] = await management.ask(startRepairRequest(request), jvmStartTimeRequest);
+      const [number, { StartTime }] = await management.request(startRepairRequest(request), jvmStartTimeRequest);
       return { number, startedAt: StartTime };
     },
   }),
@@ -36,7 +36,7 @@ export const REPAIR_COMMANDS = {
     // `said` is Cassandra's status message.
     resultSchema: z.object({ state: z.enum(['running', 'done', 'failed', 'unknown']), said: z.string(), startedAt }),
     run: async ({ management }, { number }) => {
-      const [state, { StartTime }] = await management.ask(repairStatusRequest(number), jvmStartTimeRequest);
+      const [state, { StartTime }] = await management.request(repairStatusRequest(number), jvmStartTimeRequest);
       return { ...state, startedAt: StartTime };
     },
   }),

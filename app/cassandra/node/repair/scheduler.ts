@@ -50,7 +50,7 @@ export function createRepairScheduler(deps: SchedulerDeps): () => Promise<void> 
 function createAutoRepairTracker({ management, dataFolder, log, now }: SchedulerDeps): () => Promise<void> {
   let previouslyIdleRound: string | undefined;
   return async () => {
-    const [{ StartTime }, running, failed, skipped, skippedTables, ...roundCounters] = await management.ask(
+    const [{ StartTime }, running, failed, skipped, skippedTables, ...roundCounters] = await management.request(
       ...autoRepairMetricRequests,
     );
     const roundCount = roundCounters.reduce((sum, { Count }) => sum + Count, 0);
@@ -76,7 +76,7 @@ function createPaxosRepairer({ management, address, dataFolder, log, now }: Sche
   };
   return async () => {
     if (runningRepairNumber !== undefined) {
-      const [{ state, said: statusMessage }] = await management.ask(repairStatusRequest(runningRepairNumber));
+      const [{ state, said: statusMessage }] = await management.request(repairStatusRequest(runningRepairNumber));
       if (state === 'running') return;
       runningRepairNumber = undefined;
       if (state === 'done') await recordSuccess();
@@ -84,7 +84,7 @@ function createPaxosRepairer({ management, address, dataFolder, log, now }: Sche
       return;
     }
     if (now() - lastAttemptAt < RETRY_MS) return;
-    const [{ EndpointToHostId, Keyspaces }] = await management.ask(membersAndKeyspaces);
+    const [{ EndpointToHostId, Keyspaces }] = await management.request(membersAndKeyspaces);
     const { decisions: lastPaxosRepairAt } = (await readRepairRecords(dataFolder)) ?? {};
     const isDue = isPaxosRepairDue({
       now: now(),
@@ -94,7 +94,7 @@ function createPaxosRepairer({ management, address, dataFolder, log, now }: Sche
     });
     if (!isDue || !Keyspaces.includes(PAXOS_KEYSPACE)) return;
     lastAttemptAt = now();
-    const [repairNumber] = await management.ask(
+    const [repairNumber] = await management.request(
       startRepairRequest({ keyspace: PAXOS_KEYSPACE, what: 'decisions', ranges: 'primary' }),
     );
     // Zero means that there are no other replicas.

@@ -73,7 +73,7 @@ export async function makeRoomForGrant(
  * limit.
  */
 async function liveCredentials(context: CommandContext, account: AccountRecord): Promise<readonly SessionRecord[]> {
-  const options = { now: context.now(), idleMsMax: context.sessionIdleMs };
+  const options = { now: context.now(), maxIdleMs: context.sessionIdleMs };
   const credentials = await context.store.sessionsOf(account);
   const isLive = (token: SessionRecord) => liveCredential({ token, account }, options) !== undefined;
   // Spare credentials with a newer generation. They come from a password change that happened after this request read

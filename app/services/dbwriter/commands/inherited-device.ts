@@ -29,7 +29,7 @@ export async function findDeviceToInherit(
 ): Promise<DeviceRecord | undefined> {
   if (sessionTokenId === undefined) return undefined;
   const lookup = await store.sessionWithAccount(storedTokenId(sessionTokenId), request);
-  const auth = liveSession(lookup, { now: now(), idleMsMax: sessionIdleMs });
+  const auth = liveSession(lookup, { now: now(), maxIdleMs: sessionIdleMs });
   if (auth?.account.uid !== account.uid) return undefined;
   // Consider only the client's oldest device, because an attacker who copied the session may have registered a newer
   // device.

@@ -112,7 +112,7 @@ async function redeemCode(
   if (account === undefined || (uid !== undefined && uid !== account.uid)) return { outcome: 'unknown-code' };
   if (rejection !== undefined) return { outcome: rejection };
   const session = await store.sessionWithAccount(grant.sessionStoredId, request);
-  const issuer = liveCredential(session, { now: now(), idleMsMax: sessionIdleMs })?.token;
+  const issuer = liveCredential(session, { now: now(), maxIdleMs: sessionIdleMs })?.token;
   if (issuer === undefined) return { outcome: 'unknown-code' };
   const { refresh, opened } = await issueForCode(context, account, {
     grant,

@@ -80,10 +80,10 @@ export async function authenticateSession(
     const lookup = await store.sessionWithAccount(refreshTokenId, request);
     if (lookup !== undefined) auditAccount(lookup.token.uid);
     const validate = command === 'touchSession' ? liveRefreshToken : liveDeviceToken;
-    return validate(lookup, { now: now(), idleMsMax: sessionIdleMs });
+    return validate(lookup, { now: now(), maxIdleMs: sessionIdleMs });
   }
   return authenticateHawk(context, command, proof, async (storedId) =>
-    liveSession(await store.sessionWithAccount(storedId, request), { now: now(), idleMsMax: sessionIdleMs }),
+    liveSession(await store.sessionWithAccount(storedId, request), { now: now(), maxIdleMs: sessionIdleMs }),
   );
 }
 

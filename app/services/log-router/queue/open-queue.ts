@@ -16,7 +16,7 @@ interface QueueOptions {
   /** Maximum queue size. Appends wait while the queue is full. */
   readonly bytesMax: number;
   /** How long an append waits for space before it rejects. @default 10 s */
-  readonly spaceMsMax?: number;
+  readonly spaceTimeoutMs?: number;
   /** ms since the epoch */
   readonly now: () => number;
   readonly log: Log;
@@ -36,7 +36,7 @@ export interface Queue extends Pick<QueueWriter, 'append' | 'appendAgain'> {
 }
 
 /** Opens the queue in a directory. Only one process may use the directory at a time. */
-export async function openQueue({ folder, bytesMax, spaceMsMax, now, log }: QueueOptions): Promise<Queue> {
+export async function openQueue({ folder, bytesMax, spaceTimeoutMs, now, log }: QueueOptions): Promise<Queue> {
   await mkdir(folder, { recursive: true, mode: 0o750 });
   const files = await findFiles(folder);
   const lastFile = files.at(-1);
@@ -46,7 +46,7 @@ export async function openQueue({ folder, bytesMax, spaceMsMax, now, log }: Queu
     lastFile === undefined ? 0 : lastFile.start + lastFile.bytes,
     await furthestPosition(folder),
   );
-  const writer = createWriter({ folder, files, position, bytesMax, spaceMsMax, notifier, now, log });
+  const writer = createWriter({ folder, files, position, bytesMax, spaceTimeoutMs, notifier, now, log });
   const readers: QueueReader[] = [];
   /** The committed positions of the readers that hold back file deletion. */
   const committedPositions: (() => number)[] = [];

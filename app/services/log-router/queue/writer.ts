@@ -41,7 +41,7 @@ interface QueueWriterOptions {
   readonly position: number;
   readonly bytesMax: number;
   /** How long an append waits for space before it rejects. @default 10 s */
-  readonly spaceMsMax?: number | undefined;
+  readonly spaceTimeoutMs?: number | undefined;
   /** Notified when frames are written or files are deleted. */
   readonly notifier: Notifier;
   readonly now: () => number;
@@ -63,7 +63,7 @@ export function createWriter({
   log,
   ...options
 }: QueueWriterOptions): QueueWriter {
-  const { spaceMsMax = SPACE_TIMEOUT_MS } = options;
+  const { spaceTimeoutMs = SPACE_TIMEOUT_MS } = options;
   const fileBytes = Math.min(FILE_BYTES_MAX, bytesMax / FILES_MIN);
   const pending: PendingAppend[] = [];
   let { position } = options;
@@ -88,7 +88,7 @@ export function createWriter({
   };
 
   const waitForSpace = async (bytes: number) => {
-    const deadline = performance.now() + spaceMsMax;
+    const deadline = performance.now() + spaceTimeoutMs;
     while (files.reduce((sum, file) => sum + file.bytes, bytes) > bytesMax) {
       const msLeft = deadline - performance.now();
       if (msLeft <= 0) throw new QueueFull(`the queue is full: its limit is ${bytesMax} bytes`);

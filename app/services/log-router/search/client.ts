@@ -65,10 +65,14 @@ export function createSearchClient(options: {
   readonly sign: SignRequest | undefined;
   readonly connectionsMax: number;
   /** @default 60 s */
-  readonly callMsMax?: number;
+  readonly requestTimeoutMs?: number;
 }): SearchClient {
-  const { url, sign, connectionsMax, callMsMax = REQUEST_TIMEOUT_MS } = options;
-  const limits = { headersTimeout: callMsMax, bodyTimeout: callMsMax, maxResponseSize: MAX_RESPONSE_BYTES };
+  const { url, sign, connectionsMax, requestTimeoutMs = REQUEST_TIMEOUT_MS } = options;
+  const limits = {
+    headersTimeout: requestTimeoutMs,
+    bodyTimeout: requestTimeoutMs,
+    maxResponseSize: MAX_RESPONSE_BYTES,
+  };
   const pool = new Pool(new URL(url).origin, { connections: connectionsMax, pipelining: 1, ...limits });
 
   const send = async (method: 'GET' | 'POST', path: string, body: string) => {

@@ -54,7 +54,7 @@ function listClients(service: WebheadService): Route {
       const credentialsById = new Map(
         [...devices.map(({ session }) => session), ...sessions].map((credential) => [credential.storedId, credential]),
       );
-      const expiryOptions = { now: now(), idleMsMax: sessionIdleMs };
+      const expiryOptions = { now: now(), maxIdleMs: sessionIdleMs };
       const live = [...credentialsById.values()].filter(
         (credential) => liveCredential({ token: credential, account }, expiryOptions) !== undefined,
       );

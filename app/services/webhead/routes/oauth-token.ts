@@ -191,7 +191,7 @@ async function refresh(
   const { reader, clients, toucher, now, sessionIdleMs } = service;
   const token = body.refresh_token;
   const lookup = await reader.sessionWithAccount(storedBearerId('refreshToken', token), context);
-  const live = liveRefreshToken(lookup, { now: now(), idleMsMax: sessionIdleMs });
+  const live = liveRefreshToken(lookup, { now: now(), maxIdleMs: sessionIdleMs });
   // Only a 401 makes mobile clients sign in again. After any other error they retry forever.
   if (live === undefined || live.token.clientId !== body.client_id) throw serviceError('INVALID_TOKEN');
   const client = clients.get(body.client_id);

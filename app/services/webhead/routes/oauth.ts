@@ -169,7 +169,7 @@ function introspect({ accessTokens, reader, now, sessionIdleMs }: WebheadService
     handle: async ({ body: { token }, context }) => {
       if (!REFRESH_TOKEN.test(token)) return { active: (await accessTokens.granted(token, context)) !== undefined };
       const found = await reader.sessionWithAccount(storedBearerId('refreshToken', token), context);
-      return { active: liveRefreshToken(found, { now: now(), idleMsMax: sessionIdleMs }) !== undefined };
+      return { active: liveRefreshToken(found, { now: now(), maxIdleMs: sessionIdleMs }) !== undefined };
     },
   });
 }

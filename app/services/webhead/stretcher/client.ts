@@ -49,14 +49,14 @@ interface PendingCall {
   readonly site: string | undefined;
 }
 
-/** @param waitMsMax the stretcher's queue timeout. */
+/** @param maxWaitMs the stretcher's queue timeout. */
 export function connectStretcher({
   socketPath,
-  waitMsMax,
+  maxWaitMs,
   callsMax,
 }: {
   socketPath: string;
-  waitMsMax: number;
+  maxWaitMs: number;
   /**
    * The limit on this process's pending calls. Above it, only sites with no pending call are admitted, up to twice the
    * limit.
@@ -117,7 +117,7 @@ export function connectStretcher({
         call.reject(new StretcherBusy(reason));
       });
     const onAbort = () => cancel('the client disconnected');
-    const timer = setTimeout(() => cancel('the stretcher timed out'), waitMsMax + HASH_TIMEOUT_MS);
+    const timer = setTimeout(() => cancel('the stretcher timed out'), maxWaitMs + HASH_TIMEOUT_MS);
     signal.addEventListener('abort', onAbort, { once: true });
     writeMessage(open(), { id, authPW, authSalt, verifierVersion, site });
     if (signal.aborted) onAbort();

@@ -40,7 +40,7 @@ await runService({
       runningMax: config.STRETCHER_THREADS,
       waitingMax: config.STRETCHER_WAITING_MAX,
       waitingPerClientMax: Math.ceil(SITE_SHARE * config.STRETCHER_WAITING_MAX),
-      waitMsMax: config.STRETCHER_WAIT_MS_MAX,
+      maxWaitMs: config.STRETCHER_WAIT_MS_MAX,
     });
     processMetrics.gauge('stretching.waiting', queue.waiting);
     const sockets = new Set<Socket>();

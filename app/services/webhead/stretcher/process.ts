@@ -40,14 +40,14 @@ export async function startStretcher({
   program,
   threads,
   waitingMax,
-  waitMsMax,
+  maxWaitMs,
   log,
 }: {
   /** Path of the stretcher's entry point. */
   program: string;
   threads: number;
   waitingMax: number;
-  waitMsMax: number;
+  maxWaitMs: number;
   log: Log;
 }): Promise<StretcherProcess> {
   const folder = await mkdtemp(join(tmpdir(), 'picl-idp-stretcher-'));
@@ -61,7 +61,7 @@ export async function startStretcher({
     STRETCHER_SOCKET: socketPath,
     STRETCHER_THREADS: String(threads),
     STRETCHER_WAITING_MAX: String(waitingMax),
-    STRETCHER_WAIT_MS_MAX: String(waitMsMax),
+    STRETCHER_WAIT_MS_MAX: String(maxWaitMs),
   };
   const child = startChild({
     name: 'stretcher',

@@ -55,7 +55,7 @@ interface SlotPool {
   /** Resolves to false when the node had no free slots. */
   refill: Promise<boolean> | undefined;
   /** Users who have left since the last counter update. Concurrent releases are batched into one write. */
-  gone: number;
+  pendingReleases: number;
   release: Promise<void> | undefined;
   taken: Promise<number>;
   /** Expiry of the cached load, on the monotonic clock. */
@@ -73,7 +73,7 @@ export function createNodeSlots(context: StoreContext): NodeSlots {
       recounts: 0,
       waiting: 0,
       refill: undefined,
-      gone: 0,
+      pendingReleases: 0,
       release: undefined,
       taken: Promise.resolve(0),
       takenFreshUntil: 0,
@@ -139,10 +139,10 @@ export function createNodeSlots(context: StoreContext): NodeSlots {
 
   const flushReleases = async (pool: SlotPool): Promise<void> => {
     try {
-      while (pool.gone > 0) {
-        const { gone } = pool;
-        pool.gone = 0;
-        await catchUnavailable(updateLoad(pool, (load) => Math.max(0, load - gone)));
+      while (pool.pendingReleases > 0) {
+        const { pendingReleases } = pool;
+        pool.pendingReleases = 0;
+        await catchUnavailable(updateLoad(pool, (load) => Math.max(0, load - pendingReleases)));
       }
     } finally {
       // Reset synchronously, so that the next release starts a new write.
@@ -162,7 +162,7 @@ export function createNodeSlots(context: StoreContext): NodeSlots {
     },
     release: (serviceNode) => {
       const pool = getOrCreatePool(serviceNode);
-      pool.gone += 1;
+      pool.pendingReleases += 1;
       pool.release ??= flushReleases(pool);
       return pool.release;
     },

@@ -16,7 +16,7 @@ export async function findNewNodes({
   plan,
   hosts,
 }: Pick<OperationContext, 'plan' | 'hosts'>): Promise<readonly PlannedNode[]> {
-  const statuses = await Promise.all(plan.nodes.map((node) => hosts.ask(node, 'status').catch(() => undefined)));
+  const statuses = await Promise.all(plan.nodes.map((node) => hosts.runCommand(node, 'status').catch(() => undefined)));
   const clusterStatus = statuses.find(
     (status) => status?.operationMode === 'NORMAL' && status.keyspaces.includes('picl_claims'),
   );
@@ -31,7 +31,7 @@ export async function findNewNodes({
 /**
  * Resumable: progress is derived from the cluster's membership and replication settings.
  * @returns the names of the nodes that joined in this run.
- * @throws ClusterRefused if another node is unhealthy; GateClosed on a timeout.
+ * @throws ClusterRefused if another node is unhealthy; WaitTimedOut on a timeout.
  */
 export async function addNodes(context: OperationContext): Promise<readonly string[]> {
   const { plan, session, lock } = context;

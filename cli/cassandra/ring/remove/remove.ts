@@ -23,7 +23,7 @@ import { runStep } from '../steps.ts';
 
 const REMOVAL_TIMEOUT_MS = 12 * 3_600_000;
 
-/** @throws ClusterRefused if the node is the last in its rack or another node is unhealthy; GateClosed on a timeout. */
+/** @throws ClusterRefused if the node is the last in its rack or another node is unhealthy; WaitTimedOut on a timeout. */
 export async function removeNode(node: PlannedNode, context: OperationContext): Promise<void> {
   const { plan, hosts, lock } = context;
   const remainingNodes = plan.nodes.filter(({ name }) => name !== node.name);
@@ -33,7 +33,7 @@ export async function removeNode(node: PlannedNode, context: OperationContext): 
   await lock?.record(`remove:leaving:${node.name}`);
   // Dropping the witness is safe: an old quorum (4 of 7) overlaps every new quorum (4 of 6) on another replica.
   if (isLastOfRegion) await dropReplicas(node.dataCentre, KEYSPACES, context);
-  const isAlive = (await hosts.ask(requireFirstNode(remainingNodes), 'status')).live.includes(node.address);
+  const isAlive = (await hosts.runCommand(requireFirstNode(remainingNodes), 'status')).live.includes(node.address);
   if (!isAlive && !isLastOfRegion) await repairAll(context, [node]);
   await removeFromCluster(node, { ...context, others: remainingNodes, isAlive });
   // Cassandra requires system_auth replicas in every data center that has a node, so drop these last.
@@ -54,7 +54,7 @@ export async function removeRegion(region: string, context: OperationContext): P
   if (activeFence(await session.read(SELECT_FENCES), servingRegions(plan))?.region !== region)
     throw new ClusterRefused(`${region} is not fenced: run picl-idp region fence ${region} first`);
   await requireHealthyPeers(remainingNodes, { ...context, name: region });
-  const { live } = await hosts.ask(requireFirstNode(remainingNodes), 'status');
+  const { live } = await hosts.runCommand(requireFirstNode(remainingNodes), 'status');
   const alive = lostNodes.filter(({ address }) => live.includes(address)).map(({ name }) => name);
   if (alive.length > 0)
     throw new ClusterRefused(
@@ -86,13 +86,13 @@ function removeFromCluster(
   const { hosts, clock } = context;
   const peer = requireFirstNode(remainingNodes);
   return runStep(STEPS.remove(node.name), context, (onWaiting) =>
-    waitForCondition({ what: `remove ${node.name}`, msMax: REMOVAL_TIMEOUT_MS, clock, onWaiting }, async () => {
-      const statuses = await Promise.all(remainingNodes.map((member) => hosts.ask(member, 'status')));
+    waitForCondition({ what: `remove ${node.name}`, timeoutMs: REMOVAL_TIMEOUT_MS, clock, onWaiting }, async () => {
+      const statuses = await Promise.all(remainingNodes.map((member) => hosts.runCommand(member, 'status')));
       if (!statuses.some(({ members }) => members.includes(node.address))) return undefined;
       // `leave` is nodetool decommission, and `forget` is nodetool removenode.
       const { state } = isAlive
-        ? await hosts.ask(node, 'leave')
-        : await hosts.ask(peer, 'forget', { address: node.address });
+        ? await hosts.runCommand(node, 'leave')
+        : await hosts.runCommand(peer, 'forget', { address: node.address });
       return state === 'running' ? 'streaming its data to other nodes' : 'some peers still list the node';
     }),
   );

@@ -25,12 +25,12 @@ export async function repairAndPrint(
   const { json, node: name, begun } = options;
   const onProgress = (progress: RepairProgress) => output.log(json ? JSON.stringify(progress) : progressText(progress));
   // A repair is always safe, so it needs no confirmation.
-  const unattended = { ...options, output, yes: true, dryRun: false, ask: async () => undefined };
+  const unattended = { ...options, output, yes: true, dryRun: false, prompt: async () => undefined };
   await runOperation(environment, unattended, ({ target, plan, hosts, clock }) => {
     const selectedNode = name === undefined ? undefined : findNode(plan, name);
     const nodes = selectedNode === undefined ? plan.nodes : [selectedNode];
     const begunAt = new Date(begun ?? clock.now()).toISOString();
-    const resumeCommand = `npx picl-idp ring repair ${target.named}${name === undefined ? '' : ` --node ${name}`} --begun ${begunAt}`;
+    const resumeCommand = `npx picl-idp ring repair ${target.cliArguments}${name === undefined ? '' : ` --node ${name}`} --begun ${begunAt}`;
     return {
       announcement: [...announcement(plan, selectedNode)],
       resumeHint: [`If you interrupt this command, the node finishes its current repair. To resume: ${resumeCommand}`],

@@ -52,7 +52,7 @@ interface RepairContext {
 }
 
 /**
- * @throws ClusterRefused if a repair fails three times or its node restarts; GateClosed if a node stays down for 15
+ * @throws ClusterRefused if a repair fails three times or its node restarts; WaitTimedOut if a node stays down for 15
  * minutes.
  */
 export async function repairCluster(context: RepairContext): Promise<void> {
@@ -63,16 +63,17 @@ export async function repairCluster(context: RepairContext): Promise<void> {
   const reportsBeforeRepair = isComplete ? await surveyNodes(hosts, plan.nodes) : [];
   for (const node of nodes) {
     await waitForPeers(node, context);
-    const { keyspaces } = await hosts.ask(node, 'status');
+    const { keyspaces } = await hosts.runCommand(node, 'status');
     for (const keyspace of REPAIRED_KEYSPACES.filter((name) => keyspaces.includes(name)))
       await repairKeyspace(node, keyspace, context);
     // Record the time of the repair for the node's metrics.
-    if (context.withoutAway !== true) await hosts.ask(node, 'repair-note');
+    if (context.withoutAway !== true) await hosts.runCommand(node, 'repair-note');
     onProgress({ node: node.name, keyspace: undefined, state: 'done' });
   }
   for (const node of nodes) {
     const coveredHints = droppedHintsFor(node, reportsBeforeRepair);
-    if (Object.keys(coveredHints).length > 0) await hosts.ask(node, 'repair-note-hints', { hintsMadeUp: coveredHints });
+    if (Object.keys(coveredHints).length > 0)
+      await hosts.runCommand(node, 'repair-note-hints', { hintsMadeUp: coveredHints });
   }
 }
 
@@ -82,8 +83,8 @@ export async function waitForPeers(
   { plan, hosts, clock, onProgress }: Pick<RepairContext, 'plan' | 'hosts' | 'clock' | 'onProgress'>,
 ): Promise<void> {
   const onWaiting = (detail: string) => onProgress({ node: node.name, keyspace: undefined, state: 'waiting', detail });
-  await waitForCondition({ what: `repair ${node.name}`, msMax: PEERS_TIMEOUT_MS, clock, onWaiting }, async () => {
-    const { live } = await hosts.ask(node, 'status');
+  await waitForCondition({ what: `repair ${node.name}`, timeoutMs: PEERS_TIMEOUT_MS, clock, onWaiting }, async () => {
+    const { live } = await hosts.runCommand(node, 'status');
     const down = plan.nodes.filter(({ address }) => !live.includes(address)).map(({ name }) => name);
     return down.length === 0 ? undefined : `${node.name} does not see ${down.join(', ')} up`;
   });
@@ -96,7 +97,7 @@ async function repairKeyspace(node: PlannedNode, keyspace: string, context: Repa
     onProgress({ node: node.name, keyspace, state, ...(detail === undefined ? {} : { detail }) });
   const waitOptions = {
     what: `repair ${keyspace} of ${node.name}`,
-    msMax: KEYSPACE_TIMEOUT_MS,
+    timeoutMs: KEYSPACE_TIMEOUT_MS,
     clock: withBackoff(clock),
   };
   const onWaiting = (detail: string) => {
@@ -136,12 +137,12 @@ async function tryRepair(
     waits: waitOptions,
   }: { readonly hosts: ClusterHosts; readonly waits: Parameters<typeof waitForCondition>[0] },
 ): Promise<string | undefined> {
-  const { number, startedAt } = await hosts.ask(node, 'repair-begin', request);
+  const { number, startedAt } = await hosts.runCommand(node, 'repair-begin', request);
   // Repair number 0 means that there are no other replicas.
   if (number === 0) return undefined;
   let failure: string | undefined;
   await waitForCondition(waitOptions, async () => {
-    const status = await hosts.ask(node, 'repair-look', { number });
+    const status = await hosts.runCommand(node, 'repair-look', { number });
     const hasRestarted = startedAt === undefined ? status.state === 'unknown' : status.startedAt !== startedAt;
     if (hasRestarted) throw repairError(node, request.keyspace, 'Cassandra restarted during the repair');
     // Remove the long list of token ranges from the message.

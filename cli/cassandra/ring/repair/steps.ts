@@ -32,9 +32,9 @@ export function repairAll(context: RepairStepContext, lostNodes: readonly Planne
     // A repair would wait for a dead node that is still marked up, and then fail.
     for (const { name, address } of lostNodes) {
       await waitForCondition(
-        { what: `${name} marked as down`, msMax: MARK_DOWN_TIMEOUT_MS, clock, onWaiting },
+        { what: `${name} marked as down`, timeoutMs: MARK_DOWN_TIMEOUT_MS, clock, onWaiting },
         async () => {
-          const statuses = await Promise.all(plan.nodes.map((other) => hosts.ask(other, 'status')));
+          const statuses = await Promise.all(plan.nodes.map((other) => hosts.runCommand(other, 'status')));
           return statuses.some(({ live }) => live.includes(address)) ? `peers still see ${name} up` : undefined;
         },
       );

@@ -29,7 +29,7 @@ type Stage = (typeof STAGES)[number];
 
 /**
  * Resumable: progress is derived from the stage stored in the operator lock and from the node's volume.
- * @throws ClusterRefused if another node is unhealthy or this node still has data; GateClosed on a timeout.
+ * @throws ClusterRefused if another node is unhealthy or this node still has data; WaitTimedOut on a timeout.
  */
 export async function replaceNode(context: ReplaceContext): Promise<void> {
   const { plan, node, newVolume, hosts, lock } = context;
@@ -75,7 +75,7 @@ async function inspectVolume({ node, newVolume, hosts }: ReplaceContext): Promis
   try {
     const volumeState = await hosts.admit(node);
     // An abandoned restore also reports `joining`, but has no stream to resume.
-    const isRestoring = volumeState === 'joining' && (await hosts.ask(node, 'restore-look')).stage !== 'none';
+    const isRestoring = volumeState === 'joining' && (await hosts.runCommand(node, 'restore-look')).stage !== 'none';
     if (isRestoring && newVolume) return 'restored';
     if (volumeState === 'empty' || (volumeState === 'joining' && !isRestoring) || newVolume) return volumeState;
   } catch (error) {

@@ -26,7 +26,7 @@ export interface RestoreContext extends StepContext {
 
 /**
  * Resumable: progress is derived from the volumes.
- * @throws ClusterRefused if a node cannot be restored; GateClosed on a timeout.
+ * @throws ClusterRefused if a node cannot be restored; WaitTimedOut on a timeout.
  */
 export async function restoreCluster(set: Pick<BackupSet, 'at' | 'backups'>, context: RestoreContext): Promise<void> {
   const { plan, hosts, onProgress } = context;
@@ -53,7 +53,7 @@ export async function restoreCluster(set: Pick<BackupSet, 'at' | 'backups'>, con
   }
   const dataCentres = plan.dataCentres.filter(({ name }) => nodes.some(({ dataCentre }) => dataCentre === name));
   await context.open({ ...plan, dataCentres, nodes });
-  await Promise.all(nodes.map((node) => hosts.ask(node, 'restore-end')));
+  await Promise.all(nodes.map((node) => hosts.runCommand(node, 'restore-end')));
   for (const { name } of plan.nodes.filter((node) => !nodes.includes(node)))
     onProgress({
       step: name,
@@ -106,7 +106,7 @@ async function discardStaleBackups(
 ): Promise<readonly PlannedNode[]> {
   const nodes = context.plan.nodes.filter(({ name }) => backups.has(name));
   const lastUpTimes = await Promise.all(
-    nodes.map(async (node) => (await context.hosts.ask(node, 'restore-look')).memberAt),
+    nodes.map(async (node) => (await context.hosts.runCommand(node, 'restore-look')).memberAt),
   );
   const cutoff = Math.max(1, Math.min(at, Math.max(...lastUpTimes)) - MAX_DOWNTIME_DAYS * 86_400_000);
   const stale = nodes.filter((_, index) => (lastUpTimes[index] ?? 0) < cutoff);
@@ -123,7 +123,7 @@ async function findMembersAtBackupTime(
   restoredNodes: readonly PlannedNode[],
   { plan, hosts }: StepContext,
 ): Promise<readonly PlannedNode[]> {
-  const statuses = await Promise.all(restoredNodes.map((node) => hosts.ask(node, 'status')));
+  const statuses = await Promise.all(restoredNodes.map((node) => hosts.runCommand(node, 'status')));
   const members = new Set(statuses.flatMap((status) => status.members));
   const unplanned = [...members].filter((member) => !plan.nodes.some(({ address }) => address === member));
   if (unplanned.length === 0) return plan.nodes.filter(({ address }) => members.has(address));

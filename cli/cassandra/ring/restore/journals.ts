@@ -33,7 +33,7 @@ interface Summary {
    * The journal starts after the requested time, perhaps because it replaced a lost journal. Only the feed has the
    * earlier events.
    */
-  readonly isYounger: boolean;
+  readonly startsLate: boolean;
 }
 
 /**
@@ -62,7 +62,7 @@ export async function summarizeJournal(
   const startsLate = first > from;
   const gaps = startsLate ? [now - from] : [...later, now].map((at, index) => at - (heartbeatTimes[index] ?? at));
   if (gaps.some((ms) => ms > MAX_GAP_MS)) return undefined;
-  return { until, deletions: deletedUids.size, passwords: passwordChangedUids.size, isYounger: startsLate };
+  return { until, deletions: deletedUids.size, passwords: passwordChangedUids.size, startsLate };
 }
 
 /** Reports the regions whose journal is stale or unreadable, which would block a restore. */
@@ -91,7 +91,7 @@ export async function completeJournals(target: ClusterTarget, from: number): Pro
   for (const [region, location] of target.journals) {
     // If the journal is unreadable, the append below fails too and reports the error.
     const summary = await summarizeJournal(location, { from, now: Date.now() }).catch(() => undefined);
-    if (summary?.isYounger !== false) startCursors.set(region, cursorAt(from - STALE_AFTER_MS));
+    if (summary?.startsLate !== false) startCursors.set(region, cursorAt(from - STALE_AFTER_MS));
   }
   // Read at LOCAL_QUORUM first, so that those events are saved even if another region is down.
   for (const wrapClient of [(client: CassandraClient) => client, withStrictReads])
@@ -111,7 +111,7 @@ async function copyFeed(
   }: { readonly region: string; readonly place: string; readonly start: string | undefined },
 ): Promise<void> {
   const journal = openJournal(location);
-  const feed = createEventFeed({ client, region, now: Date.now, stepMsMax: 0 });
+  const feed = createEventFeed({ client, region, now: Date.now, operationTimeoutMs: 0 });
   const [reader] = await client.read(STATEMENTS.readFeedReader, { region, reader: JOURNAL_READER });
   let cursor = start ?? (textOf(reader, 'cursor') || undefined);
   do {

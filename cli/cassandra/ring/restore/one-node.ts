@@ -24,7 +24,7 @@ const ALTERNATIVES = 'choose a newer backup, or use picl-idp ring replace --new-
 
 /**
  * Resumable: progress is derived from the resume state and the node's volume.
- * @throws ClusterRefused if another node is unhealthy or the backup would resurrect deleted data; GateClosed on a
+ * @throws ClusterRefused if another node is unhealthy or the backup would resurrect deleted data; WaitTimedOut on a
  * timeout.
  */
 export async function restoreNode(node: PlannedNode, backup: Backup, context: OperationContext): Promise<void> {
@@ -49,7 +49,7 @@ export async function restoreNode(node: PlannedNode, backup: Backup, context: Op
         await switchVolume(node, backup, context);
       }
       // A recent snapshot can hold old data, because a node's volume is also backed up while the node is down.
-      await assertDataIsRecent((await hosts.ask(node, 'restore-look')).memberAt, peers, context);
+      await assertDataIsRecent((await hosts.runCommand(node, 'restore-look')).memberAt, peers, context);
       await repairAll(context, [node]);
       await hosts.admit(node, 'restore-node');
     }
@@ -58,7 +58,7 @@ export async function restoreNode(node: PlannedNode, backup: Backup, context: Op
       // A node that was removed and added again has a new host ID and different ranges.
       if (restoredHostId !== hostId)
         throw new ClusterRefused(`the backup is of a node that has since left the cluster: ${ALTERNATIVES}`);
-      if ((await hosts.ask(node, 'restore-meet')).state === 'starting') return 'Cassandra is starting';
+      if ((await hosts.runCommand(node, 'restore-meet')).state === 'starting') return 'Cassandra is starting';
       if (!peers.every(({ address }) => live.includes(address))) return 'the node does not see all its peers';
       return Object.keys(schemaVersions).length === 1 ? undefined : "the node still has the backup's schema";
     });
@@ -67,8 +67,8 @@ export async function restoreNode(node: PlannedNode, backup: Backup, context: Op
   }
   await awaitStep(STEPS.join(name), context, async () => {
     // The node may have restarted since its repair, which isolates it again.
-    if ((await hosts.ask(node, 'restore-meet')).state === 'starting') return 'Cassandra is starting';
-    await hosts.ask(node, 'join');
+    if ((await hosts.runCommand(node, 'restore-meet')).state === 'starting') return 'Cassandra is starting';
+    await hosts.runCommand(node, 'join');
     return describeUnhealthy(hosts, plan.nodes);
   });
   await repairNode(STEPS.postRepair(name), node, context);
@@ -87,7 +87,7 @@ async function assertDataIsRecent(
     throw new ClusterRefused(
       `the backup is not of a node that was up in the last ${MAX_DOWNTIME_DAYS} days, and could resurrect deleted data: ${ALTERNATIVES}`,
     );
-  const volumes = await Promise.all(peers.map((peer) => hosts.ask(peer, 'restore-look')));
+  const volumes = await Promise.all(peers.map((peer) => hosts.runCommand(peer, 'restore-look')));
   if (volumes.some(({ ringRestoredAt }) => ringRestoredAt > dataTime))
     throw new ClusterRefused(
       `this backup predates a full-cluster restore, and has the sessions that the restore revoked: ${ALTERNATIVES}`,
@@ -100,7 +100,7 @@ async function readHostId(
   peers: readonly PlannedNode[],
   { hosts }: OperationContext,
 ): Promise<string> {
-  const statuses = await Promise.all(peers.map((peer) => hosts.ask(peer, 'status')));
+  const statuses = await Promise.all(peers.map((peer) => hosts.runCommand(peer, 'status')));
   const [hostId] = statuses.flatMap(({ hostIds }) => hostIds?.[node.address] ?? []);
   if (hostId !== undefined) return hostId;
   throw new ClusterRefused(

@@ -25,7 +25,7 @@ export async function withStore<Result>(
     dataCentre: region,
     roleSecret: 'ring-role/operator',
     requestsMax: REQUESTS_MAX,
-    requestMsMax: REQUEST_TIMEOUT_MS,
+    requestTimeoutMs: REQUEST_TIMEOUT_MS,
     timestamp: createMicrosecondClock({ now: Date.now }),
     report: () => undefined,
   });

@@ -86,7 +86,7 @@ export async function openRestored(
   };
   const { target, plan, hosts, clock, onProgress } = context;
   await runStep(STEPS.logIn, context, (onWaiting) =>
-    waitForCondition({ what: "log in with the backup's password", msMax: RETRY_TIMEOUT_MS, clock, onWaiting }, () =>
+    waitForCondition({ what: "log in with the backup's password", timeoutMs: RETRY_TIMEOUT_MS, clock, onWaiting }, () =>
       withSession(target, async () => undefined),
     ),
   );
@@ -96,7 +96,7 @@ export async function openRestored(
   await runStep(step, context, async (onWaiting) => {
     const unplannedRoles = await initializeCluster({
       ...{ plan, hosts, clock, contact: target.contact, logins: await readAllLogins(target) },
-      ...{ atOnce: plan.nodes.length, runner: processLabel(), open: openCqlSession },
+      ...{ atOnce: plan.nodes.length, ownerName: processLabel(), open: openCqlSession },
       onProgress: (progress) => progress.state === 'begun' && onWaiting(progress.title),
       beforePermissions: async () => {
         await deleteCredentials(context);
@@ -151,7 +151,7 @@ function replayJournal(
       };
       let [entryCount, highestGeneration] = [0, 0];
       await forEachConcurrent(readEntries(), { atOnce: REPLAY_CONCURRENCY }, async (entry) => {
-        await waitForCondition({ what: step.title, msMax: RETRY_TIMEOUT_MS, clock, onWaiting }, async () => {
+        await waitForCondition({ what: step.title, timeoutMs: RETRY_TIMEOUT_MS, clock, onWaiting }, async () => {
           const replayed = await replayEntry(entry, { store, accountsHost: target.accountsHost, now: clock.now });
           if (replayed !== undefined && 'uid' in entry) changed[replayed].add(entry.uid);
           return undefined;

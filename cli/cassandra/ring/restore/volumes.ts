@@ -25,18 +25,18 @@ export async function readRestoreState(
 ): Promise<RestoreState> {
   const step = STEPS.inspectVolume(node.name);
   const onWaiting = (detail: string) => onProgress({ ...step, state: 'waiting', detail });
-  await waitForCondition({ what: step.title, msMax: INSTANCE_TIMEOUT_MS, clock, onWaiting }, async () => {
-    await hosts.ask(node, 'restore-look').catch(async (error: unknown) => {
+  await waitForCondition({ what: step.title, timeoutMs: INSTANCE_TIMEOUT_MS, clock, onWaiting }, async () => {
+    await hosts.runCommand(node, 'restore-look').catch(async (error: unknown) => {
       if (error instanceof CommandUnknown)
         throw new ClusterRefused(
           `the release on ${node.name} would serve from a backup immediately: deploy a Cassandra image built from this version, and terminate the instance`,
         );
-      await hosts.raise(node);
+      await hosts.startInstance(node);
       throw error;
     });
     return undefined;
   });
-  return hosts.ask(node, 'restore-look');
+  return hosts.runCommand(node, 'restore-look');
 }
 
 interface VolumeRequest {
@@ -68,19 +68,19 @@ export function switchVolume(node: PlannedNode, backup: Backup | undefined, cont
   return runStep(step, context, async (onWaiting) => {
     // The next instance may run an older release, which would serve the backup's stale data immediately. Launch and
     // check that instance before attaching the backup.
-    if (!(await hosts.machine(node)).isCurrent) {
-      await hosts.renew(node);
-      await waitForCondition({ what: step.title, msMax: INSTANCE_TIMEOUT_MS, clock, onWaiting }, async () =>
-        (await hosts.machine(node)).isCurrent ? undefined : 'the old instance is terminating',
+    if (!(await hosts.describeInstance(node)).isCurrent) {
+      await hosts.replaceInstance(node);
+      await waitForCondition({ what: step.title, timeoutMs: INSTANCE_TIMEOUT_MS, clock, onWaiting }, async () =>
+        (await hosts.describeInstance(node)).isCurrent ? undefined : 'the old instance is terminating',
       );
       await readRestoreState(node, context);
     }
     await hosts.newVolume(node, backup?.id);
-    await waitForCondition({ what: step.title, msMax: INSTANCE_TIMEOUT_MS, clock, onWaiting }, async () => {
+    await waitForCondition({ what: step.title, timeoutMs: INSTANCE_TIMEOUT_MS, clock, onWaiting }, async () => {
       const isAttached =
         backup === undefined
           ? (await hosts.admit(node)) === 'empty'
-          : isAtStage(await hosts.ask(node, 'restore-look'), backup, 'waits');
+          : isAtStage(await hosts.runCommand(node, 'restore-look'), backup, 'waits');
       return isAttached ? undefined : 'the new volume is not attached yet';
     });
   });
@@ -97,11 +97,11 @@ export function isAtStage(
 
 /** @throws ClusterRefused if a full restore is unfinished; Error if a node does not respond. */
 export async function assertNoUnfinishedRestore(
-  hosts: Pick<ClusterHosts, 'ask'>,
+  hosts: Pick<ClusterHosts, 'runCommand'>,
   nodes: readonly PlannedNode[],
 ): Promise<void> {
   const readStage = (node: PlannedNode) =>
-    hosts.ask(node, 'restore-look').then(
+    hosts.runCommand(node, 'restore-look').then(
       ({ stage }) => stage,
       (error: unknown) => {
         if (error instanceof CommandUnknown) return 'none';

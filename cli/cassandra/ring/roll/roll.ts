@@ -41,7 +41,7 @@ const HINT_DISPATCH_MS = 21_000;
 /**
  * Safe to rerun after a failure or an interruption.
  * @returns the names of the restarted nodes.
- * @throws ClusterRefused if another node is unhealthy; GateClosed if a node does not rejoin.
+ * @throws ClusterRefused if another node is unhealthy; WaitTimedOut if a node does not rejoin.
  */
 export async function rollingRestart(context: RollContext): Promise<readonly string[]> {
   const { plan, hosts, selection, lock, onProgress } = context;
@@ -62,7 +62,7 @@ export async function rollingRestart(context: RollContext): Promise<readonly str
     await lock?.record(`roll:restarting:${node.name}`);
     const startedAt = context.clock.now();
     // If the node has no instance, starting one is enough.
-    await (nodeReport.machine === undefined ? hosts.raise(node) : hosts.renew(node));
+    await (nodeReport.machine === undefined ? hosts.startInstance(node) : hosts.replaceInstance(node));
     await waitForRejoin(context, { node, formerId: nodeReport.machine?.id });
     const seconds = Math.round((context.clock.now() - startedAt) / 1000);
     await waitForHints(context, node);
@@ -118,9 +118,9 @@ async function waitForRejoin(
 ): Promise<void> {
   const onWaiting = (detail: string) => onProgress({ node: node.name, state: 'waiting', detail });
   await waitForCondition(
-    { what: `${node.name} back in the cluster`, msMax: INSTANCE_TIMEOUT_MS, clock, onWaiting },
+    { what: `${node.name} back in the cluster`, timeoutMs: INSTANCE_TIMEOUT_MS, clock, onWaiting },
     async () => {
-      const { id } = await hosts.machine(node);
+      const { id } = await hosts.describeInstance(node);
       if (id === formerId) return `the old instance ${id} is terminating`;
       // Poll only this node until it is NORMAL, and only then survey the cluster.
       const { operationMode } = await readStatusDuringStartup(hosts, node);
@@ -135,7 +135,7 @@ async function waitForHints({ plan, hosts, clock, onProgress }: RollContext, nod
   const onWaiting = (detail: string) => onProgress({ node: node.name, state: 'waiting', detail });
   const dispatchedBy = clock.now() + HINT_DISPATCH_MS;
   await waitForCondition(
-    { what: `hints for ${node.name}`, msMax: HINT_DELIVERY_TIMEOUT_MS, clock, onWaiting },
+    { what: `hints for ${node.name}`, timeoutMs: HINT_DELIVERY_TIMEOUT_MS, clock, onWaiting },
     async () => {
       const reports = await surveyNodes(hosts, plan.nodes);
       const hostId = reports.find((report) => report.node.name === node.name)?.overview?.status?.hostId ?? '';

@@ -34,11 +34,11 @@ export async function printStatus(
       backupAt: latestBackupTime(backups.get(report.node.name)),
     }));
     const problems = [
-      ...findNodeProblems(reports, { named: target.named, now }),
+      ...findNodeProblems(reports, { cliArguments: target.cliArguments, now }),
       ...(backups.size > 0 ? await findStaleJournals(target, now) : []),
     ];
     if (json) output.log(JSON.stringify(toJsonReport(target.plan.name, reports, problems)));
-    else for (const line of statusPage(target.plan, { reports, needs: problems, now })) output.log(line);
+    else for (const line of statusPage(target.plan, { reports, problems, now })) output.log(line);
     return problems.length === 0 ? EXIT_OK : EXIT_FAILURE;
   } finally {
     await hosts.close();

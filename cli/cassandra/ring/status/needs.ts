@@ -22,16 +22,16 @@ export interface ReportedNode extends NodeReport {
   readonly backupAt?: number | null | undefined;
 }
 
-/** `named` holds the command-line arguments that select the cluster: `prod`, or `--ring FILE`. */
+/** `cliArguments` holds the command-line arguments that select the cluster: `prod`, or `--ring FILE`. */
 export function findNodeProblems(
   reports: readonly ReportedNode[],
-  { named, now }: { readonly named: string; readonly now: number },
+  { cliArguments, now }: { readonly cliArguments: string; readonly now: number },
 ): readonly NodeProblem[] {
   return reports.flatMap((report) => {
     const createProblem = (what: string, remedy: string): NodeProblem => ({ node: report.node.name, what, remedy });
     return [
-      ...localProblems(report, named, createProblem),
-      ...missedWrites(report, { all: reports, named, need: createProblem }),
+      ...localProblems(report, cliArguments, createProblem),
+      ...missedWrites(report, { all: reports, cliArguments, need: createProblem }),
       ...backupProblems(report, now, createProblem),
     ];
   });
@@ -41,24 +41,24 @@ type CreateProblem = (what: string, remedy: string) => NodeProblem;
 
 function* localProblems(
   { machine, overview, fault }: ReportedNode,
-  named: string,
+  cliArguments: string,
   createProblem: CreateProblem,
 ): Iterable<NodeProblem> {
   if (fault !== undefined) {
     const remedy =
       machine === undefined
-        ? `npx picl-idp cluster init ${named} starts its instance`
+        ? `npx picl-idp cluster init ${cliArguments} starts its instance`
         : runbookEntry('Cassandra node is down');
     yield createProblem(`is unhealthy: ${fault}`, remedy);
   }
   const { waitsForRestart, volumeUsedPercent, certificateDays, repairs } = overview ?? {};
   const pendingSettings = waitsForRestart?.length ?? 0;
   if (machine?.isCurrent === false)
-    yield createProblem('has an outdated launch template', `npx picl-idp ring roll ${named}`);
+    yield createProblem('has an outdated launch template', `npx picl-idp ring roll ${cliArguments}`);
   else if (pendingSettings > 0)
     yield createProblem(
       `needs a restart for ${pendingSettings} ${pendingSettings === 1 ? 'setting' : 'settings'}`,
-      `npx picl-idp ring roll ${named}`,
+      `npx picl-idp ring roll ${cliArguments}`,
     );
   if ((volumeUsedPercent ?? 0) > VOLUME_PERCENT_MAX) {
     yield createProblem(`has used ${volumeUsedPercent} % of its volume`, runbookEntry('Cassandra disk usage is high'));
@@ -66,11 +66,11 @@ function* localProblems(
   if ((certificateDays ?? CERTIFICATE_DAYS_MIN) < CERTIFICATE_DAYS_MIN) {
     yield createProblem(
       `has a certificate that expires in ${certificateDays} days`,
-      `npx picl-idp keys renew ${named}`,
+      `npx picl-idp keys renew ${cliArguments}`,
     );
   }
   if ((repairs?.days ?? 0) > REPAIR_DAYS_MAX) {
-    yield createProblem(`was not repaired for ${repairs?.days} days`, `npx picl-idp ring repair ${named}`);
+    yield createProblem(`was not repaired for ${repairs?.days} days`, `npx picl-idp ring repair ${cliArguments}`);
   }
 }
 
@@ -82,16 +82,16 @@ function missedWrites(
   report: ReportedNode,
   {
     all: reports,
-    named,
+    cliArguments,
     need: createProblem,
-  }: { readonly all: readonly ReportedNode[]; readonly named: string; readonly need: CreateProblem },
+  }: { readonly all: readonly ReportedNode[]; readonly cliArguments: string; readonly need: CreateProblem },
 ): readonly NodeProblem[] {
   const missedCount = countMissedWrites(report, reports);
   if (missedCount === 0) return [];
   return [
     createProblem(
       `missed ${missedCount} writes that have no hints`,
-      `npx picl-idp ring repair ${named} --node ${report.node.name}`,
+      `npx picl-idp ring repair ${cliArguments} --node ${report.node.name}`,
     ),
   ];
 }

@@ -7,7 +7,7 @@ import type { NodeProblem, ReportedNode } from './needs.ts';
 
 interface StatusData {
   readonly reports: readonly ReportedNode[];
-  readonly needs: readonly NodeProblem[];
+  readonly problems: readonly NodeProblem[];
   /** In ms. */
   readonly now: number;
 }
@@ -28,15 +28,15 @@ const HEADINGS = [
 ];
 const NOT_KNOWN = '?';
 
-export function* statusPage({ name, nodes }: ClusterPlan, { reports, needs, now }: StatusData): Iterable<string> {
+export function* statusPage({ name, nodes }: ClusterPlan, { reports, problems, now }: StatusData): Iterable<string> {
   const healthy = reports.filter(({ fault }) => fault === undefined).length;
   yield `${name}: ${healthy} of ${nodes.length} Cassandra nodes are healthy`;
   yield* tableLines(
     HEADINGS,
     reports.map((report) => nodeCells(report, now)),
   );
-  if (needs.length === 0) yield 'No node needs attention.';
-  for (const { node, what, remedy } of needs) yield `${node} ${what}: ${remedy}`;
+  if (problems.length === 0) yield 'No node needs attention.';
+  for (const { node, what, remedy } of problems) yield `${node} ${what}: ${remedy}`;
 }
 
 function nodeCells({ node, overview, fault, backupAt }: ReportedNode, now: number): readonly string[] {

@@ -41,9 +41,11 @@ export async function runAsService(
     child.kill('SIGTERM');
     return closed;
   };
-  await until('the box to start', () => isClosed || url() !== undefined, { msMax: 120_000 }).catch(async (cause) => {
-    await stop();
-    throw new Error(output, { cause });
-  });
+  await until('the box to start', () => isClosed || url() !== undefined, { timeoutMs: 120_000 }).catch(
+    async (cause) => {
+      await stop();
+      throw new Error(output, { cause });
+    },
+  );
   return { pid: child.pid ?? 0, url: url(), exitCode: child.exitCode, output: () => output, stop };
 }

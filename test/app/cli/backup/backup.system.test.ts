@@ -33,7 +33,7 @@ const ALL = [FROM_LOST_CLIENT, RENAMED_AFTERWARDS, SENT_AFTERWARDS];
   beforeAll(async () => {
     folder = tempDir();
     file = join(folder, 'box.tar.gz');
-    box = await startBox({ readyMsMax: READY_MS_MAX });
+    box = await startBox({ readyTimeoutMs: READY_MS_MAX });
     await signUp(box, ANA);
     const lost = await startSyncingFirefox(box, ANA);
     await lost.addBookmark(FROM_LOST_CLIENT);
@@ -57,7 +57,7 @@ const ALL = [FROM_LOST_CLIENT, RENAMED_AFTERWARDS, SENT_AFTERWARDS];
   const restoreInto = async (dataFolder: string) => {
     await box.stop({ keepData: dataFolder === box.dataFolder });
     const { stdout } = await piclIdp(['restore', file, '--data', dataFolder]);
-    box = await startBox({ dataFolder, parameters: portsOf(box), readyMsMax: READY_MS_MAX });
+    box = await startBox({ dataFolder, parameters: portsOf(box), readyTimeoutMs: READY_MS_MAX });
     return stdout;
   };
 

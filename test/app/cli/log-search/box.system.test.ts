@@ -13,7 +13,7 @@ const EMAIL = 'ada@restmail.test';
 
 let box: TestBox;
 beforeAll(async () => {
-  box = await startBox({ readyMsMax: START_TIMEOUT_MS });
+  box = await startBox({ readyTimeoutMs: START_TIMEOUT_MS });
 }, START_TIMEOUT_MS);
 afterAll(() => box?.stop());
 

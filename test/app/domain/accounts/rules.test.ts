@@ -79,7 +79,7 @@ describe('a lifetime', () => {
   });
 
   test('is limited by inactivity only for sessions without a device', () => {
-    const options = { now: 1001, idleMsMax: 1000 };
+    const options = { now: 1001, maxIdleMs: 1000 };
     expect(isSessionIdle({ lastAccessAt: 0, deviceId: null }, options)).toBe(true);
     expect(isSessionIdle({ lastAccessAt: 1, deviceId: null }, options)).toBe(false);
     expect(isSessionIdle({ lastAccessAt: 0, deviceId: 'ab' }, options)).toBe(false);

@@ -151,7 +151,7 @@ test(
     const server = await serve();
     const agent = await launchAgent(server.port);
     const lines = ['webhead/1.log', 'webhead/2.log'].flatMap((segment) => write(segment, 1000));
-    expect(await waitUntilSent(folders, { msMax: 120_000 })).toBe(true);
+    expect(await waitUntilSent(folders, { timeoutMs: 120_000 })).toBe(true);
     await agent.end('SIGTERM');
     expect(new Set(server.frames.map((frame) => envelopeOf(frame).line))).toEqual(new Set(lines));
   },

@@ -25,7 +25,7 @@ const markSent = (bytes: number) =>
 
 test('waits for existing lines, but not for lines written later', async () => {
   writeFileSync(segment(), 'a line\n');
-  const waiting = waitUntilSent(folders, { msMax: 60_000 });
+  const waiting = waitUntilSent(folders, { timeoutMs: 60_000 });
   const isOver = await Promise.race([waiting, new Promise((resolve) => setTimeout(resolve, 300, 'not yet'))]);
   expect(isOver).toBe('not yet');
   writeFileSync(segment(), 'a line\nanother\n');
@@ -35,7 +35,7 @@ test('waits for existing lines, but not for lines written later', async () => {
 
 test('times out while the routers are down', async () => {
   writeFileSync(segment(), 'a line\n');
-  expect(await waitUntilSent(folders, { msMax: 10 })).toBe(false);
+  expect(await waitUntilSent(folders, { timeoutMs: 10 })).toBe(false);
 });
 
 test('the agent stops after every service that logs, and does not delay their start', () => {

@@ -154,7 +154,9 @@ async function endProcess(processId: number, signal: 'SIGTERM' | 'SIGKILL'): Pro
   };
   if (isGone()) return;
   process.kill(processId, signal);
-  await until('the agent to exit', isGone, { msMax: STOP_TIMEOUT_MS }).catch(() => process.kill(processId, 'SIGKILL'));
+  await until('the agent to exit', isGone, { timeoutMs: STOP_TIMEOUT_MS }).catch(() =>
+    process.kill(processId, 'SIGKILL'),
+  );
   await until('the agent to exit', isGone);
 }
 
@@ -173,7 +175,7 @@ export async function untilArrived(server: RelpServer, lines: readonly string[])
       }
       return missing.size === 0;
     },
-    { msMax: ARRIVAL_TIMEOUT_MS, everyMs: 100 },
+    { timeoutMs: ARRIVAL_TIMEOUT_MS, everyMs: 100 },
   );
   return times;
 }

@@ -56,7 +56,7 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
     await sweeper.sweep();
     const isDone = async () =>
       storage.revoked.size >= expected.revoked.length && storage.deleted.size >= expected.deleted.length;
-    await until('the sweep', isDone, { msMax: 10_000, everyMs: 10 });
+    await until('the sweep', isDone, { timeoutMs: 10_000, everyMs: 10 });
     expect({ revoked: [...storage.revoked], deleted: [...storage.deleted] }).toEqual(expected);
   };
 
@@ -90,7 +90,7 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
     const [first, second] = [await newUid(), await newUid(), await newUid()];
     aheadMs = 120_000;
     await sweeper.sweep();
-    await until('the warning', async () => warnings.length > 0, { msMax: 10_000, everyMs: 10 });
+    await until('the warning', async () => warnings.length > 0, { timeoutMs: 10_000, everyMs: 10 });
     await sweeper.stop();
     expect(warnings).toEqual(['the storage service cannot be told of replaced and deleted users; retrying']);
     storage.isDown = false;

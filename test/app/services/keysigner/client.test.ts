@@ -115,7 +115,7 @@ describe('certificate signing', () => {
   });
 
   test('reports an excessive duration as an outcome, not an outage', async () => {
-    const { client } = clientOf(await startKeysigner({ durationMsMax: 1000 }));
+    const { client } = clientOf(await startKeysigner({ maxDurationMs: 1000 }));
     expect(await client.signCertificate(REQUESTED)).toEqual({ outcome: 'duration-too-long' });
   });
 

@@ -26,8 +26,8 @@ afterEach(async () => {
   for (const queue of open.splice(0)) await queue.close();
 });
 
-async function openHere({ bytesMax = 1000 * MIB, spaceMsMax = 60_000, now = Date.now } = {}): Promise<Queue> {
-  const queue = await openQueue({ folder, bytesMax, spaceMsMax, now, log });
+async function openHere({ bytesMax = 1000 * MIB, spaceTimeoutMs = 60_000, now = Date.now } = {}): Promise<Queue> {
+  const queue = await openQueue({ folder, bytesMax, spaceTimeoutMs, now, log });
   open.push(queue);
   return queue;
 }
@@ -171,7 +171,7 @@ test('a small queue frees space before it is fully consumed', async () => {
 });
 
 test('an append rejects if the queue stays full', async () => {
-  const queue = await openHere({ bytesMax: 10, spaceMsMax: 10 });
+  const queue = await openHere({ bytesMax: 10, spaceTimeoutMs: 10 });
   await expect(queue.append(frames('too many bytes'))).rejects.toThrow('the queue is full: its limit is 10 bytes');
 });
 

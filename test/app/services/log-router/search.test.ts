@@ -50,7 +50,7 @@ afterEach(async () => {
 
 function start(): () => Promise<void> {
   const ending = new AbortController();
-  const client = createSearchClient({ url: search.url, sign: undefined, connectionsMax: 5, callMsMax: 60_000 });
+  const client = createSearchClient({ url: search.url, sign: undefined, connectionsMax: 5, requestTimeoutMs: 60_000 });
   const postpone = (lines: readonly LineToStore[]) => retryQueue.appendAgain(lines.map(({ source }) => source));
   const { signal } = ending;
   const common = { client, deliver: createDelivery({ client, refused, postpone, log }), daysKept: 14, signal, log };

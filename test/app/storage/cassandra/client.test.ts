@@ -24,7 +24,7 @@ function resultOf(rows: readonly Record<string, unknown>[], { isCut = false } = 
   return { rows: made, pageState: isCut ? 'more' : null } as unknown as cassandra.types.ResultSet;
 }
 
-function setup(execute: Execute, { requestsMax = 8, requestMsMax = 500, isCut = false } = {}) {
+function setup(execute: Execute, { requestsMax = 8, requestTimeoutMs = 500, isCut = false } = {}) {
   const asked: Executed[] = [];
   const told: (CassandraFailure['kind'] | 'closed')[] = [];
   const client = createCassandraClient({
@@ -42,7 +42,7 @@ function setup(execute: Execute, { requestsMax = 8, requestMsMax = 500, isCut = 
     dataCentre: 'us-east-1',
     roleSecret: 'file:/role',
     requestsMax,
-    requestMsMax,
+    requestTimeoutMs,
     timestamp: () => 1,
     report: ({ kind }) => void told.push(kind),
   });
@@ -98,8 +98,8 @@ describe('query options', () => {
   test('marks plain writes as idempotent, but not LWTs', async () => {
     const { client, asked } = setup(async () => [{ '[applied]': true }]);
     await client.write(WRITE, [1, 2, 'x']);
-    await client.decide(DECIDE, ['u', 'e'], 'world');
-    await client.decide(DECIDE, ['u', 'e'], 'region');
+    await client.executeSerial(DECIDE, ['u', 'e'], 'world');
+    await client.executeSerial(DECIDE, ['u', 'e'], 'region');
     expect(asked.map(({ options }) => options)).toEqual([
       { prepare: true, consistency: 6, isIdempotent: true },
       { prepare: true, consistency: 6, serialConsistency: 8, isIdempotent: false },
@@ -110,7 +110,7 @@ describe('query options', () => {
   test('rejects null values, which would create tombstones', async () => {
     const { client, asked } = setup(async () => []);
     await expect(client.write(WRITE, { dead_at: null })).rejects.toThrow('value dead_at must not be null');
-    await expect(client.decide(DECIDE, { uid: null }, 'world')).rejects.toThrow('value uid must not be null');
+    await expect(client.executeSerial(DECIDE, { uid: null }, 'world')).rejects.toThrow('value uid must not be null');
     expect(asked).toEqual([]);
   });
 });
@@ -155,9 +155,9 @@ describe('results', () => {
   test('returns the current row, if any, for an LWT that was not applied', async () => {
     const rows = [{ '[applied]': false, state: 'live' }, { '[applied]': false }, { '[applied]': true }];
     const { client } = setup(async () => rows.splice(0, 1));
-    expect(await client.decide(DECIDE, ['u', 'e'], 'world')).toEqual({ applied: false, row: { state: 'live' } });
-    expect(await client.decide(DECIDE, ['u', 'e'], 'world')).toEqual({ applied: false, row: undefined });
-    expect(await client.decide(DECIDE, ['u', 'e'], 'world')).toEqual({ applied: true });
+    expect(await client.executeSerial(DECIDE, ['u', 'e'], 'world')).toEqual({ applied: false, row: { state: 'live' } });
+    expect(await client.executeSerial(DECIDE, ['u', 'e'], 'world')).toEqual({ applied: false, row: undefined });
+    expect(await client.executeSerial(DECIDE, ['u', 'e'], 'world')).toEqual({ applied: true });
   });
 });
 
@@ -172,12 +172,12 @@ describe('bounds', () => {
 
   test('limits cross-region requests to a quarter of the total', async () => {
     const { client, asked, refusal } = setup(never);
-    client.decide(DECIDE, ['u', 'e'], 'world').catch(() => undefined);
+    client.executeSerial(DECIDE, ['u', 'e'], 'world').catch(() => undefined);
     client.read(READ, ['x'], { confirmed: 'each-quorum' }).catch(() => undefined);
-    await refusal(client.decide(DECIDE, ['u', 'e'], 'world'));
+    await refusal(client.executeSerial(DECIDE, ['u', 'e'], 'world'));
     await refusal(client.read(READ, ['x'], { confirmed: 'serial' }));
     client.read(READ, ['x']).catch(() => undefined);
-    client.decide(DECIDE, ['u', 'e'], 'region').catch(() => undefined);
+    client.executeSerial(DECIDE, ['u', 'e'], 'region').catch(() => undefined);
     expect(asked).toHaveLength(4);
   });
 
@@ -189,7 +189,7 @@ describe('bounds', () => {
   });
 
   test('times out a hung request, which still counts as in flight', async () => {
-    const { client, refusal } = setup(never, { requestsMax: 1, requestMsMax: 50 });
+    const { client, refusal } = setup(never, { requestsMax: 1, requestTimeoutMs: 50 });
     const refused = await refusal(client.write(WRITE, [1, 2, 'x']));
     expect([findCassandraFailure(refused)?.kind, refused.outcomeUnknown]).toEqual(['slow', true]);
     expect(findCassandraFailure(await refusal(client.read(READ, ['x'])))?.kind).toBe('busy');
@@ -238,7 +238,7 @@ describe('failures', () => {
     ['no node after one timed out', noNode({ '10.0.0.1:9042': late }), 'unreachable', true],
   ] as const)('%s: an LWT reports whether it may have been applied', async (_name, error, kind, outcomeUnknown) => {
     const { client, told, refusal } = setup(failing(error));
-    const refused = await refusal(client.decide(DECIDE, ['u', 'e'], 'world'));
+    const refused = await refusal(client.executeSerial(DECIDE, ['u', 'e'], 'world'));
     expect({ kind: findCassandraFailure(refused)?.kind, outcomeUnknown: refused.outcomeUnknown }).toEqual({
       kind,
       outcomeUnknown,
@@ -273,7 +273,7 @@ describe('failures', () => {
     await always.refusal(always.client.read(READ, ['x'], { confirmed: 'serial' }));
     expect(always.asked).toHaveLength(2);
     const conditional = setup(failing(socketClosed()));
-    await conditional.refusal(conditional.client.decide(DECIDE, ['u', 'e'], 'world'));
+    await conditional.refusal(conditional.client.executeSerial(DECIDE, ['u', 'e'], 'world'));
     const timedOut = setup(failing(response(0x1200, { consistencies: 8 })));
     await timedOut.refusal(timedOut.client.read(READ, ['x'], { confirmed: 'serial' }));
     expect([conditional.asked.length, timedOut.asked.length]).toEqual([1, 1]);

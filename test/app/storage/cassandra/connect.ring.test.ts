@@ -101,7 +101,7 @@ describeRing('connecting to Cassandra', () => {
       const { client, confirmations } = await open(settingsOf('dbwriter'));
       const email = `${randomBytes(8).toString('hex')}@example.org`;
       const claim = (uid: string) =>
-        client.decide(
+        client.executeSerial(
           "UPDATE picl_claims.accounts USING TTL 60 SET state = 'live', uid = ? WHERE normalized_email = ? IF state = null",
           [uid, email],
           'world',

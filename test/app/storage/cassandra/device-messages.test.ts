@@ -19,7 +19,11 @@ async function accountWithMessage(failing: 'readDeviceDeaths' | 'forgetDeviceCom
   await store.addDeviceCommand({ ...message, uid: account.uid, deviceId: device.id });
   const client = faultyClient(ring.client, { [failing]: Array(10).fill('lost') });
   let now = CREATED_AT;
-  return { store: storeOver(ring, { client, now: () => (now += 1000), stepMsMax: 4000 }).store, account, device };
+  return {
+    store: storeOver(ring, { client, now: () => (now += 1000), operationTimeoutMs: 4000 }).store,
+    account,
+    device,
+  };
 }
 
 describe.each(['readDeviceDeaths', 'forgetDeviceCommands'] as const)('when %s fails', (failing) => {

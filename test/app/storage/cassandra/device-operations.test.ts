@@ -77,9 +77,9 @@ async function race(
       await scheduler.schedule(Promise.resolve());
       return call(...args);
     };
-  const { read, write, decide } = client;
+  const { read, write, executeSerial } = client;
   const { store: racer } = storeOver({
-    client: { ...client, read: scheduled(read), write: scheduled(write), decide: scheduled(decide) },
+    client: { ...client, read: scheduled(read), write: scheduled(write), executeSerial: scheduled(executeSerial) },
   });
   return scheduler.waitFor(Promise.all(calls.map((call) => call(racer))));
 }

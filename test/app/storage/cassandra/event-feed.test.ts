@@ -47,7 +47,7 @@ function createSimulation() {
   const feedOff = (ms = 0): EventFeed => {
     const now = () => simulation.now + ms;
     const client = { ...cluster, read, timestamp: createMicrosecondClock({ now }) };
-    return createEventFeed({ client, region: REGION, now, stepMsMax: 4000 });
+    return createEventFeed({ client, region: REGION, now, operationTimeoutMs: 4000 });
   };
   return Object.assign(simulation, { feedOff, rows });
 }

@@ -31,8 +31,8 @@ describe('the Cassandra event feed', () => {
     const death = Promise.withResolvers<void>();
     const client: typeof cluster.client = {
       ...cluster.client,
-      decide: async (...args) => {
-        if (decides) await cluster.client.decide(...args);
+      executeSerial: async (...args) => {
+        if (decides) await cluster.client.executeSerial(...args);
         death.resolve();
         return new Promise<never>(() => undefined);
       },

@@ -27,7 +27,7 @@ export function faultyClient(
     ...client,
     read: (cql, parameters, options) => inject(cql, () => client.read(cql, parameters, options)),
     write: (cql, parameters, options) => inject(cql, () => client.write(cql, parameters, options)),
-    decide: (cql, parameters, scope) => inject(cql, () => client.decide(cql, parameters, scope)),
+    executeSerial: (cql, parameters, scope) => inject(cql, () => client.executeSerial(cql, parameters, scope)),
   };
 }
 

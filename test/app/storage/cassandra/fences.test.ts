@@ -10,7 +10,7 @@ import { withFakeTimers } from '../../../support/fake-timers.ts';
 import { until } from '../../../support/until.ts';
 
 const EVERY_MS = 20;
-const POLLING = { msMax: 120_000, everyMs: EVERY_MS };
+const POLLING = { timeoutMs: 120_000, everyMs: EVERY_MS };
 const FENCED = { region: 'us-west-2', fenced: true, at: 2000, reason: 'it burns' };
 const EAST_FENCED = { region: 'us-east-1', fenced: true, at: 1000, reason: 'so they say' };
 

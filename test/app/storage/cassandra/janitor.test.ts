@@ -43,8 +43,8 @@ function crashingStore(): AccountStore {
   let isDead = false;
   const dying: CassandraClient = {
     ...client,
-    decide: async (...asked) => {
-      const decided = await client.decide(...asked);
+    executeSerial: async (...asked) => {
+      const decided = await client.executeSerial(...asked);
       isDead = true;
       return decided;
     },
@@ -120,9 +120,9 @@ test('does not purge a row that a concurrent sign-up has reused', async () => {
   await store.deleteAccount(account, gone);
   const late: CassandraClient = {
     ...client,
-    decide: async (...asked) => {
+    executeSerial: async (...asked) => {
       await store.createAccount(next, unverified);
-      return client.decide(...asked);
+      return client.executeSerial(...asked);
     },
   };
   expect(await scanAll(createJanitor(late, store), LONG_AFTER)).toBe(0);
@@ -137,7 +137,7 @@ test.each([
   const columns = Object.keys(left);
   const assigned = columns.map((column) => `${column} = :${column}`).join(', ');
   const cql = `UPDATE picl_claims.accounts SET ${assigned} WHERE normalized_email = :normalized_email IF email = null`;
-  expect(await client.decide(cql, { ...left, normalized_email: email }, 'world')).toEqual({ applied: true });
+  expect(await client.executeSerial(cql, { ...left, normalized_email: email }, 'world')).toEqual({ applied: true });
   const { uid } = accountOf(4);
   expect(await store.createAccount({ ...accountOf(4), normalizedEmail: email }, unverified)).toBe('created');
   expect(await rowOf(email)).toMatchObject({ state: 'live', uid, verified: false });

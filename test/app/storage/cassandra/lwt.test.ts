@@ -51,7 +51,7 @@ function scriptedClient(script: readonly Step[]) {
     return step;
   };
   const client: LwtOptions['client'] = {
-    decide: async () => {
+    executeSerial: async () => {
       const { attempt } = begin();
       switch (attempt.kind) {
         case 'answered':
@@ -179,7 +179,7 @@ test('retries the `again` statement until it succeeds before reporting done', as
   const answers = [silent, silent, { applied: true }] as const;
   const asked: string[] = [];
   const client: LwtOptions['client'] = {
-    decide: async (cql) => {
+    executeSerial: async (cql) => {
       const answer = answers[asked.push(cql) - 1];
       if (answer === undefined || answer instanceof Error) throw answer;
       return answer;
@@ -247,7 +247,7 @@ test("reads back at the write's serial consistency level", async () => {
 
 test('rethrows programming errors unchanged', async () => {
   const client = {
-    decide: () => Promise.reject(new TypeError('parameter 1 must not be null')),
+    executeSerial: () => Promise.reject(new TypeError('parameter 1 must not be null')),
     read: async () => [],
   };
   const statement = { cql: 'none', values: {} };

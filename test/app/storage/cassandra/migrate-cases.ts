@@ -47,7 +47,7 @@ export function migrateCases(getCluster: () => TestCluster): void {
     nodes: getCluster().nodes.map(({ address }) => address),
     now: Date.now,
     sleep: (ms) => sleep(ms),
-    runner,
+    ownerName: runner,
     migrations,
     onProgress: (event) => progress.push(event),
     heartbeatTimeoutMs: 6000,
@@ -102,7 +102,7 @@ export function migrateCases(getCluster: () => TestCluster): void {
             throw new Error('dead');
           },
           // A crashed runner does not release its lock.
-          decide: async (cql, parameters) => (isDead ? [] : session.decide(cql, parameters)),
+          executeSerial: async (cql, parameters) => (isDead ? [] : session.executeSerial(cql, parameters)),
         };
         await expect(migrateCassandra(dying, optionsFor('the dead', WITH_TWO))).rejects.toThrow('dead');
         await expect(checkSchema(session, WITH_TWO)).rejects.toThrow(
@@ -168,14 +168,16 @@ export function migrateCases(getCluster: () => TestCluster): void {
           `this release has ${migrationTitle({ ...extraMigration(2), name: 'renamed' })} with digest`,
         );
         const early = { number: FIRST + 6, name: 'early' };
-        await session.decide('INSERT INTO picl_claims.schema_migrations (number, name) VALUES (?, ?) IF NOT EXISTS', [
-          early.number,
-          early.name,
-        ]);
+        await session.executeSerial(
+          'INSERT INTO picl_claims.schema_migrations (number, name) VALUES (?, ?) IF NOT EXISTS',
+          [early.number, early.name],
+        );
         const gap = `the Cassandra schema has ${migrationTitle(early)} without migration ${FIRST + 5}: migrations must run in order`;
         await expect(checkSchema(session)).rejects.toThrow(gap);
         await expect(migrateCassandra(session, optionsFor('x', WITH_FOUR))).rejects.toThrow(gap);
-        await session.decide('DELETE FROM picl_claims.schema_migrations WHERE number = ? IF EXISTS', [early.number]);
+        await session.executeSerial('DELETE FROM picl_claims.schema_migrations WHERE number = ? IF EXISTS', [
+          early.number,
+        ]);
       },
       TIMEOUT_MS,
     );
@@ -183,7 +185,7 @@ export function migrateCases(getCluster: () => TestCluster): void {
     test(
       'a migration stays pending while a node is missing from the cluster',
       async () => {
-        const stranger = { ...optionsFor('x', WITH_FIVE), nodes: ['198.18.99.9'], waitMsMax: 0 };
+        const stranger = { ...optionsFor('x', WITH_FIVE), nodes: ['198.18.99.9'], agreementTimeoutMs: 0 };
         await expect(migrateCassandra(session, stranger)).rejects.toThrow(
           'no schema agreement after 0 ms: the cluster does not include 198.18.99.9',
         );

@@ -65,14 +65,14 @@ test('a runner keeps its lock during the longest wait for schema agreement', asy
   const session: SchemaSession = {
     read: async (cql) => (cql.includes('system_schema') ? [{ table_name: 'schema_migrations' }] : []),
     change: takenOver,
-    decide: async (cql) =>
+    executeSerial: async (cql) =>
       cql.startsWith('SELECT')
         ? [{ state: ms < doneAtMs ? 'running' : 'done', owner: 'another', runner: 'another', at: 1 }]
         : takenOver(),
   };
   const ran = await migrateCassandra(session, {
     nodes: [],
-    runner: 'the next',
+    ownerName: 'the next',
     migrations: MIGRATIONS.slice(0, 1),
     now: () => ms,
     sleep: async (passing) => {

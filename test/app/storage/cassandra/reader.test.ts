@@ -43,7 +43,7 @@ describe('the Cassandra reader', () => {
   const readerOver = (client: CassandraClient): AccountReader =>
     createCassandraReader({ client, confirmations: confirmationsOf(client) });
   const readerBehind = (...names: readonly StatementName[]) => readerOver(laggingClient(cluster.client, names));
-  const idle = { now: CREATED_AT, idleMsMax: 1000 };
+  const idle = { now: CREATED_AT, maxIdleMs: 1000 };
   const isLive = async (reader: AccountReader, { storedId } = session) =>
     liveSession(await reader.sessionWithAccount(storedId, REQUESTER), idle) !== undefined;
   const setPassword = (generation: number) =>

@@ -57,11 +57,11 @@ test('falls back to the previous password until Cassandra has the new one', asyn
   const login = await open();
   expect(sent(login)).toBe('webhead new');
   login.reportFailure(NODE, REFUSED);
-  expect(await login.edition()).toBe(1);
+  expect(await login.version()).toBe(1);
   expect(sent(login)).toBe('webhead old');
   now += 60_000;
   login.reportFailure(NODE, REFUSED);
-  expect(await login.edition()).toBe(2);
+  expect(await login.version()).toBe(2);
   expect(sent(login)).toBe('webhead new');
   expect(lines).toEqual([
     'Cassandra rejected the newest credentials: trying the previous version of the secret',
@@ -77,7 +77,7 @@ test('picks up a rotated password after a rejection', async () => {
   await write('new');
   expect(sent(login)).toBe('webhead old');
   login.reportFailure(NODE, REFUSED);
-  await login.edition();
+  await login.version();
   expect(sent(login)).toBe('webhead new');
 });
 
@@ -87,10 +87,10 @@ test('switches only once when several nodes reject the same password', async () 
   const login = await open();
   for (const endpoint of [NODE, OTHER_NODE]) sent(login, endpoint);
   login.reportFailure(NODE, REFUSED);
-  await login.edition();
+  await login.version();
   now += 60_000;
   login.reportFailure(OTHER_NODE, REFUSED);
-  expect(await login.edition()).toBe(1);
+  expect(await login.version()).toBe(1);
   expect(sent(login)).toBe('webhead old');
 });
 
@@ -100,7 +100,7 @@ test('keeps the credentials if authentication is unavailable or there is no alte
   sent(login);
   login.reportFailure(NODE, UNREADABLE);
   login.reportFailure(NODE, REFUSED);
-  expect(await login.edition()).toBe(0);
+  expect(await login.version()).toBe(0);
   expect(lines).toEqual([]);
 });
 
@@ -108,10 +108,10 @@ test('reloads the CA after an untrusted certificate', async () => {
   await write('password');
   const login = await open();
   await write('password', { by: 'first and second' });
-  expect(login.authorities()).toBe(caPem('first'));
+  expect(login.caCertificates()).toBe(caPem('first'));
   login.reportFailure(NODE, UNTRUSTED);
-  expect(await login.edition()).toBe(1);
-  expect(login.authorities()).toBe(caPem('first and second'));
+  expect(await login.version()).toBe(1);
+  expect(login.caCertificates()).toBe(caPem('first and second'));
 });
 
 test('keeps the credentials and logs an error if the secret cannot be reloaded', async () => {
@@ -120,7 +120,7 @@ test('keeps the credentials and logs an error if the secret cannot be reloaded',
   await rm(join(folder, 'webhead.json'));
   sent(login);
   login.reportFailure(NODE, REFUSED);
-  expect(await login.edition()).toBe(0);
+  expect(await login.version()).toBe(0);
   expect(sent(login)).toBe('webhead password');
   expect(lines).toEqual(['cannot reload the Cassandra secret: using the last known credentials']);
 });

@@ -18,7 +18,7 @@ function slowCluster(late: number) {
   const sleep = async (milliseconds: number) => {
     time += milliseconds;
   };
-  return { client: { read }, parts: { nodes: [ADDRESS], now: () => time, sleep, waitMsMax: 1000 } };
+  return { client: { read }, parts: { nodes: [ADDRESS], now: () => time, sleep, agreementTimeoutMs: 1000 } };
 }
 
 test('retries after a timeout', async () => {

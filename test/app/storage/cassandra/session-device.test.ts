@@ -81,7 +81,7 @@ describe('session and device attachment', () => {
   test('destroys a device exactly once even if its session_devices row is missing', async () => {
     const device = deviceOf(1, session);
     await store.registerDevice(device);
-    await cluster.client.decide(
+    await cluster.client.executeSerial(
       'DELETE FROM picl.session_devices WHERE session_stored_id = ? IF EXISTS',
       [session.storedId],
       'region',

@@ -71,10 +71,10 @@ test('a burst of first sign-ins reserves slots and uids in a few LWTs', async ()
   const lwtCounts = new Map<string, number>();
   const counting: CassandraClient = {
     ...client,
-    decide: (cql, ...others) => {
+    executeSerial: (cql, ...others) => {
       const table = /UPDATE (\S+)/.exec(cql)?.[1] ?? '';
       lwtCounts.set(table, (lwtCounts.get(table) ?? 0) + 1);
-      return client.decide(cql, ...others);
+      return client.executeSerial(cql, ...others);
     },
   };
   const store = openStore(counting);
@@ -133,9 +133,9 @@ describe('an assignment whose response was lost', () => {
     await store.addNode(service, { node, capacity: 10 });
     const faulty: CassandraClient = {
       ...cluster,
-      decide: async (cql, ...others) => {
-        if (cql !== ASSIGNMENT_STATEMENTS.createAssignment) return cluster.decide(cql, ...others);
-        await inject({ make: () => cluster.decide(cql, ...others), endStep: () => (at += HOUR_MS), store });
+      executeSerial: async (cql, ...others) => {
+        if (cql !== ASSIGNMENT_STATEMENTS.createAssignment) return cluster.executeSerial(cql, ...others);
+        await inject({ make: () => cluster.executeSerial(cql, ...others), endStep: () => (at += HOUR_MS), store });
         throw new StoreUnavailable('no answer', { outcomeUnknown: true });
       },
     };

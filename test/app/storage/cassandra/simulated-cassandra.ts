@@ -104,7 +104,7 @@ export function simulatedCassandra({ now = Date.now }: { readonly now?: () => nu
       : undefined;
     return { applied: false, row: current };
   };
-  const decide: CassandraClient['decide'] = async (cql, values) => {
+  const executeSerial: CassandraClient['executeSerial'] = async (cql, values) => {
     const statement = statementOf(cql);
     const { partitionKey, clusteringKey } = tableOf(statement);
     const partition = partitionOf(statement.table, namedIn(statement, partitionKey, values));
@@ -127,8 +127,8 @@ export function simulatedCassandra({ now = Date.now }: { readonly now?: () => nu
 
   return {
     read,
-    write: async (cql, values) => void (await decide(cql, values, 'region')),
-    decide,
+    write: async (cql, values) => void (await executeSerial(cql, values, 'region')),
+    executeSerial,
     timestamp,
     dataCentres: () => ['simulated'],
     close: async () => undefined,

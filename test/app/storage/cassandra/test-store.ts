@@ -59,11 +59,16 @@ interface TestStoreOptions {
   /** The region of the counters and events. @default a unique name */
   readonly region?: string;
   readonly now?: () => number;
-  readonly stepMsMax?: number;
+  readonly operationTimeoutMs?: number;
 }
 
 export function storeOver(cluster: StoreCluster, options: TestStoreOptions = {}) {
-  const { client = cluster.client, region = newRegion(), now = Date.now, stepMsMax = OPERATION_TIMEOUT_MS } = options;
+  const {
+    client = cluster.client,
+    region = newRegion(),
+    now = Date.now,
+    operationTimeoutMs = OPERATION_TIMEOUT_MS,
+  } = options;
   const own = closable(client);
   const store: Store = createCassandraStore({
     client: own,
@@ -71,7 +76,7 @@ export function storeOver(cluster: StoreCluster, options: TestStoreOptions = {})
     region,
     now,
     sessionIdleMs: SESSION_IDLE_MS,
-    stepMsMax,
+    operationTimeoutMs,
   });
   return { store, close: () => store.close() };
 }
@@ -103,9 +108,9 @@ function closable(client: CassandraClient): CassandraClient {
       throwIfClosed();
       return client.write(...args);
     },
-    decide: async (...args) => {
+    executeSerial: async (...args) => {
       throwIfClosed();
-      return client.decide(...args);
+      return client.executeSerial(...args);
     },
     close: async () => {
       isClosed = true;

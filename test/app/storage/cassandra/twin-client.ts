@@ -35,10 +35,10 @@ export function twinClient(first: CassandraClient, second: CassandraClient): Cas
         (client) => client.write(cql, parameters, options),
         () => ({ rows: [] }),
       ),
-    decide: (cql, ...asked) =>
+    executeSerial: (cql, ...asked) =>
       both(
         cql,
-        (client) => client.decide(cql, ...asked),
+        (client) => client.executeSerial(cql, ...asked),
         (decided) => decided,
       ),
   };

@@ -30,8 +30,8 @@ describe('the uid-to-email index', () => {
     let isDead = false;
     const dying = {
       ...cluster.client,
-      decide: async (...args: Parameters<typeof cluster.client.decide>) => {
-        const decided = await cluster.client.decide(...args);
+      executeSerial: async (...args: Parameters<typeof cluster.client.executeSerial>) => {
+        const decided = await cluster.client.executeSerial(...args);
         isDead = true;
         return decided;
       },
@@ -41,7 +41,11 @@ describe('the uid-to-email index', () => {
       },
     };
     let now = 0;
-    const { store: dyingStore } = storeOver(cluster, { client: dying, now: () => (now += 1000), stepMsMax: 4000 });
+    const { store: dyingStore } = storeOver(cluster, {
+      client: dying,
+      now: () => (now += 1000),
+      operationTimeoutMs: 4000,
+    });
     const created = dyingStore.createAccount(account, unverified);
     await expect(created).rejects.toMatchObject({ name: 'StoreUnavailable', outcomeUnknown: true });
     return account;
@@ -75,7 +79,7 @@ describe('the uid-to-email index', () => {
     const { client, take } = recordingClient(cluster.client);
     const dying = {
       ...client,
-      decide: async () => {
+      executeSerial: async () => {
         throw new StoreUnavailable('the writer is dead');
       },
     };

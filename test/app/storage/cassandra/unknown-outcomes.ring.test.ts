@@ -36,14 +36,14 @@ describeRing('operations with lost responses', () => {
   /** Creates a store that loses an applied LWT's response, and runs a competing change before the read-back. */
   const overtakenStore = (statement: StatementName, compete: () => Promise<unknown>) => {
     const silent = faultyClient(cluster.client, { [statement]: ['done-in-silence'] });
-    const decide: typeof silent.decide = async (...args) => {
+    const executeSerial: typeof silent.executeSerial = async (...args) => {
       try {
-        return await silent.decide(...args);
+        return await silent.executeSerial(...args);
       } finally {
         await compete();
       }
     };
-    return storeOver(cluster, { client: { ...silent, decide } }).store;
+    return storeOver(cluster, { client: { ...silent, executeSerial } }).store;
   };
   const create = async (number: number, changes = {}) => {
     const account = accountOf(number, changes);
@@ -245,9 +245,9 @@ describeRing('operations with lost responses', () => {
     const faulty = faultyClient(cluster.client, { createAccount: ['lost'] });
     const forestalled: typeof faulty = {
       ...faulty,
-      decide: async (...args) => {
+      executeSerial: async (...args) => {
         await store.createAccount(other, { replacesUid: undefined, events: [] });
-        return faulty.decide(...args);
+        return faulty.executeSerial(...args);
       },
     };
     const created = storeOver(cluster, { client: forestalled }).store.createAccount(account, {
@@ -288,9 +288,9 @@ describeRing('operations with lost responses', () => {
     const decided: string[] = [];
     const watched: typeof silent = {
       ...silent,
-      decide: (cql, ...args) => {
+      executeSerial: (cql, ...args) => {
         decided.push(cql);
-        return silent.decide(cql, ...args);
+        return silent.executeSerial(cql, ...args);
       },
     };
     const { store: faulty } = storeOver(cluster, { client: watched });
@@ -315,15 +315,18 @@ describeRing('operations with lost responses', () => {
     let now = Date.now();
     const client = {
       ...cluster.client,
-      decide: async () => {
+      executeSerial: async () => {
         now += 5000;
         throw new StoreUnavailable('cut', { outcomeUnknown: true });
       },
     };
-    const marked = storeOver(cluster, { client, now: () => now, stepMsMax: 4000 }).store.markVerified(account, {
-      unlock: false,
-      events: [],
-    });
+    const marked = storeOver(cluster, { client, now: () => now, operationTimeoutMs: 4000 }).store.markVerified(
+      account,
+      {
+        unlock: false,
+        events: [],
+      },
+    );
     await expect(marked).rejects.toMatchObject({ name: 'StoreUnavailable', outcomeUnknown: true });
   });
 

@@ -14,7 +14,7 @@ const FIRST_OF_ROUND = 100_000;
 async function isComplete(reader: AccountReader, number: number): Promise<boolean> {
   const { uid, normalizedEmail } = accountOf(number);
   const found = await reader.sessionWithAccount(sessionOf(number, accountOf(number)).storedId, REQUESTER);
-  const live = liveSession(found, { now: CREATED_AT, idleMsMax: 1000 });
+  const live = liveSession(found, { now: CREATED_AT, maxIdleMs: 1000 });
   const account = await reader.accountByEmail(normalizedEmail, REQUESTER);
   return live?.account.uid === uid && account?.authSalt === passwordOf(number, CREATED_AT + 1).authSalt;
 }

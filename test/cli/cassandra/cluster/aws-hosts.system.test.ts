@@ -149,14 +149,16 @@ describe('a node', () => {
     'is started once by its Auto Scaling group, and receives commands over SSM',
     async () => {
       const hosts = target.openHosts();
-      await expect(hosts.ask(nodeOf('ring-1'), 'status')).rejects.toThrow('it has no instance yet');
+      await expect(hosts.runCommand(nodeOf('ring-1'), 'status')).rejects.toThrow('it has no instance yet');
       expect(await desiredCapacities()).toEqual({ [GROUP]: 0, 'of-another-environment': 0 });
-      await hosts.raise(nodeOf('ring-1'));
-      await hosts.raise(nodeOf('ring-1'));
+      await hosts.startInstance(nodeOf('ring-1'));
+      await hosts.startInstance(nodeOf('ring-1'));
       expect(await desiredCapacities()).toEqual({ [GROUP]: 1, 'of-another-environment': 0 });
       // Moto returns empty output.
-      await expect(hosts.ask(nodeOf('ring-1'), 'status')).rejects.toThrow('the instance returned invalid JSON: ""');
-      const look = hosts.ask(nodeOf('ring-1'), 'repair-look', { number: 3 });
+      await expect(hosts.runCommand(nodeOf('ring-1'), 'status')).rejects.toThrow(
+        'the instance returned invalid JSON: ""',
+      );
+      const look = hosts.runCommand(nodeOf('ring-1'), 'repair-look', { number: 3 });
       await expect(look).rejects.toThrow('the instance returned invalid JSON: ""');
       const { Commands: commands = [] } = await new SSMClient({ region: REGION }).send(new ListCommandsCommand({}));
       expect(commands.map(({ DocumentName: document, Parameters: parameters }) => ({ document, parameters }))).toEqual([
@@ -174,8 +176,8 @@ describe('a node', () => {
     'with an outdated launch template is detected and gets a new instance',
     async () => {
       const hosts = target.openHosts();
-      await hosts.raise(nodeOf('ring-1'));
-      const former = await hosts.machine(nodeOf('ring-1'));
+      await hosts.startInstance(nodeOf('ring-1'));
+      const former = await hosts.describeInstance(nodeOf('ring-1'));
       expect(former).toEqual({ id: expect.stringMatching(/^i-/), isCurrent: true });
       const version = { LaunchTemplateName: GROUP, LaunchTemplateData: LAUNCH };
       const ec2 = new EC2Client({ region: REGION });
@@ -184,9 +186,9 @@ describe('a node', () => {
       await ec2.send(new ModifyLaunchTemplateCommand({ LaunchTemplateName: GROUP, DefaultVersion: '2' }));
       const LaunchTemplate = { LaunchTemplateName: GROUP, Version: '2' };
       await autoScaling.send(new UpdateAutoScalingGroupCommand({ AutoScalingGroupName: GROUP, LaunchTemplate }));
-      expect(await hosts.machine(nodeOf('ring-1'))).toEqual({ ...former, isCurrent: false });
-      await hosts.renew(nodeOf('ring-1'));
-      const next = await hosts.machine(nodeOf('ring-1'));
+      expect(await hosts.describeInstance(nodeOf('ring-1'))).toEqual({ ...former, isCurrent: false });
+      await hosts.replaceInstance(nodeOf('ring-1'));
+      const next = await hosts.describeInstance(nodeOf('ring-1'));
       expect(next.isCurrent).toBe(true);
       expect(next.id).not.toBe(former.id);
     },
@@ -205,7 +207,7 @@ describe('a node', () => {
         new CreateVolumeCommand({ AvailabilityZone, Size: 10, TagSpecifications }),
       );
       const hosts = target.openHosts();
-      const { id: InstanceId } = await hosts.machine(nodeOf('ring-1'));
+      const { id: InstanceId } = await hosts.describeInstance(nodeOf('ring-1'));
       await ec2.send(new AttachVolumeCommand({ VolumeId: lost, InstanceId, Device: '/dev/sdf' }));
       await hosts.newVolume(nodeOf('ring-1'));
       // Simulate a rerun before an instance has attached the new volume.
@@ -225,7 +227,7 @@ describe('a node', () => {
         ...{ isLost: false, Size: 200, zone: AvailabilityZone, Encrypted: true },
         tags: { ...tags, Name: 'test ring-1' },
       });
-      expect((await hosts.machine(nodeOf('ring-1'))).id).not.toBe(InstanceId);
+      expect((await hosts.describeInstance(nodeOf('ring-1'))).id).not.toBe(InstanceId);
     },
     MS_MAX,
   );
@@ -267,7 +269,7 @@ describe('a node', () => {
     'keeps running on its volume when CreateVolume succeeds and then fails on the KMS key',
     async () => {
       const hosts = openAwsHosts(TEST, fastClock());
-      const [volumes, instance] = [await ownVolumes(), await hosts.machine(nodeOf('ring-1'))];
+      const [volumes, instance] = [await ownVolumes(), await hosts.describeInstance(nodeOf('ring-1'))];
       const SnapshotId = await takeSnapshot();
       await kms.send(new DisableKeyCommand({ KeyId }));
       const error = await hosts.newVolume(nodeOf('ring-1'), SnapshotId).catch(explain);
@@ -277,7 +279,7 @@ describe('a node', () => {
       );
       expect(error).toContain(ringKeyAlias(TEST));
       expect(await ownVolumes()).toEqual(volumes);
-      expect(await hosts.machine(nodeOf('ring-1'))).toEqual(instance);
+      expect(await hosts.describeInstance(nodeOf('ring-1'))).toEqual(instance);
     },
     MS_MAX,
   );
@@ -286,7 +288,7 @@ describe('a node', () => {
     'keeps running while its next volume is prepared, and then gets that volume',
     async () => {
       const hosts = openAwsHosts(TEST, fastClock());
-      const [volumes, instance] = [await ownVolumes(), await hosts.machine(nodeOf('ring-1'))];
+      const [volumes, instance] = [await ownVolumes(), await hosts.describeInstance(nodeOf('ring-1'))];
       const SnapshotId = await takeSnapshot();
       await hosts.prepareVolume?.(nodeOf('ring-1'), SnapshotId);
       await hosts.prepareVolume?.(nodeOf('ring-1'), SnapshotId);
@@ -294,7 +296,7 @@ describe('a node', () => {
       expect(prepared).toMatchObject([{ State: 'available', SnapshotId }]);
       expect(prepared[0]?.Tags?.map(({ Key }) => Key)).not.toContain('picl-idp:backup');
       expect(await ownVolumes()).toEqual(volumes);
-      expect(await hosts.machine(nodeOf('ring-1'))).toEqual(instance);
+      expect(await hosts.describeInstance(nodeOf('ring-1'))).toEqual(instance);
       await hosts.newVolume(nodeOf('ring-1'), SnapshotId);
       expect(await ownVolumes()).toMatchObject([{ VolumeId: prepared[0]?.VolumeId }]);
       expect(await ownVolumes('picl-idp:next-volume')).toEqual([]);
@@ -327,14 +329,14 @@ describe('a node', () => {
     async () => {
       const hosts = target.openHosts();
       await hosts.retire(nodeOf('ring-1'));
-      await expect(hosts.machine(nodeOf('ring-1'))).rejects.toThrow('it has no instance');
+      await expect(hosts.describeInstance(nodeOf('ring-1'))).rejects.toThrow('it has no instance');
       expect(await ownVolumes()).toEqual([]);
     },
     MS_MAX,
   );
 
   test('that was never deployed fails with the name of the stack to deploy', async () => {
-    await expect(target.openHosts().raise(nodeOf('ring-7'))).rejects.toThrow(
+    await expect(target.openHosts().startInstance(nodeOf('ring-7'))).rejects.toThrow(
       `${WITNESS} has no Auto Scaling group of ring-7: npx cdk deploy test-${WITNESS}-data`,
     );
   });

@@ -174,14 +174,14 @@ async function tryInit(
       plan,
       hosts: {
         ...hosts,
-        raise: async ({ name }) => {
+        startInstance: async ({ name }) => {
           raised.push(name);
         },
       },
       contact: target.contact,
       logins: await readAllLogins(target),
       atOnce: 1,
-      runner: 'test',
+      ownerName: 'test',
       open: openCqlSession,
       clock,
       onProgress: () => undefined,

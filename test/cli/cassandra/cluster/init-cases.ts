@@ -62,7 +62,7 @@ export function initCases(theRing: () => TestCluster): void {
             contact: target.contact,
             logins,
             atOnce: 1,
-            runner: `run ${run}`,
+            ownerName: `run ${run}`,
             clock: { now: Date.now, sleep },
             onProgress: (event) => {
               if (event.state === 'begun') fate.begin(event.step);
@@ -154,8 +154,8 @@ function mortal(
   return {
     hosts: {
       ...hosts,
-      raise: async (node) => {
-        await hosts.raise(node);
+      startInstance: async (node) => {
+        await hosts.startInstance(node);
         // The next run harmlessly starts a node again if it has not joined yet, and waits for it.
         const action = `raise ${node.name}`;
         if (!fate.deeds.includes(action)) fate.did(action);

@@ -63,7 +63,7 @@ async function raiseAll({
     const known = new Set([...members, ...running]);
     return { operationMode: 'NORMAL', live: addressesOf(running), members: addressesOf(known), keyspaces };
   };
-  const hosts = stubNodeHosts({ status }, { raise, admit });
+  const hosts = stubNodeHosts({ status }, { startInstance: raise, admit });
   const clock = { now: () => 0, sleep: async () => undefined };
   try {
     for (const { isDone, run } of startNodeSteps({ plan: PLAN, hosts, clock }, 1)) {

@@ -24,7 +24,7 @@ export function fenceCases(theRing: () => TestCluster): void {
     await fenceAndPrint(
       { region, verb },
       { ring: theRing().file, json: false, yes: false, dryRun: false, ...options },
-      { output, ask: async () => answer },
+      { output, prompt: async () => answer },
     );
     return lines;
   };

@@ -26,7 +26,12 @@ function ringWithout(absent: readonly string[], replicas: { claims: Replicas; ro
   const status = async (node: (typeof PLAN.nodes)[number]): Promise<NodeStatus> => {
     if (gone.has(node.name)) throw new Error('it has no instance yet');
     const members = PLAN.nodes.filter(({ name }) => !gone.has(name)).map(({ address }) => address);
-    return { ...(await ring.hosts.ask(node, 'status')), members, live: members, keyspaces: ['picl', 'picl_claims'] };
+    return {
+      ...(await ring.hosts.runCommand(node, 'status')),
+      members,
+      live: members,
+      keyspaces: ['picl', 'picl_claims'],
+    };
   };
   const admit: ClusterHosts['admit'] = async ({ name }, mode) => {
     did.push(`${name} joins by ${mode}`);
@@ -36,7 +41,7 @@ function ringWithout(absent: readonly string[], replicas: { claims: Replicas; ro
   const hosts = stubNodeHosts(
     {
       status,
-      overview: async (node) => ({ ...(await ring.hosts.ask(node, 'overview')), status: await status(node) }),
+      overview: async (node) => ({ ...(await ring.hosts.runCommand(node, 'overview')), status: await status(node) }),
       'repair-begin': async () => ({ number: 0 }),
       'repair-note': async ({ name }) => {
         did.push(`${name} is filled`);
@@ -52,7 +57,7 @@ function ringWithout(absent: readonly string[], replicas: { claims: Replicas; ro
         return { state: 'done' };
       },
     },
-    { admit, machine: ring.hosts.machine, retire: async ({ name }) => void did.push(`${name} ends`) },
+    { admit, describeInstance: ring.hosts.describeInstance, retire: async ({ name }) => void did.push(`${name} ends`) },
   );
   const session: CqlSession = {
     read: async (cql, [keyspace] = []) => {
@@ -79,7 +84,7 @@ function ringWithout(absent: readonly string[], replicas: { claims: Replicas; ro
       if (keyspace === 'picl_claims') did.push(`claims in ${JSON.stringify(has.get(keyspace)).replaceAll('"', '')}`);
     },
     write: async () => undefined,
-    decide: async () => [],
+    executeSerial: async () => [],
     close: async () => undefined,
   };
   const context = { plan: PLAN, hosts, session, clock: ring.clock, lock: undefined, onProgress: () => undefined };

@@ -21,7 +21,7 @@ function simulateLockTable({ hasTable = true, agrees = true } = {}) {
   let row: Row | undefined;
   let now = 1_000_000;
   const made: string[] = [];
-  const decide = async (cql: string, parameters: readonly unknown[]): Promise<readonly Row[]> => {
+  const executeSerial = async (cql: string, parameters: readonly unknown[]): Promise<readonly Row[]> => {
     if (cql.startsWith('SELECT')) return row === undefined ? [] : [{ ...row }];
     if (cql.startsWith('INSERT')) {
       const [, owner, runner, work, at] = parameters;
@@ -35,11 +35,11 @@ function simulateLockTable({ hasTable = true, agrees = true } = {}) {
     return [{ address: '10.0.0.2', schema_version: agrees ? 'one' : 'another' }];
   };
   const change = async (cql: string) => void made.push(cql);
-  const session = { read, decide, change, close: async () => undefined } as unknown as CqlSession;
+  const session = { read, executeSerial, change, close: async () => undefined } as unknown as CqlSession;
   const options = (runner: string, more: Partial<LockOptions> = {}): LockOptions => ({
     open: async () => session,
     nodes: ['10.0.0.1', '10.0.0.2'],
-    runner,
+    ownerName: runner,
     clock: {
       now: () => now,
       sleep: async (ms) => {
@@ -91,12 +91,12 @@ test('takes over after three minutes without a heartbeat, and the old holder fai
 test('retries until the new table has propagated', async () => {
   const { options, session } = simulateLockTable();
   let refusals = 2;
-  const decide: CqlSession['decide'] = async (cql, parameters) => {
+  const executeSerial: CqlSession['executeSerial'] = async (cql, parameters) => {
     refusals -= 1;
     if (refusals >= 0) throw new StoreUnavailable('table operator_turns does not exist');
-    return session.decide(cql, parameters);
+    return session.executeSerial(cql, parameters);
   };
-  const lock = await acquireLock(options('one', { open: async () => ({ ...session, decide }) }));
+  const lock = await acquireLock(options('one', { open: async () => ({ ...session, executeSerial }) }));
   expect(lock).toBeDefined();
   await lock?.release(true);
 });

@@ -15,13 +15,13 @@ async function look(
 ) {
   const ring = simulateCluster();
   const reports = change(await surveyNodes(ring.hosts, PLAN.nodes), ring);
-  return { reports, needs: findNodeProblems(reports, { named: 'prod', now: NOW }) };
+  return { reports, needs: findNodeProblems(reports, { cliArguments: 'prod', now: NOW }) };
 }
 
 test('reports no problems for a healthy cluster', async () => {
   const { reports, needs } = await look((all) => all.map((one) => ({ ...one, backupAt: NOW - HOUR_MS })));
   expect(needs).toEqual([]);
-  expect([...statusPage(PLAN, { reports, needs, now: NOW })].at(-1)).toBe('No node needs attention.');
+  expect([...statusPage(PLAN, { reports, problems: needs, now: NOW })].at(-1)).toBe('No node needs attention.');
 });
 
 test.each([
@@ -64,8 +64,8 @@ test('prints a row for every node, including one that is down', async () => {
   const ring = simulateCluster();
   ring.stateOf({ name: 'ring-4' }).awayUntil = Number.POSITIVE_INFINITY;
   const reports = await surveyNodes(ring.hosts, PLAN.nodes);
-  const needs = findNodeProblems(reports, { named: 'prod', now: NOW });
-  expect([...statusPage(PLAN, { reports, needs, now: 50 * HOUR_MS })]).toEqual([
+  const needs = findNodeProblems(reports, { cliArguments: 'prod', now: NOW });
+  expect([...statusPage(PLAN, { reports, problems: needs, now: 50 * HOUR_MS })]).toEqual([
     'test: 4 of 5 Cassandra nodes are healthy',
     'node    region  rack  state      Cassandra  uptime  disk  hints  repaired  certificates  backup',
     '------  ------  ----  ---------  ---------  ------  ----  -----  --------  ------------  ------',

@@ -19,7 +19,7 @@ function requireAfter(changesAt: number) {
     cql.includes('system.local')
       ? [{ address: FIRST, schema_version: 'a' }]
       : OTHERS.map((address) => ({ address, schema_version: now < changesAt ? 'b' : 'a' }));
-  return requireSchemaAgreement({ read }, { target: { named: 'prod', plan: PLAN }, clock });
+  return requireSchemaAgreement({ read }, { target: { cliArguments: 'prod', plan: PLAN }, clock });
 }
 
 test('accepts nodes that agree within seconds', async () => {

@@ -44,8 +44,8 @@ async function replace({ volume, newVolume = false, left, away = [] }: Lost) {
   const hosts: ClusterHosts = {
     ...stubNodeHosts(
       {
-        status: async (node) => ({ ...(await ring.hosts.ask(node, 'status')), keyspaces: ['picl'] }),
-        overview: (node) => ring.hosts.ask(node, 'overview'),
+        status: async (node) => ({ ...(await ring.hosts.runCommand(node, 'status')), keyspaces: ['picl'] }),
+        overview: (node) => ring.hosts.runCommand(node, 'overview'),
         'repair-begin': async ({ name }, { ranges, withoutAway = false }) => {
           did.push(`repair ${ranges} of ${name}${withoutAway ? ' without it' : ''}`);
           return { number: 1 };
@@ -53,7 +53,7 @@ async function replace({ volume, newVolume = false, left, away = [] }: Lost) {
         'repair-look': async () => ({ state: 'done' }),
         'repair-note': async () => ({}),
       },
-      { admit, newVolume: giveVolume, machine: ring.hosts.machine },
+      { admit, newVolume: giveVolume, describeInstance: ring.hosts.describeInstance },
     ),
   };
   const recorded: string[] = [];

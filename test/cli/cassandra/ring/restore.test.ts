@@ -44,8 +44,8 @@ function simulateVolumes({ members = PLAN.nodes.map(({ address }) => address) } 
   };
   const hosts = stubNodeHosts(
     {
-      status: async (node) => ({ ...(await ring.hosts.ask(node, 'status')), members }),
-      overview: (node) => ring.hosts.ask(node, 'overview'),
+      status: async (node) => ({ ...(await ring.hosts.runCommand(node, 'status')), members }),
+      overview: (node) => ring.hosts.runCommand(node, 'overview'),
       'restore-look': async (node) => ({ ...of(node) }),
       'restore-end': async (node) => {
         does(`end ${node.name}`);
@@ -157,7 +157,7 @@ test('leaves out a node added after the backup, and requires one removed since',
 
 test('changes no volume if the release would serve from a backup immediately', async () => {
   const { did, context, restore } = simulateVolumes();
-  context.hosts.ask = () => Promise.reject(new CommandUnknown('older'));
+  context.hosts.runCommand = () => Promise.reject(new CommandUnknown('older'));
   await expect(restore('monday')).rejects.toThrow('would serve from a backup immediately');
   expect(did).toEqual([]);
 });
@@ -190,11 +190,11 @@ test('rejects a backup from before the node was removed and added again', async 
   const { context, volumes } = simulateVolumes();
   Object.assign(volumes[1] ?? {}, { backup: 'sunday', stage: 'restore-node' });
   const node = PLAN.nodes[1] as PlannedNode;
-  const { ask } = context.hosts;
+  const { runCommand } = context.hosts;
   const hosts = stubNodeHosts({
-    status: async (asked) => ({ ...(await ask(asked, 'status')), hostIds: { [node.address]: 'its successor' } }),
-    overview: (asked) => (asked === node ? Promise.reject(new Error('it is aside')) : ask(asked, 'overview')),
-    'restore-look': (asked) => ask(asked, 'restore-look'),
+    status: async (asked) => ({ ...(await runCommand(asked, 'status')), hostIds: { [node.address]: 'its successor' } }),
+    overview: (asked) => (asked === node ? Promise.reject(new Error('it is aside')) : runCommand(asked, 'overview')),
+    'restore-look': (asked) => runCommand(asked, 'restore-look'),
   });
   const restoring = restoreNode(node, { id: 'sunday', at: 0 }, { ...context, hosts } as unknown as OperationContext);
   await expect(restoring).rejects.toThrow('the backup is of a node that has since left the cluster');

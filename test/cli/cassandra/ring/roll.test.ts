@@ -55,11 +55,11 @@ test('restarts one node at a time by rack, and waits for its hints', async () =>
 test('resumes with the nodes that have not restarted yet', async () => {
   const ring = simulateCluster();
   const selection = { startedBefore: ring.clock.now() };
-  const { renew } = ring.hosts;
+  const { replaceInstance } = ring.hosts;
   const hosts = {
     ...ring.hosts,
-    renew: async (node: Parameters<typeof renew>[0]) => {
-      await renew(node);
+    replaceInstance: async (node: Parameters<typeof replaceInstance>[0]) => {
+      await replaceInstance(node);
       if (ring.renewed.length === 2) throw new Error('the run ends here');
     },
   };
@@ -90,10 +90,10 @@ test('restarts nodes whose release lacks the overview command', async () => {
   const ring = simulateCluster();
   const hosts: ClusterHosts = {
     ...ring.hosts,
-    ask: (node, command, ...parameters) =>
+    runCommand: (node, command, ...parameters) =>
       command === 'overview'
         ? Promise.reject(new CommandUnknown('its release is older'))
-        : ring.hosts.ask(node, command, ...parameters),
+        : ring.hosts.runCommand(node, command, ...parameters),
   };
   for (const node of PLAN.nodes) ring.stateOf(node).isCurrent = false;
   expect((await roll({ ...ring, hosts })).restarted).toHaveLength(PLAN.nodes.length);
@@ -102,14 +102,14 @@ test('restarts nodes whose release lacks the overview command', async () => {
 
 test('starts a node that has no instance', async () => {
   const ring = simulateCluster();
-  const { machine } = ring.hosts;
+  const { describeInstance } = ring.hosts;
   const hosts = {
     ...ring.hosts,
-    machine: async (node: Parameters<typeof machine>[0]) => {
+    describeInstance: async (node: Parameters<typeof describeInstance>[0]) => {
       if (node.name === 'ring-4' && raised === 0) throw new Error('it has no instance yet');
-      return machine(node);
+      return describeInstance(node);
     },
-    raise: async () => {
+    startInstance: async () => {
       raised += 1;
     },
   };
@@ -121,7 +121,7 @@ test('starts a node that has no instance', async () => {
 
 test('fails instead of skipping a node that cannot be queried', async () => {
   const ring = simulateCluster();
-  const hosts = { ...ring.hosts, machine: () => Promise.reject(new Error('Rate exceeded')) };
+  const hosts = { ...ring.hosts, describeInstance: () => Promise.reject(new Error('Rate exceeded')) };
   const plan = { ...PLAN, nodes: PLAN.nodes.slice(0, 1) };
   const context = { plan, hosts, clock: ring.clock, selection: {}, lock: undefined, onProgress: () => undefined };
   await expect(rollingRestart(context)).rejects.toThrow('ring-1: Rate exceeded');

@@ -85,11 +85,11 @@ export function simulateCluster() {
   const hosts = stubNodeHosts(
     { status: statusOf, overview: overviewOf },
     {
-      machine: async (node) => {
+      describeInstance: async (node) => {
         const { machine, isCurrent } = stateOf(node);
         return { id: `i-${machine}`, isCurrent };
       },
-      renew: async (node) => {
+      replaceInstance: async (node) => {
         renewed.push(node.name);
         const before = stateOf(node);
         const back = now + DOWNTIME_MS;

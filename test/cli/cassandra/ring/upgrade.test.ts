@@ -13,7 +13,7 @@ async function upgrade({ done = '', forgotten = '', backupHours = 1 }) {
   for (const node of PLAN.nodes) ring.stateOf(node).isCurrent = [done, forgotten].includes(node.name);
   const did = ring.renewed;
   const status = async (node: PlannedNode) => ({
-    ...(await ring.hosts.ask(node, 'status')),
+    ...(await ring.hosts.runCommand(node, 'status')),
     keyspaces: ['picl'],
     releaseVersion: ring.stateOf(node).isCurrent && node.name !== forgotten ? '6.0.1' : '5.0.9',
   });
@@ -26,12 +26,12 @@ async function upgrade({ done = '', forgotten = '', backupHours = 1 }) {
   const hosts = stubNodeHosts(
     {
       status,
-      overview: async (node) => ({ ...(await ring.hosts.ask(node, 'overview')), status: await status(node) }),
+      overview: async (node) => ({ ...(await ring.hosts.runCommand(node, 'overview')), status: await status(node) }),
       'repair-begin': note('repair', { number: 0 }),
       'repair-note': async () => ({}),
       'upgrade-files': note('rewrite', { state: 'done' } as const),
     },
-    { machine: ring.hosts.machine, renew: ring.hosts.renew },
+    { describeInstance: ring.hosts.describeInstance, replaceInstance: ring.hosts.replaceInstance },
   );
   const context = { plan: PLAN, hosts, clock: ring.clock, onProgress: () => undefined } as unknown as OperationContext;
   const backups = new Map([['ring-1', [{ id: 'one', at: ring.clock.now() - backupHours * 3_600_000 }]]]);

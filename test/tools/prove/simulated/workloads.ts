@@ -34,7 +34,7 @@ export function runOnSimulatedStore({ seed, fault }: { seed: number; fault?: Fau
     await clock.pause(SETTLE_MS);
     const operations = [...races.operations, ...lives];
     const final = await readFinalState(testbed, { operations, atOnce: 8 });
-    return { operations, final, lagMsMax: SIMULATED_LAG_MS_MAX };
+    return { operations, final, maxLagMs: SIMULATED_LAG_MS_MAX };
   };
   return clock.drive(run());
 }

@@ -7,18 +7,18 @@ import { installMoto } from '../../../../tools/moto/moto.ts';
 interface SandboxOptions {
   /** Mounted at /run/rehearsal in the sandbox. */
   readonly folder: string;
-  readonly msMax: number;
+  readonly timeoutMs: number;
 }
 
 /** @returns the last line of the program's output, parsed as JSON. */
 export async function runInSandbox(
   [program, ...parameters]: readonly [string, ...string[]],
-  { folder, msMax }: SandboxOptions,
+  { folder, timeoutMs }: SandboxOptions,
 ): Promise<unknown> {
   const node = [process.execPath, '--disable-warning=ExperimentalWarning', program];
   await installMoto();
   const { stdout } = await promisify(execFile)('tools/rehearse/sandbox.sh', [folder, ...node, ...parameters], {
-    timeout: msMax,
+    timeout: timeoutMs,
   });
   return JSON.parse(stdout.trim().split('\n').at(-1) ?? '');
 }

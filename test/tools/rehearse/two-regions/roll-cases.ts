@@ -11,7 +11,7 @@ import { failures, signUpTestUser, withUserTraffic } from './traffic.ts';
 const REGION = 'us-east-1';
 /** Includes building the release's images. */
 const ROLL_TIMEOUT_MS = 1_500_000;
-const SLOWLY = { msMax: 600_000, everyMs: 2000 };
+const SLOWLY = { timeoutMs: 600_000, everyMs: 2000 };
 
 export function rollCases(rehearsal: () => TestRehearsal): void {
   const releases: ChangedRelease[] = [];

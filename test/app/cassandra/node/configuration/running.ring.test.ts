@@ -196,7 +196,7 @@ describeRing('a Cassandra node', () => {
     async () => {
       const yaml = await configuration('cassandra.yaml');
       expect(await diffRuntimeSettings(management, yaml)).toEqual([]);
-      await management.ask(
+      await management.request(
         jmxWrite('org.apache.cassandra.db:type=StorageService', 'CompactionThroughputMbPerSec', 16),
         jmxWrite('org.apache.cassandra.db:type=StorageProxy', 'MaxHintWindow', 10_700_000),
       );

@@ -41,7 +41,7 @@ function telling(healths: readonly Health[]) {
         looked += 1;
         return healths[looked - 1] ?? healths.at(-1) ?? HEALTHY;
       },
-      figures: async () => FIGURES,
+      metrics: async () => FIGURES,
     },
     log: { info: say, warn: say, error: say } as unknown as Log,
     markSeen: async () => {
@@ -77,7 +77,7 @@ test('logs a failed report and continues', async () => {
   let seen = 0;
   const say = (_fields: unknown, message: string) => messages.push(message);
   end = logEachMinute({
-    observer: { health: async () => HEALTHY, figures: async () => FIGURES },
+    observer: { health: async () => HEALTHY, metrics: async () => FIGURES },
     log: { info: () => undefined, warn: say, error: say } as unknown as Log,
     markSeen: async () => {
       seen += 1;
@@ -97,7 +97,7 @@ test('logs dropped hints only in the minute in which they occurred', async () =>
     if (fields.figures !== undefined) told.push(fields.figures.hintsNotKept);
   };
   end = logEachMinute({
-    observer: { health: async () => HEALTHY, figures },
+    observer: { health: async () => HEALTHY, metrics: figures },
     log: { info, warn: info, error: info } as unknown as Log,
     markSeen: async () => undefined,
     everyMs: 5,

@@ -35,7 +35,7 @@ function shown(
 
 const OLD = 'd03783d7-b468-3c1a-82f1-8e30b2edde8b';
 const NEW = '2207c2a9-f598-3971-986b-2926e09e239d';
-const { AllEndpointStates: GOSSIPED } = gossipRequest.answer.parse({
+const { AllEndpointStates: GOSSIPED } = gossipRequest.resultSchema.parse({
   AllEndpointStates:
     shown('10.20.40.20', { schema: NEW, status: 'NORMAL,0', dataCentre: 'us-east-1' }) +
     shown('10.20.41.20', { schema: NEW, status: 'NORMAL,1', dataCentre: 'us-east-1' }) +

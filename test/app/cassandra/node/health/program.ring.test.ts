@@ -233,12 +233,14 @@ describeRing('the health service', () => {
   test(
     'reports a node without native transport as unhealthy',
     async () => {
-      await management.ask(jmxExec(STORAGE, { operation: 'stopNativeTransport()', parameters: [] }, z.unknown()));
+      await management.request(jmxExec(STORAGE, { operation: 'stopNativeTransport()', parameters: [] }, z.unknown()));
       try {
         await until('an unhealthy node', async () => (await unwell()).status === 503);
         expect((await unwell()).unwell).toEqual(['it takes clients: native transport is off']);
       } finally {
-        await management.ask(jmxExec(STORAGE, { operation: 'startNativeTransport()', parameters: [] }, z.unknown()));
+        await management.request(
+          jmxExec(STORAGE, { operation: 'startNativeTransport()', parameters: [] }, z.unknown()),
+        );
       }
       await until('a healthy node', async () => (await unwell()).status === 200);
     },

@@ -33,7 +33,7 @@ if (step === 'route') {
 async function routingCheck(): Promise<string> {
   const folders = { RING_NODE_DATA_FOLDER: '/run/missing', RING_NODE_CONFIGURATION_FOLDER: '/run/missing' };
   const config = readCassandraNodeConfig({ ...RING_NODE, ...folders, RING_NODE_SECRET: 'file:/run/missing' });
-  const management = { ask: () => Promise.reject(new Error('no Cassandra')) } as unknown as ManagementClient;
+  const management = { request: () => Promise.reject(new Error('no Cassandra')) } as unknown as ManagementClient;
   const { checks } = await createObserver({ config, management, now: Date.now }).health();
   const found = checks.find(({ check }) => check.includes('network interface'));
   if (found === undefined) throw new Error('/health has no routing check');

@@ -65,7 +65,7 @@ describe('JMX requests', () => {
         ]),
       );
     });
-    const answers = await client.ask(
+    const answers = await client.request(
       MODE,
       jmxWrite(STORAGE, 'CompactionThroughputMbPerSec', 32),
       jmxExec(SNITCH, { operation: 'getDatacenter(java.lang.String)', parameters: ['127.0.32.1'] }, z.string()),
@@ -89,7 +89,7 @@ describe('JMX requests', () => {
       error: `javax.management.InstanceNotFoundException : ${STORAGE}`,
       status: 404,
     });
-    await expect(client.ask(MODE)).rejects.toMatchObject({
+    await expect(client.request(MODE)).rejects.toMatchObject({
       code: 'REFUSED',
       message: `Cassandra refused reading OperationMode of ${STORAGE}: javax.management.InstanceNotFoundException : ${STORAGE}`,
     });
@@ -102,7 +102,9 @@ describe('JMX requests', () => {
       error: `java.lang.IllegalArgumentException : No operation nope found on MBean ${SNITCH}`,
       status: 400,
     });
-    await expect(client.ask(jmxExec(SNITCH, { operation: 'nope', parameters: [] }, z.string()))).rejects.toMatchObject({
+    await expect(
+      client.request(jmxExec(SNITCH, { operation: 'nope', parameters: [] }, z.string())),
+    ).rejects.toMatchObject({
       code: 'REFUSED',
       message: `Cassandra refused calling nope of ${SNITCH}: java.lang.IllegalArgumentException : No operation nope found on MBean ${SNITCH}`,
     });
@@ -110,14 +112,14 @@ describe('JMX requests', () => {
 
   test('fail with UNEXPECTED if a result does not match its schema', async () => {
     const client = await answering({ ...MODE_REPLY, value: { OperationMode: 7 } });
-    await expect(client.ask(MODE)).rejects.toMatchObject({
+    await expect(client.request(MODE)).rejects.toMatchObject({
       code: 'UNEXPECTED',
       message: `unexpected JMX response from Cassandra: reading OperationMode of ${STORAGE} returned an invalid value: OperationMode: Invalid input: expected string, received number`,
     });
   });
 
   test('fail with UNEXPECTED if a result is missing', async () =>
-    expect((await answering(MODE_REPLY)).ask(MODE, MODE)).rejects.toMatchObject({
+    expect((await answering(MODE_REPLY)).request(MODE, MODE)).rejects.toMatchObject({
       code: 'UNEXPECTED',
       message: 'unexpected JMX response from Cassandra: expected 2 results',
     }));
@@ -127,7 +129,7 @@ describe('a client', () => {
   test('reports a refused connection', () => {
     const client = createManagementClient({ url: managementUrl(1) });
     cleanUps.push(() => client.close());
-    return expect(client.ask(MODE)).rejects.toMatchObject({
+    return expect(client.request(MODE)).rejects.toMatchObject({
       code: 'UNREACHABLE',
       message: expect.stringMatching(/^Cassandra's JMX endpoint is not responding: .*ECONNREFUSED 127\.0\.0\.1:1$/),
     });
@@ -135,17 +137,17 @@ describe('a client', () => {
 
   test('times out waiting for headers', async () => {
     const client = await clientOf(() => undefined, 50);
-    await expect(client.ask(MODE)).rejects.toMatchObject({ code: 'UNREACHABLE' });
+    await expect(client.request(MODE)).rejects.toMatchObject({ code: 'UNREACHABLE' });
   });
 
   test('times out waiting for the body', async () => {
     const client = await clientOf((_request, response) => response.write('[{"value":'), 50);
-    await expect(client.ask(MODE)).rejects.toMatchObject({ code: 'UNREACHABLE' });
+    await expect(client.request(MODE)).rejects.toMatchObject({ code: 'UNREACHABLE' });
   });
 
   test('limits the response size', async () => {
     const client = await clientOf((_request, response) => response.end(`[${' '.repeat(1_048_576)}]`));
-    await expect(client.ask(MODE)).rejects.toMatchObject({
+    await expect(client.request(MODE)).rejects.toMatchObject({
       code: 'UNREACHABLE',
       message: expect.stringMatching(/^Cassandra's JMX endpoint is not responding: .*max size/),
     });
@@ -153,12 +155,12 @@ describe('a client', () => {
 
   test('rejects a body that is not JSON', async () => {
     const client = await clientOf((_request, response) => response.end('<h1>Welcome</h1>'));
-    await expect(client.ask(MODE)).rejects.toMatchObject({ code: 'UNEXPECTED' });
+    await expect(client.request(MODE)).rejects.toMatchObject({ code: 'UNEXPECTED' });
   });
 
   test('rejects an HTTP error page', async () => {
     const client = await clientOf((_request, response) => response.writeHead(404).end('<h1>404 Not Found</h1>'));
-    await expect(client.ask(MODE)).rejects.toMatchObject({
+    await expect(client.request(MODE)).rejects.toMatchObject({
       code: 'UNEXPECTED',
       message: 'unexpected JMX response from Cassandra: HTTP status 404',
     });
@@ -166,8 +168,8 @@ describe('a client', () => {
 
   test('rejects a request while 16 are pending', async () => {
     const client = await clientOf(() => undefined, 1000);
-    const waiting = Array.from({ length: 16 }, () => client.ask(MODE).catch(() => undefined));
-    await expect(client.ask(MODE)).rejects.toMatchObject({
+    const waiting = Array.from({ length: 16 }, () => client.request(MODE).catch(() => undefined));
+    await expect(client.request(MODE)).rejects.toMatchObject({
       code: 'UNREACHABLE',
       message: "Cassandra's JMX endpoint is not responding: more than 16 requests are pending",
     });

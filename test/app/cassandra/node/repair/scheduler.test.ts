@@ -53,9 +53,9 @@ function node({ now = MIDNIGHT }: { now?: number } = {}) {
     return ofRounds(mbean);
   };
   const management = {
-    ask: async (...questions: readonly JmxRequest<unknown>[]) => {
+    request: async (...questions: readonly JmxRequest<unknown>[]) => {
       if (!cassandra.isUp) throw new ManagementError('UNREACHABLE', 'nobody answers');
-      return questions.map((question) => question.answer.parse(answer(question)));
+      return questions.map((question) => question.resultSchema.parse(answer(question)));
     },
   } as unknown as ManagementClient;
   const keep = createRepairScheduler({

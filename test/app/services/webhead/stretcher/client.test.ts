@@ -37,10 +37,10 @@ beforeAll(async () => {
     program: PROGRAM,
     threads: 1,
     waitingMax: 2,
-    waitMsMax: 60_000,
+    maxWaitMs: 60_000,
     log: SILENT,
   });
-  stretcher = connectStretcher({ socketPath: stretcherProcess.socketPath, waitMsMax: 60_000, callsMax: 3 });
+  stretcher = connectStretcher({ socketPath: stretcherProcess.socketPath, maxWaitMs: 60_000, callsMax: 3 });
   await serving();
 }, START_MS);
 afterAll(async () => {
@@ -99,7 +99,7 @@ test('cancels a queued hash when the client disconnects', async () => {
 });
 
 test('reports a missing stretcher as busy', async () => {
-  const unreachable = connectStretcher({ socketPath: '/nonexistent/socket', waitMsMax: 1000, callsMax: 1 });
+  const unreachable = connectStretcher({ socketPath: '/nonexistent/socket', maxWaitMs: 1000, callsMax: 1 });
   await expect(unreachable.stretch({ ...VECTOR, signal: neverAborted() })).rejects.toThrow(StretcherBusy);
   await unreachable.close();
 });
@@ -120,7 +120,7 @@ test('retries if the process cannot be spawned', async () => {
   const errorCodes: string[] = [];
   const log = pino({}, { write: (line: string) => void errorCodes.push(JSON.parse(line).err?.code) });
   // This path makes fork throw synchronously, as it does when the system is out of memory.
-  const options = { program: '\0', threads: 1, waitingMax: 1, waitMsMax: 1, log };
+  const options = { program: '\0', threads: 1, waitingMax: 1, maxWaitMs: 1, log };
   const unstarted = await startStretcher(options);
   await until('a second attempt', () => errorCodes.length >= 2);
   await unstarted.stop();
