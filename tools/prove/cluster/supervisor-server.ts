@@ -17,11 +17,14 @@ interface SupervisorDeps {
 
 /**
  * Serves these routes:
- * GET /status
- * GET /turn, which responds once the caller has the cluster lock, and holds it until the caller disconnects
- * POST /nodes/NODE/ACTION, /nodes/NODE/admit/MODE, /nodes/NODE/restore/BACKUP
- * POST /links/REGION/REGION/cut, /links/REGION/REGION/heal
- * POST /witness
+ * - GET /status returns the cluster's status.
+ * - GET /turn responds once the caller has the cluster lock, and holds the lock until the caller disconnects.
+ * - POST /nodes/NODE/ACTION runs an action, such as `start`, `stop` or `kill`, on a node.
+ * - POST /nodes/NODE/admit/MODE lets an empty node join the cluster. MODE is one of `JOIN_MODES`, such as `replace`.
+ * - POST /nodes/NODE/restore/BACKUP kills a node and restores its files from a backup.
+ * - POST /links/REGION/REGION/cut partitions two regions from each other.
+ * - POST /links/REGION/REGION/heal reconnects the two regions.
+ * - POST /witness adds the witness (a tie-breaking node in a third region).
  */
 export async function serveSupervisor(socket: string, deps: SupervisorDeps): Promise<void> {
   const server = createServer((request, response) => {
@@ -39,6 +42,8 @@ export async function serveSupervisor(socket: string, deps: SupervisorDeps): Pro
 async function handle(request: IncomingMessage, response: ServerResponse, deps: SupervisorDeps): Promise<void> {
   const { cluster, acquireLock, status } = deps;
   const { pathname } = new URL(request.url ?? '/', 'http://supervisor');
+  // After /nodes, the segments are a node, an action and the action's argument.
+  // After /links, they are a region, its peer region, and `cut` or `heal`.
   const [resource = '', target = '', actionOrPeer = '', argument = ''] = pathname.split('/').slice(1);
   switch (`${request.method} ${resource}`) {
     case 'GET status':

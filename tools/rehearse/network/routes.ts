@@ -1,6 +1,8 @@
 /**
- * Generates the routes of a region's router in a rehearsal (the local emulation of AWS), for `ip -batch`. Each subnet
- * gets the same route table as on AWS.
+ * Generates the routes of a region's router in a rehearsal (the local emulation of AWS), for `ip -batch`.
+ * Each VPC is a network namespace that acts as a router, and each subnet gets the same route table as on AWS. The
+ * router's uplink, the `wan` device, leads to the internet namespace, which emulates the internet and hosts the
+ * emulated AWS endpoints. See network.ts.
  */
 
 import { INTERNET, publicAddressOf } from '../types.ts';
@@ -8,9 +10,11 @@ import { addressAt } from './aws-addresses.ts';
 import type { RegionNetwork } from './declared.ts';
 import { TO_AWS_MARK } from './nftables.ts';
 
-/** Routing table numbers. Subnet tables are numbered upwards from FIRST_SUBNET_TABLE. */
+/** The routing table for packets that the firewall has marked as bound for the emulated AWS endpoints. */
 const AWS_TABLE = 10;
+/** The routing table for destinations inside the VPC. It has one route per link (an attached network interface). */
 export const LINKS_TABLE = 20;
+/** Each subnet has a routing table, numbered upwards from this value. */
 const FIRST_SUBNET_TABLE = 100;
 /** Policy rule priorities, all ahead of the main table. */
 const PRIORITIES = { aws: 10, links: 20, subnets: 100 } as const;
@@ -18,8 +22,8 @@ const PRIORITIES = { aws: 10, links: 20, subnets: 100 } as const;
 const VIA_UPLINK = `via ${INTERNET.aws} dev wan onlink`;
 
 /**
- * Returns the router's address. On AWS, the router has the first host address of each subnet and does not respond on
- * it.
+ * Returns the router's only IP address: the first host address of the VPC. AWS reserves that address, so it cannot
+ * collide with an instance's address.
  */
 export function routerAddress({ range }: Pick<RegionNetwork, 'range'>): string {
   return addressAt(range, 1);
@@ -58,8 +62,9 @@ export function routerRoutes(network: RegionNetwork, peeringDevices: ReadonlyMap
 }
 
 /**
- * Returns the routes from the internet namespace to a region. The private range is included so that the AWS endpoints
- * can reply to instances.
+ * Returns the routes from the internet namespace to a region. They cover the region's emulated public IP addresses, for
+ * which the default source address is `INTERNET.client`. They also cover the VPC's private range, so that the emulated
+ * AWS endpoints can reply to instances.
  */
 export function internetRoutes({ region, range, elasticAddresses }: RegionNetwork): readonly string[] {
   const viaRouter = `via ${routerAddress({ range })} dev ${region} onlink`;
