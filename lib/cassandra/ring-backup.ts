@@ -13,8 +13,8 @@ import { BACKUP_TAG, backupTagValue, ec2Arn, ringKeyAlias } from '../names.ts';
 import { retainWith } from '../retention.ts';
 
 /**
- * How long snapshots are kept: long enough to notice damaged data, but not as long as the rows that mark deleted
- * accounts.
+ * How long snapshots are kept. This leaves time to notice damaged data, and is shorter than the lifetime of the rows
+ * that mark deleted accounts.
  */
 export const RETENTION_DAYS = 35;
 /** The shortest retention that the vault's lock allows. */

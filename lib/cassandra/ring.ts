@@ -34,10 +34,10 @@ export interface RingProps {
 /**
  * A region's Cassandra nodes and their network rules. Each instance has two IP addresses: the node's fixed address for
  * internode and client traffic, and a dynamic, outbound-only address for AWS APIs and the log routers.
- * Resources: a KMS key; a `RingMember` per node; a security group for each of the two addresses; the configuration
- * association; a load balancer in serving regions; backups if `keepsData` is set.
- * Failure behavior: after a zone outage, two of three replicas remain, which is a local quorum. Nodes never move to
- * another zone; they wait for theirs to recover. Other regions keep working without this one.
+ * Resources: a KMS key; a `RingMember` per node; a security group for each of the two addresses; an SSM association
+ * that reverts configuration drift; a load balancer in serving regions; backups if `keepsData` is set.
+ * Failure behavior: after a zone outage, two of three replicas remain, which is a local quorum. A node never moves to
+ * another zone, so it stays down until its zone recovers. Other regions keep working if this region fails.
  */
 export class Ring extends Construct {
   /**

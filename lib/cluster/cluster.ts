@@ -37,8 +37,8 @@ export interface ClusterPlan {
    */
   readonly forOlderReleases?: Settings;
   /**
-   * The names of settings to omit if the release in the AMI does not support them. Any other unsupported setting with a
-   * non-default value fails synthesis.
+   * The names of optional settings, which are written only if the release in the AMI recognizes them. If that release
+   * does not recognize a setting that is not listed here, synthesis fails, unless the setting has its default value.
    * @default - none
    */
   readonly onlyWhereKnown?: readonly string[];
@@ -121,6 +121,7 @@ export class Cluster extends Construct {
     this.groupName = this.addMachines(props);
   }
 
+  // Creates the Auto Scaling group and returns its name.
   private addMachines({ environment, region, network, plan, size, image }: ClusterProps): string {
     const group = createMachineGroup(this, 'Machines', {
       environment,
@@ -165,8 +166,9 @@ export class Cluster extends Construct {
 }
 
 /**
- * Terminates an old instance only after its replacement has passed the load balancer's health checks. The refresh
- * monitors no alarm: AWS will not start it while that alarm is firing, which would block both a fix and a rollback.
+ * Terminates an old instance only after its replacement has passed the load balancer's health checks. The instance
+ * refresh deliberately monitors no alarm. AWS does not start a refresh while a monitored alarm is firing, so an outage
+ * would block both a fix and a rollback.
  */
 function launchBeforeTerminating(): CfnUpdatePolicy {
   return {

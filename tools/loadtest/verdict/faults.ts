@@ -125,6 +125,8 @@ export function judgePartition(limits: Requirement & { kind: 'partition' }, evid
     if (endsAt === null) return notMeasurable('it needs a later TIME:heal in --during');
     const probeWrites = evidence.lag.filter(({ at }) => at >= startsAt && at <= endsAt);
     if (probeWrites.length === 0) return notMeasurable('the probe wrote nothing during the partition');
+    // The catch-up time runs from the end of the partition until the last write of the replication lag probe
+    // reached the other region.
     const seconds = probeWrites.reduce((latest, { at, ms }) => Math.max(latest, at + ms / 1000 - endsAt), 0);
     const isTooLong = seconds > 60 * limits.catchUpMinutesMax;
     if (!isTooLong && probeWrites.some(({ arrived }) => arrived === false))

@@ -35,8 +35,8 @@ function faultFreePeriods({ periods }: Evidence, ...kinds: readonly Step['kind']
 }
 
 /**
- * Returns whether any kind of traffic was planned below its required rate at this scale. The cause can be a custom mix,
- * the soak profile, or a service that the target lacks.
+ * Returns whether any kind of traffic was planned below its required rate, multiplied by `scale` (the fraction of the
+ * full load). The cause can be a custom traffic mix, the soak profile, or a service that the system under test lacks.
  */
 export function isLighterLoad({ periods, scale, skipped }: Evidence): boolean {
   const rates = periods.find(({ step }) => step.kind === 'sustained')?.step.rates ?? {};
@@ -60,6 +60,7 @@ export function judgeRate(criterion: Requirement & { kind: 'rate' }, evidence: E
     const plannedRate = scenarios.reduce((sum, name) => sum + (periods[0]?.step.rates[name] ?? 0), 0);
     return {
       periods,
+      // Whether this traffic was sent at the required rate. The factor 0.999 allows for rounding.
       isSent: count > 0 && plannedRate >= 0.999 * required.perSecond * scale,
       measured: `${formatNumber(ok / seconds)}/s${kind === 'burst' ? ' in the burst' : ''}`,
       problem: errorPercent > FAILED_PERCENT_MAX && `${errors} of ${count} requests failed in the ${kind} load`,
@@ -86,8 +87,9 @@ export function judgeRate(criterion: Requirement & { kind: 'rate' }, evidence: E
 }
 
 /**
- * Latency limits apply only to the sustained load, because requests may queue during a burst. The verdict is `invalid`
- * instead of `fail` if the generator's start delay could account for every exceeded limit.
+ * Evaluates latency during the sustained load only, because requests may queue during a burst. Latency is measured from
+ * the scheduled start, so it includes any delay of the load generator. If that delay could account for every exceeded
+ * limit, the verdict is `invalid` instead of `fail`.
  */
 export function judgeLatency({ limits }: Requirement & { kind: 'latency' }, evidence: Evidence): Judgment {
   const periods = faultFreePeriods(evidence, 'sustained');
