@@ -25,8 +25,8 @@ interface NameLookup {
 const RECORD_SETS_MAX = 100;
 
 /**
- * Other files check the remaining types: `orphaned-resources.ts` checks log groups and Image Builder components, and
- * `mail-identity.ts` checks the SES identity.
+ * The lookup for each CloudFormation resource type. Some named resources are checked in other files instead: log groups
+ * and Image Builder components in `orphaned-resources.ts`, and the SES identity in `mail-identity.ts`.
  */
 export const NAME_LOOKUPS: Readonly<Partial<Record<string, NameLookup>>> = {
   'AWS::KMS::Alias': {

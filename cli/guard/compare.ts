@@ -1,4 +1,7 @@
-/** Compares the working tree's stacks with a base commit's snapshots, for `npm run guard` and `npm run review`. */
+/**
+ * Compares the working tree's stacks (`after`) with a base commit's stacks (`before`), for `npm run guard` and
+ * `npm run review`. The base stacks are read from snapshots, which are CloudFormation templates committed to git.
+ */
 
 import { type AssembledStack, resourcesOf } from '../assembly.ts';
 import { synthesizeWorkingTree } from '../topology/synthesize-now.ts';
@@ -23,12 +26,16 @@ import { dataLostWith } from './stateful.ts';
 
 export interface Comparison extends BeforeAfter {
   readonly changes: Changes;
+  /** Changes that AWS would reject, or that would break the running system. */
   readonly refusals: readonly Refusal[];
   /**
    * Stacks left in an environment's previous account. They are excluded from `before`, because no deploy updates them.
    */
   readonly abandoned: readonly AssembledStack[];
-  /** The accepted changes. `before` excludes environments declared `never-deployed`. */
+  /**
+   * The exceptions newly added to `regions/accepted-changes.txt`. If one declares an environment `never-deployed`, the
+   * environment is left out of `before`, so all of its stacks count as new.
+   */
   readonly accepted: AcceptedChanges;
 }
 
@@ -51,9 +58,9 @@ export function compareWithCommit(baseRevision: string | undefined, folder: stri
   const after = synthesizeWorkingTree().map(asSnapshot);
   requireFreshSnapshots(base, snapshots, folder);
   const before = reconstructBaseStacks(snapshots.templates, after, snapshots.stackSettings);
-  // An environment that an unpushed commit declared `never-deployed` may have been deployed since, while the default
-  // base is still older than that commit. Compare such an environment with the declaring commit, so that later changes
-  // are still checked.
+  // Declaring an environment `never-deployed` turns off its checks. The declaration stays in effect until the default
+  // base includes the declaring commit, but the operator may deploy the environment before pushing that commit. Such an
+  // environment is therefore compared with the declaring commit, so that later changes are still checked.
   const declaringCommit = baseRevision === undefined ? findNeverDeployedCommit(base, folder) : undefined;
   if (declaringCommit === undefined) return { base, snapshots, comparison: compareStacks({ before, after }, accepted) };
   const declaringSnapshots = readBaseSnapshots(declaringCommit, folder);

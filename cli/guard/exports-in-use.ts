@@ -13,7 +13,9 @@ import type { Refusal } from './refusal.ts';
 import { readReferences } from './stack-references.ts';
 
 /**
- * @param losses identifies replaced resources, whose exported values change even though the template's output does not.
+ * Returns a refusal (a finding with a workaround) for each stack that removes or changes an imported export.
+ * @param losses identifies the replaced resources. A replacement changes the resource's exported id, even though the
+ * output in the template stays the same.
  */
 export function findExportRefusals(stackSets: BeforeAfter, losses: readonly Loss[]): readonly Refusal[] {
   const replaced = new Set(losses.filter(({ fate }) => fate === 'is replaced').map(({ resource }) => resource));
@@ -105,6 +107,7 @@ function changedExportRefusal(
     resource: name,
     what: `${verb} an export that ${describeImporters(importers)}`,
     why: 'CloudFormation cannot update an export while a deployed stack imports it.',
+    // Monitoring stacks can be deleted without affecting the service, and deleting them releases their imports.
     ...(importers.every(isMonitoringOnly) ? { way: [], commands: importers.flatMap(deletionCommands) } : { way }),
   };
 }

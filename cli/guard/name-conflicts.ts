@@ -16,7 +16,11 @@ import { isMonitoringOnly } from './monitoring-stacks.ts';
 import type { Refusal } from './refusal.ts';
 import { isInUniqueKey, NAMED_TYPES, type TakenName, takenNames } from './unique-names.ts';
 
-/** @param losses identifies the replaced resources and the properties that force each replacement. */
+/**
+ * Returns a refusal (a finding) for each conflict, with the change (`what`), the reason (`why`) and a workaround
+ * (`way`).
+ * @param losses identifies the replaced resources and the properties that force each replacement.
+ */
 export function findNameRefusals({ before, after }: BeforeAfter, losses: readonly Loss[]): readonly Refusal[] {
   const replaced = new Map(losses.filter(({ fate }) => fate === 'is replaced').map((loss) => [loss.resource, loss]));
   const oldResources = resourcesByKey(before);

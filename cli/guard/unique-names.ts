@@ -95,7 +95,10 @@ const CONSTRAINTS: Readonly<Record<string, UniqueConstraint | readonly UniqueCon
 const OPTIONAL_PROPERTIES = ['SetIdentifier', 'CidrIp', 'FromPort', 'ToPort', 'LogGroupName', 'LogDestination'];
 /** Types whose names are unique across regions. */
 const GLOBAL_TYPES = ['AWS::Budgets::Budget', 'AWS::Route53::RecordSet', 'AWS::S3::Bucket'];
-/** Snapshots mask release hashes, so two names that contain the mask may really differ. */
+/**
+ * The text that replaces content hashes in the compared templates. Names that contain it are not checked, because they
+ * can look equal even though their hashes differ.
+ */
 const HASH_MASK = '<hash>';
 
 export const NAMED_TYPES = Object.keys(CONSTRAINTS);
@@ -150,7 +153,9 @@ function buildUniqueKeys(
   return regions.flatMap((region) => keyTexts.map((text) => [type, label, stack.account, region, text].join(' ')));
 }
 
-/** A security group rule sets only one of its peer properties. */
+/**
+ * Whether a key property may be absent. A security group rule sets only one of its source or destination properties.
+ */
 function isOptional(property: string): boolean {
   return OPTIONAL_PROPERTIES.includes(property) || /^(Source|Destination)/.test(property);
 }

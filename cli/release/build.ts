@@ -25,7 +25,10 @@ const ID_CHARACTERS = 12;
 const RELEASES_KEPT = 3;
 /** No build takes this long, so an older temporary directory was left by a killed process. */
 const STALE_AFTER_MS = 3_600_000;
-/** The file that records the commit. It is not hashed, because many commits produce the same release. */
+/**
+ * The file that records the git commit. It is not part of the content hash, so commits with equal inputs share a
+ * release.
+ */
 const COMMIT_FILE = 'commit';
 
 export interface Release {

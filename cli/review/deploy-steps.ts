@@ -1,7 +1,8 @@
 /**
  * Builds the "How to deploy it" section of `npm run review`: the necessary commands in order, with the checks to make
- * between them.
- * To bake is to build AMIs. A step's `afterwards` is a note that is printed after its commands.
+ * between them. A step's `afterwards` is a note that is printed after its commands.
+ * To bake is to build AMIs. A stack's layer is the last part of its name, such as `data` or `services`. A refusal is a
+ * finding that AWS would reject a change, or that the change would break the running system.
  */
 
 import { type AssembledStack, keyOf, resourcesByKey, resourcesOf } from '../assembly.ts';
@@ -35,8 +36,8 @@ const SUBSCRIPTION = 'AWS::SNS::Subscription';
 const REMOVED_STACK_NOTE = 'cdk deploy does not delete stacks that were removed from the app';
 
 /**
- * Plans the steps for one environment. @returns no steps if its stacks, application code and OpenSearch setup are all
- * unchanged.
+ * Plans the steps for one environment.
+ * @returns no steps if its stacks, application code and OpenSearch setup are all unchanged.
  */
 export function deploySteps(name: string, context: DeployContext): readonly DeployStep[] {
   const { comparison, sources, bakesImages, base } = context;
@@ -65,6 +66,7 @@ interface EnvironmentChange extends BeforeAfter {
 
 function environmentSteps(name: string, change: EnvironmentChange, context: DeployContext): readonly DeployStep[] {
   const { before, after, removedStacks } = change;
+  // Stacks without an environment are the `release-*` stacks, which bake the shared AMIs.
   if (after.every(({ environment }) => environment === undefined)) {
     const commands = ["npm run cdk:release -- deploy 'release-*'"];
     return [
@@ -102,10 +104,11 @@ function firstDeploySteps(
 function updateSteps(name: string, change: EnvironmentChange, context: DeployContext): readonly DeployStep[] {
   const { comparison, bakesImages, migrations, base } = context;
   const { after, removedStacks } = change;
-  // The bake changes the AMI id in every stack that still has a placeholder.
+  // Stacks with a placeholder AMI id count as changed, because the bake will replace that id.
   const stacks = after.filter((stack) => change.stacks.includes(stack) || needsBake([stack]));
   const refusals = refusalsIn(name, comparison);
   const recreated = after.filter((stack) => refusals.some((refusal) => isRecreatedFor(refusal, stack)));
+  // If a stack removes an export that another stack still imports, the stacks must be deployed in a specific order.
   const order = refusals.some(({ isMatterOfOrder }) => isMatterOfOrder) ? deployOrder(change) : undefined;
   const toDeploy = after.filter((stack) => stacks.includes(stack) || recreated.includes(stack));
   const checkNote = postDeployCheck(after);
@@ -176,7 +179,9 @@ function removalSteps(name: string, stacks: readonly AssembledStack[], base: str
   return [{ commands, afterwards: `${REMOVED_STACK_NOTE}: until then ${name} runs and costs money` }];
 }
 
-/** Whether the workaround is to delete and redeploy this monitoring-only stack. */
+/**
+ * Whether the refusal is avoided by deleting and redeploying this stack. Only monitoring stacks get this workaround.
+ */
 function isRecreatedFor({ commands = [], isMatterOfOrder }: Refusal, stack: AssembledStack): boolean {
   return isMatterOfOrder !== true && deletionCommands(stack).every((command) => commands.includes(command));
 }

@@ -15,7 +15,7 @@ export function imagesIn(stacks: readonly AssembledStack[]): readonly string[] {
   return resourcesOf(stacks, 'AWS::EC2::LaunchTemplate').map(imageOf);
 }
 
-/** Whether a deploy of these stacks fails until images are baked. */
+/** Whether a launch template still has a placeholder AMI id. If so, a deploy fails until the AMIs are baked. */
 export function needsBake(stacks: readonly AssembledStack[]): boolean {
   return imagesIn(stacks).some(isPlaceholderImage);
 }

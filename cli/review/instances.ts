@@ -46,7 +46,7 @@ interface GroupChange extends Pick<InstanceChange, 'changes' | 'renewal'> {
 }
 
 const CASSANDRA_ROLE = 'ring-node';
-/** Launch template fields that have a dedicated description. */
+/** Launch template fields whose changes get a specific message. Other changed fields are only listed by name. */
 const DESCRIBED_FIELDS = ['ImageId', 'InstanceType', 'UserData'];
 
 export function instanceChanges(
@@ -58,7 +58,8 @@ export function instanceChanges(
   );
   return [...Map.groupBy(allChanges, ({ changes, renewal }) => JSON.stringify([changes, renewal])).values()].flatMap(
     (group) => {
-      // Cassandra nodes have different names in each region, so numbered names are grouped by layer.
+      // Cassandra nodes (`ring-1`, `ring-2`, ...) have different names in each region. To report them in one line,
+      // numbered names are grouped by the kind of stack (its layer, such as `data`) instead of by name.
       const byName = Map.groupBy(group, ({ name, stack }) => (/-\d+$/.test(name) ? `in ${stack.layer}` : name));
       const withLocations = [...byName.values()].map((sameName) => ({
         sameName,

@@ -25,7 +25,7 @@ const SECRET = 'AWS::SecretsManager::Secret';
 const SEARCH_DOMAIN = 'AWS::OpenSearchService::Domain';
 
 export interface DeployContext {
-  /** Excludes changes that AWS rejects regardless of deploy order. */
+  /** The differences between the stacks, without the changes that must be revised before they can be deployed. */
   readonly comparison: Comparison;
   readonly machines: readonly InstanceChange[];
   readonly sources: SourceChanges;
@@ -76,6 +76,7 @@ export function atCommit(commit: string, commands: readonly string[]): readonly 
  */
 export function cassandraJoinSteps(name: string, stackSets: BeforeAfter): readonly DeployStep[] {
   const { added, kept } = diffCassandraNodes(stackSets);
+  // A node whose AMI id was a placeholder has never run, so it must join the cluster like a new node.
   const firstBaked = kept.filter(({ old: oldNode, now: newNode }) =>
     isFirstBake(imageOf(oldNode.launch), imageOf(newNode.launch)),
   );

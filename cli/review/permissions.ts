@@ -35,6 +35,7 @@ interface Permission {
   readonly conditions: string;
 }
 
+/** A permission (`right`) together with the place where it is defined. */
 interface Grant {
   readonly right: Permission;
   readonly stack: AssembledStack;

@@ -61,6 +61,7 @@ export const REBAKE_STEP: DeployStep = {
     'this bakes the changed programs, in the account that bakes; commit the image ids and run this review again, which then deploys them',
 };
 
+/** Returns a reminder to update the `image` setting of Cassandra nodes that are pinned to an older AMI. */
 export function pinSteps(state: RecordedState | undefined): readonly DeployStep[] {
   const byImage = Map.groupBy(state?.nodesBehind ?? [], ({ newest }) => newest);
   if (byImage.size === 0) return [];

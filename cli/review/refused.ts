@@ -1,4 +1,8 @@
-/** Builds the "Rejected by AWS" and "Breaking changes" sections of `npm run review`. Similar findings are merged. */
+/**
+ * Builds the "Rejected by AWS" and "Breaking changes" sections of `npm run review` from refusals. A refusal is a
+ * finding that AWS would reject a change, or that the change would break the running system. Similar refusals are
+ * merged into one line.
+ */
 
 import { resourcesByKey } from '../assembly.ts';
 import { environmentOf, filterByEnvironment } from '../guard/before-after.ts';
@@ -44,7 +48,7 @@ export function refusedLines({ before, after, abandoned, refusals }: Comparison)
   });
 }
 
-/** Returns the findings for one environment's stacks. */
+/** Returns the refusals for one environment, including stacks that it left behind in a previous AWS account. */
 export function refusalsIn(name: string, comparison: Comparison): readonly Refusal[] {
   const { before, after } = filterByEnvironment(comparison, name);
   const environmentStacks = [

@@ -1,6 +1,8 @@
 /**
- * Looks up the default settings and Cassandra migrations of the application release in each AMI. `npm run review` needs
- * them, and templates do not show them.
+ * Looks up the default settings and Cassandra migrations of the release (the application build) in each AMI.
+ * `npm run review` needs these facts, and templates do not show them.
+ * For a prebuilt AMI, `regions/recorded-images.json` identifies the release, and the release's record (a JSON file in
+ * the repository) has the facts. Any other AMI is yet to be built, so its facts come from the source code.
  */
 
 import { existsSync, readFileSync } from 'node:fs';
@@ -39,7 +41,7 @@ const SERVICES_LAYER = 'services';
 /** Placeholder for when the previous release's migrations are unknown. */
 const UNKNOWN_MIGRATIONS = 'any pending migrations';
 
-/** Returns the lookup for the working tree. Does not depend on an up-to-date settings snapshot. */
+/** Returns the lookup for the working tree. Default settings come from the code, since their snapshot may be stale. */
 export function releasesNow(folder: string): ReleaseLookup {
   return releasesByImage(
     { ...RELEASE_OF_SOURCES, cassandraVersion: CASSANDRA.version },
@@ -134,7 +136,7 @@ function serviceImages(stacks: readonly AssembledStack[]): readonly string[] {
   return imagesIn(stacks.filter(({ layer }) => layer === SERVICES_LAYER));
 }
 
-/** A topology with the releases in its images. */
+/** One side of the comparison: an environment's model (instances, networks and roles), and its release lookup. */
 interface TopologyWithReleases {
   readonly topology: Topology;
   readonly releases: ReleaseLookup;

@@ -1,4 +1,11 @@
-/** Assembles the sections of the `npm run review` report. The `Review` type is also the command's `--json` output. */
+/**
+ * Assembles the report of `npm run review`, which compares the CloudFormation stacks of a base commit (`before`) with
+ * the stacks of the working tree (`after`). `Review` is also the `--json` output, so its field names cannot change.
+ * A refusal is a finding that AWS would reject a change, or that the change would break the running system. A refusal
+ * is blocking if no preparatory command avoids it and `regions/accepted-changes.txt` does not accept it.
+ * To bake is to build AMIs. An environment either bakes its AMIs during the deploy, or uses prebuilt AMIs that are
+ * recorded in `regions/recorded-images.json`.
+ */
 
 import { isDeepStrictEqual } from 'node:util';
 import { keyOf } from '../assembly.ts';
@@ -31,54 +38,63 @@ import { type SettingChange, settingChanges } from './settings.ts';
 import { withoutRepeatedSetup } from './setup-steps.ts';
 import type { CodeChanges, SourceChanges } from './sources.ts';
 
-/** How changed application code reaches each environment. */
+/** The changes to the application code, with the affected environments grouped by how they get their AMIs. */
 export interface CodeRollout extends CodeChanges {
-  /** Environments whose deploy bakes (builds) new AMIs. */
+  /** Environments that will bake new AMIs during their next deploy. */
   readonly baked: readonly string[];
-  /** Environments without images. Their first bake includes the changes. */
+  /** Environments that need prebuilt AMIs but still have a placeholder AMI id. Their bake will include the changes. */
   readonly unbaked: readonly string[];
   /**
-   * Environments that run prebuilt AMIs from `regions/recorded-images.json`. `needsBake` is false once those AMIs
-   * include the changes.
+   * Environments that already have prebuilt AMIs. `needsBake` is true if the newest of those AMIs lack the changes. The
+   * `ReleaseLag` fields give the environment's release and the number of commits since that release.
    */
   readonly recorded: readonly ({ readonly environment: string; readonly needsBake: boolean } & Partial<ReleaseLag>)[];
 }
 
 export interface DeployPlan {
   readonly environment: string;
-  /** Whether the change must be revised, because it is rejected in any deploy order. */
+  /** Whether the environment has a blocking refusal, so that the change must be revised before it is deployed. */
   readonly isRefused: boolean;
-  /** Steps for the deployable part of the change. Empty if that part cannot be determined. */
+  /** The steps that deploy the unblocked part of the change. Empty if that part cannot be separated from the rest. */
   readonly steps: readonly DeployStep[];
 }
 
 export interface Review {
-  /** Whether any stack changed, as opposed to only application code. */
+  /** True if at least one stack differs from the base commit. A change to application code alone leaves it false. */
   readonly isOfTemplates: boolean;
   /** The base commit. */
   readonly base: string;
-  /** Environments that the change declares never deployed, and that are therefore described as new. */
+  /** Environments newly marked `never-deployed` in `regions/accepted-changes.txt`. Their stacks count as new. */
   readonly neverDeployed: readonly string[];
+  /** All refusals, whether or not they are blocking. */
   readonly refused: readonly RefusedLine[];
   /** Changes that may fail, depending on timing or account state. */
   readonly conditions: readonly DeployRisk[];
+  /** Deployed resources that the change deletes, replaces, orphans or stops retaining. */
   readonly losses: readonly LossLine[];
+  /** Changes to EC2 instances. */
   readonly machines: readonly InstanceChange[];
   /** Undefined if neither the application code nor the image build steps changed. */
   readonly programs: CodeRollout | undefined;
   readonly settings: readonly SettingChange[];
   readonly connections: readonly ConnectionChange[];
   readonly permissions: readonly PermissionChange[];
+  /** Changes that no other section reports. */
   readonly others: readonly OtherChange[];
   readonly costs: readonly CostChange[];
   readonly deploy: readonly DeployPlan[];
-  /** Environments whose base templates could not be parsed, so that some sections are incomplete. */
+  /** Environments whose templates could not be parsed. Some sections of the report are incomplete for them. */
   readonly unread: readonly { readonly environment: string; readonly reason: string }[];
 }
 
-/** @param comparison the comparison against the commit `base`. */
+/**
+ * Builds the report.
+ * @param base the hash of the base commit.
+ * @param comparison the differences between the stacks of that commit and the stacks of the working tree.
+ * @param sources the changes that templates do not show, such as changes to application code.
+ */
 export function reviewChange(base: string, comparison: Comparison, sources: SourceChanges): Review {
-  // Except for `refused`, every section describes the change without its rejected parts.
+  // Blocked changes cannot be deployed, so they are listed under `refused` and left out of the other sections.
   const withoutRejected = withoutRefused(comparison);
   const deployable = withoutRejected ?? comparison;
   const allStacks = [...deployable.before, ...deployable.after];
@@ -96,7 +112,9 @@ export function reviewChange(base: string, comparison: Comparison, sources: Sour
   const awaitingBake = (programs?.recorded ?? [])
     .filter(({ needsBake }) => needsBake)
     .map(({ environment }) => environment);
-  // Release stacks come first, because environments may need the images that they bake.
+  // An environment gets a deploy plan if its stacks changed, it needs new AMIs, or its OpenSearch setup changed.
+  // `RELEASES` is a pseudo-environment for the stacks that bake the prebuilt AMIs. Its plan comes first, because the
+  // real environments may need those AMIs.
   const names = new Set([
     ...changedEnvironments.filter((name) => name === RELEASES),
     ...changedEnvironments,
@@ -116,6 +134,8 @@ export function reviewChange(base: string, comparison: Comparison, sources: Sour
       migrations,
       base,
     };
+    // Outdated prebuilt AMIs are baked first. Otherwise, the plan ends with a reminder if any Cassandra node is
+    // still pinned to an older AMI.
     const steps = awaitingBake.includes(name)
       ? [REBAKE_STEP, ...deploySteps(name, context)]
       : [...deploySteps(name, context), ...pinSteps(sources.recorded.get(name))];
@@ -144,6 +164,7 @@ function environmentNames({ after }: BeforeAfter): readonly string[] {
   return [...new Set(after.flatMap(({ environment }) => environment ?? []))];
 }
 
+/** Lists changes to the OpenSearch settings that `picl-idp logs init` applies outside CloudFormation. */
 function operatorSettingChanges({ operatorSettings: { before, after } }: SourceChanges): readonly OtherChange[] {
   return Object.entries(after).flatMap(([where, settings]) =>
     differences(before?.[where] ?? settings, settings).map(({ path, values }) => ({
@@ -159,8 +180,8 @@ function parseFailures({ name, unread }: ReviewedEnvironment): Review['unread'] 
 }
 
 /**
- * Whether an image's build steps or parent image changed. Compares contents, because snapshots mask the hashes in
- * names.
+ * Whether an Image Builder recipe or component changed. The names of these resources end in a content hash, but that
+ * hash is masked in the compared templates. This function therefore compares the properties instead of the names.
  */
 function hasRecipeChanges(stackSets: BeforeAfter): boolean {
   return pairResources(stackSets, 'AWS::ImageBuilder::Component', 'AWS::ImageBuilder::ImageRecipe').some(
@@ -198,8 +219,8 @@ function describeCodeChange(
 }
 
 /**
- * Restores each resource that has a blocking finding to its base version, then compares the stacks again.
- * @returns undefined if a finding cannot be reverted that way, for example because it concerns an entire stack.
+ * Reverts each resource that has a blocking refusal to its version in the base commit, then compares the stacks again.
+ * @returns undefined if a refusal cannot be removed that way, for example because it concerns an entire stack.
  */
 function withoutRefused(comparison: Comparison): Comparison | undefined {
   const { before, after, refusals, abandoned, accepted } = comparison;
@@ -215,5 +236,7 @@ function withoutRefused(comparison: Comparison): Comparison | undefined {
     const resources = { ...stack.template.Resources, ...Object.fromEntries(baseResources) };
     return { ...stack, template: { ...stack.template, Resources: resources } };
   });
+  // `abandoned` holds the stacks left behind when an environment moves to another AWS account. The first comparison
+  // removed them from `before`, so they are added back.
   return compareStacks({ before: [...before, ...abandoned], after: revertedStacks }, accepted);
 }
