@@ -182,8 +182,8 @@ function requestedPorts(
   const cassandraPorts = { ringClients: 0, ringNodes: 0, ringManagement: 0, ringJmx: 0 };
   // Prefer the same token server port on every start, because browsers remember the URL.
   const nextPort = Math.max(BOX_PORT, BOX_MAIL_PORT) + 1;
-  // With a production reverse proxy in front of all services, the port must not vary, because the proxy's configuration
-  // contains it.
+  // In production with BOX_URL, the token server's port is fixed, because the reverse proxy's configuration contains
+  // it.
   const isFixed = config.BOX_PRODUCTION && config.BOX_URL !== undefined;
   const tokenserver = BOX_TOKEN_PORT ?? (BOX_PORT === 0 ? 0 : isFixed ? nextPort : { from: nextPort });
   const publicPorts = { webhead: BOX_PORT, mailHttp: hasMailSink(config) ? BOX_MAIL_PORT : 0, tokenserver };
@@ -264,8 +264,8 @@ function startHealthServer(
     ...(config.BOX_STORE === 'cassandra' ? [] : [data.sqliteFile]),
     ...(plan.storageUrl === undefined ? [] : [data.recordsFile]),
   ];
-  // If another program has the storage port, a development box uses that program as its storage node. A production box
-  // has none.
+  // If another program uses the storage port, a development box treats that program as its storage node. A production
+  // box does not, so its users have no storage.
   const lacksStorage = isStoragePortTaken && plan.storageNode === undefined;
   const checks = createHealthChecks({ plan, data, databases, keyring, ca, lacksStorage });
   return serveHealth(createHealthChecker(checks, { log: output.log, now: Date.now }));
@@ -333,7 +333,8 @@ async function awaitRoles({ roles, publicUrl }: BoxPlan, context: StartContext, 
   const { data, ports, certificate, ca } = context;
   for (const role of roles) {
     while (!(await isServing(role, ca))) await wait(POLL_INTERVAL_MS);
-    // Write these marker files only now, because later starts treat them as evidence that the database existed.
+    // Write these files only after the service has created its database. If a later start finds such a file but no
+    // database, it reports the database as lost.
     if (role.name === 'dbwriter') {
       const certificateFile = certificate?.certificateFile;
       await writeOperatorsFile(data, { accountsUrl: publicUrl, certificateFile, dbwriterPort: ports.dbwriter });
@@ -343,7 +344,10 @@ async function awaitRoles({ roles, publicUrl }: BoxPlan, context: StartContext, 
   }
 }
 
-/** Checks a role's heartbeat. The webhead checks only itself, so the box can be ready before its reverse proxy is. */
+/**
+ * Checks a role's heartbeat. `?self` makes the webhead skip the checks of the whole box. Those include a request
+ * through the reverse proxy, which may start after the box.
+ */
 function isServing({ name, heartbeatUrl }: Role, ca: string | undefined): Promise<boolean> {
   return httpGet(name === 'webhead' ? `${heartbeatUrl}?self` : heartbeatUrl, ca).then(
     ({ statusCode }) => statusCode === 200,

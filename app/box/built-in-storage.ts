@@ -1,6 +1,8 @@
 /**
  * Determines whether the box (the single-host deployment) runs its built-in Sync storage service, and the service's
  * port, URL and quota.
+ * A storage node is a server that holds users' Sync data, and is identified by its URL. The built-in service is one
+ * such node; the operator can use external nodes instead.
  */
 
 import { isNodeAddress } from '../domain/assignments/node-secrets.ts';
@@ -43,6 +45,7 @@ function isStorageEnabled(
 ): boolean {
   if (tokenUrl === undefined) return false;
   if (url !== undefined || hasRecords) return true;
+  // The operator may have added nodes if secrets are derived for any node, or if a node's secret is listed.
   const hasNodes = nodeSecrets.kind !== 'listed' || Object.keys(nodeSecrets.nodes).length > 0;
   return !hasNodes && isNodeAddress(tokenUrl);
 }
@@ -56,8 +59,9 @@ function productionPort({ BOX_STORAGE_URL: url }: BoxConfig, { hasRecords }: Pre
 }
 
 /**
- * Reuses the port that users were last assigned, even if it was chosen at random. Releases without a storage service
- * always directed development users to the default port.
+ * Reuses the service's previous port, even if it was chosen at random, because users are assigned to a URL that
+ * contains the port. Without a previous port, a secret for the default node shows that an older release assigned users
+ * to the default port, so that port is requested.
  */
 function developmentPort(config: BoxConfig, { nodeSecrets, addresses }: PreviousState): RequestedPort {
   const usesRandomPorts = config.BOX_PORT === 0;

@@ -40,7 +40,7 @@ export interface BoxOption<Setting extends z.ZodType = z.ZodType> {
   readonly flags: string;
   readonly help: string;
   readonly setting: Setting;
-  /** The default on the command line. It does not apply to environment variables, where the setting is required. */
+  /** The default of the command-line option. The corresponding environment variable has no default. */
   readonly defaultValue?: string | false;
   /** Converts the option's argument to the value of the environment variable. */
   readonly parse?: (argument: string) => string;

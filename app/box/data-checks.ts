@@ -97,8 +97,8 @@ function checkKeyring({ sqliteFile, secrets }: DataFolder, keyring: SealingKeyri
   const { opened, failed } = counts;
   if (failed === 0) return [];
   if (opened === 0) throw wrongKeyringError(secrets.sealingKeyring, sqliteFile);
-  // Only warn if some accounts decrypt. An earlier release silently replaced a missing keyring, and the accounts
-  // created after that replacement still work.
+  // If some accounts decrypt, warn instead of failing. An earlier release silently replaced a missing keyring, and the
+  // accounts created after that replacement still work.
   return [
     `${secretFilePath(secrets.sealingKeyring)} does not open ${failed} of ${opened + failed} checked accounts: they were encrypted with a key that it lacks, and cannot sign in`,
   ];

@@ -92,7 +92,7 @@ function containsData(path: string): boolean {
 
 /**
  * Creates the folder if necessary and sets mode 0700. A volume that is read-only or has another owner keeps its mode.
- * This is safe because the box creates each file as private.
+ * This is safe because each file that the box creates is readable only by its owner.
  * @throws file system errors
  */
 export async function makePrivate(folder: string): Promise<void> {

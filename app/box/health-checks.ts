@@ -20,8 +20,8 @@ const MIB = 2 ** 20;
 const FREE_BYTES_MIN = 16 * MIB;
 const PROBE_BYTES = 4096;
 /**
- * The timeout of one HTTP request. It is shorter than the timeout of the whole check, so that the log shows the real
- * cause.
+ * The timeout of one HTTP request. It is shorter than the timeout of the whole check, so that the log shows the
+ * request's error instead of a generic check timeout.
  */
 const REQUEST_TIMEOUT_MS = 2500;
 /**

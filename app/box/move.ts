@@ -1,7 +1,8 @@
 /**
- * Keeps Sync data reachable when the URL of a box (the single-host deployment) changes. Sync user ids contain the host
- * name, and a storage node is identified by its URL, so this "move" migrates the users and the built-in node with its
- * settings and secrets.
+ * Keeps Sync data reachable when the URL of a box (the single-host deployment) changes.
+ * Sync user ids contain the host name (UID@HOST), and a storage node is identified by its URL. After a URL change,
+ * every user would therefore appear to be new and get empty storage. To prevent that, the "move" in this file renames
+ * the users and the built-in storage node. The node keeps its settings and secrets.
  * The move runs before any service starts. Each step is idempotent and the former URLs are deleted last, so the next
  * start completes an interrupted move, even if the URL has changed again.
  */
@@ -23,14 +24,15 @@ import type { BoxPlan } from './roles.ts';
 import { hasUsersToMove, readActivity, readBuiltInNodeUrls } from './storage-history.ts';
 
 /**
- * Issuers whose users are not migrated. The load-test issuer (`--loadtest`) is the only external issuer that a box
- * trusts.
+ * Hosts in user ids that are not former names of this box, so their users are not renamed. The only such host is the
+ * identity provider of load tests (`--loadtest`).
  */
 const FOREIGN_HOSTS = ['loadtest.local'];
 /** The default node capacity in development. The operator did not choose it, so a move to production replaces it. */
 const DEVELOPMENT_CAPACITY = 1_000_000;
 /**
- * Attempts to reach the store. It may be migrating its schema, or be locked by a dbwriter left over from a killed run.
+ * The maximum number of attempts to reach the account store. The store may be migrating its schema, or be locked by a
+ * dbwriter left over from a killed run.
  */
 const OPEN_ATTEMPTS_MAX = 60;
 const OPEN_RETRY_INTERVAL_MS = 500;
@@ -134,8 +136,8 @@ async function moveBuiltInNode(store: Store, { data, node, capacity, log }: Node
   const mergedNodes = await moveNode(store, { to: node, addresses, capacityOf });
   deleteOtherAddresses(records, node);
   log.info({ node }, `moved the storage node from ${addresses.filter((url) => url !== node).join(' and ')}`);
-  // If several node records were merged, the settings of the last record apply. Warn about settings that were
-  // dropped.
+  // The built-in service may have had a node record for each of its URLs. The move merges them and keeps the settings
+  // of the last record, so warn about the other records' settings.
   const applied = mergedNodes.at(-1);
   const describeSettings = (record: NodeRecord) =>
     `capacity ${record.capacity}, ${record.closed ? 'closed' : 'open'}${record.down ? ', down' : ''}`;

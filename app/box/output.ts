@@ -14,7 +14,10 @@ import { BOX_LOGS_FOLDER } from '../platform/log-segments.ts';
 import type { BoxPlan } from './roles.ts';
 import { createRotatingLog } from './rotating-log.ts';
 
-/** Limits the wait for final output, because a grandchild process may keep a pipe open. */
+/**
+ * How long to wait for the last output of child processes. Without a limit, a grandchild process that keeps a pipe open
+ * would block the shutdown.
+ */
 const FLUSH_TIMEOUT_MS = 1000;
 
 export interface Output {

@@ -21,7 +21,7 @@ import type { BoxPorts } from './ports.ts';
 const STORAGE_USERS_MAX = 100;
 /** The timeout of calls between services. Clients get an error within two seconds if a downstream service hangs. */
 const CALL_TIMEOUT_MS = 1700;
-/** The same timeout with Cassandra, where the first LWTs after startup take several seconds. */
+/** The timeout of calls between services with Cassandra, where the first LWTs after startup take several seconds. */
 const CASSANDRA_CALL_TIMEOUT_MS = 10_000;
 
 /**
@@ -186,14 +186,15 @@ function dbwriterSettings(context: RoleContext) {
     ...optional('DBWRITER_STORAGE_URL', storage?.url),
     ...(storage?.url.startsWith('https:') === true ? optional('NODE_EXTRA_CA_CERTS', caBundleFile) : {}),
     ...optional('DBWRITER_STORAGE_SECRET', storage && data.secrets.dbwriterToSyncstorage),
-    // Keep open sign-up from filling the disk.
+    // Limit the number of users, so that open sign-up cannot fill the disk.
     ...(config.BOX_PRODUCTION && storage ? { DBWRITER_STORAGE_NODE_CAPACITY: STORAGE_USERS_MAX } : {}),
     ...optional('DBWRITER_RATE_LIMIT_EXEMPT', config.BOX_RATE_LIMIT_EXEMPT?.join(',')),
     DBWRITER_MAIL_SENDER: config.BOX_MAIL_SENDER,
     DBWRITER_MAIL_CONTENT_URL: `${publicUrl}/pages`,
     DBWRITER_MAIL_SYNC_URL: `${publicUrl}/pages/connect`,
     ...mailTransportSettings(config, ports),
-    // Short retention is safe: no other region can resurrect deleted rows, and no service stays down for long.
+    // A box can keep deleted rows and account events only briefly. It has no other region that could resurrect a
+    // deleted row, and no service stays down long enough to miss an event.
     DBWRITER_DEAD_ROWS_KEPT_MS: 2 * DAY_MS,
     DBWRITER_EVENTS_KEPT_MS: 7 * DAY_MS,
     DBWRITER_DRAIN_MS: 0,
@@ -259,7 +260,7 @@ function tokenserverSettings(context: RoleContext, tokenUrl: string) {
     TOKENSERVER_LISTEN_HOST: listenHostOf(config),
     TOKENSERVER_PORT: ports.tokenserver,
     ...tlsSettings('TOKENSERVER', certificate),
-    // The token server fetches keys from the webhead, as any client would.
+    // The token server fetches signing keys from the webhead's public URL, so it must trust the box's CA.
     ...optional('NODE_EXTRA_CA_CERTS', caBundleFile),
     TOKENSERVER_PUBLIC_URL: tokenUrl,
     ...storeSettings('TOKENSERVER', { data, ring }),

@@ -68,7 +68,8 @@ export function hasUsersToMove(
  */
 export function readActivity(recordsFile: string, uid: number): DataActivity {
   using database = new DatabaseSync(recordsFile, { readOnly: true, timeout: BUSY_TIMEOUT_MS });
-  // Use record timestamps, because a restore advances the collection timestamps.
+  // Use the timestamps of the records. Collection timestamps do not show user activity, because a restore advances
+  // them.
   const collections = database
     .prepare(
       'SELECT name, (SELECT max(modified) FROM records WHERE collection = number) AS at FROM collections WHERE uid = ?',

@@ -66,7 +66,9 @@ interface WatchOptions {
 interface PendingRotation {
   /** When the node was first probed, in ms since the epoch. */
   readonly since: number;
+  /** Whether the node has ever rejected the new secret. */
   readonly hasRefused: boolean;
+  /** Why the last probe failed. The warning is repeated only when this text changes. */
   readonly obstacle: string;
 }
 

@@ -261,7 +261,10 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
       return (await post<{ accountResetToken: string }>('/v1/password/forgot/verify_code', { code }, token))
         .accountResetToken;
     },
-    /** Resets the password, which also replaces kB. @returns a session if one was requested */
+    /**
+     * Resets the password. This also replaces kB, the master key from which the Sync encryption key is derived.
+     * @returns a session if one was requested
+     */
     resetAccount: async ({
       accountResetToken,
       email,

@@ -13,7 +13,7 @@ import { SYNC_SCOPE } from '../domain/oauth/scopes.ts';
 const SYNC_KEY_BYTES = 64;
 const FINGERPRINT_BYTES = 16;
 
-/** A scoped key in the JWK format that browsers expect. */
+/** A scoped key (the encryption key for one OAuth scope), in the JWK format that browsers expect. */
 export interface ScopedKey {
   readonly kty: 'oct';
   readonly scope: string;

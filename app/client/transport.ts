@@ -86,7 +86,8 @@ export function createTransport(options: TransportOptions): Transport {
   };
 
   /**
-   * Corrects for clock skew using the server time in a timestamp error. @returns whether the error included that time
+   * Corrects for clock skew using the server time in a timestamp error.
+   * @returns whether the error included that time
    */
   const syncClock = ({ errno, extras: { serverTime } }: AccountsError): boolean => {
     if (errno !== ERRNO_TIMESTAMP || typeof serverTime !== 'number') return false;

@@ -3,7 +3,11 @@
 import type { Mail, MailContext } from './mail.ts';
 import { type MailLanguage, type MailText, mailLanguage, mailText } from './texts.ts';
 
-/** A header line is limited to 998 characters including its name, and a link cannot be folded. @see RFC 5322, 2.1.1 */
+/**
+ * The maximum length of the link in the `X-Link` header. A header line is limited to 998 characters including its name,
+ * and a link cannot be folded across lines.
+ * @see RFC 5322, 2.1.1
+ */
 const HEADER_LINK_CHARACTERS_MAX = 990;
 /**
  * The maximum length of a link in the body. Line length is no problem there, but proxies and our HTTP servers reject
@@ -38,7 +42,8 @@ export function renderMail(mail: Mail, { id, ...settings }: MailSettings & { rea
   const headerLink = links.find(({ length }) => length <= HEADER_LINK_CHARACTERS_MAX);
   return {
     from: settings.sender,
-    // Accounts are keyed by the NFC form of the address, so the code must go to that mailbox and no other.
+    // Accounts are keyed by the NFC form of the email address. Send to that form, because a mail server could treat
+    // another form as a different mailbox.
     to: mail.to.normalize('NFC'),
     messageId: `<${id}@${settings.sender.split('@').at(-1)}>`,
     subject: text.subject,
@@ -71,8 +76,8 @@ function codeHeaders(mail: Mail): Record<string, string> {
 }
 
 /**
- * Returns progressively shorter links: complete, without `resume`, and without `redirectTo`. Both parameters are
- * optional for the pages.
+ * Returns progressively shorter links: the complete link, the link without `resume`, and the link without both `resume`
+ * and `redirectTo`. The pages work without these parameters.
  */
 function candidateLinks(mail: Mail, settings: MailSettings): readonly [string, string, string] {
   const linkWith = (context: MailContext) => mailLink({ ...mail, context }, settings);

@@ -7,7 +7,8 @@ import type { Log } from './log.ts';
 export function logConnectionFailures({ server }: FastifyInstance, log: Log): void {
   // A TLS server reports handshake errors by this event too.
   server.on('clientError', ({ code }: NodeJS.ErrnoException) => {
-    // Load balancers reset idle connections routinely. Only the code is logged: the error also holds the request's bytes.
+    // Ignore resets, because load balancers routinely reset idle connections. Log only the code, because the error
+    // object also contains the raw request.
     if (code !== 'ECONNRESET') log.info({ code }, 'a connection failed before its request was complete');
   });
 }

@@ -78,8 +78,9 @@ function trackSockets({ server }: FastifyInstance, event: 'connection' | 'secure
 }
 
 /**
- * Disconnects a worker from the cluster primary and waits for the acknowledgment. During the wait, the worker returns
- * any connection that the primary still hands to it. Those connections would hang forever if the worker exited first.
+ * Disconnects a worker from the `node:cluster` primary and waits for the acknowledgment. Until then, the primary may
+ * still pass new connections to the worker, which passes them back. Those connections would hang forever if the worker
+ * exited first.
  */
 async function leaveCluster(): Promise<void> {
   const { worker } = cluster;

@@ -4,7 +4,10 @@ import { isIP } from 'node:net';
 import { isPrivateAddress } from './addresses.ts';
 
 const CAUSES_MAX = 8;
-/** The log agent truncates lines at 64 KiB, and one character can take six bytes in JSON. */
+/**
+ * Length limits that keep a log line below 64 KiB, where the log agent truncates it. One character can take six bytes
+ * in JSON.
+ */
 const MESSAGE_CHARACTERS_MAX = 2000;
 const STACK_CHARACTERS_MAX = 8000;
 const WILDCARDS = ['::', '0.0.0.0'];

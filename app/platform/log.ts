@@ -55,8 +55,8 @@ export function createLogger(options: LoggerOptions): Log {
 }
 
 /**
- * Serializes the time, line id and request id. Pino appends the `timestamp` string as is, whereas `mixin` would copy
- * every line's fields.
+ * Serializes the time, line id and request id. This is passed as pino's `timestamp` option, whose result is appended to
+ * the line as is. The usual option for extra fields, `mixin`, is slower because it copies every line's fields.
  */
 function commonFields(): string {
   const requestId = currentRequestId();

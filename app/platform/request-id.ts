@@ -43,12 +43,14 @@ export function outsideRequests<Result>(begin: () => Result): Result {
 
 /**
  * Assigns each request a new id. Client-supplied ids are ignored, because they could make several requests look like
- * one. Body parsing errors are logged without an id, because they occur before the context is restored.
+ * one.
+ * Body parsing errors are logged without an id. Node reads the body outside the request's async context, and the
+ * context is restored only after parsing.
  */
 export function assignRequestIds(app: FastifyInstance): void {
   const enterScope = (request: FastifyRequest, done: () => void) => {
     request.cause ??= { requestId: nextId() };
-    // Entering a context copies it, so skip that if it is already current.
+    // `scopes.run` copies the async context, so avoid that cost if the request's context is already current.
     if (scopes.getStore() === request.cause) done();
     else scopes.run(request.cause, done);
   };

@@ -7,7 +7,7 @@ import { isRoot, ownerOfFolder } from './file-owner.ts';
 
 /**
  * Whether a mode is acceptable for a secret file. Either only the owner and group have access, or the file is
- * read-only, as container platforms mount secrets.
+ * read-only. The second case is allowed because container platforms mount secrets that way.
  */
 export function isSecretMode(mode: number): boolean {
   return (mode & 0o007) === 0 || (mode & 0o222) === 0;

@@ -64,7 +64,10 @@ async function readSecretFile(path: string): Promise<string> {
   return decodeText(await readFile(path).catch(throwUnreadable));
 }
 
-/** Whether this process cannot write the file. Kubernetes mounts secrets read-only with mode 0644, which cannot be changed. */
+/**
+ * Whether the file is neither writable by this process nor world-writable. Such a file is accepted despite its mode,
+ * because Kubernetes mounts secrets with mode 0644 on a read-only volume, where chmod fails.
+ */
 function isReadOnly(path: string, mode: number): Promise<boolean> {
   return access(path, constants.W_OK).then(
     () => false,

@@ -4,8 +4,8 @@
 const UNSAFE = /(?![\t\n])[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 
 /**
- * Replaces each character that a terminal would interpret with `\uXXXX`. A carriage return becomes a space instead, so
- * that JSON text, where it can only be whitespace, still parses to the same value.
+ * Replaces each character that a terminal would interpret with `\uXXXX`. A carriage return becomes a space instead. In
+ * JSON text it can occur only between tokens, where an escape would be a syntax error.
  */
 export function escapeForTerminal(text: string): string {
   return text.replace(UNSAFE, (character) =>

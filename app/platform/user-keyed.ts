@@ -4,8 +4,9 @@ import * as z from 'zod';
 
 /**
  * A replacement for `z.record`, which silently drops a field named `__proto__`. This schema validates every field and
- * returns the object unchanged, so the value schema must not transform. Read the result with `Object.entries` or
- * `Object.hasOwn`, never by indexing.
+ * returns the object unchanged, so the value schema must not transform.
+ * Read the result with `Object.entries` or `Object.hasOwn`. Indexing it with a user's key could return an inherited
+ * property, such as `constructor`.
  */
 export function userKeyed<Value>(
   keySchema: z.ZodString,

@@ -37,6 +37,7 @@ export interface CassandraConnection {
   readonly roleSecrets: Readonly<Record<'DBWRITER' | 'WEBHEAD' | 'TOKENSERVER', string>>;
 }
 
+/** Cassandra's ports, in this order: CQL clients, internode traffic, the management API and JMX. */
 export interface BoxCassandraPorts {
   readonly ringClients: number;
   readonly ringNodes: number;
@@ -64,7 +65,10 @@ interface StartCassandraOptions {
   readonly onFatalExit: () => void;
 }
 
-/** The only address in 127.0.0.0/8 that is also the source address of the node's connections to itself. */
+/**
+ * The node's IP address. Connections from the node to itself have the source address 127.0.0.1, which would not match
+ * any other address in 127.0.0.0/8.
+ */
 const ADDRESS = '127.0.0.1';
 const NODE_NAME = 'ring-1';
 const CLUSTER_NAME = 'picl-idp-box';

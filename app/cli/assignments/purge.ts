@@ -51,7 +51,7 @@ export async function purge(options: PurgeOptions, output: Output): Promise<numb
       }
       progress.print(`${counts.deleted} deleted, ${counts.failed} failed`);
     }
-    // Recounting frees capacity that a dbwriter reserved before it crashed.
+    // Recount each node's users. A dbwriter that crashed while assigning a user may have left the count too high.
     if (!dryRun) await writer.recountNodes({ service });
   });
   progress.end();

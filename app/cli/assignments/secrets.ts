@@ -15,8 +15,8 @@ import { changeNodeSecrets, readSigningSecret } from './signing-secret-store.ts'
 
 const POLL_INTERVAL_MS = 2000;
 /**
- * How long to wait for the node to accept its secret. This exceeds the hour after which a box (the single-host
- * deployment) activates the secret of an unreachable node.
+ * How long to wait for the node to accept its secret. A box (the single-host deployment) activates the secret of an
+ * unreachable node after an hour, so this command waits slightly longer to see that happen.
  */
 const WAIT_TIMEOUT_MS = 1.1 * HOUR_MS;
 /** How long token servers may cache secrets. */
@@ -36,7 +36,8 @@ interface RotateOptions extends ServiceOptions {
 /** Creates a new secret for a storage node. It is activated when the node accepts it, or after the `--in` delay. */
 export function rotateSecret(node: string, options: RotateOptions, output: Output): Promise<number> {
   const { service, json } = options;
-  // A box polls its nodes itself. With remote dbwriters this command polls, but only on a terminal.
+  // The secret can be activated on acceptance only if something polls the node. A box polls its nodes itself. With
+  // `--dbwriter`, this command polls, but only when it runs on a terminal.
   const isPolled = options.dbwriter === undefined || progressLine(options).isVisible;
   const delayHours = options.in ?? (isPolled ? undefined : DEFAULT_DELAY_HOURS);
   return withDbwriters(options, async (writer, reference) => {

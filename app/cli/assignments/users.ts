@@ -72,7 +72,10 @@ export function switchUser(
   });
 }
 
-/** Formats a credential's generation or timestamp as a date, if it is a valid one. */
+/**
+ * Formats an account's `generation` or `keysChangedAt` (ms since the epoch) as a date, or as unknown if it is not a
+ * valid time.
+ */
 function formatTime(ms: string): string {
   const date = new Date(Number(ms));
   return ms === '0' || Number.isNaN(date.getTime()) ? `unknown (${ms})` : `of ${date.toISOString()}`;
@@ -159,7 +162,7 @@ async function resolveServiceUserId(
   { typed: userArgument, service }: { readonly typed: string; readonly service: string },
 ): Promise<string | undefined> {
   if (ACCOUNT_USER_ID.test(userArgument)) return userArgument.toLowerCase();
-  // Other issuers may certify plain email addresses, which then serve as user ids.
+  // Other identity providers may use a plain email address as the service user id, so try the argument as an id first.
   if ((await writer.showUser({ service, email: userArgument })).outcome === 'known') return userArgument;
   const lookup = await writer.findAccount({ email: userArgument }).catch((error: unknown) => {
     // Dbwriters of earlier releases do not support this call, so use the address as given.

@@ -69,7 +69,8 @@ function readCreationTime(file: string): string {
 
 /**
  * Revokes every session, token and code, because any of them may have been revoked after the backup. Passwords are
- * unchanged. So are account generations, which are an input to the encryption of account secrets.
+ * unchanged. An account's `generation` (password version) is also unchanged, because its secrets could not be decrypted
+ * with a different value.
  * @param now ms since the epoch
  * @throws MigrationRefused if a newer release wrote the database
  */
@@ -80,7 +81,7 @@ export async function revokeAllCredentials(file: string, now: number): Promise<v
     await database.transaction().execute(async (transaction) => {
       for (const table of ['sessions', 'oneTimeTokens'] as const)
         await transaction.updateTable(table).set({ deadAt: now }).where('deadAt', 'is', null).execute();
-      // Queued emails contain codes.
+      // Queued emails are deleted too, because they contain the codes that were just revoked.
       for (const table of ['devices', 'deviceCommands', 'mails'] as const)
         await transaction.deleteFrom(table).execute();
     });

@@ -24,7 +24,10 @@ import { makeFolder, type Owner } from './ownership.ts';
 import { readTar, TAR_END, type TarFile, tarHeader, tarPadding } from './tar.ts';
 
 const CHUNK_BYTES = 262_144;
-/** A backup is mostly text-encoded ciphertext. Huffman coding saves a quarter, and higher levels save no more. */
+/**
+ * The gzip settings. A backup is mostly text-encoded ciphertext, which Huffman coding alone shrinks by a quarter.
+ * Higher compression levels save no more.
+ */
 const COMPRESSION = { level: 1, strategy: constants.Z_HUFFMAN_ONLY, chunkSize: CHUNK_BYTES };
 /**
  * The maximum compression ratio, which stops decompression bombs. Huffman coding alone reaches 8:1 at most; the margin

@@ -95,6 +95,7 @@ async function takeSnapshot(
   await mkdir(copyFolder);
   const id = newBackupId();
   const madeAt = Date.now();
+  // A changed inode reveals that a database was replaced during the copy, for example by a restore.
   const readInodes = () => databaseStats(folder).map(({ ino }) => ino);
   const inodesBefore = readInodes();
   const copied = await copyData(folder, copyFolder, createProgressReporter(progress, { what: 'copied', all: 1 }));
@@ -102,7 +103,8 @@ async function takeSnapshot(
   const summary = await checkRestorable(copyFolder);
   if (isRestoreInterrupted(folder) || readInodes().join() !== inodesBefore.join())
     throw new Error(`the databases in ${folder} were replaced during the backup: run it again`);
-  // Record the id only after copying, so a folder that lists a backup is always at least as new as that backup.
+  // A restore assumes that a data folder that lists a backup's id is at least as new as that backup. Recording the id
+  // after the copy guarantees this.
   await recordBackup(folder, id);
   await writeFile(join(copyFolder, BACKUPS_FILE), await readFile(join(folder, BACKUPS_FILE)));
   const names = [BACKUPS_FILE, ...copied.names];

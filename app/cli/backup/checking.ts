@@ -55,7 +55,11 @@ export async function checkDatabases(copyFolder: string): Promise<void> {
   if (schemaVersionOf(records) > schemaVersionOf(latestSchemaDatabase)) throw newerSchemaError(RECORDS_FILE);
 }
 
-/** Checks the databases and the secrets. Signing keys are not needed: a restore creates new ones. @throws BackupRefused */
+/**
+ * Checks the databases and the secrets. The keys that sign certificates and access tokens are not checked, because a
+ * restore creates new keys.
+ * @throws BackupRefused
+ */
 export async function checkRestorable(copyFolder: string): Promise<BackupSummary> {
   await checkDatabases(copyFolder);
   const accountsFile = immutableUri(join(copyFolder, ACCOUNTS_FILE));

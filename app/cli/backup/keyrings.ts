@@ -29,9 +29,11 @@ export async function readFolderKeyring(folder: string): Promise<SealingKeyring 
 }
 
 /**
- * Prefers a keyring that decrypts the data folder's newer accounts, so that losing only the keyring does not roll the
- * accounts back. An older release (commit 3c2abfa) did not verify its backups, so a backup may lack the keyring or
- * contain undecryptable accounts.
+ * Chooses the keyring. A keyring that decrypts the data folder's newer accounts is preferred. If only the keyring was
+ * lost, the restore can then keep those accounts instead of replacing them with the backup's.
+ * A backup may lack the keyring or contain undecryptable accounts, because an older release (commit 3c2abfa) did not
+ * verify its backups.
+ * @param options `staging` is the unpacked backup, and `folder` is the data folder
  * @throws BackupRefused if no keyring decrypts any account
  */
 export async function chooseKeyring(options: {

@@ -45,6 +45,8 @@ export function isReadOnly(folder: string, name: string): boolean {
   if (replacementMethod(realPath) === 'read-only') return true;
   const owner = findServiceOwner(folder);
   if (owner === undefined || realPath === join(realPathOf(folder), name)) return false;
+  // The path involves a symlink. The service can write to the target if it owns the target or the target's folder,
+  // or if either is group-writable without the sticky bit.
   return ![realPath, dirname(realPath)]
     .flatMap((path) => statSync(path, { throwIfNoEntry: false }) ?? [])
     .some(({ uid, mode }) => (uid !== 0 && uid === owner.uid) || (mode & (GROUP_WRITE | STICKY_BIT)) === GROUP_WRITE);

@@ -67,20 +67,23 @@ export function prepareRestoredRecords({ file, newerFile, keepsAccounts, users, 
 }
 
 /**
- * Selects the users whose current data is kept because the backup has no `meta/global` for them. Without that record,
- * the first device to sync wipes the server and uploads its own data. This includes users who signed up or changed keys
- * after the backup.
+ * Adds to `kept` the users who have current data, but no `meta/global` record in the backup. Examples are users who
+ * signed up or changed keys after the backup. Restoring them would lose data, because a device that finds no
+ * `meta/global` wipes the server and uploads only its own data.
  */
 const FIND_KEPT = `INSERT INTO kept (uid) SELECT DISTINCT uid FROM newer.collections WHERE uid IN (SELECT uid FROM needed) AND uid NOT IN (
   SELECT uid FROM main.collections JOIN main.records ON collection = number WHERE name = 'meta' AND id = 'global')`;
 /**
- * Selects the users who deleted all their data after the backup: they have a newer timestamp and no collections. Their
- * storage stays empty until their devices upload again.
+ * Adds to `kept` the users who deleted all their data after the backup. In the current database, they have a newer
+ * timestamp and no collections. Their storage stays empty until their devices upload again.
  */
 const FIND_DELETED = `INSERT INTO kept (uid) SELECT uid FROM newer.users AS later JOIN main.users AS earlier USING (uid)
   WHERE later.modified > earlier.modified AND uid IN (SELECT uid FROM needed) AND uid IN (SELECT uid FROM main.collections)
   AND uid NOT IN (SELECT uid FROM newer.collections)`;
-/** Selects the collections to mark as deleted. As usual, the storage service removes their records later. */
+/**
+ * Matches the backup's collections that are not restored. They are only marked as deleted, and the storage service
+ * removes their records later.
+ */
 const DROPPED_CONDITION = 'uid IN (SELECT uid FROM kept) OR uid NOT IN (SELECT uid FROM needed)';
 const DROP_USERS = `INSERT INTO main.deletedCollections (number) SELECT number FROM main.collections WHERE ${DROPPED_CONDITION};
   DELETE FROM main.collections WHERE ${DROPPED_CONDITION}`;
@@ -124,8 +127,9 @@ function renewSyncIds(database: DatabaseSync): void {
     if (metaGlobal === undefined) continue;
     const syncID = randomBytes(SYNC_ID_BYTES).toString('base64url');
     updatePayload.run(JSON.stringify({ ...metaGlobal, syncID }), collection, 'global');
-    // The per-engine sync ids are valid only for the `meta/global` id that they reference. Desktop Firefox wipes an
-    // engine's records if it finds no id for that engine.
+    // `meta/syncids` holds a sync id for each engine (a data type, such as bookmarks). The record is valid only if it
+    // references the id in `meta/global`, so update that reference. Otherwise desktop Firefox would find no id for an
+    // engine and wipe that engine's records.
     const engineSyncIds = read(collection, 'syncids', syncIdsSchema);
     if (engineSyncIds?.globalSyncID === metaGlobal.syncID)
       updatePayload.run(JSON.stringify({ ...engineSyncIds, globalSyncID: syncID }), collection, 'syncids');

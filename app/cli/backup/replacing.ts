@@ -35,7 +35,10 @@ import { isRoot } from '../../platform/file-owner.ts';
 import { DATABASES, isLink, realPathOf, replacementMethod, SIDE_FILE_SUFFIXES } from './layout.ts';
 import { assertWritable, findServiceOwner, isReadOnly, makeFolder, type Owner, setOwner } from './ownership.ts';
 
-/** Marker file for the next start: the storage service's secret came from a backup and may have been revoked. */
+/**
+ * The name of a marker file. It signals to the next start that the storage service's secret came from a backup and must
+ * be replaced, because the secret may have been revoked since.
+ */
 export const OLD_NODE_SECRETS = 'old-node-secrets';
 const STAGING_FOLDER_PATTERN = /^restore\.\d+$/;
 const READY_FOLDER = 'restore.ready';
@@ -92,7 +95,8 @@ export function replaceData(folder: string, staging: string): readonly string[] 
       );
     if (existsSync(`${source}-wal`)) throw new Error(`${source} is still open. Nothing was changed`);
     setOwner(ownerOfReplacement(destination, owner), source, { isSecret: name.includes('/') });
-    // Folders are created before the commit, so that the service can complete a restore that root began.
+    // Create the folders before the commit. If root's restore is interrupted, the service completes it, and may lack
+    // the permissions to create them.
     const aside = dirname(replacedFilePath(staging, name));
     for (const parent of [aside, dirname(destination)]) makeFolder(parent, owner);
     for (const path of [source, dirname(source), dirname(aside)]) flushToDisk(path);
@@ -144,8 +148,8 @@ function installAll(folder: string): readonly string[] {
 function install({ source, destination, aside }: Record<'source' | 'destination' | 'aside', string>): void {
   for (const parent of [dirname(aside), dirname(destination)]) makeFolder(parent, undefined);
   const isInPlace = replacementMethod(destination) === 'overwrite';
-  // The old file is moved after its auxiliary files. If it is already at `aside`, anything at the destination is left
-  // over from an interrupted attempt.
+  // Auxiliary files are moved aside before the old file. So if the old file is already at `aside`, an interrupted
+  // attempt has saved all old files, and any auxiliary file still at the destination can be deleted.
   const isAlreadyMovedAside = existsSync(aside);
   for (const suffix of SIDE_FILE_SUFFIXES) {
     if (!existsSync(destination + suffix)) continue;

@@ -1,6 +1,8 @@
 /**
- * Implements `picl-idp restore` for a box (the single-host deployment): validates a backup and installs it atomically,
- * without reviving revoked credentials.
+ * Implements `picl-idp restore` for a box (the single-host deployment). The backup is unpacked into a staging folder,
+ * validated, and then installed atomically in the data folder.
+ * A restore must not revive revoked credentials. If the data folder has intact accounts that are newer than the backup,
+ * they are kept. Otherwise the backup's accounts are installed with all sessions and tokens revoked.
  */
 
 import { existsSync, statSync } from 'node:fs';
@@ -88,7 +90,10 @@ async function restoreInto(
   }
 }
 
-/** Fails if a symlink points into a missing folder. A symlink to a merely missing file is restored at its target. */
+/**
+ * Fails if a symlink points into a missing folder, which usually means an unmounted volume. If only the target file is
+ * missing, the restore recreates it.
+ */
 function refuseMissingVolumes(folder: string): void {
   for (const path of [folder, ...PLAIN_FOLDERS.map((name) => join(folder, name))]) refuseBrokenLink(path);
   for (const path of DATABASES.map((name) => join(folder, name)))
@@ -123,7 +128,10 @@ interface PreparedRestore extends StagedSecrets {
   readonly usersWithDeletedData: number;
 }
 
-/** Turns the unpacked backup into the files to install, and unstages those that the folder keeps. */
+/**
+ * Turns the unpacked backup into the files to install. A file is removed from `staging` if the data folder keeps its
+ * current version.
+ */
 async function prepare(
   staging: string,
   { folder, contents: manifest }: { readonly folder: string; readonly contents: BackupManifest },
@@ -145,8 +153,8 @@ async function prepare(
     keepsAccounts,
     keepsKeyring: keyringChoice.from === 'folder',
   });
-  // A box with external storage has no records in its backup. Any records in the folder then belong to the replaced
-  // accounts.
+  // The backup of a box with external storage has no Sync records. If the folder's accounts are replaced, its records
+  // database is still replaced too, because those records belong to the old accounts.
   const hasRecords = manifest.files[RECORDS_FILE] !== undefined || (!keepsAccounts && existsSync(recordsFile));
   const usersWithDeletedData = hasRecords
     ? prepareRestoredRecords({
@@ -179,8 +187,8 @@ function rollbackWarnings(
 }
 
 /**
- * Checks for free space before the commit. A database that is a mount point cannot be renamed, so its old version has
- * to be copied afterwards.
+ * Checks that there is space to keep the old version of each database that is a mount point. Such a file cannot be
+ * renamed, so the restore has to copy it aside.
  */
 async function checkSpaceForMounted(folder: string, staging: string): Promise<void> {
   const replaced = DATABASES.filter((name) => existsSync(join(staging, name))).map((name) => join(folder, name));

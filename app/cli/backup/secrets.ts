@@ -1,4 +1,8 @@
-/** Chooses which secrets a restore keeps from the data folder and which it takes from the backup. */
+/**
+ * Chooses which secrets a restore keeps from the data folder and which it takes from the backup.
+ * The backup is unpacked in a staging folder, whose files later replace those in the data folder. To keep the data
+ * folder's version of a file, this module removes ("unstages") the staged version.
+ */
 
 import { existsSync } from 'node:fs';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
@@ -12,6 +16,7 @@ import { findServiceOwner, isReadOnly, makeFolder } from './ownership.ts';
 import { OLD_NODE_SECRETS, unstage } from './replacing.ts';
 
 export const KEYRING = 'secrets/sealing-keyring.json';
+/** The file with the secrets that the token server shares with Sync storage nodes. */
 export const SIGNING_SECRET = 'secrets/token-signing.json';
 /**
  * The keys that sign certificates and access tokens. They are regenerated rather than restored, which revokes
@@ -62,8 +67,8 @@ async function stageSigningSecret({
 }: SecretsOptions): Promise<Omit<StagedSecrets, 'lostSecrets'>> {
   const folderSecret = await readSecretFile(join(folder, SIGNING_SECRET), signingSecretSchema);
   const backupSecret = await readSecretFile(join(staging, SIGNING_SECRET), signingSecretSchema);
-  // The metrics key never changes, so it identifies the secret. If the keys differ, the folder's secret was regenerated
-  // after a loss or belongs to another deployment.
+  // Rotations never change the `metricsKey` field, so two versions of the same secret have the same value. If the
+  // values differ, the folder's secret was regenerated after a loss or belongs to another deployment.
   const isFolderSecretValid =
     folderSecret !== undefined && folderSecret.metricsKey === (backupSecret ?? folderSecret).metricsKey;
   // Prefer the folder's secret, so that a restore does not undo rotations made after the backup.

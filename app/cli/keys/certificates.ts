@@ -9,7 +9,10 @@ import { DAY_MS } from '../../platform/durations.ts';
 import { loadX509 } from './x509.ts';
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
-/** Longer than a cluster's expected life, because replacing a CA needs a separate rotation procedure. */
+/**
+ * 20 years, which is longer than a Cassandra cluster's expected life. Replacing a CA would need a separate rotation
+ * procedure.
+ */
 const CA_VALIDITY_DAYS = 7300;
 const NODE_VALIDITY_DAYS = 730;
 /** Certificates are backdated to tolerate clock skew. */

@@ -74,7 +74,7 @@ async function* followFiles(folder: string, criteria: Criteria, signal: AbortSig
       const offset = offsets.get(path) ?? 0;
       if (stats.size <= offset) continue;
       const onLine = ifMatching(criteria, (line) => lines.push(line));
-      // Data after the offset was written since the last poll, so that time serves for lines without a timestamp.
+      // Data after the offset was written since the last poll. Use the time of that poll for lines without a timestamp.
       const fallbackTime = offset === 0 ? undefined : polledAt;
       offsets.set(path, await readFrom(path, { offset, fallbackTime, onLine }));
     }
@@ -109,7 +109,7 @@ async function filesSince(folder: string, since: number): Promise<readonly { pat
 
 interface ReadOptions {
   readonly offset: number;
-  /** Timestamp for lines that precede the first timestamped line. @default the segment's start time */
+  /** Timestamp for lines that precede the first timestamped line. @default the time in the file's name */
   readonly fallbackTime?: number | undefined;
   readonly onLine: (line: Line) => void;
 }
@@ -134,7 +134,7 @@ async function readFrom(path: string, { offset, fallbackTime, onLine }: ReadOpti
 
 /** Parses JSON and plain-text lines. A line without a timestamp inherits the previous line's. */
 function createLineParser(path: string, initialTime: number): (text: string) => Line {
-  // On an instance, the directory is named for the role.
+  // On an EC2 instance, the directory is named after the service, so it is the default for the `role` field.
   const folder = basename(dirname(path));
   let previousTime = initialTime;
   return (text) => {

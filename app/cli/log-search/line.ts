@@ -12,7 +12,7 @@ export interface Line {
   readonly fields: LogObject;
 }
 
-/** The `info` level has no label. */
+/** The printed label of each numeric log level. The `info` level has no label. */
 const LEVEL_NAMES = new Map(
   Object.entries(LEVELS).map(([name, level]) => [String(level), name === 'info' ? undefined : name.toUpperCase()]),
 );

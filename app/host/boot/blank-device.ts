@@ -9,9 +9,10 @@ const BLOCK_BYTES = 4096;
 const MEBIBYTE = 1_048_576;
 /**
  * The distance between sampled blocks, which gives 16 reads per GiB.
- * It is chosen to hit backup superblocks. XFS starts each allocation group with one, and EBS sizes are whole GiB. With
- * 4, 8, 16 or 32 groups, several therefore lie at multiples of 64 MiB, even after the volume has grown. The backup
- * superblocks of ext4 and Btrfs also lie at such multiples.
+ * The samples are meant to hit backup superblocks. XFS divides a volume into equal allocation groups, and starts each
+ * group with a superblock. An EBS volume's size is a whole number of GiB, so with 4, 8, 16 or 32 groups, several groups
+ * start at a multiple of 64 MiB. Growing the volume does not move them. The backup superblocks of ext4 and Btrfs also
+ * lie at such multiples.
  */
 const STRIDE_BYTES = 64 * MEBIBYTE;
 const ZERO_BLOCK = Buffer.alloc(BLOCK_BYTES);

@@ -79,8 +79,9 @@ function notBlankError(device: string, reason: string): AttachError {
 }
 
 /**
- * Throws if mkfs did not finish. Reformatting would be unsafe: backup superblocks keep the in-progress flag, so a file
- * system with data also has the flag if its superblock was restored from a backup superblock.
+ * Throws if the superblock is marked as unfinished. That usually means an interrupted mkfs, but reformatting would be
+ * unsafe. Backup superblocks keep the flag permanently, so a file system with data also has the flag if its primary
+ * superblock was restored from a backup.
  */
 async function checkComplete(device: string): Promise<void> {
   const [inProgress] = await readRange(device, XFS_IN_PROGRESS);

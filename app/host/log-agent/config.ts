@@ -5,7 +5,10 @@ import { type Environment, readConfig, regionName, secretReference, text } from 
 
 const role = text('an instance role, for example webhead', (value) => /^[a-z][a-z-]{0,62}$/.test(value));
 
-/** The routers' certificate must match this host name. */
+/**
+ * The endpoint of the log routers, the servers that receive logs from all instances. Their certificate must match the
+ * host name.
+ */
 const routers = text(
   'the host and port of the log routers, for example logs.internal.example.org:2514',
   (value) => /^[a-z0-9][a-z0-9.-]{0,252}:[1-9]\d{0,4}$/.test(value) && Number(value.split(':')[1]) <= 65_535,

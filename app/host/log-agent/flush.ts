@@ -4,7 +4,10 @@ import { setTimeout as wait } from 'node:timers/promises';
 import type { LogFolders } from './folders.ts';
 import { readSegments } from './segments.ts';
 
-/** Two seconds less than the stop timeout of the agent's unit. */
+/**
+ * How long to wait for the lines to be sent. It is two seconds less than the stop timeout of the agent's systemd unit,
+ * so that the wait ends before systemd kills the agent.
+ */
 const FLUSH_TIMEOUT_MS = 18_000;
 const POLL_INTERVAL_MS = 250;
 
@@ -18,7 +21,7 @@ export async function waitUntilSent(folders: LogFolders, { timeoutMs = FLUSH_TIM
   while (unsent.length > 0 && performance.now() < deadline) {
     await wait(POLL_INTERVAL_MS);
     const sentBytesByPath = new Map((await readSegments(folders)).map(({ path, sentBytes }) => [path, sentBytes]));
-    // Skip segments that an operator or the cleaner has deleted.
+    // A log file (segment) that has been deleted meanwhile counts as sent.
     unsent = unsent.filter(({ path, bytes }) => (sentBytesByPath.get(path) ?? bytes) < bytes);
   }
   return unsent.length === 0;

@@ -1,4 +1,7 @@
-/** Rewinds the log agent's cursor in the systemd journal. */
+/**
+ * Rewinds the systemd journal cursor of the log agent (rsyslogd). The agent may save its cursor before the last entries
+ * are acknowledged, so those entries must be resent after a restart.
+ */
 
 import { execFile } from 'node:child_process';
 import { readFile, rename, writeFile } from 'node:fs/promises';
@@ -10,8 +13,8 @@ const JOURNALCTL_TIMEOUT_MS = 30_000;
 const SMALL_FIELD = 'PRIORITY';
 
 /**
- * Marks a cursor as already rewound. rsyslogd reads only the first word, and drops the marker when it rewrites the
- * file.
+ * A word appended to the cursor file to mark it as already rewound. rsyslogd reads only the file's first word, and
+ * drops the marker when it rewrites the file.
  */
 const REWOUND_MARKER = 'set-back';
 

@@ -1,6 +1,7 @@
 /**
  * Reads and rewinds the imfile state files of rsyslogd, the log agent. Each state file holds the read offset of one log
- * file (segment).
+ * file (segment). The agent may save an offset before the last lines are acknowledged, so offsets are rewound before
+ * each start to resend those lines.
  */
 
 import { existsSync } from 'node:fs';

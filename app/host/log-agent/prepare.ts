@@ -18,7 +18,10 @@ import {
   WINDOW_LINES,
 } from './rsyslog.ts';
 
-/** Lines that may be recorded as sent but unacknowledged when the agent exits: a full RELP window plus one. */
+/**
+ * The number of lines to resend after a restart. When the agent exits, it may have recorded this many lines as sent
+ * without an acknowledgment: a full window of RELP (rsyslog's transport protocol) plus one line.
+ */
 const MAX_UNACKNOWLEDGED_LINES = WINDOW_LINES + 1;
 
 interface PrepareOptions {

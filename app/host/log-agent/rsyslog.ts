@@ -3,7 +3,10 @@
 import type { LogAgentConfig } from './config.ts';
 import type { LogFolders } from './folders.ts';
 
-/** The RELP window: the maximum number of unacknowledged lines. A killed agent can lose track of this many. */
+/**
+ * The window size of RELP (rsyslog's transport protocol), which is the maximum number of unacknowledged lines. If the
+ * agent is killed, these lines may not have arrived.
+ */
 export const WINDOW_LINES = 128;
 /** Longer lines are truncated. */
 const LINE_BYTES_MAX = 65_536;
@@ -39,7 +42,8 @@ export function rsyslogConfiguration(config: LogAgentConfig, origin: LineOrigin,
   const constants = Object.entries({ machine: origin.machine, role, region, release: origin.release })
     .map(([name, value]) => `  constant(outname="${name}" value=${quoted(value)} format="jsonf")`)
     .join('\n');
-  // Skips the directory and its trailing slash. rsyslog positions are 1-based.
+  // The position in a log file's path at which the relative path starts, after the log directory and a slash. rsyslog
+  // positions are 1-based.
   const nameStart = folders.segments.length + 2;
   const certificatePath = (name: keyof typeof CERTIFICATE_FILES) =>
     quoted(`${folders.configuration}/${CERTIFICATE_FILES[name]}`);

@@ -10,8 +10,8 @@ import { readSegments } from './segments.ts';
 /** The agent's unit writes this file, and systemd deletes it when the unit stops. */
 const PROCESS_ID_FILE = 'process-id';
 /**
- * The time without progress after which the agent counts as stalled. Every service logs at least once a minute. While
- * all log routers are down, the agent restarts at this interval; those restarts do not duplicate lines.
+ * The time without progress after which the agent counts as stalled. An outage of all log routers (the servers that
+ * receive the logs) looks the same, so the agent then restarts at this interval. Those restarts do not duplicate lines.
  */
 const STALL_TIMEOUT_MS = 600_000;
 

@@ -7,7 +7,7 @@ import type { Log } from '../../platform/log.ts';
 import type { Mailboxes, SinkMail } from './mailboxes.ts';
 
 const MESSAGE_BYTES_MAX = 1_048_576;
-/** The minimum that a server must accept. @see RFC 5321, 4.5.3.1.8 */
+/** The maximum number of recipients per message. It is the lowest limit that SMTP allows. @see RFC 5321, 4.5.3.1.8 */
 const RECIPIENTS_MAX = 100;
 /**
  * The maximum number of connections. Each dbwriter (the service that sends email) keeps up to 5, and two regions can
@@ -92,7 +92,10 @@ export async function readMail(source: Parameters<typeof simpleParser>[0]): Prom
   };
 }
 
-/** Unfolds a header's value. A long link is only folded where it would have a space, so each fold becomes a space. */
+/**
+ * Joins the lines of a folded header value with spaces. Headers are folded only at whitespace, so this never puts a
+ * space inside a link.
+ */
 function unfold(value: string): string {
   return value.replace(/\r?\n[ \t]+/g, ' ').trim();
 }

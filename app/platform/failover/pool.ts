@@ -1,6 +1,9 @@
 /**
  * An HTTP/1.1 connection pool that fails over between the IP addresses of one host name, such as a load balancer's. It
  * uses health probes to detect an address that silently drops packets.
+ * A `Call` tracks one request until it resolves or rejects. Each `Attempt` sends that request to one address. A request
+ * that was never sent can always move to another address. A request that was sent is repeated only if it is idempotent:
+ * after a failure, or in parallel if its response is slow (hedging).
  * undici's BalancedPool and its DNS and retry interceptors are not enough: they react only to errors, and use real
  * requests to test whether an address has recovered.
  */
@@ -152,8 +155,10 @@ export function createFailoverPool(options: FailoverPoolOptions): FailoverPool {
   /** Starts one attempt. @returns false if the call must wait for a probe or a DNS lookup. */
   const startAttempt = (call: Call): boolean => {
     const { method, path, headers = null, body = null, idempotent = false } = call.request;
-    // DNS may have removed the other addresses since a retry was queued.
+    // DNS may have removed all untried addresses since this retry was queued. In that case, allow the tried addresses
+    // again.
     if (call.tried.length > 0 && !addresses.hasOther(call.tried)) call.tried.length = 0;
+    // A non-idempotent request cannot be resent, so it needs an address that has responded recently.
     const address = addresses.choose(call.tried, !idempotent);
     if (address === undefined) return false;
     // Defer the result to a microtask. undici may call back synchronously from `dispatch`, and cannot accept another
@@ -191,8 +196,8 @@ export function createFailoverPool(options: FailoverPoolOptions): FailoverPool {
   };
 
   /**
-   * Queues a retry of a request that the service may have received, if that is safe and within the budget. @returns
-   * whether a retry is queued
+   * Queues a retry of a request that the service may have received, if that is safe and within the budget.
+   * @returns whether a retry is queued
    */
   const resend = (call: Call): boolean => {
     if (retrying.has(call)) return true;
@@ -220,7 +225,8 @@ export function createFailoverPool(options: FailoverPoolOptions): FailoverPool {
   };
 
   const onFailure = ({ call, address, exchange }: Attempt, result: ExchangeResult) => {
-    // Once a request was sent, the failure may lie with a load balancer target rather than the address, so probe it.
+    // If the request was sent, the failure may come from a target behind the load balancer, so only probe the address.
+    // If it could not be sent, the address itself has failed.
     if (exchange.wasSent || isResponse(result)) addresses.suspect(address);
     else addresses.drop(address, result);
     if (!exchange.wasSent && addresses.hasOther(call.tried)) retrying.add(call);

@@ -31,7 +31,8 @@ export function isHawkHeader(value: string): boolean {
 export function parseHawkHeader(value: string): HawkHeader | undefined {
   const scheme = SCHEME.exec(value)?.[0];
   if (scheme === undefined || value.length > HEADER_CHARACTERS_MAX) return undefined;
-  // An array in the order of the attribute names. An object with computed keys would cost more than the parsing.
+  // The values, in the order of `ATTRIBUTE_NAMES`. Filling an object with computed keys would take longer than the
+  // parsing itself.
   const values = new Array<string | undefined>(ATTRIBUTE_NAMES.length);
   // Hot path: a sticky regular expression is faster than `matchAll`.
   ATTRIBUTE.lastIndex = scheme.length;

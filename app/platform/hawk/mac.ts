@@ -50,9 +50,10 @@ export function verifyHawkMac(key: Uint8Array, header: HawkHeader, request: Sign
 /** Hashes a payload's raw bytes. @returns base64 */
 export function hawkPayloadHash(contentType: string, payload: Uint8Array | string): string {
   const prefix = hawkPayloadPrefix(contentType);
-  // For short payloads, a copy costs less than a Hash object.
+  // Hash a long payload incrementally, to avoid copying it.
   if (payload.length > ONE_SHOT_LENGTH_MAX)
     return createHash('sha256').update(prefix).update(payload).update('\n').digest('base64');
+  // Concatenate a short payload and hash it in one call, which is faster than creating a Hash object.
   const input =
     typeof payload === 'string' ? `${prefix}${payload}\n` : Buffer.concat([Buffer.from(prefix), payload, LINE_FEED]);
   return digest('sha256', input, 'base64');

@@ -81,8 +81,9 @@ const CONTENT_TYPE = 'application/json';
 const RESPONSE_BYTES_MAX = 1_048_576;
 const NONCE_BYTES = 9;
 /**
- * The health probe's timeout, as a fraction of the call timeout. An unresponsive IP address is dropped after 1.5 probe
- * timeouts, which must leave its calls enough time to succeed on another address.
+ * The health probe's timeout, as a fraction of the call timeout. The pool probes an IP address that has been silent for
+ * half a probe timeout, and drops it if the probe times out. That takes 60% of the call timeout, which leaves 40% for a
+ * retry on another address.
  */
 const PROBE_TIMEOUT_FRACTION = 0.4;
 
