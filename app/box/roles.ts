@@ -193,8 +193,8 @@ function dbwriterSettings(context: RoleContext) {
     DBWRITER_MAIL_CONTENT_URL: `${publicUrl}/pages`,
     DBWRITER_MAIL_SYNC_URL: `${publicUrl}/pages/connect`,
     ...mailTransportSettings(config, ports),
-    // A box can keep deleted rows and account events only briefly. It has no other region that could resurrect a
-    // deleted row, and no service stays down long enough to miss an event.
+    // Short retention of deleted rows and account events is safe on a box. No other region can resurrect a deleted row,
+    // and the services that read the events are never down for long.
     DBWRITER_DEAD_ROWS_KEPT_MS: 2 * DAY_MS,
     DBWRITER_EVENTS_KEPT_MS: 7 * DAY_MS,
     DBWRITER_DRAIN_MS: 0,

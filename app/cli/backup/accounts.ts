@@ -81,7 +81,7 @@ export async function revokeAllCredentials(file: string, now: number): Promise<v
     await database.transaction().execute(async (transaction) => {
       for (const table of ['sessions', 'oneTimeTokens'] as const)
         await transaction.updateTable(table).set({ deadAt: now }).where('deadAt', 'is', null).execute();
-      // Queued emails are deleted too, because they contain the codes that were just revoked.
+      // Queued emails are deleted too, because they contain codes.
       for (const table of ['devices', 'deviceCommands', 'mails'] as const)
         await transaction.deleteFrom(table).execute();
     });
