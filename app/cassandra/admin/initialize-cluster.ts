@@ -58,7 +58,8 @@ const RETRY_DELAY_MS = 1000;
 /**
  * Runs the pending steps in order. Each step queries the cluster to determine whether it is done.
  * @returns the names of manually created roles, which are left unchanged.
- * @throws ClusterRefused or SchemaRefused if a step's precondition fails; WaitTimedOut on a timeout.
+ * @throws ClusterRefused or SchemaRefused if a step's precondition fails; WaitTimedOut if a step does not take effect
+ * in time.
  */
 export async function initializeCluster({
   contact,
@@ -98,7 +99,7 @@ function stepsBeforePermissions(deps: InitDeps, atOnce: number): readonly Step[]
   ];
 }
 
-/** Retries a step after a timeout, because nodes may still be busy applying earlier steps. */
+/** Retries a step that fails with StoreUnavailable. Queries can fail while nodes are still applying earlier steps. */
 async function runWithRetries(
   step: Step,
   { clock, onProgress }: Pick<InitializeOptions, 'clock' | 'onProgress'>,

@@ -65,8 +65,9 @@ export async function claimByUid(
 }
 
 /**
- * Finds the claim of a token's account. The local row is stale if it is older than the token, and may be stale if it is
- * missing or has another uid. These cases are confirmed globally, unless the row records that this account was deleted.
+ * Finds the claim of a token's account. The local row may be stale if it is missing, has another uid, or has an older
+ * generation (password version) than the token. A cross-region read confirms these cases, unless the row records that
+ * this account was deleted.
  */
 export async function claimOfToken(
   context: ReadingContext,

@@ -1,6 +1,8 @@
 /**
- * A region's account event feed on Cassandra, read by cursor. It works as an outbox: an event is written as pending
- * before the account's LWT, and is committed once the LWT is applied.
+ * A region's feed (ordered stream) of account events on Cassandra. An event and its account change cannot be written
+ * atomically, so the feed works as an outbox: the event is written as pending before the account's LWT, and is
+ * committed once the LWT is applied. A reader that finds a pending event checks the account's row for the outcome.
+ * Events are ordered by a cursor of the form `TIME-COUNT-WRITER`. A requeued event has its original time appended.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -16,14 +18,13 @@ import { STATEMENTS } from './statements.ts';
 
 export interface EventFeed {
   /**
-   * For changes that are already applied. Returns a function that assigns cursors and writes the events, and is safe to
-   * retry.
+   * Prepares the events of a change that is already applied. The returned function assigns cursors and writes the
+   * events, and is safe to retry.
    */
   prepare(events: readonly AccountEvent[]): () => Promise<void>;
   /**
-   * Runs an LWT on an account, and emits `events` if the LWT has the outcome given as the first argument. The events
-   * are written as pending first. If the writer crashes or the outcome is unknown, feed readers resolve them from the
-   * account's row.
+   * Runs an LWT on an account, and emits `events` if the LWT returns `successOutcome`. The events are written as
+   * pending first. If the writer crashes or the outcome is unknown, feed readers resolve them from the account's row.
    */
   withEvents<Outcome extends string>(
     successOutcome: NoInfer<Outcome>,
@@ -31,7 +32,7 @@ export interface EventFeed {
     /** Must not start an LWT after the deadline. */
     operation: (deadline: number) => Promise<Outcome>,
   ): Promise<Outcome>;
-  /** Delivery is at least once: an event may be duplicated if its writer stalled during the change. */
+  /** Returns the events after a cursor. An event may be delivered twice if its writer stalled during the change. */
   after(cursor: string | undefined, limit: number): Promise<readonly StoredAccountEvent[]>;
 }
 
@@ -56,7 +57,7 @@ const VISIBILITY_DELAY_MS = 15_000;
  */
 const PENDING_TIMEOUT_MS = 120_000;
 
-/** Exceeds the event retention, so one read returns every hour. */
+/** Maximum number of hourly partitions to list. It exceeds the event retention, so one query lists them all. */
 const HOURS_MAX = EVENT_SECONDS / 3600 + 24;
 
 type FeedContext = Pick<StoreContext, 'client' | 'region' | 'now' | 'operationTimeoutMs'>;
@@ -131,7 +132,7 @@ interface WriteOptions {
    * @default the event is committed
    */
   readonly pendingEmail?: string;
-  /** The timestamp of the version that is overwritten. */
+  /** The Cassandra write timestamp of the row to overwrite. The new write gets a later timestamp. */
   readonly after?: number;
 }
 
@@ -219,8 +220,8 @@ function wasApplied({ kind, uid, details }: AccountEvent, accountRow: Row | unde
   // If the account was deleted since, a separate event reports that.
   if (!isLive(accountRow, uid)) return false;
   if (kind === 'verified') return accountRow['verified'] === true;
-  // Later password changes hide whether this one was applied. Older credentials are revoked either way, so the event is
-  // delivered.
+  // The event is a password change or reset. If the password has changed again since, the row cannot show whether this
+  // change was applied. Delivering the event is then harmless, because the older credentials are revoked either way.
   const generation = Number(details['generation']);
   return numberOf(accountRow, 'generation') === generation || numberOf(accountRow, 'previous_generation') >= generation;
 }

@@ -44,7 +44,8 @@ interface FencesOptions {
 const POLL_INTERVAL_MS = 2000;
 const MAX_JITTER = 0.25;
 /**
- * The first poll and every 15th after it read all regions, because a partitioned region may have missed its own fence.
+ * The first poll and every 15th after it read all regions. If this region was fenced during a network partition, its
+ * local replicas may not have the fence.
  */
 const POLLS_PER_GLOBAL_READ = 15;
 export const SELECT_FENCES = "SELECT region, fenced, at, reason FROM picl.fences WHERE scope = 'all' LIMIT 100";

@@ -1,13 +1,16 @@
 /**
- * A CloudWatch Logs backend for the journal (the account changes that a restore must not undo). Permission to append to
- * a log group does not allow changing or deleting its events.
+ * Stores the journal (the account changes that a restore must not undo) in CloudWatch Logs. A log group is append-only
+ * for its writers, so a compromised service cannot change or delete earlier entries.
  */
 
 import type { LineLog } from './entries.ts';
 
 /** The only log stream that the dbwriter's IAM role may write to. */
 const STREAM = 'entries';
-/** Timeout of a write. It must be shorter than the writer's lease on the account event feed. */
+/**
+ * Timeout of a write. Only the dbwriter process that holds a time-limited lease writes the journal. The timeout must be
+ * shorter than that lease, or another process could take over while the write is still in progress.
+ */
 const WRITE_TIMEOUT_MS = 10_000;
 const PAGE_TIMEOUT_MS = 120_000;
 

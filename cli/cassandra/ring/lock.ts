@@ -1,7 +1,10 @@
 /**
- * The operator lock, which lets one `picl-idp ring` command at a time change the Cassandra cluster. It is one row,
- * updated with LWTs and kept alive by a heartbeat. `at` is the time of the last heartbeat, or 0 once the lock is
- * released.
+ * The operator lock, which lets one `picl-idp ring` command at a time change the Cassandra cluster.
+ * The lock is a lease: it expires unless its holder sends heartbeats. It is one row, updated with LWTs, in the table
+ * `operator_turns` of the global keyspace `picl_claims`. The row has these columns:
+ * - `owner` and `runner`: the holder's ID and display name.
+ * - `at`: the time of the last heartbeat, or 0 once the lock is released.
+ * - `work`: the resume state, which records how far the command got, so that an interrupted run can continue.
  */
 
 import type { CqlSession } from '../../../app/cassandra/admin/cql-session.ts';
@@ -14,7 +17,7 @@ import type { ResumeState } from './resume-state.ts';
 export interface ClusterLock {
   /** The resume state of an interrupted run, or undefined if the previous run finished. */
   readonly previousState: string | undefined;
-  /** Stores the current stage, for waiting commands and for resuming. @throws ClusterLockLost; StoreUnavailable */
+  /** Stores the resume state. Waiting commands also display it. @throws ClusterLockLost; StoreUnavailable */
   record(state: ResumeState): Promise<void>;
   /** Releases the lock. @param isDone if false, the resume state is kept for the next holder. */
   release(isDone: boolean): Promise<void>;
@@ -43,12 +46,12 @@ class ClusterLockLost extends Error {
 /** Longer than a node restart, during which the lock row may be unavailable. */
 const HEARTBEAT_TIMEOUT_MS = 180_000;
 const HEARTBEAT_INTERVAL_MS = 20_000;
-/** Each poll opens a connection. */
+/** The interval between attempts. It is long because each attempt opens a new connection. */
 const POLL_MS = 2000;
 const RETRY_TIMEOUT_MS = 60_000;
 /** Allows for a newly created table to propagate to every node. */
 const TABLE_PROPAGATION_TIMEOUT_MS = 10_000;
-/** If the schema is not in agreement after this long, it will not be soon. */
+/** How long to wait for all nodes to agree on the schema. A longer disagreement is unlikely to resolve soon. */
 const AGREEMENT_TIMEOUT_MS = 10_000;
 
 /** The ID is fixed, because concurrent CREATEs with random IDs would produce two tables with the same name. */
@@ -97,12 +100,14 @@ interface Acquired {
 async function waitForLock(options: LockOptions): Promise<Acquired> {
   const { clock, heartbeatTimeoutMs = HEARTBEAT_TIMEOUT_MS } = options;
   const attempt = createAttempt(options, heartbeatTimeoutMs);
+  // Errors are retried until this deadline. At first, it only allows for a new lock table to reach every node.
   let retryUntil = clock.now() + TABLE_PROPAGATION_TIMEOUT_MS;
   for (;;) {
     try {
       const acquired = await withSession(options, attempt);
       if (acquired !== undefined) return acquired;
-      // Tolerate errors for a while: the holder may restart our coordinator or a replica that the quorum needs.
+      // Another command holds the lock and may restart nodes, which can make the next attempts fail. Extend the
+      // deadline, so that the `catch` below tolerates those failures.
       retryUntil = clock.now() + heartbeatTimeoutMs;
     } catch (error) {
       if (!(error instanceof StoreUnavailable) || clock.now() >= retryUntil) throw error;
@@ -111,7 +116,7 @@ async function waitForLock(options: LockOptions): Promise<Acquired> {
   }
 }
 
-/** Returns a function that makes one attempt. It resolves to undefined if another process holds the lock. */
+/** Returns a function that tries once to acquire the lock, and resolves to undefined if another process holds it. */
 function createAttempt({ clock, ownerName, onWaiting }: LockOptions, heartbeatTimeoutMs: number) {
   const { owner, nextStep } = createLeaseContender(ownerName, clock.now, heartbeatTimeoutMs);
   let previousState: string | undefined;
@@ -191,8 +196,8 @@ async function ensureTable(session: CqlSession, { nodes, downNodes = [], clock }
   if (tables.length > 0) return true;
   try {
     await awaitAgreement(session, { nodes, downNodes, ...clock, agreementTimeoutMs: AGREEMENT_TIMEOUT_MS });
-    // Cassandra also grants the creator permissions in every region, which can time out. A superuser does not need
-    // them, and the retry finds that the table exists.
+    // After creating a table, Cassandra grants permissions on it to the role that created it. That cross-region write
+    // can time out. A retry then succeeds because the table exists, and our superuser role does not need the grant.
     await retryWhileUnavailable(() => session.change(CREATE_LOCK_TABLE), clock);
     await awaitAgreement(session, { nodes, downNodes, ...clock });
     return true;

@@ -33,7 +33,7 @@ async function writeAtomically(path: string, text: string, { uid, gid }: { uid: 
   try {
     const file = await open(temporary, 'wx', MODE);
     try {
-      // The umask may have removed bits of the mode: set it before a secret is written.
+      // `open` applies the umask, which may remove the group's read permission. `chmod` sets the exact mode.
       await file.chmod(MODE);
       await file.chown(uid, gid);
       await file.writeFile(text);

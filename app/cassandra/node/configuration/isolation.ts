@@ -1,8 +1,7 @@
 /**
- * Isolates a restored node during startup by replacing its internode truststore.
- *
- * With `join_ring=false`, Cassandra starts gossiping shortly before it announces that it is not joining. A peer that
- * hears from it in that window marks it as up and sends it reads, although its data is stale.
+ * Isolates a restored Cassandra node during startup by replacing its internode TLS truststore.
+ * A node with `join_ring=false` starts gossiping shortly before it announces that it is not joining. Without isolation,
+ * peers could mark the node as up during that window, and read its stale data.
  */
 
 import { constants } from 'node:fs';
@@ -17,8 +16,8 @@ import { PEM_FILES } from './settings.ts';
 const SAVED_TRUSTSTORE_FILE = `${PEM_FILES.internodeAuthorities}.withheld`;
 
 /**
- * Returns the files to start with. A restored node trusts only its own certificate, because Cassandra rejects an empty
- * truststore.
+ * Returns the configuration files to start with. A restored node must trust no peer, but Cassandra rejects an empty
+ * truststore. Its truststore therefore holds only the node's own certificate.
  */
 export function isolateIfRestored(
   files: readonly RenderedFile[],

@@ -44,8 +44,8 @@ export async function writeJoinMode(dataFolder: string, mode: JoinMode): Promise
 }
 
 /**
- * Clears the join mode after the node has joined. A seed node is left out of its own seed list while it streams, and
- * this makes it a seed again. The mode `restore-ring` stays until `ring restore` clears it.
+ * Clears the join mode after the node has joined. A seed node is left out of its own seed list while it streams, so
+ * clearing the mode also makes it a seed again. The mode `restore-ring` stays until `ring restore` clears it.
  */
 export async function markJoined(dataFolder: string): Promise<void> {
   if ((await readJoinMode(dataFolder)) !== 'restore-ring') await clearJoinMode(dataFolder);

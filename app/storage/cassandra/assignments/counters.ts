@@ -13,14 +13,17 @@ const { readNumber: read, createNumber: create, changeNumber: change } = ASSIGNM
 
 /** Maximum attempts when other dbwriters win the race. */
 const ATTEMPTS_MAX = 20;
-/** The first hex digits of `change_id` hold the recount number, so that one write updates both. */
+/**
+ * The number of leading hex digits of the `change_id` column that store `CounterState.recounts`. One write therefore
+ * updates both the counter's value and its recount number.
+ */
 const RECOUNTS_DIGITS = 8;
 
 export interface CounterState {
   readonly number: number;
   /**
-   * How many times the counter was recomputed from the actual users. Slots that were reserved before such a recount
-   * must not be released.
+   * How many times the counter was recomputed from the actual users. A recount already removes unused reservations, so
+   * slots that were reserved before it must not be released again.
    */
   readonly recounts: number;
 }

@@ -1,6 +1,7 @@
 /**
- * The purge queue on Cassandra: data that users left on storage nodes, partitioned by day. A partition is dropped once
- * all its data is purged.
+ * The purge queue on Cassandra, which lists the obsolete data that users left on Sync storage nodes ("left data"). The
+ * queue has one partition per day. Entries are not deleted individually: an entry counts as purged once its row in the
+ * `node_users` index is deleted. A partition is dropped once all its entries are purged.
  */
 
 import type { AssignmentStore, LeftData } from '../../assignment-ports.ts';
@@ -84,7 +85,7 @@ export function createLeftDataOperations(context: AssignmentContext): Pick<Assig
 /** Counts the former users with unpurged data on each node, using local reads. */
 export async function countUnpurgedUsers(client: Client, service: string): Promise<ReadonlyMap<string, number>> {
   const counts = new Map<string, number>();
-  // Two concurrent changes of a user queue the same uid twice.
+  // Count each uid once, because two concurrent changes of a user can queue the same uid twice.
   const countedUids = new Set<number>();
   const countEntry = async ({ email, uid, node }: PurgeEntry) => {
     if (countedUids.has(uid)) return;

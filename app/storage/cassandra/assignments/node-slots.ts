@@ -1,6 +1,9 @@
 /**
- * Tracks the capacity of Sync storage nodes as one slot per user. Each dbwriter process reserves slots in batches from
- * a shared counter in Cassandra, and hands them out from memory.
+ * Tracks the capacity of Sync storage nodes as one slot per user. A shared counter in Cassandra holds each node's load:
+ * its used slots plus its reserved slots. Updating the counter takes a global LWT, so each dbwriter process reserves
+ * slots in batches and hands them out from memory.
+ * A process that crashes never releases its reserved slots. A recount corrects this: it resets the counter to the
+ * actual number of users, which invalidates the reservations of all processes.
  */
 
 import { catchUnavailable } from '../lwt.ts';
@@ -23,8 +26,8 @@ interface ServiceNode {
 
 export interface NodeSlots {
   /**
-   * Takes a slot for one user. With `beyond`, it may exceed the node's capacity.
-   * @returns a function that returns the slot if it goes unused; undefined if the node is full.
+   * Takes a slot for one user. If `beyond` is true, takes the slot even if the node is full.
+   * @returns a function to call if the slot goes unused; undefined if no slot was taken.
    */
   take(serviceNode: ServiceNode, options: { capacity: number; beyond: boolean }): Promise<ReturnSlot | undefined>;
   /** Frees the slot of a user who has left the node. If the write fails, the next recount corrects the load. */
@@ -48,15 +51,17 @@ interface SlotPool {
   left: number;
   /** Returned slots that exceed the node's capacity. They are not available to new users. */
   leftBeyond: number;
-  /** The node's recount number when the slots were reserved. */
+  /** How many times the node had been recounted when the slots were reserved. */
   recounts: number;
   /** Number of waiting callers, so that one refill can serve them all. */
   waiting: number;
-  /** Resolves to false when the node had no free slots. */
+  /** The reservation in progress. Resolves to false if the node had no free slots. */
   refill: Promise<boolean> | undefined;
   /** Users who have left since the last counter update. Concurrent releases are batched into one write. */
   pendingReleases: number;
+  // The write of `pendingReleases` that is in progress.
   release: Promise<void> | undefined;
+  // The cached load.
   taken: Promise<number>;
   /** Expiry of the cached load, on the monotonic clock. */
   takenFreshUntil: number;
@@ -83,8 +88,8 @@ export function createNodeSlots(context: StoreContext): NodeSlots {
     return pool;
   };
   /**
-   * Discards the reservation after a recount. A recount includes only users, so releasing an older reservation would
-   * free slots that are in use.
+   * Returns the counter's value, and empties the pool if the node has been recounted. The recounted value no longer
+   * includes the pool's slots, so releasing them later would make the load too low.
    */
   const observeCounter = (pool: SlotPool, { number, recounts }: CounterState): number => {
     if (recounts > pool.recounts) Object.assign(pool, { left: 0, leftBeyond: 0, recounts });

@@ -79,7 +79,7 @@ export async function queueForPurge(
   stored: StoredAssignment,
 ): Promise<void> {
   const { uid } = stored;
-  // Already queued.
+  // An abandoned uid was already queued by the change that abandoned it.
   if (hasAbandonedUid(stored, uid)) return;
   const queuedAt = now();
   const day = Math.floor(queuedAt / DAY_MS);

@@ -1,6 +1,8 @@
 /**
- * Assigns users to Sync storage nodes in Cassandra. Each change is one global LWT. The outcome `moved` means that a
- * concurrent change won.
+ * Assigns users to Sync storage nodes in Cassandra. An assignment takes a slot (capacity for one user) on a node,
+ * allocates a new uid, adds the user to the `node_users` index, and queues the user's old data for purging.
+ * Each change is committed by one global LWT with optimistic locking. `seen` is the assignment that the caller read,
+ * and the outcome `moved` means that a concurrent writer has changed it since.
  */
 
 import { RETIRED_GENERATION, supersededClientStates } from '../../../domain/assignments/decide-user.ts';
@@ -185,12 +187,12 @@ async function assignNode(
     if (writeResult === true) return true;
     if (writeResult instanceof StoreUnavailable && writeResult.outcomeUnknown) throw writeResult;
     // The write may have been applied and then overwritten before its outcome was known. In that case the user has the
-    // new uid.
+    // new uid, so the slot and the index entry must not be rolled back.
     if (writeResult === false && (await readAssignment(context, user))?.uid === next.uid) return false;
     await client.write(ASSIGNMENT_STATEMENTS.dropNodeUser, { ...entry, written_at: client.timestamp() });
   } catch (error) {
-    // The outcome is unknown, so let the purge resolve it: if the user has another uid, the purge removes the entry and
-    // its recount frees the slot.
+    // The write may or may not have been applied, so queue the new uid for purging. The purge skips a uid that is in
+    // use. Otherwise it removes the index entry, and frees the slot when it recounts the node's users.
     await queueForPurge(context, user, next).catch(() => undefined);
     throw error;
   }

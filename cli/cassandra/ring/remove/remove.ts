@@ -31,7 +31,8 @@ export async function removeNode(node: PlannedNode, context: OperationContext): 
   assertRemovable(node, context, { others: remainingNodes, isLastOfRegion });
   await requireHealthyPeers(remainingNodes, { ...context, name: node.name });
   await lock?.record(`remove:leaving:${node.name}`);
-  // Dropping the witness is safe: an old quorum (4 of 7) overlaps every new quorum (4 of 6) on another replica.
+  // The last node of a region can only be the witness. Dropping its replica loses no write: any old quorum (4 of 7)
+  // includes at least 3 of the remaining 6 replicas, so it overlaps every new quorum (4 of 6).
   if (isLastOfRegion) await dropReplicas(node.dataCentre, KEYSPACES, context);
   const isAlive = (await hosts.runCommand(requireFirstNode(remainingNodes), 'status')).live.includes(node.address);
   if (!isAlive && !isLastOfRegion) await repairAll(context, [node]);
@@ -50,7 +51,7 @@ export async function removeRegion(region: string, context: OperationContext): P
   const { plan, hosts, session } = context;
   const lostNodes = plan.nodes.filter(({ dataCentre }) => dataCentre === region);
   const remainingNodes = plan.nodes.filter((node) => !lostNodes.includes(node));
-  // If the region is added again, the fence keeps its services from serving incomplete data.
+  // Require a fence. If the region is added again later, the fence keeps its services from serving incomplete data.
   if (activeFence(await session.read(SELECT_FENCES), servingRegions(plan))?.region !== region)
     throw new ClusterRefused(`${region} is not fenced: run picl-idp region fence ${region} first`);
   await requireHealthyPeers(remainingNodes, { ...context, name: region });
@@ -60,8 +61,9 @@ export async function removeRegion(region: string, context: OperationContext): P
     throw new ClusterRefused(
       `${region} is not lost, because peers see ${alive.join(', ')} up: use picl-idp ring replace for single nodes`,
     );
-  // Three of the four replicas that accepted an LWT may be lost. Repair before the quorum shrinks, so that the fourth
-  // spreads the write. Without a global quorum, repair immediately afterwards instead.
+  // An LWT is accepted by four replicas, and three of them may be in the lost region. Repair before dropping that
+  // region's replicas, so that the surviving copy reaches the other nodes. If too few replicas remain for a global
+  // quorum, drop the lost replicas first and repair immediately afterwards.
   const { left: remainingReplicas, needed } = serialMajority(replicationOf(plan, 'picl_claims'), region);
   if (remainingReplicas >= needed) await repairAll(context, lostNodes);
   await dropReplicas(region, KEYSPACES, context);

@@ -1,6 +1,7 @@
 /**
- * Counts the writes that a Cassandra node missed because its peers dropped hints. A peer's counter (`hintsNotKept`)
- * resets only on restart, so each repair records the counts that it covered (`hintsMadeUp`).
+ * Counts the writes that a Cassandra node missed because its peers dropped hints. Each peer counts its dropped hints in
+ * `hintsNotKept`, which a restart resets but a repair does not. A manual repair therefore saves the peers' counts in
+ * `hintsMadeUp`. The difference between the two is the number of writes that are still missing.
  */
 
 import type { PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';

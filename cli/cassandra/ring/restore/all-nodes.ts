@@ -90,7 +90,7 @@ async function switchVolumes(backups: BackupSet['backups'], context: RestoreCont
   );
   // Create all volumes before stopping any node, so that the cluster keeps serving if a volume cannot be created.
   await prepareVolumes(nodesToSwitch, context);
-  // Skip this if an earlier run has closed the old cluster and too few of its nodes remain to query.
+  // Lock services out of the old cluster, unless an earlier run did so and too few old nodes remain to query.
   if (!hasStarted && (mayStillServe || !nodeStates.some(({ volume }) => volume.stage === 'waits')))
     await context.close({ wasClosed: regionsWithQuorumOf(({ stage }) => stage === 'waits').length > 0 });
   await Promise.all(nodesToSwitch.map(({ node, backup }) => switchVolume(node, backup, context)));
@@ -108,6 +108,8 @@ async function discardStaleBackups(
   const lastUpTimes = await Promise.all(
     nodes.map(async (node) => (await context.hosts.runCommand(node, 'restore-look')).memberAt),
   );
+  // Measure downtime back from the last time that any node was up, or from the backup time if that is earlier. The
+  // minimum of 1 makes a node without a recorded time (0) count as stale.
   const cutoff = Math.max(1, Math.min(at, Math.max(...lastUpTimes)) - MAX_DOWNTIME_DAYS * 86_400_000);
   const stale = nodes.filter((_, index) => (lastUpTimes[index] ?? 0) < cutoff);
   await prepareVolumes(

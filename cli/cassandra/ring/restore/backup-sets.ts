@@ -35,7 +35,8 @@ export function backupSets(backups: Backups): readonly BackupSet[] {
       groups.push({ at, nodes: new Set([node]) });
     else lastGroup.nodes.add(node);
   }
-  // A copy can have the same time as its original, and two sets must not have the same name.
+  // Sets are named by their time, so keep one group per second. A copied snapshot can have the same time as its
+  // original.
   const distinct = groups.filter(
     ({ at }, index) => index === 0 || formatBackupTime(at) !== formatBackupTime(groups[index - 1]?.at ?? 0),
   );
@@ -69,7 +70,8 @@ export function findBackupSet(sets: readonly BackupSet[], input: string): Backup
 }
 
 /**
- * Checks that the set contains every quorum write. Such a write reached a majority of its region's racks.
+ * Checks that the backup set contains every write that was acknowledged by a quorum. Such a write reached a majority of
+ * its region's racks, so any backed-up majority of those racks has a copy.
  * @param nodes.without nodes that were members at the time but have no snapshot.
  * @throws ClusterRefused unless a majority of each region's racks is fully backed up.
  */

@@ -26,8 +26,9 @@ const EVENT_BATCH_SIZE = 500;
 interface Summary {
   /** Time of the last entry, in ms. */
   readonly until: number;
-  /** Both counts are of distinct accounts. */
+  /** The number of distinct accounts that were deleted. */
   readonly deletions: number;
+  /** The number of distinct accounts whose password was changed or reset. */
   readonly passwords: number;
   /**
    * The journal starts after the requested time, perhaps because it replaced a lost journal. Only the feed has the
@@ -46,7 +47,7 @@ export async function summarizeJournal(
 ): Promise<Summary | undefined> {
   if (now - from > (JOURNAL_DAYS - 1) * DAY_MS) return undefined;
   const since = from - STALE_AFTER_MS;
-  // Entries can be duplicated.
+  // Count with sets, because the journal can contain an entry twice.
   const [deletedUids, passwordChangedUids] = [new Set<string>(), new Set<string>()];
   let until = 0;
   const heartbeatTimes: number[] = [];
@@ -93,7 +94,8 @@ export async function completeJournals(target: ClusterTarget, from: number): Pro
     const summary = await summarizeJournal(location, { from, now: Date.now() }).catch(() => undefined);
     if (summary?.startsLate !== false) startCursors.set(region, cursorAt(from - STALE_AFTER_MS));
   }
-  // Read at LOCAL_QUORUM first, so that those events are saved even if another region is down.
+  // Copy each feed twice. The first pass reads at LOCAL_QUORUM, so it saves events even if another region is down. The
+  // second pass reads at EACH_QUORUM, and adds the events that have not yet replicated to the local region.
   for (const wrapClient of [(client: CassandraClient) => client, withStrictReads])
     for (const [region, place] of target.journals)
       await withStore(target, region, (_store, client) =>
@@ -121,7 +123,10 @@ async function copyFeed(
   } while (cursor !== undefined);
 }
 
-/** Reads events at EACH_QUORUM. Wraps errors, because the feed would silently treat StoreUnavailable as its end. */
+/**
+ * Returns a client that reads events at EACH_QUORUM and throws plain errors. The feed stops reading silently on
+ * StoreUnavailable, so a partial copy would otherwise look complete.
+ */
 function withStrictReads(client: CassandraClient): CassandraClient {
   const fail = (cause: unknown) => Promise.reject(new Error('the event feed could only be read in part', { cause }));
   const crossRegionStatements: readonly string[] = [STATEMENTS.eventHoursFrom, STATEMENTS.eventsAfter];

@@ -1,8 +1,10 @@
 /**
  * Restores one Cassandra node from a snapshot into a running cluster. The node has lost its recent writes and Paxos
  * promises, so it is repaired before it joins.
- * The node starts isolated from its peers. The node command `restore-meet` lifts the isolation, and `restore-look`
- * reads the restore state of the volume.
+ * The restored volume is at the stage `waits` until the node is admitted (allowed to start), and then at
+ * `restore-node`. The node starts isolated from its peers, so that they send it no reads.
+ * Two commands run on the node: `restore-meet` ends the isolation, and `restore-look` reports the volume's restore
+ * state, including when the node was last up (`memberAt`).
  */
 
 import type { PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
@@ -34,10 +36,12 @@ export async function restoreNode(node: PlannedNode, backup: Backup, context: Op
   await requireHealthyPeers(peers, { ...context, name });
   const repairedState = `restore:repaired:${name}:${backup.id}` as const;
   const volume = await readRestoreState(node, context);
-  // Also check health, because the volume of a node that has just joined may still be at the stage `restore-node`.
+  // Whether an interrupted run started the node, but did not join it to the cluster. The stage alone is not enough,
+  // because it can still be `restore-node` just after the node has joined.
   const isUnjoined =
     isAtStage(volume, backup, 'restore-node') && (await describeUnhealthy(hosts, [node])) !== undefined;
-  // Repair again if the node has not joined, because the recorded repair could be arbitrarily old.
+  // Skip the restore and repair only if an interrupted run completed both and the node has joined. A node that has not
+  // joined is repaired again, because its earlier repair could be arbitrarily old.
   if (!wasInterruptedAt(lock, repairedState) || isUnjoined) {
     await assertNoUnfinishedRestore(hosts, peers);
     await assertDataIsRecent(backup.at, peers, context);

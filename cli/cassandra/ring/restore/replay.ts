@@ -34,8 +34,8 @@ export async function replayEntry(
   const events = [] as const;
   switch (entry.kind) {
     case 'delete': {
-      // Publish the event again. Attached services may have missed the last deletions, and would otherwise keep those
-      // users' data.
+      // Publish the event again. Services that consume account events may have missed the last deletions, and would
+      // otherwise keep those users' data.
       const deleteEvents = [{ kind: 'delete', uid: entry.uid, at: entry.at, details }] as const;
       // Use the current time, so that the deletion marker outlives a backup taken during the restore.
       const outcome = await store.deleteAccount(account, {
