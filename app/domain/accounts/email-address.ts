@@ -23,8 +23,8 @@ export function normalizeEmail(email: string): string {
   if (!INTERNATIONALIZED.test(lower)) return lower;
   const domainStart = email.lastIndexOf('@') + 1;
   const localPart = email.slice(0, domainStart).toLowerCase().normalize('NFC');
-  // Email is sent to the domain as typed. Lowercasing first could change the domain: a final Σ lowercases to ς, but
-  // IDNA maps it to σ.
+  // Convert the domain as typed, because email is sent to that domain. Lowercasing first could produce a different
+  // domain: `toLowerCase` turns a final Σ into ς, whereas IDNA turns it into σ.
   const domain = email.slice(domainStart).normalize('NFC');
   const ascii = asciiDomain(domain);
   if (ascii === undefined) return lower.normalize('NFC');
@@ -49,8 +49,8 @@ function asciiDomain(domain: string): string | undefined {
  * Validates an account's email address: at most 255 characters, with a local part and a dotted domain. Non-ASCII
  * characters count as letters in both. Control characters, spaces, lone surrogates and unassigned code points are
  * rejected.
- * The address is stored as typed, but its NFC form is validated because mail servers receive that form. One non-ASCII
- * character normalizes to a semicolon, which would split the address in two.
+ * The address is stored as typed, but its NFC form is validated because mail servers receive that form. For example,
+ * NFC turns the Greek question mark into a semicolon, which would split the address in two.
  */
 export function isEmailAddress(email: string): boolean {
   if (email.length > EMAIL_CHARACTERS_MAX || INVISIBLE.test(email)) return false;

@@ -23,9 +23,9 @@ export const DEVICE_COMMAND_LIFETIME_MS = 30 * 24 * 60 * MINUTE_MS;
 export const MAIL_LIFETIME_MS = 4 * 24 * 60 * MINUTE_MS;
 
 /**
- * The initial value of `tries` that the API reports for a password forgot token. The count is informational: wrong
- * codes never revoke the token. An attacker who requested the token could otherwise invalidate the user's link, and the
- * 128-bit code cannot be guessed.
+ * The initial value of `tries` that the API reports for a password forgot token. The count is only informational,
+ * because the 128-bit code cannot be guessed anyway. Wrong codes never revoke the token. If they did, an attacker who
+ * requested the token could send wrong codes to invalidate the link in the user's mailbox.
  */
 export const FORGOT_CODE_TRIES = 3;
 

@@ -70,7 +70,8 @@ export function openHawkKey(sealed: Hex, tokenId: Hex): Buffer {
 }
 
 function hawkKeyPad(tokenId: Hex): Buffer {
-  // Requesting the digest as a Buffer makes an unpooled allocation, which costs twice as much as the hash.
+  // Get the digest as a string and convert it. If `hash` returned a Buffer, it would allocate outside Node's buffer
+  // pool, which costs twice as much as the hashing.
   return Buffer.from(hash('sha256', HAWK_KEY_PAD_LABEL + tokenId, 'binary'), 'binary');
 }
 

@@ -8,7 +8,9 @@ export interface SpelledAccount {
   /** The address as typed at sign-up, which salted the first password. */
   readonly email: string;
   readonly createdAt: number;
-  /** The generation of the current password. Equals `createdAt` at sign-up. */
+  /**
+   * The version of the current password. It equals `createdAt` at sign-up, and increases with every password change.
+   */
   readonly generation: number;
   /** The known or probable spelling used as the salt. Undefined if only `email` is known. */
   readonly spelling?: string | undefined;

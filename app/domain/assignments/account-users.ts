@@ -27,8 +27,9 @@ export function parseAccountUser(email: string): AccountUser | undefined {
 /**
  * Returns the user name for Thunderbird's data. If Firefox and Thunderbird shared storage, each would disable the
  * other's sync engines.
- * @param firefoxUser `UID@HOST`. The result cannot collide with a real user, because no issuer certifies a local part
- * with a colon.
+ * The result cannot collide with another user's name, because no identity provider certifies a name with a colon before
+ * the `@`.
+ * @param firefoxUser `UID@HOST`
  */
 export function thunderbirdUser(firefoxUser: string): string {
   return firefoxUser.replace('@', ':thunderbird@');

@@ -25,8 +25,8 @@ export interface KnownUser extends UserClaims {
 }
 
 /**
- * Marks a permanently retired user: no password change can reach this generation. It exceeds 2^53, so it must stay a
- * `bigint`.
+ * The generation of a retired user, that is, a user who is permanently blocked. No password change can reach this
+ * value. It exceeds 2^53, so it must stay a `bigint`.
  */
 export const RETIRED_GENERATION = 2n ** 63n - 1n;
 
@@ -45,7 +45,8 @@ export const REFUSALS = [
 export type Refusal = (typeof REFUSALS)[number];
 
 /**
- * These rejections depend on stored values that only grow, so a rejection based on a stale replica is still correct.
+ * Rejections that are correct even if the user was read from a stale replica. Stored timestamps only increase and old
+ * client states are never accepted again, so newer data would give the same result.
  */
 const FINAL_REFUSALS: ReadonlySet<Refusal> = new Set([
   'empty-client-state',

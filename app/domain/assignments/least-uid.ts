@@ -4,8 +4,8 @@
  */
 
 /**
- * The lower bound counts seconds from 2026-01-01. The count stays below 2^31, the limit of MySQL-backed storage
- * servers, until 2094.
+ * The lower bound is the number of seconds since this date. MySQL-backed storage servers accept only uids below 2^31,
+ * which the bound reaches in 2094.
  */
 const UID_EPOCH_MS = Date.UTC(2026, 0, 1);
 

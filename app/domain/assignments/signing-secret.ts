@@ -1,6 +1,9 @@
 /**
- * Creates and rotates the token server's signing secret. This JSON document contains the secrets shared with each
- * storage node, and the key that hashes user ids for metrics.
+ * Creates and updates the token server's signing secret. This JSON document contains the node secrets (shared with each
+ * storage node), and the key that hashes user ids for metrics.
+ *
+ * Each node secret has a start time, `since`. A node secret is "pending" before that time, which lets the node learn
+ * the secret before any token uses it. From `since` on, the secret signs tokens until a newer secret starts.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -18,8 +21,8 @@ const KEY_BYTES = 32;
 /** How long a replaced secret is retained: the maximum token lifetime plus two hours of clock skew. */
 const RETENTION_SECONDS = 86_400 + 7200;
 /**
- * The placeholder start time (year 2100, in epoch seconds) of a secret that its node does not accept yet. Every release
- * treats it as inactive.
+ * The placeholder start time (year 2100, in epoch seconds) of a secret that its node does not accept yet. The time is
+ * in the future, so even older releases do not sign with the secret.
  */
 const PENDING_SINCE = 4_102_444_800;
 
@@ -91,7 +94,8 @@ export function withNewNodeSecret(secret: SigningSecret, { node, now, from, othe
   const existing = others === 'dropped' ? [] : datedSecrets(nodeSecrets, node);
   const nowSeconds = Math.floor(now / 1000);
   const activated = existing.filter(({ since }) => since <= nowSeconds);
-  // A secret stops signing when the next one starts.
+  // A secret stops signing when the next secret starts. Drop the secrets that stopped more than `RETENTION_SECONDS`
+  // ago.
   const retained = activated.filter(
     (_, index) => (activated[index + 1]?.since ?? nowSeconds) > nowSeconds - RETENTION_SECONDS,
   );

@@ -46,8 +46,8 @@ interface Verification {
   readonly hash: string;
   readonly text: Buffer;
   /**
-   * A plain KeyObject rather than an options object, which takes node:crypto as long to process as an RSA signature.
-   * The default padding (PKCS #1 v1.5) and encoding (DER) are correct.
+   * The key is passed without an options object, because node:crypto takes as long to process the options as to verify
+   * an RSA signature. The default padding (PKCS #1 v1.5) and encoding (DER) are correct.
    */
   readonly key: KeyObject;
   readonly signature: Buffer;

@@ -52,7 +52,7 @@ type Encoding = 'decimal' | 'hex' | 'base64url';
 const RSA_ALGORITHMS: Readonly<Record<number, BrowserIdAlgorithm>> = { 512: 'RS64', 1024: 'RS128', 2048: 'RS256' };
 /** Keyed by the bit lengths of p and q. */
 const DSA_ALGORITHMS: Readonly<Record<string, BrowserIdAlgorithm>> = { '1024/160': 'DS128', '2048/256': 'DS256' };
-/** A larger exponent would make each verification as costly as a signature. */
+/** The maximum size of an RSA public exponent. A much larger exponent would make verifying as slow as signing. */
 const EXPONENT_BITS_MAX = 32;
 
 /** @returns undefined if the key is invalid or its size is not defined by BrowserID. */
@@ -122,6 +122,7 @@ function decimalToHex(text: string): string {
 }
 
 function bitLength(bytes: Buffer): number {
-  // clz32 counts leading zeros in 32 bits, which is 24 more than the first byte has.
+  // Subtract the leading zeros of the first byte. `clz32` treats that byte as a 32-bit number, so it counts 24 too
+  // many.
   return 8 * bytes.length - Math.clz32(bytes[0] ?? 0) + 24;
 }

@@ -26,9 +26,10 @@ const storedGrant = codeGrant.extend({
 export type StoredGrant = z.infer<typeof storedGrant>;
 
 /**
- * Derives the refresh token for an authorization code. The webhead (the public HTTP service) picks the seed, because it
- * needs the refresh token's id to sign the access token before the code is consumed. The hash prevents a webhead from
- * choosing the token directly and overwriting an existing token.
+ * Derives the refresh token that is issued for an authorization code.
+ * The webhead (the public HTTP service) signs the access token before the code is consumed, and the access token
+ * contains the refresh token's id. The webhead therefore picks the seed, which lets it compute that id in advance. The
+ * seed is hashed so that a webhead cannot choose the token itself and overwrite an existing token.
  * @returns 64 hex characters
  */
 export function deriveRefreshToken({ code, seed }: { readonly code: string; readonly seed: string }): string {

@@ -75,14 +75,14 @@ export function restrictScope(
   return client.isBrowser ? remainingScope(asked, allowed) : requireAllGranted(asked, allowed);
 }
 
-/** Returns the requested scopes if all of them are granted. */
+/** Returns the requested scopes if all of them are allowed, and otherwise undefined. */
 function requireAllGranted(requested: string, granted: string): string | undefined {
   const grantedScopes = parseScopes(granted) ?? [];
   const scopes = parseScopes(requested);
   return scopes?.every((scope) => isGranted(scope, grantedScopes)) ? scopes.join(' ') : undefined;
 }
 
-/** Returns the granted scopes that are still allowed, or undefined if there are none. */
+/** Drops the requested scopes that are not allowed. Returns undefined if no scope remains. */
 export function remainingScope(granted: string, allowed: string): string | undefined {
   const allowedScopes = parseScopes(allowed) ?? [];
   return (

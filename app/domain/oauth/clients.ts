@@ -62,7 +62,8 @@ const FIREFOX_CLIENTS: readonly OAuthClient[] = [
 ];
 
 /**
- * Other built-in clients. An operator may have configured one before it was built in, so configuration overrides these.
+ * Built-in clients that the configuration may override, because an operator may have added the same client before it
+ * became built in.
  */
 const OTHER_CLIENTS: readonly OAuthClient[] = [
   // A discontinued password manager, whose id is still used by non-browser Sync clients.

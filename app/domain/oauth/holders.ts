@@ -2,17 +2,18 @@
  * Groups an account's credentials (sessions and refresh tokens) by holder, which is the browser or app that owns them.
  * Pure functions.
  *
- * A password sign-in creates a root holder, whose id is the session's id. If a browser proves that it has the session,
- * its later credentials belong to the same holder. Any other OAuth grant creates a child holder, whose id is the
- * authorization code's id.
+ * Holders form a tree:
+ * - A password sign-in creates a session and a root holder. The holder's id is the session's id.
+ * - If a browser uses its own session to get another credential, that credential has the same holder.
+ * - Any other OAuth grant creates a child of the session's holder. The child's id is the authorization code's id.
  *
  * Each credential stores its lineage: the holder ids from the root down to its own holder. A credential can therefore
  * be traced to its sign-in even after its ancestors are deleted.
  */
 
 /**
- * The maximum number of holders in a lineage. At this depth, a new credential joins its issuer's holder. Real clients
- * need a depth of 2.
+ * The maximum number of holders in a lineage. At this depth no child is created: a new credential gets the holder of
+ * the session that issues it. Real clients need a depth of 2.
  */
 const LINEAGE_MAX = 8;
 

@@ -27,7 +27,8 @@ const RETRY_AFTER_SECONDS = 5;
 interface Caller {
   readonly secrets: PairSecrets;
   readonly table: CommandTable;
-  // Lookup by name erases the input and outcome types. `callerOf` has already checked them against the table.
+  // The handlers are looked up by name, so their input and outcome types are lost here. `defineCaller` has already
+  // checked those types against the table.
   readonly commands: Readonly<Record<string, (input: never) => Promise<{ readonly outcome: string }>>>;
 }
 

@@ -15,8 +15,9 @@ export class KeysignerUnavailable extends Error {
   override readonly name = 'KeysignerUnavailable';
 }
 
-/** Cache lifetimes of the public keys: in normal operation, and during a keysigner outage. */
+/** How long the public keys are cached in normal operation. */
 const KEYS_FRESH_MS = 10_000;
+/** How long cached keys are still used while no keysigner responds. */
 const MAX_STALE_MS = 86_400_000;
 /** The retry and logging interval during an outage. Between retries, cached keys are returned immediately. */
 const RETRY_INTERVAL_MS = 2000;

@@ -14,8 +14,9 @@ import {
 } from './signature-batch.ts';
 
 /**
- * The longest that a batch waits for in-flight calls. A full batch is sent immediately. A hung keysigner therefore
- * cannot stall other requests, and higher load produces more concurrent batches for the load balancer to distribute.
+ * The longest that a batch waits for earlier calls to finish, so that one hung keysigner cannot stall other requests. A
+ * full batch does not wait. Under high load, several batches are therefore in flight, and the load balancer can spread
+ * them across keysigners.
  */
 const BATCH_WINDOW_MS = 10;
 /** How long batching is disabled after a response from an older keysigner that does not support it. */
@@ -31,8 +32,9 @@ interface Batch {
 }
 
 /**
- * @returns a function that requests one signature and resolves to its response. It throws NeighbourUnavailable within
- * the caller's timeout, or within twice that if an older keysigner is slow to reject a batch.
+ * Creates a function that requests one signature and resolves to the response.
+ * If no keysigner responds, the function throws NeighbourUnavailable within the timeout of `caller`. This can take
+ * twice as long if an older keysigner rejects the batch, because each request is then resent individually.
  * A request with `isTimed` bypasses batching and reports the time spent in the keysigner.
  */
 export function createSignatureCaller({

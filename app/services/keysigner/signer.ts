@@ -14,22 +14,22 @@ import type { SigningKeys } from './signing-keys.ts';
 export const RETRY_AFTER_SECONDS = 5;
 const TOKEN_ID_BYTES = 16;
 /**
- * How far in the future an account timestamp may be. This exceeds any clock skew. A certificate with a future timestamp
- * would lock the user out until that time.
+ * How far in the future an account timestamp may be. This exceeds any clock skew. Token servers store the newest
+ * timestamp that they see and reject older ones, so a future timestamp would lock the user out until that time.
  */
 const MAX_FUTURE_MS = 86_400_000;
 
 const hexId = (characters: number) => z.string().regex(new RegExp(`^[0-9a-f]{${characters}}$`));
 
-/** The domain comes from the keysigner's configuration, never from the request. */
+/** The request has no issuer domain, because that always comes from the keysigner's configuration. */
 const certificateRequest = z.strictObject({
   uid: hexId(32),
   email: z.string().min(3).max(255),
-  /** ms */
+  /** When the password was last set, in ms since the epoch. */
   generation: z.int().nonnegative(),
-  /** Seconds. */
+  /** When the session was created, in seconds since the epoch. */
   lastAuthAt: z.int().nonnegative(),
-  /** ms */
+  /** When the user's Sync encryption key last changed, in ms since the epoch. */
   keysChangedAt: z.int().nonnegative(),
   deviceId: hexId(32).nullable(),
   publicKey: clientPublicKey,
@@ -37,15 +37,15 @@ const certificateRequest = z.strictObject({
 });
 export type CertificateRequest = z.infer<typeof certificateRequest>;
 
-/** The issuer also comes from the keysigner's configuration. */
+/** The request has no issuer, because that always comes from the keysigner's configuration. */
 const accessTokenRequest = z.strictObject({
   uid: hexId(32),
   clientId: hexId(16),
   scope: z.string().min(1).max(1024),
   sessionStoredId: hexId(64),
-  /** ms */
+  /** When the password was last set, in ms since the epoch. */
   generation: z.int().nonnegative(),
-  /** ms */
+  /** When the user's Sync encryption key last changed, in ms since the epoch. */
   keysChangedAt: z.int().nonnegative(),
   lifeSeconds: z.int().min(1).max(ACCESS_TOKEN_SECONDS_MAX),
 });

@@ -37,7 +37,8 @@ export function toLogDocument({ frame, arrivedAt }: ArrivedFrame): LineDocument 
   const fields = readJsonLine(line);
   if (fields === undefined) return textToDocument(line, { origin, at, arrivedAt });
   const { id, time } = fields;
-  // Ignore ids in systemd journal entries: third-party programs write there, and their ids may not be globally unique.
+  // Use the line's own id only if the line comes from a log file (`at` is undefined). Third-party programs write to the
+  // systemd journal, and their ids may not be globally unique.
   const hasId = at === undefined && isUsableId(id);
   return buildDocument(
     { ...fields, ...origin },
@@ -53,6 +54,7 @@ function isUsableId(id: unknown): id is string {
 }
 
 interface LineSource {
+  /** The envelope's other fields, such as the instance (`machine`), file and offset. */
   readonly origin: LogObject;
   /** Timestamp of a systemd journal entry, in µs since the epoch. Undefined for a line from a log file. */
   readonly at: unknown;

@@ -10,12 +10,15 @@ import { readRouterCertificate, toTlsOptions, watchCertificate } from './identit
 import { createMemoryBudget, type MemoryBudget } from './memory-budget.ts';
 import { createFrameReader, type FrameReader, RelpError, responseTo, SERVER_CLOSE_FRAME } from './relp.ts';
 
-/** Allows each instance in a region one active and one abandoned connection. */
+/**
+ * The connection limit. It allows two per instance in a region: an active connection, and a dead one that has not timed
+ * out yet.
+ */
 const CONNECTIONS_MAX = 1024;
 const HANDSHAKE_TIMEOUT_MS = 10_000;
 /** Memory limit across all connections for partial frames, frames waiting for the queue, and unread responses. */
 const MAX_BUFFERED_BYTES = 2 ** 26;
-/** Shorter than the Network Load Balancer's idle timeout of 350 s. */
+/** The TCP keep-alive delay. It is below 350 s, after which the Network Load Balancer drops an idle connection. */
 const KEEP_ALIVE_MS = 120_000;
 const CERTIFICATE_RELOAD_MS = 300_000;
 const LOG_EVERY_MS = 60_000;
@@ -136,6 +139,7 @@ async function storeAndRespond(
   const frames = reader.read(bytes);
   budget.setBuffered(socket, reader.heldBytes());
   const lines = frames.filter(({ command }) => command === 'syslog').map(({ data }) => data);
+  // `pin` keeps the parsed frames counted toward the memory limit until they are stored.
   if (lines.length > 0) await budget.pin(allBytes - reader.heldBytes(), () => append(lines));
   if (socket.writable) socket.write(frames.map(responseTo).join(''));
   return { isClosing: frames.some(({ command }) => command === 'close') };

@@ -47,7 +47,8 @@ export function createFrameReader(): FrameReader {
       }
       const buffer = chunks.length === 1 ? bytes : Buffer.concat(chunks);
       const { frames, end, needed } = parseFrames(buffer);
-      // Copy the remainder. A view would keep the parsed frames in memory without counting them.
+      // Copy the remainder. A `subarray` view would keep the whole buffer in memory, although `heldBytes` counts only
+      // the remainder.
       const rest = Buffer.from(buffer.subarray(end));
       chunks = rest.length === 0 ? [] : [rest];
       heldBytes = rest.length;

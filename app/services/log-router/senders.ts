@@ -62,7 +62,7 @@ export async function startSenders({ config, environment, queue, log }: SendersO
   // An unexpected error in a sender crashes the process, and systemd restarts it.
   const running = [
     sendToSearch({ ...searchOptions, reader: search }),
-    // Lines that fail again are appended to the postponed queue again.
+    // A second OpenSearch sender reads the retry queue. Lines that fail again return to the end of that queue.
     sendToSearch({ ...searchOptions, reader: retryReader, pauseMs: POSTPONED_EVERY_MS }),
   ];
   if (archive !== undefined && bucket !== undefined) {

@@ -35,8 +35,8 @@ export function createFailureLog(log: Log, now: () => number): { report: ReportF
     lostLines = 0;
   };
   const report: ReportFailure = ({ reason, statusCode, request, error }) => {
-    // The reasons for unauthenticated requests are fixed strings, so a client cannot evade the limit by generating new
-    // keys.
+    // The reason is safe to use in the rate limit key. For unauthenticated requests it is a fixed string, so a client
+    // cannot vary it to evade the limit.
     if (limit.take(`${statusCode} ${request?.user?.uid ?? reason}`) > 0) {
       lostLines += 1;
       if (lostLines === 1) setTimeout(summarize, SUMMARY_AFTER_MS).unref();

@@ -9,7 +9,10 @@
 import { type StorageRefused, unavailable } from './errors.ts';
 import { INTERNAL_LIMITS } from './limits.ts';
 
-/** Requests up to this size are never evicted to free memory. Together they use at most half of the memory limit. */
+/**
+ * Requests up to this size are never evicted to free memory. Even the maximum number of such requests uses only half of
+ * the memory limit.
+ */
 const SMALL_REQUEST_BYTES = INTERNAL_LIMITS.bytes / INTERNAL_LIMITS.requests / 2;
 
 /** Tracks the resources of one admitted request. After `release` or an eviction, its methods have no effect. */
@@ -71,8 +74,9 @@ export function createAdmission(): Admit {
   };
   const evictOne = (resource: keyof Usage, candidates: readonly Entry[], reason: string) => {
     const highestUsage = Math.max(...candidates.map(({ user }) => user[resource]));
-    // Pick the oldest request among users with at least half of the highest usage. If size alone decided, stalled
-    // uploads could survive by staying one byte smaller than new uploads.
+    // A user counts as heavy with at least half of the highest usage. Evict the oldest request of any heavy user. If
+    // only the single heaviest user were considered, stalled uploads could survive by staying one byte smaller than new
+    // uploads.
     const oldest = candidates.find(({ user }) => 2 * user[resource] >= highestUsage);
     if (oldest === undefined) throw unavailable(reason);
     release(oldest);

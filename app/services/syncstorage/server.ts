@@ -21,11 +21,14 @@ import { registerUserRoutes } from './user-routes.ts';
 /** Without `Retry-After`, clients back off for up to 30 minutes after a 503. */
 const RETRY_AFTER_SECONDS = 10;
 /**
- * A 404 for one of these paths makes clients wipe their server data. These paths can miss the router only if a proxy
- * rewrites them, so a miss returns 503 instead.
+ * Paths for which a 404 makes clients wipe their server data. A request for such a path matches no route only if a
+ * proxy has rewritten the path. The service then responds with 503 instead of 404.
  */
 const WIPE_ON_404_PATHS = /\/(?:info\/collections|storage\/(?:meta\/global|crypto\/keys))\/?(?:\?|$)/;
-/** Allows a 2.5 MB upload over a slow connection. A client would retry a timed-out upload indefinitely. */
+/**
+ * The request timeout. It must allow a 2.5 MB upload over a slow connection, because the client would otherwise retry
+ * that upload forever.
+ */
 const REQUEST_TIMEOUT_MS = 120_000;
 const HEALTH_LOG_EVERY_MS = 10_000;
 /** Body limit for dbwriter calls. Uploads have a separate limit. */
@@ -83,9 +86,10 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
   });
   app.addHook('onSend', (request, reply, _payload, done) => {
     if (isCostlyToDrain(request)) reply.header('connection', 'close');
-    // Discarding an unread body also costs time and memory.
+    // Node reads and discards an unread body. That also costs time and memory, so throttle it.
     if (!request.raw.complete && 'content-length' in request.headers) paceBody(request.raw);
     if (!reply.hasHeader(TIMESTAMP)) {
+      // Never report a server time before the last-modified time. Both are compared in hundredths of a second.
       const lastModified = Math.round(100 * Number(reply.getHeader(LAST_MODIFIED) ?? 0));
       reply.header(TIMESTAMP, formatSyncTime(Math.max(toSyncTime(now()), lastModified)));
     }

@@ -42,7 +42,9 @@ export interface UserRouteOptions extends RouteOptions {
   /** This node's former URLs, followed by its current URL. */
   readonly addresses: readonly string[];
   readonly connections: Connections;
+  /** Triggers garbage collection if memory use has grown too much. */
   readonly boundGarbage: () => void;
+  /** Limits how fast a request's body is read. */
   readonly paceBody: (request: IncomingMessage) => void;
 }
 
@@ -123,8 +125,8 @@ function createRequestHandler({ authenticate, writer, connections, report, bound
     return { slot, ended };
   };
 
-  // Declared outside the request handler, because V8 allocates a new prototype and hidden class for every generator
-  // function.
+  // Declared here instead of once per request, because V8 allocates a new prototype and hidden class each time a
+  // generator function is created.
   function* userTask<Result>({ raw }: FastifyRequest, user: UserRequest, work: () => Steps<Result>): Steps<Result> {
     if (user.slot.isReleased() || raw.socket.destroyed) throw DISCONNECTED;
     // First finish any batch commit that a crash or a full disk interrupted.

@@ -20,7 +20,10 @@ const MIN_RELOAD_INTERVAL_MS = 1000;
  * longer accept such old secrets.
  */
 const STALE_MS = 60_000;
-/** Three bytes in hex, as in tokenlib. Taken from a UUID, because `randomUUID` uses cached entropy. */
+/**
+ * The length of a token's salt: three bytes in hex, as in Mozilla's tokenlib. The salt is cut from `randomUUID()`,
+ * which is fast because Node caches its entropy.
+ */
 const SALT_CHARACTERS = 6;
 
 interface MintedToken extends ServiceToken {

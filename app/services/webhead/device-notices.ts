@@ -43,8 +43,8 @@ export async function liveDevices(
 }
 
 /**
- * Returns the devices to notify, or an empty list if the read fails. Call this before a write that removes devices,
- * without awaiting it.
+ * Returns the devices to notify, or an empty list if the read fails. If a write will remove the devices, start this
+ * read before the write. Pass the promise to `notifyDevices`, so that the read does not delay the response.
  */
 export async function devicesToNotify(
   service: WebheadService,

@@ -68,8 +68,8 @@ export function sendError(
 }
 
 /**
- * Whether the route logs its own responses, as the API's POST routes do. Only routes from `defineRoute` set
- * `ignoresBody`.
+ * Whether the route logs its own responses, as the API's POST routes do. API routes are recognized by the `ignoresBody`
+ * option, which no other route sets.
  */
 function hasOwnLogLine({ method, routeOptions }: FastifyRequest): boolean {
   return method === 'POST' && routeOptions.config?.ignoresBody !== undefined;

@@ -128,8 +128,9 @@ function rejectionError(
       return serviceError('TOO_MANY_REQUESTS', { extras: { retryAfter: rejection.retryAfterSeconds } });
     case 'wrong-password':
     case 'password-moved': {
-      // The client salts with the email address, so a different spelling gives a different authPW. An older dbwriter
-      // sends no hint, so fall back to the stored spelling.
+      // The client salts the password with the email address as typed, so a different spelling makes a correct password
+      // fail. The dbwriter suggests a spelling to retry with. An older dbwriter does not, so fall back to the stored
+      // spelling.
       const storedSpelling = account.email === credentials.email ? null : account.email;
       const { spelling = storedSpelling } = rejection.outcome === 'wrong-password' ? rejection : {};
       return spelling === null
@@ -141,8 +142,8 @@ function rejectionError(
 
 interface NewPassword extends Pick<PasswordCredentials, 'authPW' | 'signal' | 'requester'> {
   /**
-   * The unverified account that a sign-up replaces. Its salt is reused, so that the dbwriter can tell whether the password is the same. That is
-   * safe because the keys of an unverified account are never released.
+   * The unverified account that a sign-up replaces. Its salt is reused, so that the dbwriter can detect whether the
+   * password is the same. Reuse is safe, because the keys of an unverified account are never sent to a client.
    */
   readonly replaced?: AccountRecord | undefined;
 }

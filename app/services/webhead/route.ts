@@ -180,8 +180,8 @@ function withEtag(responseBody: unknown, { request, reply }: { request: FastifyR
 }
 
 /**
- * Logs each POST. GETs are mostly polling and appear in the load balancer's log. Logs the route rather than the URL,
- * which may contain a secret code.
+ * Logs each POST. GETs are not logged here, because they are mostly polling and the load balancer logs them. The log
+ * has the route rather than the URL, which may contain a secret code.
  */
 function postRequestLogger(log: Log) {
   return (request: FastifyRequest, reply: FastifyReply, done: () => void) => {

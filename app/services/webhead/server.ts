@@ -98,8 +98,8 @@ function acceptForms(app: FastifyInstance): void {
 
 /**
  * Verifies the Hawk payload hash of every authenticated request that has both a hash and a body.
- * A missing hash is accepted, because old clients send none; routes that require one check it themselves. A hash without a body is also accepted:
- * fxa-js-client sends one with every request.
+ * A missing hash is accepted, because old clients send none. Routes that require a hash check it themselves.
+ * A hash without a body is also accepted, because fxa-js-client sends a hash with every request.
  */
 function verifyPayloadHashes(app: FastifyInstance): void {
   app.addHook('preHandler', ({ proof, rawBody: body, headers }, _reply, done) => {

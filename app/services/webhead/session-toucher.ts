@@ -9,8 +9,8 @@ import type { AccountRecord, SessionRecord } from '../../storage/records.ts';
 const MAX_CONCURRENT_WRITES = 32;
 const CACHE_SIZE = 10_000;
 /**
- * The minimum interval between writes that are needed only for the last Sync time. That time is normally saved together
- * with the access time.
+ * A session also stores when it was last used for Sync. That time is normally saved together with the access time, but
+ * a Sync request forces a write once the stored Sync time is this old.
  */
 const SYNC_AFTER_MS = 86_400_000;
 
@@ -28,7 +28,8 @@ interface SessionUse {
 }
 
 /**
- * @param afterMs the minimum interval between writes for a session. An account without a locale is updated immediately.
+ * @param afterMs the minimum interval between writes for a session. If the account has no locale, the first write is
+ * immediate, because it also stores the request's language as the locale.
  */
 export function createSessionToucher({
   writer,

@@ -90,8 +90,8 @@ export function createTokenAuthentication(options: TokenAuthenticationOptions): 
   };
 
   /**
-   * Creates a Hawk signature on behalf of a Bearer client, because dbwriters of every release accept Hawk. The token id
-   * decrypts the signing key.
+   * Signs the request with Hawk on behalf of a client that sent a Bearer token id, because Hawk is the format that
+   * dbwriters of every release accept. Signing is possible because the token id decrypts the stored Hawk key.
    */
   const signOnBehalf = ({ key, tokenId, method, url }: DecryptedToken): HawkProof => {
     const proof = toProof({ authorization: '', method, url });

@@ -54,8 +54,8 @@ export const keysQuery = z
   .transform((value) => value === 'true');
 
 /**
- * Declares unsupported fields that would change a request's meaning if ignored. They are rejected by name, so clients
- * fall back to the basic protocol.
+ * Declares fields of unsupported protocol features. Ignoring such a field would change the meaning of the request, so
+ * the request is rejected. The error names the field, which lets the client fall back to the basic protocol.
  */
 export const unsupported = <const Name extends string>(...names: readonly Name[]) =>
   Object.fromEntries(names.map((name) => [name, z.never().optional()])) as Record<Name, z.ZodOptional<z.ZodNever>>;

@@ -1,13 +1,14 @@
 /**
- * Looks up the account behind a token server user. Account events update only users who already have a record, so a
- * deletion or password change before the user's first sync can be detected only by this lookup.
+ * Looks up the account behind a token server user.
+ * Normally, an account deletion or password change reaches the token server as an event that updates the user's record.
+ * A user who has never synced has no record to update, so only this lookup can detect such a change.
  */
 
 import { parseAccountUser } from '../../../domain/assignments/account-users.ts';
 import type { AccountStore } from '../../../storage/ports.ts';
 
 export type AccountState =
-  /** A user of another issuer. Only that issuer's events revoke the user's credentials. */
+  /** The account belongs to another identity provider, so it cannot be looked up. */
   | { readonly state: 'foreign' }
   | { readonly state: 'deleted' }
   | { readonly state: 'live'; readonly generation: number };

@@ -65,19 +65,21 @@ async function assignOnce(
   const claims = { generation: BigInt(input.generation), keysChangedAt: BigInt(input.keysChangedAt), clientState };
   const result = decideUser(seen, claims, { newUsers });
   if (result.decision === 'refuse') return { outcome: 'refused', refusal: result.refusal };
-  // Check before writing, so that a revoked credential can neither use node capacity nor set the user's client state.
+  // Check the account before writing. Otherwise a revoked credential could take up space on a node, or change the
+  // stored hash of the user's encryption key (`clientState`).
   if (isRevoked(await options.lookUpAccount(email), claims)) return REVOKED;
   if (result.decision === 'assign') return assignUid(store, { user, pattern, seen, claims: result.user }, options);
   // Unreachable: a user without a record is always assigned or rejected above.
   if (seen === undefined) return undefined;
   if (result.decision === 'accept') return successOutcome(pattern, seen);
+  // The remaining decision is `raise`: store the newer timestamps in the user's existing record.
   const updateOutcome = await store.raiseUser(user, { seen, claims: result.user });
   return updateOutcome === 'raised' ? successOutcome(pattern, { ...seen, ...result.user }) : undefined;
 }
 
 /**
- * Whether an account deletion or password change has revoked the credential. Generation 0 means unknown, so it skips
- * the password check.
+ * Whether an account deletion or password change has revoked the credential. Every password change increases the
+ * account's generation. A credential with generation 0 has an unknown age, so only a deletion revokes it.
  */
 function isRevoked(account: AccountState, { generation }: UserClaims): boolean {
   if (account.state !== 'live') return account.state === 'deleted';
@@ -104,7 +106,8 @@ async function assignUid(
     await onReplaced();
     return successOutcome(pattern, assigned.user);
   }
-  // Check again: an account event delivered between the first check and the insert found no record to update.
+  // This is a new user, so check the account again. If the account was deleted or its password changed just before the
+  // insert, the resulting event found no user record and had no effect.
   const account = await lookUpAccount(user.email);
   if (!isRevoked(account, claims)) return successOutcome(pattern, assigned.user);
   if (account.state === 'live') await store.endOlderCredentials(user.email, { generation: account.generation });

@@ -1,8 +1,11 @@
 /**
- * A dbwriter background task that cleans up after a Sync user gets a new uid, so that new uids do not give an account
- * more disk space.
- * The store lists each replaced uid as a `LeftData` entry. For each entry, the sweeper has the built-in storage service
- * reject uploads to the uid and delete its data. One exception applies: while the account exists, the data of its most
+ * A dbwriter background task that deletes abandoned Sync data.
+ *
+ * Sync data is stored under a numeric uid. When a user gets a new uid (for example after a password reset), the data
+ * under the old uid stays on disk. Without cleanup, an account could use more disk space with each new uid.
+ *
+ * The store lists each old uid as a `LeftData` entry. For each entry, the sweeper calls the built-in storage service to
+ * block uploads to the uid and delete its data. One exception applies: while the account exists, the data of its most
  * recently replaced uid is retained until `picl-idp purge` runs.
  */
 
@@ -16,13 +19,13 @@ import type { AccountLookup } from './accounts.ts';
 const SWEEP_INTERVAL_MS = 5000;
 const PAGE_SIZE = 100;
 /**
- * Entries younger than this are re-read on every sweep. Entries are sorted by the start time of their write, so recent
- * entries can appear out of order.
+ * Entries younger than this are re-read on every sweep. Entries are sorted by the time at which their write started, so
+ * a slow write can insert an entry before entries that were already read.
  */
 const REORDER_WINDOW_MS = 60_000;
 /**
- * How long a command waits for its sweep. After that, the sweep continues in the background. The command's caller times
- * out after 1,700 ms.
+ * How long a command waits for its sweep, which then continues in the background. This must stay well below 1,700 ms,
+ * when the command's caller times out.
  */
 const SWEEP_WAIT_TIMEOUT_MS = 500;
 /**

@@ -29,9 +29,10 @@ export async function switchUser(
   // Reject data that is encrypted with an old key. The next sign-in would replace the data set, and the next purge
   // would delete it.
   if (hasOlderKeys(kept, account)) return { outcome: 'older-keys' };
-  // Password changes are not applied to kept data sets, so apply the account's current generation now.
+  // Password changes are not applied to kept data sets. Apply the latest change now, so that credentials from before
+  // that change cannot access the data.
   await store.endOlderCredentials(keptUserName, { generation: account.generation });
-  // Use the next unused set number as the temporary name, so that the data can still be found if the swap is
+  // The swap needs a temporary name. Use the next unused set number, so that the data can still be found if the swap is
   // interrupted.
   let freeSetNumber = set + 1;
   while ((await findUser(keptUser(email, freeSetNumber))) !== undefined) freeSetNumber += 1;

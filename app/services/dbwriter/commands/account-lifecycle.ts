@@ -93,9 +93,9 @@ export function createAccountLifecycle(
 
 /**
  * Creates an account for the email address. Returns undefined if another account owns the address.
- * The insert is a cross-region conditional write, so a local read is enough beforehand unless the address is
- * internationalized. If the insert fails, the owner is read from all regions. The owner may be a replaceable unverified
- * account that has not replicated to this region yet.
+ * 1. Look for an existing account. This read is local unless the address is internationalized.
+ * 2. Insert with a cross-region conditional write, which fails if the read missed an account.
+ * 3. After such a failure, read from all regions. If the missed account is unverified, try to replace it.
  */
 async function claimEmailAddress(context: CommandContext, input: CommandInput<'createAccount'>) {
   const { store, now } = context;
@@ -130,8 +130,8 @@ async function checkReplacement(
 ): Promise<'same-password' | 'contested' | 'blocked'> {
   const limitOutcome = await context.limits.countReplacement(email);
   if (limitOutcome === 'blocked') return 'blocked';
-  // This is the last replacement that the rate limit allows. The mailbox owner could not replace this account in turn,
-  // so treat it as contested.
+  // The rate limit blocks further replacements. If this sign-up is an attacker's, the mailbox owner cannot undo it by
+  // signing up again, so treat it as contested.
   if (limitOutcome === 'last') return 'contested';
   const sealed = await readAccountWithSecrets(context, replaced, request);
   if (sealed === undefined || isContested(sealed)) return 'contested';
@@ -161,7 +161,8 @@ function newAccount(
   const { email, password, preVerified, request } = input;
   const uid = newUid(random(UID_BYTES));
   const createdAt = now();
-  // Must exceed the replaced account's generation, even if that account was created on a host whose clock was ahead.
+  // The generation (the password's version) is normally the creation time. It must exceed the replaced account's
+  // generation, even if that account was created on a host whose clock was ahead.
   const generation = replaced === undefined ? createdAt : nextGeneration(createdAt, replaced.generation);
   const verifyHash = Buffer.from(password.verifyHash, 'hex');
   const secrets = { kA: random(KEY_BYTES), wrapWrapKb: random(KEY_BYTES), verifyHash };

@@ -32,8 +32,8 @@ type SealingDeps = { readonly keyring: SealingKeyring; readonly random: RandomBy
 type SecretsVersion = { readonly uid: Hex; readonly generation: number };
 
 /**
- * Encrypts an account's secrets, bound to its uid and generation. An old verifier copied back into the row fails to
- * decrypt.
+ * Encrypts an account's secrets. The ciphertext is bound to the uid and generation (the password's version), so the
+ * secrets of an old password fail to decrypt if they are copied back into the row.
  */
 export function encryptSecrets(
   { kA, wrapWrapKb, verifyHash }: AccountSecrets,
@@ -99,8 +99,8 @@ export function checkPassword(
   keyring: SealingKeyring,
 ): PasswordCheckResult {
   const { authSalt, verifierVersion } = account;
-  // A forced reset replaces the salt but leaves the old verifier in the encrypted secrets. Check for it explicitly,
-  // because a caller could send the placeholder salt with the old hash.
+  // When a password reset is forced, the salt is replaced by a placeholder but the old verifier stays in the encrypted
+  // secrets. Reject the placeholder explicitly. Otherwise a caller could pass by sending it with the old password hash.
   const mustReset = authSalt === FORCED_RESET_SALT;
   if (mustReset || password.authSalt !== authSalt || password.verifierVersion !== verifierVersion) {
     return { outcome: 'password-moved', authSalt, verifierVersion };
@@ -147,8 +147,8 @@ async function checkPasswordAcrossRegions(
   const { uid, email, request } = attempt;
   const localAccount = await store.sealedAccountByEmail(email, request);
   const localResult = await checkAgainstAccount(context, localAccount, attempt);
-  // These results need no cross-region read. The store has already checked other regions for a missing row, and an
-  // unlock replicates quickly.
+  // Three results need no cross-region read: a correct password, a missing account (the store has already checked the
+  // other regions) and a locked account (an unlock replicates quickly).
   if (localAccount === undefined || localResult.outcome === 'right' || localResult.outcome === 'locked')
     return localResult;
   // The local row may be stale, holding a previous password or a previous account.
@@ -163,6 +163,7 @@ async function checkPasswordAcrossRegions(
     });
   const globalResult = await checkAgainstAccount(context, account, attempt);
   if (account !== undefined && globalResult.outcome === 'wrong-password') {
+    // Clients salt the password with the email address as typed, so a retry with another spelling may succeed.
     const spelling = await spellingToTry(context, account, attempt);
     const failure = { clientAddress: request.clientAddress, email: account.email, hasSpellingHint: spelling !== null };
     const { lock } = await limits.recordFailure(failure);

@@ -1,6 +1,9 @@
 /**
  * Caps the number of credentials (sessions and refresh tokens) per account, so that the user can always list all of
- * them. At the cap, an old credential is evicted. A new credential is never rejected.
+ * them. At a cap, an old credential is evicted. A new credential is never rejected.
+ *
+ * A password sign-in creates a session, and that session can issue further credentials through OAuth grants. There are
+ * two caps: one on the credentials that descend from a single sign-in, and one on the whole account.
  */
 
 import { holderChain, holderOf } from '../../../domain/oauth/holders.ts';
@@ -61,6 +64,7 @@ export async function makeRoomForGrant(
     issued.filter((credential) => !isIssuer(credential)),
     clientId,
   ).slice(0, Math.max(0, issued.length + count - MAX_CREDENTIALS_PER_SIGN_IN));
+  // If the account would still exceed its cap, evict from other sign-ins too, up to `count` evictions in total.
   const excess = Math.min(count, live.length + count - CREDENTIALS_MAX) - sameSignInVictims.length;
   const otherVictims = accountEvictionOrder(live)
     .filter((credential) => !isFromSameSignIn(credential))

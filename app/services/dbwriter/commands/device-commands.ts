@@ -4,7 +4,7 @@ import type { AccountWriter } from '../../../storage/commands/table.ts';
 import type { CommandContext } from './context.ts';
 import { authenticateSession } from './proofs.ts';
 
-/** The maximum JSON size of the messages in one response. Callers accept up to 1 MiB. */
+/** The maximum JSON size of the messages in one response. It stays below the 1 MiB that the calling service accepts. */
 const MAX_RESPONSE_BYTES = 900_000;
 
 export function createDeviceCommands(
@@ -44,6 +44,7 @@ export function createDeviceCommands(
       const delivered = page.slice(0, countThatFit(page, MAX_RESPONSE_BYTES));
       const acknowledged = queued.filter(isAcknowledged);
       if (delivered.length > 0 || acknowledged.length > 0) {
+        // The store marks the `given` messages as delivered, and deletes the `seen` messages.
         const indices = (commands: typeof queued) => commands.map(({ index }) => index);
         await store.acknowledgeDeviceCommands(
           { uid, id },

@@ -29,8 +29,8 @@ export function createDevices(context: CommandContext): Pick<AccountWriter, 'put
 }
 
 /**
- * Removes a device and signs out its holder (the client that owns the device). If the caller has several devices and
- * removes another of them, the caller stays signed in.
+ * Removes a device and signs out its holder (the client that owns the device). There is one exception: if the caller
+ * owns the device but currently uses a different device, only the device is removed.
  */
 async function destroyDevice(context: CommandContext, caller: LiveToken<SessionRecord>, id: string) {
   const { token, account } = caller;

@@ -35,6 +35,8 @@ export async function findDeviceToInherit(
   // device.
   const oldest = (await store.devicesOf(account)).find(({ session }) => holderOf(session) === holderOf(auth.token));
   if (oldest === undefined) return undefined;
+  // Inherit the device if it is on a refresh token (which has a client id), or on a session that itself inherited
+  // it.
   return oldest.session.clientId !== null || oldest.session.origin === PASSWORD_CHANGE ? oldest.device : undefined;
 }
 

@@ -74,7 +74,8 @@ export async function issueRefreshToken(
   { request, token: presetToken, ...client }: NewRefreshTokenOptions,
 ): Promise<{ readonly token: Hex; readonly storedId: Hex }> {
   const { token, tokenId } = generateToken(context, 'refreshToken', presetToken);
-  // Older releases read a refresh token row as a session, so give it a random Hawk key that is never disclosed.
+  // Older releases mistake a refresh token's row for a session. Store a random Hawk key that no client knows, so that
+  // the token cannot sign requests as a session there.
   const sealedHawkKey = sealHawkKey(context.random(TOKEN_BYTES), tokenId);
   const holder = { storedId: storedTokenId(tokenId), sealedHawkKey, createdAt: context.now(), ...client };
   await storeCredential(context, account, { holder, request, events: [] });

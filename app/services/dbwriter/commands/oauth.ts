@@ -103,8 +103,8 @@ async function redeemCode(
   const grant = parseStoredGrant(lookup.token.payload);
   const rejection = checkRedemption(grant, redeemer);
   if (lookup.token.deadAt !== null) {
-    // Reusing a code revokes its tokens, but only with the correct verifier. A code found in browser history must not
-    // be enough to sign a client out.
+    // The code was already used, so it may have been stolen. Revoke the tokens that were issued for it, but only if the
+    // PKCE verifier is correct. Otherwise a code found in browser history would be enough to sign a client out.
     if (rejection === undefined) await revokeIssuedForCode(context, lookup.token, origin);
     return { outcome: 'unknown-code' };
   }
@@ -141,6 +141,10 @@ interface CodeRedemption {
   readonly issuer: SessionRecord;
   /** The refresh token to issue, or undefined for a random one. */
   readonly token: string | undefined;
+  /**
+   * Fields for both new credentials. `origin` is the code's stored id, and `lineage` lists the clients that the
+   * credentials descend from.
+   */
   readonly shared: { readonly request: RequestContext; readonly origin: string; readonly lineage: string };
 }
 

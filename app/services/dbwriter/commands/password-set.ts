@@ -77,14 +77,19 @@ type PasswordSetInput = Omit<CommandInput<'resetAccount'>, 'proof'>;
 interface PasswordUpdate {
   readonly kind: 'passwordChange' | 'reset';
   readonly input: PasswordSetInput;
+  /**
+   * The user's Sync key (kB), encrypted by the client and again by the server. A reset uses random bytes, which
+   * creates a new key.
+   */
   readonly wrapWrapKb: Buffer;
   /** The device that the new session inherits. */
   readonly device?: DeviceRecord | undefined;
 }
 
 /**
- * Sets the password with one write, conditional on the account still having the token's generation. A token therefore
- * sets at most one password under concurrent use, and stays usable if the dbwriter crashes before the write.
+ * Sets the password and increases the account's generation (the password's version) in one conditional write. The write
+ * succeeds only if the account still has the generation under which the token was issued. A token therefore sets at
+ * most one password, even under concurrent use, and stays usable if the dbwriter crashes before the write.
  * @returns the updated account and the command's outcome (`ended`), or undefined if the token is no longer valid.
  */
 async function setPassword(
@@ -97,7 +102,8 @@ async function setPassword(
   rejectWeakVerifier(context, password);
   const previous = await readAccountWithSecrets(context, tokenAccount, input.request);
   if (previous === undefined || previous.generation !== token.generation) return undefined;
-  // A reused salt would reveal the XOR of two wrapped keys.
+  // The user's key is encrypted by XOR with a pad that is derived from the password and salt. A reused salt could
+  // repeat the pad, which would reveal the XOR of the old and new key.
   if (previous.authSalt === password.authSalt)
     throw new CommandRefused('password.authSalt: must differ from the one before');
   const generation = nextGeneration(now(), previous.generation);

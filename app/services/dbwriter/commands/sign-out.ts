@@ -26,8 +26,9 @@ type RevokeDeps = Pick<CommandContext, 'store' | 'now'>;
 
 /**
  * Signs out the holder of `target` and all of that holder's descendants. A caller that is one of the descendants stays
- * signed in. This works even if `target` is already revoked, because an attacker could discard a session just before
- * the user signs it out.
+ * signed in.
+ * The descendants are signed out even if `target` is already revoked. Otherwise an attacker could issue tokens from a
+ * stolen session, and protect them by revoking that session first.
  */
 export async function signOut(
   context: RevokeDeps,
@@ -90,7 +91,8 @@ export async function signOutOthers(
     groupAttachedClients([caller, ...credentials.filter((credential) => !isCaller(credential))])
       .filter((entry) => !entry.some(isCaller))
       .flat()
-      // Spare the session that a concurrent password change created. That change has already revoked the caller.
+      // Skip credentials with a newer generation (password version) than the caller's. They come from a concurrent
+      // password change, which has already revoked the caller.
       .filter(({ generation }) => generation <= caller.generation);
   await revokeUntilNoneMatch(context, account, selectOtherClients);
   // On Cassandra, sessions from older releases are missing from the per-account session list. They can be found only

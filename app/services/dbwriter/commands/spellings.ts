@@ -40,8 +40,8 @@ export async function rememberSpelling(
   const { email, generation } = account;
   const [likeliest, ...others] = likelySpellings(account);
   if (spelling !== likeliest || others.length > 0)
-    // Not awaited, because during a partition between regions this would use the whole request timeout. The next
-    // sign-in retries.
+    // Do not await this write: during a partition between regions, it would use the whole request timeout. If the write
+    // fails, the next sign-in repeats it.
     store.rememberSpelling(account, { generation, spelling }).catch((error: unknown) => {
       if (!(error instanceof StoreUnavailable)) log.error({ err: error }, 'failed to store the email spelling');
     });
@@ -66,7 +66,8 @@ export async function spellingToTry(
   const spelling = candidates.find((candidate) => candidate !== typed);
   if (typed === undefined || spelling === undefined) return null;
   const { clientAddress } = attempt.request;
-  // With two candidate spellings, a client that follows every hint would otherwise alternate forever.
+  // Send no further hint if this attempt already followed a hint. Otherwise a client with a wrong password would
+  // alternate between two spellings forever.
   if (candidates.includes(typed) && (await limits.takeSpellingHint({ clientAddress, spelling: typed }))) return null;
   await limits.recordSpellingHint({ clientAddress, spelling });
   return spelling;

@@ -1,7 +1,7 @@
 /**
- * Copies the region's account events to the journal, a log outside Cassandra that keeps a restore from undoing
- * deletions and password changes. Journaling has its own cursor in the event feed, so it never blocks other consumers
- * or waits for them.
+ * Copies the region's account events to the journal, a log outside Cassandra. A restore replays the journal, so that
+ * account deletions and password changes since the backup are not undone.
+ * Journaling has its own cursor in the event feed, so it never blocks other consumers or waits for them.
  */
 
 import { toJournalEntries } from '../../../storage/journal/entries.ts';

@@ -54,8 +54,9 @@ export interface LimitsOptions extends CountersOptions {
 }
 
 /**
- * A block on an IP address (`address`), an email address, or the pair. Callers cache `address` and `email` blocks until
- * they expire, so a block that can be lifted early must use `address-and-email`.
+ * A block on an IP address (`address`), an email address, or the pair. Calling services cache `address` and `email`
+ * blocks until the blocks expire, but never cache `address-and-email` blocks. Any block that can be lifted early
+ * therefore uses that scope.
  */
 interface Block {
   readonly scope: 'address' | 'email' | 'address-and-email';
@@ -99,6 +100,8 @@ export function createLimits(options: LimitsOptions): Limits {
 
   /** Returns the counter that limits this action on an existing account, or undefined if no such limit applies. */
   const accountLimit = async (action: LimitedRequest['action'], email: string): Promise<LimitRecord | undefined> => {
+    // Three limits exist: on changes to an unverified account, on emails to the account, and on sign-ups that
+    // replace an unverified account.
     const mailKind = MAIL_KIND_BY_ACTION[action];
     if (mailKind === undefined && !UNVERIFIED_CHANGE_ACTIONS.has(action)) return undefined;
     const account = await findAccountByAddress(store, email, 'unconfirmed');
@@ -147,7 +150,8 @@ export function createLimits(options: LimitsOptions): Limits {
       if (allowance === undefined) return undefined;
       const release = async (result: { wasSent: boolean }) => {
         await allowance.release(result);
-        // An unsent email frees its slot, so a separate counter limits requests whose emails fail.
+        // An email that could not be sent frees its slot, so the slots do not limit failing emails. Count those
+        // separately.
         if (!result.wasSent) await hit(keyOf('mail-unsent', normalizeEmail(mail.to)), MANUAL_ACTION_RULE);
       };
       return { release };

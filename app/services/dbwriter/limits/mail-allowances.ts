@@ -1,13 +1,13 @@
 /**
  * Limits each kind of email to three per recipient in 15 minutes.
  *
- * Each recipient and kind has three slots, called allowances. An email takes a slot before it is sent and holds the
- * slot for 15 minutes afterwards. A failed send releases the slot. If no slot is free, the email stays queued. API
- * requests only check for a free slot, so a request that sends nothing does not use the recipient's quota.
+ * Each recipient and kind has three slots (`MailAllowance`). An email takes a slot before it is sent and holds the slot
+ * for 15 minutes afterwards. A failed send releases the slot. If no slot is free, the email stays queued. API requests
+ * only check for a free slot, so a request that sends nothing does not use the recipient's quota.
  *
- * An attacker can invalidate emailed links by replacing an unverified account or changing its password. Both actions
- * change the account's generation, so the first slot is keyed by generation. At least one email with a valid link can
- * therefore always be sent.
+ * An attacker could use up the slots and then invalidate the emailed links, by replacing an unverified account or
+ * changing its password. Both actions increase the account's generation number. The key of the first slot includes that
+ * number, so each such action also provides a free slot for an email with a valid link.
  */
 
 import { normalizeEmail } from '../../../domain/accounts/email-address.ts';

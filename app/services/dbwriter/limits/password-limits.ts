@@ -44,7 +44,10 @@ export interface PasswordLimits {
   recordFailure(failure: Guess & { hasSpellingHint?: boolean }): Promise<{ lock: boolean }>;
   /** Undoes one counted failure. */
   forgiveFailure(failure: Guess): Promise<void>;
-  /** Counts a password change. Call it only for a correct password, so that attackers cannot block changes. @returns the seconds to wait, or 0 */
+  /**
+   * Counts a password change. Call it only for a correct password, so that attackers cannot block changes.
+   * @returns the seconds to wait, or 0
+   */
   countPasswordChange(email: string): Promise<number>;
   /** Temporarily records that a client was sent a spelling hint. */
   recordSpellingHint(hint: SpellingHint): Promise<void>;
@@ -93,6 +96,8 @@ export function createPasswordLimits(options: PasswordLimitsOptions): PasswordLi
       pairKey: keyOf('bad-login', clientAddress, normalized),
       accountKey: keyOf('failures', normalized),
       siteKeys: site === undefined ? [] : [keyOf('site-failures', site)],
+      // The keys of two flags that `recordRecovery` sets: one for the account, and one for the client that
+      // recovered it.
       recoveredAccount: keyOf('recovered', normalized),
       recoveredBy: keyOf('recovered-by', clientAddress, normalized),
     };

@@ -137,8 +137,8 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
     return 'left';
   };
   /**
-   * Acquires an allowance, or returns undefined if the email must wait. Fails closed when the store is unavailable,
-   * because a request flood may be the cause.
+   * Reserves a slot in the recipient's rate limit, or returns undefined if the email must wait. The email also waits if
+   * the store is unavailable, because a flood of email requests may be what overloaded the store.
    */
   const acquireAllowance = async (mail: Mail, generation: number): Promise<MailAllowance | undefined> => {
     if (!RATE_LIMITED_KINDS.includes(mail.kind)) return { release: async () => undefined };

@@ -64,6 +64,7 @@ export function startMailRetries({
   everyMs = POLL_INTERVAL_MS,
 }: MailRetryOptions): () => Promise<void> {
   const holder = randomUUID();
+  // Acquires or renews the lease. The cursor is stored with the lease, and is the last minute that was processed.
   const acquireLease = (cursor?: number) =>
     store.takeFeed(LEASE_NAME, { holder, now: now(), heldUntil: now() + LEASE_MS, cursor: cursor?.toString() });
 
@@ -84,7 +85,7 @@ export function startMailRetries({
       const mails = await store.waitingMails(minute, { after, limit: BATCH_SIZE });
       if (mails.length === 0) return;
       const outcomes = await Promise.all(mails.map((mail) => queue.tryAgain(mail)));
-      // A sent (`left`) or individually failed email resets the count of server failures.
+      // The mail server is up if an email was sent (`left`), or failed for a reason specific to that email (`failed`).
       const isServerUp = outcomes.includes('left') || outcomes.includes('failed');
       round.away = isServerUp ? 0 : round.away + outcomes.filter((outcome) => outcome === 'away').length;
       await renewLease(round.signal);

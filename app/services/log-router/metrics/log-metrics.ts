@@ -35,7 +35,7 @@ interface LogMetric {
   readonly byNode?: boolean;
   /**
    * If true, the metric has no timestamp and CloudWatch uses the arrival time. Lines that report data loss can be hours
-   * late, and an alarm evaluates only recent periods.
+   * late. With their original timestamp they would never trigger an alarm, because alarms evaluate only recent periods.
    * @default false: the metric has the line's timestamp
    */
   readonly omitTimestamp?: boolean;

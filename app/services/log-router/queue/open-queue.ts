@@ -41,7 +41,8 @@ export async function openQueue({ folder, bytesMax, spaceTimeoutMs, now, log }: 
   const files = await findFiles(folder);
   const lastFile = files.at(-1);
   const notifier = createNotifier();
-  // After a power loss, a reader's position may be past the surviving data. Positions must never be reused.
+  // A position is a byte offset in the queue. After a power loss, a reader's saved position may be past the surviving
+  // data. Continue writing from that position, or the reader would skip the new data.
   const position = Math.max(
     lastFile === undefined ? 0 : lastFile.start + lastFile.bytes,
     await furthestPosition(folder),

@@ -1,6 +1,11 @@
 /**
- * Delivers log lines to OpenSearch with unlimited retries. To keep a failing line from blocking the others, the line is
- * either postponed (moved to a retry queue) or written to the dead-letter file.
+ * Delivers log lines to OpenSearch.
+ *
+ * While OpenSearch stores nothing, it is assumed to be down and lines are retried without limit. If a line keeps
+ * failing while other lines are stored, the line is set aside so that it does not block the queue:
+ * - After temporary errors, such as a write-blocked index, the line is postponed (moved to a retry queue).
+ * - After errors of unknown cause, the line is treated as invalid and written to the dead-letter file.
+ * A line that OpenSearch reports as invalid goes to the dead-letter file immediately.
  */
 
 import { setTimeout as wait } from 'node:timers/promises';
@@ -19,7 +24,10 @@ const MAX_ATTEMPTS = 5;
  * every bulk request.
  */
 const POSTPONING_MS = 60_000;
-/** If this many lines are rejected individually and none is stored, OpenSearch is the cause and bisection stops. */
+/**
+ * A rejected batch is split in halves to find the offending line. Once this many single lines have been rejected and
+ * none was stored, the problem is in OpenSearch and splitting stops.
+ */
 const MAX_SINGLE_REJECTIONS = 8;
 const LOG_EVERY_MS = 60_000;
 
@@ -107,7 +115,11 @@ export function createDelivery({ client, refused, postpone, log }: DeliveryOptio
     }
   };
 
-  /** Postpones or rejects failing lines, but only while OpenSearch stores other lines. @returns the lines to retry */
+  /**
+   * Postpones or dead-letters failing lines. Does nothing unless OpenSearch has stored a line since this delivery
+   * started.
+   * @returns the lines to retry
+   */
   const setAsideFailing = async (
     lines: readonly LineResult[],
     { isLastTry, areLinesInvalid, since }: { isLastTry: boolean; areLinesInvalid: boolean; since: number },

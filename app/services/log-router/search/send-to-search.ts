@@ -10,7 +10,10 @@ import type { Deliver } from './deliver.ts';
 
 /** Frame bytes per bulk request. The resulting documents are about the same size. */
 const BULK_BYTES = 2 ** 20;
-/** Concurrent bulk requests. The cross-region round trip takes longer than indexing one batch. */
+/**
+ * The number of concurrent bulk requests. Several are needed to keep OpenSearch busy, because a cross-region round trip
+ * takes longer than indexing one batch.
+ */
 export const MAX_CONCURRENT_BULKS = 4;
 /** Delay after the reader has caught up, so that lines accumulate into fewer, larger requests. */
 const LINGER_MS = 250;
@@ -45,6 +48,7 @@ export async function sendToSearch(options: SearchSenderOptions): Promise<void> 
     const lines = frames.map((frame) => toIndexableLine(frame, timeRange)).filter((line) => line !== undefined);
     const sent = deliver(lines, signal).then(async () => {
       bulk.isDone = true;
+      // Remove the finished requests at the head of the list. The position of the last of them is committed below.
       const firstPending = bulks.findIndex(({ isDone }) => !isDone);
       const [last] = bulks.splice(0, firstPending === -1 ? bulks.length : firstPending).slice(-1);
       // Collapse consecutive finished requests into the last of them, so that the list stays short.

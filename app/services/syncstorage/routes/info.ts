@@ -11,7 +11,7 @@ import type { StorageServerOptions, UserRequest, UserRoutes } from './routes.ts'
 const KIB = 1024;
 /** Size of the `/info/collections` cache. An entry takes about 500 bytes unless the user has many collections. */
 const CACHE_LIMITS = { max: 5000, maxSize: 2_500_000 };
-/** The last-modified time of the limits. It is constant, because clients compare it as text. */
+/** The last-modified time that `/info/configuration` reports. It is constant, because clients compare it as text. */
 const NEVER_MODIFIED = 0;
 
 export function infoRoutes({ reader, quotaBytes }: StorageServerOptions): UserRoutes {

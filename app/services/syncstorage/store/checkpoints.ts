@@ -29,9 +29,9 @@ const RETRY_MS = 10_000;
 
 /**
  * The worker thread's code. It is inlined as a string so that the release needs no extra bundle.
- * A passive checkpoint blocks neither readers nor the writer. The worker calls fsync itself, because SQLite skips the
- * fsync if commits arrive during the checkpoint. The next checkpoint on the event loop would then have to flush all
- * copied pages.
+ * The worker runs passive checkpoints, which block neither readers nor the writer. It also calls fsync, because SQLite
+ * skips the fsync if commits arrive during the checkpoint. Without that call, the next checkpoint on the event loop
+ * would have to flush all copied pages.
  */
 const THREAD_SOURCE = `
   const { workerData } = process.getBuiltinModule('node:worker_threads');

@@ -11,7 +11,7 @@ import { checkpointIfSmall } from './checkpoints.ts';
 import { prepareCommitStep } from './commits.ts';
 import { inTransaction, rowsForOneStep, STEP_RECORDS, type Steps } from './steps.ts';
 
-/** Pages to release per incremental vacuum. SQLite searches its freelist for each page. */
+/** Pages to release per incremental vacuum. The number is small, because SQLite searches its freelist for each page. */
 const VACUUM_PAGES_PER_STEP = 64;
 /**
  * The maximum number of pages (2 MiB) to release between checkpoints. A checkpoint truncates all released pages, and
@@ -74,8 +74,9 @@ export function createCleaner(database: DatabaseSync, now: () => number): Cleane
   const selectDeletedCollection = database.prepare('SELECT number FROM deletedCollections LIMIT 1');
   const selectUserDeletedCollection = database.prepare('SELECT number FROM deletedCollections WHERE uid = ? LIMIT 1');
   const deleteCollectionRow = database.prepare('DELETE FROM deletedCollections WHERE number = ?');
-  // The expiry cutoff is the current time, or the commit time of the oldest batch that is not yet applied. That batch
-  // may extend the TTL of a record that has expired since the commit.
+  // Records that expired before this cutoff can be deleted. The cutoff is normally the current time. If a batch upload
+  // is committed but not yet applied, the cutoff is its commit time, because the batch may extend the TTL of a record
+  // that has expired since then.
   const selectExpiryCutoff = database.prepare(
     "SELECT min(?1, ifnull(min(committedAt), ?1)) AS time FROM batches WHERE state = 'committed'",
   );

@@ -14,8 +14,9 @@ import { inTransaction, rowsForOneStep, STEP_RECORDS } from './steps.ts';
 export const DELETION_TTL = -1;
 
 /**
- * An expired record counts as absent, so a partial update must not revive its other fields. Like reads, this check uses
- * the wall clock (parameter ?1) rather than the write's timestamp, which can be later if the clock was set back.
+ * SQL condition for an expired record. Such a record counts as absent, so a partial update must not revive its other
+ * fields. The condition uses the wall clock (parameter ?1), as reads do. It does not use the write's timestamp, which
+ * is ahead of the wall clock after the clock is set back.
  */
 const IS_EXPIRED = 'coalesce(records.expires <= ?1, 0)';
 const keepIfOmitted = (field: string) =>

@@ -6,7 +6,7 @@ import { inTransaction } from './steps.ts';
 
 export { inTransaction };
 
-/** Other processes hold a lock for at most one backup step. */
+/** How long to wait for a database lock. Other processes hold the lock for at most one step of a backup. */
 const BUSY_TIMEOUT_MS = 5000;
 const CACHE_KIB = 8192;
 /** The write-ahead log is truncated to this size after a burst. */
@@ -90,8 +90,8 @@ export class RecordsRefused extends Error {
 
 /**
  * Opens or creates the database.
- * @param finishesCommits whether to finish batches that a crash or snapshot left partially applied. The service does
- * that per user instead, so that it can start on a full disk.
+ * @param finishesCommits whether to finish batch uploads that a crash or snapshot left partially applied. Finishing
+ * needs disk space, so the service passes false in order to start on a full disk. It finishes each user's batch later.
  * @throws RecordsRefused, or a SQLite error
  */
 export function openRecords(file: string, { finishesCommits = true } = {}): DatabaseSync {

@@ -84,9 +84,10 @@ export function preparePageReader(
   };
 
   /**
-   * Scans the index entries after the cursor with two queries: first the ties on the cursor's sort value, then all
-   * later sort values. A single query would need a row-value comparison or two bounds on the same side. SQLite may then
-   * seek to the looser bound and scan from there.
+   * Scans the index entries after the cursor with two queries. The first returns the remaining entries that have the
+   * cursor's sort value, and the second returns all later sort values.
+   * A single query would have two start conditions, the cursor and the time filter. SQLite might seek to the earlier of
+   * the two, and then rescan the entries of previous pages.
    */
   function* scanIndex(collection: number, selection: Selection): Generator<IndexEntry> {
     const { ids, newer = LOWEST, older = HIGHEST, order, after } = selection;

@@ -30,7 +30,7 @@ export interface StorageReader {
    * Counts unexpired records incrementally. A large collection yields several partial counts, which the caller sums.
    */
   counts(uid: number): Iterable<readonly [name: string, count: number]>;
-  /** Payload bytes per collection, including records that expired within the last minute. */
+  /** Payload bytes per collection. Expired records count until the cleanup that runs every minute deletes them. */
   usage(uid: number): ReadonlyMap<string, number>;
   /** The user's disk usage in bytes, including open batches. */
   storedBytes(uid: number): number;
@@ -45,7 +45,7 @@ const IS_LIVE = '(expires IS NULL OR expires > ?)';
 /** @param now hundredths of a second since the epoch */
 export function createStorageReader(database: DatabaseSync, now: () => number): StorageReader {
   const selectUserModified = database.prepare('SELECT modified FROM users WHERE uid = ?');
-  // Every sync starts with this query, and an array costs half as much as an object.
+  // Return rows as arrays, which cost half as much as objects. This matters because every sync starts with this query.
   selectUserModified.setReturnArrays(true);
   const selectCollections = database.prepare('SELECT name, modified FROM collections WHERE uid = ? ORDER BY name');
   const selectCollection = database.prepare('SELECT number, modified FROM collections WHERE uid = ? AND name = ?');

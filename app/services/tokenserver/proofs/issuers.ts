@@ -1,4 +1,7 @@
-/** BrowserID issuer trust and key discovery. Support documents are cached, and concurrent requests share one fetch. */
+/**
+ * Decides which BrowserID issuers are trusted, and fetches their public keys. An issuer publishes its keys in a
+ * "support document" at `/.well-known/browserid`. Documents are cached, and concurrent requests share one fetch.
+ */
 
 import { LRUCache } from 'lru-cache';
 import { type Dispatcher, request } from 'undici';

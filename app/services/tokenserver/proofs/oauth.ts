@@ -16,8 +16,8 @@ const VERIFY_TIMEOUT_MS = 5000;
 /** Limits concurrent remote verifications, because an attacker can send any number of made-up tokens. */
 const MAX_CONCURRENT_VERIFICATIONS = 64;
 /**
- * How far in the future the X-KeyID timestamp may be. This exceeds any client clock skew. Storing a future timestamp
- * would lock out the user's other clients until that time.
+ * How far in the future the key creation time in the X-KeyID header may be. This exceeds any client clock skew. The
+ * server stores the newest time and rejects older ones, so a future time would lock out the user's other clients.
  */
 const MAX_KEY_FUTURE_MS = 86_400_000;
 const CACHE_SIZE = 10_000;
@@ -27,8 +27,9 @@ const USER = /^[\w-]{1,64}$/;
 interface OAuthOptions {
   readonly url: string;
   /**
-   * The expected issuer, if the server issues only JWTs. Setting it disables remote verification, so that a flood of
-   * made-up tokens cannot get this service blocked by our own firewall. If undefined, tokens may have any format.
+   * The expected issuer, if the OAuth server issues only JWTs. If undefined, tokens may have any format.
+   * Setting this disables remote verification. Otherwise each made-up token would cause a call to the OAuth server, and
+   * a flood of such calls could make that server's firewall block this service.
    */
   readonly issuer?: string | undefined;
   /** The host part of user names (`UID@HOST`), the same as in BrowserID assertions. */

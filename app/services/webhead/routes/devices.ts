@@ -71,7 +71,7 @@ function putDevice(service: WebheadService): Route {
   });
 }
 
-/** Mobile clients send null to clear a field. */
+/** The schema of a device's fields. Some fields are nullable, because mobile clients send null to clear them. */
 function deviceSchema(development: boolean) {
   const fields = deviceFields(development);
   const { name, type, availableCommands } = fields;
@@ -101,7 +101,10 @@ function applyDefaults(
   };
 }
 
-/** A browser that uses a refresh token never sends a device id, so use the token's device. */
+/**
+ * Returns the device id of a refresh token, or undefined for a session (which has no client id). Browsers that use a
+ * refresh token never send the device id themselves.
+ */
 function refreshTokenDeviceId({ clientId, deviceId }: SessionRecord): string | undefined {
   return clientId === null || deviceId === null ? undefined : deviceId;
 }
@@ -113,7 +116,10 @@ function checkDevice({ id, ...fields }: Parameters<typeof toDeviceDescription>[0
   if (!arePushKeysPaired(fields)) throw missingParameter('pushAuthKey');
 }
 
-/** Browsers that use a refresh token need the complete device in the response, not only the fields that they sent. */
+/**
+ * Returns the complete device if the caller uses a refresh token, because such browsers need all fields in the
+ * response. Returns no fields for a session.
+ */
 async function readFullDevice(
   service: WebheadService,
   { token, account }: LiveToken<SessionRecord>,
@@ -158,6 +164,7 @@ function listDevices(service: WebheadService): Route {
 /** Mobile clients reject a device without these fields. Push endpoint expiry is not tracked. */
 const DEVICE_DEFAULTS = { availableCommands: {}, pushEndpointExpired: false };
 
+/** Converts a stored device to the API format. */
 function deviceResponse({ id, name, type, pushCallback, pushPublicKey, pushAuthKey, availableCommands }: DeviceRecord) {
   return {
     ...DEVICE_DEFAULTS,

@@ -92,8 +92,8 @@ export function oauthTokenRoute(service: WebheadService, path: string): Route {
         case 'refresh_token':
           return refresh(service, { body, context });
         case 'fxa-credentials':
-          // Require the payload hash, so that under strict Hawk a captured access token request cannot be replayed for
-          // a long-lived token.
+          // `offline` issues a long-lived refresh token, so the Hawk signature must cover the body. Otherwise, even in
+          // strict Hawk mode, an attacker could capture an `online` request and change its body to `offline`.
           if (auth !== undefined && body.access_type === 'offline') checkPayload();
           return grantToSession(service, { body, live: auth, proof, context });
       }
@@ -134,13 +134,16 @@ async function redeemCode(service: WebheadService, { body, session, context }: R
       sessionStoredId,
       lifeSeconds: body.ttl,
     });
-  // An access token contains the id of its parent credential. The refresh token is derived from this seed, so its
-  // id is known in advance.
+  // The access token must contain the id of the refresh token, which does not exist yet. The dbwriter derives the
+  // refresh token from this seed, so the id can be predicted. Without a refresh token, the authorizing session's id is
+  // used.
   const seed = random(TOKEN_BYTES).toString('hex');
   const predictedId = grant.isOffline
     ? storedBearerId('refreshToken', deriveRefreshToken({ code, seed }))
     : grant.sessionStoredId;
   const signed = await sign(predictedId);
+  // True if a browser redeems a code that its own session authorized. The new tokens then belong to that same
+  // client.
   const holdsSession = session?.storedId === grant.sessionStoredId && clients.get(grant.clientId)?.isBrowser === true;
   const owner = session === undefined ? {} : { uid: session.uid };
   const redeemed = await writer.redeemAuthorizationCode({

@@ -157,8 +157,8 @@ function resetAccount(service: WebheadService): Route {
 }
 
 /**
- * Rejects an email address that is not the account's. The client salts the password with the address, so the user could
- * never sign in with that password.
+ * Rejects an email address that is not the account's. The client salts the new password with this address, so a wrong
+ * address would set a password that never works at sign-in.
  */
 function requireAccountEmail(account: { readonly email: string }, typedEmail: string | undefined): void {
   if (typedEmail !== undefined && normalizeEmail(typedEmail) !== normalizeEmail(account.email))

@@ -35,7 +35,10 @@ export interface Stretcher {
   close(): Promise<void>;
 }
 
-/** Added to the queue timeout. A hash takes under a second even under load, and clients wait 30 s for a response. */
+/**
+ * The time allowed for hashing, in addition to the time in the queue. A hash takes under a second even under load. The
+ * total must fit in the 30 s that clients wait for a response.
+ */
 const HASH_TIMEOUT_MS = 5_000;
 
 interface StretchedKeys {

@@ -18,14 +18,16 @@ interface Authorization extends AuthorizationParameters {
 /** Reads the authorization request from the query. @returns undefined if the page was not opened for an OAuth flow */
 export function requestedAuthorization(query: URLSearchParams): Authorization | undefined {
   const parameters: object = Object.fromEntries(query);
-  // Without a PKCE challenge, a third-party request still counts, so that the server rejects it with a clear error.
-  // Firefox (which sends `context`) can start its flow later instead.
+  // Only Firefox sends `context`. If Firefox sends no PKCE challenge, it can start its OAuth flow later, so there is no
+  // request yet. Any other client's request is passed on even without a challenge, so that the server rejects it with a
+  // clear error.
   const isRequested = 'client_id' in parameters && ('code_challenge' in parameters || !('context' in parameters));
   return isRequested ? (parameters as Authorization) : undefined;
 }
 
 interface FirefoxSignIn {
   readonly firefox: Firefox;
+  /** The session that the sign-in created. */
   readonly opened: NewSession;
   readonly engines: EngineChoice | undefined;
 }
@@ -42,8 +44,8 @@ export async function sendSessionToFirefox(
 }
 
 /**
- * Sends Firefox an authorization code, which it exchanges for tokens and keys.
- * @param asked the parameters from the page URL, for versions that cannot start a new flow
+ * Sends Firefox an authorization code, which it exchanges for tokens and keys. The authorization request from the page
+ * URL is used only if this version of Firefox cannot start a new flow.
  */
 export async function signInFirefox(
   client: AccountsClient,
@@ -56,7 +58,7 @@ export async function signInFirefox(
 }
 
 /**
- * Authorizes the relying service's request (`asked`) with the new session (`opened`).
+ * Authorizes the relying service's request with the new session.
  * @returns the relying service's redirect URL with the authorization code
  */
 export async function authorizeRelyingService(

@@ -8,9 +8,11 @@ import { BrowserRefused, type BrowserResponse, callBrowser, sendToBrowser } from
  * immediately unless the computer is busy.
  */
 const DETECT_TIMEOUT_MS = 15_000;
-/** Firefox may prompt the user before it responds. */
+/** The timeout for commands that may make Firefox prompt the user. */
 const PROMPT_TIMEOUT_MS = 10 * 60_000;
-/** Firefox calls this service and its push service before it responds. */
+/**
+ * The timeout for other commands. It allows for the calls that Firefox makes to this service and to its push service.
+ */
 const COMMAND_TIMEOUT_MS = 60_000;
 
 /** The account, as Firefox stores it. */

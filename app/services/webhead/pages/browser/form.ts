@@ -65,14 +65,14 @@ export function field(fields: FormData, name: string): string {
   return String(fields.get(name) ?? '');
 }
 
-/** Returns the email field as typed, trimmed. @throws Refusal if it is invalid */
+/** Returns the email field as typed, trimmed. @throws UserFacingError if it is invalid */
 export function emailAddress(fields: FormData): string {
   const email = field(fields, 'email').trim();
   if (!isEmailAddress(email)) throw new UserFacingError(message('noAddress'));
   return email;
 }
 
-/** Returns the new password. @throws Refusal if its confirmation differs */
+/** Returns the new password. @throws UserFacingError if its confirmation differs */
 export function newPassword(fields: FormData): string {
   const password = field(fields, 'newPassword');
   if (password !== field(fields, 'again')) throw new UserFacingError(message('passwordsDiffer'));

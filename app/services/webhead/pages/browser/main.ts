@@ -16,7 +16,7 @@ const RETRY_AFTER_MS_MAX = 5000;
 const { page = '', url = '', redirectDomain = '' } = document.body.dataset;
 const query = new URLSearchParams(location.search);
 
-/** Returns a query parameter of the emailed link. @throws Refusal if it is missing */
+/** Returns a query parameter of the emailed link. @throws UserFacingError if it is missing */
 function linkParameter(name: string): string {
   const value = query.get(name);
   if (value === null || value === '') throw new UserFacingError(message('linkBroken'));

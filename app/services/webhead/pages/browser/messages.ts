@@ -18,17 +18,22 @@ const ENGLISH = {
   mailTriedAgain: 'The last attempt to send the email failed. We are retrying now.',
   firefoxSignedIn: 'Firefox is signed in, and syncs. You can close this page.',
   openFromFirefox: 'To sign in, begin in the settings of Firefox.',
+  // Shown if the user declines Firefox's prompt to link this account to the browser.
   notLinked: 'Nothing was changed in this browser.',
   insecure: 'Your browser can create keys only on secure pages. Open this page at its https address.',
   signedOut: 'You are signed out.',
   signedOutThere: 'That device or app is signed out.',
   signedOutElsewhere: 'All other devices and apps are signed out.',
   destroyed: 'Your account is deleted.',
+  // The next four are parts of a device list entry, such as "Firefox on Linux, you are here, last used Sync
+  // yesterday".
   aBrowser: 'A browser',
   on: 'on',
   here: 'you are here',
   lastSync: 'last used Sync',
+  // The `stored` messages describe the user's Sync storage usage.
   storedNothing: 'Nothing yet.',
+  // Follows the size: "1.3 MB, which only your devices can read."
   storedEncrypted: 'which only your devices can read.',
   storedElsewhere: 'Another service stores what you sync. Check your usage there.',
   storedUnknown: 'Your storage usage is not available right now.',
@@ -47,6 +52,7 @@ const ENGLISH = {
   unverified: 'Activate your account first: follow the link that we mailed you.',
   mustReset: 'This account needs a new password. Ask for a link to reset it.',
   sessionEnded: 'You were signed out. Sign in again.',
+  // Followed by a host name: "Continue to example.org".
   continueTo: 'Continue to',
   unknownClient: 'This server does not know the app that sent you here. Ask the operator of the server to add it.',
   wrongRedirect:

@@ -1,6 +1,9 @@
 /**
- * The sign-in and sign-up flow: handles the forms, waits for email verification, and hands the session to Firefox or a
- * relying service.
+ * The sign-in and sign-up flow: handles the forms and waits for email verification. The last step depends on how the
+ * page was opened:
+ * - By Firefox: the page hands the session and keys to Firefox.
+ * - By a relying service (an OAuth client): the page redirects back with an authorization code.
+ * - Directly by the user: the page keeps the session and shows the account.
  */
 
 import type { AccountsClient, MailStatus } from '../../../../client/client.ts';
@@ -52,11 +55,12 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
 
   /**
    * @returns the Firefox instance that opened the page to sign in, if any
-   * @throws Refusal if Firefox does not respond, which also happens after a sign-out
+   * @throws UserFacingError if Firefox does not respond, which also happens after a sign-out
    */
   const findRequestingFirefox = async (): Promise<Firefox | undefined> => {
     if (!isForFirefox) return undefined;
-    // Probe again only if the first probe succeeded, because a timeout takes seconds.
+    // Check that Firefox still responds. Skip the check if Firefox did not respond at page load, because another
+    // timeout would take seconds.
     const detectedFirefox = (await firefox) && (await findFirefox());
     // Firefox never responds to a page that is not served over HTTPS.
     if (detectedFirefox === undefined)
@@ -82,14 +86,14 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
   const revokeInBackground = ({ sessionToken }: StoredSession): void =>
     void client.destroySession(sessionToken).catch(() => undefined);
 
-  /** @throws Refusal if the user declines to link this account to the browser */
+  /** @throws UserFacingError if the user declines to link this account to the browser */
   const checkLink = async (account: { readonly email: string; readonly uid?: string }): Promise<void> => {
     if (isForFirefox && !(await mayLink(account))) throw new UserFacingError(message('notLinked'));
   };
 
   const replaceStoredSession = (session: StoredSession): void => {
     const previous = storedSession();
-    // Revoke an earlier session that could not be resumed because the service was unavailable.
+    // A stored session is left over if it could not be resumed during an outage. Revoke it before replacing it.
     if (previous !== undefined && previous.sessionToken !== session.sessionToken) revokeInBackground(previous);
     storeSession(session);
   };
@@ -136,7 +140,8 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
   };
 
   const completeSignIn = async (opened: NewSession, engines: EngineChoice | undefined): Promise<string> => {
-    // Firefox or a relying service may own the session from here on, so switching accounts must not revoke it.
+    // Firefox or a relying service may own the session from here on. Clear the pending state, so that the "Use another
+    // account" button no longer revokes the session.
     pendingVerification = undefined;
     const { email, uid, sessionToken } = opened;
     const requestingFirefox = await revokeOnError(opened, findRequestingFirefox);
@@ -220,8 +225,8 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
     /** Resolves once the stored session has been resumed or found invalid. */
     begun: stored === undefined ? Promise.resolve() : runAction([], () => resumeStoredSession(stored)),
     /**
-     * Whether the user started a sign-in or the page was opened for one. Firefox can request one even if it has a
-     * session.
+     * Whether a sign-in is in progress or was requested in the page URL. Firefox can request a sign-in even if it
+     * already has a session.
      */
     isWanted: () => hasBegun || oauthRequest !== undefined,
   };

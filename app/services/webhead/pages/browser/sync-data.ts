@@ -30,6 +30,7 @@ function usageSummary({ isStoredHere }: SyncData, total: number): string {
 function sizesByDataType(
   collections: SyncData['collections'],
 ): readonly { readonly name: string; readonly bytes: number }[] {
+  // The element's data attributes hold the localized label of each data type.
   const { others = '', ...names } = element('kinds').dataset;
   const stored = Object.entries(collections).filter(([, bytes]) => bytes > 0);
   const labeled = stored.flatMap(([collection, bytes]) => {
