@@ -18,7 +18,7 @@ const PLUGIN_FOLDER = join(import.meta.dirname, 'session');
 /** The number of trailing output lines to include in an error. */
 const ERROR_TAIL_LINES = 20;
 
-/** A port forwarding destination, and the role of the instance to forward through. */
+/** A port forwarding destination, and the service role (such as `tokenserver`) of the instance to forward through. */
 interface TunnelTarget extends Destination {
   readonly role: string;
 }
@@ -41,7 +41,7 @@ export interface OperatorWorkstation {
   close(): Promise<void>;
 }
 
-/** @param caBundleFile the CA bundle that programs in the sandbox trust. */
+/** @param caBundleFile the CA bundle that programs inside the rehearsal trust. */
 export function openOperatorWorkstation(
   { account }: Pick<EmulatedAccount, 'account'>,
   { instances, caBundleFile }: { readonly instances: Pick<InstanceManager, 'running'>; readonly caBundleFile: string },

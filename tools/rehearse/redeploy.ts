@@ -12,7 +12,8 @@ import { prepareImages } from './images/images.ts';
 import { IMAGE_CACHE } from './start.ts';
 
 /**
- * The directory into which the working tree is synthesized. Using `cdk.out` would leave that directory owned by root.
+ * The directory into which the working tree is synthesized. This command runs as root, so using `cdk.out` would leave
+ * root-owned files there.
  */
 const SYNTH_OUTPUT_DIRECTORY = '.cache/rehearsal/cdk.out';
 

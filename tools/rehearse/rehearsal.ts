@@ -125,7 +125,8 @@ export async function openRehearsal({
 }
 
 /**
- * Starts and stops OpenSearch with its stack. Deploys do not wait for it, because log routers retry until it responds.
+ * Starts and stops OpenSearch with its stack. Deploys do not wait for OpenSearch to start, because the log routers that
+ * write to it retry until it responds.
  */
 function manageOpenSearch(emulator: EmulatedAccount, network: Network) {
   let domain: ReturnType<typeof startOpenSearchDomain> | undefined;
@@ -135,6 +136,7 @@ function manageOpenSearch(emulator: EmulatedAccount, network: Network) {
     await opened?.close();
   };
   return {
+    // Starts or stops OpenSearch, depending on whether a deployed stack declares a domain.
     follow: () => {
       const isDeclared = emulator.registry.ofType('AWS::OpenSearchService::Domain').length > 0;
       if (isDeclared && domain === undefined) {

@@ -40,7 +40,8 @@ export function createStackSteps(deployment: Deployment, onChange: () => Promise
     const previousStatus = entry.status;
     const [exportInUse] = deployment.exportsInUse(entry.assembled);
     if (exportInUse !== undefined) {
-      // CloudFormation accepts the request, then detects the import and leaves the stack unchanged.
+      // Another stack imports this export. CloudFormation accepts such a delete request, but leaves the stack
+      // unchanged.
       setStatus(
         entry,
         previousStatus,
@@ -75,7 +76,7 @@ export function createStackSteps(deployment: Deployment, onChange: () => Promise
     entry.outputs = deployment.outputsOf(stack);
     if (failures.length === 0) setStatus(entry, 'CREATE_COMPLETE');
     else setStatus(entry, 'CREATE_FAILED', formatResourceErrors(failures));
-    // The stack's instances boot immediately.
+    // Report the change now, because the stack's instances boot immediately and need its network and DNS records.
     await onChange();
     return { entry, faults: failures };
   };

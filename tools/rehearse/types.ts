@@ -21,8 +21,8 @@ export interface NetworkInterface {
 }
 
 /**
- * The emulated VPCs: subnets, routes, security groups, NAT gateways and inter-region peering. Each host is a network
- * namespace of the same name. The sandbox's own namespace acts as the internet.
+ * The emulated VPCs: subnets, routes, security groups, NAT gateways and inter-region peering. Each host (an instance or
+ * load balancer) is a network namespace named after the host. The sandbox's own namespace acts as the internet.
  */
 export interface Network {
   /** Creates a namespace with the interfaces `ens5`, `ens6` and so on. The default route uses the first one. */
@@ -40,11 +40,13 @@ export interface Network {
   refresh(): Promise<void>;
   /** Drops all inter-region traffic, including on open connections. */
   cut(): Promise<void>;
+  // Undoes `cut`.
   heal(): Promise<void>;
   /** Sets the one-way latency between regions. */
   delay(milliseconds: number): Promise<void>;
   /** Drops all traffic to and from a region or zone, such as `us-east-1` or `us-east-1a`. */
   lose(regionOrZone: string): Promise<void>;
+  // Undoes `lose`.
   reconnect(regionOrZone: string): Promise<void>;
   /** Returns whether a subnet is in a failed zone or region, where instances cannot launch. */
   isLost(subnetId: string): boolean;

@@ -35,6 +35,8 @@ export async function createOrUpdate(stack: AssembledStack, id: string, scope: S
   if (existing !== undefined && isDeepStrictEqual(existing.declared, declared)) return;
   const preexistingIds = await listPreexistingIds(handler, resource.Type, stack, account);
   const created = await handler.create(context, declared);
+  // A handler defines `taken` if its create API silently overwrites a resource, so name collisions must be detected
+  // here.
   const conflicting = handler.taken && registry.byPhysicalId(created.physicalId, stack.region);
   if (conflicting !== undefined || preexistingIds.includes(created.physicalId)) {
     const owner = conflicting === undefined ? 'a pre-existing resource' : `${conflicting.stack.name}/${conflicting.id}`;

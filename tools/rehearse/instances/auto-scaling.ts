@@ -82,8 +82,7 @@ export async function launchInEmptiestSubnet(
 }
 
 /**
- * Returns the instances that fail their load balancer health check after the grace period. Groups are queried only for
- * unhealthy targets.
+ * Returns the instances that fail their load balancer health check after their Auto Scaling group's grace period.
  * @param bootedAt returns an instance's boot time in ms since the epoch.
  */
 export async function findUnhealthyInstances(
@@ -93,6 +92,7 @@ export async function findUnhealthyInstances(
 ): Promise<readonly Instance[]> {
   const unhealthyTargets = balancers.health().filter(({ state }) => state === 'unhealthy');
   const arns = unhealthyTargets.map(({ targetGroupArn: arn }) => arn);
+  // Filter first, so that moto is queried only for instances that some target group reports as unhealthy.
   const candidates = instances.filter((instance) => isUnhealthy(instance, arns, unhealthyTargets));
   const unhealthy: Instance[] = [];
   for (const instance of candidates) {

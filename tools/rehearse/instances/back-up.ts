@@ -28,10 +28,10 @@ export async function backUp(
     const TagSpecifications = [
       { ResourceType: 'snapshot', Tags: volumeTags.filter(({ Key }) => !Key.startsWith('aws:')) },
     ];
-    // Freeze the container, so that the slow file copy is a point-in-time snapshot.
+    // Pause the container's processes, so that the volume does not change during the slow file copy.
     await whileFrozen(name, async () => {
-      // Freezing the file system flushes it. Unfreeze it immediately, because a frozen file system would outlive a
-      // killed container and the rehearsal.
+      // `fsfreeze` is used only to flush the file system. Unfreeze immediately: if the container were killed, a frozen
+      // file system would stay frozen, even after the rehearsal exits.
       const mountPoint = `/proc/${initPid}/root/var/lib/cassandra`;
       await runOnHost('sh', '-c', 'fsfreeze --freeze "$0" && fsfreeze --unfreeze "$0"', mountPoint);
       const snapshot = await callEc2('CreateSnapshot', { VolumeId: volumeId, TagSpecifications });

@@ -55,14 +55,17 @@ export async function startContainer({ name, hostname, root, consoleFile }: Cont
     // Cassandra nodes configure their persistent network interface themselves.
     '--capability=CAP_NET_ADMIN',
   ];
-  // Use nsenter, because with `--network-namespace-path` /sys would show another namespace's interfaces.
+  // A shell script that moves itself into the container's cgroup and then executes the remaining arguments.
   const joinCgroup = 'echo 0 >"$1/cgroup.procs"; shift; exec "$@"';
   const nice = ['nice', `--adjustment=${BOOTING_NICENESS}`];
+  // Enter the network namespace with nsenter. With systemd-nspawn's `--network-namespace-path`, /sys would show
+  // another namespace's interfaces.
   const parameters = ['-c', joinCgroup, 'sh', cgroup, ...nice, 'nsenter', `--net=/run/netns/${name}`, ...nspawn];
   const child = spawn('/bin/sh', parameters, {
     env: { PATH: process.env['PATH'], SYSTEMD_NSPAWN_API_VFS_WRITABLE: 'network' },
     stdio: ['ignore', consoleDescriptor, consoleDescriptor],
-    // The kernel's autogroup scheduling is per session, so each container gets its own.
+    // Start a new session. The kernel's autogroup scheduling divides CPU time between sessions, so each container needs
+    // a separate one.
     detached: true,
   });
   closeSync(consoleDescriptor);

@@ -25,8 +25,8 @@ export function raiseCpuPriority(cgroup: string): void {
 
 function raiseProcessPriority(pid: string): void {
   for (const thread of readdirSync(`/proc/${pid}/task`)) ignoreExited(() => setPriority(Number(thread), 0));
-  // With autogroup scheduling, a thread's nice value applies only within its session. Kernels without autogroups lack
-  // this file.
+  // With autogroup scheduling, a thread's nice value applies only within its session, so raise the session's priority
+  // too. Kernels without autogroups lack this file, and the caller ignores the resulting ENOENT.
   writeFileSync(`/proc/${pid}/autogroup`, String(-BOOTING_NICENESS));
 }
 

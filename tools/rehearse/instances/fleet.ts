@@ -1,6 +1,9 @@
 /**
  * Tracks the containers of a rehearsal (the local emulation of AWS), and reconciles them with the EC2 instances in moto
  * (the AWS API mock).
+ * A fleet member pairs an instance with its container. Each reconciliation starts at most one step per member: boot,
+ * adjust (attach interfaces and volumes), shut down, replace or remove. Steps run in the background. plan.ts chooses
+ * them, except that this file decides when to replace an instance that fails its health checks.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -56,8 +59,12 @@ export interface Fleet {
 interface FleetDeps {
   readonly network: Pick<Network, 'isLost'>;
   readonly balancers: LoadBalancers;
-  /** Runs services only in this region. @default - all regions */
+  /**
+   * Runs services only in this region. Other regions run only Cassandra nodes (role `ring-node`).
+   * @default - all regions
+   */
   readonly onlyRegion: string | undefined;
+  /** Configures an instance's container without starting it. */
   readonly prepare: (name: string, instance: Instance) => Promise<InstanceContainer>;
   /** Called after each step, and when a container exits. */
   readonly onStep: () => void;
@@ -211,6 +218,10 @@ function newMember(name: string, instance: Instance): FleetMember {
   };
 }
 
+/**
+ * Summarizes a member for `nextSteps`. `given up` means terminated, and `ended` means that the container exited or
+ * crashed.
+ */
 function containerStateOf({
   name,
   instance,

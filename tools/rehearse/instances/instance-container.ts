@@ -25,6 +25,7 @@ interface InstanceContainerOptions {
   readonly name: string;
   readonly instance: Instance;
   readonly launch: LaunchSettings;
+  /** The directories of the read-only overlay layers, topmost first. */
   readonly image: readonly string[];
   readonly nameServer: string;
   readonly memoryMiB: number;
@@ -33,7 +34,7 @@ interface InstanceContainerOptions {
 interface InstanceContainerDeps {
   readonly network: Network;
   readonly volumes: Volumes;
-  /** A tmpfs directory that disappears with the sandbox. */
+  /** A tmpfs directory that is discarded when the rehearsal exits. */
   readonly folder: string;
 }
 
@@ -153,6 +154,7 @@ export function createInstanceContainer(
         onExit();
       });
       await instanceContainer.adjust(instance);
+      // The container creates this file just before it runs the user data.
       while (
         Date.now() < bootedAt + BOOT_TIMEOUT_MS &&
         container &&

@@ -137,9 +137,9 @@ const versionSchema = z.object({
 const profileSchema = z.object({ InstanceProfile: z.object({ Roles: z.array(z.object({ RoleName: z.string() })) }) });
 
 /**
- * Reads the launch template version that the instance's group currently uses. Moto's instance tags name the default
- * version instead.
- * @throws RangeError if the instance is not in an Auto Scaling group, which our templates never cause.
+ * Reads the launch template version that the instance's Auto Scaling group currently uses. The instance's tags cannot
+ * supply the version, because moto records the template's default version there.
+ * @throws RangeError if the instance is not in an Auto Scaling group. Our templates create no such instances.
  */
 export async function readLaunchSettings(moto: Moto, { id, region, tags }: Instance): Promise<LaunchSettings> {
   const call = (service: string, operation: string, parameters: object) =>

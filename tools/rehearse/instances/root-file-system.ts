@@ -10,15 +10,16 @@ import { QUICK_START } from '../../../app/cassandra/node/configuration/java-argu
 import { runOnHost } from './command.ts';
 
 /**
- * Gives Cassandra the small JVM of the test cluster. Java reads _JAVA_OPTIONS last, so these options override the
- * node's own settings, which would use half of the instance's memory.
+ * Shrinks Cassandra's JVM to the size used in tests. Java reads _JAVA_OPTIONS last, so these options override the
+ * Cassandra node's settings, which would use half of the instance's memory.
  */
 const CASSANDRA_JAVA_OPTIONS = [
   ...[`-Xms${SMALL_SIZING.heapMiB}M`, `-Xmx${SMALL_SIZING.heapMiB}M`],
   `-XX:MaxDirectMemorySize=${SMALL_SIZING.directMemoryMiB}M`,
   ...['-XX:-UseG1GC', '-XX:+UseSerialGC', '-XX:-AlwaysPreTouch'],
   ...QUICK_START,
-  // Refreshing permissions is most of an idle node's work, and six nodes share two cores.
+  // Refresh the permissions cache less often. Refreshing is most of an idle Cassandra node's work, and six nodes share
+  // two cores.
   ...['-Dcassandra.config.allow_system_properties=true', '-Dcassandra.settings.permissions_update_interval=8s'],
 ].join(' ');
 
@@ -64,9 +65,9 @@ mv /var/lib/rehearsal/user-data.part /var/lib/rehearsal/user-data
 exec /var/lib/rehearsal/user-data
 `;
 /**
- * Emulates cloud-init's interface hotplug right after the user data. Systemd-networkd re-adds the address with the
- * subnet's prefix, and the kernel drops the routes of the old address. Our images disable hotplug, but the rehearsal
- * always runs it to test that nodes recover.
+ * Emulates cloud-init's network hotplug, right after the user data has run. Hotplug causes systemd-networkd to re-add
+ * the secondary interface's IP address with the subnet's prefix length, and the kernel then drops the routes of the old
+ * address. Our images disable hotplug, but the rehearsal always runs it to test that Cassandra nodes recover.
  */
 const HOTPLUG_SCRIPT = `#!/bin/sh
 set -eu
@@ -85,7 +86,7 @@ const LAYER_FILES: Readonly<Record<string, string>> = {
   'etc/systemd/system/proc-meminfo.mount': MEMORY_MOUNT,
   // Node does not use the system CA store by default.
   'etc/systemd/system.conf.d/rehearsal.conf': '[Manager]\nDefaultEnvironment=NODE_USE_SYSTEM_CA=1\n',
-  // The systemd journal is on a tmpfs here.
+  // Limit the systemd journal, because it is stored in memory (tmpfs) in a rehearsal.
   'etc/systemd/journald.conf.d/rehearsal.conf': '[Journal]\nSystemMaxUse=64M\n',
   // A container cannot set the clock, so chrony only measures the offset.
   'etc/default/chrony': 'DAEMON_OPTS="-F 1 -x"\n',

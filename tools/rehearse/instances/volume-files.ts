@@ -73,10 +73,10 @@ export function createVolumeFiles({ moto }: Pick<EmulatedAccount, 'moto'>, folde
 }
 
 /**
- * Creates a file that reads like a new encrypted EBS volume, which returns random bytes. The bytes are the same in
- * every run.
- * @param ranges the byte ranges to fill. The default is the ranges that an instance samples at boot, so that the file
- * stays sparse.
+ * Creates a file that reads like a new encrypted EBS volume, which returns random bytes. The pseudorandom bytes are the
+ * same in every run.
+ * @param ranges the byte ranges to fill. To keep the file sparse, the default is only the ranges that an instance
+ * samples at boot.
  */
 export function writeNewVolume(file: string, bytes: number, ranges = sampledRanges(bytes)): void {
   const keystream = createCipheriv('aes-128-ctr', Buffer.alloc(16), Buffer.alloc(16));

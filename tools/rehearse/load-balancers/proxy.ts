@@ -32,8 +32,8 @@ interface ProxyOptions {
 }
 
 /**
- * Starts a proxy without targets. A target receives requests once it passes its health checks, or while no target is
- * healthy.
+ * Starts a proxy without targets. A target that is added later receives requests once it passes its health checks. If
+ * no target in a group is healthy, all of them receive requests, as on AWS.
  */
 export async function startBalancer(
   initialBalancer: LoadBalancer,
@@ -65,6 +65,7 @@ export async function startBalancer(
   };
   return {
     update: async (balancer, targets) => {
+      // Compare the configurations without targets, because the tracker changes targets without a reload.
       const desiredConfig = renderHaproxyConfig(balancer, files, timing);
       if (desiredConfig !== currentConfig) await reload(balancer);
       currentConfig = desiredConfig;

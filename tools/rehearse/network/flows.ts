@@ -1,6 +1,7 @@
 /**
  * Verifies that the network of a rehearsal (the local emulation of AWS) allows the flows in `docs/flow-matrix.md` and
- * blocks all others.
+ * blocks all others. A flow is a permitted combination of source, destination and port range.
+ * Connections from the internet start in `SANDBOX_NAMESPACE`, the network namespace of this process.
  */
 
 import { spawn } from 'node:child_process';
@@ -49,6 +50,7 @@ interface Endpoint {
   readonly host: string;
   /** The names by which flows refer to this endpoint: security group IDs, or a label such as `S3`. */
   readonly names: readonly string[];
+  /** The source IP address of outgoing connections, or undefined if the endpoint only accepts connections. */
   readonly source: string | undefined;
   readonly address: string;
 }

@@ -73,9 +73,11 @@ export function setUpStep(host: string, links: readonly AttachedLink[], routes: 
 }
 
 /**
- * Returns a host's routes and rules as input for `diffRoutes`. The default route uses the first interface in a healthy
- * zone, because one host represents all zonal nodes of a load balancer. Source-based rules send each packet through the
- * interface that owns its source IP address, since the router would otherwise drop it.
+ * Returns a host's routes and rules as input for `diffRoutes`.
+ * A load balancer is a single host with one interface per zone, and must survive a zone failure. The default route
+ * therefore uses the first interface in a healthy zone.
+ * The router drops a packet whose source IP address does not belong to the sending interface, so source-based rules
+ * select the matching interface.
  */
 export function hostRoutes(links: readonly AttachedLink[], isLost: (subnet: Subnet) => boolean): readonly string[] {
   const configuredLinks = links.filter(({ isSetUp }) => isSetUp);

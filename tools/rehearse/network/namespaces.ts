@@ -1,6 +1,6 @@
 /**
- * Applies changes to the network namespaces of a rehearsal (the local emulation of AWS). Changes are batched to limit
- * the number of processes: even so, `ip` and `nft` run about forty times during startup.
+ * Applies changes to the network namespaces of a rehearsal (the local emulation of AWS). Each step passes all its
+ * commands to one `ip` and one `nft` process, to limit the number of processes that are started.
  */
 
 import { spawn } from 'node:child_process';

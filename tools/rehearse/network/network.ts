@@ -1,7 +1,9 @@
 /**
- * Emulates the VPCs of all regions for `npm run rehearse`. Each VPC is a network namespace that acts as a router, and
- * applies the routes and security groups from the templates. The namespace of this process acts as the internet and
- * hosts the AWS endpoints.
+ * Emulates the VPCs of all regions for `npm run rehearse`, with Linux network namespaces.
+ * - Each VPC is a namespace that acts as a router, and applies the routes and security groups from the templates.
+ * - Each host (an instance or load balancer) is a namespace. Its links (network interfaces) connect it to the router.
+ * - Each VPC peering is a relay: a process that forwards packets between two routers, with a delay.
+ * - The namespace of this process, `SANDBOX_NAMESPACE`, acts as the internet and serves the emulated AWS endpoints.
  */
 
 import type { ResourceRegistry } from '../../trial/resource-registry.ts';
@@ -30,7 +32,7 @@ const ROUTER_SETTINGS = {
 /** Enables proxy ARP on interfaces created later, so that the router responds for every address in the VPC. */
 const LINK_DEFAULTS = { 'ipv4/conf/default/proxy_arp': 1 };
 
-/** Creates the VPCs that are already in the registry. Call `refresh` to add later ones. */
+/** Creates the VPCs that are in the registry of deployed resources. Call `refresh` to add VPCs deployed later. */
 export async function openNetwork({ registry }: Pick<EmulatedAccount, 'registry'>): Promise<Network> {
   await runSteps([
     {
@@ -43,6 +45,7 @@ export async function openNetwork({ registry }: Pick<EmulatedAccount, 'registry'
   await regions.refresh();
   const enqueue = createSerialQueue();
   const hostBatcher = createHostBatcher(enqueue, (hosts) => regions.addHosts(hosts));
+  // Close the current batch first, so that hosts added after this change are also applied after it.
   const enqueueChange: typeof enqueue = (task) => {
     hostBatcher.end();
     return enqueue(task);
@@ -72,6 +75,7 @@ class VpcEmulator {
   readonly #hosts = new Map<string, readonly AttachedLink[]>();
   /** The regions and Availability Zones that are disconnected. */
   readonly #lost = new Set<string>();
+  // Whether all inter-region traffic is dropped.
   #isCut = false;
   #delayMs = INTER_REGION_DELAY_MS;
   // A counter that gives each router device a unique name.
@@ -146,6 +150,7 @@ class VpcEmulator {
     return attached.name;
   }
 
+  // Sets or clears an interface's Elastic IP address, and removes that address from any other interface.
   async associate(macAddress: string, elasticAddress: string | undefined): Promise<void> {
     for (const [name, links] of this.#hosts) {
       const changed = links.map((link) => {
@@ -216,6 +221,7 @@ class VpcEmulator {
     if (!links.every(isKnown)) await this.refresh();
   }
 
+  // Validates an interface and assigns its device names. The caller creates the devices.
   #attach(host: string, link: NetworkInterface & { readonly index: number; readonly isSetUp: boolean }): AttachedLink {
     const { index, ...rest } = link;
     const network = this.#networks.find(({ region }) => region === link.region);
@@ -287,6 +293,7 @@ class VpcEmulator {
     );
   }
 
+  // Returns the steps that replace every router's nftables ruleset.
   #rules(): readonly Step[] {
     const addresses = awsAddresses(this.#registry);
     const links = [...this.#hosts.values()].flat();

@@ -1,6 +1,8 @@
 /**
  * Generates the nftables ruleset of a region's router in a rehearsal (the local emulation of AWS): security groups,
  * NAT, and redirects to the emulated AWS services.
+ * All traffic of a VPC passes through its router, a network namespace. Each security group is an nftables set that
+ * holds its members' IP addresses. A host is an instance or a load balancer.
  */
 
 import { covers } from '../../../cli/topology/cidr.ts';
@@ -119,7 +121,8 @@ function securityGroupChains({ rules }: RegionNetwork): readonly string[] {
     ...lines('in', 'accept'),
     'drop',
     '}',
-    // VPC endpoints have no interface, so their ingress rules are applied here, before DNAT.
+    // VPC endpoints have no device on the router: DNAT redirects their traffic to the emulated AWS services. Their
+    // ingress rules must therefore be applied here, while the packet still has the endpoint's address.
     'chain arrive {',
     'ip daddr @endpoints goto receive',
     'accept',
@@ -166,7 +169,8 @@ function trafficText(protocol: string, fromPort: number, toPort: number): string
 function filterChains({ network, isCut }: RouterState): readonly string[] {
   const s3Subnets = network.subnets.filter(({ reachesS3 }) => reachesS3).map(({ range }) => range);
   const dropInterRegion = (direction: 'iifname' | 'oifname') => (isCut ? [`${direction} "peer*" drop`] : []);
-  // The VPC resolver has an address in the first subnet, but does not fail with that zone.
+  // Exempt the VPC resolver (base address + 2). Its address is in the first subnet, but DNS must keep working when that
+  // subnet's zone fails.
   const dropFailedZones = ['saddr', 'daddr'].map(
     (field) => `ip ${field} @lost ip ${field} != ${addressAt(network.range, 2)} drop`,
   );

@@ -16,8 +16,8 @@ const FOLDER = '/run/search';
 const RESPONSE_TIMEOUT_SECONDS = 300;
 
 /**
- * Starts the domain if the templates declare one. The sandbox cannot reach Maven, so call `fetchOpenSearch`
- * (`tools/opensearch/server.ts`) beforehand.
+ * Starts the domain if the templates declare one. A running rehearsal has no internet access, so OpenSearch must be
+ * downloaded beforehand with `fetchOpenSearch` (`tools/opensearch/server.ts`).
  */
 export async function startOpenSearchDomain(
   { registry, authority: ca }: Pick<EmulatedAccount, 'registry' | 'authority'>,

@@ -21,6 +21,7 @@ interface GroupOptions {
   readonly balancers: LoadBalancers;
   readonly network: Pick<Network, 'isLost'>;
   readonly warmUpSeconds: number;
+  /** Whether to keep instances that already use the current launch template. */
   readonly skipMatching: boolean;
 }
 
@@ -28,6 +29,7 @@ export interface RefreshedGroup {
   /** Returns the desired capacity. */
   desiredCapacity(): Promise<number>;
   listMembers(): Promise<readonly GroupMember[]>;
+  // Launches one instance.
   start(): Promise<void>;
   /** Deregisters an instance, waits for its requests to drain, and terminates it. */
   end(id: string): Promise<void>;
@@ -40,6 +42,7 @@ export function createGroup(emulator: Pick<EmulatedAccount, 'moto'>, options: Gr
   const { moto } = emulator;
   /** When each instance was first seen healthy, in ms since the epoch. */
   const healthySince = new Map<string, number>();
+  // The instances that were in the group when the refresh started.
   let initialIds: ReadonlySet<string> | undefined;
   const call = (service: string, operation: string, parameters: object) =>
     moto.call({ service, region, operation, parameters });
@@ -68,6 +71,7 @@ export function createGroup(emulator: Pick<EmulatedAccount, 'moto'>, options: Gr
         const { id, zone, tags } = instance;
         const usesCurrentTemplate =
           tags[TEMPLATE_TAG] === template?.LaunchTemplateId && tags[VERSION_TAG] === template?.Version;
+        // Without `skipMatching`, every initial instance must be replaced, even if it uses the current template.
         const isNew = usesCurrentTemplate && (skipMatching || initialIds?.has(id) !== true);
         const wasHealthySince = isHealthy(instance, arns) ? (healthySince.get(id) ?? Date.now()) : undefined;
         if (wasHealthySince === undefined) healthySince.delete(id);

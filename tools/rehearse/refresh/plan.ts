@@ -50,7 +50,8 @@ export function nextRefreshAction(
   }
   const candidate = nextToTerminate(outdated, members);
   const readyCount = members.filter(({ isReady }) => isReady).length;
-  // An instance that is not ready may only be slow, so it is terminated only after its replacement has launched.
+  // A ready candidate is terminated if `minReady` ready instances remain. A candidate that is not ready may only be
+  // slow, so it is terminated only if `minReady` instances remain, ready or not.
   if (candidate !== undefined && (candidate.isReady ? readyCount : members.length) > minReady)
     return { step: 'end', id: candidate.id };
   return { step: members.length < maxInstances ? 'start' : 'wait' };

@@ -37,7 +37,7 @@ export interface Refresh {
   readonly id: string;
   readonly region: string;
   readonly groupName: string;
-  /** ms since the epoch */
+  /** In ms since the epoch. */
   readonly startedAt: number;
   readonly endedAt: number | undefined;
   readonly status: 'InProgress' | 'Cancelling' | 'Cancelled' | 'Successful' | 'Failed';
