@@ -52,8 +52,8 @@ export const boxReady: Benchmark = {
 };
 
 /**
- * The slowest response, 503s included, while the dbwriter, the keysigner or the stretcher (the password hashing
- * process) hangs.
+ * Pauses the dbwriter, the keysigner and the stretcher (the password hashing process), one at a time, and reports the
+ * highest API latency. A 503 counts as a response.
  */
 export const boxUnavailable: Benchmark = {
   name: 'box.unavailable',

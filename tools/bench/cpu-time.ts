@@ -1,6 +1,6 @@
 /**
- * Measures the CPU time that each service spends per request in a benchmark. Unlike throughput, CPU time does not
- * depend on other load on the host, so it is the basis for instance counts.
+ * Measures the CPU time that each service (role) spends per request in a benchmark. Capacity planning uses CPU time
+ * instead of throughput, because throughput also depends on other load on the host.
  */
 
 import { readFile } from 'node:fs/promises';

@@ -18,7 +18,10 @@ interface FillOptions {
   /** Path of the SQLite file, created when missing. No other process may write to it. */
   readonly file: string;
   readonly accounts: number;
-  /** How many sessions get working credentials, spread evenly. The rest are filler. */
+  /**
+   * The number of sessions that get working credentials, spread evenly across the accounts. The other sessions only
+   * take up space.
+   */
   readonly sessionsUsable: number;
   readonly progress: (text: string) => void;
 }

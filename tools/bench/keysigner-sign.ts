@@ -20,8 +20,8 @@ const CONNECTIONS = 8;
 const ROUNDS = 9;
 
 /**
- * A full batch of signature requests, as sent under heavy load. If the keysigner rejected requests within the batch,
- * the measured rate would exceed the raw RSA rate.
+ * A full batch of signature requests, as sent under heavy load. The benchmark does not check the individual results.
+ * Rejections would still be noticed: they skip signing, so the measured rate would exceed the raw RSA rate.
  */
 const BATCH_BODY = JSON.stringify({
   requests: Array.from({ length: MAX_SIGNATURE_BATCH }, () => ({

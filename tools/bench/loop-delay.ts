@@ -12,7 +12,7 @@ const RESOLUTION_MS = 1;
 if (isMainThread) {
   const histogram = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
   histogram.enable();
-  // The histogram records whole sampling intervals, so subtract the resolution.
+  // The histogram records the time between timer ticks. Only the part above the timer's interval is delay.
   const toDelayMs = (nanoseconds: number) => Math.max(0, nanoseconds / 1e6 - RESOLUTION_MS);
   let cpuTimer: NodeJS.Timeout | undefined;
   let longestCpu = 0;

@@ -11,7 +11,10 @@ import { descendantProcesses } from '../../test/support/processes.ts';
 import type { Workbench } from './workbench.ts';
 
 const OUTPUT_TAIL_BYTES_MAX = 2000;
-/** Speeds up the start of our programs. Not used when a command's own startup is being measured. */
+/**
+ * Enables Node's compile cache, so that child processes start faster. Benchmarks that measure startup time do not use
+ * this setting.
+ */
 export const COMPILE_CACHE = { NODE_COMPILE_CACHE: join(process.cwd(), '.cache/node') };
 
 export interface ManagedProcess {
@@ -25,7 +28,8 @@ export interface ManagedProcess {
 
 /**
  * Starts a process that must run until the benchmark finishes.
- * @param start receives a file descriptor for the output. Reading a pipe would take CPU time from the measurement.
+ * @param start receives the file descriptor of a log file for the output. A pipe is avoided, because reading it would
+ * use CPU time during the measurement.
  */
 export function manageProcess(bench: Workbench, name: string, start: (output: number) => ChildProcess): ManagedProcess {
   const managed = startProcess(bench, start);
@@ -80,7 +84,8 @@ function startProcess(bench: Workbench, start: (output: number) => ChildProcess)
 /** Kills a process and its descendants with SIGKILL. */
 async function killTree(child: ChildProcess): Promise<void> {
   if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
-  // Listen first: a signal to the process group may kill the child while its descendants are being listed.
+  // Subscribe to `exit` before the next `await`, or the event could be missed: a signal to the process group may kill
+  // the child in the meantime.
   const exited = once(child, 'exit');
   const descendants = await descendantProcesses(child.pid);
   child.kill('SIGKILL');

@@ -78,7 +78,9 @@ function renderTable(cases: readonly FailureCase[]): readonly string[] {
   return [header, header.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`);
 }
 
-/** Operation names are values in the JSON report, so the page rewords them only for display. */
+/**
+ * Returns an operation's display label. The names themselves must not change, because they appear in the JSON report.
+ */
 function labelOf(name: OperationName): string {
   return LABELS[name] ?? name.replace('be refused: ', 'reject ').replace('e-mail', 'email');
 }

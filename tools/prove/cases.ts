@@ -50,11 +50,12 @@ function formatTitle({ other, witness, fenced }: Omit<FailureCase, 'name' | 'tit
 
 /**
  * The quorum that an operation requires.
- * `region`: two of the three local nodes.
- * `majority`: a global quorum of claim replicas, four of six or four of seven with a witness.
- * `claim-confirmed`: a global quorum, to confirm a rejection based on a claim.
- * `rows-confirmed`: a quorum in every region, to confirm a rejection based on a missing row.
- * While the other region is fenced, local data is enough for the last two.
+ * - `region`: two of the three local nodes.
+ * - `majority`: a global quorum of claim replicas, which is four of six, or four of seven with a witness.
+ * - `claim-confirmed`: a global quorum, to confirm a rejection that is based on a claim.
+ * - `rows-confirmed`: a quorum in every region, to confirm a rejection that is based on a missing row.
+ * Rejections need confirmation because local data may lag behind the other region. While the other region is fenced,
+ * the service rejects based on local data alone.
  */
 export type RequiredQuorum = 'region' | 'majority' | 'claim-confirmed' | 'rows-confirmed';
 

@@ -20,8 +20,10 @@ export interface ScenarioContext {
 }
 
 /**
- * `safety` must hold on any host, however loaded: nothing is lost, stale or granted twice, and the workload made progress.
- * `performance` is a latency or availability threshold. `npm run prove` checks both kinds; tests check only safety.
+ * - `safety` must hold on any host, however loaded: nothing is lost, stale or granted twice, and the workload made
+ * progress.
+ * - `performance` is a latency or availability threshold.
+ * `npm run prove` checks both kinds. The Jest tests check only safety.
  */
 export type FindingKind = 'safety' | 'performance';
 

@@ -144,8 +144,8 @@ interface SharedCluster {
 let sharedCluster: Promise<SharedCluster> | undefined;
 
 /**
- * The Cassandra cluster that benchmarks share. It starts on first use and stops with the run, unless it was already
- * running.
+ * Returns the Cassandra cluster that benchmarks share. Unless a cluster is already running, the first call starts one,
+ * which stops when this process exits.
  */
 function useSharedCluster(): Promise<SharedCluster> {
   sharedCluster ??= startSharedCluster();

@@ -1,4 +1,7 @@
-/** A worker that sends `createAccount` commands to a dbwriter, as webheads do. */
+/**
+ * The load worker of the `cassandra.create` benchmark. It sends `createAccount` commands to the dbwriter service, and
+ * reports their rate and the number of responses (`answered`).
+ */
 
 import { handleParentRequests } from '../parent-requests.ts';
 import { type CreateLoad, createAccounts } from './create.ts';

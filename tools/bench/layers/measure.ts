@@ -58,6 +58,7 @@ export async function measureLayers(bench: Workbench, route: LayeredRoute): Prom
   const generator = startGenerator(bench);
   const runLoad = async (url: string, ms: number) => {
     const report = await generator.run({ ...load, url, ms: bench.ms(ms) });
+    // Throws unless every response was 200.
     checkedRate(report);
     return report;
   };
@@ -88,8 +89,8 @@ export async function measureLayers(bench: Workbench, route: LayeredRoute): Prom
   }
   const costs = servers.map(({ layer, samplesMs }) => ({ layer, totalUs: 1000 * median(samplesMs) }));
 
-  // The real service has more code to JIT-compile, and compilation counts as CPU time. This comparison therefore uses a
-  // longer warm-up and more rounds.
+  // Compare the real service with the minimal server separately, with a longer warm-up and more rounds. The real
+  // service has more code to JIT-compile, so a short warm-up would count compilation as request time.
   bench.progress(`${route}: comparing the release with the minimal server`);
   const measureMinimal = servers[servers.findIndex(({ layer }) => layer === OUR_LAYERS[0]) - 1]?.measure;
   if (measureMinimal === undefined) throw new Error(`${route} has no minimal server`);

@@ -14,7 +14,7 @@ const ROUNDS = 7;
 
 /**
  * Runs one router on one core. The baseline appends the same lines to a file and bulk-indexes them on that core. The
- * target is about ten times a region's peak of 2,000 lines per second.
+ * target ratio corresponds to about 20,000 lines per second, which is ten times a region's peak.
  */
 export const logsThroughput: Benchmark = {
   name: 'logs.throughput',

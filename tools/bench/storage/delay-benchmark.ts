@@ -18,7 +18,8 @@ const LONG_COLLECTION_RECORDS = 300_000;
 const BYSTANDER_PAUSE_MS = 5;
 const CONCURRENT_UPLOADS = 10;
 /**
- * How long to keep measuring after a load. A SQLite checkpoint, or the rest of a commit, may run after the response.
+ * How long to keep measuring after a load's last response. The service may still be running a SQLite checkpoint or
+ * finishing a batch commit.
  */
 const SETTLE_MS = 1500;
 

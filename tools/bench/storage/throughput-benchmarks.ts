@@ -71,7 +71,8 @@ export const storageGrowth: Benchmark = {
       // The harmonic mean is the rate of an even mix of reads and writes.
       const measureMixedRate = async () =>
         2 / (1 / (await measureRate(bench, reads, meter)) + 1 / (await measureRate(bench, writes, meter)));
-      // Warm up every user: their first requests verify the token and insert new records.
+      // Send at least one read and one write per user as a warm-up. A user's first requests are not typical, because
+      // they verify the token and insert records instead of updating them.
       for (const workload of [reads, writes])
         for (let responseCount = 0; responseCount < users; )
           responseCount += (await measureRate(bench, workload)) * (bench.ms(SAMPLE_MS) / 1000);

@@ -21,7 +21,10 @@ export interface Verification {
   readonly ms: number;
 }
 
-/** The published library lacks its built `libs/` bundles, so they resolve to this replacement. */
+/**
+ * The npm package `browserid-crypto` imports `libs/` bundles that it does not include. The hook below resolves those
+ * imports to this file.
+ */
 const LIBS_REPLACEMENT = join(import.meta.dirname, '../../../test/support/browserid-crypto-libs.cjs');
 registerHooks({
   resolve: (specifier, context, next) =>

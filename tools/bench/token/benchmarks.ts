@@ -55,7 +55,10 @@ interface Comparison {
 
 const startSmallServer = async (bench: Workbench) => (await bench.shared(openTokenEnvironment)).startServer();
 const startVerifiers = (bench: Workbench) => Array.from({ length: CORES }, () => startVerificationBaseline(bench));
-/** A separate factory for a second generator, because `bench.shared` caches one instance per function. */
+/**
+ * Starts a second load generator, for health checks. `bench.shared` caches one instance per function, so passing it
+ * `startGenerator` again would return the first generator.
+ */
 const startProber = (bench: Workbench) => startGenerator(bench);
 
 /** Compares one server's throughput with raw verification on the same cores. */

@@ -45,8 +45,10 @@ export function volumeSettings(
 }
 
 /**
+ * Writes a node's configuration files.
  * @returns the path of the node's Java argument file.
- * @throws StartRefused, as on AWS, if the volume is empty and no join mode is set.
+ * @throws StartRefused if the volume is empty and has no join mode (the record of how the node may join the cluster). A
+ * node on AWS refuses to start in the same case.
  */
 export async function configureNode(
   node: TestNode,

@@ -48,7 +48,10 @@ export async function readNodeState(node: TestNode) {
     OperationMode: z.string(),
     NativeTransportRunning: z.boolean(),
     LiveNodes: z.array(z.string()),
-    /** Cluster members by address. Peers can see a node as live before they learn that it has joined. */
+    /**
+     * The cluster members, by IP address. `LiveNodes` is not a substitute, because it can list a peer that is not yet
+     * known as a member.
+     */
     EndpointToHostId: z.record(z.string(), z.string()),
   });
   const [nodeState] = await callJmx(node, [request], { timeoutMs: STATE_TIMEOUT_MS });
@@ -102,8 +105,8 @@ export async function setHintWindow(node: TestNode, ms: number): Promise<void> {
 }
 
 /**
- * Trips or resets the disk usage guardrail; peers learn of it within 30 seconds. A reset sets high thresholds, because
- * without thresholds the node would stop measuring and never clear the state.
+ * Trips or resets a node's disk usage guardrail. Peers learn the new state within 30 seconds. A reset raises the
+ * thresholds instead of removing them, because a node without thresholds stops measuring and would stay marked as full.
  */
 export async function simulateFullDisk(node: TestNode, isFull: boolean): Promise<void> {
   const guardrails = 'org.apache.cassandra.db:type=Guardrails';

@@ -14,7 +14,10 @@ export interface ClusterNetwork {
   heal(regionA: TestRegion, regionB: TestRegion): void;
 }
 
-/** Generous, because a timeout on a loaded host would leak namespaces. */
+/**
+ * The timeout of each `ip` command. It is long, because a command that times out on a loaded host would leak
+ * namespaces.
+ */
 const IP_TIMEOUT_MS = 60_000;
 
 /** Runs `ip`. @throws Error with its stderr. */

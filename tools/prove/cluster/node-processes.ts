@@ -114,7 +114,8 @@ export function createNodeProcesses({ network, runFolder, ...configuration }: No
     running.set(node.name, { child, frozen: false });
     child.once('exit', () => running.delete(node.name));
     await once(child, 'spawn');
-    // If the node exits before it has joined, it keeps its join mode for the next start.
+    // Errors are ignored: a node that exits before it has joined stays admitted, and tries to join again at its next
+    // start.
     recordJoin(node).catch(() => undefined);
   };
 

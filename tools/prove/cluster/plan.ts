@@ -151,7 +151,10 @@ export function regionCidr({ nodes }: TestRegion): string {
   return `${nodes[0]?.address.replace(/\d+$/, '0')}/24`;
 }
 
-/** Returns the addresses of the link between a slot's hub and the test process. */
+/**
+ * Returns the IP addresses at both ends of the link from the test process (`user`) to the network namespace that routes
+ * between the nodes (`hub`).
+ */
 export function hubLinkAddresses(slot: number): { readonly hub: string; readonly user: string } {
   const network = `198.18.${slot * SLOT_WIDTH}`;
   return { hub: `${network}.254`, user: `${network}.1` };

@@ -34,7 +34,7 @@ function readStartTime(pid: number): string | undefined {
   } catch {
     return undefined;
   }
-  // The command name in parentheses may contain any character.
+  // Parse from the last closing parenthesis, because the command name before it may contain spaces and parentheses.
   const [state, ...fields] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return state === 'Z' || state === 'X' ? undefined : fields[START_TIME_FIELD - 1];
 }

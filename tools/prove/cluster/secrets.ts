@@ -23,7 +23,10 @@ export async function createClusterSecrets(description: TestClusterDescription):
   await fillSecrets(secrets, deps);
 }
 
-/** Renews all node certificates. `picl-idp keys renew` would skip those issued in the last two hours. */
+/**
+ * Renews all node certificates. Tests cannot use `picl-idp keys renew` for this, because that command skips
+ * certificates that are less than two hours old.
+ */
 export async function renewCertificates({ regions, secretsFolder }: TestClusterDescription): Promise<void> {
   const secrets = clusterSecrets(regions.flatMap(({ nodes }) => nodes));
   const deps = { store: openFileStore(secretsFolder), environment: CLUSTER_FILE_ENVIRONMENT, now: Date.now, secrets };

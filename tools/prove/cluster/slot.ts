@@ -1,6 +1,7 @@
 /**
- * Allocates slots (address range and namespaces), so that several test clusters can share a host. A slot is locked
- * while its process runs, and cleaned up after a crash.
+ * Allocates slots, so that several Cassandra test clusters can share a host. A slot is a number that reserves an IP
+ * address range and a set of network namespaces. The process that runs a cluster holds a file lock on its slot. If that
+ * process crashes, the next process that acquires any slot cleans up the abandoned slot.
  */
 
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -19,7 +19,8 @@ const REQUEST_TIMEOUT_MS = 300_000;
 /** @param socket the supervisor's Unix socket. */
 export function supervisorClient(socket: string): SupervisorClient {
   const send = async (method: string, path: string): Promise<string> => {
-    // A new connection for each request: a busy supervisor may have closed a reused one without notice.
+    // `agent: false` opens a new connection for each request, because a busy supervisor may close a keep-alive
+    // connection without notice.
     const outgoing = request({ socketPath: socket, method, path, timeout: REQUEST_TIMEOUT_MS, agent: false });
     outgoing.once('timeout', () => outgoing.destroy(new Error(`no response within ${REQUEST_TIMEOUT_MS} ms`)));
     const response = await sendAndAwaitResponse(outgoing);

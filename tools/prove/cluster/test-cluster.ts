@@ -64,8 +64,8 @@ export interface TestCluster {
 const POLL_MS = 50;
 const GOSSIP_TIMEOUT_MS = 180_000;
 /**
- * The time allowed for a node to start. After an hour of load, it must replay a long commit log while the load
- * continues.
+ * The time allowed for a node to start. It is long, because a node that restarts after an hour of load must replay a
+ * large commit log while the load continues.
  */
 const START_TIMEOUT_MS = 600_000;
 

@@ -11,8 +11,8 @@ import type { TestClusterDescription } from './plan.ts';
 import { changeSchema } from './schema.ts';
 
 /**
- * Adds replicas on the witness, which must be up. It needs no existing data, because every quorum of four out of seven
- * overlaps every earlier quorum of four out of six.
+ * Adds replicas on the witness, which must be up. No data has to be streamed to the witness: earlier writes are on at
+ * least four of the six other nodes, so any quorum of four out of seven includes a node that has them.
  */
 export function addReplicas(description: TestClusterDescription): Promise<void> {
   return setReplication(description, [...description.regions, description.witness]);

@@ -31,7 +31,7 @@ export interface ScenarioEnvironment {
   store(region: string, options?: { readonly aheadMs?: number }): Promise<Store>;
   /** Returns a region's store with TTLs of seconds instead of years. */
   shortTtlStore(region: string): Promise<ShortTtlStore>;
-  /** The stores of both regions, for a workload. */
+  /** Returns the dependencies of a workload: both regions' stores, a clock and a random generator. */
   testbed(random: Random): Promise<Testbed>;
   /**
    * Returns a region's raw CQL session with the operator role. It reads at LOCAL_QUORUM and never consults the other
@@ -57,7 +57,7 @@ export interface ScenarioEnvironment {
 export const SESSION_IDLE_MS = 28 * 86_400_000;
 const SILENT_LOGGER = pino({ level: 'silent' });
 const SILENT_OUTPUT = { log: () => undefined, error: () => undefined };
-/** Services poll for fences every two seconds, and are guaranteed to see one within five. */
+/** How long services may take to notice that a region was fenced or unfenced. They poll every two seconds. */
 const FENCE_PROPAGATION_MS = 5000;
 const HINTS_TIMEOUT_MS = 180_000;
 const POLL_MS = 500;
@@ -88,7 +88,8 @@ export async function openEnvironment({
     openStore({
       settings: {
         ...cluster.settings(region, 'dbwriter'),
-        // A workload causes more cross-region confirmation reads than the default limits allow.
+        // The store confirms a local miss with a cross-region read. Test workloads cause more of these reads than the
+        // default limits allow.
         CASSANDRA_CONFIRMATIONS_MAX: 1024,
         CASSANDRA_CONFIRMATIONS_PER_ADDRESS_MAX: 10_000,
       },

@@ -9,8 +9,8 @@ import type { Random } from '../workload/random.ts';
 /** Maximum delay before a killed node is restarted. */
 const MAX_DOWNTIME_MS = 8000;
 /**
- * Maximum pause between a node's recovery and the next kill in its region. A starting node uses a full core for half a
- * minute.
+ * Maximum pause between a node's recovery and the next kill in its region. The pause leaves CPU for the workload,
+ * because each node start uses a full core for half a minute.
  */
 const MAX_PAUSE_MS = 60_000;
 const GOSSIP_TIMEOUT_MS = 120_000;

@@ -19,8 +19,8 @@ const READ_TIMEOUT_MS = 30_000;
 const RETRY_TIMEOUT_MS = 120_000;
 const RETRY_DELAY_MS = 250;
 /**
- * How long the driver waits for schema agreement. Live nodes agree within this time, and full agreement is impossible
- * while nodes are down.
+ * How long the driver waits for schema agreement. One second is enough for the live nodes. Waiting longer would not
+ * help, because nodes that are down cannot agree.
  */
 const SCHEMA_AGREEMENT_SECONDS = 1;
 
@@ -35,7 +35,7 @@ export async function openOperatorSession(cluster: TestCluster, region: string):
     contactPoints: nodes.map(({ address }) => address),
     localDataCenter: region,
     protocolOptions: { port: nodes[0]?.cqlPort ?? 0, maxSchemaAgreementWaitSeconds: SCHEMA_AGREEMENT_SECONDS },
-    // Read for each connection, because some scenarios rotate the password.
+    // A getter rereads the password for each connection, because some scenarios rotate it.
     authProvider: Object.defineProperty(
       new cassandra.auth.PlainTextAuthProvider(readCredentials()['username'] ?? '', ''),
       'password',

@@ -2,6 +2,9 @@
  * Consistency rules that the fault-injection tests apply to the recorded operations on one email address. The address
  * has at most one account. That account exists only if it was created, and stays readable until it is deleted or
  * replaced.
+ *
+ * An operation's outcome is `ok` if it was acknowledged, and `refused` if it was rejected. `finalStates` has one read
+ * per region from the end of the run. `seen` is the account that a read returned.
  */
 
 import {
@@ -78,7 +81,8 @@ function lostVerifications(log: AccountLog): readonly Violation[] {
 }
 
 /**
- * A sign-up may replace only an unverified account. The rule is skipped if the replaced account may have been deleted.
+ * A sign-up may replace only an unverified account. The rule is skipped if the old account may have been deleted,
+ * because a deletion frees the email address even if the account was verified.
  */
 function replacedAndVerified(log: AccountLog): readonly Violation[] {
   const { creates, verifies, deletes } = log;
@@ -112,7 +116,10 @@ function describeAccount({ seen }: FinalAccount): string {
   return `${uid}, ${verified ? 'verified' : 'unverified'}, generation ${generation}, ${JSON.stringify(fields)}`;
 }
 
-/** An existing account must come from a create that was not rejected, be readable by uid, and accept its password. */
+/**
+ * An existing account must come from a create that was not rejected. It must also be readable by uid (`inDirectory`)
+ * and accept its password (`opens`).
+ */
 function unusableAccounts(log: AccountLog): readonly Violation[] {
   return log.finalStates.flatMap(({ seen, region, inDirectory, opens }) => {
     if (seen === undefined) return [];
@@ -162,8 +169,8 @@ function findPossibleCauses(log: AccountLog, rejected: AccountWrite): readonly A
   const { uid } = rejected;
   const forThisAccount = (writes: readonly AccountWrite[]) =>
     otherAppliedWrites(writes).filter((write) => write.uid === uid);
-  // A write counts as its own cause if the account may not have existed yet, because "unknown account" is then a valid
-  // response.
+  // If the account may not have existed yet, the rejection ("unknown account") is valid without a conflicting write.
+  // The rejected write is then returned as its own cause, so that the caller reports no violation.
   const creation = creates.find((write) => write.uid === uid);
   const definitelyExisted = creation?.outcome === 'ok' && isBefore(creation, rejected);
   const causes = [...findRemovals(log, uid), ...(definitelyExisted ? [] : [rejected])];

@@ -44,7 +44,7 @@ interface AccountAttempt extends Attempt {
 
 export interface Create extends AccountAttempt {
   readonly kind: 'create';
-  /** The unverified account that this one was to replace. */
+  /** The uid of the unverified account that this sign-up tries to replace. */
   readonly replacesUid: string | undefined;
   readonly verified: boolean;
   readonly password: PasswordFingerprint;

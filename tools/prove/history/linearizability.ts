@@ -1,4 +1,10 @@
-/** Checks that the writes that a fault-injection test recorded for one email address are linearizable. */
+/**
+ * Checks that the writes that a fault-injection test recorded for one email address are linearizable.
+ *
+ * A depth-first search applies the writes one at a time to a model of the account. A valid order includes every
+ * acknowledged write (`ok`), and ends in the observed final state. A write whose outcome is `unknown` may be included
+ * or left out.
+ */
 
 import { type AccountWrite, mayHaveHappened, type Violation } from './history.ts';
 import { type AccountLog, operationIds } from './split.ts';
@@ -70,8 +76,9 @@ function advance(
 }
 
 /**
- * Returns the writes that may come next, which are those invoked before any remaining acknowledged write completed. The
- * search takes candidates from the end of the list, so it tries acknowledged writes first, oldest first.
+ * Returns the writes that may come next. A write cannot come next if another remaining write was acknowledged before it
+ * started. The caller pushes the result onto a stack, so the list is in reverse order of preference: the oldest
+ * acknowledged write is last.
  */
 function findCandidates(writes: readonly AccountWrite[], placed: ReadonlySet<number>) {
   const remaining = [...writes.keys()].filter((index) => !placed.has(index));

@@ -24,7 +24,10 @@ export function passwordViolations(log: AccountLog, history: History): readonly 
   ];
 }
 
-/** At most one password change per observed generation may be acknowledged. */
+/**
+ * A password change is conditional on the generation that the client read. Of all changes that read the same
+ * generation, at most one may succeed.
+ */
 function conflictingChanges(log: AccountLog): readonly Violation[] {
   const acknowledged = log.passwordChanges.filter(({ outcome }) => outcome === 'ok');
   const byGeneration = Map.groupBy(acknowledged, ({ uid, seenGeneration }) => `${uid} at generation ${seenGeneration}`);
@@ -89,9 +92,11 @@ interface Observation {
 }
 
 /**
- * Checks monotonic reads: an account's generation and verified flag never regress within a region, or in the final
- * state. A read made while a new account may still be replicating is compared only with the final state. Such a read
- * may have fallen back to a cross-region read, which can be ahead of the local replicas.
+ * Checks monotonic reads: an account's generation and verified flag never regress. Each read is compared with earlier
+ * reads in the same region, and with the final state.
+ *
+ * The first comparison skips reads made while a new account may still be replicating. The store may have served such a
+ * read from the other region, so a later local read can correctly return older data.
  */
 function nonMonotonicReads(log: AccountLog, history: History): readonly Violation[] {
   const observations: readonly Observation[] = log.reads.flatMap((read) =>

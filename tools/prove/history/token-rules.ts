@@ -1,6 +1,9 @@
 /**
  * Consistency rules that the fault-injection tests apply to tokens. Revoked tokens stay revoked, valid tokens are
  * accepted, and one-time tokens are used only once.
+ *
+ * A `token-birth` operation creates a one-time token. An operation's outcome is `ok` if it was acknowledged, and
+ * `refused` if it was rejected. A generation is the version number of an account's password.
  */
 
 import {

@@ -41,6 +41,7 @@ export const assignmentsRace: Scenario = {
     const { environment, scale, seed, runName, progress } = context;
     const users = scaled(USERS, scale, { atLeast: 30 });
     const stores = await Promise.all(environment.regions.map((region) => environment.store(region)));
+    // The factor 2 allows for two assignments per user: one before a key change and one after it.
     const capacity = Math.ceil((CAPACITY_FACTOR * 2 * users) / STORAGE_NODES);
     await replaceStorageNodes(stores[0], { runName, capacity });
     const nodeKiller = environment.startKilling(createRandom(seed));
@@ -59,7 +60,7 @@ export const assignmentsRace: Scenario = {
     let completed = 0;
     await forEachConcurrent(emails, { atOnce: scale < 1 ? SMALL_SCALE_CONCURRENCY : CONCURRENCY }, async (email) => {
       await race(email, 1, 'aa');
-      // Every second user then changes keys, and all devices send the new ones at once.
+      // Every second user then changes the Sync key, so the race is repeated with a new client state.
       if (completed % 2 === 0) await race(email, 2, 'bb');
       completed += 1;
       progress(`${completed} of ${users} users`);
@@ -177,7 +178,8 @@ function finalViolations(
   const isLost = ([email, group]: [string, readonly AssignmentResponse[]]) => {
     const [last] = [...group].sort((left, right) => (left.clientState < right.clientState ? 1 : -1));
     const inRegions = finalAssignments.get(email) ?? [];
-    // A key change whose response was lost may have superseded the last acknowledged assignment.
+    // Compare uids only if the client state is the same. A different client state is not a loss, because a key change
+    // may have succeeded without being acknowledged.
     return inRegions.some(
       (user) => user === undefined || (user.clientState === last?.clientState && user.uid !== last.uid),
     );

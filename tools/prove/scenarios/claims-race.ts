@@ -71,8 +71,8 @@ export const claimsRace: Scenario = {
 };
 
 /**
- * Runs the janitor over all accounts. It starts at a random position and wraps around, so two extra batches make up for
- * the partial ones.
+ * Runs the janitor over all accounts. The janitor starts at a random position in the table and wraps around at the end.
+ * Some batches are therefore not full, and two extra batches make up for that.
  */
 async function runJanitor({ environment, progress }: ScenarioContext): Promise<void> {
   const [region] = environment.regions;

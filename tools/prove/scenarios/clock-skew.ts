@@ -24,10 +24,16 @@ import { type Clock, realClock } from '../workload/testbed.ts';
 const CLOCK_SKEW_MS = 600_000;
 const ROUNDS = 100;
 const CONCURRENCY = 4;
-/** Time allowed for replication. A write in the other region before that would be concurrent instead of later. */
+/**
+ * The wait between the two changes. If the first change has not replicated yet, a second change in the other region is
+ * concurrent with it, and is not required to win.
+ */
 const REPLICATION_WAIT_MS = 1000;
 
-/** The two writers and the account that they change. The writers may be in the same region or in different regions. */
+/**
+ * The two writers and the account that they change. `ahead` has the fast clock and writes first. `later` has the
+ * correct clock and writes second, in the same region or in the other region.
+ */
 interface Writers {
   readonly ahead: SimulatedUser & { readonly store: AccountStore };
   readonly later: SimulatedUser & { readonly store: AccountStore };

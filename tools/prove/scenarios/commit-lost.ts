@@ -66,7 +66,8 @@ export const commitLost: Scenario = {
         );
         progress(`${uncommitted.length} of ${targetCount} claims have lost their commit`);
       }
-      // A second LWT on a row completes the first, so the two checks use separate halves of the claims.
+      // Half of the claims test a second sign-up, and the other half test the repair. One claim cannot test both,
+      // because the second sign-up's LWT completes the lost commit and leaves nothing to repair.
       const claimedAgain = await findMissingInSecondRegion(uncommitted.filter((_, index) => index % 2 === 0));
       const duplicateCount = await countDuplicateClaims(claimedAgain, { signUp, environment });
       const missingBeforeRepair = await findMissingInSecondRegion(uncommitted.filter((_, index) => index % 2 === 1));
@@ -110,7 +111,10 @@ async function createSignUp({ environment, seed, runName }: ScenarioContext): Pr
   };
 }
 
-/** @returns the claims acknowledged around the start of the partition. */
+/**
+ * Starts a partition while clients are signing up, and then heals it. `cut` is the partition's sequence number.
+ * @returns each client's last acknowledged claim, whose commit the partition may have blocked.
+ */
 async function signUpDuringPartition(
   { environment: { cluster, regions }, runName }: ScenarioContext,
   { signUp, cut }: { readonly signUp: SignUp; readonly cut: number },
@@ -166,7 +170,8 @@ async function countDuplicateClaims(
     let outcome: Outcome = 'unknown';
     for (let tries = 0; tries < MAX_ATTEMPTS && outcome !== 'ok' && outcome !== 'refused'; tries += 1)
       ({ outcome } = await signUp(region, email));
-    // An attempt with an unknown outcome may have won and caused the later rejection, so check the uid too.
+    // A rejection alone proves nothing: an earlier attempt in this loop may have timed out but still taken the email
+    // address. Check that the original account still owns the address.
     const account = await withRetries(() => store.sealedAccountByEmail(email, { clientAddress: email }));
     if (outcome !== 'refused' || account?.uid !== uid) duplicates += 1;
   });

@@ -29,7 +29,7 @@ interface PartitionActivity {
 interface ExpectedRow {
   readonly cql: string;
   readonly key: string;
-  /** Whether the row must also have `dead_at` set. */
+  /** Whether the write revoked or consumed a token, in which case the row must also have `dead_at` set. */
   readonly isDead: boolean;
 }
 

@@ -131,8 +131,8 @@ async function checkEarlyLatency(
 }
 
 /**
- * Waits until each node sees the other region as down. Do not call it with a witness, which relays gossip between the
- * regions.
+ * Waits until each node sees the other region as down. With a witness this would time out, because the witness relays
+ * gossip between the regions.
  */
 async function waitForDetection({ environment: { cluster, regions }, progress }: ScenarioContext): Promise<void> {
   progress('waiting for Cassandra to detect the partition');

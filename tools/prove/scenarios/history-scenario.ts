@@ -12,8 +12,8 @@ import { createRandom } from '../workload/random.ts';
 import type { Testbed } from '../workload/testbed.ts';
 
 /**
- * At any scale, the workload runs until this many killed nodes have recovered. Both regions lose their first node at
- * once, so each gets at least one kill.
+ * At any scale, the workload runs until this many killed nodes have recovered. One is enough to cover both regions,
+ * because the first kill happens in both regions at the same time.
  */
 const MIN_KILLS = 1;
 const READ_CONCURRENCY = 64;
@@ -24,7 +24,7 @@ const CONVERGENCE_TIMEOUT_MS = 120_000;
  */
 const MAX_LAG_MS = 30_000;
 const MAX_REPORTED_VIOLATIONS = 50;
-/** Maximum recent operations reported for a violation's subject. */
+/** A violation's report includes up to this many of the latest operations on the same email address or token. */
 const CONTEXT_OPERATIONS_MAX = 200;
 /**
  * The minimum share of operations that must get a response. It is low, because two of six nodes are down most of the
@@ -69,7 +69,11 @@ export async function runWhileKillingNodes(
   return { history, kills: nodeKiller.kills(), ...convergence };
 }
 
-/** Converts the checker's violations to findings: one per guarantee, and one for all other rules. */
+/**
+ * Checks a history, and returns one finding (a pass/fail line of the report) per guarantee, plus one for all other
+ * rules.
+ * @param guarantees maps each finding's description to the ids of the rules that it covers.
+ */
 export function checkGuarantees(
   history: History,
   guarantees: Readonly<Record<string, readonly Rule[]>>,

@@ -25,8 +25,8 @@ const BACKOFF_MS = 1000;
 /** Threshold for the median latency of a 503. */
 const MEDIAN_LIMIT_MS = 2500;
 /**
- * Threshold for the slowest 503, below browser and load balancer timeouts. Some cells take three requests to reach
- * their 503.
+ * Threshold for the slowest 503. It is below browser and load balancer timeouts, but allows for operations that send
+ * three requests and get the 503 only on the last.
  */
 const SLOWEST_LIMIT_MS = 10_000;
 

@@ -17,8 +17,8 @@ const SESSIONS_EACH_WAY = 5000;
 const LWTS_EACH_WAY = 250;
 const CONCURRENCY = 4;
 /**
- * The limit for the p99.9 lag. Netflix used the same bound for a million records across two regions, but this test has
- * no WAN latency.
+ * The limit for the p99.9 lag. Netflix used the same limit in a two-region Cassandra test with a million records. The
+ * limit is easier to meet here, because this test has no WAN latency.
  */
 const LIMIT_MS = 500;
 

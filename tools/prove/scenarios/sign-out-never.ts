@@ -41,7 +41,7 @@ const LAG_SAMPLE_INTERVAL_MS = 100;
 interface Observations {
   /** Descriptions of wrong responses. */
   readonly wrong: string[];
-  /** Number of checks per kind of region switch. */
+  /** The number of requests sent to the other region, by check name (such as "status after login"). */
   readonly hops: Map<string, number>;
   /** For each revoked credential, the ms from revocation until it was last accepted; 0 if never. */
   readonly revoked: number[];
@@ -51,8 +51,8 @@ interface Observations {
 export const signOutNever: Scenario = {
   name: 'sign-out.never',
   maxRatio: 0,
-  // The result's value also counts slow revocations, so its limit is a performance threshold. The findings check safety
-  // separately.
+  // `maxRatio` counts as a performance threshold, because the result's `value` includes revocations that were only
+  // slow. Separate entries in `findings` check safety.
   thresholdKind: 'performance',
   run: async (context) => {
     const { environment, scale, runName, progress } = context;
@@ -63,7 +63,8 @@ export const signOutNever: Scenario = {
       const [from = '', to = ''] = index % 2 === 0 ? environment.regions : environment.regions.toReversed();
       return switchRegions({ services, from, to, email: `${runName}-${index}@example.org`, observations: collector });
     };
-    // Warm up the JIT compilers with two clients. Only their wrong responses count.
+    // Warm up the JIT compilers with two extra clients. Their timings are discarded, but any wrong response still fails
+    // the scenario.
     for (const number of [clients, clients + 1])
       await runClient(number, { ...observations, hops: new Map(), revoked: [] });
     const sampling = sampleLag(context);
@@ -218,6 +219,7 @@ async function lastAcceptedMs(send: () => Promise<unknown>): Promise<number> {
   for (;;) {
     const { outcome, sentAt } = await observeRequest(send);
     if (outcome === 'refused') return last;
+    // `Number.MIN_VALUE` keeps the result above 0, because 0 means that no request succeeded.
     if (outcome === 'served') last = Math.max(Number.MIN_VALUE, sentAt - from);
     if (sentAt - from > REVOCATION_TIMEOUT_MS) return REVOCATION_TIMEOUT_MS;
     await realClock.pause(POLL_MS);

@@ -1,7 +1,10 @@
 /**
- * Fault-injection scenario `years`: simulates ten years in half an hour by scaling down all TTLs, and then checks the
- * data. Each year, a cohort of users signs up, one Cassandra node misses writes, and another is replaced. Keys are
- * rotated every few years.
+ * Fault-injection scenario `years`: simulates ten years in half an hour by scaling down all TTLs. It checks that active
+ * users lose no data, revoked credentials stay revoked, and expired rows are removed.
+ *
+ * Each year, a cohort of users signs up. Each user has a fixed behavior: staying active ('comes often'), signing out,
+ * deleting the account ('leaves'), and so on. One Cassandra node is down during the year's revocations, and a second
+ * node then loses its data and is replaced. Certificates and Cassandra passwords are rotated every few years.
  */
 
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
@@ -158,11 +161,13 @@ async function simulateYear(
     await consumeToken(member.user, 'keyFetchToken', tokens.get(member) ?? '');
   });
   revokedUsers.push(...(await runPlannedActions(members)));
+  // Let `gc_grace_seconds` pass and then compact, so that tombstones are purged before the offline node returns.
   await realClock.pause(1000 * GRACE_SECONDS);
   for (const keyspace of ['picl', 'picl_claims']) await Promise.all(onlineNodes.map((node) => compact(node, keyspace)));
   await Promise.all([bringOnline(offlineNode), ...onlineNodes.map(enableHints)]);
   await cluster.waitUntilAllUp();
-  // The worst case: this leaves only one node in the region that has the revocations.
+  // Erase a node in the same region as the node that missed the revocations. This is the worst case, because only one
+  // of the region's three nodes then has them.
   const lostNode = testbed.random.pick(onlineNodes.filter(({ dataCentre }) => dataCentre === offlineNode.dataCentre));
   await cluster.erase(lostNode);
   await runOperatorCommand(context, `ring replace --node ${lostNode.name} --yes`);
@@ -178,7 +183,8 @@ async function simulateYear(
 }
 
 function janitorOptions() {
-  // Shift the janitor's clock, so that a deleted account can be purged after the scaled retention.
+  // The janitor's retention period for deleted accounts is not scaled. Set its clock ahead, so that only the scaled
+  // period has to pass before it purges an account.
   const now = Date.now() + 1000 * DELETED_ACCOUNT_SECONDS - toSimulatedMs(DELETED_ACCOUNT_SECONDS);
   return {
     now,
@@ -200,7 +206,8 @@ async function runFullJanitorScan(
   const [row] = await environment
     .operatorSession(environment.regions[0])
     .execute('SELECT count(*) FROM picl_claims.accounts');
-  // Two extra batches cover the random start and the wraparound.
+  // The scan starts at a random position and wraps around, so some batches are not full. Two extra batches make up for
+  // that.
   for (
     let remainingRows = Number(row?.['count']) + 2 * JANITOR_BATCH_ROWS;
     remainingRows > 0;

@@ -1,6 +1,10 @@
 /**
  * Fault-injection scenario `zombie`: Cassandra nodes return after an outage longer than the hint window,
  * `gc_grace_seconds` and all TTLs. Deleted data must not be resurrected.
+ *
+ * The scenario stops one node per region (the stale nodes), deletes accounts and revokes tokens, and purges the
+ * tombstones on the other nodes. It then restarts the stale nodes and reads everything back. A plain CQL DELETE would
+ * be undone at that point, which is why the store writes deletion markers instead.
  */
 
 import { networkTopologyClause } from '../../../app/cassandra/admin/replication.ts';
@@ -164,7 +168,7 @@ function createPopulation(testbed: Testbed, { accounts, name, shortTtlStore }: P
       let purgedCount = 0;
       await forEachConcurrent(deleted(), { atOnce: CONCURRENCY }, async ({ user, account: { normalizedEmail } }) => {
         const { client } = await shortTtlStore(user.region.name);
-        // Fails while a replica is down.
+        // A purge must fail while a replica is down, because that replica may have missed the deletion.
         if ((await catchUnavailable(purgeDeletedAccount(client, { normalizedEmail, now }))) === true) purgedCount += 1;
       });
       return purgedCount;
@@ -187,8 +191,9 @@ function createPopulation(testbed: Testbed, { accounts, name, shortTtlStore }: P
         population.entries(),
         { atOnce: CONCURRENCY },
         async ([index, { user, account, sessions, token }]) => {
-          // Delete with scaled TTLs, which expire before the stale nodes return. Only accounts need this: sessions and
-          // tokens expire before their revocation markers.
+          // Delete accounts through a store with shortened TTLs, so that any marker with a TTL expires before the stale
+          // nodes return. Sessions and tokens do not need this test, because they expire before their revocation
+          // markers do.
           const { store } = await shortTtlStore(user.region.name);
           if (index % 4 === 0) await deleteAccount({ ...user, region: { ...user.region, store } }, account);
           if (index % 4 === 1) await setPassword(user, account);

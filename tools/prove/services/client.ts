@@ -91,8 +91,8 @@ export async function observeRequest<Value>(send: () => Promise<Value>): Promise
 
 /**
  * Retries a setup request while the services are unavailable.
- * @param ifAlreadyApplied handles an attempt that failed but was applied anyway. If a retry is rejected with its `errno`, the
- * result comes from its `fallback`.
+ * @param ifAlreadyApplied handles an attempt that returned an error but took effect, so that the retry is rejected. If
+ * a retry is rejected with `errno`, the function returns the result of `fallback`.
  */
 export async function retryRequest<Value>(
   send: () => Promise<Value>,

@@ -10,7 +10,7 @@ import { planBox, type Role } from '../../../app/box/roles.ts';
 import { ACCOUNTS_HOST } from '../cluster/plan.ts';
 import type { TestCluster } from '../cluster/test-cluster.ts';
 
-/** All regions share one public URL, because the Hawk MAC covers the host. */
+/** All regions share one public URL. A Hawk signature covers the host name, so this lets a client switch regions. */
 export const PUBLIC_URL = `http://${ACCOUNTS_HOST}`;
 
 /** Overrides of the box's settings. */

@@ -1,6 +1,7 @@
 /**
  * The store operations of a simulated user in fault-injection tests. They call the store as the real services do, and
- * are recorded for the consistency checker.
+ * are recorded for the consistency checker. In field names, `sealed` means encrypted, and `deadAt` is the time of a
+ * deletion or revocation.
  */
 
 import { FORGOT_CODE_TRIES } from '../../../app/domain/accounts/lifetimes.ts';
