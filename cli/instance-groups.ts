@@ -37,7 +37,10 @@ export interface InstanceGroup extends StackResource {
 
 const AUTO_SCALING_GROUP = 'AWS::AutoScaling::AutoScalingGroup';
 const LAUNCH_TEMPLATE = 'AWS::EC2::LaunchTemplate';
-/** Roles whose groups are deployed empty and run permanently once an operator starts them. */
+/**
+ * Roles whose groups are deployed with no instances, and stay at their maximum size once an operator starts them.
+ * `ring-node` is a Cassandra node.
+ */
 const MANUALLY_STARTED_ROLES: readonly string[] = ['ring-node'];
 /** The AMI's root volume size, used if the launch template sets none. */
 const IMAGE_DISK_GIB = 8;

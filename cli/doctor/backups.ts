@@ -35,7 +35,10 @@ async function checkBackups(client: BackupClient, plan: StackResource): Promise<
   return { subject, verdict: 'fault', detail, remedy };
 }
 
-/** Returns the regions that lack a destination vault, or none if the backup plan is not deployed yet. */
+/**
+ * Returns the regions that lack a destination vault. If the source vault does not exist either, the backup plan is not
+ * deployed yet, so the result is empty.
+ */
 async function findRegionsWithoutVault({ stack, resource }: StackResource): Promise<readonly string[]> {
   const rules = asArray(asObject(resource.Properties?.['BackupPlan'])['BackupPlanRule']).map(asObject);
   const destinationArns = rules

@@ -36,8 +36,9 @@ async function checkBootstrap(stacks: readonly AssembledStack[]): Promise<readon
   const version = await readVersion(region, bootstrap.versionParameter);
   if (version === undefined)
     return [{ subject, verdict: 'fault', detail: 'the region is not bootstrapped', remedy: command }];
-  // Two bootstrap stacks cannot share a qualifier. If the default stack uses this app's qualifier, `cdk bootstrap` must
-  // update that stack.
+  // The qualifier is the id in the names of a bootstrap stack's resources, so two stacks cannot share it. If the
+  // default stack already uses this app's qualifier, `cdk bootstrap` must update that stack instead of creating
+  // another.
   const stackOption = (await isInDefaultStack(region, bootstrap.versionParameter))
     ? `--toolkit-stack-name ${DEFAULT_TOOLKIT_STACK}`
     : undefined;

@@ -158,7 +158,10 @@ async function checkRole(
   return { subject, verdict: 'ok', detail: 'can log in and has exactly the required permissions' };
 }
 
-/** Tests the newest password separately, because the current session may have fallen back to the previous one. */
+/**
+ * Checks that the `operator` role can log in with its newest password. The open session does not prove this, because it
+ * may have fallen back to the previous password (`login.before`).
+ */
 async function checkOperatorRole(target: ClusterTarget): Promise<Finding> {
   const subject = 'ring role operator';
   const login = await target.login('operator');
@@ -211,7 +214,7 @@ async function checkSchemaState(
     return [...disagreementFindings, { subject, verdict: 'ok', detail: 'compatible with this release' }];
   } catch (error) {
     if (!(error instanceof SchemaRefused)) throw error;
-    // The storage layer suggests the command without its target, so append the target.
+    // The error suggests a command that does not name the cluster, so append the environment name or `--ring FILE`.
     const fixCommand = error.remedy.replace(/^run (picl-idp cluster \w+)$/, `npx $1 ${targetArgs}`);
     return [...disagreementFindings, { subject, verdict: 'fault', detail: error.what, remedy: fixCommand }];
   }

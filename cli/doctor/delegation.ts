@@ -18,7 +18,8 @@ export const delegationCheck: Check = {
       environment: { publicZone, accountsName, tokensName },
       resolveNs,
     } = context;
-    // The zone name represents all internal DNS names here, because they are its subdomains.
+    // The DNS names that must be inside the hosted zone. Internal names are subdomains of `publicZone.name`, so
+    // checking that name covers them.
     const names = [publicZone.name, accountsName, tokensName];
     const zoneFindings = await checkEach([publicZone.id], {
       subject: findingSubject,

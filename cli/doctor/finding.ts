@@ -26,7 +26,7 @@ export interface CheckContext {
   readonly environment: Environment;
   /** The environment's stacks, as synthesized. */
   readonly stacks: readonly AssembledStack[];
-  /** The `release-*` stacks of the environment's account. @default - none */
+  /** The `release-*` stacks, which build AMIs, in the environment's account. @default - none */
   readonly releaseStacks?: readonly AssembledStack[];
   /** Whether to apply the fixes that are safe. */
   readonly fix: boolean;

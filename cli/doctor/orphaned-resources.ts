@@ -40,7 +40,10 @@ interface NameConflict {
   readonly remedy: string;
 }
 
-/** A late write by an AWS service can recreate a log group after its stack has deleted it. */
+/**
+ * Finds log groups that exist outside the stack. A late write by an AWS service can recreate a log group after its
+ * stack has deleted it.
+ */
 async function findOrphanedLogGroups(
   stack: AssembledStack,
   ownedIds: readonly string[],
@@ -58,7 +61,8 @@ async function findOrphanedLogGroups(
 }
 
 /**
- * Image Builder keeps a component while a recipe refers to it, and rejects a duplicate with the same name and content.
+ * Finds Image Builder components that exist outside the stack. A component can outlive its stack if a recipe still
+ * refers to it. The next deploy then fails, because Image Builder rejects a component with the same name and content.
  */
 async function findOrphanedComponents(
   stack: AssembledStack,
@@ -90,8 +94,8 @@ async function findOrphanedComponents(
 }
 
 /**
- * Finds GuardDuty resources in the VPCs of stacks without termination protection. They count as orphaned only once the
- * VPC has no instances.
+ * Finds the endpoints and security groups that GuardDuty created in the stack's VPCs, which block the deletion of a
+ * VPC. They count as orphaned only once the VPC has no instances. Stacks with termination protection are skipped.
  */
 async function checkGuardDutyResources(stack: AssembledStack): Promise<readonly Finding[]> {
   const ids = await readPhysicalIds(stack);

@@ -31,7 +31,10 @@ const PAGE_SIZE = 500;
 /** Instance families that count toward the On-Demand Standard vCPU quota. */
 const STANDARD_INSTANCE_FAMILY = /^[acdhimrtz]\d/;
 
-/** The quota codes were written from memory, so each is verified against the name that AWS returns. */
+/**
+ * The quotas to check. Their codes have not been confirmed on AWS, so `readQuota` verifies the name that AWS returns
+ * for each code.
+ */
 const QUOTAS: readonly Quota[] = [
   {
     label: 'processors of standard machines',

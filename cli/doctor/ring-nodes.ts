@@ -46,8 +46,8 @@ export async function downNodesFinding(
 }
 
 /**
- * Returns each node's downtime in ms, by IP address. Uses the longest value that any peer reports, because a restarted
- * peer underreports the downtime.
+ * Returns each node's downtime in ms, by IP address. The live nodes report how long each peer has been down (`awayMs`).
+ * The longest value is used, because a node that has restarted in the meantime reports too little.
  */
 async function readDowntimes(
   { openHosts }: Pick<ClusterTarget, 'openHosts'>,

@@ -1,4 +1,7 @@
-/** Titles for the text output of `picl-idp doctor`. The `subject` in `--json` output keeps its released wording. */
+/**
+ * Maps the `subject` of each `picl-idp doctor` finding to a clearer title for the text output. The subjects themselves
+ * cannot be reworded, because scripts match them in the `--json` output.
+ */
 
 const TITLES: readonly (readonly [subject: RegExp, title: string])[] = [
   [/^rights of CloudFormation$/, 'CloudFormation permissions'],
@@ -21,7 +24,7 @@ const TITLES: readonly (readonly [subject: RegExp, title: string])[] = [
   [/: elastic addresses$/, ': Elastic IP addresses'],
 ];
 
-/** Returns the title for a finding's subject. A subject in standard terms is its own title. */
+/** Returns the title for a finding's subject, or the subject itself if no pattern matches. */
 export function titleOf(subject: string): string {
   const rule = TITLES.find(([pattern]) => pattern.test(subject));
   return rule === undefined ? subject : subject.replace(...rule);

@@ -11,8 +11,9 @@ const ZONE_DIMENSION = 'AvailabilityZone';
 const LOOKBACK_MINUTES = 15;
 
 /**
- * AWS does not document whether a cross-zone load balancer counts all targets in each AZ's metric. If it does, the
- * alarm for an AZ without healthy instances can never fire.
+ * Compares one target group's healthy target count in each AZ with its count for the whole region.
+ * AWS does not document whether a cross-zone load balancer reports the regional total in every AZ. If it does, an AZ's
+ * count stays above zero when that AZ loses all its instances, so the alarm does not fire.
  */
 export async function checkPerZoneCounts(
   client: CloudWatchClient,

@@ -1,6 +1,7 @@
 /**
  * The AMI subcommands of `npm run release`: `bake` builds AMIs, `record` writes their ids to
  * `regions/recorded-images.json`, and `verify` checks the recorded AMIs.
+ * There are two kinds of image: `service` for the services, and `ring` for Cassandra.
  */
 
 import { EC2Client } from '@aws-sdk/client-ec2';
@@ -73,8 +74,7 @@ async function bake(root: string, regions: readonly string[] | undefined): Promi
   for (const message of errors) printLine(message);
   if (errors.length > 0) process.exitCode = 1;
 
-  // Record an image kind (`service`, or `ring` for Cassandra) once its AMI exists in every region, even if an earlier
-  // run baked it.
+  // Record an image kind once its AMI exists in every region, even if an earlier run baked some of those AMIs.
   const amisToRecord: Record<ImageKind, AmisByRegion> = { service: {}, ring: {} };
   const outcomes: string[] = [];
   for (const kind of IMAGE_KINDS) {

@@ -38,7 +38,8 @@ export interface BakedRelease {
 }
 
 /**
- * Replaces the image record. Writes the new release's file first, and afterwards removes unreferenced release files.
+ * Writes `regions/recorded-images.json`. The new release's file is written first and unused release files are removed
+ * last, so that an interruption cannot leave an image without its release file.
  */
 export function writeRecordedImages(root: string, recorded: RecordedImages, { id, requirements }: BakedRelease): void {
   const referenced = [FIRST_RELEASE, ...Object.values(recorded).flatMap((images) => images.map(releaseIn))];

@@ -34,8 +34,9 @@ export interface CaRotationDeps {
    */
   readonly loadedCertificates: (nodeName: string) => Promise<UsedCertificates | undefined>;
   /**
-   * Returns an error message if a password rotation is unfinished. During a rotation, the password that Cassandra
-   * accepts may exist only in the secret's previous version. Writing the secret again would discard that version.
+   * Returns an error message if a password rotation is unfinished. A Cassandra role's secret holds both its password
+   * and its trusted CAs. During a password rotation, only the secret's previous version may have the password that
+   * Cassandra accepts. Updating the CAs would add a version, so clients could no longer fall back to that password.
    */
   readonly pendingPasswords: () => Promise<string | undefined>;
   /** Lists a role's instances launched before the given time. Instances read the role's secret at startup. */
@@ -50,7 +51,10 @@ export interface CaRotationDeps {
  */
 const LOG_CERTIFICATE_RELOAD_MS = 25 * 3_600_000;
 
-/** Reads all CA secrets: Cassandra's `nodes` and `clients`, and `log-authority`. */
+/**
+ * Reads all CA secrets: `nodes` (TLS between Cassandra nodes), `clients` (TLS between Cassandra and its clients) and
+ * `log-authority` (log shipping).
+ */
 export async function readCaSecrets({
   secrets,
   store,

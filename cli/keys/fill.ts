@@ -217,6 +217,7 @@ export async function waitForReplicas(
     const toRetry = failed.filter(({ secret, replica }) => !retried.has(`${secret.name} ${replica.region}`));
     const inSync = allReplicas.filter(({ replica }) => replica.state === 'in-sync').length;
     onProgress({ inSync, total: allReplicas.length });
+    // Stop once every replica is either in sync or has failed again after its retry.
     const settled = inSync + failed.length - toRetry.length === allReplicas.length;
     if (settled || now() >= deadline) return replicated;
     for (const { secret, replica } of toRetry) {

@@ -82,8 +82,9 @@ interface PasswordRotationDeps {
 }
 
 /**
- * Stores a new password in each role's secret. Cassandra keeps the previous password until `cluster init` runs. A
- * secret exposes only two versions, so a role is skipped while its newest password is not yet applied.
+ * Stores a new password in each role's secret. Cassandra keeps the previous password until `cluster init` runs.
+ * A role is skipped while its newest password is not yet applied. Clients try only a secret's current and previous
+ * versions, so another new password would leave them without the password that Cassandra accepts.
  * @throws ClusterRefused before any write if Cassandra rejects both passwords of a role.
  * @throws StoreUnavailable
  */

@@ -89,9 +89,9 @@ interface RenewDeps {
 }
 
 /**
- * Renews all certificates if any expires within 180 days. Renewing them together means that log certificates never
- * expire before the Cassandra certificates, which have an alarm. Safe to interrupt and rerun. Old certificates stay
- * valid until they expire, so instances can reload at any time.
+ * Renews all certificates if any expires within 180 days. They are renewed together so that the expiry alarm for the
+ * Cassandra certificates also covers the log certificates.
+ * Safe to interrupt and rerun. Old certificates stay valid until they expire, so instances can reload at any time.
  * @throws Error before any write if a secret has no value.
  */
 export async function renewSecrets(

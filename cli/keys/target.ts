@@ -53,7 +53,7 @@ function clusterFileKeysTarget(file: string): KeysTarget {
     environment: CLUSTER_FILE_ENVIRONMENT,
     secrets: clusterSecrets(nodes),
     openStore: async () => openFileStore(secretsFolder),
-    // The file describes only Cassandra nodes.
+    // The file describes only Cassandra nodes, so there are no service instances to list.
     startedBefore: async () => [],
   };
 }

@@ -133,7 +133,7 @@ function dashboardResource({ call }: SearchConnection): ManagedResource {
     definition,
     path: `${api}/dashboard/${LINES_INDEX}`,
     write: async (hashMarker) => {
-      // The dashboard is written last and carries the hash of all saved objects.
+      // Only the dashboard stores the hash, which covers all saved objects. It is the last object in the request.
       const marked = definition.map((object) =>
         object.type === 'dashboard'
           ? {

@@ -1,6 +1,7 @@
 /**
- * Translates the deployed descriptions that must not change into standard terms. CloudFormation replaces a security
- * group whose description changes, and the review identifies roles and KMS keys by theirs. Other text is left as it is.
+ * Translates the descriptions of deployed resources into clearer names for reports and generated docs.
+ * The descriptions themselves cannot be reworded. CloudFormation replaces a security group whose description changes,
+ * and `npm run review` identifies IAM roles and KMS keys by their descriptions.
  */
 
 type RewriteRules = readonly (readonly [pattern: RegExp, replacement: string])[];
@@ -34,7 +35,10 @@ const ROLE_RULES: RewriteRules = [
 /** Returns the name of a security group, given its description. */
 export const groupName = (description: string) => applyRules(GROUP_RULES, description);
 
-/** Returns the name of an IAM role, given its description with placeholders. */
+/**
+ * Returns the name of an IAM role. In `description`, the environment name must already be replaced with `ENV`, and node
+ * numbers with `N`.
+ */
 export const roleName = (description: string) => applyRules(ROLE_RULES, description);
 
 /** Labels for KMS keys, and for SNS topics that would otherwise be shown by logical id. */

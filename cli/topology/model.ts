@@ -21,7 +21,7 @@ export interface Topology extends LoadBalancers {
 }
 
 /**
- * @param stacks the stacks of one environment, or the release stacks. References are resolved only among them.
+ * @param stacks the stacks of one environment, or the stacks that build AMIs. References are resolved only among them.
  * @throws RangeError for a dangling reference or an unsupported template construct.
  */
 export function readTopology(stacks: readonly AssembledStack[]): Topology {

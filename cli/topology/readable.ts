@@ -13,7 +13,7 @@ const REWRITE_RULES: readonly (readonly [RegExp, string])[] = [
   [/^secretsmanager secret:(.*)-\?{6}$/, 'secret $1'],
   [/^logs log-group:/, 'log group '],
   [/^cloudformation stack\/(.*)\/\*$/, 'stack $1'],
-  // A resolved reference already includes its resource kind.
+  // If the resource id is already a label such as `volume of NAME`, drop the redundant `ec2 volume/` prefix.
   [/^[a-z0-9]+ [a-z-]+\/(?=(volume|network interface|Elastic IP address) of )/, ''],
   [/^ec2 (instance|volume|snapshot|network-interface)\/\*$/, 'any $1'],
   [/^kms key\/\*$/, 'any KMS key'],
@@ -83,7 +83,7 @@ function withPlaceholders(text: string, { environment = 'release', account, regi
     text
       // The operator's domain, from which email is sent.
       .replaceAll(/(\bidentity\/|@)[a-z0-9-]+(\.[a-z0-9-]+)+/g, '$1ZONE')
-      // The secret `loadtest-key` has that name in every environment.
+      // Keep the secret name `loadtest-key`, in which `loadtest` is not the environment's name.
       .replaceAll(new RegExp(`\\b(?!loadtest-key/)${environment}\\b`, 'g'), 'ENV')
       .replaceAll(account, 'ACCOUNT')
       .replaceAll(region, 'REGION')

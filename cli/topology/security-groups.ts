@@ -136,7 +136,10 @@ function standaloneRules(stacks: readonly AssembledStack[], values: ValueResolve
   });
 }
 
-/** Reads inline rules, except the dummy egress rule that blocks all outbound traffic. */
+/**
+ * Reads the rules that are declared inside security group resources. Skips the placeholder egress rule that matches no
+ * traffic, whose only purpose is to suppress the default allow-all rule.
+ */
 function inlineRules(stacks: readonly AssembledStack[], values: ValueResolver): readonly Rule[] {
   return resourcesOf(stacks, 'AWS::EC2::SecurityGroup').flatMap((entry) => {
     const { SecurityGroupIngress: ingress, SecurityGroupEgress: egress } = entry.resource.Properties ?? {};

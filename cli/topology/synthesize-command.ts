@@ -1,6 +1,7 @@
 /**
- * `node cli/topology/synthesize-command.ts FOLDER [HASH]`: synthesizes all environments without validation. Run it
- * from the project root.
+ * `node cli/topology/synthesize-command.ts FOLDER [HASH]`: writes the CloudFormation templates of all environments to
+ * FOLDER, without validation. HASH is the release's content hash, and defaults to a placeholder. Run the command from
+ * the project root.
  */
 
 import { loadEnvironments } from '../../regions/environments.ts';

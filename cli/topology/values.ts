@@ -11,11 +11,14 @@ export interface Target extends StackResource {
 export interface ValueResolver {
   /** Returns the referenced resource, or undefined for a literal or a joined string. */
   target(value: TemplateValue | undefined, stack: AssembledStack): Target | undefined;
-  /** Renders a value as text, formatting each reference with `name`. */
+  /** Renders a value as text. The `name` callback formats each reference to a resource. */
   text(value: TemplateValue | undefined, stack: AssembledStack, name?: (target: Target) => string): string;
 }
 
-/** @param stacks the stacks among which references are resolved: one environment, or the release stacks. */
+/**
+ * @param stacks the stacks among which references are resolved: the stacks of one environment, or the stacks that build
+ * AMIs.
+ */
 export function createValueResolver(stacks: readonly AssembledStack[]): ValueResolver {
   const exports = indexExports(stacks);
 
