@@ -119,8 +119,8 @@ export function journalName({ name }: Environment): string {
 }
 
 /**
- * The retention of the journal log group. It is more than twice the backup retention: the oldest backup may have been
- * taken during a restore, and then contains data from a backup that is up to twice as old.
+ * The retention of the journal log group. The journal must reach back as far as the data in any backup. A backup that
+ * was taken during a restore contains the data of an earlier backup, so this is more than twice the backup retention.
  */
 export const JOURNAL_DAYS = 90;
 

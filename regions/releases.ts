@@ -10,8 +10,9 @@ import type { RecordedImages } from './schema.ts';
 export const RELEASES_FOLDER = 'regions/releases';
 
 /**
- * The ID of the first release (commit a014994). That version did not record release IDs or write release files, so this
- * repository includes the file for it.
+ * The ID of the first release (commit a014994). That version recorded its AMIs without a release ID, so an AMI without
+ * one is assumed to contain this release. That version wrote no release file either, so this repository provides the
+ * file.
  */
 export const FIRST_RELEASE = '773a41798a71';
 

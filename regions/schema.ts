@@ -184,8 +184,8 @@ const oneMachine = z.strictObject({
  */
 export const environmentSchema = z.strictObject({
   /**
-   * At most 16 characters, because CloudFormation truncates role names and the deploy policy matches them by this
-   * prefix.
+   * At most 16 characters. Generated IAM role names start with the environment name, and the deploy policy matches
+   * roles by that prefix. CloudFormation truncates long role names, so a longer prefix might not match.
    */
   name: stringMatching(
     '2 to 16 lowercase letters and digits without hyphens, starting with a letter, for example devalice',

@@ -66,7 +66,10 @@ const interruption = new AbortController();
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => interruption.abort());
 // A closed terminal or pipe must not prevent the cleanup.
 for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
-/** Signals do not reach the rehearsal (the local emulation of AWS), so the parent process closes stdin instead. */
+/**
+ * For `--target rehearsal`, this command re-executes itself inside the local emulation of AWS. Signals do not reach
+ * that inner process, so the outer process interrupts it by closing its stdin.
+ */
 if (IS_INSIDE_REHEARSAL) process.stdin.resume().once('end', () => interruption.abort());
 
 process.exitCode = await main(options).catch((error: unknown) => {

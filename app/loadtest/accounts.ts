@@ -57,6 +57,9 @@ export async function prepareAccounts(plan: Plan, http: Http, prepare: Timed): P
     fetch: http.fetch,
     retriesMax: 0,
     timeoutMs: REQUEST_TIMEOUT_MS,
+    // Skip the client-side password hashing: scenarios pass authPW in place of the password. `unwrapBkey`, the key
+    // that decrypts kB, only has to be repeatable, so accounts that were not seeded use the reversed bytes of
+    // authPW.
     deriveCredentials: async (email, authPW) => ({
       email,
       authPW,

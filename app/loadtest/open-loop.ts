@@ -73,13 +73,15 @@ export async function runOpenLoop(schedule: Schedule, { scenarios, recorder, clo
   }
   await Promise.all(running);
   const endsAt = 1000 * schedule.steps.reduce((sum, { seconds }) => sum + seconds, 0);
-  // Loop because the timer may fire early. The caller's next request would then count as part of the last step.
+  // Wait until the last step has ended, so that the caller's next request is not counted in that step. The loop is
+  // needed because a timer may fire early.
   while (clock.now() < endsAt) await clock.sleep(endsAt - clock.now());
 }
 
 /**
- * Runs one scenario and records its requests. The first request is timed from `dueAt` and counted in the time slice
- * that contains `at`. Each later request is timed from the end of the previous request.
+ * Runs one scenario and records its requests. The first request's latency is measured from `dueAt`. Each later
+ * request's latency is measured from the end of the previous request.
+ * @param options.at the scheduled start, which selects the reporting interval in which the first request is counted.
  * @returns whether all requests succeeded.
  */
 export async function runScenario(
@@ -105,7 +107,10 @@ export async function runScenario(
   }
 }
 
-/** Yields this process's share of the scheduled scenario starts, in time order. */
+/**
+ * Yields this process's share of the scheduled scenario starts, in time order. Within a step, each scenario has a
+ * stream of evenly spaced starts, which the generator processes divide round-robin. This function merges the streams.
+ */
 function* arrivals({ steps, process, processes }: Schedule): Generator<{ at: number; name: ScenarioName; step: Step }> {
   let stepStartsAt = 0;
   for (const step of steps) {

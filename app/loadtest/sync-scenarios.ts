@@ -104,9 +104,7 @@ async function loadIssuerKey({ issuerKey }: Plan) {
   return createAssertionKey((await readJsonSecret(issuerKey, privateKeySchema)).x);
 }
 
-/**
- * Returns OAuth credentials for an account. The access token is cached for half of its lifetime (500 ms per second).
- */
+/** Returns OAuth credentials for an account. The access token is cached for half of its lifetime. */
 function oauthCredentials(accounts: Accounts, account: Account): Credentials {
   let cached = { headers: {}, until: 0 };
   return async (timed) => {
@@ -117,6 +115,7 @@ function oauthCredentials(accounts: Accounts, account: Account): Credentials {
       kB: account.kB,
       keysChangedAt: keys[FIREFOX_SYNC.scope]?.keyRotationTimestamp ?? 0,
     });
+    // `500 * seconds` is half of the token's lifetime, in ms.
     cached = { headers: { authorization: `Bearer ${token}`, 'x-keyid': kid }, until: Date.now() + 500 * seconds };
     return cached.headers;
   };

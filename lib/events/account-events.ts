@@ -16,8 +16,8 @@ import { addQueueBehindTopic } from './queue-behind-topic.ts';
  */
 const VISIBILITY_TIMEOUT_SECONDS = 15;
 /**
- * Allows about four hours of retries. Processing may need a global Cassandra quorum, and then fails for as long as the
- * regions are partitioned.
+ * The number of deliveries before an event moves to the dead-letter queue, which allows about four hours of retries.
+ * Processing an event may need a global Cassandra quorum, so it can fail for as long as the regions are partitioned.
  */
 const MAX_RECEIVE_COUNT = 1000;
 /** The key that AWS manages for SNS. */

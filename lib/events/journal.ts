@@ -10,9 +10,10 @@ import { JOURNAL_DAYS, journalName } from '../names.ts';
 import { retainWith } from '../retention.ts';
 
 /**
- * Resources: a log group, retained if `keepsData` is set. The service that writes accounts can append to it. No
- * instance can read, change or delete it.
- * Failure behavior: during a CloudWatch outage, unwritten events stay in Cassandra for up to a month.
+ * Resources: a log group, retained if `keepsData` is set. The service that writes accounts can append to the log group.
+ * No instance can read, change or delete its entries.
+ * Failure behavior: during a CloudWatch outage, changes that are not yet in the journal wait in Cassandra for up to a
+ * month.
  */
 export class Journal extends Construct {
   constructor(scope: Construct, id: string, { environment }: { readonly environment: Environment }) {

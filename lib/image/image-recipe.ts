@@ -29,8 +29,9 @@ export interface ImageRecipeProps {
   /** Must allow outbound HTTPS, and HTTP for Ubuntu's signed packages. No inbound rule is needed. */
   readonly securityGroupId: string;
   /**
-   * Makes the log group name unique for stacks that are deleted and recreated. A late write by Image Builder recreates
-   * a deleted group, which would conflict with the next stack.
+   * A suffix that makes the log group name unique, for stacks that are deleted and recreated. Image Builder may write a
+   * log after the stack is deleted, which recreates the group. The next stack could not create a group with the same
+   * name.
    * @default - none
    */
   readonly logSuffix?: string;

@@ -27,9 +27,11 @@ export const RELEASE_ID_CHARACTERS = 12;
 
 export interface StartImage {
   /**
-   * The launch template's image ID. Built images use `resolve:ssm:NAME`, because a stack export could not change while
-   * it is imported. Recorded images use literal IDs, which show up in reviews, or `NOT_BAKED_IMAGE_ID` before the first
-   * bake.
+   * The launch template's image ID.
+   * - For a built image, it is `resolve:ssm:NAME`. An SSM parameter is used because the ID changes with each bake, and
+   * CloudFormation cannot change a stack export that another stack imports.
+   * - For a recorded image, it is the literal AMI ID, so that reviewers see when it changes. Before the first bake, it
+   * is `NOT_BAKED_IMAGE_ID`.
    */
   readonly id: string;
   /** The first characters of the release's hash. */

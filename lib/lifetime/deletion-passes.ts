@@ -25,8 +25,8 @@ const WINDOW_HOURS = 6;
 /** The retry interval for a stack that is still in use or still being deleted. */
 const MINUTES_BETWEEN_PASSES = 20;
 /**
- * The delay between deleting a stack and deleting its dependencies. It is enough for an empty stack; later passes
- * handle the rest.
+ * The delay between deleting a stack and deleting the stacks that it depends on. It is long enough for an empty stack.
+ * If a deletion takes longer, the dependencies are deleted in a later pass.
  */
 const MINUTES_BETWEEN_LEVELS = 1;
 const LEVELS_MAX = MINUTES_BETWEEN_PASSES / MINUTES_BETWEEN_LEVELS - 1;

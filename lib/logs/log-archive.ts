@@ -21,8 +21,8 @@ export interface LogArchiveProps {
 }
 
 /**
- * A region's log archive, only for environments with `keepsData`. A non-empty bucket would block the deletion of other
- * environments, so they keep logs only in OpenSearch.
+ * A region's log archive, only for environments with `keepsData`. Disposable environments keep logs only in OpenSearch,
+ * because CloudFormation cannot delete a non-empty bucket.
  * Resources: a retained, encrypted, versioned, private bucket that requires TLS. Each router can write under its own
  * prefix; no instance can read or delete objects.
  * Failure behavior: during an S3 outage, logs stay in the routers' queues.

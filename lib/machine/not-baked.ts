@@ -14,7 +14,8 @@ import { BAKE_COMMAND, NOT_BAKED_RULE } from '../../regions/baked-images.ts';
 export function rejectDeployUntilBaked(scope: Construct): void {
   const stack = Stack.of(scope);
   if (stack.node.tryFindChild(NOT_BAKED_RULE) !== undefined) return;
-  // This condition is always false. It uses the region because a rule compares stack inputs, not two literals.
+  // No region has this name, so the assertion always fails. It refers to the region only because a rule must test a
+  // stack input and cannot compare two literals.
   const assert = Fn.conditionEquals(Aws.REGION, 'image-not-baked');
   const assertDescription = `An image for ${stack.stackName} is not baked yet. Run: ${BAKE_COMMAND}`;
   new CfnRule(stack, NOT_BAKED_RULE, { assertions: [{ assert, assertDescription }] });

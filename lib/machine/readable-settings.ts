@@ -46,7 +46,10 @@ const MIGRATIONS = readdirSync(join(process.cwd(), 'app/storage/cassandra/migrat
 /** Describes this checkout in the format of the files in `regions/releases`, without the `commit` field. */
 export const RELEASE_OF_SOURCES: RecordedRelease = { units: UNITS, migrations: MIGRATIONS, settings: SETTINGS };
 
-/** Classifies each setting as required, optional or defaulted by parsing `undefined`. */
+/**
+ * Classifies each setting by parsing `undefined` with its schema. A required setting fails to parse, an optional
+ * setting stays undefined, and any other setting yields its default.
+ */
 function describeSettings(schema: z.ZodObject): KnownSettings {
   return Object.fromEntries(
     Object.entries(schema.shape).map(([name, setting]) => {

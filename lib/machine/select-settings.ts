@@ -1,6 +1,8 @@
 /**
- * Selects the settings to write into an instance's user data. The instance's AMI may contain an older release than this
- * checkout, with different settings and defaults.
+ * Selects the settings (environment variables) to write into an instance's user data.
+ * The templates are synthesized from this checkout ("current"), but the instance runs the code in its AMI ("the
+ * release"), which may be older and have different settings and defaults. A setting is written only if the release
+ * supports it and would otherwise use a different value.
  */
 
 import type { KnownSettings, RecordedRelease } from '../../regions/schema.ts';
@@ -58,7 +60,9 @@ function selectSettings(
   if (releaseSchema === undefined) return { selected: {}, refusals: [`no program in the release reads ${name}.env`] };
   const [currentDefaults, releaseDefaults] = [defaultsOf(currentSchema), defaultsOf(releaseSchema)];
   const isRequired = (setting: string) => releaseSchema[setting] === 'required';
-  // Add the obsolete settings that the release requires, and drop the `onlyWhereKnown` settings that it lacks.
+  // The desired values are this checkout's defaults and settings, with two adjustments. An obsolete setting in
+  // `forOlderReleases` is added if the release requires it. A setting in `onlyWhereKnown` is dropped if the release
+  // does not support it.
   const desired = new Map([
     ...Object.entries(forOlderReleases).filter(([setting]) => isRequired(setting)),
     ...Object.entries({ ...currentDefaults, ...settings }).filter(

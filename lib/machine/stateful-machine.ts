@@ -165,7 +165,7 @@ export class StatefulMachine extends Construct {
         { key: 'picl-idp:zone', value: zone.id, propagateAtLaunch: false },
       ],
     });
-    // A volume can be attached to only one instance at a time.
+    // Terminate the old instance before launching the new one, because only one instance can attach the volume.
     if (replacedBy === 'deploy') group.cfnOptions.updatePolicy = oldMachineFirst();
     return group;
   }
@@ -177,8 +177,8 @@ function nameTagValue({ environment, name }: StatefulMachineProps): string {
 }
 
 /**
- * The tag value by which an instance finds its volume and interface. It includes the environment, because several may
- * share an account and zone.
+ * The tag value by which an instance finds its volume and Elastic IP. The value includes the environment name, because
+ * several environments may share an account and zone.
  */
 function lookupTagValue({ environment, name }: StatefulMachineProps): string {
   return `${environment.name}/${name}`;

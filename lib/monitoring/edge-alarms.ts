@@ -12,7 +12,10 @@ const BOUNCE_RATE_MAX = 0.05;
 const COMPLAINT_RATE_MAX = 0.001;
 const FIVE_MINUTES_SECONDS = 300;
 const BLOCKED_REQUESTS_MAX = 5000;
-/** The threshold for redeliveries per five minutes. One event that keeps failing is redelivered twice this often. */
+/**
+ * The threshold for redeliveries per five minutes. A single event that keeps failing is redelivered about 20 times in
+ * that period, which is enough to fire the alarm.
+ */
 const REDELIVERIES_MAX = 10;
 
 /** Alarms for high bounce and complaint rates, and for unprocessed bounce notifications. */

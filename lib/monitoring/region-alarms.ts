@@ -23,10 +23,10 @@ interface RegionAlarmsOptions {
 }
 
 /**
- * Adds a health check alarm for each serving region. Only us-east-1 has the metrics, so this does nothing in other
- * regions. An environment that does not use us-east-1 gets a `RegionAlarmsStack` there.
- * Resources: a duplicate health check for each other region. The check that controls routing belongs to that region's
- * stack, which may be deployed later or separately.
+ * Adds a health check alarm for each region that serves clients. Only us-east-1 has the metrics, so this function does
+ * nothing in other regions. An environment that does not use us-east-1 gets a `RegionAlarmsStack` there.
+ * Resources: an extra health check for each monitored region other than us-east-1. Such a region already has a health
+ * check for DNS routing, but the alarm cannot refer to it, because that region's stack may not be deployed yet.
  */
 export function addRegionAlarms(
   scope: Construct,

@@ -35,8 +35,8 @@ export interface Side {
 }
 
 /**
- * Peers two regions' VPCs. Both are in one account, so the request is accepted automatically. The peer's VPC ID is read
- * from its stack at deploy time.
+ * Peers the VPC of the local region (`here`) with that of a remote region (`there`). Both VPCs are in one account, so
+ * the request is accepted automatically. The remote VPC ID is read from its stack at deploy time.
  * Resources: a peering connection. No custom resource is needed.
  */
 export function connectRegions(scope: Construct, id: string, { here, there }: { here: Side; there: Side }) {

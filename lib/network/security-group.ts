@@ -10,7 +10,7 @@ export type Peer = SecurityGroup | { readonly cidr: string } | { readonly prefix
 /** Any IPv4 address. */
 export const INTERNET: Peer = { cidr: '0.0.0.0/0' };
 
-/** A group without egress rules allows all outbound traffic. This rule prevents that and matches no packet. */
+/** A placeholder egress rule that matches no packet. Without any egress rule, AWS would allow all outbound traffic. */
 const NO_EGRESS_RULE = {
   ipProtocol: 'icmp',
   fromPort: 252,

@@ -63,6 +63,7 @@ export function dbwriterPlan(
     role: 'dbwriter',
     subnets: 'dbwriter',
     settings: withExemptGenerators(settings, 'DBWRITER_RATE_LIMIT_EXEMPT', generatorAddresses),
+    // This obsolete setting is written only if the AMI contains an older release that requires it.
     forOlderReleases: textSettings({ DBWRITER_RESEND_BLACKOUT_MS: 10 * MINUTE_MS }),
     // Omit this setting if the AMI contains an older release that does not support it.
     onlyWhereKnown: ['DBWRITER_JOURNAL'],
@@ -72,6 +73,7 @@ export function dbwriterPlan(
       allowed(['logs:CreateLogStream', 'logs:PutLogEvents'], [`${journalArn(environment, region)}:log-stream:entries`]),
       ...sendsMail(environment, region),
     ],
+    // Operators may open SSM sessions.
     sessions: true,
     exposure: 'internal',
     domainNames: [hostName],

@@ -36,7 +36,7 @@ export function keysignerPlan(environment: Environment, region: Region): Cluster
     subnets: 'keysigner',
     settings,
     statements: [readsSecrets(environment, region, secrets), ...signsInKms(environment, region)],
-    // An SSM session would expose the signing key.
+    // Operators may not open SSM sessions, because a session would expose the signing key.
     sessions: false,
     exposure: 'internal',
     domainNames: [hostName],

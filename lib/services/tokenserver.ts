@@ -56,6 +56,7 @@ export function tokenserverPlan(environment: Environment, region: Region): Clust
     role: 'tokenserver',
     subnets: 'tokenserver',
     settings,
+    // This obsolete setting is written only if the AMI contains an older release that requires it.
     forOlderReleases: textSettings({ TOKENSERVER_CRYPTO_THREADS: vcpus }),
     statements: [
       readsSecrets(environment, region, secrets),

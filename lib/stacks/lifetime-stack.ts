@@ -46,6 +46,7 @@ export class LifetimeStack extends RegionStack {
    */
   schedule(allStacks: readonly RegionStack[]): void {
     const { account, region } = this;
+    // Each pass is a scheduled attempt to delete one stack. A stack is deleted before the stacks that it `needs`.
     const passes = deletionPasses(
       allStacks.map((stack) => ({
         name: stack.stackName,

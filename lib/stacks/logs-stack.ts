@@ -40,8 +40,8 @@ export class LogsStack extends RegionStack {
       daysKept: search.daysKept,
       archiveName: archive?.bucketName,
     });
-    // Deployed alarms may import these even if the current templates do not, and CloudFormation cannot remove an export
-    // that is in use.
+    // Always export the load balancer and target group names. Deployed alarms may import them even if the current
+    // templates do not, and CloudFormation cannot remove an export that is in use.
     const { balancer, machines: routers } = this.routers;
     for (const name of [balancer.fullName, ...balancer.targetGroupFullNames]) this.exportValue(name);
     if (primaryLogs === undefined) {

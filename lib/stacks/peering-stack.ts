@@ -1,4 +1,7 @@
-/** The stack with a region's VPC peering connections and cross-region routes. */
+/**
+ * The stack with a region's VPC peering connections and cross-region routes. In each pair of regions, one requests the
+ * connection and both add routes. `here` is this stack's region and VPC, and `there` is the peer.
+ */
 
 import { ReferenceStrength, Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';

@@ -1,4 +1,4 @@
-/** Creates the stacks of all environments and the release stacks. */
+/** Creates the stacks of all environments, and the release stacks, whose pipelines build (bake) AMIs. */
 
 import type { Construct } from 'constructs';
 import { primaryRegion } from '../../regions/derived.ts';
@@ -22,6 +22,7 @@ export function createTopology(
   const images = { built: imagesOf(release), recorded: recordedImages, releases };
   for (const environment of environments) createEnvironment(scope, { environment, images });
   createReleases(scope, release, environments);
+  // Verify that the code in each AMI supports the settings that its instances will receive.
   checkMachinesCanRead(scope);
 }
 

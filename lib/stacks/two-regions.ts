@@ -130,7 +130,10 @@ function networkOf(networks: ReadonlyMap<Region, NetworkStack>, region: Region):
   return network;
 }
 
-/** Each region requests peering with the regions after it, so that both sides' routes exist once the last region is deployed. */
+/**
+ * Creates a peering stack for each region. A region requests peering with the regions listed after it, and adds routes
+ * for the connections that earlier regions requested. Deploying the regions in order therefore creates all routes.
+ */
 function createPeerings(
   scope: Construct,
   environment: Environment,

@@ -11,7 +11,8 @@ const CERTIFICATE_NAME_LENGTH_MAX = 64;
 
 /**
  * Matches reserved tag keys. AWS reserves the prefix `aws:` and this project reserves `picl-idp:`. Image Builder
- * rejects the other four keys on a build instance, and the stacks also set `Name`.
+ * rejects `Name`, `Tags`, `CreatedBy` and `Ec2ImageBuilderArn` on a build instance. The stacks also set `Name`
+ * themselves.
  */
 const RESERVED_TAG_KEY = /^(aws:|picl-idp:|(Name|Tags|CreatedBy|Ec2ImageBuilderArn)$)/i;
 

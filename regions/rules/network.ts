@@ -14,8 +14,9 @@ import {
   zoneLocations,
 } from './rule.ts';
 
-/** A load balancer needs two zones. Cassandra needs three to keep a quorum during a zone outage. */
+/** A load balancer needs subnets in two zones. */
 const ZONES_MIN = 2;
+/** The minimum with `keepsData`. Cassandra needs three zones to keep a quorum during a zone outage. */
 const ZONES_MIN_KEEPING_DATA = 3;
 
 export const NETWORK_RULES: readonly Rule[] = [

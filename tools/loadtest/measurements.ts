@@ -10,12 +10,14 @@ import type { InjectedFault } from './faults.ts';
 import type { LoadTestResult, Percentiles, StepSummary, Timeline } from './result.ts';
 
 /**
- * The p99 limit on lateness, the delay between a scenario's scheduled and actual start. A period above the limit is
- * invalid. Less lateness is tolerated because it only increases the measured latency, so it cannot cause a false pass.
+ * The p99 limit on lateness, the delay between a scenario's scheduled and actual start. Above the limit, the load
+ * generator counts as overloaded and the period is invalid. Lateness below the limit is included in the measured
+ * latency, so it cannot make a slow service pass.
  */
 const LATENESS_P99_MS_MAX = 50;
 /** A fault may also affect requests that were scheduled up to this long before it. */
 const BEFORE_FAULT_SECONDS = 2;
+/** How long the service counts as recovering after a fault has ended. */
 const RECOVERY_SECONDS = 60;
 const ERRORS_MAX = 100;
 
@@ -130,7 +132,7 @@ export function splitIntoPeriods(
   }
   return periods.map((period) => ({
     ...period,
-    // Warm-up periods are not evaluated unless they contain a fault, so only then can they be invalid.
+    // A warm-up period without a fault is not evaluated, so an overloaded generator does not invalidate it.
     invalidReason:
       period.step.kind === 'warm-up' && period.isFaultFree
         ? null

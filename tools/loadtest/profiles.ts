@@ -46,7 +46,10 @@ export const PROFILES = {
 } as const satisfies Record<string, readonly ProfileStep[]>;
 export type ProfileName = keyof typeof PROFILES;
 
-/** The length of a reporting interval (slice), by run duration. Longer runs use longer slices: a day has 1,440. */
+/**
+ * The length of a reporting interval (slice), by run duration. Longer runs use longer slices, so that even a 24-hour
+ * run has only 1,440 slices.
+ */
 const SLICE_LENGTHS = [
   { upToSeconds: 60, seconds: 1 },
   { upToSeconds: 900, seconds: 5 },
@@ -76,11 +79,14 @@ export function planSteps({ profile, scale, seconds, mix }: LoadOptions): {
   let [minutesSoFar, slicesSoFar] = [0, 0];
   const steps = profileSteps.map(({ name, kind, share = 1, level = 'sustained', ...step }) => {
     minutesSoFar += step.minutes;
+    // Round the step's end time instead of its length, so that rounding errors do not accumulate across steps.
     const slices = Math.max(1, Math.round((totalSeconds * minutesSoFar) / profileMinutes / sliceSeconds) - slicesSoFar);
     slicesSoFar += slices;
     const [sustainedRates, levelRates] = [trafficModel('sustained'), trafficModel(level)];
     const rates = SCENARIOS.map((scenario) => {
       const rate = (mix ?? sustainedRates)[scenario] ?? 0;
+      // The mix contains sustained rates. For a burst or soak step, adjust them by the ratio of that level's rate
+      // to the sustained rate in the traffic model.
       return [scenario, (rate * scale * share * levelRates[scenario]) / sustainedRates[scenario]] as const;
     });
     return { name, kind, seconds: slices * sliceSeconds, rates: Object.fromEntries(rates) };

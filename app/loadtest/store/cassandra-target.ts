@@ -70,7 +70,8 @@ export function createCassandraTarget(client: CassandraClient): SeedTarget {
       // flight.
       for (const result of await Promise.allSettled(batch.flatMap(writeAccountRows)))
         if (result.status === 'rejected') throw result.reason;
-      // The timestamp rises with the count, so the highest count wins.
+      // Cassandra keeps the write with the highest timestamp. Adding the count to the timestamp therefore prevents a
+      // delayed write from lowering the stored count.
       const countRow = {
         uid: key,
         kind: 'count',

@@ -1,6 +1,8 @@
 /**
- * Measures Cassandra's cross-region replication lag during a load test. A probe in each region writes one heartbeat row
- * per second, and polls the local replicas for the other regions' heartbeats.
+ * Measures Cassandra's cross-region replication lag during a load test.
+ * A probe in each region writes one heartbeat row per second, and polls the local replicas for the other regions'
+ * heartbeats. The lag is the time from a heartbeat's write until it is first read in another region. A heartbeat is
+ * identified by its Unix time in seconds, so variables named `second` are heartbeat IDs.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -30,8 +32,8 @@ interface ProbeDeps {
   readonly onSample: (sample: LagSample) => void;
 }
 
-// Heartbeats reuse the email queue table, picl.mails. The service ignores them, because it reads only partitions that
-// are named after a region. A row's ID is its Unix time in seconds.
+// Heartbeats are stored in the email queue table, picl.mails, under the partition key `lag-probe:REGION`. The service
+// never sees them, because it reads only partitions whose key is a plain region name.
 const partitionOf = (region: string) => ({ region: `lag-probe:${region}`, minute: 0 });
 const toRowId = (second: number): string => String(second).padStart(12, '0');
 const toUnixSeconds = (ms: number): number => Math.floor(ms / 1000);
@@ -42,8 +44,11 @@ function ignoreUnavailable(error: unknown): undefined {
 }
 
 /**
- * Returns a function that writes one heartbeat. The row's `sealed` column holds the ID of the last acknowledged
- * heartbeat, so that a reader can distinguish a failed write from a delayed write. The last row has the kind `end`.
+ * Returns a function that writes one heartbeat. The email table's fields are reused as follows:
+ * - `takenAt` is the time of the write.
+ * - `sealed` is the ID of the last heartbeat that Cassandra acknowledged. A reader uses it to distinguish failed writes
+ * from delayed writes.
+ * - `kind` is `end` for the final heartbeat and `tick` for all others.
  */
 export function createLagWriter({
   client,
@@ -72,7 +77,8 @@ export function createLagReader({ client, region, now, onSample }: ProbeDeps, fr
     if (at < startedAt || (second <= newestSecond && !missingSeconds.has(second))) return;
     // Unseen rows up to the last acknowledged heartbeat may still arrive.
     for (let gap = newestSecond + 1; gap <= lastAckedSecond; gap += 1) missingSeconds.add(gap);
-    // The writes between that heartbeat and this row failed, so stop waiting for them and for this row.
+    // All writes between the last acknowledged heartbeat and this row failed, so stop waiting for them. The loop also
+    // removes this row, which has now arrived.
     for (let gap = lastAckedSecond + 1; gap <= second; gap += 1) missingSeconds.delete(gap);
     if (second > newestSecond) [newestSecond, hasEnded] = [second, kind === 'end'];
     if (kind !== 'end') onSample({ type: 'lag', at, from, to: region, ms: Math.max(0, now() - at) });
@@ -95,7 +101,8 @@ export function createLagReader({ client, region, now, onSample }: ProbeDeps, fr
       await readAfter(newestSecond);
       const [gap] = missingSeconds;
       if (gap === undefined) return;
-      // Poll gaps round-robin, so that a row that never arrives does not hide later ones.
+      // Move the missing rows that this read covers to the end of the set. The next poll then reads a different page,
+      // so a row that never arrives cannot block the search for later rows.
       for (let second = gap; second < gap + PAGE_SIZE; second += 1)
         if (missingSeconds.delete(second)) missingSeconds.add(second);
       await readAfter(gap - 1);
@@ -108,7 +115,7 @@ export function createLagReader({ client, region, now, onSample }: ProbeDeps, fr
   };
 }
 
-/** Runs the probe until `stop` is aborted. Shutdown takes at most LINGER_MS plus one request. */
+/** Runs the probe until `stop` is aborted. Shutdown takes at most `DRAIN_TIMEOUT_MS` plus one request. */
 export async function probe(deps: ProbeDeps, otherRegions: readonly string[], stop: AbortSignal): Promise<void> {
   const { now } = deps;
   const writeRows = async (): Promise<void> => {

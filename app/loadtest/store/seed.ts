@@ -18,8 +18,9 @@ import type { SeededAccounts } from '../seeded-accounts.ts';
  */
 const CREATED_BEFORE = Date.UTC(2025, 0, 1);
 /**
- * The maximum age of a session's last-access time. A device polls every 12 minutes and the service updates that time
- * hourly, so one request in six causes an update. Ages of up to 72 minutes reproduce that ratio.
+ * The maximum age of a seeded session's last-access time. The service rewrites that time when it is over an hour old. A
+ * real device polls every 12 minutes, so one request in six causes a write. Spreading the ages over 72 minutes gives
+ * the same ratio, because one seeded session in six is then over an hour old.
  */
 const MAX_LAST_ACCESS_AGE_MS = 72 * MINUTE_MS;
 const USER_AGENT = 'Mozilla/5.0 (X11; Linux x86_64; rv:128.0) Gecko/20100101 Firefox/128.0';
@@ -29,7 +30,10 @@ const USER_AGENT = 'Mozilla/5.0 (X11; Linux x86_64; rv:128.0) Gecko/20100101 Fir
  */
 const TARGET_BATCH_MS = 400;
 const MIN_BATCH_SIZE = 8;
-/** The maximum number of attempts for one batch. It outlasts a long GC pause or the restart of a Cassandra node. */
+/**
+ * The maximum number of attempts for one batch. The retries last longer than a long GC pause or the restart of a
+ * Cassandra node.
+ */
 const ATTEMPTS_MAX = 30;
 
 export type SeededRecords = DeviceWithSession & { readonly account: SealedAccountRecord };
@@ -99,6 +103,8 @@ async function createRecordFactory({
   const authPW = Buffer.from(accounts.authPW, 'hex');
   const salt = hash('sha256', authPW, 'buffer');
   const { verifyHash, wrapwrapKey } = await stretchPassword({ authPW, authSalt: salt, verifierVersion: 2 });
+  // The store holds each account's Sync encryption key (kB) XORed with these two password-derived keys. All seeded
+  // accounts share one password and salt, so the mask is computed only once.
   const kBMask = xorBytes(accounts.unwrapBkey, wrapwrapKey);
   const encryptionDeps = { keyring, random: randomBytes };
   return (accountIndex) => {

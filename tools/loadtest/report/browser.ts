@@ -84,8 +84,8 @@ function drawPlot(container: HTMLElement, run: Run, [title, ...lines]: Chart, ma
     splits: LOG_AXIS_TICKS.filter((ms) => ms <= Math.max(10, max)),
     filter: (_, splits) => splits,
   };
-  // Draw steps, because each value covers a whole interval. A sloped line would show errors before the fault that
-  // caused them.
+  // Draw stepped lines, because each value covers a whole interval. A sloped line would start to rise an interval
+  // early, so errors would appear before the fault that caused them.
   const paths = uPlot.paths.stepped?.({ align: 1, alignGaps: 1 });
   const series = lines.map(([label, , stroke, dash]): uPlot.Series => {
     return { label, stroke, dash, paths, points: { show: false }, width: 1.75, value: (_, value) => format(value) };

@@ -51,8 +51,9 @@ export async function readDescendantCounters(pid: number): Promise<readonly CpuC
 }
 
 /**
- * Reads each instance's `CPUUtilization` metric, because the signing service's instances do not accept SSM commands.
- * Without detailed monitoring, the metric has one data point per five minutes, so a shorter measurement has no result.
+ * Measures CPU use from each instance's `CPUUtilization` metric. Reading the counters on the instances would need SSM
+ * commands, which the signing service's instances do not accept. Without detailed monitoring, the metric has one data
+ * point per five minutes, so a shorter measurement has no result.
  */
 export function cpuFromCloudWatch(readGroups: () => Promise<readonly Group[]>): MeasureCpu {
   return async (seconds, signal) => {

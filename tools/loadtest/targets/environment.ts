@@ -110,6 +110,8 @@ async function openEnvironment(
       throw new Error(`${environment.name} has no ${role} in service in ${region.name}: deploy it first`);
     return chosen;
   };
+  // `loadtest-store` seeds accounts and measures replication lag. It needs write access to Cassandra, so it runs on
+  // an instance of the dbwriter (the service that writes accounts), with that service's user and settings.
   const storeProgram = (region: typeof primary, secondsMax: number) => {
     const properties = ['User=picl-idp-dbwriter', 'EnvironmentFile=/etc/picl-idp/dbwriter.env'];
     return ssmProgram(pickInstance('dbwriter', region), { program: 'loadtest-store', properties, secondsMax }, context);

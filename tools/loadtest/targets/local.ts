@@ -25,8 +25,8 @@ const HASHES_PER_SECOND = 40;
 /** The default scale is chosen so that password hashing uses this fraction of the host's cores. */
 const HASHING_SHARE = 0.1;
 /**
- * The highest default scale. More cores do not help, because a box has one SQLite writer and one process for each other
- * service.
+ * The highest default scale (fraction of the full load). More cores do not help, because a box has one SQLite writer
+ * and runs each remaining service as one process.
  */
 const BOX_SCALE_MAX = 0.2;
 
