@@ -20,9 +20,9 @@ const LOG_INTERVAL_MS = 60_000;
 /** How long a call waits for a store that is being opened. */
 const OPEN_TIMEOUT_MS = 2000;
 /**
- * How many times startup waits OPEN_TIMEOUT_MS for the store. Opening is slow while Cassandra nodes are down, because
- * the driver waits for each of them. The total must stay below the 30 s in which a replacement worker has to start
- * listening.
+ * Startup waits for the store for at most MAX_STARTUP_WAITS × OPEN_TIMEOUT_MS (24 s). Opening is slow while Cassandra
+ * nodes are down, because the driver waits for each of them. The total must stay below 30 s, the time limit for a new
+ * worker process to start listening.
  */
 const MAX_STARTUP_WAITS = 12;
 /** Interval of the background retries after a failed start. */

@@ -34,9 +34,10 @@ export interface MailReader {
 
 export interface MailStore {
   /**
-   * Queues an email, replacing the account's older one of the same kind. If the queue is full, drops the oldest sign-up
-   * confirmation, or else the new email.
-   * @param waitingMax the queue limit. A store that cannot count the whole queue applies it per process and minute.
+   * Queues an email, replacing the account's older email of the same kind. If the queue is full, drops the oldest
+   * sign-up confirmation. If there is none, drops the new email.
+   * @param waitingMax the maximum queue length. The Cassandra store does not count the whole queue, and applies the
+   * limit to the emails that one process queued in the current minute.
    * @returns the dropped email, if any. It counts as failed, unless an attempt in progress still delivers it.
    */
   addMail(mail: QueuedMail, options: { waitingMax: number }): Promise<MailEntry | undefined>;

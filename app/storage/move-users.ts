@@ -1,9 +1,10 @@
 /**
- * Renames Sync users after the host name of the accounts service has changed. A user's identifier (`email`) has the
- * form `UID@HOST`. The move uses only stored state, so it is safe to rerun after an interruption.
- * Earlier releases started an empty Sync data set for each host name. A user's sets are encrypted with different keys
- * and cannot be merged. One set therefore stays active, and the others are retained (`kept`) under numbered
- * identifiers.
+ * Renames Sync users after the host name of the accounts service has changed. A Sync user's identifier has the form
+ * `UID@HOST`. Its field is named `email`, but it is not an email address.
+ * Earlier releases did not rename users, so each new host name gave a user a new, empty set of Sync data. These data
+ * sets are encrypted with different keys and cannot be merged. One set therefore stays active, and the others are
+ * retained under numbered identifiers. A data set's `kept` field holds that number.
+ * The renaming is safe to rerun after an interruption.
  */
 
 import { type AccountUser, keptUser, parseAccountUser } from '../domain/assignments/account-users.ts';
@@ -28,7 +29,10 @@ interface MoveOptions {
   readonly store: AssignmentStore & Pick<AccountReader, 'accountByUid'>;
   /** The host that the accounts service has now. */
   readonly host: string;
-  /** Hosts of other issuers. Users at any other host are assumed to belong to this accounts service. */
+  /**
+   * Host names of other accounts services, whose users are not renamed. Every host name not listed here is assumed to
+   * be a current or former name of this service.
+   */
   readonly foreignHosts: readonly string[];
   /** Inspects a user's Sync data. Returns undefined if this process cannot read the storage node's data. */
   readonly activityOf: (user: Pick<Assignment, 'uid' | 'node'>) => DataActivity | undefined;
@@ -136,10 +140,11 @@ function rankDataSets(
   const criteria: readonly ((set: DataSet) => number | boolean)[] = [
     // If the operator retired (permanently blocked) the user, the user must stay retired.
     ({ assignment }) => assignment.generation === RETIRED_GENERATION && assignment.uid === newestUid,
-    // A set from before a password reset cannot be decrypted, and the next sign-in would replace it.
+    // Prefer a set with current keys. A set from before a password reset cannot be decrypted, and the next sign-in
+    // would replace it.
     ({ assignment }) => !hasOlderKeys(assignment, account),
     ({ assignment }) => isLive(assignment),
-    // Devices have merged their data into the set that they wrote to last.
+    // Prefer the most recently written set, because the user's devices have merged their data into it.
     ({ activity }) => (hasAllWriteTimes ? (activity?.writtenAt ?? 0) : 0),
     (set) => set.host === host,
     ({ assignment }) => assignment.uid,

@@ -66,10 +66,11 @@ function toReplication(dataCentres: readonly PlannedDataCentre[]): Replication {
 }
 
 /**
- * Returns the nodes in start order, in groups of at most `maxGroupSize`: region by region, round-robin across racks, seeds
- * first.
+ * Returns the nodes in start order, in groups of at most `maxGroupSize` that may start together. The order is region by
+ * region and round-robin across racks, with seeds first.
  * The first node starts alone, because the others discover the cluster through it. Each non-seed also starts alone,
- * because it allocates tokens based on those that it sees.
+ * because it chooses its tokens based on the existing nodes' tokens. Two nodes that start together could choose the
+ * same tokens.
  */
 export function groupByStartOrder(
   { dataCentres, nodes }: ClusterPlan,

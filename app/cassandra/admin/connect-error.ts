@@ -71,7 +71,10 @@ export function toConnectError(
   );
 }
 
-/** The driver wraps one error for each endpoint. There is one endpoint, so the innermost error is the reason. */
+/**
+ * Unwraps a driver error, which holds one inner error per endpoint tried. Operator sessions use a single endpoint, so
+ * the first inner error is the cause.
+ */
 function innermostError(error: unknown): ConnectError {
   if (!isError(error)) return new Error(String(error));
   const [inner] = Object.values(error.innerErrors ?? {});

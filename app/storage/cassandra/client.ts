@@ -65,7 +65,7 @@ export interface CassandraClient {
    * `after`, because it may come from a clock that is ahead.
    */
   timestamp(after?: number): number;
-  /** Returns the data centers in which a keyspace has replicas, including the witness. */
+  /** Returns the data centers in which a keyspace has replicas, including the witness (the tie-breaker data center). */
   dataCentres(keyspace: string): readonly string[];
   close(): Promise<void>;
 }
@@ -165,7 +165,8 @@ export function createCassandraClient({
         cql,
         values,
         consistency: LEVELS[confirmed ?? 'local-quorum'],
-        // No speculative execution for confirmation reads, which cross regions and are always slow.
+        // Marking a read as idempotent enables speculative execution, which sends a slow request to a second node. That
+        // is disabled for reads above LOCAL_QUORUM, because they are always slow.
         isIdempotent: confirmed === undefined,
         isWrite: false,
         isCrossRegion: confirmed !== undefined && confirmed !== 'local-serial',
@@ -185,10 +186,11 @@ export function createCassandraClient({
       const { rows } = await execute({
         cql,
         values,
-        // The commit is sent to all replicas but awaited locally, so that the next local read sees it. QUORUM could be
-        // met without this region and adds a cross-region round trip. EACH_QUORUM would fail while a region or the
-        // witness is down. An accepted write is not lost: a daily Paxos repair commits it before the Paxos state
-        // expires after ten days.
+        // For an LWT, `consistency` sets which replicas must acknowledge the commit. LOCAL_QUORUM ensures that the next
+        // read in this region sees the write. QUORUM could be met without this region, and adds a cross-region round
+        // trip. EACH_QUORUM would fail while any data center is down.
+        // The commit is still sent to all replicas. If some miss it, a daily Paxos repair commits the write before the
+        // Paxos state expires after ten days.
         consistency: LEVELS['local-quorum'],
         serialConsistency: LEVELS[scope === 'world' ? 'serial' : 'local-serial'],
         isIdempotent: false,
@@ -224,7 +226,10 @@ function rejectionError(
   return cassandraUnavailable(failure);
 }
 
-/** Writing null creates a tombstone, which can be lost. Write '' or 0 instead, or leave the column unset. */
+/**
+ * Rejects null values. Writing null creates a tombstone, and the old value reappears if a replica misses the tombstone
+ * until it is purged. Write '' or 0 instead, or leave the column unset.
+ */
 function assertNoNulls(cql: string, values: Values): void {
   for (const [name, value] of Object.entries(values))
     if (value === null) throw new TypeError(`value ${name} must not be null: ${cql}`);

@@ -10,9 +10,11 @@ interface MicrosecondClockOptions {
 const MICROSECONDS_PER_MS = 1000;
 
 /**
- * @returns a generator whose timestamps increase and are greater than `after`. Passing `after` does not advance the
- * generator itself; otherwise one host with a fast clock would push all others into the future. The sub-millisecond
- * digits are random, because Cassandra mixes the cells of two writes that have the same timestamp.
+ * Returns a function that generates increasing timestamps. To overwrite a row, pass the row's timestamp as `after`, and
+ * the result will be greater. `after` affects only that call. Otherwise, one host with a fast clock would push the
+ * timestamps of all other hosts into the future.
+ * The sub-millisecond digits are random to avoid ties, because Cassandra mixes the cells of two writes that have the
+ * same timestamp.
  */
 export function createMicrosecondClock({
   now,

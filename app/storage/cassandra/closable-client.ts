@@ -27,11 +27,12 @@ export function closableClient(driver: typeof cassandra, options: ClosableClient
   const client = new driver.Client(options);
   // The driver leaks connections that it abandons before they are ready.
   const connections = abortableConnections();
-  // The driver copies these options for each connection, and passes the signal on to the socket.
+  // The driver copies `sslOptions` for each connection and passes them to the socket. A getter therefore gives each
+  // socket a separate abort signal.
   const { sslOptions } = (client as unknown as { readonly options: ClosableClientOptions }).options;
   Object.defineProperty(sslOptions, 'signal', { enumerable: true, get: connections.nextSignal });
-  // After losing all nodes, the driver creates a new Host for the first node that responds. It drops the old Host,
-  // which would keep reconnecting.
+  // After losing all nodes, the driver creates a new Host object for the first node that responds. It discards the old
+  // Host without shutting it down, so the old Host would keep reconnecting.
   client.on('hostRemove', (host: cassandra.Host & { shutdown(): Promise<void> }) => void host.shutdown());
   const close = async () => {
     await withTimeout(client.shutdown(), CLOSE_TIMEOUT_MS).catch(() => undefined);

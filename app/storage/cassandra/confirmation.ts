@@ -1,6 +1,7 @@
 /**
- * Confirmation reads: cross-region reads that check a local result before a request is rejected. They are limited per
- * client and in total.
+ * Confirmation reads. An account or token that was just created in another region may not have replicated to this
+ * region yet. Before a request is rejected because of a local read, a cross-region read therefore confirms the result.
+ * These reads are limited per client and in total.
  */
 
 import { createRateLimit } from '../../platform/rate-limit.ts';

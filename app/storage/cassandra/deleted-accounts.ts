@@ -1,4 +1,7 @@
-/** Purges the marker rows of deleted accounts, because their key is the former user's email address. */
+/**
+ * Purges the rows of deleted accounts. Deleting an account leaves its row in place as a deletion marker. The marker
+ * must eventually be removed too, because its key is the former user's email address.
+ */
 
 import type { CassandraClient, Row } from './client.ts';
 import { numberOf } from './columns.ts';

@@ -1,4 +1,9 @@
-/** Device operations on Cassandra. They maintain a one-to-one relation between devices and sessions. */
+/**
+ * Registers, updates and destroys devices on Cassandra. Each device belongs to exactly one session, and the two rows
+ * point to each other. A device is visible only while both pointers match and its session is live.
+ * The rows cannot be written atomically, so the order of the writes matters. `claimSession` first reserves the session
+ * with an LWT, so that two devices cannot attach to the same session.
+ */
 
 import type { Hex } from '../../domain/accounts/hex.ts';
 import { type AccountReader, type AccountStore, DEVICES_MAX } from '../ports.ts';
@@ -68,7 +73,8 @@ const updateDevice: Operation<'updateDevice'> = async (context, { sessionStoredI
   const attached = await findLiveDevice(context, { uid, id });
   if (attached === undefined) return { outcome: 'unknown-device' };
   const { session: oldSession, writtenAt: previousWrittenAt } = attached;
-  // Do not rewrite the session column, because a concurrent writer may be moving the device.
+  // The session is unchanged. Do not rewrite the session column, because that could undo a concurrent move of the
+  // device to another session.
   if (oldSession.storedId === sessionStoredId) {
     await writeDevice(client, changes, previousWrittenAt);
     return { outcome: 'updated' };
@@ -82,11 +88,12 @@ const updateDevice: Operation<'updateDevice'> = async (context, { sessionStoredI
   // move.
   const pointedAt = await afterPartialWrite(setDeviceOfSession(client, newSession, id));
   await afterPartialWrite(writeDevice(client, { ...changes, sessionStoredId }, previousWrittenAt));
-  // Write, then read: if a concurrent writer destroys the device, at least one of the two sees the other's change.
+  // Read the device again after writing it. `killDevice` does the same, so if both run concurrently, at least one of
+  // them sees the other's write.
   const isDead =
     liveDeviceRecord(await afterPartialWrite(readRow(client, STATEMENTS.readDevice, { uid, id }))) === undefined;
-  // A concurrent destroy revokes one of the two sessions. Detach both, so that the surviving session remains usable
-  // without a device.
+  // Detach the old session. If the device was destroyed concurrently, detach the new session too: the destroy may have
+  // revoked only one session, and the other must remain usable without a device.
   for (const session of isDead ? [oldSession, { ...newSession, pointedAt }] : [oldSession]) {
     await afterPartialWrite(setDeviceOfSession(client, session, ''));
     await afterPartialWrite(freeSession(context, { session, deviceId: id, deadline }));
@@ -106,6 +113,7 @@ const killDevice: Operation<'killDevice'> = async (context, { uid, id }, { deadA
   await afterPartialWrite(
     Promise.all([markDeviceDead(client, attached.device, deadAt), removeFromSessionIndex(client, session)]),
   );
+  // A concurrent update may have moved the device to another session. Revoke that session too.
   const currentSessionId = textOf(
     await afterPartialWrite(readRow(client, STATEMENTS.readDevice, { uid, id })),
     'session_stored_id',
@@ -164,7 +172,8 @@ function writeDevice(
 }
 
 /**
- * Deletes the rows of destroyed devices. If a row is resurrected without `dead_at`, its revoked session still hides it.
+ * Deletes the rows of destroyed devices. Even if a stale replica brings a row back without `dead_at`, the device stays
+ * hidden, because its session is revoked.
  */
 async function clearDeadDevices(client: CassandraClient, uid: Hex, rows: readonly Row[]): Promise<void> {
   const dead = rows.filter((row) => numberOf(row, 'dead_at') > 0).slice(0, MAX_CLEANUP_ROWS);

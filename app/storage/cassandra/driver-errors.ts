@@ -96,8 +96,9 @@ export function diagnoseDriverError(error: unknown, context: DiagnosisContext): 
 
 /**
  * Whether a failed request may still have been applied.
- * @param isConditional whether it was an LWT. An Unavailable error at a serial level precedes the Paxos proposal, so
- * nothing was applied; at another level it comes from the commit.
+ * @param isConditional whether the request was an LWT. If an LWT's Unavailable error names a serial consistency level,
+ * it failed before the Paxos proposal, so nothing was applied. Any other level means that the commit failed after the
+ * write was accepted.
  */
 export function mayHaveApplied(error: unknown, { isConditional }: { isConditional: boolean }): boolean {
   if (!isError(error)) return true;

@@ -125,8 +125,8 @@ export async function connectDriver(
 }
 
 /**
- * Retries once if an authentication failure switched the credentials. During a rotation, Cassandra may not have the
- * newest password yet.
+ * Connects, and retries once if the failure made `login` switch to other credentials. During a password rotation,
+ * Cassandra may still accept only the previous password.
  */
 async function openWithFallbackLogin(open: () => Promise<ClosableClient>, login: RoleLogin): Promise<ClosableClient> {
   const credentialsVersion = await login.version();
@@ -178,7 +178,7 @@ function clientOptions(driver: typeof cassandra, { settings, login }: ClientDeps
     // The driver verifies nothing by default. A node's certificate contains its IP address, which Node checks against
     // the dialed address.
     sslOptions: {
-      // The driver copies these options for each connection.
+      // The driver copies these options for each connection, so a getter lets new connections use a rotated CA.
       get ca() {
         return [login.caCertificates()];
       },

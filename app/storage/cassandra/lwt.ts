@@ -10,11 +10,11 @@ export interface Statement {
 }
 
 /**
- * Classifies an LWT with an unknown outcome by the current row.
+ * The result of a timed-out LWT, as determined by reading the row back.
  * `mine`: the row has a value unique to this writer, so the write was applied.
- * `as-seen`: the condition still holds, so the write can be retried.
- * `moved`: another write won, so this one was not applied and never will be.
- * `obscured`: later writes hide whether this one was applied.
+ * `as-seen`: the row still meets the LWT's condition, so the write can be retried.
+ * `moved`: a competing write changed the row, so this write was not applied and never will be.
+ * `obscured`: later writes hide whether this write was applied.
  */
 export type ChangeState = 'mine' | 'as-seen' | 'moved' | 'obscured';
 
@@ -28,14 +28,17 @@ export interface Lwt {
   /** Only called when an outcome was unknown, with the row that `readBack` found. */
   readonly classify: (row: Row | undefined) => ChangeState;
   /**
-   * An LWT that rewrites the same values after a timed-out write turns out to have been applied, so that the change
-   * reaches other regions. If the coordinator of a LOCAL_SERIAL write crashes, the next reader or writer completes the
-   * write, but only in the local data center.
+   * A second LWT that writes the same values again. It runs if `change` timed out but was applied.
+   * If the coordinator of a LOCAL_SERIAL write crashes, the next reader or writer completes the write, but only in the
+   * local data center. Writing the values again replicates them to the other regions.
    */
   readonly again?: Statement;
 }
 
-/** `row` is the current row with at least the condition's columns, or undefined if it does not exist. */
+/**
+ * `done`: the write was applied. `moved`: its condition failed, and `row` is the current row with at least the
+ * condition's columns, or undefined if no row exists.
+ */
 export type LwtOutcome = { readonly outcome: 'done' } | { readonly outcome: 'moved'; readonly row: Row | undefined };
 
 export interface LwtOptions {

@@ -1,6 +1,8 @@
 /**
  * The email queue on Cassandra, partitioned by region and minute. Rows are never deleted, because readers would have to
- * scan the tombstones. Instead, a sent email's row is blanked, and each partition expires by TTL.
+ * scan the tombstones. Instead, a sent email's content is cleared, and rows expire by TTL.
+ * A second table has a pointer row for each account and kind of email. It holds the ID of the newest email and the last
+ * delivery failure.
  */
 
 import {
@@ -34,8 +36,8 @@ export function createMailOperations({ client, region }: Pick<StoreContext, 'cli
   const readNewest = ({ uid, kind }: MailEntry) => readRow(client, STATEMENTS.readNewestMail, { uid, kind });
   const isNewest = async (mail: MailEntry) => textOf(await readNewest(mail), 'id') === mail.id;
   /**
-   * A row's write timestamp is its enqueue time, so that blanking it can use a later timestamp even if the local clock
-   * is behind.
+   * Returns a queue row's write timestamp: its enqueue time (`takenAt`) in microseconds. Any process can compute this
+   * value, so `clearContent` can use a later timestamp even if the local clock is behind.
    */
   const writtenAt = ({ takenAt }: MailEntry) => takenAt * 1000;
   const clearContent = (mail: MailEntry) => {
@@ -106,7 +108,7 @@ function createPendingTracker() {
   };
   return {
     leave: untrack,
-    /** @returns the email to drop, if the limit is exceeded. */
+    /** Starts tracking an email. @returns the email to drop, if the limit is exceeded. */
     take: ({ id, uid, kind, takenAt }: MailEntry, waitingMax: number): MailEntry | undefined => {
       const mail = { id, uid, kind, takenAt };
       if (minuteOf(mail) !== currentMinute) pendingByKey.clear();

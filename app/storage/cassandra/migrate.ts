@@ -1,6 +1,9 @@
 /**
  * Runs the numbered Cassandra schema migrations. It is safe to run from several hosts at once, and to rerun after a
  * crash.
+ * Each migration has a row in `schema_migrations`, which also serves as its lock. The process that holds the lock (the
+ * runner) sends heartbeats by updating the row's `at` column. If the heartbeats stop, another process takes over the
+ * lock and reruns the migration.
  */
 
 import { StoreUnavailable } from '../errors.ts';

@@ -39,8 +39,8 @@ export function runLwt(context: StoreContext, lwt: Lwt, deadline: number): Promi
 }
 
 /**
- * Retries the writes that must follow an LWT until they succeed or the deadline passes. They must have fixed
- * timestamps.
+ * Retries the writes that must follow an LWT until they succeed or the deadline passes. The writes must have fixed
+ * timestamps, so that a retry cannot overwrite newer data.
  * @throws StoreUnavailable with `outcomeUnknown`, because the LWT itself was applied.
  */
 export async function retryUntilDone(

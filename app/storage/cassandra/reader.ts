@@ -152,8 +152,9 @@ async function replacedAt(
 }
 
 /**
- * Lists the devices whose session is live, points back to the device, and has the account's generation. A higher
- * generation is accepted too, because it means that the local account row is stale.
+ * Lists the devices whose session is live, points back to the device, and has the account's generation (which increases
+ * with each password change). A session with a higher generation is accepted too, because it means that the local
+ * account row is stale.
  */
 async function devicesOf(
   { client, sessions: sessionClient }: Record<'client' | 'sessions', ReadingContext['client']>,

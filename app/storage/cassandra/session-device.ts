@@ -1,6 +1,7 @@
 /**
  * Attaches sessions to devices. Session and device rows use plain writes, which cannot detect races. A writer therefore
- * first claims the session with an LWT at LOCAL_SERIAL on `session_devices`.
+ * first claims (reserves) the session for its device, with an LWT at LOCAL_SERIAL. The claim is stored in the session's
+ * row in `session_devices`, which the code calls the attachment.
  */
 
 import type { Hex } from '../../domain/accounts/hex.ts';
@@ -17,8 +18,8 @@ import { isLiveSessionOfDevice } from './reader.ts';
 import { DEVICE_OF_SESSION, STATEMENTS } from './statements.ts';
 
 /**
- * A session is claimed just before its device is written. A claim this old that has no device was left by a crashed
- * writer.
+ * Age after which a claim without a device can be taken over. A writer creates the device right after claiming the
+ * session, so such a claim was left by a crash.
  */
 const ABANDONED_MS = 10_000;
 /** Maximum attempts when concurrent writers win the race. */
@@ -80,7 +81,10 @@ interface Claim {
   readonly deadline: number;
 }
 
-/** Assigns a session to a device, unless another device has it. `dead`: the session and its device were destroyed. */
+/**
+ * Claims a session for a device. Returns `held` if another device has the session, or `dead` if the session and its
+ * device were destroyed.
+ */
 export async function claimSession(
   context: StoreContext,
   claim: Claim,

@@ -86,7 +86,8 @@ async function destroySessionDevice(
   const device = liveDeviceRecord(await readRow(client, STATEMENTS.readDevice, key));
   if (device?.sessionStoredId !== storedId) return;
   await markDeviceDead(client, device, deadAt);
-  // Write, then read: a concurrent writer may have moved the device without seeing that it was destroyed.
+  // A concurrent update may have moved the device to another session without seeing that the device was destroyed. Read
+  // the device again, and detach that session.
   const currentSessionId = textOf(await readRow(client, STATEMENTS.readDevice, key), 'session_stored_id');
   if (currentSessionId === '' || currentSessionId === storedId) return;
   const row = await readRow(client, STATEMENTS.readSessionWithTimes, { stored_id: currentSessionId });
@@ -94,8 +95,9 @@ async function destroySessionDevice(
 }
 
 /**
- * Renews the TTL of a session's device and `device_id`. Each cell is rewritten with its original timestamp: on a tie
- * the later expiry wins, and newer writes are not overwritten.
+ * Renews the TTL of a session's `device_id` and of its device row. Each cell is rewritten with its original write
+ * timestamp, so that a concurrent newer write is not overwritten. The renewal still takes effect, because Cassandra
+ * prefers the later expiry when timestamps are equal.
  */
 async function renewDeviceTtl(
   client: CassandraClient,

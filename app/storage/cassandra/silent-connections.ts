@@ -1,7 +1,7 @@
 /**
- * Detects dead connections to a Cassandra node that has dropped off the network. The driver detects only idle ones. On
- * a busy connection, each request postpones the driver's heartbeat. The unanswered requests do not count as timeouts
- * either, because their speculative retries succeed on another node.
+ * Detects dead connections to a Cassandra node that has dropped off the network. The driver detects a dead connection
+ * only if it is idle, because each request postpones the driver's heartbeat. The unanswered requests do not count as
+ * timeouts either, because their speculative retries succeed on another node.
  */
 
 import type cassandra from 'cassandra-driver';

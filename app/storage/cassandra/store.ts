@@ -27,7 +27,10 @@ import { createCassandraReader } from './reader.ts';
 import { createSessionOperations } from './session-operations.ts';
 import { createTokenOperations } from './token-operations.ts';
 
-/** An operation takes longer only if the cluster is partitioned or overloaded, and by then the caller has timed out. */
+/**
+ * Time limit of one store operation. It is reached only if the cluster is partitioned or overloaded, and by then the
+ * caller has timed out.
+ */
 const OPERATION_TIMEOUT_MS = 4000;
 
 type OptionalKeys = 'newId' | 'operationTimeoutMs';
@@ -68,7 +71,8 @@ export function createCassandraStore({
 }
 
 /**
- * Combines the user and storage node operations, which share a node list cache and a pool of reserved slots.
+ * Combines the operations that assign Sync users to storage nodes. They share a cached node list and a pool of slots
+ * (storage node capacity that this process has reserved for new users).
  * @returns the operations and `giveBack`, which releases the reserved slots and must be called before the client is
  * closed.
  */

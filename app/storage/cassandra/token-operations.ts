@@ -73,7 +73,7 @@ export function createTokenOperations(context: StoreContext, reader: TokenReader
   };
 }
 
-/** Finds a valid token, ignoring its age. Commands check expiry. */
+/** Finds a valid token, ignoring its age. The dbwriter command that calls the store checks expiry. */
 async function findLiveToken(
   reader: TokenReader,
   kind: OneTimeTokenKind,
@@ -114,7 +114,7 @@ function spendTryLwt(
     seconds,
   };
   const classify = (row: Row | undefined): ChangeState => {
-    // `spent_by` is a set, so that later guesses do not hide this one.
+    // `spent_by` collects the IDs of all guesses, so this guess can be recognized even after later guesses.
     if (textSetOf(row, 'spent_by').includes(spentBy)) return 'mine';
     const isUnchanged = row !== undefined && row['dead_at'] === null && numberOf(row, 'tries_left') === triesBefore;
     return isUnchanged ? 'as-seen' : 'moved';
@@ -122,7 +122,10 @@ function spendTryLwt(
   return tokenLwt(storedId, { change: { cql: STATEMENTS.spendTry, values }, classify });
 }
 
-/** Rewrites a token's `dead_at`, so that it replicates to the other region. */
+/**
+ * Builds an LWT that writes the same `dead_at` again. A timed-out LWT may have been completed only in this region, and
+ * the rewrite replicates it to the others.
+ */
 function rewriteDeadAt(storedId: string, { seconds, deadAt }: { seconds: number; deadAt: number }): Statement {
   return { cql: STATEMENTS.endTokenAgain, values: { stored_id: storedId, dead_at: deadAt, seconds } };
 }

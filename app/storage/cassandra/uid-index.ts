@@ -54,7 +54,8 @@ export interface StoredEntry extends AccountKey {
 export function toPermanentEntry(row: Row): StoredEntry | undefined {
   const normalizedEmail = textOf(row, 'normalized_email');
   const { seconds_left: secondsLeft } = row;
-  // A long TTL does not mean pending: older releases kept a deleted account's email for the lifetime of its tokens.
+  // Only a short TTL marks a pending entry. An entry with a long TTL belongs to an account that an older release
+  // deleted without clearing the email address.
   const isPending = typeof secondsLeft === 'number' && secondsLeft <= PENDING_ENTRY_SECONDS;
   if (normalizedEmail === '' || isPending) return undefined;
   return { uid: textOf(row, 'uid'), normalizedEmail, writtenAt: numberOf(row, 'written_at') };

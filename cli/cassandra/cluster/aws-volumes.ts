@@ -1,6 +1,7 @@
 /**
- * Creates and assigns replacement EBS volumes for Cassandra nodes. An instance attaches the volume that has its node's
- * tag.
+ * Creates and assigns replacement EBS volumes for Cassandra nodes. Tags track a volume's lifecycle: it is created with
+ * NEXT_TAG, gets VOLUME_TAG when it is assigned to its node, and gets FORMER_TAG when it is replaced. At boot, an
+ * instance attaches the volume whose VOLUME_TAG names its node.
  */
 
 import type { EC2Client, Tag, Volume } from '@aws-sdk/client-ec2';

@@ -14,9 +14,10 @@ export function rollCommand({ cliArguments }: Pick<ClusterTarget, 'cliArguments'
 }
 
 /**
- * Waits briefly for schema agreement. A lasting disagreement can come from nodes that an older release started without
- * the JVM option for automatic repair, which extends the schema tables. Those nodes miss every schema change until they
- * restart.
+ * Waits briefly for schema agreement.
+ * A lasting disagreement can occur after an upgrade. The JVM option for automatic repair extends Cassandra's schema
+ * tables, and older releases did not set it. A node that still runs without the option misses every schema change until
+ * it restarts.
  * @throws ClusterRefused naming the nodes that disagree.
  */
 export async function requireSchemaAgreement(

@@ -14,7 +14,7 @@ interface JoinOptions {
   readonly mode: JoinMode;
   /** All cluster members once the node has joined, including the node. */
   readonly members: readonly PlannedNode[];
-  /** An interrupted run already admitted the node, so it may have finished streaming. */
+  /** Whether an interrupted run already started the join. If so, the volume may already hold the streamed data. */
   readonly mayHaveJoined: boolean;
 }
 
@@ -31,11 +31,11 @@ export async function joinNode(
     await waitForCondition(
       { what: `${name} with an empty volume`, timeoutMs: INSTANCE_TIMEOUT_MS, clock, onWaiting },
       async () => {
-        // Cassandra does not start on an empty volume until it is admitted with a join mode.
+        // Cassandra does not start on an empty volume until `admit` allows it to, and sets the join mode.
         const volumeState = await hosts.admit(node, mode);
         if (volumeState === 'admitted' || volumeState === 'joining' || (volumeState === 'has-rows' && mayHaveJoined))
           return undefined;
-        // This is still the old instance, which is terminating.
+        // The new volume is empty, so a volume with data means that the old, terminating instance responded.
         if (volumeState === 'has-rows' || volumeState === 'restored') return 'the attached volume still has data';
         throw new ClusterRefused(
           `the release on ${name} cannot join a cluster that has data: run picl-idp ring roll to update it`,

@@ -1,6 +1,6 @@
 /**
- * `cassandra-node configuration`: renders Cassandra's configuration before startup, and shows or corrects drift at
- * runtime.
+ * `cassandra-node configuration`: writes Cassandra's configuration files before startup (`render`). While Cassandra
+ * runs, `show` lists drift (differences from the expected configuration), and `correct` fixes it.
  */
 
 import { Command } from 'commander';
@@ -136,6 +136,7 @@ async function correctDrift(deps: CommandDeps): Promise<void> {
   // Log first, so that the old values are on record if the correction fails partway.
   for (const difference of findings.differences) log.info({ ...difference }, 'correcting configuration drift');
   for (const difference of findings.waitsForRestart) log.warn({ ...difference }, 'a setting needs a restart');
+  // For a difference in a file, `place` is the file's name.
   const driftedNames = new Set(findings.differences.map(({ place }) => place));
   const changed = expectedFiles.filter(({ name }) => driftedNames.has(name));
   await writeConfiguration(config.RING_NODE_CONFIGURATION_FOLDER, changed);

@@ -20,7 +20,10 @@ const BYTES_PER_MIB = 1_048_576;
 const startupRecordSchema = z.strictObject({
   at: z.string(),
   files: z.record(z.string(), z.string()),
-  /** The join mode of this start. The configuration keeps it until the next start, even after the node has joined. */
+  /**
+   * The join mode that Cassandra started with. Drift checks use this mode until the next start, even after the node has
+   * joined.
+   */
   joins: z.enum(JOIN_MODES).optional(),
 });
 type StartupRecord = z.infer<typeof startupRecordSchema>;

@@ -1,7 +1,8 @@
 /**
- * Isolates a restored Cassandra node during startup by replacing its internode TLS truststore.
- * A node with `join_ring=false` starts gossiping shortly before it announces that it is not joining. Without isolation,
- * peers could mark the node as up during that window, and read its stale data.
+ * Isolates a restored Cassandra node from its peers during startup, by replacing its internode TLS truststore.
+ * A restored node has stale data, so it starts with `join_ring=false` and should receive no reads. However, Cassandra
+ * starts gossiping shortly before announcing that state. Without isolation, peers could mark the node as up during that
+ * window and read from it.
  */
 
 import { constants } from 'node:fs';

@@ -17,7 +17,7 @@ import { addressInSubnet, ensureRouted, waitForLink } from './routing.ts';
 const ATTEMPTS_MAX = 4;
 /** Total timeout. The previous instance may still be shutting down. */
 const ATTACH_TIMEOUT_MS = 600_000;
-/** EC2 API rate limits are shared by all instances in the account. */
+/** Polling is slow, because all instances in the account share the EC2 API rate limits. */
 const POLL_INTERVAL_MS = 2000;
 
 export interface NetworkSetupDeps {

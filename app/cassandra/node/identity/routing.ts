@@ -1,6 +1,7 @@
 /**
- * Policy routing that sends Cassandra's client and internode traffic, and nothing else, through the node's persistent
- * interface.
+ * Configures policy routing on a Cassandra instance, which has two network interfaces. The primary interface is deleted
+ * with the instance. The persistent interface (`link` below) holds the node's IP address. Only Cassandra's client and
+ * internode traffic may use the persistent interface.
  */
 
 import { BlockList } from 'node:net';
@@ -102,9 +103,10 @@ export async function findRoutingProblem({ macAddress, address, storagePort }: N
 }
 
 /**
- * Assigns the address and adds its routes. Correct entries are left alone, so connections survive.
- * The main table is unchanged. The primary interface is in the same subnet, and AWS would drop its traffic if it left
- * through this interface.
+ * Assigns the IP address and adds its routes. Correct entries are left alone, so connections survive.
+ * The main routing table is not changed. Both interfaces are in the same subnet, so a route there could send the
+ * primary interface's traffic through the persistent interface. AWS would drop those packets because of their source
+ * address.
  * @throws AttachError COMMAND_FAILED.
  */
 export async function ensureRouted(
@@ -144,8 +146,9 @@ async function listAddresses(link: string): Promise<readonly string[]> {
 }
 
 /**
- * Adds one rule for traffic from the node's address and one for outgoing internode connections. Cassandra lets the
- * kernel choose their source address, and peers reject an address that is not in the certificate.
+ * Adds two rules: one for traffic from the node's IP address, and one for outgoing internode connections. Cassandra
+ * does not bind those connections to a source address. Without the second rule, they would use the primary interface's
+ * address, which peers reject because it is not in the node's certificate.
  */
 async function ensureRules(address: string, storagePort: number): Promise<void> {
   // `match` holds the arguments of `ip rule add`, and `shown` is how `ip rule show` lists the rule.

@@ -6,7 +6,7 @@ import * as z from 'zod';
 const PATH = '/jolokia/';
 /** The Origin header that Jolokia requires. A web page in a local browser cannot forge it. */
 export const MANAGEMENT_ORIGIN = 'http://cassandra-node';
-/** A paused JVM must not block health checks. */
+/** Default request timeout. It is short, so that a paused JVM does not block health checks. */
 const TIMEOUT_MS = 2000;
 /** Response size limit. It is far above any expected response, and far below a dump of all MBeans. */
 const MAX_RESPONSE_BYTES = 1_048_576;

@@ -10,7 +10,10 @@ import { jmxExec, jmxRead, ManagementError } from '../management/client.ts';
 
 const SERVICE = 'org.apache.cassandra.db:type=StorageService';
 const COMPACTIONS = 'org.apache.cassandra.db:type=CompactionManager';
-/** A longer operation continues in Cassandra, and the next call checks on it. */
+/**
+ * Timeout of a JMX request. An operation that takes longer continues in Cassandra, and repeating the command reports
+ * its state.
+ */
 const JMX_TIMEOUT_MS = 15_000;
 const RUNNING = { state: 'running' } as const;
 const DONE = { state: 'done' } as const;
@@ -38,7 +41,7 @@ export const MEMBERSHIP_COMMANDS = {
       const call = (operation: string) =>
         management.request(jmxExec(SERVICE, { operation, parameters: [] }, z.unknown()));
       const result = await toOperationState(call('joinRing()').then(() => call('startNativeTransport()')));
-      // Otherwise the next restart would use join_ring=false again, and the node would never join.
+      // Record the join on the volume. Otherwise the next restart would use join_ring=false again.
       if (result === DONE && folders !== undefined) await markJoined(folders.data);
       return result;
     },

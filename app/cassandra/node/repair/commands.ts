@@ -10,7 +10,10 @@ import { updateRepairRecords } from './records.ts';
 
 /** Timeout for starting a repair. It is long because Cassandra computes the ranges to repair before it responds. */
 const START_TIMEOUT_MS = 20_000;
-/** JVM start time in ms. Repair numbers are only valid while it is unchanged. Older releases omit it. */
+/**
+ * JVM start time in ms, which lets the caller detect a restart. A restart resets Cassandra's repair numbers. Older
+ * releases omit this field.
+ */
 const startedAt = z.number().optional();
 
 export const REPAIR_COMMANDS = {

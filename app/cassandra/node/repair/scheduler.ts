@@ -55,7 +55,8 @@ function createAutoRepairTracker({ management, dataFolder, log, now }: Scheduler
     );
     const roundCount = roundCounters.reduce((sum, { Count }) => sum + Count, 0);
     const roundId = `${StartTime}/${roundCount}`;
-    // Cassandra counts a round shortly before it reports it as running, so require two consecutive idle readings.
+    // Cassandra increments its round counter shortly before it reports the round as running. A single idle reading
+    // could therefore precede the round, so require two in a row.
     const hasEnded = running.Value === 0 && previouslyIdleRound === roundId;
     previouslyIdleRound = running.Value === 0 ? roundId : undefined;
     if (!hasEnded || roundCount === 0 || (await readRepairRecords(dataFolder))?.round === roundId) return;

@@ -25,8 +25,8 @@ export interface Migration {
   /** As in the file's name. */
   readonly name: string;
   /**
-   * A release must know at least this migration to use the resulting schema. For a breaking change, this equals
-   * `number`.
+   * The oldest release that can use the resulting schema, identified by the number of its latest migration. For a
+   * breaking change, this equals `number`.
    */
   readonly compatibleWith: number;
   /** Idempotent CQL (`IF NOT EXISTS`, `IF EXISTS`), so that an interrupted migration can be rerun. */

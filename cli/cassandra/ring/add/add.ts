@@ -52,12 +52,13 @@ export async function addNodes(context: OperationContext): Promise<readonly stri
   await lock?.record('add:replicating');
   if (newNodes.length === 0) {
     await requireHealthyPeers(members, { ...context, name: 'newcomers' });
-    // An interrupted run may have added a replica without repairing it, and nothing records that.
+    // An interrupted run may have raised a replication factor without repairing the new replica. That state cannot be
+    // detected, so repair every region.
     for (const { name } of plan.dataCentres) await repairRegion(name, context);
   }
   for (const { name } of plan.dataCentres) await addReplicas(context, name, () => repairRegion(name, context));
-  // Delete the data of ranges that moved to the new nodes. It would otherwise reappear, stale, if a node later regained
-  // those ranges. The last node to join gave up no ranges.
+  // Run a cleanup, so that nodes delete the data of token ranges that moved to the new nodes. That data would otherwise
+  // reappear, stale, if a node later regained those ranges. Skip the last node to join, because it gave up no ranges.
   for (const node of plan.nodes) if (node !== newNodes.at(-1)) await rewriteSstables(node, 'cleanup', context);
   // Clear the resume state.
   await lock?.record('');

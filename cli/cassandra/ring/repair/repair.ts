@@ -58,7 +58,9 @@ interface RepairContext {
 export async function repairCluster(context: RepairContext): Promise<void> {
   const { plan, hosts, selectedNode, onProgress } = context;
   const nodes = selectedNode === undefined ? plan.nodes : [selectedNode];
-  // Only an uninterrupted repair with all replicas is certain to cover the hints dropped so far.
+  // A dropped hint is a write that a node missed and that only a repair can deliver. Read the dropped hints before the
+  // repair, so that they can be marked as repaired afterwards. Skip this if the repair is resumed or omits replicas,
+  // because it may then not deliver all those writes.
   const isComplete = context.since === undefined && context.withoutAway !== true;
   const reportsBeforeRepair = isComplete ? await surveyNodes(hosts, plan.nodes) : [];
   for (const node of nodes) {
@@ -138,7 +140,7 @@ async function tryRepair(
   }: { readonly hosts: ClusterHosts; readonly waits: Parameters<typeof waitForCondition>[0] },
 ): Promise<string | undefined> {
   const { number, startedAt } = await hosts.runCommand(node, 'repair-begin', request);
-  // Repair number 0 means that there are no other replicas.
+  // Cassandra returns repair number 0 if there are no other replicas, and therefore nothing to repair.
   if (number === 0) return undefined;
   let failure: string | undefined;
   await waitForCondition(waitOptions, async () => {

@@ -20,8 +20,8 @@ export function repairNode(step: StepName, targetNode: PlannedNode, context: Rep
 }
 
 /**
- * Repairs all data and Paxos state. A write may have reached only two of three replicas. If one of those is lost, the
- * repair copies the write to the third.
+ * Repairs all data and Paxos state. A quorum write may have reached only two of three replicas. If one of those two is
+ * lost, a single copy remains until the repair copies the write to the third replica.
  * @param lostNodes nodes to exclude.
  */
 export function repairAll(context: RepairStepContext, lostNodes: readonly PlannedNode[] = []): Promise<void> {

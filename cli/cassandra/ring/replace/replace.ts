@@ -1,6 +1,8 @@
 /**
- * Rebuilds a Cassandra node that lost its data. It keeps its name and address, and streams its data before it serves
- * reads.
+ * Rebuilds a Cassandra node that lost its data. The node keeps its name and IP address. There are three stages:
+ * 1. `pre-repair`: repair the remaining nodes, so that they have every write.
+ * 2. `streaming`: the node streams its data from them, and serves no reads until it has finished.
+ * 3. `post-repair`: repair the node, to deliver the writes that it missed while streaming.
  */
 
 import type { PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
@@ -44,7 +46,8 @@ export async function replaceNode(context: ReplaceContext): Promise<void> {
       await lock?.record(stateAt('pre-repair'));
       if (newVolume && volumeState !== 'empty')
         await runStep(STEPS.replaceVolume(node.name), context, () => hosts.newVolume(node));
-      // Repair only after the node has stopped. Otherwise a write that it acknowledged could be left with one replica.
+      // Repair only after the node has stopped. A running node could acknowledge a write after the repair, and
+      // discarding its volume could then leave that write on a single replica.
       await repairAll(context, [node]);
     }
   }

@@ -1,7 +1,9 @@
 /**
- * Restores all Cassandra nodes from one set of snapshots. Old and restored nodes never run together, because the old
- * nodes would replicate the changes that the restore is undoing.
- * A restored volume is at the stage `waits` until its node is admitted (allowed to start), and then at `restore-ring`.
+ * Restores all Cassandra nodes from one set of volume snapshots (`picl-idp ring restore --all`).
+ * Every node is switched to its new volume before any node starts. Otherwise, nodes on old volumes would replicate the
+ * changes that the restore is undoing. Nodes without a usable snapshot start empty and stream their data.
+ * Each restored volume records its stage: `waits` until its node is admitted (allowed to start), and `restore-ring`
+ * from then until the restore is complete.
  */
 
 import type { ClusterPlan, PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
@@ -108,8 +110,9 @@ async function discardStaleBackups(
   const lastUpTimes = await Promise.all(
     nodes.map(async (node) => (await context.hosts.runCommand(node, 'restore-look')).memberAt),
   );
-  // Measure downtime back from the last time that any node was up, or from the backup time if that is earlier. The
-  // minimum of 1 makes a node without a recorded time (0) count as stale.
+  // A backup is stale if its node had been down for more than MAX_DOWNTIME_DAYS. Downtime is measured up to the last
+  // time that any node was up, or up to the backup time if that is earlier. The cutoff is at least 1, so that a node
+  // without a recorded time (0) counts as stale.
   const cutoff = Math.max(1, Math.min(at, Math.max(...lastUpTimes)) - MAX_DOWNTIME_DAYS * 86_400_000);
   const stale = nodes.filter((_, index) => (lastUpTimes[index] ?? 0) < cutoff);
   await prepareVolumes(

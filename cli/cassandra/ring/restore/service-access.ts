@@ -34,7 +34,10 @@ const ENTRIES_PER_REPORT = 1000;
 /** Cassandra rejects write timestamps that are further in the future. */
 const MAX_CLOCK_LEAD_MS = 3_600_000;
 
-/** Tables with credentials or data tied to them. Queued emails contain codes. */
+/**
+ * The tables that a restore truncates, because they hold credentials or data tied to credentials. The email queue is
+ * included because emails contain one-time codes.
+ */
 export const CREDENTIAL_TABLES = [
   ...['sessions', 'account_sessions', 'one_time_tokens', 'newest_tokens'],
   ...['devices', 'session_devices', 'device_commands', 'mails', 'newest_mails'],
@@ -123,7 +126,10 @@ function deleteCredentials(context: ClusterContext): Promise<void> {
   );
 }
 
-/** Replays the entire journal, because the backup may itself have been taken during a restore. */
+/**
+ * Replays a region's entire journal, including entries older than the backup. The backup may have been taken during an
+ * earlier restore, before those entries were replayed.
+ */
 function replayJournal(
   {
     region,
@@ -160,8 +166,8 @@ function replayJournal(
         entryCount += 1;
         if (entryCount % ENTRIES_PER_REPORT === 0) onWaiting(`${entryCount} entries so far`);
       });
-      // A generation is the time at which a password was set. New generations must exceed any that a host with a fast
-      // clock issued.
+      // A generation is the time at which a password was set, and it must increase with each password change. A host
+      // with a fast clock may have issued a generation that is still in the future, so wait until that time has passed.
       if (highestGeneration > clock.now()) {
         onWaiting('the clock has not reached the highest generation yet');
         await clock.sleep(Math.min(highestGeneration - clock.now(), MAX_CLOCK_LEAD_MS));

@@ -17,7 +17,8 @@ export type RestoreState = NodeResult<'restore-look'>;
 
 /**
  * Reads a node's restore state, starting its instance if necessary.
- * @throws ClusterRefused if the node's release would start on a backup without admission.
+ * @throws ClusterRefused if the node runs an older release, which would start Cassandra on a restored volume without
+ * waiting to be admitted.
  */
 export async function readRestoreState(
   node: PlannedNode,
@@ -66,8 +67,9 @@ export function switchVolume(node: PlannedNode, backup: Backup | undefined, cont
   const { hosts, clock } = context;
   const step = backup === undefined ? STEPS.attachEmpty(node.name) : STEPS.attachBackup(node.name, backup.id);
   return runStep(step, context, async (onWaiting) => {
-    // The next instance may run an older release, which would serve the backup's stale data immediately. Launch and
-    // check that instance before attaching the backup.
+    // Switching volumes replaces the instance. If the launch settings have changed, the replacement may run an older
+    // release, which would serve the backup's stale data immediately. So replace the instance first, and let
+    // `readRestoreState` check its release before the backup is attached.
     if (!(await hosts.describeInstance(node)).isCurrent) {
       await hosts.replaceInstance(node);
       await waitForCondition({ what: step.title, timeoutMs: INSTANCE_TIMEOUT_MS, clock, onWaiting }, async () =>

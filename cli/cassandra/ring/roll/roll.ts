@@ -35,7 +35,10 @@ export interface RollContext {
 const SETTLE_TIMEOUT_MS = 20_000;
 /** Allows for several minutes of hints, replayed at 1.3 MiB/s from each peer. */
 const HINT_DELIVERY_TIMEOUT_MS = 60 * 60_000;
-/** Cassandra dispatches hints every ten seconds, and must close the current hint file before sending it. */
+/**
+ * Time after which a peer has started to send all its hints. Cassandra dispatches hints every ten seconds, and must
+ * close the current hint file before sending it, so this allows for two rounds.
+ */
 const HINT_DISPATCH_MS = 21_000;
 
 /**
@@ -149,8 +152,9 @@ async function waitForHints({ plan, hosts, clock, onProgress }: RollContext, nod
 }
 
 /**
- * A hint file that is still open is not listed under its target node, but does count toward the bytes on disk. Until
- * the dispatch delay has passed, any stored bytes may therefore be hints for this node.
+ * Whether a peer may still have hints for the node `hostId`. Cassandra lists only closed hint files by target node. An
+ * open file shows only in the peer's total hint bytes. Until HINT_DISPATCH_MS has passed, any stored bytes may
+ * therefore be hints for this node.
  */
 function mayHaveHints(
   overview: NodeReport['overview'],
