@@ -16,7 +16,10 @@ import { createSqlReader } from './sql/reader.ts';
 import type { Database } from './sql/schema.ts';
 import { createSqlStore } from './sql/store.ts';
 
-/** Maximum backoff between attempts. Opening a file is cheap, but Cassandra hashes the password on every login. */
+/**
+ * Maximum backoff between attempts to open the store. It is longer for Cassandra, because each attempt logs in, and a
+ * login costs the server a password hash.
+ */
 const MAX_BACKOFF_MS = { sqlite: 250, cassandra: 5000 } as const;
 
 interface OpenReaderOptions {

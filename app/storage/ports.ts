@@ -40,8 +40,9 @@ export interface AccountKey {
 }
 
 /**
- * Every method may throw StoreUnavailable. `undefined` is authoritative: a multi-region store checks all regions before
- * it returns a miss, or a token that is newer than its account.
+ * Every method may throw StoreUnavailable. A result of `undefined` is authoritative, because a multi-region store
+ * checks all regions before it reports a record as missing. It also checks all regions if a token has a newer
+ * generation than its account, which means that the local account row is stale.
  */
 export interface AccountReader extends MailReader {
   /**

@@ -92,8 +92,9 @@ export type OneTimeTokenKind =
   | 'authorizationCode';
 
 /**
- * Whether a new token of this kind revokes the previous one. Other kinds coexist, because several clients may request
- * them at once. Anyone can also request a password forgot token, which must not invalidate the user's own.
+ * Whether a new token of this kind revokes the account's previous token of that kind. Tokens of the other kinds
+ * coexist, because several clients may request them at once. For password forgot tokens, this also prevents an
+ * attacker, who can request one for any account, from revoking the user's token.
  */
 export function isReplacedByNext(kind: OneTimeTokenKind): boolean {
   return kind === 'passwordChangeToken' || kind === 'accountResetToken';

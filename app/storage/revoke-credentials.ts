@@ -8,8 +8,9 @@ import type { AccountEvent } from './records.ts';
 export type CredentialOperations = Pick<AssignmentStore, 'retireUser' | 'endOlderCredentials'>;
 
 /**
- * Wraps the operations so that they cover a whole account, given its Firefox user. An account has separate token server
- * users for Firefox, for Thunderbird, and for each data set that was retained after a host name change.
+ * Wraps the operations so that they cover a whole account. The token server has several users per account: one for
+ * Firefox, one for Thunderbird, and one for each old Sync data set that was retained after a host name change. Callers
+ * pass the Firefox user's identifier, from which the others are derived.
  */
 export function forWholeAccount(operations: CredentialOperations): CredentialOperations {
   const retireWithRetainedSets = async (user: string) => {

@@ -21,7 +21,7 @@ import {
 
 const SEEDS_MAX = 12;
 
-// The alarms and `ring status` share these three thresholds.
+// CloudWatch alarms and `ring status` both use the next three thresholds.
 /**
  * Disk usage that triggers a warning. It is well below the 90% at which a node is unhealthy, because a compaction can
  * need as much free space as it merges, and resizing a volume takes a day.
@@ -33,8 +33,8 @@ export const VOLUME_PERCENT_MAX = 70;
  */
 export const CERTIFICATE_DAYS_MIN = 60;
 /**
- * Maximum full days without a repair. Beyond it, two consecutive rounds have failed, and tombstones expire in three
- * days.
+ * Maximum full days without a repair. Repairs run every three days, so a seventh day means that two rounds have failed.
+ * Only three days then remain of the ten-day tombstone grace period.
  */
 export const REPAIR_DAYS_MAX = 6;
 

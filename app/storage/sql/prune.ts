@@ -112,7 +112,8 @@ async function deleteExpiredSignUps(database: Database, { options, rows }: Prune
     .select('uid')
     .where('verified', '=', 0)
     .where('createdAt', '<', options.now - UNVERIFIED_LIFETIME_MS)
-    // Only accounts whose verification code has a sign-up mark expire. Older releases added no mark.
+    // Unverified accounts from older releases do not expire. Newer accounts are recognized by a suffix (the sign-up
+    // mark) on their stored verification code.
     .where('sealedEmailCode', 'like', MARKED_CODE_PATTERN)
     .limit(rows)
     .execute();

@@ -77,7 +77,8 @@ export async function fenceAndPrint(
     const outcome = await changeFence(session, request, { plan, impact, reason, yes, dryRun, print, prompt });
     const rows = await readFences(session);
     const fenced = activeFence(rows, await readReplicatingRegions(session))?.region === request.region;
-    // Ignore a row that contradicts the active fence, such as a fence that is inactive because an older one exists.
+    // Find the row that matches the region's effective state. If two regions have fence rows, only the older fence is
+    // active, and the newer row must not be reported.
     const fence = rows.find((row) => row.region === request.region && row.fenced === fenced);
     const { at, reason: storedReason } = fence ?? { at: null, reason: '' };
     if (json)
@@ -199,7 +200,8 @@ async function readFences(
 async function writeFence(session: CqlSession, { region, verb }: FenceRequest, reason: string): Promise<void> {
   const fenced = verb === 'fence';
   const existingRows = await readFences(session, fenced ? 'local-quorum' : 'each-quorum');
-  // An inactive second fence would take effect once the older one is lifted, so lift both in one write.
+  // If two regions have fence rows, only the older fence is active. Lifting it would activate the newer fence, so
+  // unfencing lifts all fences in one write.
   const regions = fenced
     ? [region]
     : existingRows.filter((row) => row.fenced || row.region === region).map((row) => row.region);

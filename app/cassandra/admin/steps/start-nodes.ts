@@ -8,7 +8,10 @@ import { groupByStartOrder, KEYSPACES, type PlannedNode } from '../cluster-plan.
 import { ClusterRefused, waitForCondition } from '../wait-for-condition.ts';
 import type { InitDeps, Step } from './step.ts';
 
-/** Booting, attaching the volume and starting Cassandra take minutes, and streaming takes longer. */
+/**
+ * Timeout for a group of nodes to join. Booting, attaching the volume and starting Cassandra take minutes, and
+ * streaming takes longer.
+ */
 const START_TIMEOUT_MS = 20 * 60_000;
 
 /** Returns one step for each group of nodes that start together. */

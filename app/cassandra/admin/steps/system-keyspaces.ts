@@ -18,11 +18,11 @@ type Deps = Pick<InitDeps, 'plan' | 'sessions' | 'clock'>;
 
 /**
  * Raises the replication of system_auth without locking out the current login.
- *
- * A new cluster has one replica of each role. After a jump to full replication, a quorum could miss the role, and
- * logins would fail until a repair, which CQL cannot start. This step instead doubles the replication factor until it
- * covers every node, and reads all rows at ALL in between to trigger read repair. Every quorum therefore includes a
- * replica with the data. The step is safe to interrupt and to run concurrently.
+ * A new cluster has one replica of each role. If all replicas were added at once, a quorum could consist of empty
+ * replicas only. Logins would then fail until a repair, which cannot be started over CQL.
+ * This step therefore doubles the replication factor until it covers every node. Before each change, it reads all rows
+ * at ALL, so that read repair fills the existing replicas. At least half of the replicas always have the data, so every
+ * quorum includes one of them. The step is safe to interrupt and to run concurrently.
  */
 export function replicateAuthStep({ plan, sessions, clock }: Deps): Step {
   const planned = systemReplication(plan);
@@ -81,7 +81,10 @@ export function replicateOtherKeyspacesStep({ plan, sessions, clock }: Deps): St
   };
 }
 
-/** The last step: repairs any roles, passwords and permissions that a node missed. */
+/**
+ * The last step: repairs any roles, passwords and permissions that a node missed. The read in `isDone` performs the
+ * repair, so `run` has nothing to do.
+ */
 export function repairAuthStep({ sessions }: Deps): Step {
   return {
     name: 'logins on every ring node',

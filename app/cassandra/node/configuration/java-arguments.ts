@@ -84,18 +84,20 @@ export function javaArguments(description: CassandraNodeDescription): string {
     '-Djava.util.logging.SimpleFormatter.format=%1$tFT%1$tT.%1$tL%1$tz %4$s [%3$s] %5$s%n',
     // Without this flag, Cassandra closes its standard output once it has started.
     ...(description.logFolder === undefined ? ['-Dcassandra-foreground=yes'] : []),
-    // Nodes are addressed by IP. An unresponsive DNS resolver would block queries of `system_views.gossip_info`.
+    // Use a hosts file instead of DNS. Nodes are addressed by IP, and an unresponsive DNS resolver would block queries
+    // of `system_views.gossip_info`.
     `-Djdk.net.hosts.file=${configurationFolder}/${HOSTS_FILE}`,
     // The repair schedule is in cassandra.yaml. This flag adds a column to the schema tables, so every node must have
     // it.
     '-Dcassandra.autorepair.enable=true',
-    // Before a topology change, Cassandra runs a Paxos repair for every table and range concurrently. These 2,000
-    // repairs time each other out, so skip the keyspace `picl`; only `picl_claims` needs them. An LWT in `picl` is
-    // acknowledged only after its quorum has committed the row, so normal streaming transfers the row.
+    // Before a topology change, Cassandra runs a Paxos repair for every table and range concurrently. That is about
+    // 2,000 repairs, which overload the nodes and time out. Skip the keyspace `picl`, which does not need them: its
+    // LWTs are acknowledged only after their quorum has committed the row, so normal streaming transfers the row.
     '-Dcassandra.skip_paxos_repair_on_topology_change_keyspaces=picl',
-    // Each of the remaining 500 repairs flushes a file on every node, and the repair of an unfinished LWT queues behind
-    // them. On slow disks, every attempt exceeds the default minute and the node never joins. Stay below five minutes,
-    // after which Cassandra considers a repair hung.
+    // Raise the timeout of the 500 Paxos repairs that remain. Each flushes a file on every node, and the repair of an
+    // unfinished LWT waits behind those flushes. On slow disks, every attempt would exceed the default of one minute,
+    // and the node would never join. The value must stay below five minutes, after which Cassandra considers a repair
+    // hung.
     '-Dcassandra.paxos_repair_retry_timeout_millis=280000',
     // JMX for nodetool, on the loopback address only.
     `-Dcassandra.jmx.local.port=${ports.jmx}`,
@@ -112,8 +114,9 @@ export function javaArguments(description: CassandraNodeDescription): string {
 }
 
 /**
- * The keyspaces and tables whose commit log is replayed after a full-cluster restore: everything except
- * `system_auth.role_permissions` and traces. Cassandra supports only an allowlist.
+ * The keyspaces and tables whose commit log is replayed after a full-cluster restore. The restore deletes
+ * `system_auth.role_permissions` to keep services out, and a replay must not bring those rows back. Cassandra supports
+ * only an allowlist, so this lists everything else, except traces.
  */
 const REPLAY_WITHOUT_PERMISSIONS = [
   ...['picl', 'picl_claims', 'system', 'system_schema', 'system_distributed'],
@@ -125,7 +128,8 @@ const START_WITHOUT_JOINING = [
   // count its own stale data toward a quorum.
   '-Dcassandra.join_ring=false',
   '-Dcassandra.start_native_transport=false',
-  // The node starts isolated, so it cannot check for an address collision. `ring restore` checks the host ID instead.
+  // Skip Cassandra's check for an address collision, because a restored node cannot reach its peers during startup.
+  // `ring restore` checks the host ID instead.
   '-Dcassandra.allow_unsafe_join=true',
 ];
 

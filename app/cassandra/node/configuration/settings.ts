@@ -13,8 +13,8 @@ export const PEM_FILES = {
 } as const;
 
 /**
- * Shorter than the driver's 2,000 ms timeout. A server-side timeout reports how many replicas responded, while a
- * client-side timeout gives no information.
+ * Server-side request timeout. It is shorter than the driver's 2,000 ms, because a server-side timeout reports how many
+ * replicas responded, while a client-side timeout gives no information.
  */
 const REQUEST_TIMEOUT_MS = 1500;
 /**
@@ -26,7 +26,10 @@ const CONTENTION_TIMEOUT_MS = 1000;
 const CLIENT_TIMEOUT_MS = 2000;
 /** A request that was queued for longer would not finish before the client times out. */
 const QUEUE_TIMEOUT_MS = 1000;
-/** Clients set write timestamps. A client whose clock is hours ahead would shadow other writes for hours. */
+/**
+ * Limits on how far a write timestamp may be in the future. Clients set these timestamps, so a write from a client
+ * whose clock is hours ahead would override all other writes for hours.
+ */
 const TIMESTAMP_AHEAD_WARN = '1m';
 const TIMESTAMP_AHEAD_MAX = '1h';
 
@@ -191,9 +194,10 @@ function transport({ sizing: { processors } }: CassandraNodeDescription): YamlSe
       // Drivers send a heartbeat every 5 s, so a connection idle for so long is dead.
       native_transport_idle_timeout: '300000ms',
       native_transport_max_threads: 64 * processors,
-      // Count queue time, so that a late request fails without executing while the client is still waiting. A rate or
-      // queue-age limit would apply backpressure instead, because our driver does not request overload errors. Clients
-      // would then time out with an unknown outcome.
+      // Start a request's timeout when it is queued. Under overload, the request then fails without executing, and the
+      // client learns that nothing was written.
+      // A rate limit or queue-age limit would not achieve this. Our driver does not opt in to overload errors, so
+      // Cassandra would apply backpressure, and clients would time out with an unknown outcome.
       cql_start_time: 'QUEUE',
       native_transport_timeout: `${QUEUE_TIMEOUT_MS}ms`,
     },

@@ -9,9 +9,10 @@ const TOKEN_SPACING = 2n ** 64n / BigInt(TOKENS_PER_NODE);
 const DATA_CENTER_OFFSET = 2n ** 32n;
 
 /**
- * Cassandra allocates tokens based on those that a node can see. Two nodes that start within 30 seconds choose the same
- * tokens, and one silently owns no data. Seeds therefore derive their tokens from their index in the shared seed list.
- * The tokens are evenly spaced if a data center has as many seeds as replicas.
+ * Derives a seed's tokens from its index in the seed list, which is the same on every node. The tokens are evenly
+ * spaced if a data center has as many seeds as replicas.
+ * Cassandra's automatic allocation is not used, because it depends only on the tokens already in the cluster. Two nodes
+ * that start within 30 seconds would choose the same tokens, and one of them would silently own no data.
  * @param seedIndex the node's zero-based index in the seed list.
  * @returns decimal strings from -2^63 to 2^63 - 1. A node that has data keeps its original tokens.
  */

@@ -53,8 +53,9 @@ export async function readMessageDelays(management: ManagementClient): Promise<D
 }
 
 /**
- * Returns a function that converts cumulative counters to increases since its previous call. The first call sets the
- * baseline, because the previous process already reported those counts. A decrease means that Cassandra restarted.
+ * Returns a function that converts cumulative counters to increases since its previous call. The first call only sets
+ * the baseline, so that restarting this service does not report old counts again. A decrease means that Cassandra
+ * restarted and reset the counter.
  */
 export function createDeltaTracker(): (counts: CountsByNode) => CountsByNode {
   let previousCounts: CountsByNode | undefined;

@@ -57,7 +57,8 @@ export function createMoveOperations({ connection: { database }, now }: SqlStore
           .where('created_at', '<=', source.revokedBefore)
           .execute();
         for (const { uid } of revokedUsers) await releaseAssignments(transaction, { uids: [uid], leftAt: now() });
-        // An earlier revocation of the target node must not apply to the moved users.
+        // Assignments created up to a node's `revokedBefore` time are invalid. Advance `created_at` past the target
+        // node's time, so that the moved assignments stay valid.
         await transaction
           .updateTable('users')
           .set({ created_at: target.revokedBefore + 1 })

@@ -1,4 +1,8 @@
-/** Chooses a Sync storage node for a user, and tracks the free capacity of nodes. Each user occupies one slot. */
+/**
+ * Chooses a Sync storage node for a user, and tracks the free capacity of nodes. Each user occupies one slot.
+ * A node's free slots are released in batches, and the `available` column counts the released slots that are still
+ * unused. A nonzero `backoff` column closes the node to new users.
+ */
 
 import { sql, type Transaction } from 'kysely';
 import type { Tables } from '../schema.ts';

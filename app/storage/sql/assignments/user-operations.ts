@@ -83,8 +83,9 @@ export function credentialOperationsIn(transaction: Transaction<Tables>, now: nu
       await releaseAssignments(transaction, { uids, leftAt: now });
       return uids.length > 0 ? 'retired' : 'unknown-user';
     },
-    // Store `generation - 1`: the first credential with the new generation must still count as newer, because it may
-    // carry a new client state.
+    // The generation is the password's version. A new password may come with a new client state (the hash of the Sync
+    // key), which is accepted only with a generation above the stored one. Store `generation - 1`, so that the first
+    // credential for the new password qualifies.
     endOlderCredentials: async (email, { generation }) => {
       await transaction
         .updateTable('users')

@@ -17,8 +17,8 @@ import type { Tables } from '../schema.ts';
 import type { SqlConnection } from './dialect.ts';
 
 /**
- * Busy timeouts. The lock holder is a checkpoint, recovery or backup, never another writer. Waiting blocks the event
- * loop.
+ * How long a connection waits for a locked database. The timeouts are short, because waiting blocks the event loop.
+ * Only a checkpoint, recovery or backup can hold the lock, since there is never a second writer.
  */
 const WRITER_BUSY_TIMEOUT_MS = 2000;
 const READER_BUSY_TIMEOUT_MS = 500;
@@ -78,7 +78,8 @@ export function openSqlite({ file, readOnly }: SqliteOptions): SqlConnection {
       if (closed) return;
       closed = true;
       if (readConnection?.isOpen === true && readConnection !== sqlite) readConnection.close();
-      // Kysely closes a database only if it was used; closing it here as well would throw.
+      // Kysely closes the database only if it has run a query on it. Closing twice would throw, so check `isOpen`
+      // afterwards.
       await database.destroy();
       if (sqlite.isOpen) sqlite.close();
     },
@@ -139,7 +140,8 @@ class EmbeddedDialect extends SqliteDialect {
 }
 
 class EmbeddedAdapter extends SqliteAdapter {
-  // Otherwise a crash would leave a half-applied migration that cannot be resumed.
+  // Makes kysely run migrations in a transaction. Otherwise a crash would leave a half-applied migration that cannot be
+  // resumed.
   override get supportsTransactionalDdl() {
     return true;
   }

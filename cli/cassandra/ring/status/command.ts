@@ -60,7 +60,7 @@ function latestBackupTime(backups: readonly Backup[] | undefined): ReportedNode[
 }
 
 /**
- * In the `--json` format, `ring` is the cluster name, `well` means healthy, `machine` is the instance, and `problems`
+ * In the `--json` format, `ring` is the cluster name, `well` means healthy, `machine` is the instance, and `needs`
  * lists the problems.
  */
 function toJsonReport(ring: string, reports: readonly ReportedNode[], problems: readonly NodeProblem[]) {
