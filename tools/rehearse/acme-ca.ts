@@ -13,8 +13,8 @@ import type { Readable } from 'node:stream';
 import { INTERNET, type RehearsalCa } from './types.ts';
 
 /**
- * The host names that this CA impersonates. Caddy requests certificates from Let's Encrypt, and retries on its staging
- * server.
+ * The host names that this CA impersonates. The Caddy on an instance requests certificates from Let's Encrypt, and uses
+ * the Let's Encrypt staging server for retries.
  */
 export const ACME_HOST_NAMES = ['acme-v02.api.letsencrypt.org', 'acme-staging-v02.api.letsencrypt.org'];
 
@@ -23,8 +23,8 @@ const CADDY = 'usr/bin/caddy';
 const FOLDER = '/run/public-authority';
 
 /**
- * Starts the CA in this process's network namespace, if an image contains Caddy. A requested name must resolve to the
- * requester from the internet.
+ * Starts the CA in this process's network namespace, if an image contains Caddy. To pass the ACME challenge, a
+ * requested domain name must resolve to the requesting instance in the emulated public DNS.
  * @param images the root directories of the images.
  */
 export async function startAcmeCa(ca: RehearsalCa, images: Iterable<string>): Promise<{ close(): Promise<void> }> {

@@ -12,7 +12,10 @@ import type { Rehearsal } from './rehearsal.ts';
 import { restoreSecrets, startCassandraNodes } from './saved-state.ts';
 import type { EmulatedAccount } from './types.ts';
 
-/** How many Cassandra nodes start concurrently after the first. Five covers all remaining nodes of two regions. */
+/**
+ * How many Cassandra nodes start concurrently after the first. Two regions have six nodes, so the other five start
+ * together.
+ */
 const CONCURRENT_NODE_STARTS = '5';
 const HEALTHY_TIMEOUT_MS = 180_000;
 const RESPONSE_TIMEOUT_MS = 5000;
@@ -86,6 +89,7 @@ export function createStartupSteps(
       name: `npx picl-idp cluster init ${name} --at-once ${CONCURRENT_NODE_STARTS}`,
       run: async (report) => {
         if (hasSavedState) await startCassandraNodes(emulator);
+        // Open an SSM tunnel to Cassandra (internal DNS name `ring`) through a dbwriter instance.
         const target = { role: 'dbwriter', host: internalName(environment, 'ring'), port: CQL_PORT };
         const contact = await operator.session(target);
         await operator.runCli(
@@ -101,7 +105,9 @@ export function createStartupSteps(
   ];
 }
 
-/** Returns the URLs of the Route 53 health checks. */
+/**
+ * Returns the URLs of the Route 53 health checks. `onlyRegion` selects those whose host name starts with that region.
+ */
 function healthCheckUrls({ registry }: EmulatedAccount, onlyRegion = ''): readonly string[] {
   return registry.ofType('AWS::Route53::HealthCheck').flatMap(({ declared }) => {
     const { FullyQualifiedDomainName: host, ResourcePath: path } = asObject(declared['HealthCheckConfig']);

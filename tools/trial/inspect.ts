@@ -12,8 +12,9 @@ import { cachedReader } from './resource-context.ts';
 import type { CreatedResource, Difference, ResourceRegistry } from './resource-registry.ts';
 
 /**
- * The properties that hold tags. An environment's custom `tags` appear in every taggable resource, but most services do
- * not return tags with the resource. With custom tags, these properties are therefore compared only if returned.
+ * The properties that hold tags. If an environment configures custom `tags`, every taggable resource declares them.
+ * Most services do not return tags with the resource, which would show up as differences. In such an environment, these
+ * properties are therefore compared only if the service returns them.
  */
 const TAG_PROPERTIES = [
   'Tags',

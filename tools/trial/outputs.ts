@@ -14,7 +14,9 @@ export interface Outputs {
    * @throws the evaluation error, which later readers of the output also receive.
    */
   add(stack: AssembledStack, name: string, scope: Scope): void;
+  // Resolves `Fn::ImportValue`, and records `consumer` as an importer.
   exported(consumer: AssembledStack, name: string): TemplateValue;
+  // Resolves `Fn::GetStackOutput`.
   output(consumer: AssembledStack, reference: Parameters<Scope['output']>[0]): TemplateValue;
   /** Returns a stack's exports that are in use, each with the names of the importing stacks. */
   inUse(stack: AssembledStack): readonly { readonly name: string; readonly by: readonly string[] }[];

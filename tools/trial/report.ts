@@ -78,8 +78,9 @@ function differenceLines({ resource, differences }: InspectedResource): readonly
 }
 
 /**
- * Lists the types that moto lacks, so that they are not mistaken for fully tested. A service model validates only the
- * shape of a call.
+ * Lists the resource types that moto lacks, so that they are not mistaken for fully tested.
+ * @param coverage `modelled` for types whose effects the trial emulates, or `checked` for types whose parameters and
+ * references are only validated.
  */
 function unsupportedTypeLines({ registry }: TrialResult, coverage: Coverage): readonly string[] {
   const resources = registry.resources.filter((resource) => resource.coverage === coverage);

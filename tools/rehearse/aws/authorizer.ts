@@ -16,7 +16,8 @@ type Statements = readonly Properties[];
 export interface Authorizer {
   /**
    * Returns the AWS access-denied message, or undefined if the call is allowed.
-   * @param address the source IP address. A private address of the instance means that the request stayed in the VPC.
+   * @param address the source IP address. If it is one of the instance's private addresses, the request did not cross
+   * the internet, so the VPC endpoint's policy applies too.
    */
   checkAccess(call: AwsCall, instance: RunningInstance, address: string): Promise<string | undefined>;
   /** Returns the actions that the instance's role does not allow on `*`. */

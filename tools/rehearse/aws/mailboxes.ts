@@ -15,8 +15,8 @@ const HTTP_PORT = 80;
 
 export interface MailboxServer {
   /**
-   * The SES handler. It stores a copy of each email, then forwards the call to moto, which accepts or rejects the
-   * sender.
+   * The SES handler. It stores a copy of each email and returns undefined, so that the call is also forwarded to moto
+   * (the AWS API mock). Moto accepts or rejects the sender.
    */
   readonly operations: Operations;
   close(): Promise<void>;

@@ -64,7 +64,8 @@ function handleTokenRequest(
   { url, headers }: IncomingMessage,
   issueToken: (seconds: number) => string,
 ): MetadataResponse {
-  // AWS rejects proxied requests, because a proxy would expose its own credentials to its clients.
+  // AWS rejects proxied requests, because a proxy that runs on an instance would otherwise expose the instance's
+  // credentials to the proxy's clients.
   if (headers['x-forwarded-for'] !== undefined) return [403, 'proxied requests are not allowed'];
   if (url !== '/latest/api/token') return NOT_FOUND;
   const seconds = Number(headers[TTL_HEADER]);

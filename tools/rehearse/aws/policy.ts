@@ -38,7 +38,9 @@ export function evaluatePolicy(statements: readonly Statement[], permission: Req
 }
 
 /**
- * Unknown values match Allow statements but not Deny statements, so a call is denied only if AWS would also deny it.
+ * Returns whether a statement applies to a call. If the resource is unknown or a condition cannot be evaluated, an
+ * Allow statement is assumed to match and a Deny statement is not. A call is therefore denied only if AWS would also
+ * deny it.
  */
 function statementApplies(statement: Statement, permission: RequiredPermission): boolean {
   const matchIfUnknown = statement['Effect'] === 'Allow';

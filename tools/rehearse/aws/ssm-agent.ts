@@ -38,7 +38,8 @@ export function createSsmAgents(
     if (missing.length > 0) return `its role ${instance.roleName} lacks ${missing.join(', ')}`;
     if ((reachableUntil.get(instance.instanceId) ?? 0) > Date.now()) return undefined;
     const unreachableServices = await findUnreachableServices(instances, instance);
-    // Current agents need only one messaging endpoint: they fall back from ssmmessages to ec2messages.
+    // The agent needs `ssm` and one of the two messaging endpoints, because it falls back from `ssmmessages` to
+    // `ec2messages`.
     if (!unreachableServices.includes('ssm') && unreachableServices.length < 2) {
       reachableUntil.set(instance.instanceId, Date.now() + CONNECTIVITY_CACHE_MS);
       return undefined;

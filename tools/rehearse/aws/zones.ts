@@ -4,8 +4,8 @@ import { loadEnvironments } from '../../../regions/environments.ts';
 import type { Zone } from '../../../regions/schema.ts';
 
 /**
- * Returns the zones that any environment uses in a region, sorted by name. Zone IDs differ between accounts, so the
- * given account takes precedence.
+ * Returns the zones that any environment uses in a region, sorted by name. A zone name maps to different zone IDs in
+ * different accounts. If environments disagree, the ID configured for `account` is used.
  */
 export function configuredZones(account: string, region: string): readonly Zone[] {
   // Sort the given account last, so that its zones overwrite the others in the map below.

@@ -66,6 +66,7 @@ export function createCommands({ rehearsal, environment, images, readStacks, pro
         dns.lose(request.place);
         state.lost.add(request.place);
         return undefined;
+      // Sets the region that latency-based DNS routing prefers for internet clients.
       case 'near':
         return dns.near(request.region);
       case 'sign-up':

@@ -1,6 +1,6 @@
 /**
  * The messages that the subcommands of `npm run rehearse` exchange with the running rehearsal (the local emulation of
- * AWS) over a root-only Unix socket.
+ * AWS) over a root-only Unix socket. The rehearsal runs in a sandbox of private Linux namespaces.
  */
 
 import * as z from 'zod';
@@ -10,9 +10,12 @@ export const SOCKET = 'console.sock';
 export const requestSchema = z.discriminatedUnion('command', [
   z.object({ command: z.enum(['status', 'flows']) }),
   z.object({ command: z.enum(['kill', 'stop', 'start']), machine: z.string() }),
+  // `cut` drops all inter-region traffic. `heal` undoes `cut` and `lose`.
   z.object({ command: z.enum(['cut', 'heal', 'backup']) }),
   z.object({ command: z.literal('delay'), milliseconds: z.number().int().min(0).max(10_000) }),
+  // Disconnects `place`, which is a region or an Availability Zone.
   z.object({ command: z.literal('lose'), place: z.string() }),
+  // Both commands set the region that is nearest to internet clients. `sign-up` then signs up a user.
   z.object({ command: z.enum(['near', 'sign-up']), region: z.string() }),
   z.object({
     command: z.literal('deploy'),

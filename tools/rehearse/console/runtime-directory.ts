@@ -20,7 +20,7 @@ export function writePid(pid: number): void {
 }
 
 /**
- * Returns the PID of the process that owns the sandbox.
+ * Returns the PID of the process that created the rehearsal's Linux namespaces.
  * @throws Error if no rehearsal is running.
  */
 export function readPid(): number {

@@ -128,7 +128,8 @@ function resolveExternalName(
   if (endpoint !== undefined) return endpoint.addresses;
   const [, ...octets] = /^ip-(\d+)-(\d+)-(\d+)-(\d+)\.(?:ec2|[a-z0-9-]+\.compute)\.internal$/.exec(name) ?? [];
   if (octets.length > 0 && region !== undefined) return [octets.join('.')];
-  // The name of a deleted load balancer or domain does not resolve, but AWS API names always do.
+  // All other AWS names resolve to the emulated AWS APIs, except load balancer and OpenSearch names. Those were not
+  // found above, so the resource does not exist.
   return name.endsWith('.amazonaws.com') && !/\.(elb|es)\.amazonaws\.com$/.test(name) ? [INTERNET.aws] : undefined;
 }
 

@@ -1,6 +1,9 @@
 /**
- * Builds one instance image for a rehearsal (the local emulation of AWS). It runs the Image Builder steps on a copy of
- * a cached base layer.
+ * Builds one instance image for a rehearsal (the local emulation of AWS), by running its Image Builder steps in a
+ * chroot. There are three stages. Each is cached, and is copied as the start of the next:
+ * 1. A minimal Debian system, created by mmdebstrap.
+ * 2. The base layer, with the steps that precede the download of the application release.
+ * 3. The image, with the remaining steps. This host's download settings (custom CAs, apt options) are then removed.
  */
 
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
@@ -30,8 +33,8 @@ const COMMAND_TIMEOUT_SECONDS = 900;
  */
 const DOWNLOADS = ['/opt/cassandra/lib'];
 /**
- * A command prefix that ties mmdebstrap's children and mounts to this process, so that they are cleaned up even after a
- * crash. The shell scripts do the same.
+ * A command prefix that runs mmdebstrap in private PID and mount namespaces, and kills it when this process exits. No
+ * processes or mounts are left behind, even after a crash.
  */
 const KILL_WITH_PARENT = [
   ...['setpriv', '--pdeathsig', 'KILL'],

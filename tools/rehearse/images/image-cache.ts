@@ -89,6 +89,7 @@ export async function withBuildLock(folder: string, build: () => Promise<void>, 
  * @returns a function that releases the lock.
  */
 async function lock(path: string, onWait: () => void): Promise<() => void> {
+  // The child holds the lock while `cat` runs, and `cat` exits when its stdin closes.
   const lockHolder = spawn(
     'flock',
     ['--wait', String(LOCK_TIMEOUT_SECONDS), path, 'sh', '-c', 'echo locked && exec cat'],

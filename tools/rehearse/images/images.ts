@@ -20,8 +20,8 @@ export interface ImagesOptions {
 }
 
 /**
- * Builds the images that are not cached. Requires root and network access. The steps before the release is installed do
- * most of the work, and are cached separately.
+ * Builds the images that are not cached. Requires root and network access. Most build time is spent before the
+ * application release is installed, so that intermediate result is cached too.
  * @returns image directories by SSM parameter name. Treat them as read-only.
  * @throws Error with the last output of the failed step.
  */

@@ -6,13 +6,13 @@
 import type { Action, HealthCheck, Listener, LoadBalancer, TargetGroup } from './declared.ts';
 
 /**
- * Divisor for the health check intervals in the templates, which would add up to 30 s to every start, kill and deploy.
- * At a fifth of the interval, a check still finishes before the next one starts.
+ * Health check intervals from the templates are divided by this factor. The full intervals would add up to 30 s to
+ * every instance start, kill and deploy. At a fifth of the interval, a check still finishes before the next one starts.
  */
 export const HEALTH_CHECK_SPEEDUP = 5;
 /**
- * The minimum ALB health check interval. A shorter interval would understate the recovery time after a zone outage, and
- * fail on a busy host.
+ * The lower bound for shortened intervals, which is also the minimum that an ALB allows. With a shorter interval,
+ * recovery from a zone outage would look faster than on AWS, and checks would fail on a busy host.
  */
 const MIN_CHECK_INTERVAL_MS = 5000;
 /** The ALB's timeout for connecting to a target. */
@@ -117,7 +117,8 @@ function frontend(balancer: LoadBalancer, listener: Listener, files: HaproxyFile
   return [
     ...bindLines,
     ...headerDirectives(balancer, listener),
-    // The last matching line wins, so the rules are written in reverse priority order.
+    // `txn.rule` holds the number of the matching listener rule, or 0 for the default action. Each matching line
+    // overwrites the variable, so the rules are written in reverse priority order.
     'http-request set-var(txn.rule) int(0)',
     ...rules
       .map(
@@ -151,7 +152,8 @@ function actionDirectives(action: Action, condition: string): readonly string[] 
   switch (action.type) {
     case 'forward':
       return [
-        // During a reload, the old process reports zero servers but still has requests to route.
+        // Use the health-checked backend if it has a healthy server. Also use it while `stopping`: during a reload, the
+        // old process reports zero healthy servers, and would otherwise fail open.
         ...[`{ nbsrv(${action.group}) gt 0 }`, '{ stopping }'].map(
           (backendCondition) => `use_backend ${action.group} if ${[condition, backendCondition].join(' ').trim()}`,
         ),
@@ -209,7 +211,10 @@ function backends(
   ];
 }
 
-/** An ALB returns 502 if the target refuses the connection, and 504 if the connection times out. */
+/**
+ * An ALB returns 502 if the target refuses the connection, and 504 if the connection times out. HAProxy returns 503 for
+ * both, so replace that response with a 502, and change it to 504 if the connect timeout has elapsed.
+ */
 function unreachableDirectives({ unreachableResponse }: HaproxyFiles): readonly string[] {
   const header = 'X-Rehearsal-Unreached';
   return [

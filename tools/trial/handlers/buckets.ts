@@ -1,6 +1,8 @@
 /**
- * Handlers with which `npm run trial` emulates CloudFormation on moto (the AWS API mock). They create and read back S3
+ * Resource handlers for `npm run trial`, which emulates CloudFormation on moto (the AWS API mock). This file covers S3
  * buckets and bucket policies.
+ * `create` calls the service API with the declared properties. `read` fetches the actual properties for comparison.
+ * `writeOnly` properties are compared only if `read` returns them. `taken` lists the names already in use.
  */
 
 import { asArray, asObject, type Properties } from '../../../cli/assembly.ts';

@@ -1,6 +1,8 @@
 /**
- * Handlers with which `npm run trial` emulates CloudFormation on moto (the AWS API mock). They create and read back
+ * Resource handlers for `npm run trial`, which emulates CloudFormation on moto (the AWS API mock). This file covers
  * Route 53 hosted zones, records and health checks, and ACM certificates.
+ * `create` calls the service API with the declared properties. `read` fetches the actual properties for comparison.
+ * `writeOnly` properties are compared only if `read` returns them.
  */
 
 import { asArray, asObject, type TemplateValue } from '../../../cli/assembly.ts';

@@ -63,7 +63,10 @@ export const IMAGE_BUILDER_HANDLERS: ResourceHandlers = {
 
 type Validate = (context: ResourceContext, declared: Properties) => Promise<void> | void;
 
-/** Returns a handler for a resource that a bake depends on. */
+/**
+ * Returns a handler for a resource that a bake depends on. The trial reports such a resource as `modelled` (its effects
+ * are emulated) rather than only validated.
+ */
 function modelledHandler(name: keyof typeof CREATE_OPERATIONS, validate?: Validate): ResourceHandler {
   return { ...validatingHandler(name, validate), modelled: true };
 }

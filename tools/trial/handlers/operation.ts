@@ -1,6 +1,9 @@
 /**
- * Handlers with which `npm run trial` emulates CloudFormation on moto (the AWS API mock). They create and read back
+ * Resource handlers for `npm run trial`, which emulates CloudFormation on moto (the AWS API mock). This file covers
  * CloudWatch, OpenSearch, Budgets, Scheduler, Systems Manager and AWS Backup resources.
+ * `create` calls the service API with the declared properties. `read` fetches the actual properties for comparison.
+ * `writeOnly` properties are compared only if `read` returns them. `taken` lists the names already in use. For
+ * operations that moto lacks, `context.check` only validates the parameters.
  */
 
 import { asArray, asObject, type Properties } from '../../../cli/assembly.ts';

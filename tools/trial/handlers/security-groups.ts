@@ -1,6 +1,8 @@
 /**
- * Handlers with which `npm run trial` emulates CloudFormation on moto (the AWS API mock). They create and read back
+ * Resource handlers for `npm run trial`, which emulates CloudFormation on moto (the AWS API mock). This file covers
  * security groups and their standalone rules.
+ * `create` calls the service API with the declared properties. `read` fetches the actual properties for comparison.
+ * `writeOnly` properties are compared only if `read` returns them.
  */
 
 import { asArray, asObject, type Properties, type TemplateValue } from '../../../cli/assembly.ts';
@@ -39,7 +41,7 @@ export const SECURITY_GROUP_HANDLERS: ResourceHandlers = {
       const group = findInList(await query('ec2:DescribeSecurityGroups'), 'SecurityGroups', { GroupId });
       return group && { ...group, GroupDescription: group['Description'] ?? null };
     },
-    // The actual list also contains standalone rules, which are compared separately.
+    // Inline egress rules are not compared, because EC2 returns them in one list with the standalone rules.
     writeOnly: ['SecurityGroupEgress'],
   },
   'AWS::EC2::SecurityGroupIngress': ruleHandler('Ingress', 'Source'),
