@@ -118,8 +118,8 @@ function* arrivals({ steps, process, processes }: Schedule): Generator<{ at: num
       const count = arrivalCount(step, name);
       // Offset each scenario's schedule, so that scenarios with equal rates do not start together.
       const phase = ((index + 1) * GOLDEN_RATIO) % 1;
-      const arrivalTime = (n: number) =>
-        n < count ? stepStartsAt + ((n + phase) * 1000 * step.seconds) / count : Infinity;
+      const arrivalTime = (startIndex: number) =>
+        startIndex < count ? stepStartsAt + ((startIndex + phase) * 1000 * step.seconds) / count : Infinity;
       const next = (process + index) % processes;
       return { name, timeOf: arrivalTime, next, at: arrivalTime(next) };
     });

@@ -30,7 +30,7 @@ interface DeleteOptions {
   readonly now: () => number;
 }
 
-interface Progress {
+interface StackDeletion {
   readonly stack: AssembledStack;
   // `going`: the deletion is in progress. `gone`: the stack is deleted. `left`: the deletion failed and is not
   // retried.
@@ -50,7 +50,7 @@ interface Progress {
  */
 export async function deleteStacks({ stacks, log, sleep, now }: DeleteOptions): Promise<readonly string[]> {
   const clients = new Map(stacks.map(({ region }) => [region, new CloudFormationClient({ region })]));
-  const deletions: Progress[] = stacks.map((stack) => ({
+  const deletions: StackDeletion[] = stacks.map((stack) => ({
     stack,
     state: 'waiting',
     attempts: 0,
@@ -58,7 +58,7 @@ export async function deleteStacks({ stacks, log, sleep, now }: DeleteOptions): 
     lastRequestedAt: 0,
     arn: undefined,
   }));
-  const clientOf = ({ stack }: Progress) => {
+  const clientOf = ({ stack }: StackDeletion) => {
     const client = clients.get(stack.region);
     if (client === undefined) throw new RangeError(`there is no client for ${stack.region}`);
     return client;
@@ -67,12 +67,12 @@ export async function deleteStacks({ stacks, log, sleep, now }: DeleteOptions): 
     for (;;) {
       const deletedBefore = countDeleted(deletions);
       const startable = deletions.filter(
-        (progress) => progress.state === 'waiting' && hasNoDependents(progress, deletions),
+        (deletion) => deletion.state === 'waiting' && hasNoDependents(deletion, deletions),
       );
-      await Promise.all(startable.map((progress) => startDeletion(progress, clientOf(progress), { log, now, sleep })));
+      await Promise.all(startable.map((deletion) => startDeletion(deletion, clientOf(deletion), { log, now, sleep })));
       const deleting = deletions.filter(({ state }) => state === 'going');
       if (startable.length === 0 && deleting.length === 0) break;
-      await Promise.all(deleting.map((progress) => pollDeletion(progress, clientOf(progress), { log, now })));
+      await Promise.all(deleting.map((deletion) => pollDeletion(deletion, clientOf(deletion), { log, now })));
       // Skip the delay after a deletion, which may have unblocked other stacks.
       if (countDeleted(deletions) === deletedBefore) await sleep(POLL_MS);
     }
@@ -84,64 +84,68 @@ export async function deleteStacks({ stacks, log, sleep, now }: DeleteOptions): 
   return deletions.filter(({ state }) => state !== 'gone').map(({ stack }) => stack.name);
 }
 
-function hasNoDependents({ stack: { name } }: Progress, deletions: readonly Progress[]): boolean {
+function hasNoDependents({ stack: { name } }: StackDeletion, deletions: readonly StackDeletion[]): boolean {
   return deletions.every(({ stack, state }) => state === 'gone' || !stack.dependencies.includes(name));
 }
 
-function countDeleted(deletions: readonly Progress[]): number {
+function countDeleted(deletions: readonly StackDeletion[]): number {
   return deletions.filter(({ state }) => state === 'gone').length;
 }
 
 type LogOptions = Pick<DeleteOptions, 'log' | 'now'>;
 
 async function startDeletion(
-  progress: Progress,
+  deletion: StackDeletion,
   client: CloudFormationClient,
   { log, now, sleep }: LogOptions & Pick<DeleteOptions, 'sleep'>,
 ): Promise<void> {
-  const { name } = progress.stack;
+  const { name } = deletion.stack;
   const deployed = await describeStack(client, name);
   if (deployed === undefined) {
-    progress.state = 'gone';
+    deletion.state = 'gone';
     log(`${name}: does not exist`);
     return;
   }
-  if (progress.attempts === 0) progress.firstRequestedAt = now();
-  await removeGuardDutyResources(progress.stack, { cloudFormation: client, log, sleep });
-  progress.arn = deployed.arn;
-  progress.lastRequestedAt = now();
-  progress.attempts += 1;
-  progress.state = 'going';
+  if (deletion.attempts === 0) deletion.firstRequestedAt = now();
+  await removeGuardDutyResources(deletion.stack, { cloudFormation: client, log, sleep });
+  deletion.arn = deployed.arn;
+  deletion.lastRequestedAt = now();
+  deletion.attempts += 1;
+  deletion.state = 'going';
   try {
     await client.send(new DeleteStackCommand({ StackName: deployed.arn }), timeoutOptions());
     log(`${name}: deleting`);
   } catch (error) {
-    recordFailure(progress, log, error instanceof Error ? error.message : String(error));
+    recordFailure(deletion, log, error instanceof Error ? error.message : String(error));
   }
 }
 
-async function pollDeletion(progress: Progress, client: CloudFormationClient, { log, now }: LogOptions): Promise<void> {
-  if (progress.state !== 'going') return;
-  const { name } = progress.stack;
-  const deployed = await describeStack(client, progress.arn ?? name);
-  const seconds = Math.round((now() - progress.firstRequestedAt) / 1000);
+async function pollDeletion(
+  deletion: StackDeletion,
+  client: CloudFormationClient,
+  { log, now }: LogOptions,
+): Promise<void> {
+  if (deletion.state !== 'going') return;
+  const { name } = deletion.stack;
+  const deployed = await describeStack(client, deletion.arn ?? name);
+  const seconds = Math.round((now() - deletion.firstRequestedAt) / 1000);
   if (deployed === undefined || deployed.status === 'DELETE_COMPLETE') {
-    progress.state = 'gone';
+    deletion.state = 'gone';
     log(`${name}: deleted after ${seconds} s`);
   } else if (deployed.status === 'DELETE_FAILED') {
-    recordFailure(progress, log, await findFailureReason(client, deployed));
-  } else if (!deployed.status.startsWith('DELETE_') && now() - progress.lastRequestedAt > START_TIMEOUT_MS) {
+    recordFailure(deletion, log, await findFailureReason(client, deployed));
+  } else if (!deployed.status.startsWith('DELETE_') && now() - deletion.lastRequestedAt > START_TIMEOUT_MS) {
     // CloudFormation accepts the request, then cancels it if another stack imports one of the exports.
-    recordFailure(progress, log, deployed.reason || `it is still ${deployed.status}`);
-  } else if (now() - progress.firstRequestedAt > DELETE_TIMEOUT_MS) {
-    progress.state = 'left';
+    recordFailure(deletion, log, deployed.reason || `it is still ${deployed.status}`);
+  } else if (now() - deletion.firstRequestedAt > DELETE_TIMEOUT_MS) {
+    deletion.state = 'left';
     log(`${name}: not deleted, still ${deployed.status} after ${seconds} s`);
   }
 }
 
-function recordFailure(progress: Progress, log: DeleteOptions['log'], reason: string): void {
-  progress.state = progress.attempts < ATTEMPTS_MAX ? 'waiting' : 'left';
-  log(`${progress.stack.name}: deletion failed, ${progress.state === 'left' ? 'giving up' : 'retrying'}: ${reason}`);
+function recordFailure(deletion: StackDeletion, log: DeleteOptions['log'], reason: string): void {
+  deletion.state = deletion.attempts < ATTEMPTS_MAX ? 'waiting' : 'left';
+  log(`${deletion.stack.name}: deletion failed, ${deletion.state === 'left' ? 'giving up' : 'retrying'}: ${reason}`);
 }
 
 interface StackStatus {

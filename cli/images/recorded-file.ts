@@ -42,14 +42,14 @@ export interface BakedRelease {
  * last, so that an interruption cannot leave an image without its release file.
  */
 export function writeRecordedImages(root: string, recorded: RecordedImages, { id, requirements }: BakedRelease): void {
-  const referenced = [FIRST_RELEASE, ...Object.values(recorded).flatMap((images) => images.map(releaseIn))];
-  if (referenced.includes(id)) {
+  const referencedReleaseIds = [FIRST_RELEASE, ...Object.values(recorded).flatMap((images) => images.map(releaseIn))];
+  if (referencedReleaseIds.includes(id)) {
     recordedReleasesSchema.parse({ [id]: requirements });
     replaceFile(releaseFile(root, id), releaseText(requirements));
   }
   replaceFile(join(root, FILE), `${formatJson(recordedImagesSchema.parse(recorded))}\n`);
   for (const releaseId of Object.keys(readReleaseFiles(root)))
-    if (!referenced.includes(releaseId)) rmSync(releaseFile(root, releaseId));
+    if (!referencedReleaseIds.includes(releaseId)) rmSync(releaseFile(root, releaseId));
 }
 
 /** Serializes a release with one setting per line, for readable diffs. */

@@ -9,7 +9,7 @@ import { type AssembledStack, keyOf, resourcesByKey, resourcesOf } from '../asse
 import { type BeforeAfter, environmentOf, filterByEnvironment, pairResources } from '../guard/before-after.ts';
 import { deletionCommands, deployOrder, type Wave, waveCommands } from '../guard/deploy-order.ts';
 import type { Refusal } from '../guard/refusal.ts';
-import { isNeverBaked, needsBake } from './images.ts';
+import { hasPlaceholderAmi, isNeverBaked } from './images.ts';
 import type { InstanceChange } from './instances.ts';
 import {
   atCommit,
@@ -74,7 +74,7 @@ function environmentSteps(name: string, change: EnvironmentChange, context: Depl
       ...removedStackSteps(removedStacks),
     ];
   }
-  if (before.length === 0 || (isNeverBaked(before) && !needsBake(after)))
+  if (before.length === 0 || (isNeverBaked(before) && !hasPlaceholderAmi(after)))
     return [...firstDeploySteps(name, after, context), ...removedStackSteps(removedStacks)];
   const afterwards = `if ${name} has no instances yet, follow the first deploy in docs/aws.md instead of these steps`;
   return [...(isNeverBaked(before) ? [{ commands: [], afterwards }] : []), ...updateSteps(name, change, context)];
@@ -105,19 +105,19 @@ function updateSteps(name: string, change: EnvironmentChange, context: DeployCon
   const { comparison, bakesImages, migrations, base } = context;
   const { after, removedStacks } = change;
   // Stacks with a placeholder AMI id count as changed, because the bake will replace that id.
-  const stacks = after.filter((stack) => change.stacks.includes(stack) || needsBake([stack]));
+  const stacks = after.filter((stack) => change.stacks.includes(stack) || hasPlaceholderAmi([stack]));
   const refusals = refusalsIn(name, comparison);
-  const recreated = after.filter((stack) => refusals.some((refusal) => isRecreatedFor(refusal, stack)));
+  const stacksToRecreate = after.filter((stack) => refusals.some((refusal) => isRecreatedFor(refusal, stack)));
   // If a stack removes an export that another stack still imports, the stacks must be deployed in a specific order.
   const order = refusals.some(({ isMatterOfOrder }) => isMatterOfOrder) ? deployOrder(change) : undefined;
-  const toDeploy = after.filter((stack) => stacks.includes(stack) || recreated.includes(stack));
+  const toDeploy = after.filter((stack) => stacks.includes(stack) || stacksToRecreate.includes(stack));
   const checkNote = postDeployCheck(after);
   const bakingSteps = bakesImages ? [bakingStep(name, checkNote)] : [];
   const joinSteps = cassandraJoinSteps(name, change);
   // New Cassandra nodes must join before the services are deployed in two cases:
   // - Migrations are pending. `cluster migrate` runs before the services are deployed, and needs all planned nodes up.
   // - A region is new. Its services would otherwise read from replicas that are still empty.
-  const joinsFirst = joinSteps.length > 0 && (migrations.length > 0 || hasNewStack(change, 'services'));
+  const nodesJoinBeforeServices = joinSteps.length > 0 && (migrations.length > 0 || hasNewStack(change, 'services'));
   const joinLayers = hasNewStack(change, 'peering') ? ['peering', 'data'] : ['data'];
   const deployNodesCommand = `npx cdk deploy ${joinLayers.map((layer) => `'${name}-*-${layer}'`).join(' ')}`;
   return [
@@ -127,13 +127,13 @@ function updateSteps(name: string, change: EnvironmentChange, context: DeployCon
       ? { commands: ['npm run synth'] }
       : { commands: ['npm run synth', `npx cdk diff ${stackSelector(name, stacks)}`], afterwards: 'review the diff' },
     ...secretSteps(name, change),
-    ...(joinsFirst ? [{ commands: [deployNodesCommand] }, ...joinSteps] : []),
+    ...(nodesJoinBeforeServices ? [{ commands: [deployNodesCommand] }, ...joinSteps] : []),
     ...migrationSteps(name, migrations),
-    ...(recreated.length === 0
+    ...(stacksToRecreate.length === 0
       ? []
       : [
           {
-            commands: recreated.flatMap(deletionCommands),
+            commands: stacksToRecreate.flatMap(deletionCommands),
             afterwards: 'the next deploy recreates the alarms; email subscribers must confirm again',
           },
         ]),
@@ -142,11 +142,11 @@ function updateSteps(name: string, change: EnvironmentChange, context: DeployCon
           ...(bakesImages ? bakingSteps : regionSteps(name, toDeploy, { machines: context.machines, look: checkNote })),
           ...removedStackSteps(removedStacks),
         ]
-      : [...orderSteps(order, { waiting: toDeploy, all: after }), ...bakingSteps]),
+      : [...waveSteps(order, { waiting: toDeploy, all: after }), ...bakingSteps]),
     ...subscriptionSteps(change),
     ...volumeSteps(change),
     ...logsSteps(name, change, context),
-    ...(joinsFirst ? [] : joinSteps),
+    ...(nodesJoinBeforeServices ? [] : joinSteps),
     ...cassandraRestartSteps(name, change, context),
   ];
 }
@@ -191,7 +191,7 @@ function isRecreatedFor({ commands = [], isMatterOfOrder }: Refusal, stack: Asse
  * all stacks.
  * @param stacks.waiting stacks that need a deploy even if their templates are unchanged.
  */
-function orderSteps(
+function waveSteps(
   order: readonly Wave[],
   { waiting, all: allStacks }: { readonly waiting: readonly AssembledStack[]; readonly all: readonly AssembledStack[] },
 ): readonly DeployStep[] {

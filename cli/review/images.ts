@@ -16,13 +16,13 @@ export function imagesIn(stacks: readonly AssembledStack[]): readonly string[] {
 }
 
 /** Whether a launch template still has a placeholder AMI id. If so, a deploy fails until the AMIs are baked. */
-export function needsBake(stacks: readonly AssembledStack[]): boolean {
+export function hasPlaceholderAmi(stacks: readonly AssembledStack[]): boolean {
   return imagesIn(stacks).some(isPlaceholderImage);
 }
 
 /** Whether every AMI id is a placeholder, which means that these stacks have never launched an instance. */
 export function isNeverBaked(stacks: readonly AssembledStack[]): boolean {
-  return needsBake(stacks) && imagesIn(stacks).every(isPlaceholderImage);
+  return hasPlaceholderAmi(stacks) && imagesIn(stacks).every(isPlaceholderImage);
 }
 
 export function isFirstBake(before: string, after: string): boolean {

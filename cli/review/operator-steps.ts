@@ -77,10 +77,10 @@ export function atCommit(commit: string, commands: readonly string[]): readonly 
 export function cassandraJoinSteps(name: string, stackSets: BeforeAfter): readonly DeployStep[] {
   const { added, kept } = diffCassandraNodes(stackSets);
   // A node whose AMI id was a placeholder has never run, so it must join the cluster like a new node.
-  const firstBaked = kept.filter(({ old: oldNode, now: newNode }) =>
+  const nodesWithFirstAmi = kept.filter(({ old: oldNode, now: newNode }) =>
     isFirstBake(imageOf(oldNode.launch), imageOf(newNode.launch)),
   );
-  const joining = [...added, ...firstBaked.map(({ now: newNode }) => newNode)];
+  const joining = [...added, ...nodesWithFirstAmi.map(({ now: newNode }) => newNode)];
   if (joining.length > 0 && joining.length === listCassandraNodes(stackSets.after).length)
     return [{ commands: [`npx picl-idp cluster init ${name}`], afterwards: `this starts ${namesOf(joining)}` }];
   if (joining.length === 0 && !kept.some((pair) => replicationFactorDelta(pair) > 0)) return [];

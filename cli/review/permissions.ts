@@ -59,13 +59,15 @@ export function permissionChanges(
   // A permissions boundary or managed policy often applies to many roles, so those roles are merged into one line.
   // These lines come first, because a boundary limits every other permission.
   const isAttached = ({ rule }: PermissionChange) => ATTACHMENT_PREFIXES.some((prefix) => rule.startsWith(prefix));
-  const attached = groupByFields(changes.filter(isAttached), ({ who: _, ...rest }) => rest).map(([rest, group]) => ({
-    ...rest,
-    who: formatNames(group.map(({ who }) => who)),
-    actions: [],
-    resources: [],
-  }));
-  return [...attached, ...changes.filter((change) => !isAttached(change))];
+  const attachmentChanges = groupByFields(changes.filter(isAttached), ({ who: _, ...rest }) => rest).map(
+    ([rest, group]) => ({
+      ...rest,
+      who: formatNames(group.map(({ who }) => who)),
+      actions: [],
+      resources: [],
+    }),
+  );
+  return [...attachmentChanges, ...changes.filter((change) => !isAttached(change))];
 }
 
 /** Returns the keys of the roles and resources that `permissionChanges` reports. */
@@ -89,12 +91,16 @@ function listGrants({ stacks, values }: Topology): readonly Grant[] {
     const { stack, resource, managedPolicies, key: source } = role;
     const who = roleTitle(role);
     const boundary = resource.Properties?.['PermissionsBoundary'];
-    const attached = [
+    const attachmentRules = [
       ...(boundary === undefined ? [] : [`${BOUNDARY} ${values.text(boundary, stack)}`]),
       ...managedPolicies.map((arn) => `${MANAGED_POLICY} ${arn}`),
     ];
     return [
-      ...attached.map((rule) => ({ right: { who, rule, action: '', resource: '', conditions: '' }, stack, source })),
+      ...attachmentRules.map((rule) => ({
+        right: { who, rule, action: '', resource: '', conditions: '' },
+        stack,
+        source,
+      })),
       ...role.statements.flatMap((statement) => expandStatement(statement, who, role)),
     ];
   });

@@ -62,7 +62,7 @@ export const REBAKE_STEP: DeployStep = {
 };
 
 /** Returns a reminder to update the `image` setting of Cassandra nodes that are pinned to an older AMI. */
-export function pinSteps(state: RecordedState | undefined): readonly DeployStep[] {
+export function cassandraAmiReminderSteps(state: RecordedState | undefined): readonly DeployStep[] {
   const byImage = Map.groupBy(state?.nodesBehind ?? [], ({ newest }) => newest);
   if (byImage.size === 0) return [];
   const pins = [...byImage].map(([id, nodes]) => `${formatNames(nodes.map(({ name }) => name))} to ${id}`).join('; ');

@@ -42,7 +42,7 @@ const SERVICES_LAYER = 'services';
 const UNKNOWN_MIGRATIONS = 'any pending migrations';
 
 /** Returns the lookup for the working tree. Default settings come from the code, since their snapshot may be stale. */
-export function releasesNow(folder: string): ReleaseLookup {
+export function releasesInWorkingTree(folder: string): ReleaseLookup {
   return releasesByImage(
     { ...RELEASE_OF_SOURCES, cassandraVersion: CASSANDRA.version },
     (path) => readWorkingTreeJson(folder, path),
@@ -120,8 +120,8 @@ function withMigrations(release: KnownRelease | undefined, commit: string | unde
 
 /** Lists the migrations that an environment's services newly require. Returns none for a first deploy. */
 export function newMigrations({ before, after }: BeforeAfter, releases: ReleasesBeforeAfter): readonly string[] {
-  const running = serviceImages(before).filter((image) => !isPlaceholderImage(image));
-  const [oldReleases, newReleases] = [running.map(releases.before), serviceImages(after).map(releases.after)];
+  const deployedImages = serviceImages(before).filter((image) => !isPlaceholderImage(image));
+  const [oldReleases, newReleases] = [deployedImages.map(releases.before), serviceImages(after).map(releases.after)];
   if (oldReleases.length === 0) return [];
   const oldMigrations = new Set(oldReleases.flatMap(({ migrations }) => migrations ?? []));
   if (oldMigrations.size === 0 && newReleases.some(({ migrations = [] }) => migrations.length > 0))

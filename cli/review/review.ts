@@ -25,13 +25,13 @@ import { type CostChange, costChanges } from './costs.ts';
 import { deploySteps } from './deploy-steps.ts';
 import { differences } from './differences.ts';
 import { type ReviewedEnvironment, reviewedEnvironments } from './environments.ts';
-import { imagesIn, needsBake } from './images.ts';
+import { hasPlaceholderAmi, imagesIn } from './images.ts';
 import { type InstanceChange, instanceChanges } from './instances.ts';
 import { type LossLine, lossLines } from './losses.ts';
 import { hasOpenSearchSetupChange } from './operator-steps.ts';
 import { type OtherChange, otherChanges } from './others.ts';
 import { type PermissionChange, permissionChanges } from './permissions.ts';
-import { type DeployStep, pinSteps, REBAKE_STEP } from './recorded-images.ts';
+import { cassandraAmiReminderSteps, type DeployStep, REBAKE_STEP } from './recorded-images.ts';
 import { type RefusedLine, refusalsIn, refusedLines } from './refused.ts';
 import { newMigrations } from './releases.ts';
 import { type SettingChange, settingChanges } from './settings.ts';
@@ -95,50 +95,50 @@ export interface Review {
  */
 export function reviewChange(base: string, comparison: Comparison, sources: SourceChanges): Review {
   // Blocked changes cannot be deployed, so they are listed under `refused` and left out of the other sections.
-  const withoutRejected = withoutRefused(comparison);
-  const deployable = withoutRejected ?? comparison;
+  const unblockedComparison = revertBlockedChanges(comparison);
+  const deployable = unblockedComparison ?? comparison;
   const allStacks = [...deployable.before, ...deployable.after];
-  const programs = describeCodeChange(comparison, sources);
+  const codeRollout = describeCodeChange(comparison, sources);
   const changedStackNames = comparison.changes.stacks.map(({ stack }) => stack);
   // If the code changed, review every stack: default settings may differ even though no template does.
-  const reviewedStackNames = programs === undefined ? changedStackNames : allStacks.map(({ name }) => name);
+  const reviewedStackNames = codeRollout === undefined ? changedStackNames : allStacks.map(({ name }) => name);
   const environments = reviewedEnvironments(deployable, reviewedStackNames, sources.releases);
-  const bakingEnvironments = programs?.baked ?? [];
+  const environmentsBakingOnDeploy = codeRollout?.baked ?? [];
   const changedEnvironments = allStacks.filter(({ name }) => changedStackNames.includes(name)).map(environmentOf);
   const machines = instanceChanges(environments, allStacks);
-  const withOpenSearchChanges = environmentNames(deployable).filter((name) =>
+  const environmentsWithOpenSearchChanges = environmentNames(deployable).filter((name) =>
     hasOpenSearchSetupChange(filterByEnvironment(deployable, name).after, sources),
   );
-  const awaitingBake = (programs?.recorded ?? [])
+  const environmentsWithOutdatedAmis = (codeRollout?.recorded ?? [])
     .filter(({ needsBake }) => needsBake)
     .map(({ environment }) => environment);
   // An environment gets a deploy plan if its stacks changed, it needs new AMIs, or its OpenSearch setup changed.
   // `RELEASES` is a pseudo-environment for the stacks that bake the prebuilt AMIs. Its plan comes first, because the
   // real environments may need those AMIs.
-  const names = new Set([
+  const environmentsToPlan = new Set([
     ...changedEnvironments.filter((name) => name === RELEASES),
     ...changedEnvironments,
-    ...bakingEnvironments,
-    ...awaitingBake,
-    ...withOpenSearchChanges,
+    ...environmentsBakingOnDeploy,
+    ...environmentsWithOutdatedAmis,
+    ...environmentsWithOpenSearchChanges,
   ]);
-  const plans = [...names].map((name): DeployPlan => {
+  const plans = [...environmentsToPlan].map((name): DeployPlan => {
     const isRefused = refusalsIn(name, comparison).some(isBlocking);
-    const canPlanSteps = !isRefused || withoutRejected !== undefined;
+    const canPlanSteps = !isRefused || unblockedComparison !== undefined;
     const migrations = newMigrations(filterByEnvironment(deployable, name), sources.releases);
     const context = {
       comparison: deployable,
       machines,
       sources,
-      bakesImages: bakingEnvironments.includes(name),
+      bakesImages: environmentsBakingOnDeploy.includes(name),
       migrations,
       base,
     };
     // Outdated prebuilt AMIs are baked first. Otherwise, the plan ends with a reminder if any Cassandra node is
     // still pinned to an older AMI.
-    const steps = awaitingBake.includes(name)
+    const steps = environmentsWithOutdatedAmis.includes(name)
       ? [REBAKE_STEP, ...deploySteps(name, context)]
-      : [...deploySteps(name, context), ...pinSteps(sources.recorded.get(name))];
+      : [...deploySteps(name, context), ...cassandraAmiReminderSteps(sources.recorded.get(name))];
     return { environment: name, isRefused, steps: canPlanSteps ? steps : [] };
   });
   return {
@@ -149,7 +149,7 @@ export function reviewChange(base: string, comparison: Comparison, sources: Sour
     conditions: findDeployRisks(deployable, environments),
     losses: lossLines(deployable),
     machines,
-    programs,
+    programs: codeRollout,
     settings: settingChanges(environments, allStacks),
     connections: connectionChanges(environments),
     permissions: permissionChanges(environments, allStacks),
@@ -185,35 +185,35 @@ function parseFailures({ name, unread }: ReviewedEnvironment): Review['unread'] 
  */
 function hasRecipeChanges(stackSets: BeforeAfter): boolean {
   return pairResources(stackSets, 'AWS::ImageBuilder::Component', 'AWS::ImageBuilder::ImageRecipe').some(
-    ({ old, now }) =>
+    ({ old: propertiesBefore, now: propertiesAfter }) =>
       ['Data', 'ParentImage', 'Components', 'BlockDeviceMappings'].some(
-        (property) => !isDeepStrictEqual(old[property], now[property]),
+        (property) => !isDeepStrictEqual(propertiesBefore[property], propertiesAfter[property]),
       ),
   );
 }
 
 function describeCodeChange(
   comparison: Comparison,
-  { programs, lags, recorded }: SourceChanges,
+  { programs: codeChanges, lags: releaseLags, recorded }: SourceChanges,
 ): CodeRollout | undefined {
   const stacksOf = (name: string) => filterByEnvironment(comparison, name).after;
-  const isRecorded = (name: string) => imagesIn(stacksOf(name)).some((image) => image.startsWith('ami-'));
+  const usesPrebuiltAmis = (name: string) => imagesIn(stacksOf(name)).some((image) => image.startsWith('ami-'));
   const hasChangedRecipes = (name: string) =>
-    hasRecipeChanges(filterByEnvironment(comparison, isRecorded(name) ? RELEASES : name));
-  const hasChangedCode = programs.files + programs.packages.length > 0;
+    hasRecipeChanges(filterByEnvironment(comparison, usesPrebuiltAmis(name) ? RELEASES : name));
+  const hasChangedCode = codeChanges.files + codeChanges.packages.length > 0;
   const affected = environmentNames(comparison).filter((name) => hasChangedCode || hasChangedRecipes(name));
   if (affected.length === 0) return undefined;
-  const unbaked = affected.filter((name) => needsBake(stacksOf(name)));
+  const environmentsMissingAmis = affected.filter((name) => hasPlaceholderAmi(stacksOf(name)));
   return {
-    ...programs,
-    baked: affected.filter((name) => !isRecorded(name)),
-    unbaked,
+    ...codeChanges,
+    baked: affected.filter((name) => !usesPrebuiltAmis(name)),
+    unbaked: environmentsMissingAmis,
     recorded: affected
-      .filter((name) => isRecorded(name) && !unbaked.includes(name))
+      .filter((name) => usesPrebuiltAmis(name) && !environmentsMissingAmis.includes(name))
       .map((environment) => ({
         environment,
         needsBake: recorded.get(environment)?.isCurrent === false,
-        ...lags.get(environment),
+        ...releaseLags.get(environment),
       })),
   };
 }
@@ -222,16 +222,16 @@ function describeCodeChange(
  * Reverts each resource that has a blocking refusal to its version in the base commit, then compares the stacks again.
  * @returns undefined if a refusal cannot be removed that way, for example because it concerns an entire stack.
  */
-function withoutRefused(comparison: Comparison): Comparison | undefined {
+function revertBlockedChanges(comparison: Comparison): Comparison | undefined {
   const { before, after, refusals, abandoned, accepted } = comparison;
-  const refused = new Set(refusals.filter(isBlocking).map(({ resource }) => resource));
-  if (refused.size === 0) return comparison;
-  const restored = pairResources(comparison).filter((pair) => refused.has(keyOf(pair)));
-  if (restored.length < refused.size) return undefined;
+  const blockedResourceKeys = new Set(refusals.filter(isBlocking).map(({ resource }) => resource));
+  if (blockedResourceKeys.size === 0) return comparison;
+  const resourcesToRevert = pairResources(comparison).filter((pair) => blockedResourceKeys.has(keyOf(pair)));
+  if (resourcesToRevert.length < blockedResourceKeys.size) return undefined;
   const revertedStacks = after.map((stack) => {
-    const baseResources = restored
+    const baseResources = resourcesToRevert
       .filter((pair) => pair.stack === stack)
-      .map(({ id, former }) => [id, former] as const);
+      .map(({ id, former: baseResource }) => [id, baseResource] as const);
     if (baseResources.length === 0) return stack;
     const resources = { ...stack.template.Resources, ...Object.fromEntries(baseResources) };
     return { ...stack, template: { ...stack.template, Resources: resources } };

@@ -6,7 +6,7 @@
 import { BAKE_COMMAND } from '../../regions/baked-images.ts';
 import type { AssembledStack } from '../assembly.ts';
 import { bootstrapCommand } from '../doctor/bootstrap.ts';
-import { needsBake } from './images.ts';
+import { hasPlaceholderAmi } from './images.ts';
 import type { DeployContext } from './operator-steps.ts';
 import type { DeployStep } from './recorded-images.ts';
 
@@ -38,7 +38,7 @@ export function accountSteps(stacks: readonly AssembledStack[], context: DeployC
 
 /** Plans a bake if the environment lacks AMIs. @param stacks one environment's stacks after the change. */
 export function bakeSteps(stacks: readonly AssembledStack[], { comparison }: DeployContext): readonly DeployStep[] {
-  if (!needsBake(stacks)) return [];
+  if (!hasPlaceholderAmi(stacks)) return [];
   // The stacks that bake AMIs belong to no environment.
   const bakingAccounts = new Set(
     comparison.after.flatMap(({ environment, account }) => (environment === undefined ? account : [])),

@@ -7,7 +7,7 @@ import { type OperatorSettings, operatorSettingsOf } from '../guard/operator-set
 import { type ReleaseLag, releaseLag } from '../images/release-lag.ts';
 import { type ReleaseInputs, readReleaseInputs, readReleaseInputsAt } from '../release/inputs.ts';
 import { type RecordedState, readRecordedStates } from './recorded-images.ts';
-import { type ReleasesBeforeAfter, releasesAt, releasesNow } from './releases.ts';
+import { type ReleasesBeforeAfter, releasesAt, releasesInWorkingTree } from './releases.ts';
 
 export interface SourceChanges {
   /** Changes to the files and packages that are bundled into a release. */
@@ -50,7 +50,7 @@ export function readSourceChanges(
   const environments = loadEnvironments();
   return {
     programs: diffReleaseInputs(readReleaseInputsAt(base, folder), readReleaseInputs(folder)),
-    releases: { before: releasesAt(base, folder), after: releasesNow(folder) },
+    releases: { before: releasesAt(base, folder), after: releasesInWorkingTree(folder) },
     isDeployPolicyChanged: changedFiles(folder, base, ['docs/deploy-policy.json']).length > 0,
     isLogSchemaChanged: changedFiles(folder, base, LOG_SCHEMA_FILES).length > 0,
     operatorSettings: { before: baseOperatorSettings, after: operatorSettingsOf(environments.environments) },

@@ -67,8 +67,8 @@ export function createValueResolver(stacks: readonly AssembledStack[]): ValueRes
     const { value, stack } = resolveOrigin(input, inputStack);
     if (typeof value !== 'object' || value === null) return String(value);
     if (Array.isArray(value)) return value.map((item) => text(item, stack, name)).join(',');
-    const { Ref: pseudo, 'Fn::Join': join, 'Fn::Base64': encoded } = asObject(value);
-    if (pseudo !== undefined) return pseudoParameter(String(pseudo), stack);
+    const { Ref: pseudoParameterName, 'Fn::Join': join, 'Fn::Base64': encoded } = asObject(value);
+    if (pseudoParameterName !== undefined) return pseudoParameter(String(pseudoParameterName), stack);
     if (encoded !== undefined) return text(encoded, stack, name);
     if (join === undefined)
       throw new RangeError(`${stack.name}: got ${JSON.stringify(value)}, allowed: references and Fn::Join`);

@@ -84,7 +84,10 @@ export declare function createAccountsClient({ deriveCredentials, ...options }: 
     } & MailStatus>;
     /** @returns a token for one password reset */
     verifyForgotCode: (passwordForgotToken: string, code: string) => Promise<string>;
-    /** Resets the password, which also replaces kB. @returns a session if one was requested */
+    /**
+     * Resets the password. This also replaces kB, the master key from which the Sync encryption key is derived.
+     * @returns a session if one was requested
+     */
     resetAccount: ({ accountResetToken, email, newPassword, wantsSession, keys, }: {
         accountResetToken: string;
         email: string;

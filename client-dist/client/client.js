@@ -119,7 +119,10 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
             return (await post('/v1/password/forgot/verify_code', { code }, token))
                 .accountResetToken;
         },
-        /** Resets the password, which also replaces kB. @returns a session if one was requested */
+        /**
+         * Resets the password. This also replaces kB, the master key from which the Sync encryption key is derived.
+         * @returns a session if one was requested
+         */
         resetAccount: async ({ accountResetToken, email, newPassword, wantsSession = false, keys = false, }) => {
             const { authPW, unwrapBkey } = await deriveCredentials(email, newPassword);
             const token = deriveTokenKeys('accountResetToken', accountResetToken);

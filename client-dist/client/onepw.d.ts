@@ -1,4 +1,9 @@
-/** The client side of the onepw protocol: derives credentials from a password and decrypts the server's key bundle. */
+/**
+ * The client side of onepw, the password protocol of Firefox Accounts. It derives credentials from a password and
+ * decrypts the server's key bundle.
+ * An account has two master keys, kA and kB. The server returns kB only in wrapped form (`wrapKb`). The client unwraps
+ * it with `unwrapBkey`, which is derived from the password.
+ */
 /** The key bundle was modified in transit or belongs to another token. */
 export declare class KeyBundleBroken extends Error {
     readonly name = "KeyBundleBroken";

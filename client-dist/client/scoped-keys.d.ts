@@ -2,7 +2,7 @@
  * Derives the Sync encryption key on the client from kB, the account's password-protected master key, and encrypts it
  * to the browser's public key.
  */
-/** A scoped key in the JWK format that browsers expect. */
+/** A scoped key (the encryption key for one OAuth scope), in the JWK format that browsers expect. */
 export interface ScopedKey {
     readonly kty: 'oct';
     readonly scope: string;

@@ -54,7 +54,8 @@ export function createTransport(options) {
         throw new AccountsError(String(message), { errno, statusCode: status, extras });
     };
     /**
-     * Corrects for clock skew using the server time in a timestamp error. @returns whether the error included that time
+     * Corrects for clock skew using the server time in a timestamp error.
+     * @returns whether the error included that time
      */
     const syncClock = ({ errno, extras: { serverTime } }) => {
         if (errno !== ERRNO_TIMESTAMP || typeof serverTime !== 'number')

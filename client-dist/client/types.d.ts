@@ -12,7 +12,9 @@ export interface Session {
     readonly authAt: number;
     readonly verified: boolean;
     readonly keyFetchToken?: string;
-    /** Unwraps kB in the key bundle of `keyFetchToken`. */
+    /**
+     * The password-derived key that decrypts kB, the account's master key. Pass it to `fetchKeys` with `keyFetchToken`.
+     */
     readonly unwrapBkey: Uint8Array;
 }
 export interface Device {

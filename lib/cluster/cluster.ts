@@ -123,7 +123,7 @@ export class Cluster extends Construct {
 
   // Creates the Auto Scaling group and returns its name.
   private addMachines({ environment, region, network, plan, size, image }: ClusterProps): string {
-    const group = createMachineGroup(this, 'Machines', {
+    const autoScalingGroup = createMachineGroup(this, 'Machines', {
       environment,
       role: plan.role,
       name: `${plan.role} machines of ${environment.name} in ${region.name}`,
@@ -146,14 +146,16 @@ export class Cluster extends Construct {
       targetGroupArns: this.balancer.targetGroupArns,
       updatePolicy: launchBeforeTerminating(),
     });
-    group.defaultInstanceWarmup = WARM_UP_SECONDS;
-    group.metricsCollection = [{ granularity: '1Minute', metrics: ['GroupInServiceInstances', 'GroupMinSize'] }];
-    acknowledge(group, {
+    autoScalingGroup.defaultInstanceWarmup = WARM_UP_SECONDS;
+    autoScalingGroup.metricsCollection = [
+      { granularity: '1Minute', metrics: ['GroupInServiceInstances', 'GroupMinSize'] },
+    ];
+    acknowledge(autoScalingGroup, {
       'AwsSolutions-AS3': 'Alarms report missing instances. A routine replacement needs no notification.',
     });
     if (plan.scalesWithLoad) {
       new CfnScalingPolicy(this, 'Scaling', {
-        autoScalingGroupName: group.ref,
+        autoScalingGroupName: autoScalingGroup.ref,
         policyType: 'TargetTrackingScaling',
         targetTrackingConfiguration: {
           predefinedMetricSpecification: { predefinedMetricType: 'ASGAverageCPUUtilization' },
@@ -161,7 +163,7 @@ export class Cluster extends Construct {
         },
       });
     }
-    return group.ref;
+    return autoScalingGroup.ref;
   }
 }
 

@@ -91,9 +91,9 @@ export function createStartupSteps(
         if (hasSavedState) await startCassandraNodes(emulator);
         // Open an SSM tunnel to Cassandra (internal DNS name `ring`) through a dbwriter instance.
         const target = { role: 'dbwriter', host: internalName(environment, 'ring'), port: CQL_PORT };
-        const contact = await operator.session(target);
+        const tunnelAddress = await operator.session(target);
         await operator.runCli(
-          ['cluster', 'init', name, '--contact', contact, '--at-once', CONCURRENT_NODE_STARTS],
+          ['cluster', 'init', name, '--contact', tunnelAddress, '--at-once', CONCURRENT_NODE_STARTS],
           report,
         );
       },

@@ -62,9 +62,15 @@ const rehearsal = await openRehearsal({
   only: options.only,
 });
 
-let step: string | undefined;
+let currentStepName: string | undefined;
 let isReady = false;
-const commands = createCommands({ rehearsal, environment, images, readStacks, progress: () => ({ isReady, step }) });
+const commands = createCommands({
+  rehearsal,
+  environment,
+  images,
+  readStacks,
+  progress: () => ({ isReady, step: currentStepName }),
+});
 const server = serveConsole(join(SHARED_FOLDER, SOCKET), commands);
 const status = async () => (await commands({ command: 'status' }, report)) as Status;
 let lastProgress = renderProgress([]);
@@ -82,20 +88,20 @@ try {
     only: options.only,
   });
   for (const startupStep of steps) {
-    step = startupStep.name;
+    currentStepName = startupStep.name;
     report(`$ ${startupStep.name}`);
     await Promise.race([startupStep.run((line) => report(`  ${line}`)), shutdown.promise]);
     if (isShuttingDown) break;
   }
   if (!isShuttingDown) {
-    step = undefined;
+    currentStepName = undefined;
     isReady = true;
     if (!options.json) console.log(['', ...renderStatus(await status()), '', ...usageHints(), ''].join('\n'));
     report('ready');
   }
 } catch (error) {
   // Leave everything running for debugging.
-  report(`FAULT in ${step}: ${explain(error)}`);
+  report(`FAULT in ${currentStepName}: ${explain(error)}`);
 }
 clearInterval(progressTimer);
 await shutdown.promise;

@@ -103,13 +103,13 @@ async function deployStack(stack: AssembledStack, account: Account): Promise<rea
     });
     creations.set(id, creation);
   }
-  const faults = await Promise.all([...creations.values()]);
+  const outcomes = await Promise.all([...creations.values()]);
   // After a failure, obsolete resources are kept for the rollback.
-  if (faults.every((failure) => failure === undefined)) await removeObsoleteResources(stack, account);
+  if (outcomes.every((failure) => failure === undefined)) await removeObsoleteResources(stack, account);
   for (const id of Object.keys(template.Outputs ?? {})) {
-    faults.push(await captureFailure({ stack, id, type: 'output' }, () => account.outputs.add(stack, id, scope)));
+    outcomes.push(await captureFailure({ stack, id, type: 'output' }, () => account.outputs.add(stack, id, scope)));
   }
-  return faults.filter((failure) => failure !== undefined);
+  return outcomes.filter((failure) => failure !== undefined);
 }
 
 async function captureFailure(

@@ -47,8 +47,8 @@ export function prepareRestoredRecords({ file, newerFile, keepsAccounts, users, 
     for (const uid of users) insertNeeded.run(uid);
     // Discard unfinished batch uploads.
     database.exec('DELETE FROM main.batches; DELETE FROM main.batchRecords');
-    if (hasNewer) database.exec(FIND_KEPT);
-    const deletedUserCount = hasNewer ? Number(database.prepare(FIND_DELETED).run().changes) : 0;
+    if (hasNewer) database.exec(KEEP_USERS_MISSING_FROM_BACKUP);
+    const deletedUserCount = hasNewer ? Number(database.prepare(KEEP_USERS_WHO_DELETED_DATA).run().changes) : 0;
     database.exec(DROP_USERS);
     if (hasNewer && keepsAccounts) {
       // Drop the backup's list of this node's URLs. A former URL may now belong to another node, and the next start
@@ -58,7 +58,7 @@ export function prepareRestoredRecords({ file, newerFile, keepsAccounts, users, 
       // expired.
       database.exec('INSERT OR IGNORE INTO main.revokedUsers SELECT * FROM newer.revokedUsers');
     }
-    if (hasNewer) database.exec(COPY_TIMESTAMPS);
+    if (hasNewer) database.exec(COPY_URLS_AND_TIMESTAMPS);
     advanceTimestamps(database, now);
     renewSyncIds(database);
     if (hasNewer) database.exec(COPY_KEPT);
@@ -71,13 +71,13 @@ export function prepareRestoredRecords({ file, newerFile, keepsAccounts, users, 
  * signed up or changed keys after the backup. Restoring them would lose data, because a device that finds no
  * `meta/global` wipes the server and uploads only its own data.
  */
-const FIND_KEPT = `INSERT INTO kept (uid) SELECT DISTINCT uid FROM newer.collections WHERE uid IN (SELECT uid FROM needed) AND uid NOT IN (
+const KEEP_USERS_MISSING_FROM_BACKUP = `INSERT INTO kept (uid) SELECT DISTINCT uid FROM newer.collections WHERE uid IN (SELECT uid FROM needed) AND uid NOT IN (
   SELECT uid FROM main.collections JOIN main.records ON collection = number WHERE name = 'meta' AND id = 'global')`;
 /**
  * Adds to `kept` the users who deleted all their data after the backup. In the current database, they have a newer
  * timestamp and no collections. Their storage stays empty until their devices upload again.
  */
-const FIND_DELETED = `INSERT INTO kept (uid) SELECT uid FROM newer.users AS later JOIN main.users AS earlier USING (uid)
+const KEEP_USERS_WHO_DELETED_DATA = `INSERT INTO kept (uid) SELECT uid FROM newer.users AS later JOIN main.users AS earlier USING (uid)
   WHERE later.modified > earlier.modified AND uid IN (SELECT uid FROM needed) AND uid IN (SELECT uid FROM main.collections)
   AND uid NOT IN (SELECT uid FROM newer.collections)`;
 /**
@@ -91,7 +91,7 @@ const DROP_USERS = `INSERT INTO main.deletedCollections (number) SELECT number F
  * Carries over the storage service's URLs and each user's latest timestamp, so no timestamp is reused even if the clock
  * is behind.
  */
-const COPY_TIMESTAMPS = `INSERT OR REPLACE INTO main.addresses (address) SELECT address FROM newer.addresses ORDER BY newer.addresses.rowid;
+const COPY_URLS_AND_TIMESTAMPS = `INSERT OR REPLACE INTO main.addresses (address) SELECT address FROM newer.addresses ORDER BY newer.addresses.rowid;
   INSERT INTO main.users (uid, modified) SELECT uid, modified FROM newer.users WHERE true
   ON CONFLICT (uid) DO UPDATE SET modified = max(modified, excluded.modified)`;
 const COPY_KEPT = `INSERT INTO main.collections (uid, name, modified)

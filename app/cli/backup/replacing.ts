@@ -129,11 +129,11 @@ function installAll(folder: string): readonly string[] {
         install({ source, destination, aside: replacedFilePath(readyFolder, name) });
       }
       if (!isLink(staged)) continue;
-      externalReplacedFolders.push(...keepReplaced(dirname(source), `${destination}.${suffix}`));
+      externalReplacedFolders.push(...preserveReplacedFiles(dirname(source), `${destination}.${suffix}`));
       rmSync(staged);
       flushToDisk(readyFolder);
     }
-    const localReplacedFolders = keepReplaced(readyFolder, join(folder, suffix));
+    const localReplacedFolders = preserveReplacedFiles(readyFolder, join(folder, suffix));
     rmSync(readyFolder, { recursive: true });
     flushToDisk(folder);
     discardStaging(folder);
@@ -205,7 +205,7 @@ function moveInPlace(from: string, to: string): void {
 }
 
 /** Moves the folder of replaced files out of the staging folder, unless it is empty. @returns its new path, if any */
-function keepReplaced(staging: string, destination: string): readonly string[] {
+function preserveReplacedFiles(staging: string, destination: string): readonly string[] {
   const replaced = join(staging, REPLACED_FOLDER);
   if (!existsSync(replaced) || listFilesRecursively(replaced).length === 0) return [];
   move(replaced, destination);

@@ -72,21 +72,21 @@ export function restrictScope(
   allowed: string,
   { client, asked }: { readonly client: OAuthClient; readonly asked: string },
 ): string | undefined {
-  return client.isBrowser ? remainingScope(asked, allowed) : requireAllGranted(asked, allowed);
+  return client.isBrowser ? keepAllowedScopes(asked, allowed) : requireAllAllowed(asked, allowed);
 }
 
 /** Returns the requested scopes if all of them are allowed, and otherwise undefined. */
-function requireAllGranted(requested: string, granted: string): string | undefined {
-  const grantedScopes = parseScopes(granted) ?? [];
+function requireAllAllowed(requested: string, allowed: string): string | undefined {
+  const allowedScopes = parseScopes(allowed) ?? [];
   const scopes = parseScopes(requested);
-  return scopes?.every((scope) => isGranted(scope, grantedScopes)) ? scopes.join(' ') : undefined;
+  return scopes?.every((scope) => isGranted(scope, allowedScopes)) ? scopes.join(' ') : undefined;
 }
 
 /** Drops the requested scopes that are not allowed. Returns undefined if no scope remains. */
-export function remainingScope(granted: string, allowed: string): string | undefined {
+export function keepAllowedScopes(requested: string, allowed: string): string | undefined {
   const allowedScopes = parseScopes(allowed) ?? [];
   return (
-    parseScopes(granted)
+    parseScopes(requested)
       ?.filter((scope) => isGranted(scope, allowedScopes))
       .join(' ') || undefined
   );

@@ -76,7 +76,8 @@ export function createLagReader({ client, region, now, onSample }: ProbeDeps, fr
     const [second, lastAckedSecond] = [Number(id), Math.max(Number(sealed), toUnixSeconds(startedAt))];
     if (at < startedAt || (second <= newestSecond && !missingSeconds.has(second))) return;
     // Unseen rows up to the last acknowledged heartbeat may still arrive.
-    for (let gap = newestSecond + 1; gap <= lastAckedSecond; gap += 1) missingSeconds.add(gap);
+    for (let missingSecond = newestSecond + 1; missingSecond <= lastAckedSecond; missingSecond += 1)
+      missingSeconds.add(missingSecond);
     // All writes between the last acknowledged heartbeat and this row failed, so stop waiting for them. The loop also
     // removes this row, which has now arrived.
     for (let gap = lastAckedSecond + 1; gap <= second; gap += 1) missingSeconds.delete(gap);
@@ -99,13 +100,13 @@ export function createLagReader({ client, region, now, onSample }: ProbeDeps, fr
   return {
     poll: async (): Promise<void> => {
       await readAfter(newestSecond);
-      const [gap] = missingSeconds;
-      if (gap === undefined) return;
+      const [missingSecond] = missingSeconds;
+      if (missingSecond === undefined) return;
       // Move the missing rows that this read covers to the end of the set. The next poll then reads a different page,
       // so a row that never arrives cannot block the search for later rows.
-      for (let second = gap; second < gap + PAGE_SIZE; second += 1)
+      for (let second = missingSecond; second < missingSecond + PAGE_SIZE; second += 1)
         if (missingSeconds.delete(second)) missingSeconds.add(second);
-      await readAfter(gap - 1);
+      await readAfter(missingSecond - 1);
     },
     isComplete: (until: number): boolean => pendingSeconds(until).length === 0,
     reportMissing: (until: number): void => {

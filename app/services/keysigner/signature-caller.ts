@@ -86,13 +86,13 @@ export function createSignatureCaller({
   };
 
   const startBatch = (): Batch => {
-    const { promise: answers, resolve } = Promise.withResolvers<readonly ServiceResponse[] | undefined>();
+    const { promise: responses, resolve } = Promise.withResolvers<readonly ServiceResponse[] | undefined>();
     const send = () => {
       if (pendingBatch !== batch) return;
       pendingBatch = undefined;
       resolve(sendBatch(batch));
     };
-    const batch: Batch = { requests: [], requestIds: [], answers, send };
+    const batch: Batch = { requests: [], requestIds: [], answers: responses, send };
     // With no calls in flight, batch only the requests from this event loop iteration.
     if (callsInFlight === 0) setImmediate(send);
     else setTimeout(send, BATCH_WINDOW_MS);
@@ -107,11 +107,11 @@ export function createSignatureCaller({
       if (options?.isTimed === true) return await call(path + TIMING_QUERY, body);
       if (now() < batchingDisabledUntil) return await call(path, body);
       pendingBatch ??= startBatch();
-      const { requests: batchRequests, requestIds, answers, send } = pendingBatch;
+      const { requests: batchRequests, requestIds, answers: responses, send } = pendingBatch;
       const index = batchRequests.push({ path, body }) - 1;
       requestIds.push(currentRequestId() ?? '');
       if (batchRequests.length === MAX_SIGNATURE_BATCH) send();
-      return (await answers)?.[index] ?? (await call(path, body));
+      return (await responses)?.[index] ?? (await call(path, body));
     } finally {
       pendingRequests -= 1;
     }

@@ -45,14 +45,14 @@ interface LineServer {
 /** Starts the server. @throws SecretUnavailable, or a listen error such as EADDRINUSE */
 export async function listenForLines(options: LineServerOptions): Promise<LineServer> {
   const { host, port, certificate: reference, certificateReloadMs: everyMs = CERTIFICATE_RELOAD_MS, log } = options;
-  const first = await readRouterCertificate(reference);
+  const initialCertificate = await readRouterCertificate(reference);
   const mayLog = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
   const connections = new Map<TLSSocket, Promise<void>>();
   const evict = (socket: TLSSocket) =>
     socket.destroy(new RelpError(`connections buffer more than ${MAX_BUFFERED_BYTES} bytes: closing the largest`));
   const deps = { append: options.append, budget: createMemoryBudget({ bytesMax: MAX_BUFFERED_BYTES, evict }) };
   const server = createServer({
-    ...toTlsOptions(first),
+    ...toTlsOptions(initialCertificate),
     requestCert: true,
     rejectUnauthorized: true,
     handshakeTimeout: HANDSHAKE_TIMEOUT_MS,
@@ -92,7 +92,7 @@ export async function listenForLines(options: LineServerOptions): Promise<LineSe
   server.on('error', (error) => {
     if (mayLog()) log.error({ err: error }, 'a sender could not connect');
   });
-  const stopWatching = watchCertificate(server, { first, reference, everyMs, log });
+  const stopWatching = watchCertificate(server, { first: initialCertificate, reference, everyMs, log });
   return {
     port: (server.address() as AddressInfo).port,
     close: async () => {

@@ -19,8 +19,8 @@ import { createDeadLetterFile } from './search/refused-lines.ts';
 import { MAX_CONCURRENT_BULKS, sendToSearch } from './search/send-to-search.ts';
 
 /** Size of the retry queue for lines that fail while OpenSearch accepts others. */
-const POSTPONED_BYTES_MAX = 2 ** 29;
-const POSTPONED_EVERY_MS = 5000;
+const RETRY_QUEUE_BYTES_MAX = 2 ** 29;
+const RETRY_INTERVAL_MS = 5000;
 /** Limits an archive object to this fraction of the queue, because its lines occupy the queue until it is uploaded. */
 const MAX_OBJECT_FRACTION = 1 / 4;
 const LOOPBACK = ['127.0.0.1', '[::1]', 'localhost'];
@@ -47,23 +47,23 @@ export async function startSenders({ config, environment, queue, log }: SendersO
   const archive = bucket && (await queue.openReader('archive'));
   const metricsReader = cloudWatch && (await queue.openReader('metrics', { isWaitedFor: false }));
 
-  const refused = createDeadLetterFile(folder);
+  const deadLetterFile = createDeadLetterFile(folder);
   const retryQueue = await openQueue({
     folder: join(folder, 'postponed'),
-    bytesMax: POSTPONED_BYTES_MAX,
+    bytesMax: RETRY_QUEUE_BYTES_MAX,
     spaceTimeoutMs: 0,
     now: Date.now,
     log,
   });
   const retryReader = await retryQueue.openReader('search');
   const postpone = (lines: readonly LineToStore[]) => retryQueue.appendAgain(lines.map(({ source }) => source));
-  const deliver = createDelivery({ client, refused, postpone, log });
+  const deliver = createDelivery({ client, refused: deadLetterFile, postpone, log });
   const searchOptions = { ...common, client, deliver, daysKept: config.LOG_ROUTER_SEARCH_DAYS_KEPT };
   // An unexpected error in a sender crashes the process, and systemd restarts it.
   const running = [
     sendToSearch({ ...searchOptions, reader: search }),
     // A second OpenSearch sender reads the retry queue. Lines that fail again return to the end of that queue.
-    sendToSearch({ ...searchOptions, reader: retryReader, pauseMs: POSTPONED_EVERY_MS }),
+    sendToSearch({ ...searchOptions, reader: retryReader, pauseMs: RETRY_INTERVAL_MS }),
   ];
   if (archive !== undefined && bucket !== undefined) {
     const objectBytesMax = Math.min(OBJECT_BYTES_MAX, queueBytes * MAX_OBJECT_FRACTION);
@@ -72,7 +72,9 @@ export async function startSenders({ config, environment, queue, log }: SendersO
   if (metricsReader !== undefined && cloudWatch !== undefined) {
     const others = { search, ...(archive && { archive }) };
     const { put } = cloudWatch;
-    running.push(sendMetrics({ ...common, reader: metricsReader, others, takeRefusedCount: refused.takeCount, put }));
+    running.push(
+      sendMetrics({ ...common, reader: metricsReader, others, takeRefusedCount: deadLetterFile.takeCount, put }),
+    );
   }
   return async () => {
     shutdown.abort();

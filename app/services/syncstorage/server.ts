@@ -52,7 +52,7 @@ interface ServerOptions extends StorageServerOptions {
 }
 
 export function createStorageServer(options: ServerOptions): FastifyInstance {
-  const { log, now, drainMs, tls, reader, health, boundGarbage } = options;
+  const { log, now, drainMs, tls, reader, health, boundGarbage: collectGarbageIfNeeded } = options;
   const serverTimestamp = () => formatSyncTime(toSyncTime(now()));
   const { report, summarize } = createFailureLog(log, now);
   const app = createHttpServer({
@@ -67,8 +67,8 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
     malformedResponse: { headers: () => ({ [TIMESTAMP]: serverTimestamp() }), body: '0' },
   });
   const connections = limitConnections(app.server, (reason) => report({ reason }));
-  const paceBody = createBodyThrottle(boundGarbage);
-  app.server.on('connection', boundGarbage);
+  const throttleBody = createBodyThrottle(collectGarbageIfNeeded);
+  app.server.on('connection', collectGarbageIfNeeded);
   app.server.on('clientError', ({ code }: NodeJS.ErrnoException) => {
     if (code !== 'ECONNRESET') report({ reason: `the request is malformed or incomplete: ${code}` });
   });
@@ -81,13 +81,13 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
     // Free Fastify's parsed query, which can use many times the memory of the query string. Routes parse the query
     // themselves.
     request.query = undefined;
-    boundGarbage();
+    collectGarbageIfNeeded();
     done(request.is404 ? unknownPathError(request, options.addresses) : undefined);
   });
   app.addHook('onSend', (request, reply, _payload, done) => {
     if (isCostlyToDrain(request)) reply.header('connection', 'close');
     // Node reads and discards an unread body. That also costs time and memory, so throttle it.
-    if (!request.raw.complete && 'content-length' in request.headers) paceBody(request.raw);
+    if (!request.raw.complete && 'content-length' in request.headers) throttleBody(request.raw);
     if (!reply.hasHeader(TIMESTAMP)) {
       // Never report a server time before the last-modified time. Both are compared in hundredths of a second.
       const lastModified = Math.round(100 * Number(reply.getHeader(LAST_MODIFIED) ?? 0));
@@ -127,7 +127,7 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
       });
       registerServiceCalls(scope, { ...options, ...serviceCalls });
     });
-  registerUserRoutes(app, { ...options, connections, report, paceBody });
+  registerUserRoutes(app, { ...options, connections, report, paceBody: throttleBody });
   return app;
 }
 

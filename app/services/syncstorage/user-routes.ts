@@ -87,9 +87,16 @@ async function authenticateUser(request: FastifyRequest, { authenticate }: UserR
   request.user = { uid: Number(uid), slot: undefined };
 }
 
-function createRequestHandler({ authenticate, writer, connections, report, boundGarbage, paceBody }: UserRouteOptions) {
+function createRequestHandler({
+  authenticate,
+  writer,
+  connections,
+  report,
+  boundGarbage: collectGarbageIfNeeded,
+  paceBody: throttleBody,
+}: UserRouteOptions) {
   const admit = createAdmission();
-  const runUserTask = createUserScheduler(boundGarbage);
+  const runUserTask = createUserScheduler(collectGarbageIfNeeded);
 
   /**
    * Admits a request and returns its in-flight slot. `ended` resolves when the response or connection closes, or when
@@ -144,8 +151,8 @@ function createRequestHandler({ authenticate, writer, connections, report, bound
     const admitted: UserRequest = { uid, slot, enqueue: (work) => runUserTask(uid, userTask(request, admitted, work)) };
     try {
       if (method === 'PUT' || method === 'POST') {
-        if (slot.userHasOtherRequests()) paceBody(raw);
-        else raw.on('data', boundGarbage);
+        if (slot.userHasOtherRequests()) throttleBody(raw);
+        else raw.on('data', collectGarbageIfNeeded);
         request.body = await readBody(raw, { slot, ended });
         // Authenticate again, to verify the payload hash and to detect a revocation during the upload.
         await authenticate(request);

@@ -33,10 +33,10 @@ interface AssignRequest {
 export function createAssigner(options: AssigningOptions): (request: AssignRequest) => Promise<AssignedUser> {
   const { reader, newUsers, count } = options;
   return async (request) => {
-    const { service, proof } = request;
-    const { pattern, user } = await reader.findUser({ service, email: proof.email });
+    const { service, proof: identity } = request;
+    const { pattern, user } = await reader.findUser({ service, email: identity.email });
     if (pattern === undefined) throw unknownEndpoint(service);
-    const result = decideUser(user, proof, { newUsers });
+    const result = decideUser(user, identity, { newUsers });
     if (result.decision === 'accept' && user !== undefined) return { ...user, pattern };
     // The local replica may be stale, so reject here only if newer data could not change the result.
     if (result.decision === 'refuse' && result.isFinal) throw userRejectionError(result.refusal);
@@ -54,15 +54,15 @@ export function createAssigner(options: AssigningOptions): (request: AssignReque
 
 async function assign(
   { writer, newUsers, count }: AssigningOptions,
-  { service, proof }: AssignRequest,
+  { service, proof: identity }: AssignRequest,
 ): Promise<AssignedUser> {
   const assigned = await writer.settleUser({
     service,
-    email: proof.email,
-    clientState: proof.clientState,
+    email: identity.email,
+    clientState: identity.clientState,
     newUsers,
-    generation: String(proof.generation),
-    keysChangedAt: String(proof.keysChangedAt),
+    generation: String(identity.generation),
+    keysChangedAt: String(identity.keysChangedAt),
   });
   switch (assigned.outcome) {
     case 'settled': {

@@ -106,10 +106,10 @@ async function issueToken(request: FastifyRequest<TokenRequest>, options: TokenS
     // Clients differ in which of the two fields they read.
     throw new TokenRefused('CONDITIONS_NOT_ACCEPTED', { extras: { urls, condition_urls: urls } });
   }
-  const proof = await authenticate(request.headers, authenticators);
-  const assigned = await assign({ service, proof });
+  const identity = await authenticate(request.headers, authenticators);
+  const assigned = await assign({ service, proof: identity });
   const seconds = tokenLifetime(request.query.duration, options.tokenSeconds);
-  const user = { ...assigned, email: proof.email, deviceId: proof.deviceId };
+  const user = { ...assigned, email: identity.email, deviceId: identity.deviceId };
   const { id, key, hashedUserId } = await minter.mint(user, seconds);
   count('token.issued');
   return {

@@ -63,12 +63,12 @@ export async function devicesToNotify(
 export function notifyDevices(
   { push }: WebheadService,
   devices: Promise<readonly DeviceRecord[]>,
-  { event, data, by }: DeviceNotice,
+  { event, data, by: actingSessionId }: DeviceNotice,
 ): void {
   const payload = JSON.stringify({ version: 1, command: `fxaccounts:${event}`, data });
   void devices.then((deviceList) =>
     push.send(
-      deviceList.filter(({ sessionStoredId }) => sessionStoredId !== by),
+      deviceList.filter(({ sessionStoredId }) => sessionStoredId !== actingSessionId),
       { payload, ttlSeconds: TTL_SECONDS[event] },
     ),
   );
@@ -81,11 +81,15 @@ export function notifyDevices(
 export function notifyDisconnected(
   service: WebheadService,
   devices: Promise<readonly DeviceRecord[]>,
-  { isGone, by }: { readonly isGone: (device: DeviceRecord) => boolean; readonly by: string },
+  { isGone, by: actingSessionId }: { readonly isGone: (device: DeviceRecord) => boolean; readonly by: string },
 ): void {
   void devices.then((deviceList) => {
     const disconnected = deviceList.find(isGone);
     if (disconnected !== undefined)
-      notifyDevices(service, devices, { event: 'device_disconnected', data: { id: disconnected.id }, by });
+      notifyDevices(service, devices, {
+        event: 'device_disconnected',
+        data: { id: disconnected.id },
+        by: actingSessionId,
+      });
   });
 }

@@ -79,9 +79,9 @@ export function createEventFeed(context: FeedContext): EventFeed {
       { confirmed: 'serial' },
     );
     const isApplied = wasApplied(event, accountRow);
-    const firstPlacedAt = originalCursorTime(event.cursor);
-    if (!isApplied && now - firstPlacedAt < PENDING_TIMEOUT_MS) {
-      for (const requeued of await assignCursors([event], firstPlacedAt)) await write(requeued, { pendingEmail });
+    const originalTimeMs = originalCursorTime(event.cursor);
+    if (!isApplied && now - originalTimeMs < PENDING_TIMEOUT_MS) {
+      for (const requeued of await assignCursors([event], originalTimeMs)) await write(requeued, { pendingEmail });
     }
     await (isApplied ? write : drop)(event, { after: numberOf(row, 'written_at') });
     return isApplied;
@@ -145,11 +145,14 @@ function createEventWriter({ client, region }: FeedContext) {
   return {
     /**
      * Assigns a cursor to each event.
-     * @param firstPlacedAt the time of the original cursor, when requeuing events.
+     * @param originalTimeMs the time of the original cursor, when requeuing events.
      */
-    placed: async (events: readonly AccountEvent[], firstPlacedAt?: number): Promise<readonly StoredAccountEvent[]> => {
+    placed: async (
+      events: readonly AccountEvent[],
+      originalTimeMs?: number,
+    ): Promise<readonly StoredAccountEvent[]> => {
       const ms = cursorAt(await readClusterTime(client));
-      const requeueSuffix = firstPlacedAt === undefined ? [] : [firstPlacedAt];
+      const requeueSuffix = originalTimeMs === undefined ? [] : [originalTimeMs];
       return events.map((event) => {
         count += 1;
         return {

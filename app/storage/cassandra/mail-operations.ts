@@ -31,7 +31,7 @@ export function createMailReader(client: Pick<CassandraClient, 'read'>): MailRea
 }
 
 export function createMailOperations({ client, region }: Pick<StoreContext, 'client' | 'region'>): MailStore {
-  const seconds = MAIL_SECONDS;
+  const ttlSeconds = MAIL_SECONDS;
   const pending = createPendingTracker();
   const readNewest = ({ uid, kind }: MailEntry) => readRow(client, STATEMENTS.readNewestMail, { uid, kind });
   const isNewest = async (mail: MailEntry) => textOf(await readNewest(mail), 'id') === mail.id;
@@ -42,11 +42,15 @@ export function createMailOperations({ client, region }: Pick<StoreContext, 'cli
   const writtenAt = ({ takenAt }: MailEntry) => takenAt * 1000;
   const clearContent = (mail: MailEntry) => {
     const key = { region, minute: minuteOf(mail), id: mail.id };
-    return client.write(STATEMENTS.emptyMail, { ...key, written_at: client.timestamp(writtenAt(mail)), seconds });
+    return client.write(STATEMENTS.emptyMail, {
+      ...key,
+      written_at: client.timestamp(writtenAt(mail)),
+      seconds: ttlSeconds,
+    });
   };
   const recordFailure = ({ uid, kind, id }: MailEntry, failedAt: number) => {
     const failure = { uid, kind, failed_id: id, failed_at: failedAt };
-    return client.write(STATEMENTS.failMail, { ...failure, written_at: client.timestamp(), seconds });
+    return client.write(STATEMENTS.failMail, { ...failure, written_at: client.timestamp(), seconds: ttlSeconds });
   };
   const giveUp = async (mail: MailEntry, failedAt: number) => {
     pending.leave(mail);
@@ -61,8 +65,8 @@ export function createMailOperations({ client, region }: Pick<StoreContext, 'cli
       const row = { region, minute: minuteOf(mail), ...mailValues(mail) };
       const pointerTimestamp = client.timestamp(numberOf(await readNewest(mail), 'written_at'));
       await Promise.all([
-        client.write(STATEMENTS.addMail, { ...row, written_at: writtenAt(mail), seconds }),
-        client.write(STATEMENTS.writeNewestMail, { uid, kind, id, written_at: pointerTimestamp, seconds }),
+        client.write(STATEMENTS.addMail, { ...row, written_at: writtenAt(mail), seconds: ttlSeconds }),
+        client.write(STATEMENTS.writeNewestMail, { uid, kind, id, written_at: pointerTimestamp, seconds: ttlSeconds }),
       ]);
       if (dropped !== undefined) await giveUp(dropped, takenAt);
       return dropped;

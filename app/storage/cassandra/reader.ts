@@ -179,10 +179,7 @@ async function devicesOf(
         ? [{ device, session }]
         : [];
     })
-    .sort(
-      ({ device: remaining }, { device: right }) =>
-        remaining.createdAt - right.createdAt || (remaining.id < right.id ? -1 : 1),
-    )
+    .sort(({ device: left }, { device: right }) => left.createdAt - right.createdAt || (left.id < right.id ? -1 : 1))
     .slice(0, DEVICES_MAX);
 }
 

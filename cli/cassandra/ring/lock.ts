@@ -92,12 +92,12 @@ async function withSession<Result>(
   }
 }
 
-interface Acquired {
+interface AcquiredLock {
   readonly row: LockRow;
   readonly previousState: string | undefined;
 }
 
-async function waitForLock(options: LockOptions): Promise<Acquired> {
+async function waitForLock(options: LockOptions): Promise<AcquiredLock> {
   const { clock, heartbeatTimeoutMs = HEARTBEAT_TIMEOUT_MS } = options;
   const attempt = createAttempt(options, heartbeatTimeoutMs);
   // Errors are retried until this deadline. At first, it only allows for a new lock table to reach every node.
@@ -120,7 +120,7 @@ async function waitForLock(options: LockOptions): Promise<Acquired> {
 function createAttempt({ clock, ownerName, onWaiting }: LockOptions, heartbeatTimeoutMs: number) {
   const { owner, nextStep } = createLeaseContender(ownerName, clock.now, heartbeatTimeoutMs);
   let previousState: string | undefined;
-  return async (session: CqlSession): Promise<Acquired | undefined> => {
+  return async (session: CqlSession): Promise<AcquiredLock | undefined> => {
     const next = nextStep(await readLock(session));
     if (next.action === 'hold') return { row: next.row, previousState };
     if (next.action === 'insert') await tryLwt(session, insertStatement({ ...next.newLease, work: '' }));
@@ -137,14 +137,14 @@ function createAttempt({ clock, ownerName, onWaiting }: LockOptions, heartbeatTi
   };
 }
 
-function holdLock({ row: acquired, previousState }: Acquired, { open, clock }: LockOptions): ClusterLock {
+function holdLock({ row: acquired, previousState }: AcquiredLock, { open, clock }: LockOptions): ClusterLock {
   let row = acquired;
   // A command that records no state, such as a repair, must preserve another command's resume state.
   let hasRecordedState = false;
   let lastUpdate: Promise<void> = Promise.resolve();
   const updateLock = (next: Pick<LockRow, 'work' | 'at'>) =>
     withSession({ open }, async (session) => {
-      await tryLwt(session, heartbeatStatement(next, row.owner));
+      await tryLwt(session, updateStatement(next, row.owner));
       const currentRow = await readLock(session);
       if (currentRow?.owner !== row.owner)
         throw new ClusterLockLost(
@@ -229,7 +229,7 @@ function takeOverStatement({ owner, ownerName, work, at }: LockRow, currentRow: 
   };
 }
 
-function heartbeatStatement({ work, at }: Pick<LockRow, 'work' | 'at'>, owner: string) {
+function updateStatement({ work, at }: Pick<LockRow, 'work' | 'at'>, owner: string) {
   return {
     cql: 'UPDATE picl_claims.operator_turns SET work = ?, at = ? WHERE name = ? IF owner = ?',
     parameters: [work, at, LOCK_NAME, owner],

@@ -57,23 +57,23 @@ function buildCharts({ timeline }: Run, selected?: string): Chart[] {
 
 /** Draws a labeled gray line at the start of each load step, and a labeled red band for each injected fault. */
 function drawMarks(plot: uPlot, { steps, faults }: Run): void {
-  const [{ ctx, bbox }, px] = [plot, uPlot.pxRatio];
+  const [{ ctx, bbox }, pixelRatio] = [plot, uPlot.pxRatio];
   const mark = (name: string, from: number, to: number, color: string, top: number) => {
     const [left = 0, right = 0] = [from, Math.min(to, endSeconds)].map((at) => plot.valToPos(at, 'x', true));
-    const [height, textWidth] = [bbox.top + bbox.height - top, ctx.measureText(name).width + 5 * px];
+    const [height, textWidth] = [bbox.top + bbox.height - top, ctx.measureText(name).width + 5 * pixelRatio];
     Object.assign(ctx, { fillStyle: color, globalAlpha: 0.1 });
     if (color === RED) ctx.fillRect(left, top, right - left, height);
     ctx.globalAlpha = 0.5;
-    ctx.fillRect(left, top, px, height);
+    ctx.fillRect(left, top, pixelRatio, height);
     ctx.globalAlpha = 1;
     if (color === GRAY && textWidth > right - left) return;
-    ctx.fillText(name, Math.min(left + 5 * px, ctx.canvas.width - textWidth), top + 2 * px);
+    ctx.fillText(name, Math.min(left + 5 * pixelRatio, ctx.canvas.width - textWidth), top + 2 * pixelRatio);
   };
   ctx.save();
-  Object.assign(ctx, { font: `${12 * px}px system-ui`, textAlign: 'left', textBaseline: 'top' });
+  Object.assign(ctx, { font: `${12 * pixelRatio}px system-ui`, textAlign: 'left', textBaseline: 'top' });
   for (const { name, startsAt, seconds } of steps) mark(name, startsAt, startsAt + seconds, GRAY, 0);
   for (const [i, fault] of faults.entries())
-    mark(fault.name, fault.startsAt, fault.endsAt ?? endSeconds, RED, 16 * px * (1 + (i % 2)));
+    mark(fault.name, fault.startsAt, fault.endsAt ?? endSeconds, RED, 16 * pixelRatio * (1 + (i % 2)));
   ctx.restore();
 }
 

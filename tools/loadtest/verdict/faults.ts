@@ -127,13 +127,15 @@ export function judgePartition(limits: Requirement & { kind: 'partition' }, evid
     if (probeWrites.length === 0) return notMeasurable('the probe wrote nothing during the partition');
     // The catch-up time runs from the end of the partition until the last write of the replication lag probe
     // reached the other region.
-    const seconds = probeWrites.reduce((latest, { at, ms }) => Math.max(latest, at + ms / 1000 - endsAt), 0);
-    const isTooLong = seconds > 60 * limits.catchUpMinutesMax;
+    const catchUpSeconds = probeWrites.reduce((latest, { at, ms }) => Math.max(latest, at + ms / 1000 - endsAt), 0);
+    const isTooLong = catchUpSeconds > 60 * limits.catchUpMinutesMax;
     if (!isTooLong && probeWrites.some(({ arrived }) => arrived === false))
-      return notMeasurable(`the run ended ${formatDuration(seconds)} after the heal, before replication caught up`);
+      return notMeasurable(
+        `the run ended ${formatDuration(catchUpSeconds)} after the heal, before replication caught up`,
+      );
     const accountAudit = summarizeAccountAudit(evidence);
     return decideVerdict({
-      measured: `caught up in ${formatDuration(seconds)}, ${accountAudit.measured}`,
+      measured: `caught up in ${formatDuration(catchUpSeconds)}, ${accountAudit.measured}`,
       periods,
       problems: [isTooLong && 'replication took too long to catch up', accountAudit.problem],
       limitations: [

@@ -47,12 +47,12 @@ export function toLoggedCall(
   { service, region, operation }: AwsCall,
   {
     machine: instance,
-    refusal,
+    refusal: denialMessage,
     status,
   }: { machine: RunningInstance | undefined; refusal: string | undefined; status: number },
 ): LoggedCall {
   const entry = { at: Date.now(), service, region, operation, caller: instance?.name ?? 'operator', status };
-  return refusal === undefined ? entry : { ...entry, refusal };
+  return denialMessage === undefined ? entry : { ...entry, refusal: denialMessage };
 }
 
 function appendBounded(list: LoggedCall[], call: LoggedCall, itemsMax: number): void {

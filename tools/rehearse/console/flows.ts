@@ -25,7 +25,7 @@ export async function checkFlows({ emulator, machines: instances, stacks }: Rehe
   const hosts = [...instances.running, ...readLoadBalancers(emulator.registry)];
   const attempts = await probeFlows(emulator.registry, readTopology(activeStacks).flows, { hosts });
   const attemptsByAllowedFlow = Map.groupBy(
-    attempts.filter(({ isMeant }) => isMeant),
+    attempts.filter(({ isMeant: isAllowed }) => isAllowed),
     ({ from, to, port }) => `${from} to ${to}, port ${port}`,
   );
   return {

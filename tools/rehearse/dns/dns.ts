@@ -110,11 +110,14 @@ async function readDelegation(moto: Moto, Id: string): Promise<DnsRecord> {
 /** For an alias record, a load balancer is healthy if every non-empty target group has a healthy target. */
 function hasHealthyTargets({ groups }: LoadBalancer, balancers: Pick<LoadBalancers, 'health'>): boolean {
   const byGroup = Map.groupBy(balancers.health(), ({ targetGroupArn }) => targetGroupArn);
-  const targets = groups.flatMap(({ arn }) => {
+  const nonEmptyGroups = groups.flatMap(({ arn }) => {
     const groupTargets = byGroup.get(arn);
     return groupTargets === undefined ? [] : [groupTargets];
   });
-  return targets.length > 0 && targets.every((groupTargets) => groupTargets.some(({ state }) => state === 'healthy'));
+  return (
+    nonEmptyGroups.length > 0 &&
+    nonEmptyGroups.every((groupTargets) => groupTargets.some(({ state }) => state === 'healthy'))
+  );
 }
 
 /** Shuffles the addresses as AWS does, because clients use the first one. */

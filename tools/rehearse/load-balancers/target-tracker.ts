@@ -142,9 +142,9 @@ function toTargetHealth(
 ): TargetHealth {
   const identity = { targetGroupArn: group.arn, targetId: target.id, port: target.port };
   if (drainDeadline !== undefined) return { ...identity, state: 'draining' };
-  const isNew =
+  const isAwaitingFirstChecks =
     !wasUp && Date.now() - registeredAt < healthCheckIntervalMs(group.check, timing) * group.check.unhealthyThreshold;
-  const state = isUp ? 'healthy' : isNew ? 'initial' : 'unhealthy';
+  const state = isUp ? 'healthy' : isAwaitingFirstChecks ? 'initial' : 'unhealthy';
   return { ...identity, state };
 }
 

@@ -112,12 +112,13 @@ function planAttempts(
       ports.flatMap((port) => {
         // VPC endpoints never initiate connections.
         if (from.source === undefined || from.host === to.host) return [];
-        const isDirect = isAllowed(from.names, to.names, port);
+        const isAllowedDirectly = isAllowed(from.names, to.names, port);
         // A host with internet egress can reach an internet-facing host at its public address.
-        const isByInternet =
-          !isDirect && isAllowed(from.names, [EVERYBODY], port) && isAllowed([EVERYBODY], to.names, port);
-        const address = from.host === SANDBOX_NAMESPACE || isByInternet ? publicAddressOf(to.address) : to.address;
-        const isMeant = isDirect || isByInternet;
+        const isAllowedViaInternet =
+          !isAllowedDirectly && isAllowed(from.names, [EVERYBODY], port) && isAllowed([EVERYBODY], to.names, port);
+        const address =
+          from.host === SANDBOX_NAMESPACE || isAllowedViaInternet ? publicAddressOf(to.address) : to.address;
+        const isMeant = isAllowedDirectly || isAllowedViaInternet;
         return { from: label(from), to: label(to), port, host: from.host, source: from.source, address, isMeant };
       }),
     ),

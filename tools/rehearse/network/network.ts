@@ -92,12 +92,12 @@ class VpcEmulator {
       networks.some((network) => network.region === region);
     await runSteps(this.#networks.filter(({ region }) => !hasRegion(previousNetworks, region)).flatMap(routerSteps));
     const obsoleteRelays = await this.#refreshRelays();
-    const routers = this.#networks.flatMap((network) =>
+    const routeSteps = this.#networks.flatMap((network) =>
       this.#updateRoutes(routerName(network.region), routerRoutes(network, this.#relayDevices(network.region))),
     );
     await runSteps([
       ...this.#updateRoutes(SANDBOX_NAMESPACE, this.#networks.flatMap(internetRoutes)),
-      ...routers,
+      ...routeSteps,
       ...this.#rules(),
     ]);
     // Close relays last. Deleting a device also deletes its routes, so the route deletions above would fail.
@@ -131,11 +131,11 @@ class VpcEmulator {
       }
     }
     const links = added.flatMap((name) => this.#hosts.get(name) ?? []);
-    const setUp = added.map((name) => {
+    const hostSetupSteps = added.map((name) => {
       const routes = this.#updateHostRoutes(name).flatMap(({ ip = [] }) => ip);
       return setUpStep(name, this.#hosts.get(name) ?? [], routes);
     });
-    await runSteps([...detachments, ...attachSteps(added, links), ...setUp]);
+    await runSteps([...detachments, ...attachSteps(added, links), ...hostSetupSteps]);
     return errors;
   }
 

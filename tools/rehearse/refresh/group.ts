@@ -73,11 +73,11 @@ export function createGroup(emulator: Pick<EmulatedAccount, 'moto'>, options: Gr
           tags[TEMPLATE_TAG] === template?.LaunchTemplateId && tags[VERSION_TAG] === template?.Version;
         // Without `skipMatching`, every initial instance must be replaced, even if it uses the current template.
         const isNew = usesCurrentTemplate && (skipMatching || initialIds?.has(id) !== true);
-        const wasHealthySince = isHealthy(instance, arns) ? (healthySince.get(id) ?? Date.now()) : undefined;
-        if (wasHealthySince === undefined) healthySince.delete(id);
-        else healthySince.set(id, wasHealthySince);
-        const isWarm = initialIds?.has(id) === true || Date.now() >= (wasHealthySince ?? 0) + warmUpSeconds * 1000;
-        return { id, zone, isNew, isReady: wasHealthySince !== undefined && isWarm };
+        const healthySinceMs = isHealthy(instance, arns) ? (healthySince.get(id) ?? Date.now()) : undefined;
+        if (healthySinceMs === undefined) healthySince.delete(id);
+        else healthySince.set(id, healthySinceMs);
+        const isWarm = initialIds?.has(id) === true || Date.now() >= (healthySinceMs ?? 0) + warmUpSeconds * 1000;
+        return { id, zone, isNew, isReady: healthySinceMs !== undefined && isWarm };
       });
     },
     start: async () => {

@@ -160,7 +160,7 @@ async function replaceAll(
   }: { readonly group: RefreshedGroup; readonly preferences: Preferences; readonly report: (line: string) => void },
 ): Promise<void> {
   const desiredCapacity = await group.desiredCapacity();
-  const bounds = computeCapacityLimits(desiredCapacity, preferences);
+  const capacityLimits = computeCapacityLimits(desiredCapacity, preferences);
   let lastLine = '';
   while (run.status === 'InProgress') {
     const members = await group.listMembers();
@@ -170,7 +170,7 @@ async function replaceAll(
     const line = `  ${run.groupName}: ${replacedCount} of ${desiredCapacity} instances replaced`;
     if (line !== lastLine) report(line);
     lastLine = line;
-    const action = nextRefreshAction(members, bounds);
+    const action = nextRefreshAction(members, capacityLimits);
     if (action.step === 'done') {
       run.status = 'Successful';
       return;

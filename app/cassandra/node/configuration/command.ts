@@ -96,9 +96,12 @@ async function render({ environment, log, now }: CommandDeps, options: RenderOpt
   const emptySegments = removeEmptySegments(config.RING_NODE_DATA_FOLDER);
   if (emptySegments.length > 0)
     log.warn({ files: emptySegments }, 'removed empty commit log segments left by a full disk');
-  const startedWith = { name: STARTED_WITH_FILE, text: serializeStartupRecord(files, { now: now(), joins: joinMode }) };
+  const startupRecordFile = {
+    name: STARTED_WITH_FILE,
+    text: serializeStartupRecord(files, { now: now(), joins: joinMode }),
+  };
   const filesToWrite = isolateIfRestored(files, joinMode);
-  await writeConfiguration(config.RING_NODE_CONFIGURATION_FOLDER, [...filesToWrite, startedWith]);
+  await writeConfiguration(config.RING_NODE_CONFIGURATION_FOLDER, [...filesToWrite, startupRecordFile]);
   log.info({ files: files.map(({ name }) => name) }, 'configuration written');
 }
 

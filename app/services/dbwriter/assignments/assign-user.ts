@@ -60,21 +60,22 @@ async function assignOnce(
 ): Promise<AssignOutcome | undefined> {
   const { service, email, clientState, newUsers } = input;
   const user = { service, email };
-  const { pattern, user: seen } = await store.confirmedUser(user, { clientAddress: email });
+  const { pattern, user: storedUser } = await store.confirmedUser(user, { clientAddress: email });
   if (pattern === undefined) return { outcome: 'unknown-service' };
   const claims = { generation: BigInt(input.generation), keysChangedAt: BigInt(input.keysChangedAt), clientState };
-  const result = decideUser(seen, claims, { newUsers });
+  const result = decideUser(storedUser, claims, { newUsers });
   if (result.decision === 'refuse') return { outcome: 'refused', refusal: result.refusal };
   // Check the account before writing. Otherwise a revoked credential could take up space on a node, or change the
   // stored hash of the user's encryption key (`clientState`).
   if (isRevoked(await options.lookUpAccount(email), claims)) return REVOKED;
-  if (result.decision === 'assign') return assignUid(store, { user, pattern, seen, claims: result.user }, options);
+  if (result.decision === 'assign')
+    return assignUid(store, { user, pattern, seen: storedUser, claims: result.user }, options);
   // Unreachable: a user without a record is always assigned or rejected above.
-  if (seen === undefined) return undefined;
-  if (result.decision === 'accept') return successOutcome(pattern, seen);
+  if (storedUser === undefined) return undefined;
+  if (result.decision === 'accept') return successOutcome(pattern, storedUser);
   // The remaining decision is `raise`: store the newer timestamps in the user's existing record.
-  const updateOutcome = await store.raiseUser(user, { seen, claims: result.user });
-  return updateOutcome === 'raised' ? successOutcome(pattern, { ...seen, ...result.user }) : undefined;
+  const updateOutcome = await store.raiseUser(user, { seen: storedUser, claims: result.user });
+  return updateOutcome === 'raised' ? successOutcome(pattern, { ...storedUser, ...result.user }) : undefined;
 }
 
 /**
@@ -97,12 +98,12 @@ interface UidAssignment {
 /** Gives the user a new uid on a storage node. Returns undefined on a write conflict. */
 async function assignUid(
   store: AssignmentStore,
-  { user, pattern, seen, claims }: UidAssignment,
+  { user, pattern, seen: storedUser, claims }: UidAssignment,
   { lookUpAccount, onReplaced }: Required<AssignmentOptions>,
 ): Promise<AssignOutcome | undefined> {
-  const assigned = await store.assignUser(user, { seen, claims });
+  const assigned = await store.assignUser(user, { seen: storedUser, claims });
   if (assigned.outcome !== 'assigned') return assigned.outcome === 'no-capacity' ? assigned : undefined;
-  if (seen !== undefined) {
+  if (storedUser !== undefined) {
     await onReplaced();
     return successOutcome(pattern, assigned.user);
   }

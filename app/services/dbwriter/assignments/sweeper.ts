@@ -107,7 +107,14 @@ interface SweepOptions extends SweeperOptions {
   readonly signal: AbortSignal;
 }
 
-function createSweep({ store, accountOf, storage, node, now, signal }: SweepOptions): () => Promise<void> {
+function createSweep({
+  store,
+  accountOf: lookUpAccount,
+  storage,
+  node,
+  now,
+  signal,
+}: SweepOptions): () => Promise<void> {
   /** All entries up to this cursor have been processed. */
   let processedCursor: string | undefined;
   /** The uids of processed entries that come after the cursor. */
@@ -120,7 +127,7 @@ function createSweep({ store, accountOf, storage, node, now, signal }: SweepOpti
     const client = await storage();
     await client.revoke([{ uid, node }]);
     const previousUid = retainedUidByUser.get(email);
-    const isAccountDeleted = (await accountOf(email)).state === 'deleted';
+    const isAccountDeleted = (await lookUpAccount(email)).state === 'deleted';
     // Cassandra may list a uid twice.
     const supersededUids = previousUid === undefined || previousUid === uid ? [] : [previousUid];
     const toDelete = [...supersededUids, ...(isAccountDeleted ? [uid] : [])].map((oldUid) => ({ uid: oldUid, node }));

@@ -133,9 +133,11 @@ async function checkReplacement(
   // The rate limit blocks further replacements. If this sign-up is an attacker's, the mailbox owner cannot undo it by
   // signing up again, so treat it as contested.
   if (limitOutcome === 'last') return 'contested';
-  const sealed = await readAccountWithSecrets(context, replaced, request);
-  if (sealed === undefined || isContested(sealed)) return 'contested';
-  return checkPassword(sealed, password, context.keyring).outcome === 'right' ? 'same-password' : 'contested';
+  const accountWithSecrets = await readAccountWithSecrets(context, replaced, request);
+  if (accountWithSecrets === undefined || isContested(accountWithSecrets)) return 'contested';
+  return checkPassword(accountWithSecrets, password, context.keyring).outcome === 'right'
+    ? 'same-password'
+    : 'contested';
 }
 
 function languageOption({ request }: CommandInput<'createAccount'>) {

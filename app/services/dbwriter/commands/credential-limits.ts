@@ -59,11 +59,13 @@ export async function makeRoomForGrant(
   const [signInId] = holderChain(issuer);
   const isIssuer = ({ storedId }: SessionRecord) => storedId === issuer.storedId;
   const isFromSameSignIn = (credential: SessionRecord) => holderChain(credential)[0] === signInId;
-  const issued = live.filter((credential) => credential.lineage !== undefined && isFromSameSignIn(credential));
+  const signInCredentials = live.filter(
+    (credential) => credential.lineage !== undefined && isFromSameSignIn(credential),
+  );
   const sameSignInVictims = signInEvictionOrder(
-    issued.filter((credential) => !isIssuer(credential)),
+    signInCredentials.filter((credential) => !isIssuer(credential)),
     clientId,
-  ).slice(0, Math.max(0, issued.length + count - MAX_CREDENTIALS_PER_SIGN_IN));
+  ).slice(0, Math.max(0, signInCredentials.length + count - MAX_CREDENTIALS_PER_SIGN_IN));
   // If the account would still exceed its cap, evict from other sign-ins too, up to `count` evictions in total.
   const excess = Math.min(count, live.length + count - CREDENTIALS_MAX) - sameSignInVictims.length;
   const otherVictims = accountEvictionOrder(live)
@@ -105,11 +107,13 @@ function accountEvictionOrder(live: readonly SessionRecord[]): readonly SessionR
  * Returns one sign-in's credentials in eviction order: the requesting client's earlier tokens, then other credentials
  * without a device, then credentials with a device (newest first).
  */
-function signInEvictionOrder(issued: readonly SessionRecord[], clientId: string): readonly SessionRecord[] {
+function signInEvictionOrder(signInCredentials: readonly SessionRecord[], clientId: string): readonly SessionRecord[] {
   const rank = (credential: SessionRecord) => Number(credential.clientId !== clientId);
   return [
-    ...issued.filter(({ deviceId }) => deviceId === null).sort((a, b) => rank(a) - rank(b) || byLastUse(a, b)),
-    ...issued.filter(({ deviceId }) => deviceId !== null).sort((a, b) => b.createdAt - a.createdAt),
+    ...signInCredentials
+      .filter(({ deviceId }) => deviceId === null)
+      .sort((a, b) => rank(a) - rank(b) || byLastUse(a, b)),
+    ...signInCredentials.filter(({ deviceId }) => deviceId !== null).sort((a, b) => b.createdAt - a.createdAt),
   ];
 }
 

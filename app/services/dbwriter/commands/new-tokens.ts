@@ -47,8 +47,16 @@ export async function issueSession(
   const { token, tokenId, sealedHawkKey } = generateToken(context, 'sessionToken');
   const storedId = storedTokenId(tokenId);
   const keyFetchToken = keys === undefined ? undefined : await issueKeyFetchToken(context, account, keys);
-  const holder = { storedId, sealedHawkKey, createdAt: authenticatedAt, clientId: null, scope: null, lineage, origin };
-  await storeCredential(context, account, { holder, request, events });
+  const credential = {
+    storedId,
+    sealedHawkKey,
+    createdAt: authenticatedAt,
+    clientId: null,
+    scope: null,
+    lineage,
+    origin,
+  };
+  await storeCredential(context, account, { holder: credential, request, events });
   return {
     storedId,
     shown: {
@@ -77,9 +85,9 @@ export async function issueRefreshToken(
   // Older releases mistake a refresh token's row for a session. Store a random Hawk key that no client knows, so that
   // the token cannot sign requests as a session there.
   const sealedHawkKey = sealHawkKey(context.random(TOKEN_BYTES), tokenId);
-  const holder = { storedId: storedTokenId(tokenId), sealedHawkKey, createdAt: context.now(), ...client };
-  await storeCredential(context, account, { holder, request, events: [] });
-  return { token, storedId: holder.storedId };
+  const credential = { storedId: storedTokenId(tokenId), sealedHawkKey, createdAt: context.now(), ...client };
+  await storeCredential(context, account, { holder: credential, request, events: [] });
+  return { token, storedId: credential.storedId };
 }
 
 type NewCredential = Pick<SessionRecord, 'storedId' | 'sealedHawkKey' | 'createdAt' | 'clientId' | 'scope'> &
@@ -89,11 +97,15 @@ type NewCredential = Pick<SessionRecord, 'storedId' | 'sealedHawkKey' | 'created
 async function storeCredential(
   { store, now }: CommandContext,
   { uid, generation, normalizedEmail }: TokenOwner,
-  { holder, request, events }: Pick<NewSessionOptions, 'request' | 'events'> & { readonly holder: NewCredential },
+  {
+    holder: credential,
+    request,
+    events,
+  }: Pick<NewSessionOptions, 'request' | 'events'> & { readonly holder: NewCredential },
 ): Promise<void> {
   const nullFields = { syncedAt: null, deviceId: null, deadAt: null };
   const commonFields = { uid, generation, lastAccessAt: now(), userAgent: request.userAgent, ...nullFields };
-  await store.createSession({ ...holder, ...commonFields }, { normalizedEmail, events });
+  await store.createSession({ ...credential, ...commonFields }, { normalizedEmail, events });
 }
 
 /** Creates an OAuth authorization code for a grant. @returns the code in hex */

@@ -111,16 +111,16 @@ async function redeemCode(
   const account = liveOneTimeToken(lookup, { now: now() })?.account;
   if (account === undefined || (uid !== undefined && uid !== account.uid)) return { outcome: 'unknown-code' };
   if (rejection !== undefined) return { outcome: rejection };
-  const session = await store.sessionWithAccount(grant.sessionStoredId, request);
-  const issuer = liveCredential(session, { now: now(), maxIdleMs: sessionIdleMs })?.token;
+  const issuerLookup = await store.sessionWithAccount(grant.sessionStoredId, request);
+  const issuer = liveCredential(issuerLookup, { now: now(), maxIdleMs: sessionIdleMs })?.token;
   if (issuer === undefined) return { outcome: 'unknown-code' };
-  const { refresh, opened } = await issueForCode(context, account, {
+  const { refresh, opened: newSession } = await issueForCode(context, account, {
     grant,
     issuer,
     token: seed === undefined ? undefined : deriveRefreshToken({ code, seed }),
     shared: { request, origin, lineage: lineageFrom(issuer, holdsSession === true ? undefined : origin) },
   });
-  const issued = [refresh, opened].filter((credential) => credential !== undefined);
+  const issued = [refresh, newSession].filter((credential) => credential !== undefined);
   if (!(await recheckIssuer(context, { issuer, issued, request }))) return { outcome: 'unknown-code' };
   // Consume the code last, so that the loser of two concurrent redemptions can find and revoke the winner's
   // credentials.
@@ -132,7 +132,7 @@ async function redeemCode(
   return {
     outcome: 'redeemed',
     ...(refresh === undefined ? {} : { refreshToken: refresh.token }),
-    ...(opened === undefined ? {} : { sessionToken: opened.shown.sessionToken }),
+    ...(newSession === undefined ? {} : { sessionToken: newSession.shown.sessionToken }),
   };
 }
 

@@ -43,9 +43,9 @@ export function createPasswordForgot(context: CommandContext): ForgotCommands {
    * @returns false if the account no longer exists
    */
   const verifyAndUnlock = async (account: AccountRecord, requester: Requester): Promise<boolean> => {
-    const sealed = await readAccountWithSecrets(context, account, requester);
-    if (sealed === undefined) return false;
-    if (isContested(sealed)) return true;
+    const accountWithSecrets = await readAccountWithSecrets(context, account, requester);
+    if (accountWithSecrets === undefined) return false;
+    if (isContested(accountWithSecrets)) return true;
     const events = verificationEvents(account, now());
     return (await store.markVerified(account, { unlock: true, events })) !== 'unknown-account';
   };

@@ -38,10 +38,8 @@ export function createMailAllowances({ counters, now }: { readonly counters: Cou
      * first.
      */
     look: async (mail: LimitedMail): Promise<LimitRecord | undefined> => {
-      const allowances = await Promise.all(slotKeys(mail).map(counters.read));
-      return allowances.reduce((earliest, slot) =>
-        (earliest?.expiresAt ?? 0) <= (slot?.expiresAt ?? 0) ? earliest : slot,
-      );
+      const slots = await Promise.all(slotKeys(mail).map(counters.read));
+      return slots.reduce((earliest, slot) => ((earliest?.expiresAt ?? 0) <= (slot?.expiresAt ?? 0) ? earliest : slot));
     },
 
     /** Takes a free slot. Returns undefined if all slots are held. */

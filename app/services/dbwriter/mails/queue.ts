@@ -115,16 +115,23 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
     });
     await sent;
   };
-  const send = async (queued: QueuedMail, mail: Mail, { isKept }: { isKept: boolean }): Promise<MailAttemptOutcome> => {
+  const send = async (
+    queued: QueuedMail,
+    mail: Mail,
+    { isKept: isStored }: { isKept: boolean },
+  ): Promise<MailAttemptOutcome> => {
     try {
       await sendInOrder(mail, queued.id);
     } catch (error) {
       if (!(error instanceof MailFailed)) throw error;
-      const isLast = !isKept || error.fault === 'address';
+      const isLastAttempt = !isStored || error.fault === 'address';
       // A server failure affects all email and needs operator action.
       const level = error.fault === 'server' ? 'error' : 'warn';
-      log[level]({ mail: mail.kind, uid: queued.uid, reason: error.message, isLast }, 'failed to send email');
-      await store.failMail(queued, { failedAt: now(), isLast });
+      log[level](
+        { mail: mail.kind, uid: queued.uid, reason: error.message, isLast: isLastAttempt },
+        'failed to send email',
+      );
+      await store.failMail(queued, { failedAt: now(), isLast: isLastAttempt });
       return error.fault === 'server' ? 'away' : 'failed';
     }
     log.info({ mail: mail.kind, uid: queued.uid }, 'email sent');
@@ -147,8 +154,12 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
       return undefined;
     });
   };
-  const attempt = (queued: QueuedMail, mail: Mail, { allowance, isKept }: Attempt): Promise<MailAttemptOutcome> => {
-    const sending = send(queued, mail, { isKept })
+  const attempt = (
+    queued: QueuedMail,
+    mail: Mail,
+    { allowance, isKept: isStored }: Attempt,
+  ): Promise<MailAttemptOutcome> => {
+    const sending = send(queued, mail, { isKept: isStored })
       .catch((error: unknown): MailAttemptOutcome => {
         log.error({ err: error, mail: mail.kind, uid: queued.uid }, 'unexpected error while sending email');
         return 'failed';
@@ -186,12 +197,12 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
 
   return {
     post: async (mail, { account: { uid, generation }, goodUntil }) => {
-      const takenAt = now();
+      const queuedAt = now();
       const id = random(ID_BYTES).toString('hex');
       const content: MailPayload = {
         mail,
         generation,
-        goodUntil: goodUntil ?? takenAt + MAIL_LIFETIME_MS,
+        goodUntil: goodUntil ?? queuedAt + MAIL_LIFETIME_MS,
         requestId: currentRequestId(),
       };
       const sealed = sealWithKeyring(Buffer.from(JSON.stringify(content)), {
@@ -199,15 +210,15 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
         random,
         context: encryptionContext(id),
       });
-      const queued = { id, uid, kind: mail.kind, sealed, takenAt };
+      const queued = { id, uid, kind: mail.kind, sealed, takenAt: queuedAt };
       const dropped = await store.addMail(queued, { waitingMax: MAX_QUEUE_SIZE });
       if (dropped !== undefined)
         log.warn({ mail: dropped.kind, uid: dropped.uid }, 'email queue is full: one email will not be retried');
-      const isKept = dropped?.id !== id;
+      const isStored = dropped?.id !== id;
       const allowance = await acquireAllowance(mail, generation);
       // Make the first attempt even if the queue is full, so that a backlog does not block new emails.
-      if (allowance !== undefined) void attempt(queued, mail, { allowance, isKept });
-      else if (!isKept) throw new MailUnavailable(`the email queue is full (${MAX_QUEUE_SIZE} emails)`);
+      if (allowance !== undefined) void attempt(queued, mail, { allowance, isKept: isStored });
+      else if (!isStored) throw new MailUnavailable(`the email queue is full (${MAX_QUEUE_SIZE} emails)`);
     },
 
     tryAgain: async (queued) => {

@@ -23,7 +23,7 @@ const MAX_ATTEMPTS = 5;
  * For this long after a postponement, failing lines are postponed at once. Otherwise a write-blocked index would slow
  * every bulk request.
  */
-const POSTPONING_MS = 60_000;
+const POSTPONE_IMMEDIATELY_MS = 60_000;
 /**
  * A rejected batch is split in halves to find the offending line. Once this many single lines have been rejected and
  * none was stored, the problem is in OpenSearch and splitting stops.
@@ -57,7 +57,7 @@ interface Attempt {
   readonly signal: AbortSignal;
 }
 
-export function createDelivery({ client, refused, postpone, log }: DeliveryOptions): Deliver {
+export function createDelivery({ client, refused: deadLetterFile, postpone, log }: DeliveryOptions): Deliver {
   const mayLogRetry = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
   const mayLogRefused = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
   const mayLogSaveError = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
@@ -70,7 +70,7 @@ export function createDelivery({ client, refused, postpone, log }: DeliveryOptio
     if (first === undefined) return;
     if (mayLogRefused()) log.error(failureLogFields(first), 'OpenSearch permanently rejected a line');
     // Continue even if the dead-letter file cannot be written: the lines are counted, and the archive has them.
-    await refused.append(lines).catch((error: unknown) => {
+    await deadLetterFile.append(lines).catch((error: unknown) => {
       if (mayLogSaveError()) log.error({ err: error }, 'cannot save rejected lines');
     });
   };
@@ -89,10 +89,15 @@ export function createDelivery({ client, refused, postpone, log }: DeliveryOptio
       return withoutResponse(lines);
     }
     const results = lines.map((line, index) => ({ line, why: response.items[index] ?? NO_RESPONSE }));
-    const { stored, refused, later = [], suspect = [] } = groupByVerdict(results);
+    const {
+      stored,
+      refused: invalidLines,
+      later: temporaryFailures = [],
+      suspect: unexplainedFailures = [],
+    } = groupByVerdict(results);
     if (stored !== undefined) lastStoredAt = performance.now();
-    if (refused !== undefined) await deadLetter(refused);
-    return [...later, ...suspect];
+    if (invalidLines !== undefined) await deadLetter(invalidLines);
+    return [...temporaryFailures, ...unexplainedFailures];
   };
 
   /** Bisects a rejected batch to find the offending line. */
@@ -122,19 +127,24 @@ export function createDelivery({ client, refused, postpone, log }: DeliveryOptio
    */
   const setAsideFailing = async (
     lines: readonly LineResult[],
-    { isLastTry, areLinesInvalid, since }: { isLastTry: boolean; areLinesInvalid: boolean; since: number },
+    {
+      isLastTry,
+      areLinesInvalid,
+      since: deliveryStartedAt,
+    }: { isLastTry: boolean; areLinesInvalid: boolean; since: number },
   ) => {
-    const { later = [], suspect = [] } = groupByVerdict(lines);
-    if (lastStoredAt < since) return lines;
-    if (areLinesInvalid) await deadLetter(suspect);
-    const shouldPostpone = later.length > 0 && (isLastTry || performance.now() - lastPostponedAt < POSTPONING_MS);
-    const isPostponed = shouldPostpone && (await tryToPostpone(later));
-    return [...(isPostponed ? [] : later), ...(areLinesInvalid ? [] : suspect)];
+    const { later: temporaryFailures = [], suspect: unexplainedFailures = [] } = groupByVerdict(lines);
+    if (lastStoredAt < deliveryStartedAt) return lines;
+    if (areLinesInvalid) await deadLetter(unexplainedFailures);
+    const shouldPostpone =
+      temporaryFailures.length > 0 && (isLastTry || performance.now() - lastPostponedAt < POSTPONE_IMMEDIATELY_MS);
+    const isPostponed = shouldPostpone && (await tryToPostpone(temporaryFailures));
+    return [...(isPostponed ? [] : temporaryFailures), ...(areLinesInvalid ? [] : unexplainedFailures)];
   };
 
   const deliver: Deliver = async (lines, signal) => {
     const nextWaitMs = createRestartBackoff();
-    const since = performance.now();
+    const deliveryStartedAt = performance.now();
     let remaining = lines;
     let triedAt = Number.POSITIVE_INFINITY;
     for (let tries = 1; remaining.length > 0; tries += 1) {
@@ -145,7 +155,9 @@ export function createDelivery({ client, refused, postpone, log }: DeliveryOptio
       const failed = await tryOnce(remaining, { at: triedAt, signal });
       if (failed[0] !== undefined && failed[0].why !== NO_RESPONSE && mayLogRetry())
         log.warn(failureLogFields(failed[0]), 'OpenSearch temporarily rejected some lines: retrying');
-      remaining = (await setAsideFailing(failed, { isLastTry, areLinesInvalid, since })).map(({ line }) => line);
+      remaining = (await setAsideFailing(failed, { isLastTry, areLinesInvalid, since: deliveryStartedAt })).map(
+        ({ line }) => line,
+      );
       if (remaining.length > 0) await wait(nextWaitMs(0), undefined, { signal });
     }
   };

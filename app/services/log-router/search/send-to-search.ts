@@ -50,11 +50,11 @@ export async function sendToSearch(options: SearchSenderOptions): Promise<void> 
       bulk.isDone = true;
       // Remove the finished requests at the head of the list. The position of the last of them is committed below.
       const firstPending = bulks.findIndex(({ isDone }) => !isDone);
-      const [last] = bulks.splice(0, firstPending === -1 ? bulks.length : firstPending).slice(-1);
+      const [lastFinished] = bulks.splice(0, firstPending === -1 ? bulks.length : firstPending).slice(-1);
       // Collapse consecutive finished requests into the last of them, so that the list stays short.
       const compacted = bulks.filter(({ isDone }, index) => !(isDone && bulks[index + 1]?.isDone));
       bulks.splice(0, bulks.length, ...compacted);
-      if (last !== undefined) await reader.finish(last.end);
+      if (lastFinished !== undefined) await reader.finish(lastFinished.end);
     });
     const bulk = { end, sent, isDone: false };
     bulks.push(bulk);
@@ -64,9 +64,9 @@ export async function sendToSearch(options: SearchSenderOptions): Promise<void> 
 
   while (!signal.aborted) {
     const frames = await reader.read(BULK_BYTES);
-    const last = frames.at(-1);
-    if (last === undefined) continue;
-    send(frames, last.end);
+    const lastFrame = frames.at(-1);
+    if (lastFrame === undefined) continue;
+    send(frames, lastFrame.end);
     // Count only unfinished requests toward the limit. Later requests must keep flowing, because `deliver` gives up on
     // a failing line only after it sees other lines succeed.
     const inFlight = bulks.filter(({ isDone }) => !isDone).map(({ sent }) => sent);

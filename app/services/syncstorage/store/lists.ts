@@ -103,10 +103,10 @@ export function preparePageReader(
     const common = { collection, now: now(), newer, older, ...(ids === undefined ? {} : { ids: JSON.stringify(ids) }) };
     let [low, high] = order === 'index' ? [LOWEST, HIGHEST] : [newer, older];
     if (after !== undefined) {
-      const [at, id] = after;
+      const [cursorValue, id] = after;
       const ties = prepareCached(`${select} AND ${value} = :at AND id ${comparison} :id ORDER BY id ${direction}`);
-      yield* ties.iterate({ ...common, at, id }) as Iterable<unknown> as Iterable<IndexEntry>;
-      [low, high] = isRising ? [Math.max(low, at), high] : [low, Math.min(high, at)];
+      yield* ties.iterate({ ...common, at: cursorValue, id }) as Iterable<unknown> as Iterable<IndexEntry>;
+      [low, high] = isRising ? [Math.max(low, cursorValue), high] : [low, Math.min(high, cursorValue)];
     }
     const laterValues = prepareCached(
       `${select} AND ${value} > :low AND ${value} < :high ORDER BY ${value} ${direction}, id ${direction}`,

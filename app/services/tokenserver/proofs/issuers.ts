@@ -62,7 +62,7 @@ interface IssuerDocument {
 type CacheEntry = { readonly published: IssuerDocument } | { readonly failure: unknown };
 
 export function createIssuers(options: IssuersOptions): Issuers {
-  const { trusted, known, any, agent, guardedAgent, now } = options;
+  const { trusted, known: preconfiguredKeys, any: trustsAnyIssuer, agent, guardedAgent, now } = options;
   const documents = new LRUCache<string, CacheEntry>({
     max: DOCUMENTS_MAX,
     ttl: CACHE_TTL_MS,
@@ -85,11 +85,11 @@ export function createIssuers(options: IssuersOptions): Issuers {
     throw new IssuerUnavailable(`the keys of ${host} cannot be fetched`, { cause: cached?.failure });
   };
   return {
-    keysOf: async (issuer) => known.get(issuer) ?? (await getDocument(issuer)).keys,
+    keysOf: async (issuer) => preconfiguredKeys.get(issuer) ?? (await getDocument(issuer)).keys,
     isTrustedFor: async (issuer, host) => {
-      if (known.has(issuer)) return issuer === host;
+      if (preconfiguredKeys.has(issuer)) return issuer === host;
       if (trusted.has(issuer)) return true;
-      if (!any) return false;
+      if (!trustsAnyIssuer) return false;
       let authority: string | undefined = host;
       for (let delegations = 0; delegations <= DELEGATIONS_MAX; delegations += 1) {
         if (authority === issuer) return true;

@@ -39,7 +39,7 @@ const verificationFields = {
 };
 /** The device as the client described it, with its new id. */
 const deviceResponse = z.looseObject({ id: z.string(), createdAt: z.int().describe('ms') }).optional();
-const unverified = { verificationMethod: 'email', verificationReason: 'signup' } as const;
+const UNVERIFIED_FIELDS = { verificationMethod: 'email', verificationReason: 'signup' } as const;
 
 /** The schema of the device sent with a sign-up or login. */
 function deviceInputSchema({ development }: WebheadService) {
@@ -134,7 +134,7 @@ function createAccount(service: WebheadService): Route {
       return {
         uid,
         ...session,
-        ...(verified ? {} : unverified),
+        ...(verified ? {} : UNVERIFIED_FIELDS),
         ...(await readSessionDevice(service, { account, device, ...session })),
       };
     },
@@ -199,7 +199,7 @@ function login(service: WebheadService): Route {
       const { email, authPW, originalLoginEmail: typedEmail, device } = body;
       const deviceInput = deviceCommandInput(device);
       await limiter.check({ action: 'accountLogin', clientAddress: context.clientAddress, email });
-      const { ended, account } = await withPassword(
+      const { ended: loginResult, account } = await withPassword(
         service,
         { email, authPW, typedEmail, signal, requester: context },
         (credentials) =>
@@ -212,18 +212,22 @@ function login(service: WebheadService): Route {
             ...deviceInput,
           }),
       );
-      const { verified, session } = ended;
+      const { verified, session } = loginResult;
       const stored = await readSessionDevice(service, { account, device, ...session });
       if (stored.device !== undefined && device?.id === undefined) {
-        const by = storedSessionId(session);
+        const actingSessionId = storedSessionId(session);
         const data = { deviceName: stored.device.name ?? '' };
-        notifyDevices(service, devicesToNotify(service, account), { event: 'device_connected', data, by });
+        notifyDevices(service, devicesToNotify(service, account), {
+          event: 'device_connected',
+          data,
+          by: actingSessionId,
+        });
       }
       return {
         uid: account.uid,
         ...session,
         verified,
-        ...(verified ? {} : unverified),
+        ...(verified ? {} : UNVERIFIED_FIELDS),
         ...stored,
       };
     },

@@ -5,7 +5,7 @@ import { storedTokenId } from '../../../domain/accounts/sealing.ts';
 import { serviceError } from '../../../domain/accounts/service-errors.ts';
 import { deriveToken, storedBearerId, TOKEN_BYTES } from '../../../domain/accounts/tokens.ts';
 import { ACCESS_TOKEN_SECONDS_MAX } from '../../../domain/oauth/access-token.ts';
-import { decideScope, remainingScope, restrictScope } from '../../../domain/oauth/authorization.ts';
+import { decideScope, keepAllowedScopes, restrictScope } from '../../../domain/oauth/authorization.ts';
 import { checkRedemption, deriveRefreshToken, parseStoredGrant } from '../../../domain/oauth/authorization-code.ts';
 import { requestedScope } from '../../../domain/oauth/clients.ts';
 import { parseScopes, SYNC_SCOPES } from '../../../domain/oauth/scopes.ts';
@@ -202,7 +202,7 @@ async function refresh(
   const { scope: grantedScope } = live.token;
   const narrowed =
     body.scope === ''
-      ? remainingScope(grantedScope, client.scope)
+      ? keepAllowedScopes(grantedScope, client.scope)
       : restrictScope(grantedScope, { client, asked: body.scope });
   if (narrowed === undefined) throw serviceError('INVALID_SCOPES');
   const proof = { authorization: `Bearer ${token}`, method: 'POST', path: '/' } as const;

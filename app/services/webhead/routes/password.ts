@@ -72,12 +72,12 @@ function startChange(service: WebheadService): Route {
     handle: async ({ body: { email, oldAuthPW }, context, disconnectSignal }) => {
       const signal = disconnectSignal();
       await service.limiter.check({ action: 'passwordChange', clientAddress: context.clientAddress, email });
-      const { ended } = await withPassword(
+      const { ended: result } = await withPassword(
         service,
         { email, authPW: oldAuthPW, signal, requester: context },
         (credentials) => service.writer.startPasswordChange({ ...credentials, request: context }),
       );
-      const { keyFetchToken, passwordChangeToken, verified } = ended;
+      const { keyFetchToken, passwordChangeToken, verified } = result;
       return { keyFetchToken, passwordChangeToken, verified };
     },
   });
@@ -117,8 +117,9 @@ function finishChange(service: WebheadService): Route {
         typedEmail,
         request: context,
       });
-      const by = sessionToken === undefined ? undefined : storedTokenId(sessionToken);
-      if (result.outcome === 'password-set') notifyDevices(service, devices, { event: 'password_changed', by });
+      const actingSessionId = sessionToken === undefined ? undefined : storedTokenId(sessionToken);
+      if (result.outcome === 'password-set')
+        notifyDevices(service, devices, { event: 'password_changed', by: actingSessionId });
       return passwordSetBody(result);
     },
   });

@@ -51,10 +51,12 @@ function destroy(service: WebheadService): Route {
       const signal = disconnectSignal();
       // Shares the account deletion limit, since both are rare manual actions.
       await service.limiter.check({ action: 'accountDestroy', clientAddress: context.clientAddress, email });
-      const { ended } = await withPassword(service, { email, authPW, signal, requester: context }, (credentials) =>
-        service.writer.deleteSyncData({ ...credentials, request: context }),
+      const { ended: result } = await withPassword(
+        service,
+        { email, authPW, signal, requester: context },
+        (credentials) => service.writer.deleteSyncData({ ...credentials, request: context }),
       );
-      return { isStoredHere: ended.outcome === 'deleted' };
+      return { isStoredHere: result.outcome === 'deleted' };
     },
   });
 }

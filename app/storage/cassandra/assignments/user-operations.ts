@@ -148,7 +148,7 @@ async function assignUser(
     changeId: context.newId(),
   };
   const assigned = resolveAssignment(next, { nodes: [storageNode], removed: new Set() });
-  const isAssigned = await assignNode(context, user, { stored, next, returnSlot });
+  const isAssigned = await commitAssignment(context, user, { stored, next, returnSlot });
   if (isAssigned && currentNodeUrl !== undefined && currentNodeUrl !== storageNode.node)
     await context.slots.release({ service, node: currentNodeUrl });
   return isAssigned && assigned !== undefined ? { outcome: 'assigned', user: assigned } : { outcome: 'moved' };
@@ -171,7 +171,7 @@ interface Placement {
  * failed.
  * @returns false if a concurrent change won.
  */
-async function assignNode(
+async function commitAssignment(
   context: AssignmentContext,
   user: ServiceUser,
   { stored, next, returnSlot }: Placement,

@@ -64,10 +64,10 @@ export async function removeRegion(region: string, context: OperationContext): P
   // An LWT is accepted by four replicas, and three of them may be in the lost region. Repair before dropping that
   // region's replicas, so that the surviving copy reaches the other nodes. If too few replicas remain for a global
   // quorum, drop the lost replicas first and repair immediately afterwards.
-  const { left: remainingReplicas, needed } = serialMajority(replicationOf(plan, 'picl_claims'), region);
-  if (remainingReplicas >= needed) await repairAll(context, lostNodes);
+  const { left: remainingReplicas, needed: quorumSize } = serialMajority(replicationOf(plan, 'picl_claims'), region);
+  if (remainingReplicas >= quorumSize) await repairAll(context, lostNodes);
   await dropReplicas(region, KEYSPACES, context);
-  if (remainingReplicas < needed) await repairAll(context, lostNodes);
+  if (remainingReplicas < quorumSize) await repairAll(context, lostNodes);
   for (const node of lostNodes) await removeFromCluster(node, { ...context, others: remainingNodes, isAlive: false });
   await dropReplicas(region, SYSTEM_KEYSPACES, context);
 }

@@ -30,10 +30,13 @@ export interface RestoreContext extends StepContext {
  * Resumable: progress is derived from the volumes.
  * @throws ClusterRefused if a node cannot be restored; WaitTimedOut on a timeout.
  */
-export async function restoreCluster(set: Pick<BackupSet, 'at' | 'backups'>, context: RestoreContext): Promise<void> {
+export async function restoreCluster(
+  backupSet: Pick<BackupSet, 'at' | 'backups'>,
+  context: RestoreContext,
+): Promise<void> {
   const { plan, hosts, onProgress } = context;
-  await switchVolumes(set.backups, context);
-  const restoredNodes = await discardStaleBackups(set, context);
+  await switchVolumes(backupSet.backups, context);
+  const restoredNodes = await discardStaleBackups(backupSet, context);
   await Promise.all(restoredNodes.map((node) => hosts.admit(node, 'restore-ring')));
   await awaitStep(STEPS.startRestored, context, async () => {
     for (const node of restoredNodes)
@@ -78,7 +81,7 @@ async function switchVolumes(backups: BackupSet['backups'], context: RestoreCont
   );
   // No node is admitted until all nodes have their new volumes, so one admitted node shows that an earlier run
   // completed the switch.
-  const hasStarted = !usesOtherBackup && nodeStates.some(({ volume }) => volume.stage === 'restore-ring');
+  const isSwitchComplete = !usesOtherBackup && nodeStates.some(({ volume }) => volume.stage === 'restore-ring');
   const regionsWithQuorumOf = (matches: (volume: RestoreState) => boolean) =>
     context.plan.dataCentres.filter(
       ({ name, holds, replicationFactor }) =>
@@ -88,12 +91,12 @@ async function switchVolumes(backups: BackupSet['backups'], context: RestoreCont
     );
   const mayStillServe = regionsWithQuorumOf(({ stage }) => stage !== 'waits' && stage !== 'no volume').length > 0;
   const nodesToSwitch = nodeStates.filter(({ volume, backup }) =>
-    hasStarted ? backup !== undefined && volume.backup !== backup.id : !isAtStage(volume, backup, 'waits'),
+    isSwitchComplete ? backup !== undefined && volume.backup !== backup.id : !isAtStage(volume, backup, 'waits'),
   );
   // Create all volumes before stopping any node, so that the cluster keeps serving if a volume cannot be created.
   await prepareVolumes(nodesToSwitch, context);
   // Lock services out of the old cluster, unless an earlier run did so and too few old nodes remain to query.
-  if (!hasStarted && (mayStillServe || !nodeStates.some(({ volume }) => volume.stage === 'waits')))
+  if (!isSwitchComplete && (mayStillServe || !nodeStates.some(({ volume }) => volume.stage === 'waits')))
     await context.close({ wasClosed: regionsWithQuorumOf(({ stage }) => stage === 'waits').length > 0 });
   await Promise.all(nodesToSwitch.map(({ node, backup }) => switchVolume(node, backup, context)));
 }

@@ -58,10 +58,12 @@ export async function summarizeJournal(
     if (at >= from && entry.kind === 'delete') deletedUids.add(entry.uid);
     if (at >= from && 'generation' in entry) passwordChangedUids.add(entry.uid);
   }
-  const [first, ...later] = heartbeatTimes.sort((left, right) => left - right);
-  if (first === undefined) return undefined;
-  const startsLate = first > from;
-  const gaps = startsLate ? [now - from] : [...later, now].map((at, index) => at - (heartbeatTimes[index] ?? at));
+  const [firstHeartbeat, ...laterHeartbeats] = heartbeatTimes.sort((left, right) => left - right);
+  if (firstHeartbeat === undefined) return undefined;
+  const startsLate = firstHeartbeat > from;
+  const gaps = startsLate
+    ? [now - from]
+    : [...laterHeartbeats, now].map((at, index) => at - (heartbeatTimes[index] ?? at));
   if (gaps.some((ms) => ms > MAX_GAP_MS)) return undefined;
   return { until, deletions: deletedUids.size, passwords: passwordChangedUids.size, startsLate };
 }

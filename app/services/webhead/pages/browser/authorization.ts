@@ -35,10 +35,10 @@ interface FirefoxSignIn {
 /** Hands the session over to Firefox. @returns the keys, which Firefox later receives with its authorization code */
 export async function sendSessionToFirefox(
   client: AccountsClient,
-  { firefox, opened, engines }: FirefoxSignIn,
+  { firefox, opened: session, engines }: FirefoxSignIn,
 ): Promise<Keys> {
-  const { email, uid, sessionToken } = opened;
-  const keys = await fetchKeys(client, opened);
+  const { email, uid, sessionToken } = session;
+  const keys = await fetchKeys(client, session);
   await sendAccount(firefox, { email, uid, sessionToken }, engines);
   return keys;
 }
@@ -49,11 +49,17 @@ export async function sendSessionToFirefox(
  */
 export async function signInFirefox(
   client: AccountsClient,
-  { firefox, opened, engines, keys, asked }: FirefoxSignIn & { keys: Keys; asked: Authorization | undefined },
+  {
+    firefox,
+    opened: session,
+    engines,
+    keys,
+    asked: oauthRequest,
+  }: FirefoxSignIn & { keys: Keys; asked: Authorization | undefined },
 ): Promise<void> {
-  const parameters = ((await beginFlow(firefox)) as Authorization | undefined) ?? asked;
+  const parameters = ((await beginFlow(firefox)) as Authorization | undefined) ?? oauthRequest;
   if (parameters === undefined) throw new UserFacingError(message('openFromFirefox'));
-  const { code, state } = await authorize(client, { opened, keys, asked: parameters });
+  const { code, state } = await authorize(client, { opened: session, keys, asked: parameters });
   await sendCode(firefox, { code, state }, engines);
 }
 
@@ -63,10 +69,10 @@ export async function signInFirefox(
  */
 export async function authorizeRelyingService(
   client: AccountsClient,
-  { opened, asked }: { opened: NewSession; asked: Authorization },
+  { opened: session, asked: oauthRequest }: { opened: NewSession; asked: Authorization },
 ): Promise<string> {
-  const keys = await fetchKeys(client, opened);
-  return (await authorize(client, { opened, keys, asked })).redirect;
+  const keys = await fetchKeys(client, session);
+  return (await authorize(client, { opened: session, keys, asked: oauthRequest })).redirect;
 }
 
 type Keys = { readonly kB: string } | undefined;
@@ -80,18 +86,18 @@ async function fetchKeys(client: AccountsClient, { keyFetchToken, unwrapBkey }: 
 
 async function authorize(
   client: AccountsClient,
-  { opened, keys, asked }: { opened: NewSession; keys: Keys; asked: Authorization },
+  { opened: session, keys, asked: oauthRequest }: { opened: NewSession; keys: Keys; asked: Authorization },
 ) {
-  const { keys_jwk: keysJwk, ...parameters } = asked;
+  const { keys_jwk: keysJwk, ...parameters } = oauthRequest;
   const { client_id: clientId, scope } = parameters;
-  if (keys === undefined || keysJwk === undefined) return client.authorize(opened.sessionToken, parameters);
-  const keyData = await client.scopedKeyData(opened.sessionToken, { clientId, scope });
+  if (keys === undefined || keysJwk === undefined) return client.authorize(session.sessionToken, parameters);
+  const keyData = await client.scopedKeyData(session.sessionToken, { clientId, scope });
   const scopedKeys = Object.entries(keyData).map(([keyScope, { keyRotationTimestamp: keysChangedAt }]) =>
     deriveSyncKey({ kB: keys.kB, keysChangedAt, scope: keyScope }),
   );
-  if (scopedKeys.length === 0) return client.authorize(opened.sessionToken, parameters);
+  if (scopedKeys.length === 0) return client.authorize(session.sessionToken, parameters);
   const encrypted = await encryptForBrowser(scopedKeys, keysJwk).catch((cause: unknown) => {
     throw new UserFacingError(`${message('invalidRequest')} keys_jwk`, { cause });
   });
-  return client.authorize(opened.sessionToken, { ...parameters, keys_jwe: encrypted });
+  return client.authorize(session.sessionToken, { ...parameters, keys_jwe: encrypted });
 }

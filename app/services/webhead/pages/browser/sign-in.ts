@@ -46,9 +46,9 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
   // Whether the user opened the page directly, to manage the account.
   const isForAccount = !isForFirefox && oauthRequest === undefined;
   let pendingVerification: { readonly opened: NewSession; readonly engines: EngineChoice | undefined } | undefined;
-  let hasBegun = false;
+  let hasStartedSignIn = false;
 
-  const begin = () => {
+  const showInitialForm = () => {
     pendingVerification = undefined;
     show(query.get('action') === 'signup' ? 'signing-up' : 'signing-in');
   };
@@ -69,7 +69,7 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
   };
 
   const startAttempt = async (): Promise<void> => {
-    hasBegun = true;
+    hasStartedSignIn = true;
     await findRequestingFirefox();
   };
 
@@ -105,9 +105,9 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
     if (isForAccount) replaceStoredSession(session);
     // Use the account's stored spelling of the address, which is where email is sent.
     const { email, verified, ...mail } = await client.emailStatus(session.sessionToken);
-    const opened = { ...session, email };
-    if (verified) return completeSignIn(opened, engines);
-    pendingVerification = { opened, engines };
+    const newSession = { ...session, email };
+    if (verified) return completeSignIn(newSession, engines);
+    pendingVerification = { opened: newSession, engines };
     element('unconfirmed').textContent = email;
     showMailStatus(mail);
     show('confirming');
@@ -131,7 +131,7 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
           return await completeSignIn(pending.opened, pending.engines);
         } catch (error) {
           // Keys can be fetched only once, so a failed sign-in must start over.
-          begin();
+          showInitialForm();
           throw error;
         }
       });
@@ -139,21 +139,23 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
     }
   };
 
-  const completeSignIn = async (opened: NewSession, engines: EngineChoice | undefined): Promise<string> => {
+  const completeSignIn = async (newSession: NewSession, engines: EngineChoice | undefined): Promise<string> => {
     // Firefox or a relying service may own the session from here on. Clear the pending state, so that the "Use another
     // account" button no longer revokes the session.
     pendingVerification = undefined;
-    const { email, uid, sessionToken } = opened;
-    const requestingFirefox = await revokeOnError(opened, findRequestingFirefox);
+    const { email, uid, sessionToken } = newSession;
+    const requestingFirefox = await revokeOnError(newSession, findRequestingFirefox);
     // Check the device limit here, because Firefox registers its own device and does not report a rejection.
     const devices = requestingFirefox === undefined ? [] : await client.devices(sessionToken).catch(() => []);
     if (requestingFirefox !== undefined) {
-      const signIn = { firefox: requestingFirefox, opened, engines };
-      const keys = await revokeOnError(opened, () => sendSessionToFirefox(client, signIn));
+      const signIn = { firefox: requestingFirefox, opened: newSession, engines };
+      const keys = await revokeOnError(newSession, () => sendSessionToFirefox(client, signIn));
       await signInFirefox(client, { ...signIn, keys, asked: oauthRequest });
     } else if (oauthRequest !== undefined) {
       location.assign(
-        await revokeOnError(opened, () => authorizeRelyingService(client, { opened, asked: oauthRequest })),
+        await revokeOnError(newSession, () =>
+          authorizeRelyingService(client, { opened: newSession, asked: oauthRequest }),
+        ),
       );
       return message('working');
     }
@@ -162,11 +164,11 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
     return isForFirefox ? message('firefoxSignedIn') : '';
   };
 
-  const keys = isForFirefox || oauthRequest !== undefined;
+  const wantsKeys = isForFirefox || oauthRequest !== undefined;
   onSubmit('sign-in', async (fields) => {
     await startAttempt();
     const credentials = { email: emailAddress(fields), password: field(fields, 'password') };
-    const session = await withUnlockEmail(client, credentials, () => client.login({ ...credentials, keys }));
+    const session = await withUnlockEmail(client, credentials, () => client.login({ ...credentials, keys: wantsKeys }));
     await revokeOnError(session, () => checkLink({ email: credentials.email, uid: session.uid }));
     return completeOrAwaitVerification(session);
   });
@@ -174,7 +176,7 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
     await startAttempt();
     const credentials = { email: emailAddress(fields), password: newPassword(fields) };
     await checkLink({ email: credentials.email });
-    const session = await client.createAccount({ ...credentials, keys });
+    const session = await client.createAccount({ ...credentials, keys: wantsKeys });
     return completeOrAwaitVerification(session, isForFirefox ? chosenEngines(fields) : undefined);
   });
 
@@ -209,26 +211,26 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
   const resumeStoredSession = async (stored: StoredSession): Promise<string> => {
     try {
       const statusText = await completeOrAwaitVerification(stored);
-      hasBegun = true;
+      hasStartedSignIn = true;
       return statusText;
     } catch (error) {
-      begin();
+      showInitialForm();
       if (!(error instanceof AccountsError && error.is('INVALID_TOKEN'))) throw error;
       forgetSession();
       throw new UserFacingError(message('sessionEnded'));
     }
   };
   const stored = isForAccount ? storedSession() : undefined;
-  if (stored === undefined) begin();
+  if (stored === undefined) showInitialForm();
   return {
-    begin,
+    begin: showInitialForm,
     /** Resolves once the stored session has been resumed or found invalid. */
     begun: stored === undefined ? Promise.resolve() : runAction([], () => resumeStoredSession(stored)),
     /**
      * Whether a sign-in is in progress or was requested in the page URL. Firefox can request a sign-in even if it
      * already has a session.
      */
-    isWanted: () => hasBegun || oauthRequest !== undefined,
+    isWanted: () => hasStartedSignIn || oauthRequest !== undefined,
   };
 }
 
