@@ -119,7 +119,7 @@ export async function runBox({
       output.log.warn(`the HTTPS certificate was replaced: import ${certificate.authorityFile} into browsers again`);
     const slowStartMs = SLOW_START_MS[store];
     const slowStartTimer = setTimeout(
-      () => output.log.error({ readyTimeoutMs: slowStartMs }, 'not ready yet; see the lines above'),
+      () => output.log.error({ readyMsMax: slowStartMs }, 'not ready yet; see the lines above'),
       slowStartMs,
     );
     const extraCaFile = environment['NODE_EXTRA_CA_CERTS'];

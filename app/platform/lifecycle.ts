@@ -59,7 +59,7 @@ function stopOnSignals(service: RunningService, log: Log): void {
     stopping = true;
     log.info({ reason }, 'stopping');
     setTimeout(() => {
-      log.error({ stopTimeoutMs: SHUTDOWN_TIMEOUT_MS }, 'did not stop in time');
+      log.error({ stopMsMax: SHUTDOWN_TIMEOUT_MS }, 'did not stop in time');
       process.exit(1);
     }, SHUTDOWN_TIMEOUT_MS).unref();
     service.stop().then(

@@ -110,10 +110,10 @@ export const LINE_FIELDS = {
   exitCode: integer('exit code of a process'),
   lostLines: integer('lines that could not be written'),
   process: keyword('name of a child process'),
-  readyTimeoutMs: integer('expected maximum startup time'),
+  readyMsMax: integer('expected maximum startup time'),
   restartMs: integer('delay before a process is restarted'),
   signal: keyword('signal that terminated a process'),
-  stopTimeoutMs: integer('shutdown timeout'),
+  stopMsMax: integer('shutdown timeout'),
   worker: integer('pid of a cluster worker'),
 
   // Listeners
