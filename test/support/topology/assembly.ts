@@ -26,8 +26,12 @@ export function projectStacks(): readonly AssembledStack[] {
   return stacksWrittenBy('cli/topology/synthesize-command.ts', '0'.repeat(64));
 }
 
+/** Computed once per test file, because it reads about a thousand files. */
+let sourcesHash: string | undefined;
+
 function stacksWrittenBy(program: string, contentHash: string): readonly AssembledStack[] {
-  const key = createHash('sha256').update(hashOfSources()).update(program).update(contentHash).digest('hex');
+  sourcesHash ??= hashOfSources();
+  const key = createHash('sha256').update(sourcesHash).update(program).update(contentHash).digest('hex');
   const folder = join(FOLDER, key.slice(0, 16));
   if (!existsSync(folder)) write(program, folder, contentHash);
   return readAssembly(folder);
