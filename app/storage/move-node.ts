@@ -12,8 +12,8 @@ interface NodeMove {
 }
 
 /**
- * Earlier releases added a node record for each URL that the node ever had. This function merges those records into one
- * at the new URL, with the settings of the most recently used record. No token server may be running.
+ * Merges a node's records into one at the new URL, with the settings of the most recently used record. Stop all token
+ * servers before calling it. A node can have several records, because earlier releases added one for each of its URLs.
  * @returns the old records, most recently used last. Empty if nothing had to move.
  * @throws StoreUnavailable
  */
@@ -30,6 +30,7 @@ export async function moveNode(store: AssignmentStore, move: NodeMove): Promise<
     down: latestRecord.down,
   };
   await store.addNode(SYNC_SERVICE, settings);
+  // `addNode` ignores `closed` and `down`, and leaves an existing record unchanged.
   await store.updateNode(SYNC_SERVICE, settings);
   // Remove the oldest record first, so that a rerun after an interruption still finds the most recent settings.
   for (const { node: from } of oldRecords.filter(({ node }) => node !== to)) {

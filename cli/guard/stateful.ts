@@ -8,8 +8,8 @@ interface Stateful {
   readonly lost: string;
   /**
    * Immutable properties. Changing one of them either fails or replaces the resource. CloudFormation's resource
-   * specification does not mark them as immutable, but the AWS documentation does. These lists were written from
-   * memory.
+   * specification does not mark them as immutable. These lists were written from memory, and have not been checked
+   * against AWS or its documentation.
    */
   readonly immutable?: readonly string[];
 }
@@ -37,6 +37,7 @@ const STATEFUL: Readonly<Record<string, Stateful>> = {
   'AWS::Route53::HostedZone': {
     lost: 'its name servers and DNS records, including records created outside the templates',
   },
+  // CloudFormation cannot delete a bucket that still contains objects.
   'AWS::S3::Bucket': { lost: 'its objects, unless they make the deletion fail' },
   'AWS::SES::EmailIdentity': { lost: 'its verification: no email is sent until the identity is verified again' },
   'AWS::SNS::Topic': { lost: 'its subscriptions: subscribers get no alarms until they confirm again' },

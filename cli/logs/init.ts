@@ -15,7 +15,10 @@ export interface InitOptions {
   readonly json: boolean;
 }
 
-/** The outcome for one resource, as it appears in `--json` output. `STATE_LABELS` gives the meaning of each value. */
+/**
+ * The outcome for one resource, as it appears in `--json` output. `already` means that it was up to date, and `missing`
+ * that OpenSearch lacks the plugin for it.
+ */
 type State = 'made' | 'changed' | 'already' | 'missing';
 
 const STATE_LABELS: Readonly<Record<State, string>> = {
@@ -40,12 +43,13 @@ interface ManagedResource {
   write(hashMarker: string, existing: SearchResponse): Promise<void>;
 }
 
-/** Idempotent: a resource is written only if it is missing or differs from this release's definition. */
+/** Idempotent: a resource is written only if it does not exist or differs from this release's definition. */
 export async function initializeAndPrint(
   environment: Environment,
   options: InitOptions,
   output: Output,
 ): Promise<void> {
+  // The OpenSearch settings are part of the environment's two-region configuration.
   const { search } = twoRegionsOf(environment);
   const { url, json } = options;
   const connection = url === undefined ? await connectToEnvironment(environment) : connectTo(url);
@@ -87,6 +91,7 @@ function indexTemplateResource(
   const definition = logIndexTemplate(domainConfig);
   const path = `/_index_template/${LINES_INDEX}`;
   return {
+    // The output label for the index template of the log indices (`LINES_INDEX`).
     name: 'fields of lines',
     definition,
     path,
@@ -106,6 +111,7 @@ function retentionPolicyResource(
   const definition = retentionPolicy(domainConfig);
   const path = `/_plugins/_ism/policies/${LINES_INDEX}`;
   return {
+    // The output label for the log retention policy.
     name: `lines are kept for ${domainConfig.daysKept} days`,
     definition,
     path,

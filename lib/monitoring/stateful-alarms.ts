@@ -1,6 +1,7 @@
 /**
- * Alarms for Cassandra ("ring") nodes, their backups, log routers and OpenSearch. In each alarm, `article` is the
- * title, which also names the runbook entry, and `which` is a name suffix.
+ * Alarms for Cassandra ("ring") nodes, their backups, log routers and OpenSearch. Alarms are named by two fields:
+ * - `article`: the title of the alarm and of its runbook entry.
+ * - `which`: a suffix that identifies the resource, such as `log-router-1`.
  */
 
 import type { Ring } from '../cassandra/ring.ts';
@@ -37,6 +38,7 @@ export function addRingAlarms(alarms: Alarms, ring: Ring): void {
       periods: 3,
       periodSeconds: FIVE_MINUTES_SECONDS,
     });
+    // Fires when I/O on the node's EBS volume is stalled.
     addVolumeAlarm(alarms, `${id}Still`, { which: name, groupName });
   }
   if (ring.balancer !== undefined) {
@@ -44,7 +46,7 @@ export function addRingAlarms(alarms: Alarms, ring: Ring): void {
   }
 }
 
-/** Adds alarms for log routers that are down and, if their image has the service, for failed health checks. */
+/** Adds alarms for log routers that are down or unhealthy. */
 export function addLogRouterAlarms(
   alarms: Alarms,
   { groupNames, balancer, areAtWork: hasRouterService }: LogRouters,
@@ -54,6 +56,7 @@ export function addLogRouterAlarms(
     const which = `log-router-${number}`;
     addStatefulMachineAlarms(alarms, `LogRouter${number}`, { article: 'Log router is down', which, groupName });
   }
+  // An AMI of an older release may lack the log router service. Its instances are idle, so skip the health alarm.
   if (!hasRouterService) return;
   addTcpBalancerAlarm(alarms, 'LogRouterUnwell', { article: 'Log router is unhealthy', balancer });
 }

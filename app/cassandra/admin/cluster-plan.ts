@@ -24,7 +24,10 @@ export interface PlannedNode {
 interface PlannedDataCentre {
   /** The region's name. */
   readonly name: string;
-  /** `claims` marks a witness: a tie-breaker data center that stores only the globally unique rows (claims). */
+  /**
+   * A claim is a globally unique row, such as the one that says which account owns an email address. A data center that
+   * holds only claims is a witness, which preserves a quorum when a region is lost.
+   */
   readonly holds: 'everything' | 'claims';
   readonly replicationFactor: number;
 }
@@ -84,11 +87,13 @@ export function groupByStartOrder(
   const groups: PlannedNode[][] = [[first]];
   let currentGroup: PlannedNode[] = [];
   for (const node of remainingNodes) {
+    // Consecutive seeds share a group until it is full. A new group is added empty, and then filled in place.
     if (currentGroup.length === 0 || currentGroup.length === maxGroupSize || !node.seed) {
       currentGroup = [];
       groups.push(currentGroup);
     }
     currentGroup.push(node);
+    // A non-seed node starts alone, so close its group.
     if (!node.seed) currentGroup = [];
   }
   return groups;

@@ -65,6 +65,7 @@ async function removeLeftovers(target: string): Promise<void> {
     // Skip other users' entries, because the parent folder may be shared, like /tmp.
     const stats = await lstat(leftover).catch(ignoreMissing);
     if (stats?.isDirectory() !== true || stats.uid !== process.getuid?.()) continue;
+    // A leftover must be named after `target` or contain a lock file. `lockForWriting` adds the `.writer` suffix.
     if (!name.startsWith(`.${basename(target)}.`) && !existsSync(join(leftover, `${WORK_LOCK}.writer`))) continue;
     try {
       // Take the lock and release it immediately, to test whether it is free.
@@ -94,7 +95,10 @@ export async function isBackupRecorded(folder: string, id: string): Promise<bool
   return (await readFile(join(folder, BACKUPS_FILE), 'utf8').catch(ignoreMissing))?.includes(id) === true;
 }
 
-/** Records a backup's id in its source folder. Each entry takes 33 bytes. */
+/**
+ * Records a backup's id in its source folder. The id tells a later restore that the folder's accounts are at least as
+ * new as the backup's, and can be kept.
+ */
 export async function recordBackup(folder: string, id: string): Promise<void> {
   assertWritable(folder, BACKUPS_FILE);
   const file = realPathOf(join(folder, BACKUPS_FILE));

@@ -25,7 +25,10 @@ export function rewriteSstables(
     for (const keyspace of selectedKeyspaces) {
       const what = `${keyspace} of ${node.name}`;
       await waitForCondition({ what, timeoutMs: KEYSPACE_TIMEOUT_MS, clock, onWaiting }, async () => {
+        // The command is safe to repeat: it starts nothing while a rewrite of this kind is running, and Cassandra skips
+        // SSTables that need no work.
         const { state } = await hosts.runCommand(node, command, { keyspace });
+        // Return a reason to keep waiting, or undefined to stop.
         return state === 'done' ? undefined : `rewriting ${what}`;
       });
     }

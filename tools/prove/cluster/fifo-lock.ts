@@ -1,7 +1,7 @@
 /** A FIFO lock that gives tests exclusive use of the cluster. */
 
 /**
- * @param afterEach resets the cluster after each release, before the next holder gets it.
+ * @param afterEach resets the cluster each time the lock is released, before the next holder gets it.
  * @returns a function that acquires the lock and resolves to its release function.
  */
 export function createFifoLock(afterEach: () => Promise<void>): () => Promise<() => void> {

@@ -44,6 +44,7 @@ export async function startHaproxy(
   const server = spawn(program, parameters, { stdio: ['ignore', logDescriptor, logDescriptor] });
   closeSync(logDescriptor);
   const exited = Promise.race([once(server, 'exit'), once(server, 'error')]).then(() => 'ended' as const);
+  // `once(server, 'exit')` rejects on an 'error' event, such as a failed spawn. Prevent an unhandled rejection.
   exited.catch(() => undefined);
   const stop = async () => {
     server.kill('SIGTERM');

@@ -26,9 +26,10 @@ export interface Preferences {
   readonly maxHealthyPercentage: number;
 }
 
+/** `start` launches an instance, `end` terminates the instance `id`, and `done` means that the refresh is complete. */
 export type RefreshAction =
   | { readonly step: 'start' | 'wait' | 'done' }
-  | { readonly step: 'end' /** The instance ID. */; readonly id: string };
+  | { readonly step: 'end'; readonly id: string };
 
 export function computeCapacityLimits(
   desiredCapacity: number,
@@ -50,8 +51,8 @@ export function nextRefreshAction(
   }
   const candidate = nextToTerminate(outdated, members);
   const readyCount = members.filter(({ isReady }) => isReady).length;
-  // A ready candidate is terminated if `minReady` ready instances remain. A candidate that is not ready may only be
-  // slow, so it is terminated only if `minReady` instances remain, ready or not.
+  // Terminating a ready candidate must leave `minReady` ready instances. Any other candidate has a looser limit:
+  // `minReady` instances must remain, ready or not. A limit still applies because it might be slow rather than broken.
   if (candidate !== undefined && (candidate.isReady ? readyCount : members.length) > minReady)
     return { step: 'end', id: candidate.id };
   return { step: members.length < maxInstances ? 'start' : 'wait' };

@@ -24,13 +24,15 @@ export function logEachMinute({ observer, log, markSeen, everyMs }: ReportOption
   const increaseSinceLastReport = createDeltaTracker();
   const report = async () => {
     const [health, metrics] = await Promise.all([observer.health(), observer.metrics()]);
-    // Log the increase, because the cumulative count would report the same dropped hints every minute.
+    // `notKept` holds a cumulative count of dropped hints for each target node. Log the increases, so that each dropped
+    // hint is reported once.
     const newlyDroppedHints =
       metrics.cassandra === null ? {} : increaseSinceLastReport(metrics.cassandra.hints.notKept);
     // In the log format, `well` means healthy and `figures` holds the metrics.
     log.info({ well: health.well, figures: { ...metrics, hintsNotKept: newlyDroppedHints } }, 'figures');
     const failing = health.checks.filter(({ well }) => !well);
     const failingNames = failing.map(({ check }) => check).join();
+    // A check that fails without giving a reason is logged as `CHECK: no`.
     if (previouslyFailing !== failingNames && failing.length > 0)
       log.warn({ unwell: failing.map(({ check, why }) => `${check}: ${why ?? 'no'}`) }, 'the node is unhealthy');
     if (previouslyFailing !== failingNames && failing.length === 0) log.info('the node is healthy');

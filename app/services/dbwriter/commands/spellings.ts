@@ -27,8 +27,8 @@ export function matchingSpelling(
 }
 
 /**
- * Records the spelling used with a correct password. If the client was following a hint, its preceding failure is no
- * longer counted.
+ * Records the spelling used with a correct password. If the client was following a hint, its preceding failed
+ * sign-in no longer counts toward the rate limit.
  */
 export async function rememberSpelling(
   { store, limits, log }: CommandContext,
@@ -39,6 +39,7 @@ export async function rememberSpelling(
   if (spelling === undefined) return;
   const { email, generation } = account;
   const [likeliest, ...others] = likelySpellings(account);
+  // Skip the write if this spelling is already the only candidate.
   if (spelling !== likeliest || others.length > 0)
     // Do not await this write: during a partition between regions, it would use the whole request timeout. If the write
     // fails, the next sign-in repeats it.
@@ -47,6 +48,7 @@ export async function rememberSpelling(
     });
   const { clientAddress } = attempt.request;
   try {
+    // `takeSpellingHint` consumes the record of a hint sent to this client, and returns whether there was one.
     if (await limits.takeSpellingHint({ clientAddress, spelling }))
       await limits.forgiveFailure({ clientAddress, email });
   } catch (error) {

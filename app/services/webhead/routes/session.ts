@@ -36,10 +36,13 @@ function destroySession(service: WebheadService): Route {
     summary:
       'Revokes only this session. With the token id of another session of the account, signs out that client instead.',
     authentication: 'sessionToken',
+    // `customSessionToken` is the token id of the session to revoke. The default is the caller's session.
     body: z.object({ customSessionToken: hex(64).optional() }),
     response: emptyResponse,
     errors: [],
     handle: async ({ auth, proof, body: { customSessionToken: otherTokenId }, context }) => {
+      // `auth` holds the authenticated session and account. `proof` is the client's signed request, which the dbwriter
+      // verifies again.
       const { outcome } = await withSignOutNotices(service, auth, () =>
         service.writer.destroySession({ proof, otherTokenId, request: context }),
       );
@@ -89,7 +92,8 @@ function signCertificate({ keysigner, toucher }: WebheadService): Route {
       if (!account.verified) throw serviceError('UNVERIFIED_ACCOUNT');
       const missing = missingKeyField(publicKey);
       if (missing !== undefined) throw missingParameter(missing);
-      // Certificates are used only with token servers, so this counts as Sync activity.
+      // Update the session's last access time. This counts as Sync activity, because certificates are used only with
+      // token servers.
       toucher.touch({ token, account, proof, context, isForSync: true });
       const { uid, email, generation, keysChangedAt } = account;
       const lastAuthAt = Math.floor(token.createdAt / 1000);
@@ -103,11 +107,11 @@ function signCertificate({ keysigner, toucher }: WebheadService): Route {
         publicKey,
         durationMs,
       };
+      // Load tests send `x-timing: hop` to measure network and load balancer latency between webhead and keysigner,
+      // excluding signing time.
       const signed = await keysigner.signCertificate(certificateRequest, { isTimed: headers['x-timing'] === 'hop' });
       switch (signed.outcome) {
         case 'signed':
-          // For load tests: reports network and load balancer latency between webhead and keysigner, excluding signing
-          // time.
           if (signed.hopMs !== undefined) setHeader('server-timing', `hop;dur=${signed.hopMs.toFixed(3)}`);
           return { cert: signed.cert };
         case 'too-many-requests':

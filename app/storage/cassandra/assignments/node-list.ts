@@ -1,4 +1,7 @@
-/** Caches the storage nodes of each service. A revoked node can still be assigned until the cache expires. */
+/**
+ * Caches each service's list of Sync storage servers (nodes). Users can still be assigned to a removed node until the
+ * cache expires.
+ */
 
 import type { NodeRecord } from '../../assignment-ports.ts';
 import type { CassandraClient, Row } from '../client.ts';
