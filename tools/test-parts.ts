@@ -17,6 +17,11 @@ export const MOVED_FILES: Readonly<Record<string, Part>> = {
   'test/app/storage/cassandra/simulated-cassandra.ring.test.ts': 'cassandra-core',
   'test/app/storage/cassandra/sealed-at-rest.ring.test.ts': 'cassandra-core',
   'test/tools/prove/races.ring.test.ts': 'cassandra-core',
+  // These test the AWS emulation, or deploy whole environments to it.
+  'test/tools/moto.system.test.ts': 'rehearsal',
+  'test/tools/rehearse/aws.system.test.ts': 'rehearsal',
+  'test/tools/rehearse/deletion.system.test.ts': 'rehearsal',
+  'test/tools/rehearse/settings.system.test.ts': 'rehearsal',
   'test/tools/bench/rows.system.test.ts': 'benchmarks',
   'test/tools/bench/rows.ring.test.ts': 'benchmarks',
 };
