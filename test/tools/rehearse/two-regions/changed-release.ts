@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
-const COPIED_PATHS = ['app', 'bin', 'lib', 'cli', 'regions', 'cdk.json', 'package.json', 'package-lock.json'];
+const COPIED_PATHS = ['app', 'bin', 'lib', 'cli', 'regions', 'tools', 'cdk.json', 'package.json', 'package-lock.json'];
 const WEBHEAD = 'app/services/webhead/main.ts';
 const SYNTH_TIMEOUT_MS = 300_000;
 
