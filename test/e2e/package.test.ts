@@ -1,13 +1,13 @@
 /** Tests the npm package's contents and dependencies. */
 
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { tmpdir } from 'node:os';
 import { dirname, join, normalize, resolve } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { hashReleaseInputs } from '../../cli/release/inputs.ts';
 import { sourceFilesBelow } from '../../cli/source-files.ts';
+import { tempDir } from '../support/temp-dir.ts';
 
 interface Locked {
   readonly engines?: { readonly node?: string };
@@ -71,19 +71,15 @@ test('the package includes every file and dependency that it imports', () => {
 });
 
 test('client-dist is current (if not, run npm run client)', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
+  const folder = tempDir();
   const contents = (root: string) =>
     Object.fromEntries(sourceFilesBelow(root, '.').map((file) => [file, readFileSync(join(root, file), 'utf8')]));
-  try {
-    execFileSync('node_modules/.bin/tsc', ['--project', 'tsconfig.client.json', '--outDir', folder]);
-    expect(contents('client-dist')).toEqual(contents(folder));
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
+  execFileSync('node_modules/.bin/tsc', ['--project', 'tsconfig.client.json', '--outDir', folder]);
+  expect(contents('client-dist')).toEqual(contents(folder));
 });
 
 test("an installed package's release hash depends on its installed dependencies", () => {
-  const folder = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
+  const folder = tempDir();
   const write = (path: string, value: object) => {
     mkdirSync(dirname(join(folder, path)), { recursive: true });
     writeFileSync(join(folder, path), JSON.stringify(value));
@@ -100,5 +96,4 @@ test("an installed package's release hash depends on its installed dependencies"
   const [first, second, again] = ['1.0.0', '1.0.1', '1.0.0'].map(withFar);
   expect(second).not.toBe(first);
   expect(again).toBe(first);
-  rmSync(folder, { recursive: true });
 });
