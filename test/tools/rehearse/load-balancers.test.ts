@@ -2,7 +2,11 @@
 
 import { expect, test } from '@jest/globals';
 import { type LoadBalancer, readLoadBalancers } from '../../../tools/rehearse/load-balancers/declared.ts';
-import { type HaproxyFiles, renderHaproxyConfig } from '../../../tools/rehearse/load-balancers/haproxy-config.ts';
+import {
+  type HaproxyFiles,
+  renderHaproxyConfig,
+  serverOptions,
+} from '../../../tools/rehearse/load-balancers/haproxy-config.ts';
 import { EAST, edgeRegistry } from './support/edge-fixtures.ts';
 
 const FILES: HaproxyFiles = {
@@ -67,8 +71,17 @@ test('health checks use the declared interval, or a shortened one of at least 5 
   const targets = new Map([['web', [{ address: '10.40.8.4', port: 8443 }]]]);
   const server = (checksAsDeclared: boolean) =>
     /server 10\.40\.8\.4:8443 .* check .*/.exec(renderHaproxyConfig(web(), FILES, { checksAsDeclared }, targets))?.[0];
-  expect(server(true)).toContain('check inter 10000 rise 2 fall 3');
+  expect(server(true)).toContain('check inter 7500 fastinter 2500 rise 2 fall 3');
   expect(server(false)).toContain('check inter 5000 rise 2 fall 3');
+});
+
+test('the checks of a silent target add up to two intervals and one timeout, as on AWS', () => {
+  const [options] = web().groups.map((group) => {
+    const check = { ...group.check, intervalSeconds: 5, timeoutSeconds: 3, unhealthyThreshold: 2 };
+    return serverOptions({ ...group, check }, { address: '10.40.8.4', port: 8443 }, { checksAsDeclared: false }, true);
+  });
+  // 13 s: 4 s until the next check, a 4 s connection attempt, a 1 s pause, and a second attempt.
+  expect(options).toContain('check inter 4000 fastinter 1000 rise 2 fall 2');
 });
 
 test('each rule routes to its target group, and fails open if no target is healthy', () => {

@@ -244,9 +244,7 @@ export function serverOptions(
     `${address}:${port}`,
     ...(protocol === 'HTTPS' ? ['ssl verify none'] : []),
     ...(hasHealthCheck
-      ? [
-          `check inter ${healthCheckIntervalMs(check, timing)} rise ${check.healthyThreshold} fall ${check.unhealthyThreshold}`,
-        ]
+      ? [`check ${intervalOptions(check, timing)} rise ${check.healthyThreshold} fall ${check.unhealthyThreshold}`]
       : []),
     // Without this option, servers added at run time are checked without TLS.
     ...(hasHealthCheck && check.protocol === 'HTTPS' ? ['check-ssl verify none'] : []),
@@ -254,6 +252,19 @@ export function serverOptions(
     // An NLB terminates connections to an unhealthy target.
     ...(hasHealthCheck && protocol === 'TCP' ? ['on-marked-down shutdown-sessions'] : []),
   ].join(' ');
+}
+
+/**
+ * Returns the intervals with which HAProxy removes a target that drops packets as quickly as AWS does: within
+ * `unhealthyThreshold` intervals plus one timeout. HAProxy waits `inter`, not the check's timeout, for a connection,
+ * and then pauses for `fastinter`. With both set to an interval of 5 s, removal would take up to 20 s instead of 13 s.
+ */
+function intervalOptions(check: HealthCheck, timing: HealthCheckTiming): string {
+  const intervalMs = healthCheckIntervalMs(check, timing);
+  const pauseMs = Math.round((intervalMs - check.timeoutSeconds * 1000) / 2);
+  // A shortened interval can be as short as the timeout, which leaves no time for a pause.
+  if (pauseMs <= 0) return `inter ${intervalMs}`;
+  return `inter ${intervalMs - pauseMs} fastinter ${pauseMs}`;
 }
 
 export function healthCheckIntervalMs(
