@@ -11,9 +11,9 @@ import type { EmulatedAccount, LoadBalancers, Network } from '../types.ts';
 import { findUnhealthyInstances, replaceInstance } from './auto-scaling.ts';
 import { createConcurrencyLimiter } from './concurrency-limiter.ts';
 import { cgroupPath } from './container.ts';
-import { raiseCpuPriority } from './cpu-priority.ts';
+import { lowerCpuPriority, raiseCpuPriority } from './cpu-priority.ts';
 import type { InstanceContainer } from './instance-container.ts';
-import { type Instance, readInstances, releaseInterfaces } from './instances.ts';
+import { autoScalingGroupName, type Instance, readInstances, releaseInterfaces } from './instances.ts';
 import { type ContainerState, nextSteps, type Step } from './plan.ts';
 
 /** The delay after a failed step, and the minimum time from boot to replacement. It prevents tight crash loops. */
@@ -42,6 +42,8 @@ interface FleetMember {
   isTerminated: boolean;
   /** Whether the load balancer reported it healthy at the last poll. */
   isHealthy: boolean;
+  /** The instance was launched into an Auto Scaling group that was already serving, and has not been healthy yet. */
+  isBootingReplacement: boolean;
   /** When the instance started failing its Auto Scaling health checks, in ms since the epoch. */
   unhealthySince?: number | undefined;
   /** The last error that was logged, to suppress repeats. */
@@ -90,7 +92,7 @@ export function createFleet(emulator: EmulatedAccount, deps: FleetDeps): Fleet {
   const steps = createSteps(emulator, deps, state);
 
   function startStep({ step, name, instance }: Step): void {
-    const member = members.get(name) ?? newMember(name, instance);
+    const member = members.get(name) ?? newMember(name, instance, [...members.values()]);
     members.set(name, member);
     member.pendingStep = runStep(step, member, instance).finally(() => {
       member.pendingStep = undefined;
@@ -190,7 +192,7 @@ function createSteps({ moto }: EmulatedAccount, { network, prepare, onStep }: Fl
 
 /**
  * Raises an instance's CPU priority each time it becomes healthy, because restarted processes have the low boot
- * priority.
+ * priority. Until a replacement is healthy, keeps its priority below that of a first boot.
  */
 function prioritizeHealthy(members: Iterable<FleetMember>, balancers: LoadBalancers): void {
   const healthy = new Set(balancers.health().flatMap(({ state, targetId }) => (state === 'healthy' ? targetId : [])));
@@ -201,10 +203,14 @@ function prioritizeHealthy(members: Iterable<FleetMember>, balancers: LoadBalanc
     // A load generator has no health check and can start work at any time. At low priority it would fall behind.
     const isGenerator = member.container !== undefined && member.instance.tags['picl-idp:role'] === 'generator';
     if ((member.isHealthy && !wasHealthy) || isGenerator) raiseCpuPriority(cgroupPath(member.name));
+    if (member.isHealthy) member.isBootingReplacement = false;
+    if (member.isBootingReplacement) lowerCpuPriority(cgroupPath(member.name));
   }
 }
 
-function newMember(name: string, instance: Instance): FleetMember {
+function newMember(name: string, instance: Instance, others: readonly FleetMember[]): FleetMember {
+  const isInSameGroup = ({ region, tags }: Instance) =>
+    region === instance.region && autoScalingGroupName(tags) === autoScalingGroupName(instance.tags);
   return {
     name,
     instance,
@@ -214,6 +220,7 @@ function newMember(name: string, instance: Instance): FleetMember {
     isHeld: false,
     isTerminated: false,
     isHealthy: false,
+    isBootingReplacement: others.some((other) => other.isHealthy && isInSameGroup(other.instance)),
     lastError: '',
   };
 }
