@@ -24,7 +24,7 @@ import { managementUrl } from '../../cassandra/node/management/client.ts';
 import { type Child, startChild } from '../../platform/child.ts';
 import type { Log } from '../../platform/log.ts';
 import { makePrivate } from '../data-folder.ts';
-import { STOP_TIMEOUT_MS, startJava, stopLeftoverJvm } from './process.ts';
+import { STOP_TIMEOUT_MS, startDatabase, stopLeftoverDatabase } from '../database-process.ts';
 import { type BoxCassandraSecrets, openCassandraSecrets } from './secrets.ts';
 
 /** Connection settings for the services. */
@@ -76,7 +76,7 @@ const CLUSTER_NAME = 'picl-idp-box';
 const REGION = 'local';
 const RACK = 'local';
 
-/** Starts Cassandra, once no other process uses its folder. @throws RingRefused, DataFolderRefused */
+/** Starts Cassandra, once no other process uses its folder. @throws DatabaseUnavailable, DataFolderRefused */
 export async function startBoxCassandra(options: StartCassandraOptions): Promise<BoxCassandra> {
   const { folder, secretsFolder, ports, log, output, onFatalExit } = options;
   const description = describeNode(options);
@@ -84,7 +84,7 @@ export async function startBoxCassandra(options: StartCassandraOptions): Promise
   const argumentsFile = join(configurationFolder, JAVA_ARGUMENTS_FILE);
   await makePrivate(folder);
   await mkdir(configurationFolder, { recursive: true });
-  await stopLeftoverJvm(argumentsFile);
+  await stopLeftoverDatabase(`@${argumentsFile}`);
   const secrets = await openCassandraSecrets(secretsFolder, ADDRESS);
   await writeConfiguration(configurationFolder, renderNode(description, secrets.node, { now: Date.now() }));
   let hasBeenReady = false;
@@ -92,7 +92,7 @@ export async function startBoxCassandra(options: StartCassandraOptions): Promise
     name: 'cassandra',
     start: () => {
       removeEmptySegments(description.dataFolder);
-      return startJava(argumentsFile, output);
+      return startDatabase(['java', `@${argumentsFile}`], output);
     },
     log,
     isFatalExit: () => !hasBeenReady,
