@@ -139,6 +139,7 @@ const PUBLIC_INTERFACE = [
 /** Helpers that need more than `npm ci`, and the test lanes that may import them. */
 const LANES_BY_HELPER: Readonly<Record<string, readonly Lane[]>> = {
   'test/support/box.ts': ['system', 'ring'],
+  'test/support/mysql.ts': ['system', 'ring'],
   'test/support/browser.ts': ['system'],
   'test/support/firefox.ts': ['system'],
   'tools/moto/moto.ts': ['system', 'rehearsal'],

@@ -5,7 +5,7 @@ import { SCENARIOS } from './prove/scenarios/all.ts';
 import { type Lane, laneOf } from './test-lanes.ts';
 
 export const DEFAULT_PARTS = ['plain', 'system', 'cassandra-core'] as const;
-export const FULL_PARTS = ['cassandra', 'benchmarks', 'proofs', 'rehearsal', 'drills'] as const;
+export const FULL_PARTS = ['cassandra', 'mysql', 'benchmarks', 'proofs', 'rehearsal', 'drills'] as const;
 
 export type Part = (typeof DEFAULT_PARTS)[number] | (typeof FULL_PARTS)[number];
 
@@ -17,6 +17,7 @@ export const MOVED_FILES: Readonly<Record<string, Part>> = {
   'test/app/storage/cassandra/simulated-cassandra.ring.test.ts': 'cassandra-core',
   'test/app/storage/cassandra/sealed-at-rest.ring.test.ts': 'cassandra-core',
   'test/tools/prove/races.ring.test.ts': 'cassandra-core',
+  'test/app/storage/mysql/connections.system.test.ts': 'mysql',
   // These test the AWS emulation, or deploy whole environments to it.
   'test/tools/moto.system.test.ts': 'rehearsal',
   'test/tools/rehearse/aws.system.test.ts': 'rehearsal',

@@ -1,4 +1,4 @@
-/** Opens the SQLite or Cassandra store that a service's settings select. */
+/** Opens the SQLite, Cassandra or MySQL store that a service's settings select. */
 
 import type { Log } from '../platform/log.ts';
 import type { AssignmentReader, AssignmentStore } from './assignment-ports.ts';
@@ -7,6 +7,7 @@ import { connectCassandra } from './cassandra/connect.ts';
 import { createCassandraReader } from './cassandra/reader.ts';
 import { createCassandraStore } from './cassandra/store.ts';
 import { createLazyStore } from './lazy-store.ts';
+import { connectMysql, MYSQL_FEED } from './mysql/connect.ts';
 import type { AccountReader, AccountStore } from './ports.ts';
 import type { StoreSettings } from './settings.ts';
 import { createAssignmentReader } from './sql/assignments/reader.ts';
@@ -20,7 +21,7 @@ import { createSqlStore } from './sql/store.ts';
  * Maximum backoff between attempts to open the store. It is longer for Cassandra, because each attempt logs in, and a
  * login costs the server a password hash.
  */
-const MAX_BACKOFF_MS = { sqlite: 250, cassandra: 5000 } as const;
+const MAX_BACKOFF_MS = { sqlite: 250, cassandra: 5000, mysql: 1000 } as const;
 
 interface OpenReaderOptions {
   readonly settings: StoreSettings;
@@ -37,6 +38,8 @@ export function openReader({ settings, now, log }: OpenReaderOptions): AccountRe
         return createSqlReader(openSqlite({ file: settings.SQLITE_FILE, readOnly: true }));
       case 'cassandra':
         return createCassandraReader(await connectCassandra({ settings, now, log }));
+      case 'mysql':
+        return createSqlReader(await connectMysql(settings, { readOnly: true }));
     }
   };
   return createLazyStore(open, { now, log, maxBackoffMs: MAX_BACKOFF_MS[settings.STORE] });
@@ -50,6 +53,8 @@ export function openAssignmentReader({ settings, now, log }: OpenReaderOptions):
         return createAssignmentReader(openSqlite({ file: settings.SQLITE_FILE, readOnly: true }));
       case 'cassandra':
         return createCassandraAssignmentReader({ ...(await connectCassandra({ settings, now, log })), now });
+      case 'mysql':
+        return createAssignmentReader(await connectMysql(settings, { readOnly: true }));
     }
   };
   return createLazyStore(open, { now, log, maxBackoffMs: MAX_BACKOFF_MS[settings.STORE] });
@@ -59,7 +64,7 @@ interface OpenStoreOptions extends OpenReaderOptions {
   readonly region: string;
   /** The host in `UID@HOST`, the identifier by which token servers know our accounts. */
   readonly accountsHost: string;
-  /** Whether to migrate a SQLite schema first. Otherwise, and always on Cassandra, an outdated schema is an error. */
+  /** Whether to migrate a SQLite schema first. Otherwise, and always on other stores, an outdated schema is an error. */
   readonly migrate: boolean;
   /** Idle timeout of sessions without a device. The store may delete them after it. */
   readonly sessionIdleMs: number;
@@ -80,6 +85,10 @@ export function openStore({ settings, migrate, now, log, ...options }: OpenStore
           sessionIdleMs: options.sessionIdleMs,
           now,
         });
+      case 'mysql': {
+        const connection = await connectMysql(settings, { readOnly: false });
+        return createSqlStore({ connection, region: MYSQL_FEED, accountsHost: options.accountsHost, now });
+      }
     }
   };
   return createLazyStore(open, { now, log, maxBackoffMs: MAX_BACKOFF_MS[settings.STORE] });

@@ -15,8 +15,15 @@ import {
   withRolePrefix,
 } from '../platform/config.ts';
 import { DAY_MS } from '../platform/durations.ts';
+import { mysqlUrl } from './mysql/login.ts';
 
 const CONTACT_POINTS_MAX = 12;
+
+export const MYSQL_DEFAULTS = {
+  MYSQL_CONNECTIONS_MAX: 10,
+  MYSQL_WAITING_MAX: 1024,
+  MYSQL_REQUEST_MS_MAX: 2000,
+} as const;
 
 /** Webheads reject idle sessions and dbwriters delete them, so both roles share this setting and its default. */
 export const sessionIdleMs = integerFrom(1000, 366 * DAY_MS)
@@ -54,11 +61,28 @@ const STORES = {
       .default(2000)
       .describe('Cassandra request timeout; keep it below the timeout for calls to a dbwriter'),
   },
+  mysql: {
+    MYSQL_URL: mysqlUrl.describe(
+      "mysql://HOST:PORT/DATABASE of this region's writer endpoint for dbwriters, and of its reader endpoint for other roles",
+    ),
+    MYSQL_ROLE_SECRET: secretReference.describe(
+      "secret with this role's MySQL username, password and authorityPem (CA certificate)",
+    ),
+    MYSQL_CONNECTIONS_MAX: integerFrom(1, 256)
+      .default(MYSQL_DEFAULTS.MYSQL_CONNECTIONS_MAX)
+      .describe('maximum MySQL connections per process'),
+    MYSQL_WAITING_MAX: integerFrom(1, 32_768)
+      .default(MYSQL_DEFAULTS.MYSQL_WAITING_MAX)
+      .describe('maximum requests per process that wait for a MySQL connection; beyond it, clients get 503'),
+    MYSQL_REQUEST_MS_MAX: integerFrom(100, 60_000)
+      .default(MYSQL_DEFAULTS.MYSQL_REQUEST_MS_MAX)
+      .describe('MySQL statement timeout; keep it below the timeout for calls to a dbwriter'),
+  },
 } as const;
 
 type Stores = typeof STORES;
 type StoreKind = keyof Stores;
-type AllStoreSettings = Stores['sqlite'] & Stores['cassandra'];
+type AllStoreSettings = Stores['sqlite'] & Stores['cassandra'] & Stores['mysql'];
 
 /** A role's store settings, without the role prefix. */
 export type StoreSettings = {
@@ -67,7 +91,7 @@ export type StoreSettings = {
   };
 }[StoreKind];
 
-const storeKind = z.enum(['sqlite', 'cassandra'], { error: 'sqlite or cassandra (mysql is not in this release)' });
+const storeKind = z.enum(['sqlite', 'cassandra', 'mysql'], { error: 'sqlite, cassandra or mysql' });
 
 /** Returns the store settings to spread into a role's schema. The schema's check must call `checkStore`. */
 export function storeSettings<Role extends string>(role: Role) {

@@ -111,8 +111,11 @@ export const DBWRITER_SETTINGS = z
     // Each call reports an invalid setting, with the value that was expected.
     const reportIssue = createIssueReporter(payload);
     checkStore('DBWRITER', value, reportIssue);
-    if (value.DBWRITER_STORE === 'cassandra' && value.DBWRITER_MIGRATE_AT_START)
-      reportIssue('DBWRITER_MIGRATE_AT_START', 'false with the cassandra store, where an operator runs migrations');
+    if (value.DBWRITER_STORE !== 'sqlite' && value.DBWRITER_MIGRATE_AT_START)
+      reportIssue(
+        'DBWRITER_MIGRATE_AT_START',
+        `false with the ${value.DBWRITER_STORE} store, where an operator runs migrations`,
+      );
     checkMail(value, reportIssue);
     checkStorage(value, reportIssue);
     checkTlsFiles('DBWRITER', value, reportIssue);

@@ -130,7 +130,7 @@ await runService({
             log,
             onMessage: (body) => handleBounceMessage(body, { store, now, log }),
           });
-    if (config.DBWRITER_STORE === 'cassandra') await openAtStart(store);
+    if (config.DBWRITER_STORE !== 'sqlite') await openAtStart(store);
     // Connect now instead of at the first write. The store logs a failure itself and retries later.
     store
       .ping()
@@ -181,7 +181,7 @@ function openStorageService(config: DbwriterConfig) {
 }
 
 /**
- * Starts relaying account events. With SQLite a relay is needed only for SNS, because that store applies events to the
+ * Starts relaying account events. A SQL store needs a relay only for SNS, because it applies events to the
  * token server's tables itself.
  */
 async function startRelay(
@@ -189,7 +189,7 @@ async function startRelay(
   { accountsHost, ...deps }: { store: Store; accountsHost: string; now: () => number; log: Log },
 ) {
   const { DBWRITER_EVENT_TOPIC_ARN: topicArn } = config;
-  if (topicArn === undefined && config.DBWRITER_STORE === 'sqlite') return undefined;
+  if (topicArn === undefined && config.DBWRITER_STORE !== 'cassandra') return undefined;
   const deliver =
     topicArn === undefined
       ? deliverToAssignments(deps.store, accountsHost)

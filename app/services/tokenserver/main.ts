@@ -80,7 +80,7 @@ await runService({
     });
     await addWebHook(app, config, { writer, usersHost });
     const events = await readEvents(config, { writer, usersHost, log });
-    if (config.TOKENSERVER_STORE === 'cassandra') await openAtStart(reader);
+    if (config.TOKENSERVER_STORE !== 'sqlite') await openAtStart(reader);
     await app.listen({ host: config.TOKENSERVER_LISTEN_HOST, port: config.TOKENSERVER_PORT });
     logListening({ http: listeningPort(app) });
     log.info({ port: listeningPort(app) }, 'listening');

@@ -104,7 +104,7 @@ export async function startWorker({ log, environment }: ServiceContext): Promise
         redirectDomain: config.WEBHEAD_REDIRECT_DOMAIN,
       }),
   });
-  if (config.WEBHEAD_STORE === 'cassandra') await openAtStart(reader);
+  if (config.WEBHEAD_STORE !== 'sqlite') await openAtStart(reader);
   await app.listen({ host: config.WEBHEAD_LISTEN_HOST, port: config.WEBHEAD_PORT });
   return {
     stop: async () => {

@@ -10,7 +10,7 @@ import type { SqlStoreContext } from './dialect/dialect.ts';
 import { appendEvents } from './events.ts';
 import { accountRecord } from './reader.ts';
 import type { AccountRow, Database, Tables } from './schema.ts';
-import { createTransactionRunner, withStoreErrors } from './unavailable.ts';
+import { createTransactionRunner, runTransaction, withStoreErrors } from './unavailable.ts';
 
 type AccountOperations = Pick<
   AccountStore,
@@ -30,20 +30,21 @@ type AccountOperations = Pick<
 
 export function createAccountOperations(context: SqlStoreContext): AccountOperations {
   const { database } = context.connection;
-  const inTransaction = createTransactionRunner(database);
+  const { inTransaction, withLock } = createTransactionRunner(context.connection);
 
   return {
     sealedAccountByUid: (uid) => withStoreErrors(() => findSealedAccount(database, 'uid', uid)),
     sealedAccountByEmail: (email) => withStoreErrors(() => findSealedAccount(database, 'normalizedEmail', email)),
-    // A SQL store has one region, so every read is authoritative.
+    // Dbwriters read from the only writable server, so every read is authoritative.
     confirmedAccount: ({ uid }) => withStoreErrors(() => findSealedAccount(database, 'uid', uid)),
 
     createAccount: (account, options) =>
       withStoreErrors(async () => {
+        const lock = options.replacesUid === undefined ? undefined : (['account', options.replacesUid] as const);
         try {
-          return await database
-            .transaction()
-            .execute((transaction) => claimEmail(transaction, context, { account, ...options }));
+          return await runTransaction(context.connection, lock, (transaction) =>
+            claimEmail(transaction, context, { account, ...options }),
+          );
         } catch (error) {
           if (error instanceof EmailTaken) return 'email-taken';
           throw error;
@@ -51,7 +52,7 @@ export function createAccountOperations(context: SqlStoreContext): AccountOperat
       }),
 
     setPassword: ({ uid }, { seenGeneration, password, events }) =>
-      inTransaction(async (transaction) => {
+      withLock(['account', uid], async (transaction) => {
         const { numUpdatedRows } = await transaction
           .updateTable('accounts')
           .set({ ...password })
@@ -136,7 +137,7 @@ export function createAccountOperations(context: SqlStoreContext): AccountOperat
       }),
 
     deleteAccount: ({ uid }, { deadAt, onlyUnverified, events }) =>
-      inTransaction(async (transaction) => {
+      withLock(['account', uid], async (transaction) => {
         if (await softDeleteAccount(transaction, { uid, deadAt, onlyUnverified })) {
           await appendEvents(transaction, context, events);
           return 'deleted';

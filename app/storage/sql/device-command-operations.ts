@@ -8,15 +8,15 @@ import { createTransactionRunner } from './unavailable.ts';
 type DeviceCommandOperations = Pick<AccountStore, 'addDeviceCommand' | 'acknowledgeDeviceCommands'>;
 
 export function createDeviceCommandOperations({ connection }: SqlStoreContext): DeviceCommandOperations {
-  const inTransaction = createTransactionRunner(connection.database);
+  const { withLock } = createTransactionRunner(connection);
   return {
     addDeviceCommand: (command) =>
-      inTransaction(async (transaction) => {
+      withLock(['account', command.uid], async (transaction) => {
         const usageQuery = transaction
           .selectFrom('deviceCommands')
           .select(({ fn }) => [
             fn.countAll<number>().as('count'),
-            sql<number>`coalesce(sum(length(payload)), 0)`.as('characters'),
+            sql<number>`coalesce(sum(${fn('length', ['payload'])}), 0)`.as('characters'),
           ])
           .where('uid', '=', command.uid);
         const accountUsage = await usageQuery.executeTakeFirstOrThrow();
@@ -30,7 +30,7 @@ export function createDeviceCommandOperations({ connection }: SqlStoreContext): 
       }),
 
     acknowledgeDeviceCommands: ({ uid, id }, { given: deliveredIndexes, seen: acknowledgedIndexes, givenAt }) =>
-      inTransaction(async (transaction) => {
+      withLock(['account', uid], async (transaction) => {
         if (deliveredIndexes.length > 0) {
           await transaction
             .updateTable('deviceCommands')

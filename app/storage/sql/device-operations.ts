@@ -13,11 +13,12 @@ type InTransaction<Operation> = Operation extends (...parameters: infer Paramete
   : never;
 
 export function createDeviceOperations({ connection }: SqlStoreContext): DeviceOperations {
-  const inTransaction = createTransactionRunner(connection.database);
+  const { withLock } = createTransactionRunner(connection);
   return {
-    registerDevice: (device) => inTransaction((transaction) => registerDevice(transaction, device)),
-    updateDevice: (device) => inTransaction((transaction) => updateDevice(transaction, device)),
-    killDevice: (device, options) => inTransaction((transaction) => killDevice(transaction, device, options)),
+    registerDevice: (device) => withLock(['account', device.uid], (transaction) => registerDevice(transaction, device)),
+    updateDevice: (device) => withLock(['account', device.uid], (transaction) => updateDevice(transaction, device)),
+    killDevice: (device, options) =>
+      withLock(['account', device.uid], (transaction) => killDevice(transaction, device, options)),
   };
 }
 

@@ -3,7 +3,7 @@
  * cursor.
  */
 
-import type { Transaction } from 'kysely';
+import { sql, type Transaction } from 'kysely';
 import { HOUR_MS } from '../../platform/durations.ts';
 import type { AccountStore } from '../ports.ts';
 import type { AccountEvent, StoredAccountEvent } from '../records.ts';
@@ -11,35 +11,64 @@ import { revokeServiceCredentials } from '../revoke-credentials.ts';
 import { credentialOperationsIn } from './assignments/user-operations.ts';
 import type { SqlStoreContext } from './dialect/dialect.ts';
 import type { Database, Tables } from './schema.ts';
+import { runTransaction } from './unavailable.ts';
 
 const MS_DIGITS = 15;
 const COUNT_DIGITS = 6;
+/** Events that get their cursor in one transaction, unless the reader asks for more. */
+const CURSOR_BATCH_SIZE = 200;
 
 /**
- * Appends events and revokes the service credentials that they invalidate. Cursors increase even if the clock does not.
+ * Appends events and revokes the service credentials that they invalidate.
+ * Cursors must increase in commit order, or a reader would skip an event that commits late. SQLite has one writer, so
+ * the cursor is assigned here. On MySQL that would need a lock that serializes all logins, so readers assign it.
  */
 export async function appendEvents(
   transaction: Transaction<Tables>,
-  { region, accountsHost }: Pick<SqlStoreContext, 'region' | 'accountsHost'>,
+  { connection, region, accountsHost }: SqlStoreContext,
   events: readonly AccountEvent[],
 ): Promise<void> {
-  if (events.length === 0) return;
-  const { last } = await transaction
-    .selectFrom('events')
-    .select(({ fn }) => fn.max('cursor').as('last'))
-    .where('region', '=', region)
-    .executeTakeFirstOrThrow();
-  let cursor: string | null = last;
   for (const event of events) {
     const { kind, uid, at, details } = event;
-    cursor = nextCursor(cursor, at);
+    const cursor = connection.dialect === 'sqlite' ? nextCursor(await lastCursor(transaction, region), at) : null;
     const hour = Math.floor(at / HOUR_MS);
     await transaction
       .insertInto('events')
       .values({ cursor, region, hour, kind, uid, at, details: JSON.stringify(details) })
       .execute();
-    await revokeServiceCredentials(credentialOperationsIn(transaction, at), event, accountsHost);
+    await revokeServiceCredentials(credentialOperationsIn(connection, transaction, at), event, accountsHost);
   }
+}
+
+/** Assigns cursors to the oldest committed events that have none. */
+async function assignCursors({ connection, region }: SqlStoreContext, limit: number): Promise<void> {
+  const pendingIn = (database: Database) =>
+    database.selectFrom('events').select(['rowid', 'at']).where('region', '=', region).where('cursor', 'is', null);
+  if ((await pendingIn(connection.database).limit(1).execute()).length === 0) return;
+  await runTransaction(connection, ['feed'], async (transaction) => {
+    const pending = await pendingIn(transaction).orderBy('cursor').orderBy('rowid').limit(limit).execute();
+    if (pending.length === 0) return;
+    let cursor = await lastCursor(transaction, region);
+    const cases = pending.map(({ rowid, at }) => {
+      cursor = nextCursor(cursor, at);
+      return sql`when ${rowid} then ${cursor}`;
+    });
+    const rowids = pending.map(({ rowid }) => rowid);
+    await transaction
+      .updateTable('events')
+      .set({ cursor: sql`case rowid ${sql.join(cases, sql` `)} end` })
+      .where('rowid', 'in', rowids)
+      .execute();
+  });
+}
+
+async function lastCursor(database: Database, region: string): Promise<string | null> {
+  const { last } = await database
+    .selectFrom('events')
+    .select(({ fn }) => fn.max('cursor').as('last'))
+    .where('region', '=', region)
+    .executeTakeFirstOrThrow();
+  return last;
 }
 
 /**
@@ -53,16 +82,19 @@ function nextCursor(last: string | null, at: number): string {
 }
 
 export async function readEvents(
-  database: Database,
-  { region, after, limit }: { region: string; after: string | undefined; limit: number },
+  context: SqlStoreContext,
+  { after, limit }: { after: string | undefined; limit: number },
 ): Promise<readonly StoredAccountEvent[]> {
-  const rows = await database
+  const { connection, region } = context;
+  if (connection.dialect === 'mysql') await assignCursors(context, Math.max(limit, CURSOR_BATCH_SIZE));
+  const rows = await connection.database
     .selectFrom('events')
     .selectAll()
     .where('region', '=', region)
     .where('cursor', '>', after ?? '')
     .orderBy('cursor')
     .limit(limit)
+    .$narrowType<{ cursor: string }>()
     .execute();
   return rows.map(({ kind, uid, at, details, cursor }) => ({
     kind: kind as AccountEvent['kind'],
@@ -78,11 +110,12 @@ export async function readEvents(
  * the lease.
  */
 export function takeFeed(
-  database: Database,
-  { region, reader, turn: lease }: { region: string; reader: string; turn: Parameters<AccountStore['takeFeed']>[1] },
+  { connection, region }: SqlStoreContext,
+  reader: string,
+  lease: Parameters<AccountStore['takeFeed']>[1],
 ): ReturnType<AccountStore['takeFeed']> {
   const { holder, now, heldUntil, cursor } = lease;
-  return database.transaction().execute(async (transaction) => {
+  return runTransaction(connection, ['lease', reader], async (transaction) => {
     const row = await transaction
       .selectFrom('feedReaders')
       .selectAll()

@@ -7,8 +7,9 @@ import { type MailEntry, type MailStore, minuteOf, SIGN_UP_MAIL_KIND } from '../
 import type { SqlStoreContext } from './dialect/dialect.ts';
 import { createTransactionRunner, withStoreErrors } from './unavailable.ts';
 
-export function createMailOperations({ connection: { database } }: SqlStoreContext): MailStore {
-  const inTransaction = createTransactionRunner(database);
+export function createMailOperations({ connection }: SqlStoreContext): MailStore {
+  const { database } = connection;
+  const { inTransaction } = createTransactionRunner(connection);
   /** Matches this email, but not a newer one that has replaced it. */
   const exactKey = ({ uid, kind, id }: MailEntry) => ({ uid, kind, id });
   return {
@@ -32,6 +33,8 @@ export function createMailOperations({ connection: { database } }: SqlStoreConte
         // emails, which are older than the pending ones.
         const firstOverLimit = await pendingSince(0).orderBy('minute', 'desc').offset(waitingMax).executeTakeFirst();
         if (firstOverLimit === undefined) return undefined;
+        // Without the lock, concurrent callers would drop the same email, and the queue would keep growing.
+        await connection.lock(transaction, ['mails']);
         const oldestSignUpMail = await pendingSince(firstOverLimit.minute)
           .where('kind', '=', SIGN_UP_MAIL_KIND)
           .where('id', '!=', mail.id)

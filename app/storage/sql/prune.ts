@@ -2,24 +2,28 @@
 
 import { DEVICE_COMMAND_LIFETIME_MS, MAIL_LIFETIME_MS, TOKEN_LIFETIME_MS } from '../../domain/accounts/lifetimes.ts';
 import { MARKED_CODE_PATTERN, UNVERIFIED_LIFETIME_MS } from '../../domain/accounts/sign-up-marks.ts';
-import { HOUR_MS, MINUTE_MS } from '../../platform/durations.ts';
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../platform/durations.ts';
 import type { PruneOptions } from '../ports.ts';
 import type { OneTimeTokenKind } from '../records.ts';
 import { softDeleteAccount } from './account-operations.ts';
+import type { SqlStoreContext } from './dialect/dialect.ts';
 import type { Database } from './schema.ts';
+import { runTransaction } from './unavailable.ts';
 
-interface PruneBatch {
-  readonly region: string;
+/** The idle timeout of a session that has a device. It equals the session TTL on Cassandra. */
+const DEVICE_SESSION_IDLE_MS = 400 * DAY_MS;
+
+interface PruneBatch extends Pick<SqlStoreContext, 'connection' | 'region'> {
   readonly options: PruneOptions;
   /** Maximum rows to remove. */
   readonly rows: number;
 }
 
 /** @returns how many rows were removed or marked dead; fewer than `rowsMax` means that nothing is left to do. */
-export async function pruneRows(database: Database, { region, options }: Omit<PruneBatch, 'rows'>): Promise<number> {
+export async function pruneRows({ connection, region }: SqlStoreContext, options: PruneOptions): Promise<number> {
   let remaining = options.rowsMax;
   for (const remove of PRUNE_STEPS) {
-    if (remaining > 0) remaining -= await remove(database, { region, options, rows: remaining });
+    if (remaining > 0) remaining -= await remove(connection.database, { connection, region, options, rows: remaining });
   }
   return options.rowsMax - remaining;
 }
@@ -28,6 +32,7 @@ export async function pruneRows(database: Database, { region, options }: Omit<Pr
 // LIMIT. The delete rechecks any condition that a client may have changed in between.
 const PRUNE_STEPS: readonly ((database: Database, removal: PruneBatch) => Promise<number>)[] = [
   expireIdleSessions,
+  expireIdleDevices,
   removeDeadSessions,
   removeDeadTokens,
   removeOldTokens('passwordChangeToken'),
@@ -63,6 +68,32 @@ async function expireIdleSessions(database: Database, { options, rows }: PruneBa
     .where('lastAccessAt', '<', now - sessionIdleMs)
     .execute();
   return keys.length;
+}
+
+/** SQLite keeps devices forever, which a single host can afford, and has no index for this query. */
+async function expireIdleDevices(database: Database, { connection, options, rows }: PruneBatch): Promise<number> {
+  if (connection.dialect === 'sqlite') return 0;
+  const idleSince = options.now - DEVICE_SESSION_IDLE_MS;
+  const expired = await database
+    .selectFrom('sessions')
+    .select(['storedId', 'uid'])
+    .where('deadAt', 'is', null)
+    .where('lastAccessAt', '<', idleSince)
+    .limit(rows)
+    .execute();
+  for (const { storedId, uid } of expired) {
+    await runTransaction(connection, ['account', uid], async (transaction) => {
+      const { numUpdatedRows } = await transaction
+        .updateTable('sessions')
+        .set({ deadAt: options.now })
+        .where('storedId', '=', storedId)
+        .where('lastAccessAt', '<', idleSince)
+        .executeTakeFirst();
+      if (numUpdatedRows > 0n)
+        await transaction.deleteFrom('devices').where('sessionStoredId', '=', storedId).execute();
+    });
+  }
+  return expired.length;
 }
 
 async function removeDeadSessions(database: Database, { options, rows }: PruneBatch): Promise<number> {
@@ -106,7 +137,7 @@ function removeOldTokens(kind: OneTimeTokenKind) {
   };
 }
 
-async function deleteExpiredSignUps(database: Database, { options, rows }: PruneBatch): Promise<number> {
+async function deleteExpiredSignUps(database: Database, { connection, options, rows }: PruneBatch): Promise<number> {
   const expired = await database
     .selectFrom('accounts')
     .select('uid')
@@ -118,7 +149,7 @@ async function deleteExpiredSignUps(database: Database, { options, rows }: Prune
     .limit(rows)
     .execute();
   if (expired.length === 0) return 0;
-  await database.transaction().execute(async (transaction) => {
+  await runTransaction(connection, undefined, async (transaction) => {
     for (const { uid } of expired)
       await softDeleteAccount(transaction, { uid, deadAt: options.now, onlyUnverified: true });
   });
@@ -179,14 +210,12 @@ async function removeExpiredLimits(database: Database, { options, rows }: PruneB
 async function removeOldEvents(database: Database, { region, options, rows }: PruneBatch): Promise<number> {
   const expired = await database
     .selectFrom('events')
-    .select('cursor')
+    .select('rowid')
     .where('region', '=', region)
     .where('hour', '<', Math.floor((options.now - options.eventsRetentionMs) / HOUR_MS))
     .limit(rows)
     .execute();
-  const keys = expired.map(({ cursor }) => cursor);
-  if (keys.length > 0) {
-    await database.deleteFrom('events').where('region', '=', region).where('cursor', 'in', keys).execute();
-  }
+  const keys = expired.map(({ rowid }) => rowid);
+  if (keys.length > 0) await database.deleteFrom('events').where('rowid', 'in', keys).execute();
   return keys.length;
 }

@@ -104,7 +104,8 @@ export function createSqlReader(connection: SqlConnection): AccountReader {
   };
 }
 
-function lazily<Value>(create: () => Value): () => Value {
+/** Calls `create` on first use, and caches its result. */
+export function lazily<Value>(create: () => Value): () => Value {
   let cached: { value: Value } | undefined;
   return () => {
     cached ??= { value: create() };

@@ -38,7 +38,10 @@ export type SessionRow = Omit<
 };
 
 interface EventRow {
-  cursor: string;
+  /** Increases with each insert. SQLite has this column implicitly. */
+  rowid: Generated<number>;
+  /** On MySQL, null until the feed is next read. */
+  cursor: string | null;
   region: string;
   /** Hours since the epoch. */
   hour: number;
@@ -112,6 +115,8 @@ export interface Tables {
   feedReaders: { region: string; reader: string; cursor: string | null; holder: string; heldUntil: number };
   /** Users who were assigned to the node up to `revoked_before` are reassigned. */
   node_meta: { node_id: number; revoked_before: number };
+  /** MySQL only. */
+  counters: { name: string; value: number };
 }
 
 export type Database = Kysely<Tables>;

@@ -20,7 +20,7 @@ import { withStoreErrors } from './unavailable.ts';
 
 /** Creates the store on an open connection. The schema must be current. Closing the store closes the connection. */
 export function createSqlStore(context: SqlStoreContext): AccountStore & AssignmentStore {
-  const { connection, region } = context;
+  const { connection } = context;
   return {
     ...createAssignmentReader(connection),
     ...createSqlReader(connection),
@@ -33,8 +33,8 @@ export function createSqlStore(context: SqlStoreContext): AccountStore & Assignm
     ...createUserOperations(context),
     ...createNodeOperations(context),
     ...createLeftDataOperations(connection),
-    eventsAfter: (after, limit) => withStoreErrors(() => readEvents(connection.database, { region, after, limit })),
-    takeFeed: (reader, lease) => withStoreErrors(() => takeFeed(connection.database, { region, reader, turn: lease })),
-    prune: (options) => withStoreErrors(() => pruneRows(connection.database, { region, options })),
+    eventsAfter: (after, limit) => withStoreErrors(() => readEvents(context, { after, limit })),
+    takeFeed: (reader, lease) => withStoreErrors(() => takeFeed(context, reader, lease)),
+    prune: (options) => withStoreErrors(() => pruneRows(context, options)),
   };
 }

@@ -5,6 +5,7 @@ import { isReplacedByNext } from '../records.ts';
 import { deleteDevice } from './device-operations.ts';
 import type { SqlStoreContext } from './dialect/dialect.ts';
 import { appendEvents } from './events.ts';
+import type { Database } from './schema.ts';
 import { createTransactionRunner, withStoreErrors } from './unavailable.ts';
 
 type TokenOperations = Pick<
@@ -20,13 +21,16 @@ type TokenOperations = Pick<
 
 export function createTokenOperations(context: SqlStoreContext): TokenOperations {
   const { database } = context.connection;
-  const inTransaction = createTransactionRunner(database);
+  const { inTransaction, withLock } = createTransactionRunner(context.connection);
   return {
-    createSession: (session, { events }) =>
-      inTransaction(async (transaction) => {
-        await transaction.insertInto('sessions').values(session).execute();
+    createSession: (session, { events }) => {
+      const insert = async (target: Database) => void (await target.insertInto('sessions').values(session).execute());
+      if (events.length === 0) return withStoreErrors(() => insert(database));
+      return inTransaction(async (transaction) => {
+        await insert(transaction);
         await appendEvents(transaction, context, events);
-      }),
+      });
+    },
 
     countSessions: ({ uid }) =>
       withStoreErrors(async () => {
@@ -52,6 +56,13 @@ export function createTokenOperations(context: SqlStoreContext): TokenOperations
 
     killSession: (storedId, { deadAt }) =>
       inTransaction(async (transaction) => {
+        const session = await transaction
+          .selectFrom('sessions')
+          .select('uid')
+          .where('storedId', '=', storedId)
+          .executeTakeFirst();
+        if (session === undefined) return;
+        await context.connection.lock(transaction, ['account', session.uid]);
         await transaction
           .updateTable('sessions')
           .set({ deadAt })
@@ -66,19 +77,21 @@ export function createTokenOperations(context: SqlStoreContext): TokenOperations
         if (device !== undefined) await deleteDevice(transaction, device);
       }),
 
-    createOneTimeToken: (token) =>
-      inTransaction(async (transaction) => {
-        if (isReplacedByNext(token.kind)) {
-          await transaction
-            .updateTable('oneTimeTokens')
-            .set({ deadAt: token.createdAt })
-            .where('uid', '=', token.uid)
-            .where('kind', '=', token.kind)
-            .where('deadAt', 'is', null)
-            .execute();
-        }
-        await transaction.insertInto('oneTimeTokens').values(token).execute();
-      }),
+    createOneTimeToken: (token) => {
+      const insert = async (target: Database) =>
+        void (await target.insertInto('oneTimeTokens').values(token).execute());
+      if (!isReplacedByNext(token.kind)) return withStoreErrors(() => insert(database));
+      return withLock(['account', token.uid], async (transaction) => {
+        await transaction
+          .updateTable('oneTimeTokens')
+          .set({ deadAt: token.createdAt })
+          .where('uid', '=', token.uid)
+          .where('kind', '=', token.kind)
+          .where('deadAt', 'is', null)
+          .execute();
+        await insert(transaction);
+      });
+    },
 
     takeOneTimeToken: (kind, storedId, { deadAt }) =>
       withStoreErrors(async () => {

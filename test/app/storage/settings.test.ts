@@ -49,9 +49,10 @@ test('reads Cassandra settings and applies the defaults', () => {
   });
 });
 
-test('explains that this release does not support MySQL', () => {
+test('names the settings that MySQL needs', () => {
   expect(findErrors({ TEST_STORE: 'mysql' })).toEqual([
-    'TEST_STORE: got "mysql", allowed: sqlite or cassandra (mysql is not in this release)',
+    'TEST_MYSQL_URL: is needed by the store mysql',
+    'TEST_MYSQL_ROLE_SECRET: is needed by the store mysql',
   ]);
 });
 

@@ -22,13 +22,15 @@ export function createLeftDataOperations({
           .selectFrom('users as u')
           .leftJoin('nodes as n', 'n.id', 'u.nodeid')
           .select(['u.uid', 'u.email', 'u.client_state', 'u.replaced_at', 'n.node', 'n.downed'])
-          .select(sql<string>`cast(u.generation as text)`.as('generation'))
-          .select(sql<string>`cast(coalesce(u.keys_changed_at, 0) as text)`.as('keys_changed_at'))
+          .select(sql<string>`cast(u.generation as char)`.as('generation'))
+          .select(sql<string>`cast(coalesce(u.keys_changed_at, 0) as char)`.as('keys_changed_at'))
           .where('u.service', '=', ({ selectFrom }) =>
             selectFrom('services').select('id').where('service', '=', service),
           )
           .where('u.replaced_at', '<', leftBefore)
           .where('u.nodeid', '!=', NO_NODE)
+          // MySQL does not use an index for the tuple comparison alone.
+          .where('u.replaced_at', '>=', replacedAt)
           .where(({ eb, refTuple, tuple }) => eb(refTuple('u.replaced_at', 'u.uid'), '>', tuple(replacedAt, uid)))
           .orderBy('u.replaced_at')
           .orderBy('u.uid')

@@ -9,8 +9,9 @@ import { findNode, releaseAssignments } from './node-choice.ts';
 
 type MoveOperations = Pick<AssignmentStore, 'usersOf' | 'renameUsers' | 'moveNodeUsers'>;
 
-export function createMoveOperations({ connection: { database }, now }: SqlStoreContext): MoveOperations {
-  const inTransaction = createTransactionRunner(database);
+export function createMoveOperations({ connection, now }: SqlStoreContext): MoveOperations {
+  const { database } = connection;
+  const { withLock } = createTransactionRunner(connection);
   const serviceIdQuery = (service: string) =>
     database.selectFrom('services').select('id').where('service', '=', service);
   return {
@@ -26,7 +27,7 @@ export function createMoveOperations({ connection: { database }, now }: SqlStore
       }),
 
     renameUsers: (service, renames) =>
-      inTransaction(async (transaction) => {
+      withLock(['assignments'], async (transaction) => {
         for (const { from, to } of renames) {
           const existingUser = await transaction
             .selectFrom('users')
@@ -45,7 +46,7 @@ export function createMoveOperations({ connection: { database }, now }: SqlStore
       }),
 
     moveNodeUsers: (service, { from, to }) =>
-      inTransaction(async (transaction) => {
+      withLock(['assignments'], async (transaction) => {
         const source = await findNode(transaction, service, from);
         const target = await findNode(transaction, service, to);
         if (source === undefined || target === undefined) return 'unknown-node';

@@ -1,7 +1,7 @@
 /**
  * Chooses a Sync storage node for a user, and tracks the free capacity of nodes. Each user occupies one slot.
  * A node's free slots are released in batches, and the `available` column counts the released slots that are still
- * unused. A nonzero `backoff` column closes the node to new users.
+ * unused. A nonzero `backoff` column closes the node to new users. Callers hold the `assignments` lock.
  */
 
 import { sql, type Transaction } from 'kysely';
@@ -31,12 +31,13 @@ export async function chooseNode(
       .where(({ and, eb, or, ref }) =>
         or([
           and([eb('n.available', '>', 0), eb('n.capacity', '>', ref('n.current_load'))]),
-          eb('n.id', 'in', currentNodeIds),
+          ...currentNodeIds.map((id) => eb('n.id', '=', id)),
         ]),
       )
       .where('n.downed', '=', 0)
       .where('n.backoff', '=', 0)
-      .orderBy(sql`n.current_load * 1.0 / n.capacity`)
+      // `1e0` is a double. With `1.0`, MySQL would round the quotient to five decimals.
+      .orderBy(sql`n.current_load * 1e0 / n.capacity`)
       .orderBy('n.id')
       .limit(1)
       .executeTakeFirst();
@@ -68,7 +69,7 @@ function nodeQuery(transaction: Transaction<Tables>, service: string) {
 export async function takeSlot(transaction: Transaction<Tables>, nodeId: number): Promise<void> {
   await transaction
     .updateTable('nodes')
-    .set({ current_load: sql`current_load + 1`, available: sql`max(available - 1, 0)` })
+    .set(({ fn }) => ({ current_load: sql`current_load + 1`, available: fn('max', [sql`available - 1`, sql`0`]) }))
     .where('id', '=', nodeId)
     .execute();
 }
@@ -80,16 +81,24 @@ export async function releaseAssignments(
 ): Promise<void> {
   if (uids.length === 0) return;
   const replacedRows = await transaction
+    .selectFrom('users')
+    .select('nodeid')
+    .where('uid', 'in', uids)
+    .where('replaced_at', 'is', null)
+    .execute();
+  await transaction
     .updateTable('users')
     .set({ replaced_at: leftAt })
     .where('uid', 'in', uids)
     .where('replaced_at', 'is', null)
-    .returning('nodeid')
     .execute();
   for (const [node, { length }] of Map.groupBy(replacedRows, ({ nodeid }) => nodeid)) {
     await transaction
       .updateTable('nodes')
-      .set({ current_load: sql`max(current_load - ${length}, 0)`, available: sql`available + ${length}` })
+      .set(({ fn }) => ({
+        current_load: fn('max', [sql`current_load - ${length}`, sql`0`]),
+        available: sql`available + ${length}`,
+      }))
       .where('id', '=', node)
       .execute();
   }
@@ -103,9 +112,9 @@ export function releaseBatchSize(capacity: number): number {
 async function releaseCapacity(transaction: Transaction<Tables>, service: string): Promise<void> {
   await transaction
     .updateTable('nodes')
-    .set({
-      available: sql`min(cast(ceil(capacity * ${sql.lit(RELEASE_FRACTION)}) as integer), capacity - current_load)`,
-    })
+    .set(({ fn }) => ({
+      available: fn('min', [sql`ceil(capacity * ${sql.lit(RELEASE_FRACTION)})`, sql`capacity - current_load`]),
+    }))
     .where('service', 'in', transaction.selectFrom('services').select('id').where('service', '=', service))
     .where('available', '<=', 0)
     .whereRef('capacity', '>', 'current_load')

@@ -14,8 +14,9 @@ type NodeOperations = Pick<
   'nodesOf' | 'addNode' | 'updateNode' | 'removeNode' | 'unassignNode' | 'recountNodes'
 >;
 
-export function createNodeOperations({ connection: { database }, now }: SqlStoreContext): NodeOperations {
-  const inTransaction = createTransactionRunner(database);
+export function createNodeOperations({ connection, now }: SqlStoreContext): NodeOperations {
+  const { database } = connection;
+  const { withLock } = createTransactionRunner(connection);
   return {
     nodesOf: (service) =>
       withStoreErrors(async () => {
@@ -32,7 +33,7 @@ export function createNodeOperations({ connection: { database }, now }: SqlStore
       }),
 
     addNode: (service, { node, capacity }) =>
-      inTransaction(async (transaction) => {
+      withLock(['assignments'], async (transaction) => {
         const serviceRow = await transaction
           .selectFrom('services')
           .select('id')
@@ -49,7 +50,7 @@ export function createNodeOperations({ connection: { database }, now }: SqlStore
       }),
 
     updateNode: (service, { node, capacity, closed, down, revokedAt }) =>
-      inTransaction(async (transaction) => {
+      withLock(['assignments'], async (transaction) => {
         const storedNode = await findNode(transaction, service, node);
         if (storedNode === undefined) return 'unknown-node';
         await transaction
@@ -70,7 +71,7 @@ export function createNodeOperations({ connection: { database }, now }: SqlStore
       }),
 
     removeNode: (service, node) =>
-      inTransaction(async (transaction) => {
+      withLock(['assignments'], async (transaction) => {
         const storedNode = await findNode(transaction, service, node);
         if (storedNode === undefined) return 'unknown-node';
         await transaction.deleteFrom('node_meta').where('node_id', '=', storedNode.id).execute();
@@ -79,7 +80,7 @@ export function createNodeOperations({ connection: { database }, now }: SqlStore
       }),
 
     unassignNode: (service, { node, after = '0', usersMax }) =>
-      inTransaction(async (transaction) => {
+      withLock(['assignments'], async (transaction) => {
         const storedNode = await findNode(transaction, service, node);
         if (storedNode === undefined) return { unassigned: 0, next: undefined };
         const users = await transaction
@@ -97,7 +98,7 @@ export function createNodeOperations({ connection: { database }, now }: SqlStore
       }),
 
     recountNodes: ({ service, node }) =>
-      inTransaction(async (transaction) => {
+      withLock(['assignments'], async (transaction) => {
         // When a single node is recounted, former users with unpurged data count toward its load.
         const userFilter = node === undefined ? sql`and users.replaced_at is null` : sql``;
         await transaction

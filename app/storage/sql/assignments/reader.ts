@@ -15,7 +15,7 @@ const ROWS_MAX = 100;
 
 /** Creates a reader on an open connection. Closing the reader closes the connection. */
 export function createAssignmentReader(connection: SqlConnection): AssignmentReader {
-  let prepared: ((parameters: readonly unknown[]) => Promise<readonly UserRow[]>) | undefined;
+  let prepared: ((parameters: readonly string[]) => Promise<readonly UserRow[]>) | undefined;
   const findUser = async ({ email, service }: ServiceUser) => {
     // Prepared lazily, because the reader may be created before the tables exist.
     prepared ??= connection.prepareAll(userQuery(connection.database, { email: '', service: '' }).compile());
@@ -43,8 +43,8 @@ function userQuery(database: Database, { email, service }: ServiceUser) {
     .leftJoin('nodes as n', 'n.id', 'u.nodeid')
     .leftJoin('node_meta as m', 'm.node_id', 'u.nodeid')
     .select(['s.pattern', 'u.uid', 'u.client_state', 'u.created_at', 'u.replaced_at', 'n.node', 'm.revoked_before'])
-    .select(sql<string | null>`cast(u.generation as text)`.as('generation'))
-    .select(sql<string>`cast(coalesce(u.keys_changed_at, 0) as text)`.as('keys_changed_at'))
+    .select(sql<string | null>`cast(u.generation as char)`.as('generation'))
+    .select(sql<string>`cast(coalesce(u.keys_changed_at, 0) as char)`.as('keys_changed_at'))
     .where('s.service', '=', service)
     .orderBy('u.created_at', 'desc')
     .orderBy('u.uid', 'desc')

@@ -3,12 +3,13 @@
  * `moved` means that it has changed since.
  */
 
-import { sql, type Transaction } from 'kysely';
+import type { Transaction } from 'kysely';
 import { RETIRED_GENERATION, type UserClaims } from '../../../domain/assignments/decide-user.ts';
 import { minNewUid } from '../../../domain/assignments/least-uid.ts';
 import type { Assignment, AssignmentStore, ServiceUser } from '../../assignment-ports.ts';
 import type { CredentialOperations } from '../../revoke-credentials.ts';
-import type { SqlStoreContext } from '../dialect/dialect.ts';
+import type { SqlConnection, SqlStoreContext } from '../dialect/dialect.ts';
+import { lazily } from '../reader.ts';
 import type { Tables } from '../schema.ts';
 import { createTransactionRunner } from '../unavailable.ts';
 import { createMoveOperations } from './move-operations.ts';
@@ -30,14 +31,14 @@ type UserOperations = Pick<
 
 export function createUserOperations(context: SqlStoreContext): UserOperations {
   const { connection, now } = context;
-  const inTransaction = createTransactionRunner(connection.database);
+  const { inTransaction, withLock } = createTransactionRunner(connection);
   return {
     ...createMoveOperations(context),
-    // A SQL store has one region, so every read is authoritative.
+    // Dbwriters read from the only writable server, so every read is authoritative.
     confirmedUser: createAssignmentReader(connection).findUser,
 
     raiseUser: (user, { seen, claims }) =>
-      inTransaction(async (transaction) => {
+      withLock(['assignments'], async (transaction) => {
         const { user: current } = await findUserInTransaction(transaction, user);
         if (current?.version !== seen?.version) return 'moved';
         await transaction
@@ -49,23 +50,28 @@ export function createUserOperations(context: SqlStoreContext): UserOperations {
       }),
 
     assignUser: (user, { seen, claims, node }) =>
-      inTransaction(async (transaction) => {
+      withLock(['assignments'], async (transaction) => {
         const { user: current } = await findUserInTransaction(transaction, user);
         if (current?.version !== seen?.version) return { outcome: 'moved' };
         const activeAssignments = await readActiveAssignments(transaction, user);
         const storageNode = await selectNode(transaction, user, { seen, node, held: activeAssignments });
         if (storageNode === undefined) return { outcome: node === undefined ? 'no-capacity' : 'unknown-node' };
-        await insertUser(transaction, { user, claims, storageNode, activeAssignments, now: now() });
+        // The time-based minimum prevents uids from being reused after a restore from backup.
+        const uid = await connection.nextUid(transaction, minNewUid(now()));
+        await insertUser(transaction, { uid, user, claims, storageNode, activeAssignments, now: now() });
         const { user: assigned } = await findUserInTransaction(transaction, user);
         return assigned === undefined ? { outcome: 'moved' } : { outcome: 'assigned', user: assigned };
       }),
 
-    retireUser: (email) => inTransaction((transaction) => credentialOperationsIn(transaction, now()).retireUser(email)),
+    retireUser: (email) =>
+      inTransaction((transaction) => credentialOperationsIn(connection, transaction, now()).retireUser(email)),
     endOlderCredentials: (email, options) =>
-      inTransaction((transaction) => credentialOperationsIn(transaction, now()).endOlderCredentials(email, options)),
+      inTransaction((transaction) =>
+        credentialOperationsIn(connection, transaction, now()).endOlderCredentials(email, options),
+      ),
 
     unassignUser: (user) =>
-      inTransaction(async (transaction) => {
+      withLock(['assignments'], async (transaction) => {
         const { user: current } = await findUserInTransaction(transaction, user);
         if (current === undefined || current.generation === RETIRED_GENERATION) return 'unknown-user';
         await releaseAssignments(transaction, { uids: [current.uid], leftAt: now() });
@@ -75,22 +81,32 @@ export function createUserOperations(context: SqlStoreContext): UserOperations {
 }
 
 /** Returns the revocation operations, bound to a transaction. @param now epoch ms. */
-export function credentialOperationsIn(transaction: Transaction<Tables>, now: number): CredentialOperations {
+export function credentialOperationsIn(
+  connection: SqlConnection,
+  transaction: Transaction<Tables>,
+  now: number,
+): CredentialOperations {
+  const lock = lazily(() => connection.lock(transaction, ['assignments']));
   return {
     retireUser: async (email) => {
+      await lock();
       const uids = await findNewestUids(transaction, email);
+      if (uids.length === 0) return 'unknown-user';
       await transaction.updateTable('users').set({ generation: RETIRED_GENERATION }).where('uid', 'in', uids).execute();
       await releaseAssignments(transaction, { uids, leftAt: now });
-      return uids.length > 0 ? 'retired' : 'unknown-user';
+      return 'retired';
     },
     // The generation is the password's version. A new password may come with a new client state (the hash of the Sync
     // key), which is accepted only with a generation above the stored one. Store `generation - 1`, so that the first
     // credential for the new password qualifies.
     endOlderCredentials: async (email, { generation }) => {
+      await lock();
+      const uids = await findNewestUids(transaction, email);
+      if (uids.length === 0) return;
       await transaction
         .updateTable('users')
         .set({ generation: generation - 1 })
-        .where('uid', 'in', await findNewestUids(transaction, email))
+        .where('uid', 'in', uids)
         .where('generation', '<', generation - 1)
         .execute();
     },
@@ -148,6 +164,7 @@ function selectNode(
 }
 
 interface NewRow {
+  readonly uid: number;
   readonly user: ServiceUser;
   readonly claims: UserClaims;
   readonly storageNode: ChosenNode;
@@ -157,7 +174,7 @@ interface NewRow {
 
 async function insertUser(
   transaction: Transaction<Tables>,
-  { user, claims, storageNode, activeAssignments, now }: NewRow,
+  { uid, user, claims, storageNode, activeAssignments, now }: NewRow,
 ): Promise<void> {
   const { last: lastCreatedAt } = await transaction
     .selectFrom('users')
@@ -167,13 +184,12 @@ async function insertUser(
     .executeTakeFirstOrThrow();
   // Must be later than the user's previous row and the node's last revocation, even if the clock went back.
   const createdAt = Math.max(now, Number(lastCreatedAt ?? 0) + 1, storageNode.revokedBefore + 1);
-  await releaseAssignments(transaction, { uids: activeAssignments.map(({ uid }) => uid), leftAt: createdAt });
+  await releaseAssignments(transaction, { uids: activeAssignments.map((active) => active.uid), leftAt: createdAt });
   await takeSlot(transaction, storageNode.id);
   await transaction
     .insertInto('users')
     .values({
-      // The time-based minimum prevents uids from being reused after a restore from backup.
-      uid: sql`max(${minNewUid(now)}, 1 + coalesce((select seq from sqlite_sequence where name = 'users'), 0))`,
+      uid,
       service: storageNode.service,
       email: user.email,
       generation: claims.generation,

@@ -10,6 +10,7 @@ import {
   type SqliteDatabase,
   SqliteDialect,
   SqliteDriver,
+  sql,
 } from 'kysely';
 import { LRUCache } from 'lru-cache';
 import { chownFromRoot, ownerOfFolder } from '../../../platform/file-owner.ts';
@@ -58,19 +59,29 @@ export function openSqlite({ file, readOnly }: SqliteOptions): SqlConnection {
     return readConnection.prepare(query.sql);
   };
   return {
+    dialect: 'sqlite',
     database,
+    // SQLite runs one write transaction at a time.
+    lock: async () => undefined,
+    isDeadlock: () => false,
+    nextUid: async (transaction, minimum) => {
+      const { rows } = await sql<{ seq: number }>`select seq from sqlite_sequence where name = 'users'`.execute(
+        transaction,
+      );
+      return Math.max(minimum, (rows[0]?.seq ?? 0) + 1);
+    },
     prepareFirst: <Row>(query: { sql: string }) => {
       const statement = prepare(query);
       const toRow = useArrayResults<Row>(statement);
-      return async (parameters: readonly unknown[]) => {
-        const values = statement.get(...(parameters as SQLInputValue[]));
+      return async (parameters: readonly string[]) => {
+        const values = statement.get(...parameters);
         return values === undefined ? undefined : toRow(values);
       };
     },
     prepareAll: <Row>(query: { sql: string }) => {
       const statement = prepare(query);
       const toRow = useArrayResults<Row>(statement);
-      return async (parameters: readonly unknown[]) => statement.all(...(parameters as SQLInputValue[])).map(toRow);
+      return async (parameters: readonly string[]) => statement.all(...parameters).map(toRow);
     },
     isUniqueViolation: (error) =>
       typeof error === 'object' && error !== null && 'errcode' in error && UNIQUE_VIOLATIONS.has(Number(error.errcode)),
@@ -169,8 +180,8 @@ function toKyselyDatabase(sqlite: DatabaseSync): SqliteDatabase {
   const statements = statementCache(sqlite);
   return {
     close: () => sqlite.close(),
-    prepare: (sql) => {
-      const statement = statements(sql);
+    prepare: (text) => {
+      const statement = statements(text);
       return {
         reader: statement.columns().length > 0,
         all: (parameters) => statement.all(...(parameters as SQLInputValue[])),
@@ -209,11 +220,11 @@ export function lockForWriting(file: string): () => void {
 /** An LRU cache of prepared statements, keyed by SQL text. */
 function statementCache(sqlite: DatabaseSync): (sql: string) => StatementSync {
   const statements = new LRUCache<string, StatementSync>({ max: STATEMENTS_MAX });
-  return (sql) => {
-    const cached = statements.get(sql);
+  return (text) => {
+    const cached = statements.get(text);
     if (cached !== undefined) return cached;
-    const statement = sqlite.prepare(sql);
-    statements.set(sql, statement);
+    const statement = sqlite.prepare(text);
+    statements.set(text, statement);
     return statement;
   };
 }

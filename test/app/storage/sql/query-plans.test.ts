@@ -115,7 +115,8 @@ test('no statement does a full table scan', async () => {
   const sqlite = new DatabaseSync(file);
   const scans = [...statements].filter((sql) => {
     const plan = sqlite.prepare(`EXPLAIN QUERY PLAN ${sql}`).all(...(sql.match(/\?/g) ?? []).map(() => null));
-    return plan.some(({ detail }) => /^SCAN (?!CONSTANT)/.test(String(detail)));
+    // sqlite_sequence has one row per table, and cannot be indexed.
+    return plan.some(({ detail }) => /^SCAN (?!CONSTANT|sqlite_sequence)/.test(String(detail)));
   });
   expect(scans).toEqual([]);
   sqlite.close();

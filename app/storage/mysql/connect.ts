@@ -1,0 +1,88 @@
+/** Connects services and operator commands to MySQL. */
+
+import { isDeepStrictEqual } from 'node:util';
+import { cachedCall } from '../../platform/bounded-calls.ts';
+import { readJsonSecret, readPreviousJsonSecret } from '../../platform/secrets.ts';
+import type { StoreSettings } from '../settings.ts';
+import type { SqlConnection } from '../sql/dialect/dialect.ts';
+import { openMysql } from '../sql/dialect/mysql.ts';
+import { ERRNO, hasErrno, type MysqlError } from './errors.ts';
+import { type MysqlLogin, mysqlLoginSchema } from './login.ts';
+import { assertMysqlSchema } from './migrate.ts';
+import { createPool } from './pool.ts';
+import { assertSupportedServer } from './server-check.ts';
+import { openSession, type Session } from './session.ts';
+
+export type MysqlSettings = Extract<StoreSettings, { readonly STORE: 'mysql' }>;
+
+/** All regions share one event feed, so that a new writer region delivers the events that the old one left. */
+export const MYSQL_FEED = 'global';
+
+/** A writer that loses power or its network keeps its locks for this long. Readers hold no locks. */
+const WAIT_TIMEOUT_SECONDS = { writer: 10, reader: 120, operator: 600 } as const;
+const SECRET_RELOAD = { everyMs: 5000, timeoutMs: 2000, now: Date.now } as const;
+const OPERATOR_POOL = { connectionsMax: 4, waitingMax: 1024, idleMs: 60_000 } as const;
+
+/**
+ * Opens a service's connection pool, and checks the server and the schema.
+ * @throws MysqlUnsupported, MigrationRefused, MysqlError or SecretUnavailable
+ */
+export async function connectMysql(
+  settings: MysqlSettings,
+  { readOnly }: { readOnly: boolean },
+): Promise<SqlConnection> {
+  const { MYSQL_URL: url, MYSQL_REQUEST_MS_MAX: timeoutMs } = settings;
+  const waitTimeoutSeconds = WAIT_TIMEOUT_SECONDS[readOnly ? 'reader' : 'writer'];
+  const pool = createPool({
+    open: await withRotatingLogin(settings.MYSQL_ROLE_SECRET, (login) =>
+      openSession({ url, login, timeoutMs, waitTimeoutSeconds }),
+    ),
+    connectionsMax: settings.MYSQL_CONNECTIONS_MAX,
+    waitingMax: settings.MYSQL_WAITING_MAX,
+    maxWaitMs: timeoutMs / 2,
+    idleMs: (waitTimeoutSeconds * 1000) / 2,
+  });
+  const connection = openMysql(pool);
+  try {
+    await assertSupportedServer(connection.database);
+    await assertMysqlSchema(connection.database);
+  } catch (error) {
+    pool.close();
+    throw error;
+  }
+  return connection;
+}
+
+/** Opens a small pool for migrations and other operator commands. It connects on first use, and checks nothing. */
+export function connectAsOperator(url: string, login: MysqlLogin, timeoutMs = 60_000): SqlConnection {
+  const open = () => openSession({ url, login, timeoutMs, waitTimeoutSeconds: WAIT_TIMEOUT_SECONDS.operator });
+  return openMysql(createPool({ ...OPERATOR_POOL, open, maxWaitMs: timeoutMs }));
+}
+
+/**
+ * Returns a function that connects with the login in a secret. If the login or the server's certificate is rejected,
+ * it tries the secret's newest and previous versions, so that a rotation needs no restart.
+ */
+async function withRotatingLogin(
+  reference: string,
+  open: (login: MysqlLogin) => Promise<Session>,
+): Promise<() => Promise<Session>> {
+  let current = await readJsonSecret(reference, mysqlLoginSchema);
+  const readVersions = cachedCall(SECRET_RELOAD, () =>
+    Promise.all([readJsonSecret(reference, mysqlLoginSchema), readPreviousJsonSecret(reference, mysqlLoginSchema)]),
+  );
+  return async () => {
+    const tried = current;
+    try {
+      return await open(tried);
+    } catch (error) {
+      if (!hasErrno(error, ERRNO.accessDenied) && (error as MysqlError).code !== 'HANDSHAKE_SSL_ERROR') throw error;
+      const other = (await readVersions()).find(
+        (version) => version !== undefined && !isDeepStrictEqual(version, tried),
+      );
+      if (other === undefined) throw error;
+      current = other;
+      return open(other);
+    }
+  };
+}

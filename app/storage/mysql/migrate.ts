@@ -1,0 +1,52 @@
+/** Runs and checks the numbered schema migrations of a MySQL database. */
+
+import { sql } from 'kysely';
+import { MigrationRefused } from '../sql/migrate.ts';
+import type { Database } from '../sql/schema.ts';
+import { ERRNO, hasErrno } from './errors.ts';
+import { STATEMENTS as INITIAL_SCHEMA } from './migrations/0001-schema.ts';
+import { assertSupportedServer } from './server-check.ts';
+
+interface Migration {
+  readonly name: string;
+  /** MySQL commits each DDL statement by itself, so each must be safe to repeat after an interruption. */
+  readonly statements: readonly string[];
+  /** Whether releases that do not know this migration may keep running, as they do during a rolling deploy. */
+  readonly compatible: boolean;
+}
+
+/** Never edit a migration that has run anywhere. Add one with the next number instead. */
+const MIGRATIONS: readonly Migration[] = [{ name: '0001-schema', statements: INITIAL_SCHEMA, compatible: false }];
+
+/** Lists the migrations that have not run yet. Read-only. @throws MigrationRefused if the schema is too new. */
+async function pendingMysqlMigrations(database: Database): Promise<readonly string[]> {
+  const { rows } = await sql<{ name: string; compatible: number }>`select name, compatible from migrations`
+    .execute(database)
+    .catch((error: unknown) => {
+      if (hasErrno(error, ERRNO.noSuchTable)) return { rows: [] };
+      throw error;
+    });
+  const known = MIGRATIONS.map(({ name }) => name);
+  const blocking = rows.find(({ name, compatible }) => compatible === 0 && !known.includes(name));
+  if (blocking !== undefined)
+    throw new MigrationRefused(`the MySQL schema has migration ${blocking.name}, which needs a newer release`);
+  return known.filter((name) => !rows.some((row) => row.name === name));
+}
+
+/** @throws MigrationRefused */
+export async function assertMysqlSchema(database: Database): Promise<void> {
+  const pending = await pendingMysqlMigrations(database);
+  if (pending.length > 0)
+    throw new MigrationRefused(`the MySQL schema lacks ${pending.join(', ')}: run picl-idp migrate --store mysql`);
+}
+
+/** Runs pending migrations in order. @returns their names. @throws MysqlUnsupported or MigrationRefused */
+export async function migrateMysql(database: Database): Promise<readonly string[]> {
+  await assertSupportedServer(database);
+  const pending = await pendingMysqlMigrations(database);
+  for (const { name, statements, compatible } of MIGRATIONS.filter((migration) => pending.includes(migration.name))) {
+    for (const statement of statements) await sql.raw(statement).execute(database);
+    await sql`insert ignore into migrations values (${name}, ${Number(compatible)})`.execute(database);
+  }
+  return pending;
+}

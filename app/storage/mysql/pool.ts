@@ -1,0 +1,61 @@
+/**
+ * A bounded pool of MySQL connections. The pool of mysql2 is not used, because it has no timeout for waiting callers
+ * and cannot change its password.
+ */
+
+import { outsideRequests } from '../../platform/request-id.ts';
+import { createWorkQueue } from '../../platform/work-queue.ts';
+import type { Session } from './session.ts';
+
+export interface Pool {
+  /** Lends a connection until `work` settles. @throws QueueFull, or the error of connecting */
+  use<Result>(work: (session: Session) => Promise<Result>): Promise<Result>;
+  close(): void;
+}
+
+interface PoolOptions {
+  readonly open: () => Promise<Session>;
+  readonly connectionsMax: number;
+  readonly waitingMax: number;
+  readonly maxWaitMs: number;
+  /** An unused connection is closed after this time, which must be shorter than the server's `wait_timeout`. */
+  readonly idleMs: number;
+}
+
+export function createPool({ open, connectionsMax, waitingMax, maxWaitMs, idleMs }: PoolOptions): Pool {
+  const queue = createWorkQueue({ runningMax: connectionsMax, waitingMax, maxWaitMs });
+  /** Least recently used first. */
+  const idle: { readonly session: Session; readonly since: number }[] = [];
+  let isClosed = false;
+
+  const closeIdle = (minimumMs: number) => {
+    while (idle[0] !== undefined && performance.now() - idle[0].since >= minimumMs) idle.shift()?.session.close();
+  };
+  const timer = setInterval(() => closeIdle(idleMs), idleMs / 2).unref();
+  const takeIdle = (): Session | undefined => {
+    closeIdle(idleMs);
+    while (idle.at(-1)?.session.isOpen() === false) idle.pop();
+    return idle.pop()?.session;
+  };
+
+  return {
+    use: (work) =>
+      queue.run(async () => {
+        if (isClosed) throw new Error('the MySQL connection pool is closed');
+        const session = takeIdle() ?? (await outsideRequests(open));
+        try {
+          return await work(session);
+        } finally {
+          if (isClosed) session.close();
+          else if (session.isOpen()) idle.push({ session, since: performance.now() });
+          // The idle connections lead to the same unreachable or read-only server. Each would fail one more request.
+          else closeIdle(0);
+        }
+      }),
+    close: () => {
+      isClosed = true;
+      clearInterval(timer);
+      closeIdle(0);
+    },
+  };
+}

@@ -1,0 +1,40 @@
+/** Creates the MySQL users of the services, with the least privileges that each needs. */
+
+import { sql } from 'kysely';
+import type { Database } from '../sql/schema.ts';
+import type { MysqlLogin } from './login.ts';
+
+export const MYSQL_ROLES = ['webhead', 'tokenserver', 'dbwriter'] as const;
+export type MysqlRole = (typeof MYSQL_ROLES)[number];
+
+const COMMON_TABLES = ['migrations', 'counters', 'dynamic_settings'];
+const ACCOUNT_TABLES = ['accounts', 'sessions', 'oneTimeTokens', 'devices', 'deviceCommands', 'mails'];
+const ASSIGNMENT_TABLES = ['services', 'nodes', 'node_meta', 'users'];
+const WRITTEN_TABLES = [
+  ...ACCOUNT_TABLES,
+  ...ASSIGNMENT_TABLES,
+  'limits',
+  'events',
+  'feedReaders',
+  'locks',
+  'counters',
+];
+
+const GRANTS: Readonly<Record<MysqlRole, Readonly<Record<string, readonly string[]>>>> = {
+  webhead: { select: [...COMMON_TABLES, ...ACCOUNT_TABLES] },
+  tokenserver: { select: [...COMMON_TABLES, ...ASSIGNMENT_TABLES] },
+  dbwriter: { select: COMMON_TABLES, 'select, insert, update, delete': WRITTEN_TABLES },
+};
+
+/** Creates a role's user or sets its password, and grants its privileges. The schema must be current. Idempotent. */
+export async function ensureRole(
+  database: Database,
+  role: MysqlRole,
+  { username, password }: MysqlLogin,
+): Promise<void> {
+  await sql`create user if not exists ${username} identified by ${password} require ssl`.execute(database);
+  await sql`alter user ${username} identified by ${password}`.execute(database);
+  for (const [privileges, tables] of Object.entries(GRANTS[role]))
+    for (const table of tables)
+      await sql`grant ${sql.raw(privileges)} on ${sql.table(table)} to ${username}`.execute(database);
+}

@@ -1,0 +1,52 @@
+/** Rejects a MySQL server or database on which the store would return wrong results. */
+
+import { sql } from 'kysely';
+import type { Database } from '../sql/schema.ts';
+
+/** MySQL's default collation treats `josé` and `jose` as equal, and `utf8mb4_bin` ignores trailing spaces. */
+export const COLLATION = 'utf8mb4_0900_bin';
+
+/** The server or database is configured wrongly. The message lists each problem with its fix. */
+export class MysqlUnsupported extends Error {
+  override readonly name = 'MysqlUnsupported';
+}
+
+interface ServerFacts {
+  readonly version: string;
+  readonly name: string;
+  readonly collation: string;
+  readonly sqlMode: string;
+  /** The tables that have a column with another collation, separated by commas. */
+  readonly otherTables: string | null;
+}
+
+/** @throws MysqlUnsupported */
+export async function assertSupportedServer(database: Database): Promise<void> {
+  const { rows } = await sql<ServerFacts>`select version() as version, schema_name as name,
+      default_collation_name as collation, @@global.sql_mode as sqlMode,
+      (select group_concat(distinct table_name) from information_schema.columns
+        where table_schema = database() and collation_name != ${COLLATION}) as otherTables
+    from information_schema.schemata where schema_name = database()`.execute(database);
+  const problems = rows.flatMap(serverProblems);
+  if (problems.length > 0) throw new MysqlUnsupported(problems.join('\n'));
+}
+
+export function serverProblems({ version, name, collation, sqlMode, otherTables }: ServerFacts): readonly string[] {
+  if (!version.startsWith('8.4.')) return [`MySQL version: got ${version}, allowed: 8.4. Use a MySQL 8.4 server`];
+  const problems: string[] = [];
+  const characterSet = `CHARACTER SET utf8mb4 COLLATE ${COLLATION}`;
+  if (collation !== COLLATION)
+    problems.push(
+      `collation of database ${name}: got ${collation}, allowed: ${COLLATION}. Run: ALTER DATABASE \`${name}\` ${characterSet}`,
+    );
+  for (const table of otherTables?.split(',') ?? [])
+    problems.push(
+      `table ${table} has a collation other than ${COLLATION}. If it belongs to picl-idp, run: ALTER TABLE \`${table}\` CONVERT TO ${characterSet}`,
+    );
+  // Our sessions set their own mode. The server's mode applies to imports and manual repairs, which would truncate values.
+  if (!/\bSTRICT_(?:TRANS|ALL)_TABLES\b/.test(sqlMode) || sqlMode.includes('NO_BACKSLASH_ESCAPES'))
+    problems.push(
+      `sql_mode: got '${sqlMode}', allowed: a strict mode without NO_BACKSLASH_ESCAPES. Run: SET PERSIST sql_mode = 'TRADITIONAL'`,
+    );
+  return problems;
+}

@@ -1,0 +1,111 @@
+/** One TLS connection to MySQL, with a deadline for every statement. */
+
+import { connect } from 'node:net';
+import type { QueryResult } from 'mysql2';
+import { MysqlError } from './errors.ts';
+import { type MysqlLogin, parseMysqlUrl } from './login.ts';
+
+/** Commands allow their statements minutes, but should report an unreachable server sooner. */
+const CONNECT_TIMEOUT_MS = 10_000;
+
+export interface Session {
+  /** Runs a statement. mysql2 escapes the parameters and inserts them into its text. @throws MysqlError */
+  query(text: string, parameters?: readonly unknown[]): Promise<QueryResult>;
+  /** Runs a statement that the server prepares once per connection. @throws MysqlError */
+  execute(text: string, parameters: readonly string[]): Promise<QueryResult>;
+  isOpen(): boolean;
+  close(): void;
+}
+
+interface SessionOptions {
+  readonly url: string;
+  readonly login: MysqlLogin;
+  /** The deadline for connecting, and for each statement. A connection that misses it is closed. */
+  readonly timeoutMs: number;
+  /** The server closes the connection and releases its locks if the client is silent for this long. */
+  readonly waitTimeoutSeconds: number;
+}
+
+/** Connects and sets the session variables that the store relies on. @throws MysqlError */
+export async function openSession({ url, login, timeoutMs, waitTimeoutSeconds }: SessionOptions): Promise<Session> {
+  // Imported lazily, because services on other stores do not need the driver.
+  const { default: driver } = await import('mysql2');
+  const { host, port, database } = parseMysqlUrl(url);
+  const serverName = login.serverName ?? host;
+  // mysql2 gives Node no name to verify if the server is an IP address. Node then uses `_host`, or else `localhost`.
+  const socket = Object.assign(connect({ host, port, noDelay: true }), { _host: serverName });
+  const connection = driver.createConnection({
+    stream: socket,
+    host: serverName,
+    port,
+    database,
+    user: login.username,
+    password: login.password,
+    ssl: { verifyIdentity: true, rejectUnauthorized: true, ...(login.authorityPem ? { ca: login.authorityPem } : {}) },
+    // FOUND_ROWS makes an UPDATE report the rows that matched, as SQLite does, instead of those that changed.
+    flags: ['FOUND_ROWS', '-LOCAL_FILES'],
+    // The result of `sum` is a DECIMAL, which would arrive as a string.
+    decimalNumbers: true,
+    connectTimeout: 0,
+    trace: false,
+  });
+  // mysql2's own `destroy` waits for the peer, which may be unreachable.
+  const destroy = () => void socket.destroy();
+  connection.on('error', destroy).on('end', destroy);
+
+  const withDeadline = (
+    start: (done: (error: Error | null, result?: unknown) => void) => void,
+    deadlineMs = timeoutMs,
+  ) =>
+    new Promise<QueryResult>((resolve, reject) => {
+      const done = (cause: Error | null, result?: unknown) => {
+        clearTimeout(timer);
+        if (cause === null) return resolve(result as QueryResult);
+        const error = new MysqlError(cause);
+        // After a switchover, only a new connection resolves the endpoint's name to the new writer.
+        if (error.isInterrupted || error.isReadOnly) destroy();
+        reject(error);
+      };
+      const timer = setTimeout(() => done(new Error(`MySQL did not respond within ${deadlineMs} ms`)), deadlineMs);
+      start(done);
+    });
+  let isClosing = false;
+  const session: Session = {
+    query: (text, parameters = []) => withDeadline((done) => connection.query(text, parameters as unknown[], done)),
+    execute: (text, parameters) => withDeadline((done) => connection.execute(text, parameters as string[], done)),
+    isOpen: () => !isClosing && !socket.destroyed,
+    close: () => {
+      // Without the QUIT packet, the server would log an aborted connection.
+      if (session.isOpen()) connection.end(() => undefined);
+      isClosing = true;
+      setImmediate(destroy);
+    },
+  };
+  try {
+    await withDeadline((done) => connection.connect(done), Math.min(timeoutMs, CONNECT_TIMEOUT_MS));
+    await session.query(sessionVariables(timeoutMs, waitTimeoutSeconds));
+  } catch (error) {
+    destroy();
+    throw error;
+  }
+  return session;
+}
+
+function sessionVariables(timeoutMs: number, waitTimeoutSeconds: number): string {
+  // A lock wait ends before the deadline, so that the connection survives it.
+  const lockWaitSeconds = Math.max(1, Math.floor(timeoutMs / 2000));
+  const assignments = [
+    // Escaping is safe only with this character set, and without the mode NO_BACKSLASH_ESCAPES.
+    'names utf8mb4',
+    "sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION'",
+    'autocommit = 1',
+    `innodb_lock_wait_timeout = ${lockWaitSeconds}`,
+    `lock_wait_timeout = ${lockWaitSeconds}`,
+    `wait_timeout = ${waitTimeoutSeconds}`,
+    // An UPDATE that merges two indexes locks other accounts' rows.
+    "optimizer_switch = 'index_merge=off'",
+  ];
+  // Under REPEATABLE READ, a transaction that waited for a lock might not see what the previous holder wrote.
+  // MariaDB has no such variable and skips the versioned comment, so that the version check gets to reject it.
+  return `set ${assignments.join(', ')} /*!80000 , transaction_isolation = 'READ-COMMITTED' */`;
+}
