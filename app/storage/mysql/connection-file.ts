@@ -1,0 +1,118 @@
+/** Reads the file that `--mysql FILE` names, and explains why a connection with its settings failed. */
+
+import { readFile } from 'node:fs/promises';
+import { dirname, resolve } from 'node:path';
+import { unescape as percentDecode } from 'node:querystring';
+import { sql } from 'kysely';
+import * as z from 'zod';
+import { describeFileError } from '../../platform/file-errors.ts';
+import { readJsonSecret, SecretUnavailable } from '../../platform/secrets.ts';
+import { decodeText } from '../../platform/user-json.ts';
+import type { SqlConnection } from '../sql/dialect/dialect.ts';
+import { connectAsOperator } from './connect.ts';
+import { ERRNO, type MysqlError } from './errors.ts';
+import { type MysqlLogin, mysqlLoginSchema, mysqlUrl, parseMysqlUrl } from './login.ts';
+import { COLLATION, MysqlUnsupported } from './server-check.ts';
+
+const PEM_HEADER = '-----BEGIN CERTIFICATE-----';
+/** Services read the CA as part of a secret, which holds 64 KiB. */
+const CA_CHARACTERS_MAX = 60_000;
+
+const { username, password, serverName } = mysqlLoginSchema.shape;
+const credentials = z.strictObject({ username, user: username, password }).partial();
+const fileSchema = credentials.extend({
+  url: z.string().trim(),
+  authorityPem: z.string().min(1).optional(),
+  serverName,
+  reader: credentials.optional(),
+});
+
+export interface MysqlFile {
+  /** `mysql://HOST[:PORT]/DATABASE`, without a login. */
+  readonly url: string;
+  readonly login: MysqlLogin;
+  /** A login that can only read. */
+  readonly reader?: MysqlLogin;
+}
+
+/** @throws SecretUnavailable that names the field, but never a password. */
+export async function readMysqlFile(path: string): Promise<MysqlFile> {
+  const file = await readJsonSecret(`file:${resolve(path)}`, fileSchema);
+  const fail = (problem: string): never => {
+    throw new SecretUnavailable(`${path}: ${problem}`);
+  };
+  // The login ends at the last @, so that a password may contain characters that should have been percent-encoded.
+  const [, urlUser, urlPassword, address = ''] = /^mysql:\/\/(?:([^:]*)(?::(.*))?@)?(.*?)\/?$/i.exec(file.url) ?? [];
+  const url = `mysql://${address}`;
+  if (address.includes('?')) fail('url: got a query, allowed: none. TLS is always on; set its CA in authorityPem');
+  if (!mysqlUrl.safeParse(url).success)
+    fail('url: got a value that is not shown, allowed: mysql://[USER:PASSWORD@]HOST[:PORT]/DATABASE');
+  const single = (field: string, ...values: (string | undefined)[]) => {
+    const [value, other] = new Set(values.filter(Boolean));
+    if (other !== undefined) fail(`${field}: is given twice, with different values`);
+    return value ?? fail(`${field}: is missing`);
+  };
+  const tls = {
+    ...(file.authorityPem && { authorityPem: await readCa(file.authorityPem, dirname(path), fail) }),
+    ...(file.serverName && { serverName: file.serverName }),
+  };
+  const login = {
+    username: single('username', file.username, file.user, percentDecode(urlUser ?? '')),
+    password: single('password', file.password, percentDecode(urlPassword ?? '')),
+    ...tls,
+  };
+  const reader = file.reader && {
+    username: single('reader.username', file.reader.username, file.reader.user),
+    password: single('reader.password', file.reader.password),
+    ...tls,
+  };
+  return { url, login, ...(reader && { reader }) };
+}
+
+async function readCa(pemOrPath: string, folder: string, fail: (problem: string) => never): Promise<string> {
+  const path = resolve(folder, pemOrPath);
+  const pem = pemOrPath.includes('-----BEGIN')
+    ? pemOrPath
+    : await readFile(path).then(decodeText, (error) =>
+        fail(`authorityPem: ${path} cannot be read: ${describeFileError(error, path)}`),
+      );
+  if (!pem.includes(PEM_HEADER)) fail('authorityPem: got no certificate, allowed: PEM text or the path of a PEM file');
+  if (pem.length > CA_CHARACTERS_MAX)
+    fail(`authorityPem: got ${pem.length} characters, allowed: ${CA_CHARACTERS_MAX}. On RDS, use your region's bundle`);
+  return pem;
+}
+
+/** The server does not accept connections. A later attempt may succeed. */
+export class MysqlUnreachable extends Error {
+  override readonly name = 'MysqlUnreachable';
+}
+
+/** Like `connectAsOperator`, but logs in at once. @throws MysqlUnsupported or MysqlUnreachable, with the fix. */
+export async function logInToMysql({ url, login }: MysqlFile): Promise<SqlConnection> {
+  const connection = connectAsOperator(url, login);
+  try {
+    await sql`select 1`.execute(connection.database);
+    return connection;
+  } catch (cause) {
+    await connection.close();
+    const problem = `cannot connect to ${url}: ${(cause as Error).message}`;
+    const fix = fixFor(cause as MysqlError, { url, login });
+    if (fix !== undefined) throw new MysqlUnsupported(`${problem}. ${fix}`, { cause });
+    throw new MysqlUnreachable(`${problem}. Check the host and port, the firewall, and that MySQL runs`, { cause });
+  }
+}
+
+function fixFor({ errno, code, message }: MysqlError, { url, login }: MysqlFile): string | undefined {
+  const database = `\`${parseMysqlUrl(url).database}\``;
+  if (errno === ERRNO.accessDenied)
+    return 'Check the username and password, and the hosts that the user may log in from';
+  if (code === 'ER_BAD_DB_ERROR') return `Check the name, or run: CREATE DATABASE ${database} COLLATE ${COLLATION}`;
+  if (code === 'ER_DBACCESS_DENIED_ERROR')
+    return `Check the database name, and grant ${login.username} its privileges as in docs/mysql.md`;
+  if (code === 'HANDSHAKE_NO_SSL_SUPPORT') return 'Use a MySQL 8.4 server with TLS enabled';
+  if (code !== 'HANDSHAKE_SSL_ERROR' || !/cert/i.test(message)) return undefined;
+  if (/expired|not yet valid/.test(message)) return "Check this host's clock, and renew the server's certificate";
+  const name = /(?:cert's CN: |DNS:)([^\s,]+)/.exec(message)?.[1];
+  if (name !== undefined) return `If this is the right server, add "serverName": "${name}" to the connection file`;
+  return `In the connection file, set "authorityPem" to the path of the server's CA certificate, and "serverName" to the name in the server's certificate. If MySQL generated them, these are ca.pem from its data directory and MySQL_Server_VERSION_Auto_Generated_Server_Certificate`;
+}
