@@ -113,7 +113,10 @@ export function writingRoutes(options: RouteOptions): UserRoutes {
       const body = jsonObject([['batch', JSON.stringify(batchId)], ...fields]);
       return sendJson(reply.code(202), reader.collectionModified(target), body);
     }
-    if (id !== undefined) yield* batches.add(id, changes);
+    if (id !== undefined) {
+      yield* batches.add(id, changes);
+      yield;
+    }
     const time = id === undefined ? writer.write(target, changes) : writer.commit(target, id);
     yield* writer.finish(target.uid);
     return sendWriteResult(reply, time, jsonObject([['modified', formatSyncTime(time)], ...fields]));

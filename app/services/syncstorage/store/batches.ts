@@ -112,7 +112,7 @@ export function createBatches(database: DatabaseSync, now: () => number): Batche
       while (remaining.length > 0) {
         const step = remaining.splice(0, rowsForOneStep(remaining).length).map(({ change }) => change);
         inTransaction(database, () => addStep(batch, step, remaining.length === 0));
-        yield;
+        if (remaining.length > 0) yield;
       }
     },
   };

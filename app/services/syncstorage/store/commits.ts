@@ -27,7 +27,7 @@ const ON_CONFLICT_UPDATE = `ON CONFLICT (collection, id) DO UPDATE SET ${['paylo
 
 /**
  * Builds the upsert statement for records. Bind the wall-clock time to ?1.
- * @param source a SELECT or VALUES clause that yields collection, id, modified, sortindex, expires and payload
+ * @param source a VALUES clause that yields collection, id, modified, sortindex, expires and payload
  */
 export function upsertSql(source: string): string {
   return `INSERT INTO records (collection, id, modified, sortindex, expires, payload) ${source} ${ON_CONFLICT_UPDATE}`;
@@ -43,6 +43,7 @@ interface Commit {
 interface BatchRow {
   readonly row: number;
   readonly id: string;
+  readonly sortindex: number | null;
   readonly ttl: number | null;
   /** Combined size of the new payload and the replaced one. */
   readonly bytes: number;
@@ -59,11 +60,13 @@ export function prepareCommitStep(database: DatabaseSync): (uid?: number) => boo
   const selectAnyCommit = database.prepare(`${committedBatchSql} LIMIT 1`);
   const selectUserCommit = database.prepare(`${committedBatchSql} AND batches.uid = ? LIMIT 1`);
   const nextRows = database.prepare(
-    `SELECT sent.rowid AS row, sent.id, ttl, ifnull(octet_length(sent.payload), 0) + ifnull(octet_length(records.payload), 0) AS bytes
+    `SELECT sent.rowid AS row, sent.id, sent.sortindex, ttl,
+       ifnull(octet_length(sent.payload), 0) + ifnull(octet_length(records.payload), 0) AS bytes
      FROM batchRecords AS sent LEFT JOIN records ON collection = ? AND records.id = sent.id WHERE batch = ? LIMIT ${STEP_RECORDS}`,
   );
+  // Not INSERT ... SELECT: because `records` has triggers, SQLite would create a temporary table for every record.
   const writeRecord = database.prepare(
-    upsertSql('SELECT ?2, id, ?3, sortindex, ?1 + ttl * 100, payload FROM batchRecords WHERE rowid = ?4'),
+    upsertSql('VALUES (?2, ?3, ?4, ?5, ?1 + ?6 * 100, (SELECT payload FROM batchRecords WHERE rowid = ?7))'),
   );
   const deleteRecord = database.prepare('DELETE FROM records WHERE collection = ? AND id = ?');
   const dropRow = database.prepare('DELETE FROM batchRecords WHERE rowid = ?');
@@ -71,9 +74,10 @@ export function prepareCommitStep(database: DatabaseSync): (uid?: number) => boo
     'DELETE FROM batches WHERE id = ?1 AND NOT EXISTS (SELECT 1 FROM batchRecords WHERE batch = ?1)',
   );
   const apply = ({ batch, collection, committedAt, modified }: Commit) => {
-    for (const { row, id, ttl } of rowsForOneStep(nextRows.all(collection, batch) as unknown as readonly BatchRow[])) {
+    const rows = nextRows.all(collection, batch) as unknown as readonly BatchRow[];
+    for (const { row, id, sortindex, ttl } of rowsForOneStep(rows)) {
       if (ttl === DELETION_TTL) deleteRecord.run(collection, id);
-      else writeRecord.run(committedAt, collection, modified, row);
+      else writeRecord.run(committedAt, collection, id, modified, sortindex, ttl, row);
       dropRow.run(row);
     }
     dropIfEmpty.run(batch);
