@@ -25,8 +25,8 @@ interface Connection {
   readonly socket: Socket;
   /** The peer's IPv4 address or IPv6 /48. Behind a proxy, all connections have the same site. */
   readonly site: string | undefined;
-  /** Requests without a finished response. */
-  requests: number;
+  /** Pipelined requests whose responses are queued behind an earlier response. */
+  queued: number;
   /** The number of unfinished requests that are authenticated. */
   admitted: number;
   /** The sequence number of this connection's last activity, for LRU eviction. */
@@ -80,7 +80,7 @@ export function limitConnections(server: Server, report: (reason: string) => voi
     connections.get(key)?.socket.destroy();
     const site = siteOf(clientNetwork(socket.remoteAddress ?? ''));
     activitySequence += 1;
-    connections.set(key, { socket, site, requests: 0, admitted: 0, lastUse: activitySequence });
+    connections.set(key, { socket, site, queued: 0, admitted: 0, lastUse: activitySequence });
     socket.once('close', () => connections.get(key)?.socket === socket && connections.delete(key));
   });
   server.prependListener('request', ({ socket }: IncomingMessage, response: ServerResponse) => {
@@ -88,11 +88,13 @@ export function limitConnections(server: Server, report: (reason: string) => voi
     if (connection === undefined) return;
     activitySequence += 1;
     connection.lastUse = activitySequence;
-    connection.requests += 1;
-    response.on('close', () => {
-      connection.requests -= 1;
+    // Node assigns the socket to a response once all earlier responses have finished.
+    if (response.socket !== null) return;
+    connection.queued += 1;
+    response.once('socket', () => {
+      connection.queued -= 1;
     });
-    if (connection.requests <= PIPELINED_MAX || socket.destroyed) return;
+    if (connection.queued < PIPELINED_MAX || socket.destroyed) return;
     stopParsing(socket);
     socket.destroy();
     report(`a client pipelined more than ${PIPELINED_MAX} requests`);

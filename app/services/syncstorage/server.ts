@@ -15,7 +15,7 @@ import { LAST_MODIFIED, TIMESTAMP } from './responses.ts';
 import type { StorageServerOptions } from './routes/routes.ts';
 import { registerServiceCalls, type ServiceCalls } from './service-calls.ts';
 import type { StorageHealth } from './store/health.ts';
-import { formatSyncTime, toSyncTime } from './times.ts';
+import { formatSyncTime, laterTime, toSyncTime } from './times.ts';
 import { registerUserRoutes } from './user-routes.ts';
 
 /** Without `Retry-After`, clients back off for up to 30 minutes after a 503. */
@@ -89,9 +89,8 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
     // Node reads and discards an unread body. That also costs time and memory, so throttle it.
     if (!request.raw.complete && 'content-length' in request.headers) throttleBody(request.raw);
     if (!reply.hasHeader(TIMESTAMP)) {
-      // Never report a server time before the last-modified time. Both are compared in hundredths of a second.
-      const lastModified = Math.round(100 * Number(reply.getHeader(LAST_MODIFIED) ?? 0));
-      reply.header(TIMESTAMP, formatSyncTime(Math.max(toSyncTime(now()), lastModified)));
+      // Never report a server time before the last-modified time.
+      reply.header(TIMESTAMP, laterTime(serverTimestamp(), String(reply.getHeader(LAST_MODIFIED) ?? '')));
     }
     done();
   });

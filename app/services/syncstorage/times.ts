@@ -15,6 +15,11 @@ export function formatSyncTime(time: number): string {
   return `${Math.floor(time / 100)}.${String(time % 100).padStart(2, '0')}`;
 }
 
+/** Returns the later of two formatted timestamps, without the cost of parsing them. */
+export function laterTime(a: string, b: string): string {
+  return (a.length === b.length ? a > b : a.length > b.length) ? a : b;
+}
+
 /** Parses seconds, truncated to two decimals. @returns undefined unless the text is a non-negative decimal number */
 export function parseTime(text: string): number | undefined {
   const [, seconds, decimals = ''] = DIGITS.exec(text) ?? [];

@@ -29,10 +29,18 @@ const METHODS = ['GET', 'PUT', 'POST', 'DELETE', 'PATCH', 'OPTIONS'] as const;
 const TEXT_CHARACTERS_MAX = 8192;
 const DISCONNECTED = badRequest('the client disconnected before the response');
 
+interface AuthenticatedUser {
+  readonly uid: number;
+  /** Set once the request is admitted. */
+  slot: Slot | undefined;
+  /** Called if the request is evicted or times out. */
+  onAbort: ((error: StorageRefused) => void) | undefined;
+}
+
 declare module 'fastify' {
   interface FastifyRequest {
     /** Set once a request to the storage service is authenticated. */
-    user?: { readonly uid: number; slot: Slot | undefined };
+    user?: AuthenticatedUser;
   }
 }
 
@@ -62,7 +70,7 @@ export function registerUserRoutes(app: FastifyInstance, options: UserRouteOptio
           // Authenticate before reading the body, so that a rejected request uses no memory.
           onRequest: (request) => authenticateUser(request, options),
           // Not async, because Fastify would then wait for each response to be sent.
-          handler: (request, reply) => void serve(request, reply, handle).catch((error) => reply.send(error)),
+          handler: (request, reply) => serve(request, reply, handle),
           onSend: trackResponseBytes,
         });
       }
@@ -84,7 +92,7 @@ async function authenticateUser(request: FastifyRequest, { authenticate }: UserR
   if (CRASHING_CLIENT.test(request.headers['user-agent'] ?? '')) throw unavailable('the client would crash');
   if ((await authenticate(request)) !== Number(uid))
     throw new StorageRefused('the token is for another user', { statusCode: 401 });
-  request.user = { uid: Number(uid), slot: undefined };
+  request.user = { uid: Number(uid), slot: undefined, onAbort: undefined };
 }
 
 function createRequestHandler({
@@ -98,22 +106,25 @@ function createRequestHandler({
   const admit = createAdmission();
   const runUserTask = createUserScheduler(collectGarbageIfNeeded);
 
+  /** Ends a request that was evicted or has timed out. */
+  const abort = ({ request, raw: response }: FastifyReply, error: StorageRefused) => {
+    request.user?.slot?.release();
+    request.user?.onAbort?.(error);
+    // If no response has started, the body reader throws this error and the client receives it as the response.
+    if (!response.headersSent) return;
+    report({ request, reason: error.message });
+    request.raw.socket.destroy();
+  };
+
   /**
-   * Admits a request and returns its in-flight slot. `ended` resolves when the response or connection closes, or when
-   * the request is evicted or times out.
+   * Protects the connection of a request that has to wait, and aborts the request if its client stalls.
+   * @returns a promise that resolves when the response or connection closes, or when the request is aborted
    */
-  const admitRequest = (request: FastifyRequest, { raw: response }: FastifyReply, uid: number) => {
+  const watchUntilEnded = (reply: FastifyReply, user: AuthenticatedUser) => {
+    const { request, raw: response } = reply;
     const { socket } = request.raw;
     const { promise: ended, resolve } = Promise.withResolvers<StorageRefused>();
-    const abort = (error: StorageRefused) => {
-      slot.release();
-      resolve(error);
-      // If no response has started, the body reader throws this error and the client receives it as the response.
-      if (!response.headersSent) return;
-      report({ request, reason: error.message });
-      socket.destroy();
-    };
-    const slot = admit(uid, abort);
+    user.onAbort = resolve;
     const unprotect = connections.protect(socket);
     const close = () => {
       response.off('close', close);
@@ -125,11 +136,19 @@ function createRequestHandler({
     // Also watch the socket, because a pipelined response that was never assigned the socket does not emit `close`.
     socket.on('close', close);
     response.on('timeout', () => {
-      if (!slot.isWaiting()) return;
+      if (user.slot?.isWaiting() !== true) return;
       if (!response.headersSent) response.setHeader('connection', 'close');
-      abort(unavailable(`the client sent or read nothing for ${INTERNAL_LIMITS.stalledMs / 1000} s`));
+      abort(reply, unavailable(`the client sent or read nothing for ${INTERNAL_LIMITS.stalledMs / 1000} s`));
     });
-    return { slot, ended };
+    return ended;
+  };
+
+  const receiveBody = async (request: FastifyRequest, slot: Slot, ended: Promise<StorageRefused>) => {
+    if (slot.userHasOtherRequests()) throttleBody(request.raw);
+    else request.raw.on('data', collectGarbageIfNeeded);
+    request.body = await readBody(request.raw, { slot, ended });
+    // Authenticate again, to verify the payload hash and to detect a revocation during the upload.
+    await authenticate(request);
   };
 
   // Declared here instead of once per request, because V8 allocates a new prototype and hidden class each time a
@@ -141,31 +160,32 @@ function createRequestHandler({
     return yield* work();
   }
 
-  return async (request: FastifyRequest, reply: FastifyReply, handle: UserRoutes[string]): Promise<void> => {
+  return (request: FastifyRequest, reply: FastifyReply, handle: UserRoutes[string]): void => {
     const { user, method, raw } = request;
     if (user === undefined) throw new Error('the request was not authenticated');
     if (raw.socket.destroyed) return;
     const { uid } = user;
-    const { slot, ended } = admitRequest(request, reply, uid);
+    const slot = admit(uid, (error) => abort(reply, error));
     user.slot = slot;
     const admitted: UserRequest = { uid, slot, enqueue: (work) => runUserTask(uid, userTask(request, admitted, work)) };
-    try {
-      if (method === 'PUT' || method === 'POST') {
-        if (slot.userHasOtherRequests()) throttleBody(raw);
-        else raw.on('data', collectGarbageIfNeeded);
-        request.body = await readBody(raw, { slot, ended });
-        // Authenticate again, to verify the payload hash and to detect a revocation during the upload.
-        await authenticate(request);
-      }
-      await admitted.enqueue(() => {
+    const respond = () =>
+      admitted.enqueue(() => {
         const result = handle(request, reply, admitted);
         return Symbol.iterator in result ? result : noSteps();
       });
-    } finally {
-      // Release the slot only after the handler is done. Even if the client disconnects, the body stays in memory while
-      // the request is queued.
-      void ended.then(slot.release);
+    const sendError = (error: unknown) => void reply.send(error);
+    // A request without a body starts at once. Usually its whole response is then already written to the socket, and
+    // nothing remains to be watched.
+    const started = method === 'PUT' || method === 'POST' ? undefined : respond().catch(sendError);
+    if (reply.raw.writableEnded && reply.raw.writableLength === 0) {
+      slot.release();
+      return;
     }
+    const ended = watchUntilEnded(reply, user);
+    const handled = started ?? receiveBody(request, slot, ended).then(respond).catch(sendError);
+    // Release the slot only after the handler is done. Even if the client disconnects, the body stays in memory while
+    // the request is queued.
+    void handled.then(() => ended).then(slot.release);
   };
 }
 

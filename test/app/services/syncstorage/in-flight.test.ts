@@ -209,6 +209,19 @@ describe('on real connections', () => {
     expect([parsed, await statusOf(7)]).toEqual([5, 200]);
   });
 
+  test('finished requests count toward neither the pipelining limit nor the in-flight limit', async () => {
+    let received = '';
+    const socket = (await open('')).on('data', (chunk) => {
+      received += chunk;
+    });
+    // The first response of each round is written at once, and the other three are queued behind it.
+    for (let round = 1; round <= 130; round += 1) {
+      socket.write(`${signed('GET', 7, '/info/collections')}\r\n`.repeat(4));
+      while (received.split('HTTP/1.1 ').length <= 4 * round) await once(socket, 'data');
+    }
+    expect(received.match(/HTTP\/1.1 200/g)).toHaveLength(520);
+  });
+
   test('the 513th connection closes the longest idle one, but no upload', async () => {
     const upload = await unfinishedUpload(7);
     const idle = await open('GET /__lbheartbeat__ HTTP/1.1\r\nhost: a\r\n\r\n');
