@@ -9,6 +9,8 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import * as z from 'zod';
 import { isServiceError, type ServiceErrorCode, serviceError } from '../../domain/accounts/service-errors.ts';
 import type { TokenKind } from '../../domain/accounts/tokens.ts';
+import { parseHawkHeader } from '../../platform/hawk/header.ts';
+import { verifyHawkPayload } from '../../platform/hawk/mac.ts';
 import type { Log } from '../../platform/log.ts';
 import type { HawkProof, RequestContext } from '../../storage/commands/values.ts';
 import type { LiveToken } from '../../storage/live-tokens.ts';
@@ -144,16 +146,18 @@ export function defineRoute<
     query,
     register: (app, deps) => {
       const authenticate = authenticator(definition, deps);
+      const url = deps.pathPrefix + path;
       app.route({
         method,
-        url: deps.pathPrefix + path,
+        url,
         config: { ignoresBody: body === undefined, takesForms },
         ...(definition.bodyBytesMax === undefined ? {} : { bodyLimit: definition.bodyBytesMax }),
         ...(authenticate === undefined ? {} : { onRequest: authenticate }),
-        ...(method === 'POST' ? { onResponse: postRequestLogger(deps.log) } : {}),
-        handler: async (request, reply) => {
+        ...(method === 'POST' ? { onResponse: postRequestLogger(url, deps.log) } : {}),
+        handler: (request, reply) => {
           if (signedPayload) checkPayload(request, deps.tokens);
-          const responseBody = await definition.handle({
+          else checkOptionalPayloadHash(request);
+          const response = definition.handle({
             body: parseInput(body, request.body ?? {}, 'payload'),
             query: parseInput(query, request.query, 'query'),
             auth: request.live as AuthResults[Authentication],
@@ -164,7 +168,9 @@ export function defineRoute<
             checkPayload: () => checkPayload(request, deps.tokens),
             disconnectSignal: () => disconnectSignal(reply),
           });
-          return definition.hasEntityTag === true ? withEtag(responseBody, { request, reply }) : responseBody;
+          return definition.hasEntityTag === true
+            ? response.then((responseBody) => withEtag(responseBody, { request, reply }))
+            : response;
         },
       });
     },
@@ -183,11 +189,11 @@ function withEtag(responseBody: unknown, { request, reply }: { request: FastifyR
  * Logs each POST. GETs are not logged here, because they are mostly polling and the load balancer logs them. The log
  * has the route rather than the URL, which may contain a secret code.
  */
-function postRequestLogger(log: Log) {
+function postRequestLogger(route: string, log: Log) {
   return (request: FastifyRequest, reply: FastifyReply, done: () => void) => {
     const { statusCode, elapsedTime } = reply;
     const { errno } = request;
-    log.info({ route: request.routeOptions.url, statusCode, errno, ms: Math.round(elapsedTime) }, 'request');
+    log.info({ route, statusCode, errno, ms: Math.round(elapsedTime) }, 'request');
     done();
   };
 }
@@ -248,6 +254,18 @@ const EMPTY = Buffer.alloc(0);
 function checkPayload(request: FastifyRequest, tokens: TokenAuthentication): void {
   const { authorization, 'content-type': contentType = '' } = request.headers;
   tokens.payload({ authorization }, { contentType, body: request.rawBody ?? EMPTY });
+}
+
+/**
+ * Verifies the Hawk payload hash of an authenticated request that has both a hash and a body.
+ * A missing hash is accepted, because old clients send none. A hash without a body is also accepted, because
+ * fxa-js-client sends a hash with every request.
+ */
+function checkOptionalPayloadHash({ proof, rawBody: body, headers }: FastifyRequest): void {
+  if (proof === undefined || body === undefined || body.length === 0) return;
+  const hash = parseHawkHeader(headers.authorization ?? '')?.hash;
+  if (hash && !verifyHawkPayload(hash, { contentType: headers['content-type'] ?? '', body }))
+    throw serviceError('INVALID_PAYLOAD_HASH');
 }
 
 /** @throws ServiceError with errno 108 for the first missing field, otherwise 107 for an invalid one. */

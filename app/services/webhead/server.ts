@@ -3,8 +3,6 @@
 import type { FastifyInstance } from 'fastify';
 import { serviceError } from '../../domain/accounts/service-errors.ts';
 import { logConnectionFailures } from '../../platform/connection-log.ts';
-import { parseHawkHeader } from '../../platform/hawk/header.ts';
-import { verifyHawkPayload } from '../../platform/hawk/mac.ts';
 import { createHttpServer, type HttpServerOptions, registerProbes } from '../../platform/http-server.ts';
 import { pathPrefixOf } from '../../platform/path-prefix.ts';
 import { keepRawBody } from '../../platform/service-call/verifier.ts';
@@ -52,7 +50,6 @@ export function createWebheadServer(options: WebheadServerOptions): FastifyInsta
   });
   keepRawBody(app);
   acceptForms(app);
-  verifyPayloadHashes(app);
   app.decorateRequest('live', undefined);
   app.decorateRequest('proof', undefined);
   app.decorateRequest('client', undefined);
@@ -93,19 +90,5 @@ function acceptForms(app: FastifyInstance): void {
     if (takesForms === true) done(null, Object.fromEntries(new URLSearchParams(String(body))));
     else if (ignoresBody === true || body.length === 0) done(null, undefined);
     else done(Object.assign(new Error('Unsupported Media Type'), { statusCode: 415 }), undefined);
-  });
-}
-
-/**
- * Verifies the Hawk payload hash of every authenticated request that has both a hash and a body.
- * A missing hash is accepted, because old clients send none. Routes that require a hash check it themselves.
- * A hash without a body is also accepted, because fxa-js-client sends a hash with every request.
- */
-function verifyPayloadHashes(app: FastifyInstance): void {
-  app.addHook('preHandler', ({ proof, rawBody: body, headers }, _reply, done) => {
-    if (proof === undefined || body === undefined || body.length === 0) return done();
-    const hash = parseHawkHeader(headers.authorization ?? '')?.hash;
-    const isIntact = !hash || verifyHawkPayload(hash, { contentType: headers['content-type'] ?? '', body });
-    done(isIntact ? undefined : serviceError('INVALID_PAYLOAD_HASH'));
   });
 }
