@@ -44,8 +44,6 @@ export function outsideRequests<Result>(begin: () => Result): Result {
 /**
  * Assigns each request a new id. Client-supplied ids are ignored, because they could make several requests look like
  * one.
- * Body parsing errors are logged without an id. Node reads the body outside the request's async context, and the
- * context is restored only after parsing.
  */
 export function assignRequestIds(app: FastifyInstance): void {
   const enterScope = (request: FastifyRequest, done: () => void) => {
@@ -56,10 +54,7 @@ export function assignRequestIds(app: FastifyInstance): void {
   };
   app.decorateRequest('cause', undefined);
   app.addHook('onRequest', (request, _reply, done) => enterScope(request, done));
-  // Restore the context, because Node emits body and response-finished events in the connection's context.
-  app.addHook('preValidation', (request, _reply, done) =>
-    request.body === undefined ? done() : enterScope(request, done),
-  );
+  // Fastify keeps the context across body parsing, but Node may emit `finish` in the connection's context.
   app.addHook('onResponse', (request, _reply, done) => enterScope(request, done));
 }
 
