@@ -26,9 +26,10 @@ export const ROUTE_LAYERS = {
     'signatures',
     'store read',
     'serialization',
+    'protocol checks',
     ...OUR_LAYERS,
   ],
-  'storage.read': [...BASE_LAYERS, 'Hawk', 'store read', 'serialization', ...OUR_LAYERS],
+  'storage.read': [...BASE_LAYERS, 'Hawk', 'store read', 'serialization', 'protocol checks', ...OUR_LAYERS],
 } as const;
 
 export type LayeredRoute = keyof typeof ROUTE_LAYERS;

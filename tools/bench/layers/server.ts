@@ -3,6 +3,7 @@
  * as authentication or logging, so that the cost of each layer can be measured.
  */
 
+import assert from 'node:assert';
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -10,10 +11,15 @@ import { DatabaseSync } from 'node:sqlite';
 import fastify, { type FastifyInstance, type FastifyRequest } from 'fastify';
 import * as z from 'zod';
 import { storedTokenId } from '../../../app/domain/accounts/sealing.ts';
+import { decideUser } from '../../../app/domain/assignments/decide-user.ts';
 import { createTokenSigner } from '../../../app/domain/assignments/service-token.ts';
 import { signingSecretSchema } from '../../../app/domain/assignments/signing-secret.ts';
 import { tokenPayload } from '../../../app/domain/assignments/token-payload.ts';
-import { readBackedAssertion, validateAndExtractUser } from '../../../app/domain/browserid/assertion.ts';
+import {
+  checkCertificateTimes,
+  readBackedAssertion,
+  validateAndExtractUser,
+} from '../../../app/domain/browserid/assertion.ts';
 import { clientPublicKey } from '../../../app/domain/browserid/public-key.ts';
 import { createSignatureVerifier } from '../../../app/domain/browserid/signatures.ts';
 import { importVerificationKey } from '../../../app/domain/browserid/verification-key.ts';
@@ -28,11 +34,14 @@ import { createServiceCaller } from '../../../app/platform/service-call/caller.t
 import { keepRawBody } from '../../../app/platform/service-call/verifier.ts';
 import { createKeysignerClient } from '../../../app/services/keysigner/client.ts';
 import { createAuthentication } from '../../../app/services/syncstorage/authentication.ts';
+import { INTERNAL_LIMITS } from '../../../app/services/syncstorage/limits.ts';
 import { createNodeSecrets } from '../../../app/services/syncstorage/node-secrets.ts';
+import { checkConditions } from '../../../app/services/syncstorage/requests/conditions.ts';
 import { jsonObject, LAST_MODIFIED, TIMESTAMP } from '../../../app/services/syncstorage/responses.ts';
 import { createStorageReader } from '../../../app/services/syncstorage/store/reader.ts';
 import { formatSyncTime, toSyncTime } from '../../../app/services/syncstorage/times.ts';
 import { registerHeaders as registerTokenHeaders } from '../../../app/services/tokenserver/headers.ts';
+import { parseNumericClaim, readClientState } from '../../../app/services/tokenserver/proofs/proof.ts';
 import { registerHeaders } from '../../../app/services/webhead/headers.ts';
 import { createTokenAuthentication } from '../../../app/services/webhead/token-authentication.ts';
 import { createAssignmentReader } from '../../../app/storage/sql/assignments/reader.ts';
@@ -81,6 +90,7 @@ async function serve(server: Server, url: string, options: LayeredServerOptions)
   const app = fastify({ serverFactory: (handler) => server.on('request', handler) });
   keepRawBody(app);
   addHooks(app, options);
+  if (route === 'storage.read' && layers.includes('protocol checks')) server.timeout = INTERNAL_LIMITS.stalledMs;
   const handle =
     route === 'token.browserid'
       ? tokenHandler(options)
@@ -154,21 +164,44 @@ function tokenHandler({ layers, sqliteFile, issuerKey = '' }: LayeredServerOptio
   const reader = createAssignmentReader(openSqlite({ file: sqliteFile, readOnly: true }));
   const { checkLater } = createSignatureVerifier();
   const sign = createTokenSigner('the secret of a storage node');
-  return async ({ headers: { authorization = '' } }) => {
+  return async ({ headers }) => {
+    const { authorization = '' } = headers;
     if (!layers.includes('validation')) return undefined;
     const backedAssertion = readBackedAssertion(authorization.slice('BrowserID '.length));
-    const { email, userKey } = validateAndExtractUser(backedAssertion, { audience: AUDIENCE, now: now() });
+    const {
+      email,
+      userKey,
+      claims: certified,
+    } = validateAndExtractUser(backedAssertion, { audience: AUDIENCE, now: now() });
     if (!layers.includes('key import')) return undefined;
     if (!layers.includes('signatures')) return importVerificationKey(userKey);
     const signed = { certificate: backedAssertion.certificate.signed, assertion: backedAssertion.assertion.signed };
     if (!(await checkLater({ issuerKeys: [issuerKey], userKey, ...signed }))) throw new Error('a signature is wrong');
     if (!layers.includes('store read')) return undefined;
     const { user } = await reader.findUser({ service: 'sync-1.5', email });
-    if (user === undefined) throw new Error(`${email} has no storage node`);
+    assert(user !== undefined, 'the user has no storage node');
     if (!layers.includes('serialization')) return undefined;
+    if (layers.includes('protocol checks')) {
+      checkCertificateTimes(backedAssertion, now());
+      checkUser(user, certified, headers);
+    }
     const claims = { metricsKey: 'key', expiresAt: Math.floor(now() / 1000), salt: 'abcdef' };
     return sign(tokenPayload({ email, deviceId: undefined, ...user }, claims));
   };
+}
+
+/** Rejects a certificate or client state that is older than the stored user's. */
+function checkUser(
+  user: Parameters<typeof decideUser>[0],
+  claims: Readonly<Record<string, unknown>>,
+  headers: FastifyRequest['headers'],
+): void {
+  const identity = {
+    clientState: readClientState(headers['x-client-state']?.toString()),
+    generation: parseNumericClaim(claims['fxa-generation'], 'INVALID_GENERATION'),
+    keysChangedAt: parseNumericClaim(claims['fxa-keysChangedAt'], 'MALFORMED_KEYS_CHANGED_AT'),
+  };
+  assert.equal(decideUser(user, identity, { newUsers: false }).decision, 'accept');
 }
 
 function storageHandler({ layers, sqliteFile, node }: LayeredServerOptions): Handler {
@@ -183,6 +216,10 @@ function storageHandler({ layers, sqliteFile, node }: LayeredServerOptions): Han
     const uid = await authenticate(request);
     if (!layers.includes('store read')) return undefined;
     const modified = reader.userModified(uid);
+    if (layers.includes('protocol checks')) {
+      if (Number((request.params as { uid: string }).uid) !== uid) throw new Error('the token is for another user');
+      checkConditions(request, modified);
+    }
     if (collectionsCache.get(uid)?.modified !== modified) {
       const text = jsonObject(reader.collections(uid).map(({ name, modified: time }) => [name, formatSyncTime(time)]));
       collectionsCache.set(uid, { modified, text });
