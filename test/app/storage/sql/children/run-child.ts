@@ -52,7 +52,10 @@ export function runChild(name: string, parameters: readonly string[], { shell = 
     until: async (what, holds) => {
       const deadline = Date.now() + OUTPUT_TIMEOUT_MS;
       while (!holds(lines)) {
-        if (child.exitCode !== null || Date.now() > deadline) throw new Error(`${name}: no ${what}: ${stderr}`);
+        if (child.exitCode !== null || Date.now() > deadline) {
+          child.kill('SIGKILL');
+          throw new Error(`${name}: no ${what}: ${stderr}`);
+        }
         await new Promise((resolve) => setTimeout(resolve, 5));
       }
     },
