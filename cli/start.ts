@@ -16,30 +16,37 @@ const startedAt = Date.now() - Math.round(performance.now());
 const EXIT_CONFIG = 78;
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const args = process.argv.slice(2);
-const jarsFolder = lacksJars() ? await fetchJars() : undefined;
+const database = await provideDatabase();
 const { buildForStart } = await import('./release/start-release.ts');
 const { folder, cache } = buildOrExit();
 // `execve` replaces this process with the box's main process. That frees the build's memory, and signals reach the box
 // directly.
 const nodeArgs = ['--disable-warning=ExperimentalWarning', join(folder, 'box.js'), ...args];
-if (jarsFolder !== undefined && args.length > 0) nodeArgs.push('--cassandra-jars', jarsFolder);
+if (database !== undefined && args.length > 0) nodeArgs.push(database.option, database.path);
 process.execve?.(process.execPath, [process.execPath, ...nodeArgs], {
   ...process.env,
-  ...(jarsFolder !== undefined && args.length === 0 ? { BOX_CASSANDRA_JARS: jarsFolder } : {}),
+  ...(database !== undefined && args.length === 0 ? { [database.variable]: database.path } : {}),
   BOX_STARTED_AT: String(startedAt),
   // All processes share one compile cache, which speeds up later starts.
   NODE_COMPILE_CACHE: join(cache, 'node'),
 });
 
-/** Whether Cassandra is requested without a path to its jars. The box validates all other options. */
-function lacksJars(): boolean {
-  if (args.length === 0) return process.env['BOX_STORE'] === 'cassandra' && !process.env['BOX_CASSANDRA_JARS'];
+/** Finds or downloads a local database server that is requested without its path. The box validates all other options. */
+async function provideDatabase(): Promise<Record<'option' | 'variable' | 'path', string> | undefined> {
   const { values } = parseArgs({
     args,
     strict: false,
-    options: { store: { type: 'string' }, 'cassandra-jars': { type: 'string' }, help: { type: 'boolean', short: 'h' } },
+    options: { store: { type: 'string' }, help: { type: 'boolean', short: 'h' } },
   });
-  return values.store === 'cassandra' && values['cassandra-jars'] === undefined && values.help !== true;
+  const given = (option: string, variable: string) => (args.length === 0 ? process.env[variable] : values[option]);
+  const store = values.help === true ? undefined : given('store', 'BOX_STORE');
+  if (store === 'cassandra' && !given('cassandra-jars', 'BOX_CASSANDRA_JARS'))
+    return { option: '--cassandra-jars', variable: 'BOX_CASSANDRA_JARS', path: await fetchJars() };
+  const isProduction = String(given('production', 'BOX_PRODUCTION')) === 'true';
+  if (store !== 'mysql' || isProduction || given('mysql', 'BOX_MYSQL_FILE') || given('mysqld', 'BOX_MYSQLD'))
+    return undefined;
+  const { findMysqld } = await import('./mysql/mysqld.ts');
+  return { option: '--mysqld', variable: 'BOX_MYSQLD', path: await findMysqld({ root }).catch(exitWithError) };
 }
 
 function buildOrExit(): ReturnType<typeof buildForStart> {
@@ -61,10 +68,10 @@ async function fetchJars(): Promise<string> {
     process.exit(1);
   }
   if (!hasCassandra({ root })) process.stderr.write('Downloading Cassandra with Maven (66 MB, first run only) ...\n');
-  try {
-    return await fetchCassandra({ root });
-  } catch (error) {
-    process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
-    process.exit(1);
-  }
+  return fetchCassandra({ root }).catch(exitWithError);
+}
+
+function exitWithError(error: unknown): never {
+  process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
+  process.exit(1);
 }

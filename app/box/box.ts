@@ -22,7 +22,7 @@ import { readKeyring } from '../services/dbwriter/keyring.ts';
 import { resolveStorageNode, storageListenHost, storagePort, withFallbackStorageNode } from './built-in-storage.ts';
 import type { BoxCassandraPorts, CassandraConnection } from './cassandra/cluster.ts';
 import { type BoxCertificate, buildCaBundle, openCertificate } from './certificate.ts';
-import type { BoxConfig } from './config.ts';
+import { type BoxConfig, storeKindOf } from './config.ts';
 import { checkData, writeKeyringCanary, writeRecordsMarker } from './data-checks.ts';
 import {
   type DataFolder,
@@ -48,7 +48,7 @@ import { startPurging, watchRotations } from './storage-nodes.ts';
 
 const POLL_INTERVAL_MS = 100;
 /** The startup time, for each kind of database, after which the box logs an error. The box keeps waiting afterwards. */
-const SLOW_START_MS = { sqlite: 60_000, cassandra: 180_000 } as const;
+const SLOW_START_MS = { sqlite: 60_000, cassandra: 180_000, mysql: 120_000 } as const;
 const EXIT_FAILURE = 1;
 
 /**
@@ -84,7 +84,7 @@ export async function runBox({
     const chownNewFiles = trackNewFiles(config.BOX_DATA_FOLDER);
     process.once('exit', chownNewFiles);
     const { keyring } = await readKeyring(data.secrets.sealingKeyring);
-    const store = config.BOX_STORE ?? 'sqlite';
+    const store = storeKindOf(config);
     const dataWarnings = await checkData(data, { store, keyring, needsRecords: config.BOX_STORAGE_NODE === undefined });
     const listenHost = listenHostOf(config);
     const certificate =
@@ -138,8 +138,9 @@ export async function runBox({
       ca,
       isStoragePortTaken,
     };
-    const plan = await startAll(context);
-    const endpoints = { ...plan, isStoragePortTaken, storageBefore: storageHistory, storagePort: ports.syncstorage };
+    const { plan, usersByNode = storageHistory.people } = await startAll(context);
+    const storageBefore = { ...storageHistory, people: usersByNode };
+    const endpoints = { ...plan, isStoragePortTaken, storageBefore, storagePort: ports.syncstorage };
     for (const doubt of startWarnings({ parameters, environment }, config, endpoints)) output.log.warn(doubt);
     await awaitRoles(plan, context, chownNewFiles);
     clearTimeout(slowStartTimer);
@@ -211,8 +212,10 @@ interface StartContext {
   readonly isStoragePortTaken: boolean;
 }
 
-/** Installs the shutdown handlers and starts all processes. Cassandra is ready before its clients start. */
-async function startAll(context: StartContext): Promise<BoxPlan> {
+/** Installs the shutdown handlers and starts all processes. The database is ready before its clients start. */
+async function startAll(
+  context: StartContext,
+): Promise<{ plan: BoxPlan; usersByNode: StorageHistory['people'] | undefined }> {
   const { config, data, ports, output, release, certificate, caBundleFile } = context;
   const children: Child[] = [];
   const shutdown = createShutdown(children, async () => {
@@ -223,7 +226,12 @@ async function startAll(context: StartContext): Promise<BoxPlan> {
   process.on('SIGINT', () => void shutdown.exit(0));
   const cassandra =
     config.BOX_STORE === 'cassandra' ? await bringUpCassandra(context, { children, ending: shutdown }) : undefined;
-  const plan = planBox(config, { ports, data, release, ring: cassandra, certificate, caBundleFile });
+  const mysql =
+    storeKindOf(config) === 'mysql'
+      ? await (await import('./mysql/start.ts')).startBoxMysql({ ...context, log: output.log })
+      : undefined;
+  if (mysql !== undefined) children.push(mysql.child);
+  const plan = planBox(config, { ports, data, release, ring: cassandra, mysql, certificate, caBundleFile });
   await migrateToCurrentUrl({ data, plan, log: output.log });
   const healthUrl = await startHealthServer(plan, context);
   // If a shutdown signal arrived during `migrateToCurrentUrl`, start nothing more and wait for the process to exit.
@@ -249,7 +257,7 @@ async function startAll(context: StartContext): Promise<BoxPlan> {
     children.push(watchRotations({ reference: data.secrets.tokenSigning, log: output.log }));
     children.push(startPurging({ program, folder: config.BOX_DATA_FOLDER, log: output.log }));
   }
-  return plan;
+  return { plan, usersByNode: mysql?.usersByNode };
 }
 
 /**
@@ -261,7 +269,7 @@ function startHealthServer(
   { config, data, keyring, ca, output, isStoragePortTaken }: StartContext,
 ): Promise<string> {
   const databases = [
-    ...(config.BOX_STORE === 'cassandra' ? [] : [data.sqliteFile]),
+    ...(storeKindOf(config) === 'sqlite' ? [data.sqliteFile] : []),
     ...(plan.storageUrl === undefined ? [] : [data.recordsFile]),
   ];
   // If another program uses the storage port, a development box treats that program as its storage node. A production

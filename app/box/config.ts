@@ -86,12 +86,24 @@ export const BOX_OPTIONS = {
   }),
   BOX_STORE: option(
     '--store <kind>',
-    'database: sqlite, or cassandra for a single-node evaluation cluster (default: sqlite)',
-    oneOf('sqlite', 'cassandra').optional(),
+    'database: sqlite, or cassandra or mysql for a local evaluation server (default: sqlite)',
+    oneOf('sqlite', 'cassandra', 'mysql').optional(),
   ),
   BOX_CASSANDRA_JARS: option(
     '--cassandra-jars <folder>',
     'folder with the Cassandra jars (default: npm start downloads them)',
+    absolutePath.optional(),
+    { parse: resolve },
+  ),
+  BOX_MYSQL_FILE: option(
+    '--mysql <file>',
+    'JSON file with the URL and login of an existing MySQL 8.4 database; implies --store mysql',
+    absolutePath.optional(),
+    { parse: resolve },
+  ),
+  BOX_MYSQLD: option(
+    '--mysqld <file>',
+    'binary of the local MySQL server (default: npm start finds or downloads it)',
     absolutePath.optional(),
     { parse: resolve },
   ),
@@ -214,6 +226,7 @@ export const BOX_SETTINGS = z
     checkMail(value, report);
     checkStorage(value, report);
     checkStore(value, report);
+    checkMysql(value, report);
     checkHttps(value, report);
     if (value.BOX_PRODUCTION) checkProduction(value, report);
     else if (value.BOX_LOADTEST === true && !isLoopback(value.BOX_LISTEN_HOST ?? '127.0.0.1'))
@@ -292,6 +305,21 @@ function checkStore(value: BoxConfig, report: ReportIssue): void {
     if (JAVA_UNSAFE_CHARACTERS.test(value[name] ?? ''))
       report(name, 'a path without : * ? # and % with the cassandra store, because Java cannot open such paths');
   }
+}
+
+function checkMysql(value: BoxConfig, report: ReportIssue): void {
+  const { BOX_STORE: store, BOX_MYSQL_FILE: file, BOX_MYSQLD: mysqld } = value;
+  if (file !== undefined && storeKindOf(value) !== 'mysql') report('BOX_STORE', 'mysql when BOX_MYSQL_FILE is set');
+  if (store !== 'mysql' || file !== undefined) {
+    if (mysqld !== undefined) report('BOX_MYSQLD', 'only with the mysql store, and without BOX_MYSQL_FILE');
+  } else if (value.BOX_PRODUCTION)
+    report('BOX_MYSQL_FILE', 'is missing; production needs it, because the local MySQL server is for evaluation only');
+  else if (mysqld === undefined)
+    report('BOX_MYSQLD', 'is missing; the mysql store needs it or BOX_MYSQL_FILE, and npm start sets it');
+}
+
+export function storeKindOf(config: BoxConfig): 'sqlite' | 'cassandra' | 'mysql' {
+  return config.BOX_STORE ?? (config.BOX_MYSQL_FILE === undefined ? 'sqlite' : 'mysql');
 }
 
 export type BoxConfig = Readonly<z.infer<typeof BOX_SETTINGS>>;

@@ -14,7 +14,7 @@ import { writeSecretFile } from '../platform/secret-file.ts';
 import { decryptSecrets } from '../services/dbwriter/commands/account-secrets.ts';
 import type { SealedAccountRecord } from '../storage/records.ts';
 import { isCorruptionError } from '../storage/sql/dialect/sqlite.ts';
-import { type DataFolder, DataFolderInvalid, DataFolderRefused } from './data-folder.ts';
+import { type DataFolder, DataFolderInvalid, DataFolderRefused, MYSQL_STORE_FILE } from './data-folder.ts';
 import { RESTORE_HINT } from './folder-secrets.ts';
 
 /** Sample size for the keyring check. If no sampled account decrypts, all accounts are tried. */
@@ -24,7 +24,7 @@ const BUSY_TIMEOUT_MS = 5000;
 const CANARY_ENCRYPTION_CONTEXT = 'box:keyring-check';
 
 interface CheckOptions {
-  readonly store: 'sqlite' | 'cassandra';
+  readonly store: 'sqlite' | 'cassandra' | 'mysql';
   readonly keyring: SealingKeyring;
   /** Whether the Sync records database is in use. False if an external storage server replaces the built-in service. */
   readonly needsRecords: boolean;
@@ -40,6 +40,12 @@ export async function checkData(data: DataFolder, options: CheckOptions): Promis
   const { sqliteFile, recordsFile } = data;
   for (const file of [sqliteFile, recordsFile]) checkAccess(file);
   if (needsRecords) checkRecords(recordsFile);
+  // The checks that need a connection are in mysql/start.ts.
+  if (store === 'mysql') return [];
+  if (existsSync(mysqlStoreFile(data)))
+    throw new DataFolderInvalid(
+      `${mysqlStoreFile(data)} shows that this folder's accounts are in MySQL: start with --mysql FILE or --store mysql, or copy them with \`picl-idp store move\``,
+    );
   if (store === 'cassandra') return checkCassandra(data, keyring);
   if (hasContent(sqliteFile)) return checkKeyring(data, keyring);
   if (existsSync(data.ringFolder))
@@ -50,6 +56,17 @@ export async function checkData(data: DataFolder, options: CheckOptions): Promis
   throw new DataFolderInvalid(
     `${sqliteFile} is ${emptyOrMissing(sqliteFile)}, but ${evidence ?? recordsFile} shows that this folder has been in use. ${RESTORE_HINT}`,
   );
+}
+
+/** Returns a path which shows that the folder has had an accounts database of any kind. */
+export function evidenceOfUse(data: DataFolder): string | undefined {
+  const { sqliteFile, ringFolder, operatorsFile, recordsFile } = data;
+  const evidence = [mysqlStoreFile(data), sqliteFile, join(ringFolder, 'data'), operatorsFile].find(hasContent);
+  return evidence ?? (hasUsers(recordsFile) ? recordsFile : undefined);
+}
+
+function mysqlStoreFile({ sqliteFile }: DataFolder): string {
+  return join(dirname(sqliteFile), MYSQL_STORE_FILE);
 }
 
 /** Writes a marker file, so that a later start detects a missing records database. */
@@ -94,13 +111,19 @@ function checkKeyring({ sqliteFile, secrets }: DataFolder, keyring: SealingKeyri
     }
   };
   query(sqliteFile, countDecryptable, 'accounts');
-  const { opened, failed } = counts;
+  if (counts.opened === 0 && counts.failed > 0) throw wrongKeyringError(secrets.sealingKeyring, sqliteFile);
+  return undecryptableWarnings(secrets.sealingKeyring, counts);
+}
+
+export function undecryptableWarnings(
+  reference: string,
+  { opened, failed }: Record<'opened' | 'failed', number>,
+): readonly string[] {
   if (failed === 0) return [];
-  if (opened === 0) throw wrongKeyringError(secrets.sealingKeyring, sqliteFile);
   // If some accounts decrypt, warn instead of failing. An earlier release silently replaced a missing keyring, and the
   // accounts created after that replacement still work.
   return [
-    `${secretFilePath(secrets.sealingKeyring)} does not open ${failed} of ${opened + failed} checked accounts: they were encrypted with a key that it lacks, and cannot sign in`,
+    `${secretFilePath(reference)} does not open ${failed} of ${opened + failed} checked accounts: they were encrypted with a key that it lacks, and cannot sign in`,
   ];
 }
 
@@ -113,8 +136,7 @@ async function checkCassandra(data: DataFolder, keyring: SealingKeyring): Promis
   const canaryFile = join(ringFolder, 'keyring-check');
   if (existsSync(canaryFile)) {
     const canary = await readFile(canaryFile, 'utf8');
-    if (!canDecrypt(() => openWithKeyring(canary, { keyring, context: CANARY_ENCRYPTION_CONTEXT })))
-      throw wrongKeyringError(secrets.sealingKeyring, ringFolder);
+    if (!opensCanary(canary, keyring)) throw wrongKeyringError(secrets.sealingKeyring, ringFolder);
   }
   if (existsSync(join(ringFolder, 'data'))) return checkCassandraSecrets(data);
   if (existsSync(canaryFile) || (existsSync(data.operatorsFile) && !hasContent(sqliteFile)))
@@ -140,17 +162,24 @@ function checkCassandraSecrets({ ringFolder, secretsFolder }: DataFolder): reado
  * Writes the canary value that identifies the keyring of the accounts in Cassandra. Call this once Cassandra is ready.
  */
 export async function writeKeyringCanary({ ringFolder }: DataFolder, keyring: SealingKeyring): Promise<void> {
-  const canary = sealWithKeyring(Buffer.alloc(0), { keyring, context: CANARY_ENCRYPTION_CONTEXT, random: randomBytes });
-  await writeSecretFile(join(ringFolder, 'keyring-check'), canary, { replace: true });
+  await writeSecretFile(join(ringFolder, 'keyring-check'), createCanary(keyring), { replace: true });
 }
 
-function wrongKeyringError(reference: string, store: string): DataFolderInvalid {
+export function createCanary(keyring: SealingKeyring): string {
+  return sealWithKeyring(Buffer.alloc(0), { keyring, context: CANARY_ENCRYPTION_CONTEXT, random: randomBytes });
+}
+
+export function opensCanary(canary: string, keyring: SealingKeyring): boolean {
+  return canDecrypt(() => openWithKeyring(canary, { keyring, context: CANARY_ENCRYPTION_CONTEXT }));
+}
+
+export function wrongKeyringError(reference: string, store: string): DataFolderInvalid {
   return new DataFolderInvalid(
     `${secretFilePath(reference)} does not open the accounts in ${store}: they were encrypted with another keyring, and no user can sign in without that one. ${RESTORE_HINT}`,
   );
 }
 
-function canDecrypt(decrypt: () => unknown): boolean {
+export function canDecrypt(decrypt: () => unknown): boolean {
   try {
     decrypt();
     return true;

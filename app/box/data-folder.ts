@@ -15,8 +15,10 @@ import { readJsonSecret } from '../platform/secrets.ts';
 import { LockHeld, lockForWriting } from '../storage/sql/dialect/sqlite.ts';
 import { isPresent, openFolderSecrets, type SecretReferences } from './folder-secrets.ts';
 
+/** Exists if the folder's accounts are in MySQL, and says how to connect. */
+export const MYSQL_STORE_FILE = 'mysql/store.json';
 /** Data at any of these paths means that the box has run before. */
-const DATA_PATHS = ['accounts.sqlite', 'accounts.sqlite-wal', 'ring/data', 'records.sqlite'];
+const DATA_PATHS = ['accounts.sqlite', 'accounts.sqlite-wal', 'ring/data', 'records.sqlite', MYSQL_STORE_FILE];
 
 export interface DataFolder {
   readonly sqliteFile: string;

@@ -50,7 +50,12 @@ export async function stopLeftoverDatabase(lastArgument: string): Promise<void> 
     if (pid === undefined) return;
     if (Date.now() > deadline)
       throw new DatabaseUnavailable(`the database of a previous box is still running: stop process ${pid}`);
-    if (!signalled) process.kill(pid, 'SIGTERM');
+    try {
+      if (!signalled) process.kill(pid, 'SIGTERM');
+    } catch (error) {
+      // The server was already shutting down.
+      if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
+    }
     signalled = true;
     await wait(POLL_INTERVAL_MS);
   }

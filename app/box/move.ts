@@ -95,8 +95,10 @@ async function openAccountStore(
   const { readDbwriterConfig } = await import('../services/dbwriter/config.ts');
   const { openStore } = await import('../storage/open.ts');
   const config = readDbwriterConfig(dbwriterSettings);
+  const settings = storeOf('DBWRITER', config);
   const store = openStore({
-    settings: storeOf('DBWRITER', config),
+    // Listing all users takes longer than a request may.
+    settings: settings.STORE === 'mysql' ? { ...settings, MYSQL_REQUEST_MS_MAX: 60_000 } : settings,
     region: config.DBWRITER_REGION,
     accountsHost: host,
     migrate: config.DBWRITER_MIGRATE_AT_START,

@@ -7,6 +7,7 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { localUrlHost } from '../platform/addresses.ts';
 import { DAY_MS } from '../platform/durations.ts';
+import { MYSQL_DEFAULTS } from '../storage/settings.ts';
 import { type BuiltInStorage, resolveStorageNode, storageListenHost, storageQuotaOf } from './built-in-storage.ts';
 import type { CassandraConnection } from './cassandra/cluster.ts';
 import type { BoxCertificate } from './certificate.ts';
@@ -23,6 +24,10 @@ const STORAGE_USERS_MAX = 100;
 const CALL_TIMEOUT_MS = 1700;
 /** The timeout of calls between services with Cassandra, where the first LWTs after startup take several seconds. */
 const CASSANDRA_CALL_TIMEOUT_MS = 10_000;
+/** Longer than a MySQL statement's timeout, so that the dbwriter's response still arrives. */
+const MYSQL_CALL_TIMEOUT_MS = 2500;
+/** Shared by the webhead processes, so that a host with many cores stays below MySQL's default limit of 151. */
+const MYSQL_WEBHEAD_CONNECTIONS = 80;
 
 /**
  * Node flags for each role. Small heaps trade more frequent GC for lower memory use. `--optimize-for-size` costs a
@@ -59,13 +64,20 @@ export interface BoxPlan {
   readonly roles: readonly Role[];
 }
 
+export interface MysqlAccess {
+  readonly url: string;
+  /** Holds each role's login, for example `webhead.json`. */
+  readonly folder: string;
+}
+
 interface PlanOptions {
   readonly ports: BoxPorts;
   readonly data: DataFolder;
   /** The directory of the running release. */
   readonly release: string;
-  /** Cassandra connection settings, or undefined with SQLite. */
+  /** Cassandra connection settings, or undefined with another store. */
   readonly ring: CassandraConnection | undefined;
+  readonly mysql?: MysqlAccess | undefined;
   /** The HTTPS certificate, or undefined for plain HTTP. */
   readonly certificate?: BoxCertificate | undefined;
   /** Path of the CA bundle, which includes the CA of `certificate`. */
@@ -74,7 +86,7 @@ interface PlanOptions {
 
 export function planBox(
   config: BoxConfig,
-  { ports, data, release, ring, certificate, caBundleFile }: PlanOptions,
+  { ports, data, release, ring, mysql, certificate, caBundleFile }: PlanOptions,
 ): BoxPlan {
   const scheme = certificate === undefined ? 'http' : 'https';
   const listenHost = listenHostOf(config);
@@ -106,7 +118,7 @@ export function planBox(
     config.BOX_TOKEN_URL ?? (config.BOX_PRODUCTION ? undefined : localUrl('tokenserver', ports.tokenserver));
   const hasStorage = ports.syncstorage !== 0 && node !== undefined;
   const storage = hasStorage ? { node, url: localUrl('syncstorage', ports.syncstorage) } : undefined;
-  const context = { config, ports, data, publicUrl, storage, ring, certificate, caBundleFile };
+  const context = { config, ports, data, publicUrl, storage, ring, mysql, certificate, caBundleFile };
   return {
     publicUrl,
     mailUrl,
@@ -140,6 +152,7 @@ interface RoleContext {
   /** The built-in storage service, or undefined if it is disabled. */
   readonly storage: BuiltInStorage | undefined;
   readonly ring: CassandraConnection | undefined;
+  readonly mysql: MysqlAccess | undefined;
   readonly certificate: BoxCertificate | undefined;
   readonly caBundleFile: string | undefined;
 }
@@ -169,14 +182,14 @@ function keysignerSettings({ config, ports, data, publicUrl }: RoleContext) {
 }
 
 function dbwriterSettings(context: RoleContext) {
-  const { config, ports, data, publicUrl, storage, ring, caBundleFile } = context;
+  const { config, ports, data, publicUrl, storage, ring, mysql, caBundleFile } = context;
   return {
     DBWRITER_PORT: ports.dbwriter,
     DBWRITER_URL: `http://${LOOPBACK}:${ports.dbwriter}`,
     DBWRITER_REGION: 'local',
     ...storeSettings('DBWRITER', context),
-    // The box migrates the Cassandra schema itself, before the services start.
-    DBWRITER_MIGRATE_AT_START: ring === undefined,
+    // The box migrates a Cassandra or MySQL schema itself, before the services start.
+    DBWRITER_MIGRATE_AT_START: ring === undefined && mysql === undefined,
     DBWRITER_PUBLIC_URL: publicUrl,
     DBWRITER_SEALING_KEYRING_SECRET: data.secrets.sealingKeyring,
     DBWRITER_WEBHEAD_SECRET: data.secrets.webheadToDbwriter,
@@ -208,8 +221,19 @@ function dbwriterSettings(context: RoleContext) {
 
 function storeSettings(
   role: 'DBWRITER' | 'WEBHEAD' | 'TOKENSERVER',
-  { data, ring }: Pick<RoleContext, 'data' | 'ring'>,
+  { data, ring, mysql }: RoleContext,
+  processes = 1,
 ): Readonly<Record<string, string | number>> {
+  if (mysql !== undefined)
+    return {
+      [`${role}_STORE`]: 'mysql',
+      [`${role}_MYSQL_URL`]: mysql.url,
+      [`${role}_MYSQL_ROLE_SECRET`]: `file:${join(mysql.folder, `${role.toLowerCase()}.json`)}`,
+      [`${role}_MYSQL_CONNECTIONS_MAX`]: Math.min(
+        MYSQL_DEFAULTS.MYSQL_CONNECTIONS_MAX,
+        Math.floor(MYSQL_WEBHEAD_CONNECTIONS / processes) || 1,
+      ),
+    };
   if (ring === undefined) return { [`${role}_STORE`]: 'sqlite', [`${role}_SQLITE_FILE`]: data.sqliteFile };
   return {
     [`${role}_STORE`]: 'cassandra',
@@ -222,11 +246,16 @@ function storeSettings(
   };
 }
 
+function callTimeoutMs({ ring, mysql }: RoleContext): number {
+  if (ring !== undefined) return CASSANDRA_CALL_TIMEOUT_MS;
+  return mysql === undefined ? CALL_TIMEOUT_MS : MYSQL_CALL_TIMEOUT_MS;
+}
+
 function webheadSettings(
   context: RoleContext,
   { release, tokenUrl }: { readonly release: string; readonly tokenUrl: string | undefined },
 ) {
-  const { config, ports, data, publicUrl, ring, certificate } = context;
+  const { config, ports, data, publicUrl, certificate } = context;
   const { BOX_PRODUCTION: production, BOX_PROCESSES: processes = availableParallelism() } = config;
   const { BOX_OAUTH_CLIENTS: clients } = config;
   return {
@@ -240,12 +269,12 @@ function webheadSettings(
     ...optional('WEBHEAD_OAUTH_CLIENTS', clients && JSON.stringify(clients)),
     ...optional('WEBHEAD_HAWK_SKEW_SECONDS', config.BOX_HAWK_SKEW_SECONDS),
     WEBHEAD_PAGES_FOLDER: join(release, 'pages'),
-    ...storeSettings('WEBHEAD', context),
+    ...storeSettings('WEBHEAD', context, processes),
     WEBHEAD_DBWRITER_URL: `http://${LOOPBACK}:${ports.dbwriter}`,
     WEBHEAD_DBWRITER_SECRET: data.secrets.webheadToDbwriter,
     WEBHEAD_KEYSIGNER_URL: `http://${LOOPBACK}:${ports.keysigner}`,
     WEBHEAD_KEYSIGNER_SECRET: data.secrets.webheadToKeysigner,
-    WEBHEAD_CALL_MS_MAX: ring === undefined ? CALL_TIMEOUT_MS : CASSANDRA_CALL_TIMEOUT_MS,
+    WEBHEAD_CALL_MS_MAX: callTimeoutMs(context),
     WEBHEAD_STRETCHER_THREADS: availableParallelism(),
     ...optional('WEBHEAD_RATE_LIMIT_EXEMPT', config.BOX_RATE_LIMIT_EXEMPT?.join(',')),
     WEBHEAD_CLIENT_ADDRESS_DEPTH: trustedProxyCount(config),
@@ -255,7 +284,7 @@ function webheadSettings(
 }
 
 function tokenserverSettings(context: RoleContext, tokenUrl: string) {
-  const { config, ports, data, publicUrl, ring, certificate, caBundleFile } = context;
+  const { config, ports, data, publicUrl, certificate, caBundleFile } = context;
   return {
     TOKENSERVER_LISTEN_HOST: listenHostOf(config),
     TOKENSERVER_PORT: ports.tokenserver,
@@ -263,10 +292,10 @@ function tokenserverSettings(context: RoleContext, tokenUrl: string) {
     // The token server fetches signing keys from the webhead's public URL, so it must trust the box's CA.
     ...optional('NODE_EXTRA_CA_CERTS', caBundleFile),
     TOKENSERVER_PUBLIC_URL: tokenUrl,
-    ...storeSettings('TOKENSERVER', { data, ring }),
+    ...storeSettings('TOKENSERVER', context),
     TOKENSERVER_DBWRITER_URL: `http://${LOOPBACK}:${ports.dbwriter}`,
     TOKENSERVER_DBWRITER_SECRET: data.secrets.tokenserverToDbwriter,
-    TOKENSERVER_CALL_MS_MAX: ring === undefined ? CALL_TIMEOUT_MS : CASSANDRA_CALL_TIMEOUT_MS,
+    TOKENSERVER_CALL_MS_MAX: callTimeoutMs(context),
     TOKENSERVER_SIGNING_SECRET: data.secrets.tokenSigning,
     TOKENSERVER_ACCOUNTS_URL: publicUrl,
     TOKENSERVER_OAUTH_URL: publicUrl,

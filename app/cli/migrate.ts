@@ -13,15 +13,29 @@ interface MigrateOptions {
 
 export function migrateCommand(): Command {
   return new Command('migrate')
-    .description("Runs a store's pending schema migrations. Stop its dbwriter first.")
-    .addOption(new Option('--store <kind>', 'database type').choices(['sqlite']).makeOptionMandatory())
-    .requiredOption('--file <path>', 'SQLite database file')
+    .description("Runs a store's pending schema migrations. With SQLite, stop its dbwriter first.")
+    .addOption(new Option('--store <kind>', 'database type').choices(['sqlite', 'mysql']).makeOptionMandatory())
+    .option('--file <path>', 'SQLite database file')
+    .addOption(new Option('--mysql <file>', 'JSON file with the MySQL URL and login').conflicts('file'))
     .option('--dry-run', 'only print what would run', false)
     .option('--json', 'print JSON', false)
-    .action(runMigrate);
+    .action((options, command: Command) => {
+      const isMysql = options.store === 'mysql';
+      const file: string | undefined = isMysql ? options.mysql : options.file;
+      if (file === undefined)
+        command.error(`error: required option '${isMysql ? '--mysql <file>' : '--file <path>'}' not specified`);
+      return (isMysql ? runOnMysql : runOnSqlite)({ ...options, file });
+    });
 }
 
-async function runMigrate(options: MigrateOptions): Promise<void> {
+async function runOnMysql(options: MigrateOptions): Promise<void> {
+  const { logInToMysql, readMysqlFile } = await import('../storage/mysql/connection-file.ts');
+  const { migrateMysql, pendingMysqlMigrations } = await import('../storage/mysql/migrate.ts');
+  const { database, close } = await logInToMysql(await readMysqlFile(options.file));
+  printMigrations(await (options.dryRun ? pendingMysqlMigrations : migrateMysql)(database).finally(close), options);
+}
+
+async function runOnSqlite(options: MigrateOptions): Promise<void> {
   // Imported lazily to keep `--help` fast.
   const [{ lockForWriting, openSqlite }, { migrateToLatest, pendingMigrations }] = await Promise.all([
     import('../storage/sql/dialect/sqlite.ts'),

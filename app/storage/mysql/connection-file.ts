@@ -37,6 +37,9 @@ export interface MysqlFile {
 
 /** @throws SecretUnavailable that names the field, but never a password. */
 export async function readMysqlFile(path: string): Promise<MysqlFile> {
+  // A URL may contain a password, which the error about a missing file would show.
+  if (/mysql:\//i.test(path))
+    throw new SecretUnavailable('--mysql: got a URL, allowed: a file with {"url": "mysql://..."}');
   const file = await readJsonSecret(`file:${resolve(path)}`, fileSchema);
   const fail = (problem: string): never => {
     throw new SecretUnavailable(`${path}: ${problem}`);

@@ -19,7 +19,7 @@ interface Migration {
 const MIGRATIONS: readonly Migration[] = [{ name: '0001-schema', statements: INITIAL_SCHEMA, compatible: false }];
 
 /** Lists the migrations that have not run yet. Read-only. @throws MigrationRefused if the schema is too new. */
-async function pendingMysqlMigrations(database: Database): Promise<readonly string[]> {
+export async function pendingMysqlMigrations(database: Database): Promise<readonly string[]> {
   const { rows } = await sql<{ name: string; compatible: number }>`select name, compatible from migrations`
     .execute(database)
     .catch((error: unknown) => {
@@ -37,7 +37,9 @@ async function pendingMysqlMigrations(database: Database): Promise<readonly stri
 export async function assertMysqlSchema(database: Database): Promise<void> {
   const pending = await pendingMysqlMigrations(database);
   if (pending.length > 0)
-    throw new MigrationRefused(`the MySQL schema lacks ${pending.join(', ')}: run picl-idp migrate --store mysql`);
+    throw new MigrationRefused(
+      `the MySQL schema lacks ${pending.join(', ')}: run picl-idp migrate --store mysql --mysql FILE`,
+    );
 }
 
 /** Runs pending migrations in order. @returns their names. @throws MysqlUnsupported or MigrationRefused */

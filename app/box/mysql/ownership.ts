@@ -1,0 +1,70 @@
+/**
+ * Ties a MySQL database to the data folder of a box (the single-host deployment). The database belongs to the folder
+ * whose keyring decrypts its accounts, or its canary value while it has no accounts. The URL may therefore change.
+ */
+
+import { sql } from 'kysely';
+import type { SealingKeyring } from '../../domain/accounts/sealing.ts';
+import { decryptSecrets } from '../../services/dbwriter/commands/account-secrets.ts';
+import { ERRNO, hasErrno } from '../../storage/mysql/errors.ts';
+import type { SealedAccountRecord } from '../../storage/records.ts';
+import type { Database } from '../../storage/sql/schema.ts';
+import { canDecrypt, createCanary, opensCanary } from '../data-checks.ts';
+import { type BoxMysql, writeStoreFile } from './open.ts';
+
+const PAGE_ROWS = 1000;
+const CANARY = 'box-keyring-check';
+
+interface KeyringTest {
+  /** `none`: the database has no accounts, and no box has used it. */
+  readonly owner: 'this' | 'other' | 'none';
+  readonly opened: number;
+  readonly failed: number;
+}
+
+/** @param sampleSize the test stops once this many accounts have been decrypted. */
+export async function testKeyring(
+  database: Database,
+  keyring: SealingKeyring,
+  sampleSize = PAGE_ROWS,
+): Promise<KeyringTest> {
+  const counts = { opened: 0, failed: 0 };
+  try {
+    for await (const account of readAccounts(database)) {
+      counts[canDecrypt(() => decryptSecrets(account, keyring)) ? 'opened' : 'failed'] += 1;
+      if (counts.opened === sampleSize) break;
+    }
+    if (counts.opened + counts.failed > 0) return { ...counts, owner: counts.opened > 0 ? 'this' : 'other' };
+    return { ...counts, owner: await canaryOwner(database, keyring) };
+  } catch (error) {
+    if (!hasErrno(error, ERRNO.noSuchTable)) throw error;
+  }
+  return { ...counts, owner: 'none' };
+}
+
+async function* readAccounts(database: Database): AsyncGenerator<SealedAccountRecord> {
+  const query = database
+    .selectFrom('accounts')
+    .select(['uid', 'generation', 'sealedSecrets', 'deadAt'])
+    .orderBy('uid')
+    .limit(PAGE_ROWS);
+  for (let page = await query.execute(); page.length > 0; ) {
+    // These fields are all that decryption reads.
+    yield* page.filter(({ deadAt }) => deadAt === null) as unknown as SealedAccountRecord[];
+    page = await query.where('uid', '>', page.at(-1)?.uid ?? '').execute();
+  }
+}
+
+async function canaryOwner(database: Database, keyring: SealingKeyring): Promise<KeyringTest['owner']> {
+  const query = sql<{ value: string }>`select value from dynamic_settings where setting = ${CANARY}`;
+  const [canary] = (await query.execute(database)).rows;
+  if (canary === undefined) return 'none';
+  return opensCanary(canary.value, keyring) ? 'this' : 'other';
+}
+
+/** Makes a migrated database the store of the folder. */
+export async function adoptDatabase(folder: string, mysql: BoxMysql, keyring: SealingKeyring): Promise<void> {
+  const write = sql`replace into dynamic_settings (setting, value) values (${CANARY}, ${createCanary(keyring)})`;
+  await write.execute(mysql.connection.database);
+  await writeStoreFile(folder, mysql);
+}

@@ -1,0 +1,85 @@
+/** Checks and migrates the MySQL database of a box (the single-host deployment), before any service starts. */
+
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import type { SealingKeyring } from '../../domain/accounts/sealing.ts';
+import type { Child } from '../../platform/child.ts';
+import type { Log } from '../../platform/log.ts';
+import { StoreUnavailable } from '../../storage/errors.ts';
+import { MysqlUnreachable } from '../../storage/mysql/connection-file.ts';
+import { ERRNO, hasErrno, MysqlError } from '../../storage/mysql/errors.ts';
+import { migrateMysql } from '../../storage/mysql/migrate.ts';
+import { assertSupportedServer, MysqlUnsupported } from '../../storage/mysql/server-check.ts';
+import { MigrationRefused } from '../../storage/sql/migrate.ts';
+import type { BoxConfig } from '../config.ts';
+import { evidenceOfUse, undecryptableWarnings, wrongKeyringError } from '../data-checks.ts';
+import { type DataFolder, DataFolderInvalid, DataFolderRefused, makePrivate } from '../data-folder.ts';
+import { DatabaseUnavailable } from '../database-process.ts';
+import type { MysqlAccess } from '../roles.ts';
+import { writeRoleLogins } from './logins.ts';
+import { openBoxMysql } from './open.ts';
+import { adoptDatabase, testKeyring } from './ownership.ts';
+
+interface StartOptions {
+  readonly config: BoxConfig;
+  readonly data: DataFolder;
+  readonly keyring: SealingKeyring;
+  readonly log: Log;
+}
+
+interface StartedMysql extends MysqlAccess {
+  readonly child: Child;
+  readonly usersByNode: ReadonlyMap<string, number>;
+}
+
+/** @throws DataFolderInvalid if the operator must fix something, or DataFolderRefused if a restart may help */
+export async function startBoxMysql({ config, data, keyring, log }: StartOptions): Promise<StartedMysql> {
+  const { BOX_DATA_FOLDER: dataFolder, BOX_MYSQL_FILE: file, BOX_MYSQLD: mysqld } = config;
+  const folder = join(dataFolder, 'mysql');
+  if (file === undefined && !existsSync(join(folder, 'data'))) assertUnused(data, `${join(folder, 'data')} is missing`);
+  const mysql = await openBoxMysql(dataFolder, { file, mysqld, log }).catch(throwStartError);
+  const { url, connection, close } = mysql;
+  const { database } = connection;
+  try {
+    await assertSupportedServer(database);
+    const { owner, ...counts } = await testKeyring(database, keyring);
+    if (owner === 'none') assertUnused(data, `${url} is empty`);
+    if (owner === 'other') throw wrongKeyringError(data.secrets.sealingKeyring, url);
+    for (const warning of undecryptableWarnings(data.secrets.sealingKeyring, counts)) log.warn(warning);
+    for (const step of await migrateMysql(database)) log.info({ step }, 'migrated the MySQL schema');
+    await makePrivate(folder);
+    await writeRoleLogins(folder, mysql);
+    await adoptDatabase(dataFolder, mysql, keyring);
+    const readers = mysql.reader?.username ?? 'read-only users that the box created';
+    log.info(`the accounts are in ${url}; webheads and token servers log in as ${readers}`);
+    const nodes = await database.selectFrom('nodes').select(['node', 'current_load']).execute();
+    return {
+      url,
+      folder,
+      child: { name: 'mysql', pid: () => undefined, expectExit: () => undefined, stop: close },
+      usersByNode: new Map(nodes.map(({ node, current_load: users }) => [node, users])),
+    };
+  } catch (error) {
+    await close();
+    return throwStartError(error);
+  }
+}
+
+function assertUnused(data: DataFolder, problem: string): void {
+  const evidence = evidenceOfUse(data);
+  if (evidence !== undefined)
+    throw new DataFolderInvalid(
+      `${problem}, but ${evidence} shows that this folder has been used with another database. Start with that database, restore it, or copy it with \`picl-idp store move\`. To start without accounts, choose a new folder with --data`,
+    );
+}
+
+function throwStartError(cause: unknown): never {
+  const { message } = cause as Error;
+  if (cause instanceof MysqlUnsupported || cause instanceof MigrationRefused)
+    throw new DataFolderInvalid(message, { cause });
+  if (hasErrno(cause, ERRNO.tableAccessDenied))
+    throw new DataFolderInvalid(`${message}. Grant the privileges that docs/mysql.md lists`, { cause });
+  if ([MysqlUnreachable, MysqlError, DatabaseUnavailable, StoreUnavailable].some((type) => cause instanceof type))
+    throw new DataFolderRefused(`MySQL is unavailable: ${message}`, { cause });
+  throw cause;
+}
