@@ -23,6 +23,7 @@ import {
   quoteUntrusted,
   writeManifest,
 } from './manifest.ts';
+import { usesMysql } from './mysql.ts';
 import { createProgressReporter } from './progress.ts';
 import { flushToDisk, isRestoreInterrupted } from './replacing.ts';
 import { PIPE, refuseTerminalOutput, writeToStandardOutput } from './streams.ts';
@@ -74,7 +75,9 @@ export async function backUp(file: string, { data, json }: BackupOptions, output
     print(JSON.stringify({ file: isPipe ? PIPE : target, bytes, data: folder, madeAt: time, leftOut, ...summary }));
     return;
   }
-  print(`${name}: ${formatByteSize(bytes)}, with all data that ${folder} had at ${time}`);
+  print(
+    `${name}: ${formatByteSize(bytes)}, with ${summary.needsMysqlBackup ? 'the Sync data and secrets' : 'all data'} that ${folder} had at ${time}`,
+  );
   for (const note of operatorNotes(summary)) print(note);
   if (leftOut.length > 0)
     print(
@@ -131,7 +134,7 @@ function checkTarget(target: string): void {
   if (!existsSync(dirname(target))) throw new Error(`the destination folder ${dirname(target)} does not exist`);
 }
 
-/** @throws Error unless the folder holds the complete data of a box that uses SQLite */
+/** @throws Error unless the folder holds the complete data of a box that uses SQLite or MySQL */
 function checkSourceFolder(folder: string): void {
   if (isRestoreInterrupted(folder))
     throw new Error(`a restore into ${folder} was interrupted: start the box to complete it`);
@@ -142,6 +145,7 @@ function checkSourceFolder(folder: string): void {
     throw new Error(
       `${join(folder, RECORDS_FILE)} is missing, so a backup would have no Sync data: put it back first, or delete ${RECORDS_FILE}* if it is no longer needed`,
     );
+  if (usesMysql(folder)) return;
   const hasAccounts = existsSync(join(folder, ACCOUNTS_FILE));
   const hasCassandra = existsSync(join(folder, 'ring'));
   // A box that has been run with both stores may have a stale SQLite database. If the box is running but has not locked

@@ -8,6 +8,7 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
+import type { SealingKeyring } from '../../domain/accounts/sealing.ts';
 import { signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
 import { readPairSecrets, SecretUnavailable } from '../../platform/secrets.ts';
 import { openRecords } from '../../services/syncstorage/store/database.ts';
@@ -15,8 +16,9 @@ import { ACCOUNT_TABLES, decryptAccounts, hasKnownSchema, usersWithData } from '
 import { findCorruption, hasTablesAndNoViews, immutableUri } from './databases.ts';
 import { readFolderKeyring } from './keyrings.ts';
 import { ACCOUNTS_FILE, RECORDS_FILE } from './layout.ts';
-import { BackupRefused } from './manifest.ts';
+import { BackupRefused, USER_LIST_FILE } from './manifest.ts';
 import { KEYRING, readSecretFile, SIGNING_SECRET } from './secrets.ts';
+import { readUserList } from './user-list.ts';
 
 const RECORD_TABLES = ['users', 'collections', 'records'];
 /**
@@ -40,14 +42,18 @@ export interface BackupSummary {
   readonly syncUsers: number;
   /** Whether the backup includes the database of the built-in Sync storage service. */
   readonly hasRecords: boolean;
+  /** Set if the accounts are in MySQL, and so not in the backup. */
+  readonly needsMysqlBackup?: true;
 }
 
 /**
  * Checks the integrity and schema of the accounts and records databases, without modifying them. @throws BackupRefused
  */
 export async function checkDatabases(copyFolder: string): Promise<void> {
-  checkDatabase(copyFolder, ACCOUNTS_FILE, ACCOUNT_TABLES);
-  if (!(await hasKnownSchema(immutableUri(join(copyFolder, ACCOUNTS_FILE))))) throw newerSchemaError(ACCOUNTS_FILE);
+  if (!existsSync(join(copyFolder, USER_LIST_FILE))) {
+    checkDatabase(copyFolder, ACCOUNTS_FILE, ACCOUNT_TABLES);
+    if (!(await hasKnownSchema(immutableUri(join(copyFolder, ACCOUNTS_FILE))))) throw newerSchemaError(ACCOUNTS_FILE);
+  }
   if (!existsSync(join(copyFolder, RECORDS_FILE))) return;
   checkDatabase(copyFolder, RECORDS_FILE, RECORD_TABLES);
   using records = new DatabaseSync(immutableUri(join(copyFolder, RECORDS_FILE)), { readOnly: true });
@@ -62,11 +68,9 @@ export async function checkDatabases(copyFolder: string): Promise<void> {
  */
 export async function checkRestorable(copyFolder: string): Promise<BackupSummary> {
   await checkDatabases(copyFolder);
-  const accountsFile = immutableUri(join(copyFolder, ACCOUNTS_FILE));
   const keyring = await readFolderKeyring(copyFolder);
   if (keyring === undefined) throw unusableFileError(copyFolder, KEYRING);
-  const { count, unopened } = decryptAccounts(accountsFile, keyring);
-  if (count > 0 && unopened.size === count) throw new BackupRefused(`${KEYRING} opens none of the ${count} accounts`);
+  const counts = await countAccounts(copyFolder, keyring);
   if ((await readSecretFile(join(copyFolder, SIGNING_SECRET), signingSecretSchema)) === undefined)
     throw unusableFileError(copyFolder, SIGNING_SECRET);
   for (const name of PAIR_SECRETS.filter((secretFile) => existsSync(join(copyFolder, secretFile))))
@@ -75,13 +79,18 @@ export async function checkRestorable(copyFolder: string): Promise<BackupSummary
     });
   if (existsSync(join(copyFolder, CERTIFICATE)) && !isCertificate(await readFile(join(copyFolder, CERTIFICATE))))
     throw unusableFileError(copyFolder, CERTIFICATE);
-  const syncUsers = usersWithData(accountsFile).length;
-  return {
-    accounts: count,
-    unopenedAccounts: unopened.size,
-    syncUsers,
-    hasRecords: existsSync(join(copyFolder, RECORDS_FILE)),
-  };
+  return { ...counts, hasRecords: existsSync(join(copyFolder, RECORDS_FILE)) };
+}
+
+async function countAccounts(copyFolder: string, keyring: SealingKeyring): Promise<Omit<BackupSummary, 'hasRecords'>> {
+  if (existsSync(join(copyFolder, USER_LIST_FILE))) {
+    const { owners, ...counts } = await readUserList(copyFolder);
+    return { ...counts, syncUsers: owners.length, needsMysqlBackup: true };
+  }
+  const accountsFile = immutableUri(join(copyFolder, ACCOUNTS_FILE));
+  const { count, unopened } = decryptAccounts(accountsFile, keyring);
+  if (count > 0 && unopened.size === count) throw new BackupRefused(`${KEYRING} opens none of the ${count} accounts`);
+  return { accounts: count, unopenedAccounts: unopened.size, syncUsers: usersWithData(accountsFile).length };
 }
 
 /** Returns an error if the keyring cannot decrypt some accounts, and undefined otherwise. */
@@ -93,9 +102,13 @@ export function undecryptableAccountsError({ accounts, unopenedAccounts }: Backu
 }
 
 /** Returns notes for the operator about a backup that passed the checks. */
-export function operatorNotes({ syncUsers, hasRecords }: BackupSummary): readonly string[] {
-  if (hasRecords || syncUsers === 0) return [];
+export function operatorNotes({ syncUsers, hasRecords, needsMysqlBackup }: BackupSummary): readonly string[] {
+  const notes = needsMysqlBackup
+    ? ['It has no accounts: they are in MySQL, which needs its own backup. See docs/mysql.md.']
+    : [];
+  if (hasRecords || syncUsers === 0) return notes;
   return [
+    ...notes,
     `It has no ${RECORDS_FILE}, and so no Sync data. Users whose data is on other storage servers: ${syncUsers}.`,
   ];
 }

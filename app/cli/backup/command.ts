@@ -23,6 +23,10 @@ export function restoreCommand(): Command {
     )
     .argument('<file>', 'backup file; - for standard input')
     .option('--data <folder>', 'data folder of the box; created if missing', 'data')
+    .option(
+      '--mysql <file>',
+      'connection file of the MySQL database with the accounts (default: that of the last start)',
+    )
     .addOption(jsonOption())
     .action(async (file: string, options) => {
       const { restore } = await import('./restoring.ts');

@@ -7,7 +7,8 @@ import { backup, DatabaseSync } from 'node:sqlite';
 import { isCorruptionError } from '../../storage/sql/dialect/sqlite.ts';
 import { OPERATORS_FILE } from '../operators-file.ts';
 import { ACCOUNTS_FILE, RECORDS_FILE, refuseBrokenLink } from './layout.ts';
-import { BACKUPS_FILE, BackupRefused, PLAIN_FOLDERS, sizeLimitFor } from './manifest.ts';
+import { BACKUPS_FILE, BackupRefused, PLAIN_FOLDERS, sizeLimitFor, USER_LIST_FILE } from './manifest.ts';
+import { usesMysql, writeUserList } from './mysql.ts';
 import { OLD_NODE_SECRETS } from './replacing.ts';
 
 const BUSY_TIMEOUT_MS = 5000;
@@ -15,7 +16,16 @@ const BUSY_TIMEOUT_MS = 5000;
 const PAGES_PER_STEP = 4096;
 
 /** Entries of a data folder that are either backed up or not needed for a restore. */
-const KNOWN_NAMES = [...PLAIN_FOLDERS, BACKUPS_FILE, OPERATORS_FILE, OLD_NODE_SECRETS, 'logs', 'ring', 'lost+found'];
+const KNOWN_NAMES = [
+  ...PLAIN_FOLDERS,
+  BACKUPS_FILE,
+  OPERATORS_FILE,
+  OLD_NODE_SECRETS,
+  'logs',
+  'ring',
+  'mysql',
+  'lost+found',
+];
 const KNOWN_PATTERN = /^((accounts|records)\.sqlite|before-restore-|restore\.|\.)|\.(writer(-journal)?|new|probe)$/;
 
 export interface CopiedFiles {
@@ -37,7 +47,8 @@ export async function copyData(
   target: string,
   onProgress: (fraction: number) => void,
 ): Promise<CopiedFiles> {
-  const names = [RECORDS_FILE, ACCOUNTS_FILE].filter((name) => existsSync(join(folder, name)));
+  const isOnMysql = usesMysql(folder);
+  const names = [RECORDS_FILE, ...(isOnMysql ? [] : [ACCOUNTS_FILE])].filter((name) => existsSync(join(folder, name)));
   const snapshots: { readonly name: string; readonly database: DatabaseSync }[] = [];
   try {
     for (const name of names) snapshots.push({ name, database: openSnapshot(folder, name) });
@@ -64,7 +75,9 @@ export async function copyData(
     names.push(...copied.names);
     leftOut.push(...copied.leftOut);
   }
-  return { names, leftOut };
+  if (!isOnMysql) return { names, leftOut };
+  await writeUserList(folder, target);
+  return { names: [...names, USER_LIST_FILE], leftOut };
 }
 
 /** Opens the database in a read transaction, which does not see later writes. */

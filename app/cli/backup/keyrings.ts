@@ -68,7 +68,7 @@ export async function chooseKeyring(options: {
   };
 }
 
-function hasAllKeys(keyring: SealingKeyring | undefined, older: SealingKeyring | undefined): boolean {
+export function hasAllKeys(keyring: SealingKeyring | undefined, older: SealingKeyring | undefined): boolean {
   return keyring !== undefined && (older === undefined || missingKeyId(keyring, older) === undefined);
 }
 

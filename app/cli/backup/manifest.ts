@@ -13,6 +13,10 @@ export const PLAIN_FOLDERS = ['secrets', 'https'] as const;
 /** The file that lists the ids of a data folder's backups, one per line. */
 export const BACKUPS_FILE = 'backups';
 export const MANIFEST_FILE = 'contents.json';
+/** Replaces the accounts database if the accounts are in MySQL. */
+export const USER_LIST_FILE = 'mysql-users.json';
+/** Enough for five million users. */
+const USER_LIST_BYTES_MAX = 268_435_456;
 /** The maximum number of files in a backup. A typical backup has about 15. */
 export const FILES_MAX = 256;
 /** The size limit for a secret, a certificate or the manifest. Services read secrets of up to 64 KiB. */
@@ -24,7 +28,9 @@ const FORMAT_VERSION = 1;
 const QUOTED_CHARACTERS_MAX = 100;
 
 /** The paths that a backup may contain. They have at most 100 characters, the limit of a tar header. */
-const pathSchema = z.string().regex(/^(accounts\.sqlite|records\.sqlite|backups|(secrets|https)\/\w[\w.-]{0,91})$/);
+const pathSchema = z
+  .string()
+  .regex(/^(accounts\.sqlite|records\.sqlite|mysql-users\.json|backups|(secrets|https)\/\w[\w.-]{0,91})$/);
 
 const manifestSchema = z.object({
   format: z.literal(FORMAT_VERSION),
@@ -46,6 +52,7 @@ export const NOT_A_BACKUP = 'it is damaged, truncated, or not a backup';
 /** Returns the size limit of a file in a backup, or undefined if the path is not allowed. */
 export function sizeLimitFor(file: string): number | undefined {
   if (DATABASES.includes(file)) return Number.POSITIVE_INFINITY;
+  if (file === USER_LIST_FILE) return USER_LIST_BYTES_MAX;
   if (file === BACKUPS_FILE) return BACKUPS_BYTES_MAX;
   return file === MANIFEST_FILE || pathSchema.safeParse(file).success ? SMALL_FILE_BYTES_MAX : undefined;
 }
@@ -92,7 +99,7 @@ export function checkManifest({ files }: BackupManifest, hashes: ReadonlyMap<str
   if (missing.length > 0) throw new BackupRefused(`it lacks ${missing.join(', ')}`);
   for (const [file, hash] of hashes)
     if (file !== MANIFEST_FILE && files[file] !== hash) throw new BackupRefused(`${file} in it is damaged`);
-  if (!hashes.has(ACCOUNTS_FILE)) throw new BackupRefused('it has no accounts');
+  if (!hashes.has(ACCOUNTS_FILE) && !hashes.has(USER_LIST_FILE)) throw new BackupRefused('it has no accounts');
 }
 
 async function hashFile(file: string): Promise<string> {

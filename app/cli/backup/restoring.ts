@@ -27,7 +27,15 @@ import {
   refuseBrokenLink,
   replacementMethod,
 } from './layout.ts';
-import { BACKUPS_FILE, type BackupManifest, BackupRefused, MANIFEST_FILE, PLAIN_FOLDERS } from './manifest.ts';
+import {
+  BACKUPS_FILE,
+  type BackupManifest,
+  BackupRefused,
+  MANIFEST_FILE,
+  PLAIN_FOLDERS,
+  USER_LIST_FILE,
+} from './manifest.ts';
+import { matchMysqlAccounts, usesMysql } from './mysql.ts';
 import { findServiceOwner, makeFolder, setOwner } from './ownership.ts';
 import { createProgressReporter } from './progress.ts';
 import { prepareRestoredRecords } from './records.ts';
@@ -40,14 +48,15 @@ const LOCKS = ['box', ACCOUNTS_FILE];
 interface RestoreOptions {
   readonly data: string;
   readonly json: boolean;
+  readonly mysql?: string | undefined;
 }
 
-export async function restore(file: string, { data, json }: RestoreOptions, output: Output): Promise<void> {
+export async function restore(file: string, { data, json, mysql }: RestoreOptions, output: Output): Promise<void> {
   process.umask(0o077);
   const folder = resolve(data);
   const source = await openSource(file);
   const progress = progressLine({ json });
-  const restored = await restoreInto(folder, { source, progress })
+  const restored = await restoreInto(folder, { source, progress, mysql })
     .catch((error: unknown) => {
       if (error instanceof BackupRefused) throw new Error(`${source.name} cannot be restored`, { cause: error });
       throw explainFullDisk(error, folder);
@@ -64,7 +73,14 @@ export async function restore(file: string, { data, json }: RestoreOptions, outp
 
 async function restoreInto(
   folder: string,
-  { source, progress }: { readonly source: ArchiveSource; readonly progress: ReturnType<typeof progressLine> },
+  {
+    source,
+    progress,
+    mysql,
+  }: Pick<RestoreOptions, 'mysql'> & {
+    readonly source: ArchiveSource;
+    readonly progress: ReturnType<typeof progressLine>;
+  },
 ): Promise<RestoreResult> {
   refuseMissingVolumes(folder);
   makeFolder(folder, findServiceOwner(folder));
@@ -79,7 +95,7 @@ async function restoreInto(
       progress.print('checking');
       await checkDatabases(staging);
       for (const name of DATABASES) checkpointDatabase(join(folder, name));
-      const prepared = await prepare(staging, { folder, contents: manifest });
+      const prepared = await prepare(staging, { folder, contents: manifest, mysql });
       // This `await` also lets a signal that arrived during the synchronous steps be handled before the commit.
       await checkSpaceForMounted(folder, staging);
       const replaced = [...replaceData(folder, staging), ...replacedEarlier];
@@ -134,25 +150,23 @@ interface PreparedRestore extends StagedSecrets {
  */
 async function prepare(
   staging: string,
-  { folder, contents: manifest }: { readonly folder: string; readonly contents: BackupManifest },
+  {
+    folder,
+    contents: manifest,
+    mysql,
+  }: Pick<RestoreOptions, 'mysql'> & { readonly folder: string; readonly contents: BackupManifest },
 ): Promise<PreparedRestore> {
   const now = Date.now();
-  const [accountsFile, recordsFile] = [join(folder, ACCOUNTS_FILE), join(folder, RECORDS_FILE)];
-  const stagedAccounts = realPathOf(join(staging, ACCOUNTS_FILE));
+  const recordsFile = join(folder, RECORDS_FILE);
   // A folder that lists the backup's id is at least as new as the backup. A folder that was replaced with an older copy
   // does not list it.
   const isFolderNewer = await isBackupRecorded(folder, manifest.id);
-  const hasNewerAccounts = isFolderNewer && (await isSameStore(accountsFile, immutableUri(stagedAccounts)));
-  const keyringChoice = await chooseKeyring({ staging, folder, hasNewerAccounts });
-  const keepsAccounts = keyringChoice.decryptsNewerAccounts;
-  if (!keepsAccounts) await revokeAllCredentials(stagedAccounts, now);
-  const secrets = await stageSecrets({
-    staging,
-    folder,
-    isFolderNewer,
-    keepsAccounts,
-    keepsKeyring: keyringChoice.from === 'folder',
-  });
+  const isOnMysql = mysql !== undefined || usesMysql(folder) || USER_LIST_FILE in manifest.files;
+  const accounts = isOnMysql
+    ? { keepsAccounts: true, ...(await matchMysqlAccounts({ staging, folder, file: mysql, isFolderNewer })) }
+    : await prepareSqliteAccounts(staging, { folder, isFolderNewer, now });
+  const { keepsAccounts, keepsKeyring, users } = accounts;
+  const secrets = await stageSecrets({ staging, folder, isFolderNewer, keepsAccounts, keepsKeyring });
   // The backup of a box with external storage has no Sync records. If the folder's accounts are replaced, its records
   // database is still replaced too, because those records belong to the old accounts.
   const hasRecords = manifest.files[RECORDS_FILE] !== undefined || (!keepsAccounts && existsSync(recordsFile));
@@ -161,14 +175,35 @@ async function prepare(
         file: realPathOf(join(staging, RECORDS_FILE)),
         newerFile: isFolderNewer && isReadable(recordsFile) ? recordsFile : undefined,
         keepsAccounts,
-        users: usersWithData(keepsAccounts ? accountsFile : immutableUri(stagedAccounts)),
+        users,
         now: toSyncTime(now),
       })
     : 0;
-  for (const name of [MANIFEST_FILE, ...(keepsAccounts ? [ACCOUNTS_FILE, BACKUPS_FILE] : [])]) unstage(staging, name);
-  const rollback = keepsAccounts ? [] : rollbackWarnings(folder, { isFolderNewer, hasNewerAccounts });
-  const warnings = [...rollback, ...keyringChoice.warnings, ...secrets.warnings];
+  for (const name of [MANIFEST_FILE, USER_LIST_FILE]) unstage(staging, name);
+  if (keepsAccounts) unstage(staging, ACCOUNTS_FILE);
+  if (keepsAccounts && isFolderNewer) unstage(staging, BACKUPS_FILE);
+  const warnings = [...accounts.warnings, ...secrets.warnings];
   return { accounts: keepsAccounts ? 'kept' : 'restored', ...secrets, warnings, usersWithDeletedData };
+}
+
+/** Chooses between the folder's accounts and the backup's. If the backup's are used, revokes their credentials. */
+async function prepareSqliteAccounts(
+  staging: string,
+  { folder, isFolderNewer, now }: { readonly folder: string; readonly isFolderNewer: boolean; readonly now: number },
+) {
+  const accountsFile = join(folder, ACCOUNTS_FILE);
+  const stagedAccounts = realPathOf(join(staging, ACCOUNTS_FILE));
+  const hasNewerAccounts = isFolderNewer && (await isSameStore(accountsFile, immutableUri(stagedAccounts)));
+  const keyringChoice = await chooseKeyring({ staging, folder, hasNewerAccounts });
+  const keepsAccounts = keyringChoice.decryptsNewerAccounts;
+  if (!keepsAccounts) await revokeAllCredentials(stagedAccounts, now);
+  const rollback = keepsAccounts ? [] : rollbackWarnings(folder, { isFolderNewer, hasNewerAccounts });
+  return {
+    keepsAccounts,
+    keepsKeyring: keyringChoice.from === 'folder',
+    users: usersWithData(keepsAccounts ? accountsFile : immutableUri(stagedAccounts)),
+    warnings: [...rollback, ...keyringChoice.warnings],
+  };
 }
 
 /** Explains why the folder's existing accounts were replaced. */

@@ -1,0 +1,126 @@
+/** The steps of backup and restore for a box whose accounts are in MySQL. They only read the database. */
+
+import { existsSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { MYSQL_STORE_FILE } from '../../box/data-folder.ts';
+import { type BoxMysql, openBoxMysql, writeStoreFile } from '../../box/mysql/open.ts';
+import { testKeyring } from '../../box/mysql/ownership.ts';
+import { parseAccountUser } from '../../domain/assignments/account-users.ts';
+import { pendingMysqlMigrations } from '../../storage/mysql/migrate.ts';
+import { openSqlite } from '../../storage/sql/dialect/sqlite.ts';
+import type { Database } from '../../storage/sql/schema.ts';
+import { immutableUri } from './databases.ts';
+import { hasAllKeys, readFolderKeyring } from './keyrings.ts';
+import { ACCOUNTS_FILE } from './layout.ts';
+import { BackupRefused, USER_LIST_FILE } from './manifest.ts';
+import { KEYRING } from './secrets.ts';
+import { readUserList, type UserList } from './user-list.ts';
+
+const PAGE_ROWS = 10_000;
+
+export function usesMysql(folder: string): boolean {
+  return existsSync(join(folder, MYSQL_STORE_FILE));
+}
+
+/** Adds the user list to a copy of the folder. Call it after copying the records, so that each has a known owner. */
+export function writeUserList(folder: string, copyFolder: string): Promise<void> {
+  return withMysql(folder, undefined, async (mysql) => {
+    const { opened, failed } = await chooseKeyring(mysql, [copyFolder]);
+    const owners = await readOwners(mysql.connection.database);
+    const list: UserList = { accounts: opened + failed, unopenedAccounts: failed, owners };
+    await writeFile(join(copyFolder, USER_LIST_FILE), JSON.stringify(list), { mode: 0o600 });
+  });
+}
+
+interface RestoreOptions {
+  /** The unpacked backup. */
+  readonly staging: string;
+  readonly folder: string;
+  /** The value of `--mysql`. */
+  readonly file: string | undefined;
+  /** Whether the backup was made from this folder. */
+  readonly isFolderNewer: boolean;
+}
+
+/**
+ * Compares a backup with the current accounts. Sync data is restored only for a uid that still belongs to the same
+ * user. The backup may be from before a move from SQLite.
+ */
+export async function matchMysqlAccounts({ staging, folder, file, isFolderNewer }: RestoreOptions): Promise<{
+  keepsKeyring: boolean;
+  users: readonly number[];
+  warnings: readonly string[];
+}> {
+  if (!usesMysql(folder) && existsSync(join(folder, ACCOUNTS_FILE)))
+    throw new BackupRefused(`it needs accounts in MySQL, but ${folder} has them in SQLite: restore into a new folder`);
+  // The folder's keyring would accept the backup of an unrelated box, so use it only if both belong together.
+  const isRelated = isFolderNewer || hasAllKeys(await readFolderKeyring(folder), await readFolderKeyring(staging));
+  const ownersThen = new Map(await readBackupOwners(staging));
+  return withMysql(folder, file, async (mysql) => {
+    const { from, failed } = await chooseKeyring(mysql, isRelated ? [folder, staging] : [staging]);
+    const owners = await readOwners(mysql.connection.database);
+    const users = owners.filter(([uid, owner]) => (ownersThen.get(uid) ?? owner) === owner).map(([uid]) => uid);
+    const dropped = ownersThen.size - users.filter((uid) => ownersThen.has(uid)).length;
+    if (file !== undefined) await writeStoreFile(staging, mysql);
+    const warnings = [
+      `The accounts in ${mysql.url} were not changed: that database has its own backups.`,
+      ...(dropped === 0
+        ? []
+        : [`Users whose Sync data was not restored because MySQL no longer has it assigned to them: ${dropped}.`]),
+      ...(failed === 0 ? [] : [`Accounts that ${KEYRING} does not open, and whose users cannot sign in: ${failed}.`]),
+    ];
+    return { keepsKeyring: from === folder, users, warnings };
+  });
+}
+
+async function withMysql<Value>(
+  folder: string,
+  file: string | undefined,
+  step: (mysql: BoxMysql) => Promise<Value>,
+): Promise<Value> {
+  const mysql = await openBoxMysql(folder, { file });
+  try {
+    // Rejects a database that this release must not use.
+    await pendingMysqlMigrations(mysql.connection.database);
+    return await step(mysql);
+  } finally {
+    await mysql.close();
+  }
+}
+
+/** Finds the folder whose keyring decrypts the most accounts. The first wins a tie. @throws BackupRefused */
+async function chooseKeyring({ url, connection }: BoxMysql, folders: readonly string[]) {
+  let best: { from: string; opened: number; failed: number } | undefined;
+  for (const from of folders) {
+    const keyring = await readFolderKeyring(from);
+    if (keyring === undefined || best?.failed === 0) continue;
+    const { owner, ...counts } = await testKeyring(connection.database, keyring, Number.POSITIVE_INFINITY);
+    if (owner === 'none') throw new BackupRefused(`${url} is empty: restore that database from its own backup first`);
+    if (owner === 'this' && counts.opened > (best?.opened ?? -1)) best = { from, ...counts };
+  }
+  if (best === undefined) throw new BackupRefused(`${KEYRING} is missing, or does not open the accounts in ${url}`);
+  return best;
+}
+
+async function readBackupOwners(staging: string): Promise<UserList['owners']> {
+  if (existsSync(join(staging, USER_LIST_FILE))) return (await readUserList(staging)).owners;
+  const { database, close } = openSqlite({ file: immutableUri(join(staging, ACCOUNTS_FILE)), readOnly: true });
+  return readOwners(database).finally(close);
+}
+
+/** Owners are named without the host, which changes with the box's URL. */
+async function readOwners(database: Database): Promise<UserList['owners']> {
+  const owners: UserList['owners'] = [];
+  const query = database
+    .selectFrom('users')
+    .select(['uid', 'email'])
+    .where('nodeid', '!=', 0)
+    .orderBy('uid')
+    .limit(PAGE_ROWS);
+  for (;;) {
+    const page = await query.where('uid', '>', owners.at(-1)?.[0] ?? -1).execute();
+    for (const { uid, email } of page) owners.push([uid, parseAccountUser(email)?.name ?? email]);
+    if (page.length < PAGE_ROWS) return owners;
+  }
+}

@@ -1,0 +1,21 @@
+/** The list of Sync users that a backup holds instead of the accounts if those are in MySQL. */
+
+import { join } from 'node:path';
+import * as z from 'zod';
+import { BackupRefused, USER_LIST_FILE } from './manifest.ts';
+import { readSecretFile } from './secrets.ts';
+
+const userListSchema = z.object({
+  accounts: z.int(),
+  unopenedAccounts: z.int(),
+  /** The owner of each Sync uid that has data. */
+  owners: z.array(z.tuple([z.int(), z.string()])),
+});
+export type UserList = z.infer<typeof userListSchema>;
+
+/** @throws BackupRefused */
+export async function readUserList(copyFolder: string): Promise<UserList> {
+  const list = await readSecretFile(join(copyFolder, USER_LIST_FILE), userListSchema);
+  if (list === undefined) throw new BackupRefused(`${USER_LIST_FILE} is damaged`);
+  return list;
+}
