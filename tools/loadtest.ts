@@ -22,6 +22,7 @@ const EXIT_CODES = { pass: 0, fail: 1, invalid: 2 };
 
 interface Options {
   readonly target?: string;
+  readonly store?: string;
   readonly profile: ProfileName;
   readonly for?: number;
   readonly scale?: number;
@@ -38,6 +39,9 @@ interface Options {
 const options = new Command('npm run loadtest --')
   .description('Generates load on a target and evaluates the results against the criteria in regions/criteria.ts.')
   .option('--target <target>', 'box (starts a local server), rehearsal (must be running), an environment, or a URL')
+  .addOption(
+    new Option('--store <kind>', 'the database of --target box (default: sqlite)').choices(['sqlite', 'mysql']),
+  )
   .addOption(new Option('--profile <name>', 'the shape of the load').choices(Object.keys(PROFILES)).default('smoke'))
   .option('--for <duration>', "total duration, for example 30s or 5m (default: the profile's duration)", parseDuration)
   .option('--scale <share>', 'fraction of the full load to send (default: depends on the target)', parseScale)

@@ -1,11 +1,12 @@
 /**
- * Opens an account store for load test seeding, and rejects a store that may hold real data. The store is either the
- * SQLite file of a box (the single-host deployment) or the Cassandra cluster of a dbwriter (the service that writes
- * accounts).
+ * Opens an account store for load test seeding, and rejects a store that may hold real data. The store belongs
+ * to a box (the single-host deployment) or to a dbwriter (the service that writes accounts).
  */
 
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { MYSQL_STORE_FILE } from '../../box/data-folder.ts';
+import { openBoxMysql } from '../../box/mysql/open.ts';
 import { OPERATORS_FILE, operatorsFileSchema } from '../../cli/operators-file.ts';
 import type { SealingKeyring } from '../../domain/accounts/sealing.ts';
 import { isLoopback, withoutBrackets } from '../../platform/addresses.ts';
@@ -15,8 +16,10 @@ import type { DbwriterConfig } from '../../services/dbwriter/config.ts';
 import { readKeyring } from '../../services/dbwriter/keyring.ts';
 import type { CassandraClient } from '../../storage/cassandra/client.ts';
 import { connectCassandra } from '../../storage/cassandra/connect.ts';
+import { connectMysql } from '../../storage/mysql/connect.ts';
 import { storeOf } from '../../storage/settings.ts';
 import { createCassandraTarget } from './cassandra-target.ts';
+import { createMysqlTarget } from './mysql-target.ts';
 import type { SeedTarget } from './seed.ts';
 import { openSqliteTarget } from './sqlite-target.ts';
 
@@ -36,15 +39,18 @@ type OpenedTarget = { readonly target: SeedTarget; readonly keyring: SealingKeyr
  */
 export async function openBoxTarget(folder: string): Promise<OpenedTarget> {
   const [databaseFile, operatorsFile] = [resolve(folder, 'accounts.sqlite'), resolve(folder, OPERATORS_FILE)];
-  const missingFile = [databaseFile, operatorsFile].find((path) => !existsSync(path));
+  const usesMysql = existsSync(resolve(folder, MYSQL_STORE_FILE));
+  const missingFile = [...(usesMysql ? [] : [databaseFile]), operatorsFile].find((path) => !existsSync(path));
   if (missingFile !== undefined)
-    throw new Error(`--data-dir: ${missingFile} is missing; start a box with SQLite on this folder first`);
+    throw new Error(`--data-dir: ${missingFile} is missing; start a box with SQLite or MySQL on this folder first`);
   const { accountsUrl } = await readJsonSecret(`file:${operatorsFile}`, operatorsFileSchema);
   const { protocol, hostname } = new URL(accountsUrl);
   if (protocol !== 'http:' || !isLoopback(withoutBrackets(hostname)))
     throw realDataError(`the box's URL is ${accountsUrl}`, 'a box with an http URL on loopback');
   const { keyring } = await readKeyring(`file:${resolve(folder, 'secrets/sealing-keyring.json')}`);
-  return { keyring, target: openSqliteTarget(databaseFile) };
+  if (!usesMysql) return { keyring, target: openSqliteTarget(databaseFile) };
+  const { connection, close } = await openBoxMysql(resolve(folder));
+  return { keyring, target: createMysqlTarget(connection, close) };
 }
 
 /**
@@ -61,6 +67,9 @@ export async function openDbwriterTarget(config: DbwriterConfig): Promise<Opened
       `an environment with a mail sink (SMTP port ${MAIL_SINK_PORT}, no TLS or login)`,
     );
   const { keyring } = await readKeyring(config.DBWRITER_SEALING_KEYRING_SECRET);
+  const settings = storeOf('DBWRITER', config);
+  if (settings.STORE === 'mysql')
+    return { keyring, target: createMysqlTarget(await connectMysql(settings, { readOnly: false })) };
   return { keyring, target: createCassandraTarget(await openCassandra(config)) };
 }
 
@@ -68,7 +77,9 @@ export async function openDbwriterTarget(config: DbwriterConfig): Promise<Opened
 export async function openCassandra(config: DbwriterConfig): Promise<CassandraClient> {
   const settings = storeOf('DBWRITER', config);
   if (settings.STORE !== 'cassandra')
-    throw new Error(`DBWRITER_STORE: got ${settings.STORE}, allowed: cassandra; seed a box with --data-dir`);
+    throw new Error(
+      `DBWRITER_STORE: got ${settings.STORE}, allowed: cassandra, or mysql for seed; seed a box with --data-dir`,
+    );
   const log = createLogger({ service: 'loadtest-store', level: 'warn', write: (line) => process.stderr.write(line) });
   return (
     await connectCassandra({ settings: { ...settings, CASSANDRA_REQUESTS_MAX: REQUESTS_MAX }, now: Date.now, log })

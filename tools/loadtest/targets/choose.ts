@@ -11,17 +11,19 @@ import { boxTarget, urlTarget } from './local.ts';
 import { rehearsalTarget } from './rehearsal.ts';
 import type { Target } from './target.ts';
 
-interface UrlOptions {
+interface TargetOptions {
+  readonly store?: string;
   readonly mailUrl?: string;
   readonly allowRemote: boolean;
 }
 
 /** @throws Error that lists the allowed values if `text` is not a known target. */
-export async function chooseTarget(text: string, { mailUrl, allowRemote }: UrlOptions): Promise<Target> {
+export async function chooseTarget(text: string, { mailUrl, allowRemote, store }: TargetOptions): Promise<Target> {
+  if (store !== undefined && text !== 'box') throw new Error(`--store needs --target box, got "${text}"`);
   if (/^https?:$/.test(URL.parse(text)?.protocol ?? ''))
     return urlTarget(parseServiceUrl(text), { mailUrl, isAllowed: (host) => allowRemote || isDisposable(host) });
   if (mailUrl !== undefined) throw new Error(`--mail-url needs a URL as the target, got "${text}"`);
-  if (text === 'box') return boxTarget();
+  if (text === 'box') return boxTarget(store);
   if (text === 'rehearsal') return rehearsalTarget();
   const environments = loadEnvironmentsWithoutImages();
   const environment = environments.find(({ name }) => name === text);

@@ -40,7 +40,9 @@ export async function readDescendantCounters(pid: number): Promise<readonly CpuC
   const children = (await readProcFile(`${pid}/task/${pid}/children`)).split(' ').filter(Boolean);
   const counters = children.map(async (id) => {
     const [command, stat] = await Promise.all([readProcFile(`${id}/cmdline`), readProcFile(`${id}/stat`)]);
-    const role = /([\w-]+)\.js\0/.exec(command)?.[1]?.replace('stretcher', 'webhead');
+    const role = /^[^\0]*mysqld\0/.test(command)
+      ? 'mysql'
+      : /([\w-]+)\.js\0/.exec(command)?.[1]?.replace('stretcher', 'webhead');
     const cpuMs = parseCpuMs(stat);
     return [
       ...(role === undefined || Number.isNaN(cpuMs) ? [] : [{ id, role, cpuMs }]),

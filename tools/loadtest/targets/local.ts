@@ -13,12 +13,13 @@ import { generateDsaPrivateKeyHex } from '../../../app/loadtest/assertion-maker.
 import { measureCpuSpeed } from '../../../app/loadtest/speed.ts';
 import { isLoopback, withoutBrackets } from '../../../app/platform/addresses.ts';
 import { NO_TOKEN_SERVER_PATH } from '../../../app/platform/no-token-server.ts';
+import { findMysqld } from '../../../cli/mysql/mysqld.ts';
 import { buildForStart } from '../../../cli/release/start-release.ts';
 import { cpuFromCounters, readDescendantCounters } from './cpu.ts';
 import { type Program, type RunContext, type RunRequirements, seed, type Target } from './target.ts';
 
 const STDERR_CHARACTERS_MAX = 2000;
-const START_TIMEOUT_MS = 60_000;
+const START_TIMEOUT_MS = 180_000;
 const STOP_TIMEOUT_MS = 40_000;
 /** Password hashes per second at the full load (scale 1). */
 const HASHES_PER_SECOND = 40;
@@ -32,9 +33,9 @@ const BOX_SCALE_MAX = 0.2;
 
 const explainFaultsUnsupported = () => 'only the rehearsal and environments on AWS can inject faults';
 
-export function boxTarget(): Target {
+export function boxTarget(store = 'sqlite'): Target {
   return {
-    name: 'box',
+    name: store === 'mysql' ? 'box on MySQL' : 'box',
     topology: undefined,
     hopVia: 'loopback, without a load balancer',
     // This many accounts can be seeded within seconds.
@@ -51,7 +52,7 @@ export function boxTarget(): Target {
       await writeFile(secretFile, JSON.stringify({ x: generateDsaPrivateKeyHex() }), { mode: 0o600 });
       const secret = `file:${secretFile}`;
       context.log('starting a box');
-      const { pid, ...urls } = await startBox(dataDir, context);
+      const { pid, ...urls } = await startBox(dataDir, store, context);
       const storeProgram = localProgram('loadtest-store', context);
       await seed(storeProgram, ['--secret', secret, '--data-dir', dataDir], requirements.accounts, context);
       return {
@@ -165,9 +166,14 @@ function localProgram(name: string, context: RunContext): Program {
   };
 }
 
-async function startBox(dataDir: string, context: RunContext) {
+async function startBox(dataDir: string, store: string, context: RunContext) {
+  const storeArgs = store === 'mysql' ? ['--store', store, '--mysqld', await findMysqld()] : [];
   const portArgs = ['--port', '--mail-port', '--storage-port'].flatMap((option) => [option, '0']);
-  const { child, lines, failure } = spawnProgram('box', ['--data', dataDir, '--loadtest', ...portArgs], context);
+  const { child, lines, failure } = spawnProgram(
+    'box',
+    ['--data', dataDir, '--loadtest', ...portArgs, ...storeArgs],
+    context,
+  );
   const timer = setTimeout(() => child.kill(), START_TIMEOUT_MS);
   let tokensUrl: string | undefined;
   for await (const line of lines) {
