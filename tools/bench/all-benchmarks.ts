@@ -9,6 +9,7 @@ import { keysignerSign } from './keysigner-sign.ts';
 import { login, loginCpu, loginFlood } from './login-benchmarks.ts';
 import { logsLag } from './logs/lag.ts';
 import { logsThroughput } from './logs/throughput.ts';
+import { mysqlCreate, mysqlStatusPoll } from './mysql/benchmarks.ts';
 import { pagesReady, pagesSize } from './pages-benchmarks.ts';
 import { storageDelay } from './storage/delay-benchmark.ts';
 import { storageFirstSync, storageMemory } from './storage/first-sync-benchmarks.ts';
@@ -62,5 +63,7 @@ export const BENCHMARKS: readonly Benchmark[] = [
   synthCold,
   synthValidated,
   synthApp,
+  mysqlStatusPoll,
+  mysqlCreate,
   ...CASSANDRA_BENCHMARKS,
 ];

@@ -9,7 +9,7 @@ import { type DataFolder, ensureStorageNodeSecret, openDataFolder } from '../../
 import { loadBoxConfig } from '../../app/box/options.ts';
 import { findPorts } from '../../app/box/ports.ts';
 import { forkRole } from '../../app/box/role-process.ts';
-import { planBox, type Role } from '../../app/box/roles.ts';
+import { type MysqlAccess, planBox, type Role } from '../../app/box/roles.ts';
 import { buildRelease } from '../../cli/release/build.ts';
 import { COMPILE_CACHE, type ManagedProcess, manageProcess, pinToCore } from './processes.ts';
 import type { Workbench } from './workbench.ts';
@@ -32,6 +32,8 @@ interface ServicesOptions {
   readonly changes?: Readonly<Record<string, string>>;
   /** The Cassandra cluster to use. @default SQLite */
   readonly ring?: CassandraConnection;
+  /** The MySQL server to use. @default SQLite */
+  readonly mysql?: MysqlAccess;
   /** Pins the services to this core. @default all cores */
   readonly core?: number | undefined;
   /** A module to preload into each service, relative to the project root. */
@@ -74,7 +76,7 @@ export async function startServices(bench: Workbench, options: ServicesOptions =
   });
   await ensureStorageNodeSecret(dataFolder, resolveStorageNode(config, ports.syncstorage));
   const release = buildRelease({ root: ROOT, releases: join(ROOT, 'dist') }).folder;
-  const plan = planBox(config, { ports, data: dataFolder, release, ring });
+  const plan = planBox(config, { ports, data: dataFolder, release, ring, mysql: options.mysql });
   // The services' temporary files are deleted with the benchmark's directory.
   const commonSettings = { TMPDIR: bench.folder, ...COMPILE_CACHE };
   const started = plan.roles

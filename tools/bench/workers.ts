@@ -4,14 +4,14 @@ import { fork } from 'node:child_process';
 import { join } from 'node:path';
 import type { BaselineServerOptions } from './bare-route.ts';
 import type { CryptoReport, CryptoWork } from './bare-work.ts';
-import type { CassandraBaselineWork } from './cassandra/bare-ring.ts';
-import type { CreateLoad } from './cassandra/create.ts';
 import type { Load, LoadReport } from './generator.ts';
 import type { LayeredServerOptions } from './layers/server.ts';
 import type { LogBaselineWork } from './logs/bare-lines.ts';
 import type { LogLoad, LogLoadReport } from './logs/log-load.ts';
 import { COMPILE_CACHE, manageProcess, pinToCore } from './processes.ts';
 import type { SqliteBaselineWork } from './storage/bare-sqlite.ts';
+import type { CreateLoad } from './store/create.ts';
+import type { ReplayWork } from './store/replay.ts';
 import type { Verification } from './token/bare-verification.ts';
 import type { Workbench } from './workbench.ts';
 
@@ -76,10 +76,9 @@ export const startLogBaseline = (bench: Workbench, core: number) =>
   startWorker<LogBaselineWork, Rate>(bench, 'logs/bare-lines.ts', { core });
 export const startLogLoad = (bench: Workbench, core: number) =>
   startWorker<LogLoad, LogLoadReport>(bench, 'logs/log-load.ts', { core });
-export const startCassandraBaseline = (bench: Workbench) =>
-  startWorker<CassandraBaselineWork, Rate>(bench, 'cassandra/bare-ring.ts');
+export const startDriverBaseline = (bench: Workbench, program: string) => startWorker<ReplayWork, Rate>(bench, program);
 export const startCreateLoad = (bench: Workbench) =>
-  startWorker<CreateLoad, Rate & { readonly answered: number }>(bench, 'cassandra/create-load.ts');
+  startWorker<CreateLoad, Rate & { readonly answered: number }>(bench, 'store/create-load.ts');
 
 /** Runs the request on all workers concurrently and sums their rates. */
 export async function measureTotalRate<Request>(

@@ -8,7 +8,7 @@ import { cassandraLoginSchema } from '../../../app/cassandra/admin/logins.ts';
 import { readJsonSecret } from '../../../app/platform/secrets.ts';
 import type { Values } from '../../../app/storage/cassandra/client.ts';
 import type { CassandraStoreSettings } from '../../../app/storage/cassandra/driver.ts';
-import { handleParentRequests } from '../parent-requests.ts';
+import { serveReplays } from '../store/replay.ts';
 
 /** A consistency level, as the driver names it. */
 type Consistency = 'localQuorum' | 'eachQuorum' | 'all' | 'serial' | 'localSerial';
@@ -27,37 +27,9 @@ export interface CqlStatement {
  */
 export type Sequence = readonly (readonly CqlStatement[])[];
 
-export type CassandraBaselineWork =
-  | { readonly kind: 'connect'; readonly settings: CassandraStoreSettings }
-  /** Runs the sequences round-robin for `ms`. */
-  | { readonly kind: 'repeat'; readonly sequences: readonly Sequence[]; readonly inFlight: number; readonly ms: number }
-  /** Runs each sequence once. */
-  | { readonly kind: 'once'; readonly sequences: readonly Sequence[]; readonly inFlight: number };
-
-let client: cassandra.Client | undefined;
-
-handleParentRequests(async (work: CassandraBaselineWork) => ({ perSecond: await run(work) }));
-
-/** Returns the number of sequences completed per second, or 0 for `connect`. */
-async function run(work: CassandraBaselineWork): Promise<number> {
-  if (work.kind === 'connect') {
-    client = await connect(work.settings);
-    return 0;
-  }
-  const { sequences, inFlight } = work;
-  const startedAt = performance.now();
-  let count = 0;
-  const isDone = () => (work.kind === 'once' ? count >= sequences.length : performance.now() - startedAt >= work.ms);
-  const worker = async () => {
-    while (!isDone()) {
-      const sequence = sequences[count % sequences.length] ?? [];
-      count += 1;
-      for (const step of sequence) await Promise.all(step.map(execute));
-    }
-  };
-  await Promise.all(Array.from({ length: inFlight }, worker));
-  return (1000 * count) / (performance.now() - startedAt);
-}
+serveReplays(connect, async (client: cassandra.Client, sequence: Sequence) => {
+  for (const step of sequence) await Promise.all(step.map((statement) => execute(client, statement)));
+});
 
 async function connect(settings: CassandraStoreSettings): Promise<cassandra.Client> {
   const { username, password, authorityPem } = await readJsonSecret(
@@ -75,12 +47,15 @@ async function connect(settings: CassandraStoreSettings): Promise<cassandra.Clie
   return newClient;
 }
 
-async function execute({ cql, parameters, consistency, serialConsistency }: CqlStatement): Promise<void> {
+async function execute(
+  client: cassandra.Client,
+  { cql, parameters, consistency, serialConsistency }: CqlStatement,
+): Promise<void> {
   const levels = cassandra.types.consistencies;
-  const result = await client?.execute(cql, parameters as cassandra.ArrayOrObject, {
+  const result = await client.execute(cql, parameters as cassandra.ArrayOrObject, {
     prepare: true,
     consistency: levels[consistency],
     ...(serialConsistency === undefined ? {} : { serialConsistency: levels[serialConsistency] }),
   });
-  if (serialConsistency !== undefined && result?.wasApplied() !== true) throw new Error(`was not applied: ${cql}`);
+  if (serialConsistency !== undefined && !result.wasApplied()) throw new Error(`was not applied: ${cql}`);
 }

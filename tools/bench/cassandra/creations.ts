@@ -1,35 +1,14 @@
-/**
- * Builds `createAccount` inputs for the `cassandra.create` benchmark, and records the CQL statements of that command so
- * that the baseline can replay them.
- */
+/** Records the CQL statements of a sign-up, so that the baseline of `cassandra.create` can replay them. */
 
-import { randomBytes } from 'node:crypto';
-import { pino } from 'pino';
-import { createCommands } from '../../../app/services/dbwriter/commands/create-commands.ts';
-import { createLimits } from '../../../app/services/dbwriter/limits/limits.ts';
 import type { CassandraClient } from '../../../app/storage/cassandra/client.ts';
 import { createMicrosecondClock } from '../../../app/storage/cassandra/clock.ts';
 import { createConfirmations } from '../../../app/storage/cassandra/confirmation.ts';
 import { createCassandraStore } from '../../../app/storage/cassandra/store.ts';
-import type { CommandInput } from '../../../app/storage/commands/table.ts';
+import { signUpOn } from '../store/sign-up.ts';
 import type { CqlStatement, Sequence } from './bare-ring.ts';
 
 /** A limit that is never reached while recording. */
 const UNLIMITED = 1_000_000;
-
-/** Builds a sign-up that also requests keys, as browsers do. The password is already hashed. */
-export function buildCreateAccountInput(): CommandInput<'createAccount'> {
-  const hex = (bytes: number) => randomBytes(bytes).toString('hex');
-  return {
-    email: `bench-${hex(8)}@example.org`,
-    password: { authSalt: hex(32), verifierVersion: 2, verifyHash: hex(32), wrapwrapKey: hex(32) },
-    // Skips the verification email, which is not store work.
-    preVerified: true,
-    wantsKeys: true,
-    mail: {},
-    request: { clientAddress: '192.0.2.1', userAgent: 'bench', acceptLanguage: 'en' },
-  };
-}
 
 /**
  * Records the statements that the real `createAccount` command executes for a new email address, without a Cassandra
@@ -55,21 +34,8 @@ export function createStatementRecorder({
   });
   const sessionIdleMs = 86_400_000;
   const store = createCassandraStore({ client: recorder.client, confirmations, region, now, sessionIdleMs });
-  const commands = createCommands({
-    store,
-    keyring: { currentKeyId: 'a', keys: new Map([['a', randomBytes(32)]]) },
-    limits: createLimits({ store, now, enabled: false, lockout: false, hashKey: randomBytes(32) }),
-    postMail: async () => undefined,
-    publicUrl: 'http://127.0.0.1:1',
-    development: true,
-    sessionIdleMs,
-    now,
-    random: randomBytes,
-    log: pino({ level: 'silent' }),
-  });
   return async () => {
-    const { outcome } = await commands.createAccount(buildCreateAccountInput());
-    if (outcome !== 'created') throw new Error(`expected the outcome "created" while recording, got ${outcome}`);
+    await signUpOn(store);
     return recorder.take();
   };
 }

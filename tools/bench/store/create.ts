@@ -1,11 +1,11 @@
-/** Creates accounts for the Cassandra benchmarks by calling the dbwriter service directly, bypassing the public API. */
+/** Creates accounts for the store benchmarks by calling the dbwriter service directly, bypassing the public API. */
 
 import { readPairSecrets } from '../../../app/platform/secrets.ts';
 import { createServiceCaller } from '../../../app/platform/service-call/caller.ts';
 import { COMMANDS } from '../../../app/storage/commands/table.ts';
 import { createRemoteWriter } from '../../../app/storage/remote/writer.ts';
 import { type HawkAccount, toHawkAccount } from '../hawk-accounts.ts';
-import { buildCreateAccountInput } from './creations.ts';
+import { buildCreateAccountInput } from './sign-up.ts';
 
 const CALL_TIMEOUT_MS = 10_000;
 

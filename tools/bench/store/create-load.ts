@@ -1,5 +1,5 @@
 /**
- * The load worker of the `cassandra.create` benchmark. It sends `createAccount` commands to the dbwriter service, and
+ * The load worker of the `*.create` benchmarks. It sends `createAccount` commands to the dbwriter service, and
  * reports their rate and the number of responses (`answered`).
  */
 
