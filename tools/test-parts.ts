@@ -18,6 +18,8 @@ export const MOVED_FILES: Readonly<Record<string, Part>> = {
   'test/app/storage/cassandra/sealed-at-rest.ring.test.ts': 'cassandra-core',
   'test/tools/prove/races.ring.test.ts': 'cassandra-core',
   'test/app/storage/mysql/connections.system.test.ts': 'mysql',
+  'test/e2e/mysql.system.test.ts': 'mysql',
+  'test/app/box/mysql-restarts.system.test.ts': 'mysql',
   // These test the AWS emulation, or deploy whole environments to it.
   'test/tools/moto.system.test.ts': 'rehearsal',
   'test/tools/rehearse/aws.system.test.ts': 'rehearsal',

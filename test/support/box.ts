@@ -55,6 +55,13 @@ interface TestBoxOptions {
   readonly stopTimeoutMs?: number;
 }
 
+let commonParameters: readonly string[] = [];
+
+/** Adds options to every box of the current test file. */
+export function useBoxParameters(parameters: readonly string[]): void {
+  commonParameters = parameters;
+}
+
 export async function startBox(options: TestBoxOptions = {}): Promise<TestBox> {
   const {
     parameters = [],
@@ -64,7 +71,10 @@ export async function startBox(options: TestBoxOptions = {}): Promise<TestBox> {
     stopTimeoutMs = STOP_TIMEOUT_MS,
   } = options;
   const folder = dataFolder ?? (await mkdtemp(join(options.isInMemory ? memoryTmpdir() : tmpdir(), 'picl-idp-test-')));
-  const args = variables === undefined ? ['--data', folder, '--port', '0', '--mail-port', '0', ...parameters] : [];
+  const args =
+    variables === undefined
+      ? ['--data', folder, '--port', '0', '--mail-port', '0', ...commonParameters, ...parameters]
+      : [];
   const boxVariables = variables && { BOX_DATA_FOLDER: folder, BOX_PORT: '0', BOX_MAIL_PORT: '0', ...variables };
   const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', 'cli/start.ts', ...args], {
     cwd: ROOT,

@@ -364,7 +364,9 @@ test.each([
     '--storage-quota: got "50", allowed: unset when --storage-node is set',
   ],
   [['--storage-quota', '0'], '--storage-quota: got "0", allowed: a whole number from 1 to 1000000'],
-  [['--store', 'mysql'], '--store: got "mysql", allowed: sqlite or cassandra'],
+  [['--store', 'postgres'], '--store: got "postgres", allowed: sqlite or cassandra or mysql'],
+  [['--store', 'sqlite', '--mysql', '/db.json'], '--store: got "sqlite", allowed: mysql when --mysql is set'],
+  [['--store', 'mysql'], '--mysqld: is missing; the mysql store needs it or --mysql, and npm start sets it'],
   [['--cassandra-jars', '/jars'], '--cassandra-jars: got "/jars", allowed: only with the cassandra store'],
   [['--store', 'cassandra'], '--cassandra-jars: is missing; the cassandra store needs it, and npm start sets it'],
   [

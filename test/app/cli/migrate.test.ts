@@ -67,6 +67,13 @@ test('rejects a file that is not a database with a one-line error', async () => 
 
 test('rejects an unsupported --store and lists the choices', async () => {
   const script = 'cli/picl-idp.ts';
-  const refused = run(process.execPath, [script, 'migrate', '--store', 'mysql', '--file', join(temporary.folder, 'x')]);
+  const refused = run(process.execPath, [
+    script,
+    'migrate',
+    '--store',
+    'postgres',
+    '--file',
+    join(temporary.folder, 'x'),
+  ]);
   await expect(refused).rejects.toMatchObject({ stderr: expect.stringContaining('Allowed choices are sqlite') });
 });

@@ -1,0 +1,168 @@
+/** Tests the startup checks, backup, restore and seeding of a box on an existing MySQL server. */
+
+import { copyFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeEach, expect, jest, test } from '@jest/globals';
+import { sql } from 'kysely';
+import { checkData } from '../../../app/box/data-checks.ts';
+import { openDataFolder } from '../../../app/box/data-folder.ts';
+import { startBoxMysql } from '../../../app/box/mysql/start.ts';
+import { loadBoxConfig } from '../../../app/box/options.ts';
+import { findPorts } from '../../../app/box/ports.ts';
+import { toStartFailure } from '../../../app/box/start-errors.ts';
+import { migrateCommand } from '../../../app/cli/migrate.ts';
+import { seededAccounts } from '../../../app/loadtest/seeded-accounts.ts';
+import { createMysqlTarget } from '../../../app/loadtest/store/mysql-target.ts';
+import { type SeedTarget, seed } from '../../../app/loadtest/store/seed.ts';
+import { createKeyring, readKeyring } from '../../../app/services/dbwriter/keyring.ts';
+import { connectAsOperator } from '../../../app/storage/mysql/connect.ts';
+import { accountRow } from '../../../app/storage/sql/account-operations.ts';
+import { command, record } from '../../support/cli/backups.ts';
+import { runInProcess } from '../../support/cli/picl-idp.ts';
+import { makeStoppedBox, type StoppedBox, stoppedBoxAt } from '../../support/cli/stopped-box.ts';
+import { memoryTmpdir } from '../../support/memory-tmpdir.ts';
+import { emptyDatabase, useMysql } from '../../support/mysql.ts';
+import { SILENT } from '../../support/store-fixture.ts';
+import { tempDir } from '../../support/temp-dir.ts';
+import { accountOf } from '../storage/records.ts';
+
+jest.setTimeout(180_000);
+const server = useMysql();
+const run = (statement: string) => sql.raw(statement).execute(server().operator.database);
+let root: string;
+let box: StoppedBox;
+beforeEach(async () => {
+  await emptyDatabase(server());
+  root = tempDir(memoryTmpdir());
+  box = await makeStoppedBox(join(root, 'data'));
+  copyFileSync(join(box.folder, 'accounts.sqlite'), join(root, 'accounts.sqlite'));
+  rmSync(join(box.folder, 'accounts.sqlite'));
+});
+
+function connectionFile(changes: object = {}): string {
+  const content = { url: server().url, ...server().logins.operator, ...changes };
+  writeFileSync(join(root, 'mysql.json'), JSON.stringify(content), { mode: 0o600 });
+  return join(root, 'mysql.json');
+}
+
+/** Runs the startup checks. @returns 'started', or the exit code and message. */
+async function start(changes: object = {}, store: 'mysql' | 'sqlite' = 'mysql'): Promise<string> {
+  const config = loadBoxConfig({
+    parameters: ['--data', box.folder, '--mysql', connectionFile(changes)],
+    environment: {},
+  });
+  const data = await openDataFolder(box.folder);
+  try {
+    const { keyring } = await readKeyring(data.secrets.sealingKeyring);
+    await checkData(data, { store, keyring, needsRecords: true });
+    await (await startBoxMysql({ config, data, keyring, log: SILENT })).child.stop();
+    return 'started';
+  } catch (error) {
+    return `${toStartFailure(error)?.exitCode}: ${(error as Error).message}`;
+  } finally {
+    data.release();
+  }
+}
+
+async function addUser(uid: number): Promise<void> {
+  const account = await box.seal(accountOf(uid));
+  await server().operator.database.insertInto('accounts').values(accountRow(account)).execute();
+  await run(`insert into users values (${uid}, 1, '${account.uid}@old.example', 5, 'aa', 5, null, 1, null)`);
+  box.withRecords((records) => records.write({ uid, collection: 'tabs' }, [record('a', 'sealed')]));
+}
+
+const usersWithRecords = (folder: string) =>
+  stoppedBoxAt(folder).withRecords((records) => [1, 2, 3].filter((uid) => [...records.counts(uid)].length > 0));
+
+test('names the fix for each wrong connection setting', async () => {
+  const { port } = await findPorts({ port: 0 });
+  await run('create database picl_ci collate utf8mb4_0900_ai_ci');
+  expect(await start({ password: 'wrong' })).toMatch(/^78: .*Check the username and password/);
+  expect(await start({ authorityPem: undefined })).toMatch(/^78: .*"authorityPem".*ca\.pem/);
+  expect(await start({ serverName: 'other.test' })).toMatch(/^78: .*"serverName": "mysql.test"/);
+  expect(await start({ url: `${server().url}x` })).toMatch(/^78: .*CREATE DATABASE `piclx`/);
+  expect(await start({ url: `${server().url}_ci` })).toMatch(/^78: .*ALTER DATABASE `picl_ci`/);
+  expect(await start({ url: `mysql://127.0.0.1:${port}/picl` })).toMatch(/^75: .*ECONNREFUSED.*host and port/);
+  expect(await start()).toBe('started');
+});
+
+test('creates logins for webheads and token servers that cannot write', async () => {
+  await start();
+  for (const role of ['webhead', 'tokenserver']) {
+    const login = JSON.parse(readFileSync(join(box.folder, `mysql/${role}.json`), 'utf8'));
+    const { database, close } = connectAsOperator(server().url, login);
+    await expect(database.deleteFrom('users').execute().finally(close)).rejects.toMatchObject({ errno: 1142 });
+  }
+});
+
+test('requires a read-only reader if the login cannot create users', async () => {
+  await run("create user owner identified by 'a', reader identified by 'b'");
+  await run('grant all on picl.* to owner');
+  await run('grant select on picl.* to reader');
+  const owner = { username: 'owner', password: 'a' };
+  expect(await start(owner)).toMatch(/^78: .*GRANT SELECT ON `picl`/);
+  expect(await start({ ...owner, reader: owner })).toMatch(/^78: reader: owner can run DELETE/);
+  expect(await start({ ...owner, reader: { username: 'reader', password: 'b' } })).toBe('started');
+});
+
+test('a used folder refuses SQLite, and an empty database even after its migration', async () => {
+  expect([await start(), await start()]).toEqual(['started', 'started']);
+  expect(await start({}, 'sqlite')).toMatch(/^78: .*accounts are in MySQL/);
+  await run('create database picl_new collate utf8mb4_0900_bin');
+  const other = { url: `${server().url}_new` };
+  expect(await start(other)).toMatch(/^78: .*picl_new is empty/);
+  const { stdout } = await runInProcess(
+    [migrateCommand()],
+    ['migrate', '--store', 'mysql', '--mysql', connectionFile(other)],
+  );
+  expect(stdout).toContain('ran 0001-schema');
+  expect(await start(other)).toMatch(/^78: .*picl_new is empty/);
+});
+
+test.each([false, true])('refuses the database of another keyring (has accounts: %s)', async (hasAccounts) => {
+  await start();
+  if (hasAccounts) await addUser(1);
+  writeFileSync(join(box.folder, 'secrets/sealing-keyring.json'), JSON.stringify(createKeyring()));
+  expect(await start()).toMatch(/^78: .*does not open the accounts in mysql:/);
+});
+
+test('a restore skips the data of deleted users, and of uids that have another owner', async () => {
+  await start();
+  for (const uid of [1, 2, 3]) await addUser(uid);
+  const [file, fresh] = [join(root, 'backup.tar.gz'), join(root, 'fresh')];
+  expect((await command('backup', file, '--data', box.folder)).stdout).toContain('MySQL, which needs its own backup');
+  expect((await command('backup', '--verify', file)).stdout).toContain('accounts: 3; Sync users: 3');
+  await run("update users set email = replace(email, '@old.', '@new.')");
+  await run('update users set nodeid = 0, replaced_at = 6 where uid = 2');
+  await run(`update users set email = '${accountOf(4).uid}@new.example' where uid = 3`);
+  expect((await command('restore', file, '--data', box.folder)).stdout).toContain('assigned to them: 2.');
+  await expect(command('restore', file, '--data', fresh)).rejects.toThrow('pass --mysql FILE');
+  expect(await command('restore', file, '--data', fresh, '--mysql', connectionFile())).toMatchObject({ code: 0 });
+  expect([box.folder, fresh].map(usersWithRecords)).toEqual([[1], [1]]);
+  box = stoppedBoxAt(fresh);
+  expect(await start()).toBe('started');
+  await emptyDatabase(server());
+  await expect(command('restore', file, '--data', fresh)).rejects.toThrow('is empty: restore that database');
+  expect(usersWithRecords(fresh)).toEqual([1]);
+});
+
+test('a SQLite folder refuses an empty database, and its backup restores only Sync data after a move', async () => {
+  copyFileSync(join(root, 'accounts.sqlite'), join(box.folder, 'accounts.sqlite'));
+  expect(await start()).toMatch(/^78: .*is empty, but .*accounts\.sqlite/);
+  await addUser(1);
+  box.addSyncUser(1, accountOf(1).uid);
+  const [file, fresh] = [join(root, 'backup.tar.gz'), join(root, 'fresh')];
+  await command('backup', file, '--data', box.folder);
+  expect(await command('restore', file, '--data', fresh, '--mysql', connectionFile())).toMatchObject({ code: 0 });
+  expect([usersWithRecords(fresh), existsSync(join(fresh, 'accounts.sqlite'))]).toEqual([[1], false]);
+});
+
+test('seeding resumes, and tolerates a repeated batch', async () => {
+  const { keyring } = await readKeyring(`file:${join(box.folder, 'secrets/sealing-keyring.json')}`);
+  const target = createMysqlTarget(server().operator);
+  const insert: SeedTarget['insert'] = (...args) => target.insert(...args).then(() => target.insert(...args));
+  const accounts = seededAccounts(JSON.stringify({ x: 'ab'.repeat(20) }));
+  for (const count of [5, 30])
+    await seed({ ...target, insert }, { accounts, count, keyring, onProgress: () => undefined });
+  expect((await run('select count(*) as count from devices')).rows).toEqual([{ count: 30 }]);
+});
