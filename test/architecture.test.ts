@@ -66,6 +66,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   ],
   // It runs beside a dbwriter, with its settings and keyring.
   'loadtest/store': [
+    // It seeds a box on MySQL.
+    ...['box/data-folder.ts', 'box/mysql/open.ts'],
     ...['platform', 'domain/accounts', 'storage', 'loadtest/seeded-accounts.ts', 'cli/operators-file.ts'],
     ...['services/dbwriter/config.ts', 'services/dbwriter/keyring.ts', 'services/dbwriter/commands/account-secrets.ts'],
   ],
@@ -110,6 +112,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'cassandra/node/configuration/joining.ts',
   ],
   cli: [
+    // A backup reads the users of a box on MySQL.
+    ...['box/data-folder.ts', 'box/mysql/open.ts', 'box/mysql/ownership.ts'],
     ...['platform', 'services/keysigner/key-set.ts', 'storage', 'domain/assignments'],
     // It creates assertions for load test users.
     'loadtest',
