@@ -11,7 +11,7 @@ import { PUBLIC_URL, SESSION_IDLE_MS, SILENT } from './store-fixture.ts';
 
 /** Deadlines that a loaded host does not miss. */
 const PATIENT = { MYSQL_REQUEST_MS_MAX: 60_000 };
-const SCHEMA_TABLES = ['migrations', 'services', 'counters'];
+const SCHEMA_TABLES = ['migrations', 'services', 'counters', 'replication'];
 const DBWRITERS = 3;
 
 /** Starts a server before the file's tests, and stops it afterwards. */

@@ -23,6 +23,7 @@ import {
   sesConfigurationSet,
 } from '../../platform/config.ts';
 import { DAY_MS } from '../../platform/durations.ts';
+import { checkReplication, mysqlReplicated } from '../../storage/mysql/replication/settings.ts';
 import { checkStore, sessionIdleMs, storeSettings } from '../../storage/settings.ts';
 
 /** The CDK app renders settings from this schema, so a template cannot omit a setting or add an unknown one. */
@@ -35,6 +36,7 @@ export const DBWRITER_SETTINGS = z
     ),
     DBWRITER_REGION: regionName,
     ...storeSettings('DBWRITER'),
+    DBWRITER_MYSQL_REPLICATED: mysqlReplicated,
     DBWRITER_MIGRATE_AT_START: flag
       .default(false)
       .describe('run schema migrations at startup; otherwise an operator runs them once for all instances'),
@@ -116,6 +118,7 @@ export const DBWRITER_SETTINGS = z
         'DBWRITER_MIGRATE_AT_START',
         `false with the ${value.DBWRITER_STORE} store, where an operator runs migrations`,
       );
+    checkReplication('DBWRITER', value, reportIssue);
     checkMail(value, reportIssue);
     checkStorage(value, reportIssue);
     checkTlsFiles('DBWRITER', value, reportIssue);
@@ -144,6 +147,8 @@ function checkStorage(value: DbwriterConfig, reportIssue: ReportIssue): void {
   const { DBWRITER_STORAGE_URL: url, DBWRITER_STORAGE_SECRET: secret } = value;
   if ((url === undefined) !== (secret === undefined))
     reportIssue('DBWRITER_STORAGE_URL', 'must be set together with DBWRITER_STORAGE_SECRET');
+  if (url !== undefined && value.DBWRITER_MYSQL_REPLICATED)
+    reportIssue('DBWRITER_STORAGE_URL', 'unset with DBWRITER_MYSQL_REPLICATED: the built-in storage serves one host');
 }
 
 function checkProduction(value: DbwriterConfig, reportIssue: ReportIssue): void {

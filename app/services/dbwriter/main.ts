@@ -14,9 +14,11 @@ import { logListening, runService } from '../../platform/lifecycle.ts';
 import type { Log } from '../../platform/log.ts';
 import { readQueue } from '../../platform/queue-reader.ts';
 import { readJsonSecret, readPairSecrets } from '../../platform/secrets.ts';
+import { CONFIRM_COMMANDS, createConfirmCommands } from '../../storage/commands/confirm-commands.ts';
 import { ASSIGNMENT_COMMANDS, COMMANDS, NODE_COMMANDS } from '../../storage/commands/table.ts';
 import { openJournal } from '../../storage/journal/journal.ts';
 import { openAtStart } from '../../storage/lazy-store.ts';
+import { startWriterRole } from '../../storage/mysql/replication/writer-role.ts';
 import { openStore, type Store } from '../../storage/open.ts';
 import { storeOf } from '../../storage/settings.ts';
 import { createAccountLookup } from './assignments/accounts.ts';
@@ -47,8 +49,9 @@ await runService({
     const now = Date.now;
     // The issuer host, as it appears in certificates.
     const accountsHost = new URL(config.DBWRITER_PUBLIC_URL).host;
+    const settings = storeOf('DBWRITER', config);
     const store = openStore({
-      settings: storeOf('DBWRITER', config),
+      settings,
       region: config.DBWRITER_REGION,
       accountsHost,
       migrate: config.DBWRITER_MIGRATE_AT_START,
@@ -82,11 +85,21 @@ await runService({
     const accountOf = createAccountLookup(store, accountsHost);
     const node = config.DBWRITER_STORAGE_NODE;
     const sweeper = startSweeper({ store, accountOf, storage: storage?.storage, node, now, log });
+    const startWork = () => startBackgroundWork(config, { store, queue, accountsHost, now, log });
+    const role =
+      settings.STORE === 'mysql' && config.DBWRITER_MYSQL_REPLICATED
+        ? await startWriterRole({ settings, region: config.DBWRITER_REGION, startWork, log })
+        : undefined;
+    const webheadTable: typeof COMMANDS = { ...COMMANDS, ...(role && CONFIRM_COMMANDS) };
     const app = createDbwriterServer({
       log,
       callers: {
-        webhead: defineCaller(COMMANDS, {
-          commands: { ...commands, destroyAccount: sweeper.after(commands.destroyAccount) },
+        webhead: defineCaller(webheadTable, {
+          commands: {
+            ...commands,
+            ...createConfirmCommands(store),
+            destroyAccount: sweeper.after(commands.destroyAccount),
+          },
           secrets: await readPairSecrets(config.DBWRITER_WEBHEAD_SECRET),
         }),
         tokenserver: defineCaller(ASSIGNMENT_COMMANDS, {
@@ -99,57 +112,22 @@ await runService({
         }),
       },
       url: config.DBWRITER_URL,
-      ping: () => store.ping(),
+      ping: () => (role ?? store).ping(),
+      role,
       hashKey: limitsKey,
       writesMax: config.DBWRITER_WRITES_MAX,
       now,
       tls: tlsFiles(config.DBWRITER_TLS_CERTIFICATE_FILE, config.DBWRITER_TLS_PRIVATE_KEY_FILE),
       drainMs: config.DBWRITER_DRAIN_MS,
     });
-    const stopRelay = await startRelay(config, { store, accountsHost, now, log });
-    const { DBWRITER_JOURNAL: journal } = config;
-    const stopJournal = journal === undefined ? undefined : startJournaling(openJournal(journal), { store, now, log });
-    const stopMailRetries = startMailRetries({ store, queue, now, log });
-    const stopPruning = startPruning({
-      store,
-      keep: {
-        sessionIdleMs: config.DBWRITER_SESSION_IDLE_MS,
-        deadRowsRetentionMs: config.DBWRITER_DEAD_ROWS_KEPT_MS,
-        eventsRetentionMs: config.DBWRITER_EVENTS_KEPT_MS,
-      },
-      now,
-      log,
-    });
-    const { DBWRITER_BOUNCE_QUEUE_URL: queueUrl, DBWRITER_SES_REGION: region } = config;
-    const bounces =
-      queueUrl === undefined || region === undefined
-        ? undefined
-        : await readQueue({
-            queueUrl,
-            region,
-            log,
-            onMessage: (body) => handleBounceMessage(body, { store, now, log }),
-          });
-    if (config.DBWRITER_STORE !== 'sqlite') await openAtStart(store);
-    // Connect now instead of at the first write. The store logs a failure itself and retries later.
-    store
-      .ping()
-      .then(() => addStorageNode(store, config))
-      .catch(() => undefined);
+    const stopWork = role ? undefined : await startWork();
     await app.listen({ host: config.DBWRITER_LISTEN_HOST, port: config.DBWRITER_PORT });
     logListening({ http: listeningPort(app) });
     log.info({ port: listeningPort(app) }, 'listening');
     return {
       stop: async () => {
-        await Promise.all([
-          app.drainAndClose(),
-          stopPruning(),
-          stopMailRetries(),
-          sweeper.stop(),
-          stopRelay?.(),
-          stopJournal?.(),
-          bounces?.stop(),
-        ]);
+        await Promise.all([app.drainAndClose(), sweeper.stop(), stopWork?.()]);
+        await role?.stop();
         await queue.stop();
         mailer.close();
         await storage?.close();
@@ -158,6 +136,45 @@ await runService({
     };
   },
 });
+
+/** Opens the store, and starts the tasks that write without a command. @returns a stop function. */
+async function startBackgroundWork(
+  config: DbwriterConfig,
+  deps: { store: Store; queue: ReturnType<typeof createMailQueue>; accountsHost: string; now: () => number; log: Log },
+): Promise<() => Promise<unknown>> {
+  const { store, queue, accountsHost, now, log } = deps;
+  const stopRelay = await startRelay(config, { store, accountsHost, now, log });
+  const { DBWRITER_JOURNAL: journal } = config;
+  const stopJournal = journal === undefined ? undefined : startJournaling(openJournal(journal), { store, now, log });
+  const stopMailRetries = startMailRetries({ store, queue, now, log });
+  const stopPruning = startPruning({
+    store,
+    keep: {
+      sessionIdleMs: config.DBWRITER_SESSION_IDLE_MS,
+      deadRowsRetentionMs: config.DBWRITER_DEAD_ROWS_KEPT_MS,
+      eventsRetentionMs: config.DBWRITER_EVENTS_KEPT_MS,
+    },
+    now,
+    log,
+  });
+  const { DBWRITER_BOUNCE_QUEUE_URL: queueUrl, DBWRITER_SES_REGION: region } = config;
+  const bounces =
+    queueUrl === undefined || region === undefined
+      ? undefined
+      : await readQueue({
+          queueUrl,
+          region,
+          log,
+          onMessage: (body) => handleBounceMessage(body, { store, now, log }),
+        });
+  if (config.DBWRITER_STORE !== 'sqlite') await openAtStart(store);
+  // Connect now instead of at the first write. The store logs a failure itself and retries later.
+  store
+    .ping()
+    .then(() => addStorageNode(store, config))
+    .catch(() => undefined);
+  return () => Promise.all([stopPruning(), stopMailRetries(), stopRelay?.(), stopJournal?.(), bounces?.stop()]);
+}
 
 /**
  * Registers the storage node of a single-host deployment if it is new, then removes any previous loopback node that has

@@ -3,7 +3,7 @@
  * calling service has a command table, which lists the commands that the service may run.
  */
 
-import type { FastifyError, FastifyInstance, FastifyReply } from 'fastify';
+import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { logConnectionFailures } from '../../platform/connection-log.ts';
 import { createHttpServer, type HttpServerOptions, registerProbes } from '../../platform/http-server.ts';
 import type { Log } from '../../platform/log.ts';
@@ -14,6 +14,8 @@ import { readReleaseVersion } from '../../platform/version.ts';
 import { DEVICE_COMMAND_CHARACTERS_MAX } from '../../storage/commands/session-commands.ts';
 import type { CommandTable, WriterOf } from '../../storage/commands/table.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
+import { UNTRACKED_COMMANDS, WRITER_STATUS_PATH } from '../../storage/mysql/replication/protocol.ts';
+import type { WriterRole } from '../../storage/mysql/replication/writer-role.ts';
 import { extractAuditFields, withAudit } from './command-audit.ts';
 
 /**
@@ -48,6 +50,8 @@ interface DbwriterServerOptions {
   readonly url: string;
   /** Resolves if the store is reachable. */
   readonly ping: () => Promise<void>;
+  /** Set if the store is MySQL with replicas. */
+  readonly role?: WriterRole | undefined;
   readonly writesMax: number;
   /** The key for hashing client IP addresses in the log. @default addresses are not logged */
   readonly hashKey?: Uint8Array;
@@ -56,9 +60,14 @@ interface DbwriterServerOptions {
   readonly drainMs: number;
 }
 
+interface CommandRoute {
+  Params: { name: string };
+  Querystring: { epoch?: string };
+}
+
 /** Creates the server. The caller starts and closes it. */
 export function createDbwriterServer(options: DbwriterServerOptions): FastifyInstance {
-  const { log, callers, url, ping, writesMax, hashKey, now, tls, drainMs } = options;
+  const { log, callers, url, ping, role, writesMax, hashKey, now, tls, drainMs } = options;
   const app = createHttpServer({ bodyBytesMax: BODY_BYTES_MAX, drainMs, tls });
   const verifier = createServiceCallVerifier(app, {
     url,
@@ -73,9 +82,15 @@ export function createDbwriterServer(options: DbwriterServerOptions): FastifyIns
     return reply.code(statusCode).send(body);
   };
 
+  if (role !== undefined)
+    app.get(WRITER_STATUS_PATH, async (request) => {
+      verifier.verify(request);
+      return role.status();
+    });
+
   let writesInFlight = 0;
   processMetrics.gauge('commands.inFlight', () => writesInFlight);
-  app.post<{ Params: { name: string } }>('/v1/commands/:name', async (request, reply) => {
+  app.post<CommandRoute>('/v1/commands/:name', async (request, reply) => {
     const caller = callers[verifier.verify(request)];
     const { name } = request.params;
     const definition = caller !== undefined && Object.hasOwn(caller.table, name) ? caller.table[name] : undefined;
@@ -90,18 +105,33 @@ export function createDbwriterServer(options: DbwriterServerOptions): FastifyIns
     }
     writesInFlight += 1;
     const startedAt = now();
-    try {
+    const run = async () => {
       const audit = extractAuditFields(input.data as object, hashKey);
       const outcome = await withAudit(audit, () => command(input.data as never));
       const ms = now() - startedAt;
       processMetrics.measure(`commands.${name}`, ms);
       log.info({ command: name, outcome: outcome.outcome, ms, ...audit }, 'command');
       return outcome;
+    };
+    try {
+      return await (role === undefined ? run() : runAsWriter(role, request, run));
     } finally {
       writesInFlight -= 1;
     }
   });
   return app;
+}
+
+/** Runs a command only on an active dbwriter, and adds a position for callers that read from a replica. */
+async function runAsWriter(
+  role: WriterRole,
+  { params, query }: FastifyRequest<CommandRoute>,
+  run: () => Promise<object>,
+): Promise<object> {
+  const epoch = await role.admit(Number(query.epoch ?? 0));
+  const outcome = await run();
+  const position = UNTRACKED_COMMANDS.includes(params.name) ? undefined : await role.commit(epoch);
+  return query.epoch === undefined ? outcome : { outcome, position };
 }
 
 function registerErrorHandlers(app: FastifyInstance, log: Log): void {

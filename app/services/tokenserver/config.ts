@@ -16,6 +16,7 @@ import {
   secretReference,
   serviceSettings,
 } from '../../platform/config.ts';
+import { checkReplication, replicaSettings } from '../../storage/mysql/replication/settings.ts';
 import { checkStore, storeSettings } from '../../storage/settings.ts';
 
 const ISSUERS_MAX = 20;
@@ -40,6 +41,7 @@ export const TOKENSERVER_SETTINGS = z
     ...serviceSettings('TOKENSERVER'),
     TOKENSERVER_PUBLIC_URL: httpUrl.describe('URL that clients use; its origin is the required assertion audience'),
     ...storeSettings('TOKENSERVER'),
+    ...replicaSettings('TOKENSERVER'),
     TOKENSERVER_DBWRITER_URL: httpUrl,
     TOKENSERVER_DBWRITER_SECRET: secretReference.describe('secret shared with the dbwriters'),
     ...callSettings('TOKENSERVER'),
@@ -90,6 +92,7 @@ export const TOKENSERVER_SETTINGS = z
     const { value } = payload;
     const reportIssue = createIssueReporter(payload);
     checkStore('TOKENSERVER', value, reportIssue);
+    checkReplication('TOKENSERVER', value, reportIssue);
     checkTlsFiles('TOKENSERVER', value, reportIssue);
     if (value.TOKENSERVER_WEBHOOK_AUDIENCE !== undefined && value.TOKENSERVER_OAUTH_URL === undefined)
       reportIssue('TOKENSERVER_WEBHOOK_AUDIENCE', 'unset without TOKENSERVER_OAUTH_URL, whose keys sign the events');

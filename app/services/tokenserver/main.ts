@@ -14,9 +14,10 @@ import type { Log } from '../../platform/log.ts';
 import { type Count, processMetrics } from '../../platform/metrics.ts';
 import { readQueue } from '../../platform/queue-reader.ts';
 import { readJsonSecret, readPairSecrets } from '../../platform/secrets.ts';
-import { createServiceCaller } from '../../platform/service-call/caller.ts';
 import { ASSIGNMENT_COMMANDS, type AssignmentWriter } from '../../storage/commands/table.ts';
 import { openAtStart } from '../../storage/lazy-store.ts';
+import { openDbwriters } from '../../storage/mysql/replication/open.ts';
+import { replicaAssignmentReader } from '../../storage/mysql/replication/readers.ts';
 import { openAssignmentReader } from '../../storage/open.ts';
 import { createRemoteWriter } from '../../storage/remote/writer.ts';
 import { storeOf } from '../../storage/settings.ts';
@@ -43,17 +44,26 @@ await runService({
     const now = Date.now;
     const readSecret = () => readJsonSecret(config.TOKENSERVER_SIGNING_SECRET, signingSecretSchema);
     const minter = createMinter({ secret: await readSecret(), readSecret, now, log });
-    const caller = createServiceCaller({
-      url: config.TOKENSERVER_DBWRITER_URL,
-      secrets: await readPairSecrets(config.TOKENSERVER_DBWRITER_SECRET),
-      connectionsMax: CONNECTIONS_MAX,
-      callsMax: config.TOKENSERVER_CALLS_MAX,
-      timeoutMs: config.TOKENSERVER_CALL_MS_MAX,
-      log,
-      authorityFile: config.TOKENSERVER_AUTHORITY_FILE,
-    });
+    const { caller, replica } = await openDbwriters(
+      {
+        url: config.TOKENSERVER_DBWRITER_URL,
+        secrets: await readPairSecrets(config.TOKENSERVER_DBWRITER_SECRET),
+        connectionsMax: CONNECTIONS_MAX,
+        callsMax: config.TOKENSERVER_CALLS_MAX,
+        timeoutMs: config.TOKENSERVER_CALL_MS_MAX,
+        log,
+        authorityFile: config.TOKENSERVER_AUTHORITY_FILE,
+      },
+      {
+        settings: storeOf('TOKENSERVER', config),
+        isReplicated: config.TOKENSERVER_MYSQL_REPLICATED,
+        remoteUrl: config.TOKENSERVER_REMOTE_DBWRITER_URL,
+        waitMs: config.TOKENSERVER_MYSQL_REPLICA_WAIT_MS,
+      },
+    );
     const writer = createRemoteWriter(ASSIGNMENT_COMMANDS, { caller });
-    const reader = openAssignmentReader({ settings: storeOf('TOKENSERVER', config), now, log });
+    const localReader = openAssignmentReader({ settings: storeOf('TOKENSERVER', config), now, log });
+    const reader = replica ? replicaAssignmentReader(localReader, replica) : localReader;
     const { count } = processMetrics;
     const verifier = createAssertionVerifier({ waitingMax: config.TOKENSERVER_CRYPTO_WAITING_MAX });
     const canary = createCanary(verifier);

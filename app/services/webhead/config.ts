@@ -21,6 +21,7 @@ import {
   serviceSettings,
 } from '../../platform/config.ts';
 import { DAY_MS, HOUR_MS } from '../../platform/durations.ts';
+import { checkReplication, replicaSettings } from '../../storage/mysql/replication/settings.ts';
 import { checkStore, sessionIdleMs, storeSettings } from '../../storage/settings.ts';
 
 /** The CDK app renders settings from this schema, so a template cannot omit a setting or add an unknown one. */
@@ -37,6 +38,17 @@ export const WEBHEAD_SETTINGS = z
     WEBHEAD_OAUTH_CLIENTS: addedClients.optional().describe('additional OAuth clients, as JSON'),
     WEBHEAD_PAGES_FOLDER: absolutePath.describe('directory of the built pages'),
     ...storeSettings('WEBHEAD'),
+    ...replicaSettings('WEBHEAD'),
+    WEBHEAD_MYSQL_CONFIRMATIONS_MAX: integerFrom(1, 8192)
+      .default(128)
+      .describe(
+        'maximum confirmation reads at the MySQL writer in flight per process; beyond it, requests that need one get 503',
+      ),
+    WEBHEAD_MYSQL_CONFIRMATIONS_PER_ADDRESS_MAX: integerFrom(1, 10_000)
+      .default(120)
+      .describe(
+        'maximum confirmation reads per minute, client address and process; beyond it, requests that need one get 503',
+      ),
     WEBHEAD_DBWRITER_URL: httpUrl,
     WEBHEAD_DBWRITER_SECRET: secretReference.describe('secret shared with the dbwriters'),
     WEBHEAD_KEYSIGNER_URL: httpUrl,
@@ -82,6 +94,7 @@ export const WEBHEAD_SETTINGS = z
     const { value } = payload;
     const reportIssue = createIssueReporter(payload);
     checkStore('WEBHEAD', value, reportIssue);
+    checkReplication('WEBHEAD', value, reportIssue);
     checkTlsFiles('WEBHEAD', value, reportIssue);
     if (value.WEBHEAD_ENVIRONMENT === 'production') {
       if (!value.WEBHEAD_PUBLIC_URL.startsWith('https:'))

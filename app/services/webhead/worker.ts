@@ -9,6 +9,8 @@ import { readPairSecrets } from '../../platform/secrets.ts';
 import { createServiceCaller } from '../../platform/service-call/caller.ts';
 import { COMMANDS } from '../../storage/commands/table.ts';
 import { openAtStart } from '../../storage/lazy-store.ts';
+import { openDbwriters } from '../../storage/mysql/replication/open.ts';
+import { replicaAccountReader } from '../../storage/mysql/replication/readers.ts';
 import { openReader } from '../../storage/open.ts';
 import { createRemoteWriter } from '../../storage/remote/writer.ts';
 import { storeOf } from '../../storage/settings.ts';
@@ -39,8 +41,14 @@ export async function startWorker({ log, environment }: ServiceContext): Promise
   const now = Date.now;
   const development = config.WEBHEAD_ENVIRONMENT === 'development';
   const callers = await openCallers(config, log);
-  const writer = createRemoteWriter(COMMANDS, { caller: callers.dbwriter });
-  const reader = openReader({ settings: storeOf('WEBHEAD', config), now, log });
+  const { caller, replica } = callers.dbwriters;
+  const writer = createRemoteWriter(COMMANDS, { caller });
+  const localReader = openReader({ settings: storeOf('WEBHEAD', config), now, log });
+  const { WEBHEAD_MYSQL_CONFIRMATIONS_MAX: inFlightMax, WEBHEAD_MYSQL_CONFIRMATIONS_PER_ADDRESS_MAX: perAddressMax } =
+    config;
+  const reader = replica
+    ? replicaAccountReader(localReader, { replica, caller, inFlightMax, perAddressMax, now })
+    : localReader;
   const agent = createGuardedAgent({
     connectionsMax: PUSH_CONNECTIONS_MAX,
     timeoutMs: PUSH_TIMEOUT_MS,
@@ -110,7 +118,7 @@ export async function startWorker({ log, environment }: ServiceContext): Promise
     stop: async () => {
       await app.drainAndClose();
       await Promise.all([
-        callers.dbwriter.close(),
+        caller.close(),
         callers.keysigner.close(),
         callers.certificates.close(),
         stretcher.close(),
@@ -138,11 +146,15 @@ async function openCallers(config: WebheadConfig, log: ServiceContext['log']) {
     secrets: await readPairSecrets(config.WEBHEAD_KEYSIGNER_SECRET),
   };
   return {
-    dbwriter: createServiceCaller({
-      ...shared,
-      url: config.WEBHEAD_DBWRITER_URL,
-      secrets: await readPairSecrets(config.WEBHEAD_DBWRITER_SECRET),
-    }),
+    dbwriters: await openDbwriters(
+      { ...shared, url: config.WEBHEAD_DBWRITER_URL, secrets: await readPairSecrets(config.WEBHEAD_DBWRITER_SECRET) },
+      {
+        settings: storeOf('WEBHEAD', config),
+        isReplicated: config.WEBHEAD_MYSQL_REPLICATED,
+        remoteUrl: config.WEBHEAD_REMOTE_DBWRITER_URL,
+        waitMs: config.WEBHEAD_MYSQL_REPLICA_WAIT_MS,
+      },
+    ),
     keysigner: createServiceCaller(keysigner),
     certificates: createServiceCaller(keysigner),
   };

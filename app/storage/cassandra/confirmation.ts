@@ -4,7 +4,7 @@
  * These reads are limited per client and in total.
  */
 
-import { createRateLimit } from '../../platform/rate-limit.ts';
+import { type ConfirmationLimits, limitConfirmations } from '../confirmation-limits.ts';
 import { StoreUnavailable } from '../errors.ts';
 import type { Requester } from '../ports.ts';
 import type { CassandraClient, Row, Values } from './client.ts';
@@ -22,41 +22,16 @@ export interface Confirmations {
   claims(cql: string, keys: Values, requester: Requester): Promise<readonly Row[]>;
 }
 
-interface ConfirmationsOptions {
+interface ConfirmationsOptions extends ConfirmationLimits {
   readonly client: Pick<CassandraClient, 'read' | 'dataCentres'>;
   readonly fences: Pick<Fences, 'isFenced'>;
   /** The local data center. */
   readonly dataCentre: string;
-  /** Confirmations per minute, for each client IP address. */
-  readonly perAddressMax: number;
-  readonly inFlightMax: number;
-  readonly now: () => number;
 }
 
-/** Client IP addresses tracked, with LRU eviction. `inFlightMax` still bounds the total load. */
-const ADDRESSES_MAX = 10_000;
-
 export function createConfirmations(options: ConfirmationsOptions): Confirmations {
-  const { client, fences, dataCentre, perAddressMax, inFlightMax, now } = options;
-  const rateLimit = createRateLimit({
-    burst: perAddressMax,
-    perMinute: perAddressMax,
-    keysMax: ADDRESSES_MAX,
-    now,
-  });
-  let inFlight = 0;
-
-  const withLimits = async (requester: Requester, confirm: () => Promise<readonly Row[]>) => {
-    if (rateLimit.take(requester.clientAddress) > 0)
-      throw limitError(`the limit of ${perAddressMax} confirmations per minute for one client address is reached`);
-    if (inFlight >= inFlightMax) throw limitError(`${inFlightMax} confirmations are in flight`);
-    inFlight += 1;
-    try {
-      return await confirm();
-    } finally {
-      inFlight -= 1;
-    }
-  };
+  const { client, fences, dataCentre } = options;
+  const withLimits = limitConfirmations(options, limitError);
   const isOnlyActiveRegion = (keyspace: string) => {
     const regions = client.dataCentres(keyspace);
     return regions.includes(dataCentre) && regions.every((region) => region === dataCentre || fences.isFenced(region));

@@ -7,7 +7,7 @@ import type { MysqlLogin } from './login.ts';
 export const MYSQL_ROLES = ['webhead', 'tokenserver', 'dbwriter'] as const;
 export type MysqlRole = (typeof MYSQL_ROLES)[number];
 
-const COMMON_TABLES = ['migrations', 'counters', 'dynamic_settings'];
+const COMMON_TABLES = ['migrations', 'counters', 'dynamic_settings', 'replication'];
 const ACCOUNT_TABLES = ['accounts', 'sessions', 'oneTimeTokens', 'devices', 'deviceCommands', 'mails'];
 const ASSIGNMENT_TABLES = ['services', 'nodes', 'node_meta', 'users'];
 const WRITTEN_TABLES = [
@@ -18,6 +18,7 @@ const WRITTEN_TABLES = [
   'feedReaders',
   'locks',
   'counters',
+  'replication',
 ];
 
 const GRANTS: Readonly<Record<MysqlRole, Readonly<Record<string, readonly string[]>>>> = {

@@ -15,10 +15,13 @@ import type { ASSIGNMENT_COMMANDS, CommandInput, CommandName } from '../commands
  * - send an email or a device message twice, or create a second token;
  * - report a success as a failure (`createAccount`, `destroySession`).
  */
-const IDEMPOTENT_COMMANDS: ReadonlySet<string> = new Set<CommandName | keyof typeof ASSIGNMENT_COMMANDS>([
+const IDEMPOTENT_COMMANDS: ReadonlySet<string> = new Set<
+  CommandName | keyof typeof ASSIGNMENT_COMMANDS | 'confirmRead'
+>([
   // Overwrites the time of last use.
   'touchSession',
-  // Only reads.
+  // These only read.
+  'confirmRead',
   'measureSyncData',
   // Assigns a storage node with a conditional write. If two calls race, both return the winner's assignment.
   'settleUser',

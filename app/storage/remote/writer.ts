@@ -6,6 +6,7 @@
 import { NeighbourUnavailable, type ServiceCaller, type ServiceResponse } from '../../platform/service-call/caller.ts';
 import type { CommandTable, WriterOf } from '../commands/table.ts';
 import { StoreUnavailable } from '../errors.ts';
+import { NOT_WRITER } from '../mysql/replication/protocol.ts';
 import { isIdempotent } from './idempotent.ts';
 
 /**
@@ -14,7 +15,7 @@ import { isIdempotent } from './idempotent.ts';
  */
 export function createRemoteWriter<const Table extends CommandTable>(
   table: Table,
-  { caller }: { caller: ServiceCaller },
+  { caller }: { caller: Pick<ServiceCaller, 'call'> },
 ): WriterOf<Table> {
   const call = (name: string, input: object) =>
     caller.call(`/v1/commands/${name}`, input, { idempotent: isIdempotent(name, input) }).catch((cause: unknown) => {
@@ -43,5 +44,7 @@ function isUnknownFieldError({ statusCode, body }: ServiceResponse): boolean {
 function parseOutcome(table: CommandTable, name: string, { statusCode, body }: ServiceResponse): unknown {
   const parsed = statusCode === 200 ? table[name]?.outcome.safeParse(body) : undefined;
   if (parsed?.success === true) return parsed.data;
+  if (statusCode === NOT_WRITER)
+    throw new StoreUnavailable(`${name} was not run: ${(body as { error: string }).error}`);
   throw new StoreUnavailable(`a dbwriter rejected ${name} with ${statusCode}`, { outcomeUnknown: statusCode === 200 });
 }

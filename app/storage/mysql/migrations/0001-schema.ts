@@ -7,6 +7,7 @@ const TABLES: Readonly<Record<string, string>> = {
   migrations: 'name varchar(64) primary key, compatible tinyint not null',
   locks: 'kind varchar(16), slot integer, primary key (kind, slot)',
   counters: 'name varchar(32) primary key, value bigint not null',
+  replication: 'id tinyint primary key, region varchar(32), epoch bigint not null, micros bigint not null',
   accounts: `
     uid varchar(32) primary key,
     normalizedEmail varchar(768) unique,
@@ -148,4 +149,5 @@ export const STATEMENTS: readonly string[] = [
   ...Object.entries(TABLES).map(([name, columns]) => `create table if not exists ${name} (${columns}) engine = InnoDB`),
   "insert ignore into services values (1, 'sync-1.5', '{node}/1.5/{uid}')",
   "insert ignore into counters values ('uid', 0)",
+  'insert ignore into replication values (1, null, 0, 0)',
 ];

@@ -53,7 +53,7 @@ test('retries without the newer fields if an older dbwriter rejects them', async
     if (isKnown) return { statusCode: 200, body: { outcome: 'wrong-password' } };
     return { statusCode: 400, body: { error: 'wrong input', faults: ['body: unrecognized_keys'] } };
   };
-  const writer = createRemoteWriter(COMMANDS, { caller: { call, get: call as never, close: async () => undefined } });
+  const writer = createRemoteWriter(COMMANDS, { caller: { call } });
   const known = { uid: VERIFY.uid, email: 'me@example.org', password: await stretched('one'), request: CONTEXT };
   expect(await writer.destroyAccount({ ...known, typedEmail: 'Me@example.org' })).toEqual({
     outcome: 'wrong-password',

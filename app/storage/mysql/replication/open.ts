@@ -1,0 +1,38 @@
+/** Connects a webhead or token server to its dbwriters, with routing and waiting if it reads from a MySQL replica. */
+
+import type { Log } from '../../../platform/log.ts';
+import { createServiceCaller } from '../../../platform/service-call/caller.ts';
+import { createLazyStore } from '../../lazy-store.ts';
+import type { StoreSettings } from '../../settings.ts';
+import { connectMysql } from '../connect.ts';
+import { readReplicationRow } from './position.ts';
+import { type Replica, trackReplica } from './replica.ts';
+import { type CommandCaller, startRoutingCaller } from './routing-caller.ts';
+
+interface ReplicationOptions {
+  readonly settings: StoreSettings;
+  readonly isReplicated: boolean;
+  /** The other region's dbwriters, which share the secret and the CA of the local ones. */
+  readonly remoteUrl: string | undefined;
+  readonly waitMs: number;
+}
+
+/** If a replica is returned, the service's reader must be wrapped with it: see `readers.ts`. */
+export async function openDbwriters(
+  local: Parameters<typeof createServiceCaller>[0] & { readonly log: Log },
+  { settings, isReplicated, remoteUrl, waitMs }: ReplicationOptions,
+): Promise<{ caller: CommandCaller; replica?: Replica }> {
+  if (settings.STORE !== 'mysql' || !isReplicated) return { caller: createServiceCaller(local) };
+  const { log } = local;
+  const connect = async () => {
+    // A connection of its own, so that a full pool does not look like lag.
+    const { database, close } = await connectMysql({ ...settings, MYSQL_CONNECTIONS_MAX: 1 }, { readOnly: true });
+    return { read: () => readReplicationRow(database), close };
+  };
+  const positions = createLazyStore(connect, { now: Date.now, log });
+  const replica = trackReplica({ readPosition: positions.read, waitMs, now: () => performance.now(), log });
+  const urls = remoteUrl === undefined ? [local.url] : [local.url, remoteUrl];
+  const callers = urls.map((url) => createServiceCaller({ ...local, url }));
+  const { call, close } = await startRoutingCaller(callers, { replica, log });
+  return { replica, caller: { call, close: () => close().finally(positions.close) } };
+}
