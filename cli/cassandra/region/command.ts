@@ -5,12 +5,13 @@
 
 import { Command, Option } from 'commander';
 import { jsonOption } from '../../../app/cli/options.ts';
+import { writerCommands } from '../../mysql/region/command.ts';
 import { contactOption, ignoredAssemblyOption, ringOption } from '../../options.ts';
 import type { FenceOptions } from './fence.ts';
 
 export function regionCommand(): Command {
   const region = new Command('region').description(
-    'Fences a lost region so that the others serve without it, or lifts the fence.',
+    'Fences a lost region or lifts the fence (Cassandra), or moves the writer to another region (MySQL).',
   );
   region.addCommand(
     fenceCommand(
@@ -19,6 +20,7 @@ export function regionCommand(): Command {
     ).option('--reason <text>', 'a note for other operators, stored with the fence', ''),
   );
   region.addCommand(fenceCommand('unfence', 'Returns a region to service once it is up and repaired.'));
+  for (const command of writerCommands()) region.addCommand(command);
   return region;
 }
 
