@@ -20,6 +20,7 @@ export const MOVED_FILES: Readonly<Record<string, Part>> = {
   'test/app/storage/mysql/connections.system.test.ts': 'mysql',
   'test/e2e/mysql.system.test.ts': 'mysql',
   'test/app/box/mysql-restarts.system.test.ts': 'mysql',
+  'test/cli/mysql/region.system.test.ts': 'mysql',
   // These test the AWS emulation, or deploy whole environments to it.
   'test/tools/moto.system.test.ts': 'rehearsal',
   'test/tools/rehearse/aws.system.test.ts': 'rehearsal',
@@ -37,17 +38,19 @@ const PART_OF_LANE: Readonly<Record<Lane, Part>> = {
   drill: 'drills',
 };
 
+const SHORT_PROOF = ['prove', '--', '--safety-only', '--scale', '0.01', '--seed', '1'];
+
 /** @returns the arguments of each `npm run` of a part, in order. */
 export function commandsOf(part: Part): readonly (readonly string[])[] {
   if (part === 'plain') return [['test']];
   if (part === 'proofs') {
     const rows = SCENARIOS.filter(({ isLong }) => isLong).map(({ name }) => name);
-    return [['prove', '--', '--safety-only', '--scale', '0.01', '--seed', '1', '--only', ...rows]];
+    return [[...SHORT_PROOF, '--only', ...rows]];
   }
   const files = globSync('test/**/*.test.ts')
     .filter((path) => (MOVED_FILES[path] ?? PART_OF_LANE[laneOf(path)]) === part)
     .sort();
-  return [...Map.groupBy(files, laneOf)].map(([lane, paths]) => [
+  const tests = [...Map.groupBy(files, laneOf)].map(([lane, paths]) => [
     `test:${lane}`,
     '--',
     // A second worker would start more JVMs beside the shared cluster, and starve it.
@@ -55,4 +58,5 @@ export function commandsOf(part: Part): readonly (readonly string[])[] {
     '--runTestsByPath',
     ...paths,
   ]);
+  return part === 'mysql' ? [...tests, [...SHORT_PROOF, '--store', 'mysql']] : tests;
 }

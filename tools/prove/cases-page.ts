@@ -2,12 +2,14 @@
 
 import {
   CASES,
+  expectedMysqlResult,
   expectedResult,
   type FailureCase,
   OPERATIONS,
   type OperationName,
   type RequiredQuorum,
 } from './cases.ts';
+import { MYSQL_PROCEDURES } from './mysql/procedures.ts';
 
 const QUORUM_DESCRIPTIONS: Readonly<Record<RequiredQuorum, string>> = {
   region: 'A local quorum, two of three Cassandra nodes (`LOCAL_QUORUM`, `LOCAL_SERIAL`)',
@@ -31,9 +33,11 @@ export function renderRegionFailuresPage(): string {
   return [
     '# Behavior when a region is partitioned or lost',
     '',
-    'The table shows how a surviving region responds to each operation: `yes` means success, `rejected` means the expected error, and **503** means',
+    'The tables show how a surviving region responds to each operation: `yes` means success, `rejected` means the expected error, and **503** means',
     'a prompt 503 with `Retry-After`. `npm run docs` generates this page from `tools/prove/cases.ts`, and',
-    '`npm run prove -- --only cut region.lost` tests every cell on a real Cassandra cluster.',
+    '`npm run prove -- --only cut region.lost` tests every cell on a real Cassandra cluster, or on real MySQL with `--store mysql`.',
+    '',
+    '## Cassandra',
     '',
     'A *witness* is an extra replica of the claims in a third region, reachable from both serving regions. *Fenced* means that an operator has declared',
     'the other region lost (`picl-idp region fence`), so this region treats its local data as authoritative. That is the only manual step, and nothing is',
@@ -45,7 +49,7 @@ export function renderRegionFailuresPage(): string {
     'during a partition, the older fence wins. Within seconds after the partition heals, the region that was fenced first responds with 503,',
     'and the other region keeps serving.',
     '',
-    '## What each operation needs',
+    '### What each operation needs',
     '',
     ...Object.entries(QUORUM_DESCRIPTIONS).flatMap(([quorum, text]) => [
       `- ${text}: ${OPERATIONS.filter((operation) => operation.quorum === quorum)
@@ -53,7 +57,7 @@ export function renderRegionFailuresPage(): string {
         .join('; ')}.`,
     ]),
     '',
-    '## What is lost, and for how long',
+    '### What is lost, and for how long',
     '',
     '- During a partition, a session created in one region is unknown in the other, which responds with 503 until the partition heals or a fence is set.',
     '  A session revoked in one region stays valid in the other until the partition heals. If it lasted longer than the three-hour hint window,',
@@ -65,6 +69,22 @@ export function renderRegionFailuresPage(): string {
     '- After a fence, credentials known only to the lost region are rejected. They become valid again if that region returns, unless they were superseded.',
     '- Rate limits are always counted per region, so none of these failures makes them stricter or weaker.',
     '',
+    '## MySQL',
+    '',
+    'One region has the writer, and the other a replica. Without the writer, a region serves reads from old data and cannot log users in. There is no fence, and',
+    'only an operator moves the writer. For about seven seconds after a partition starts, a request waits for one or two timeouts before its 503.',
+    '[The data model](data-model.md#mysql-replication) covers a replica that lags or has stopped.',
+    '',
+    "| operation | writer's region, the other partitioned or lost | replica's region, the writer partitioned or lost | after promotion |",
+    '| --- | --- | --- | --- |',
+    ...OPERATIONS.map((operation) => {
+      const cells = [true, false, true].map((hasWriter) => CELL_TEXT[expectedMysqlResult(operation, { hasWriter })]);
+      return `| ${labelOf(operation.name)} | ${cells.join(' | ')} |`;
+    }),
+    '| issue a Sync token to a known user | yes | yes | yes |',
+    '| issue a Sync token to a new user | yes | **503** | yes |',
+    '',
+    MYSQL_PROCEDURES,
   ].join('\n');
 }
 

@@ -116,3 +116,20 @@ export function expectedResult(
   }[quorum];
   return hasQuorum ? normalResult : 'unavailable';
 }
+
+/** With MySQL, these need only the region's own replica. Every other operation needs the writer. */
+const REPLICA_OPERATIONS: readonly OperationName[] = [
+  'poll the status of session and e-mail',
+  'sign a certificate',
+  'start a service',
+  'be refused: an e-mail that a verified account has',
+  'be refused: a session that was signed out',
+  'be refused: a session from before a password change',
+];
+
+export function expectedMysqlResult(
+  { name, normalResult }: CaseOperation,
+  { hasWriter }: { hasWriter: boolean },
+): CellResult {
+  return hasWriter || REPLICA_OPERATIONS.includes(name) ? normalResult : 'unavailable';
+}

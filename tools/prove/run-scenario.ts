@@ -2,7 +2,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { crc32 } from 'node:zlib';
-import type { ScenarioEnvironment } from './environment/environment.ts';
+import type { StoreEnvironment } from './environment/environment.ts';
 import type { Scenario, ScenarioResult } from './scenario.ts';
 
 /** A scenario's result, as `npm run prove -- --json` writes it. */
@@ -19,17 +19,17 @@ export interface ScenarioReport extends ScenarioResult {
   readonly seconds: number;
 }
 
-interface RunOptions {
-  readonly environment: ScenarioEnvironment;
+interface RunOptions<Environment> {
+  readonly environment: Environment;
   readonly seed: number;
   readonly scale: number;
   readonly progress: (text: string) => void;
 }
 
 /** Runs one scenario, and then restores the cluster to health. */
-export async function runScenario(
-  scenario: Scenario,
-  { environment, seed, scale, progress }: RunOptions,
+export async function runScenario<Environment extends StoreEnvironment>(
+  scenario: Scenario<Environment>,
+  { environment, seed, scale, progress }: RunOptions<Environment>,
 ): Promise<ScenarioReport> {
   const { name, maxRatio, thresholdKind = 'safety', run } = scenario;
   const startedAt = performance.now();

@@ -5,8 +5,8 @@
 
 import type { ScenarioEnvironment } from './environment/environment.ts';
 
-export interface ScenarioContext {
-  readonly environment: ScenarioEnvironment;
+export interface ScenarioContext<Environment = ScenarioEnvironment> {
+  readonly environment: Environment;
   readonly seed: number;
   /**
    * A unique prefix for the data that this run creates. The cluster may hold data from an earlier run with the same
@@ -51,7 +51,7 @@ export interface ScenarioResult {
   readonly details: Readonly<Record<string, unknown>>;
 }
 
-export interface Scenario {
+export interface Scenario<Environment = ScenarioEnvironment> {
   readonly name: string;
   /** The maximum passing ratio of `value` to `limit`. */
   readonly maxRatio: number;
@@ -62,7 +62,7 @@ export interface Scenario {
    * `.ci/run full proofs` runs them. @default false
    */
   readonly isLong?: boolean;
-  run(context: ScenarioContext): Promise<ScenarioResult>;
+  run(context: ScenarioContext<Environment>): Promise<ScenarioResult>;
 }
 
 /** Multiplies a full-scale count or duration by `scale`, with a lower bound. */

@@ -10,6 +10,7 @@ import { fenceAndPrint } from '../../../cli/cassandra/region/fence.ts';
 import { countPendingHints } from '../cluster/management.ts';
 import type { TestCluster } from '../cluster/test-cluster.ts';
 import { type Services, startServices } from '../services/services.ts';
+import { planRegionServices } from '../services/settings.ts';
 import type { Random } from '../workload/random.ts';
 import { realClock, type Testbed } from '../workload/testbed.ts';
 import { withRetries } from '../workload/with-retries.ts';
@@ -18,40 +19,48 @@ import { type OperatorSession, openOperatorSession } from './operator.ts';
 import { openWithShortTtls, type ShortTtlStore } from './short-ttls.ts';
 import { createWitnessControl, type Witness } from './witness.ts';
 
-export interface ScenarioEnvironment {
-  readonly cluster: TestCluster;
-  /** The two regions that run services. Scenarios that simulate a region loss always take down the second region. */
+/** What scenarios need from every store. */
+export interface StoreEnvironment {
+  /** The two regions that run services. Cassandra scenarios that simulate a region loss take down the second. */
   readonly regions: readonly [string, string];
-  /** Controls the tie-breaking Cassandra node in a third region. */
-  readonly witness: Witness;
   /**
-   * Returns a region's read-write store.
+   * Returns the store that executes a region's writes.
    * @param options `aheadMs` sets the store's clock ahead.
    */
   store(region: string, options?: { readonly aheadMs?: number }): Promise<Store>;
-  /** Returns a region's store with TTLs of seconds instead of years. */
-  shortTtlStore(region: string): Promise<ShortTtlStore>;
   /** Returns the dependencies of a workload: both regions' stores, a clock and a random generator. */
   testbed(random: Random): Promise<Testbed>;
+  /** Whether a region's own database has a session. */
+  hasSession(region: string, storedId: string): Promise<boolean>;
+  /** Opens a region's store again, as a starting service does, and queries it. */
+  startStore(region: string): Promise<void>;
+  /** Starts killing and restarting database servers. */
+  startKilling(random: Random): NodeKiller;
+  /** Returns the dbwriters and webheads of both regions, starting them on first use. */
+  services(): Promise<Services>;
+  /** Waits until all database servers are up and have all writes. */
+  waitForReplication(progress: (text: string) => void): Promise<void>;
+  /** Heals all partitions, starts all servers, and waits for replication. */
+  recover(progress: (text: string) => void): Promise<void>;
+  close(): Promise<void>;
+}
+
+export interface ScenarioEnvironment extends StoreEnvironment {
+  readonly cluster: TestCluster;
+  /** Controls the tie-breaking Cassandra node in a third region. */
+  readonly witness: Witness;
+  /** Returns a region's store with TTLs of seconds instead of years. */
+  shortTtlStore(region: string): Promise<ShortTtlStore>;
   /**
    * Returns a region's raw CQL session with the operator role. It reads at LOCAL_QUORUM and never consults the other
    * region.
    */
   operatorSession(region: string): OperatorSession;
-  /** Opens a region's store again, as a starting service does, and queries it. */
-  startStore(region: string): Promise<void>;
   /**
    * Declares the second region lost (`fence`) or withdraws that declaration (`unfence`), as `picl-idp region` does.
    * Waits until the services have seen the change.
    */
   runRegionCommand(verb: 'fence' | 'unfence'): Promise<void>;
-  /** Starts killing nodes in both regions. */
-  startKilling(random: Random): NodeKiller;
-  /** Returns the dbwriters and webheads of both regions, starting them on first use. */
-  services(): Promise<Services>;
-  /** Heals all partitions, starts all nodes, and waits until they see each other and all hints are delivered. */
-  recover(progress: (text: string) => void): Promise<void>;
-  close(): Promise<void>;
 }
 
 export const SESSION_IDLE_MS = 28 * 86_400_000;
@@ -61,6 +70,7 @@ const SILENT_OUTPUT = { log: () => undefined, error: () => undefined };
 const FENCE_PROPAGATION_MS = 5000;
 const HINTS_TIMEOUT_MS = 180_000;
 const POLL_MS = 500;
+const FIND_SESSION = 'SELECT stored_id FROM picl.sessions WHERE stored_id = ?';
 const MAX_PING_ATTEMPTS = 3;
 
 type ScenarioEnvironmentOptions = Pick<NodeKillerOptions, 'killsMax'> & { readonly cluster: TestCluster };
@@ -134,6 +144,12 @@ export async function openEnvironment({
       );
       return { regions, clock: realClock, random };
     },
+    hasSession: async (region, storedId) =>
+      (await operatorSession(region).execute(FIND_SESSION, [storedId])).length > 0,
+    waitForReplication: async (progress) => {
+      await cluster.waitUntilAllUp();
+      await waitForHintDelivery(cluster, progress);
+    },
     startStore: async (region) => {
       const regionStore = openRegionStore(region);
       // Retry the ping, just as the health check of a starting service is retried.
@@ -156,7 +172,7 @@ export async function openEnvironment({
     },
     startKilling: createNodeKiller(cluster, { regions: [firstRegion, secondRegion], ...killOptions }),
     services: () => {
-      services ??= startServices(cluster, [firstRegion, secondRegion]);
+      services ??= startServices([firstRegion, secondRegion], (options) => planRegionServices(cluster, options));
       return services;
     },
     recover: async (progress) => {

@@ -1,6 +1,6 @@
 /**
  * Fault-injection scenario `assignments.race`: both regions concurrently assign the same Sync users to storage nodes,
- * while Cassandra nodes are killed. Each user must get exactly one assignment per client state (a hash of the user's
+ * while database nodes are killed. Each user must get exactly one assignment per client state (a hash of the user's
  * Sync key).
  */
 
@@ -9,7 +9,7 @@ import { createAssignmentCommands } from '../../../app/services/dbwriter/assignm
 import type { AssignmentWriter } from '../../../app/storage/commands/table.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import type { Store } from '../../../app/storage/open.ts';
-import { waitForHintDelivery } from '../environment/environment.ts';
+import type { StoreEnvironment } from '../environment/environment.ts';
 import { expectZero, type Scenario, type ScenarioContext, scaled } from '../scenario.ts';
 import { createRandom } from '../workload/random.ts';
 import { withRetries } from '../workload/with-retries.ts';
@@ -34,7 +34,7 @@ interface AssignmentResponse {
   readonly node: string;
 }
 
-export const assignmentsRace: Scenario = {
+export const assignmentsRace: Scenario<StoreEnvironment> = {
   name: 'assignments.race',
   maxRatio: 0,
   run: async (context) => {
@@ -65,8 +65,7 @@ export const assignmentsRace: Scenario = {
       completed += 1;
       progress(`${completed} of ${users} users`);
     }).finally(() => nodeKiller.stop());
-    await environment.cluster.waitUntilAllUp();
-    await waitForHintDelivery(environment.cluster, progress);
+    await environment.waitForReplication(progress);
     const finalAssignments = await readFinalAssignments(stores, emails, progress);
     const violations = { ...countContradictions(acknowledged), ...finalViolations(acknowledged, finalAssignments) };
     const attempts = acknowledged.length + unanswered;

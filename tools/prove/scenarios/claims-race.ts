@@ -3,7 +3,7 @@
  * nodes are killed. Some sign-ups also race with email verification. No address may end up with two accounts.
  */
 
-import { SESSION_IDLE_MS } from '../environment/environment.ts';
+import { SESSION_IDLE_MS, type StoreEnvironment } from '../environment/environment.ts';
 import type { OperatorSession } from '../environment/operator.ts';
 import { type Scenario, type ScenarioContext, scaled } from '../scenario.ts';
 import { raceForClaims } from '../workload/claims.ts';
@@ -18,7 +18,9 @@ const TIMEOUT_MINUTES = 120;
 const JANITOR_ROWS = 200;
 const TOKEN_RANGES = 64n;
 
-export const claimsRace: Scenario = {
+export const createClaimsRace = <Environment extends StoreEnvironment>(
+  beforeFinalRead?: (context: ScenarioContext<Environment>) => Promise<void>,
+): Scenario<Environment> => ({
   name: 'claims.race',
   maxRatio: 0,
   run: async (context) => {
@@ -40,7 +42,7 @@ export const claimsRace: Scenario = {
         ({ emails, creates } = races);
         return races.operations;
       },
-      () => runJanitor(context),
+      async () => beforeFinalRead?.(context),
     );
     const { history, kills, ...convergence } = recorded;
     const { findings, violations, violationDetails } = checkGuarantees(history, {
@@ -68,7 +70,9 @@ export const claimsRace: Scenario = {
       details: { counts: countOperations(history), kills, ...convergence, objections: violationDetails },
     };
   },
-};
+});
+
+export const claimsRace: Scenario = createClaimsRace(runJanitor);
 
 /**
  * Runs the janitor over all accounts. The janitor starts at a random position in the table and wraps around at the end.

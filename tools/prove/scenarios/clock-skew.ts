@@ -6,6 +6,7 @@
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
 import type { AccountStore } from '../../../app/storage/ports.ts';
 import type { DeviceRecord, SealedAccountRecord, SessionRecord } from '../../../app/storage/records.ts';
+import type { StoreEnvironment } from '../environment/environment.ts';
 import { expectZero, type Scenario, scaled } from '../scenario.ts';
 import {
   createAccount,
@@ -125,7 +126,7 @@ const CHANGES: Readonly<Record<string, Change>> = {
   },
 };
 
-export const clockSkew: Scenario = {
+export const clockSkew: Scenario<StoreEnvironment> = {
   name: 'clock.skew',
   maxRatio: 0,
   run: async ({ environment, scale, seed, runName, progress }) => {

@@ -1,9 +1,9 @@
 /**
- * Helpers for fault-injection scenarios that record a history of store operations while Cassandra nodes are killed, and
+ * Helpers for fault-injection scenarios that record a history of store operations while database nodes are killed, and
  * then check it for consistency.
  */
 
-import { waitForHintDelivery } from '../environment/environment.ts';
+import type { StoreEnvironment } from '../environment/environment.ts';
 import { checkHistory } from '../history/check.ts';
 import type { History, Operation, Rule, Violation } from '../history/history.ts';
 import { expectZero, type Finding, type ScenarioContext } from '../scenario.ts';
@@ -46,7 +46,7 @@ interface RecordedRun {
  * @param work must continue until the callback that it receives returns true.
  */
 export async function runWhileKillingNodes(
-  { environment, seed, progress }: ScenarioContext,
+  { environment, seed, progress }: ScenarioContext<StoreEnvironment>,
   work: (testbed: Testbed, hasEnoughKills: () => boolean) => Promise<readonly Operation[]>,
   beforeFinalRead: () => Promise<void> = async () => undefined,
 ): Promise<RecordedRun> {
@@ -56,8 +56,7 @@ export async function runWhileKillingNodes(
     progress('waiting for the last nodes to recover');
     return nodeKiller.stop();
   });
-  await environment.cluster.waitUntilAllUp();
-  await waitForHintDelivery(environment.cluster, progress);
+  await environment.waitForReplication(progress);
   await beforeFinalRead();
   const { final, ...convergence } = await readConvergedState(testbed, {
     operations,

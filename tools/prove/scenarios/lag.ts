@@ -1,7 +1,6 @@
 /** Measures replication lag: the time from a write's acknowledgement until the other region can read it. */
 
-import type { AccountStore } from '../../../app/storage/ports.ts';
-import type { OperatorSession } from '../environment/operator.ts';
+import type { StoreEnvironment } from '../environment/environment.ts';
 import { newSession } from '../workload/operations.ts';
 import type { Random } from '../workload/random.ts';
 import { type Clock, realClock } from '../workload/testbed.ts';
@@ -10,22 +9,17 @@ import { withRetries } from '../workload/with-retries.ts';
 /** A write that is not readable after this time counts as lost. */
 const LAG_TIMEOUT_MS = 60_000;
 const POLL_EVERY_MS = 1;
-const FIND_SESSION = 'SELECT stored_id FROM picl.sessions WHERE stored_id = ?';
 
 /** Writes a session and polls for it in the other region. @returns the lag in ms; 0 if the first read finds it. */
-export async function measureSessionLag({
-  store,
-  reader,
-  random,
-}: {
-  store: Pick<AccountStore, 'createSession'>;
-  reader: Pick<OperatorSession, 'execute'>;
-  random: Random;
-}): Promise<number> {
+export async function measureSessionLag(
+  environment: StoreEnvironment,
+  { from, to, random }: { from: string; to: string; random: Random },
+): Promise<number> {
+  const store = await environment.store(from);
   const owner = { uid: random.hex(16), normalizedEmail: 'lag@example.org', generation: 1 };
   const session = newSession(owner, { clock: realClock, random });
   await withRetries(() => store.createSession(session, { normalizedEmail: owner.normalizedEmail, events: [] }));
-  return msUntil(async () => (await reader.execute(FIND_SESSION, [session.storedId])).length > 0, realClock);
+  return msUntil(() => environment.hasSession(to, session.storedId), realClock);
 }
 
 /**

@@ -4,7 +4,9 @@
  */
 
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
+import type { AccountStore } from '../../../app/storage/ports.ts';
 import { CASES, type CellResult, expectedResult, type FailureCase, OPERATIONS, type OperationName } from '../cases.ts';
+import type { StoreEnvironment } from '../environment/environment.ts';
 import { expectZero, type Finding, type ScenarioContext } from '../scenario.ts';
 import { beginPasswordChange, observeRequest, type RequestOutcome, regionClient } from '../services/client.ts';
 import { createMatrixFixtures, type MatrixFixtures } from '../services/fixtures.ts';
@@ -56,7 +58,7 @@ export interface PreparedCase {
 
 /** Creates the fixtures for each case through its region's services. Call it while the cluster is healthy. */
 export async function prepareCases(
-  { environment, runName, progress }: ScenarioContext,
+  { environment, runName, progress }: ScenarioContext<StoreEnvironment>,
   cases: readonly { readonly name: string; readonly region: string }[],
 ): Promise<readonly PreparedCase[]> {
   const services = await environment.services();
@@ -75,7 +77,7 @@ export async function prepareCases(
 
 /** Tests a case in every region for which it was prepared. */
 export async function testCaseInRegions(
-  context: ScenarioContext,
+  context: ScenarioContext<StoreEnvironment>,
   prepared: readonly PreparedCase[],
   name: string,
 ): Promise<readonly MatrixCell[]> {
@@ -85,22 +87,28 @@ export async function testCaseInRegions(
   return cells;
 }
 
-async function testCaseInRegion(
-  { environment, progress }: ScenarioContext,
+interface CaseOverrides {
+  readonly expected?: (operation: (typeof OPERATIONS)[number]) => CellResult;
+  readonly store?: Pick<AccountStore, 'changeLimit' | 'eventsAfter'>;
+}
+
+export async function testCaseInRegion(
+  { environment, progress }: ScenarioContext<StoreEnvironment>,
   { region, name, fixtures }: PreparedCase,
+  { expected = (operation) => expectedResult(operation, findCase(name)), store }: CaseOverrides = {},
 ): Promise<readonly MatrixCell[]> {
   const services = await environment.services();
   const deps = {
     client: regionClient(services, region),
     fixtures,
-    store: await environment.store(region),
+    store: store ?? (await environment.store(region)),
     startStore: () => environment.startStore(region),
     beginChange: (account: { email: string; password: string }) => beginPasswordChange(services, region, account),
   };
   const cells: MatrixCell[] = [];
   await forEachConcurrent(OPERATIONS, { atOnce: CONCURRENCY }, async (operation) => {
     progress(`${name} in ${region}: ${operation.name}`);
-    const wanted = expectedResult(operation, findCase(name));
+    const wanted = expected(operation);
     const send = () => observeRequest(() => OPERATION_REQUESTS[operation.name](deps));
     let result = await send();
     let attempts = 1;

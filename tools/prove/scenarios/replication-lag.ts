@@ -4,6 +4,7 @@
  */
 
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
+import type { StoreEnvironment } from '../environment/environment.ts';
 import type { Scenario, ScenarioContext } from '../scenario.ts';
 import { scaled } from '../scenario.ts';
 import { createAccount, setPassword } from '../workload/operations.ts';
@@ -78,15 +79,15 @@ interface Direction {
   readonly to: string;
 }
 
-async function measureSessionLags(
-  { environment, seed, progress }: ScenarioContext,
+export async function measureSessionLags(
+  { environment, seed, progress }: ScenarioContext<StoreEnvironment>,
   { from, to }: Direction,
   count: number,
 ): Promise<readonly number[]> {
-  const [store, reader, random] = [await environment.store(from), environment.operatorSession(to), createRandom(seed)];
+  const random = createRandom(seed);
   const lags: number[] = [];
   await forEachConcurrent(Array(count).keys(), { atOnce: CONCURRENCY }, async () => {
-    lags.push(await measureSessionLag({ store, reader, random }));
+    lags.push(await measureSessionLag(environment, { from, to, random }));
     progress(`${lags.length} of ${count} sessions from ${from} to ${to}`);
   });
   return lags;

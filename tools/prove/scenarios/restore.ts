@@ -79,9 +79,10 @@ export const restore: Scenario = {
       await checkReplicas(cluster.nodes.filter(({ dataCentre }) => dataCentre === regions[0])),
       await checkReplicas(extraNodes),
     ];
+    const generationOf = (email: string) => readGeneration(email, context);
     const checks = [];
     for (const accounts of accountSets)
-      checks.push(...Object.entries(await checkAccounts(accounts, { services, highestGeneration, context })));
+      checks.push(...Object.entries(await checkAccounts(accounts, { services, highestGeneration, generationOf })));
     for (const [label, results] of Map.groupBy(checks, ([label]) => label))
       findings.push(expectZero(label, results.filter(([, passed]) => !passed).length));
     const removeWitnessSeconds = await runOperatorCommand(context, `ring remove --node ${cluster.witness.name} --yes`, {
@@ -114,7 +115,7 @@ async function restoreWithInterruptions(context: ScenarioContext, backup: string
 }
 
 /** Creates one account for each kind of change that follows the backup. */
-async function createAccountSet(services: Services, client: AccountsClient, key: string) {
+export async function createAccountSet(services: Services, client: AccountsClient, key: string) {
   const account = (name: string) => createVerifiedAccount(client, `${name}-${key}@example.org`);
   return {
     client,
@@ -126,7 +127,7 @@ async function createAccountSet(services: Services, client: AccountsClient, key:
   };
 }
 
-async function changeAfterBackup({ client, signedOut, changed, deleted, verified }: AccountSet): Promise<void> {
+export async function changeAfterBackup({ client, signedOut, changed, deleted, verified }: AccountSet): Promise<void> {
   await retryRequest(() => client.destroySession(signedOut.sessionToken));
   await retryRequest(() =>
     client.changePassword({ email: changed.email, oldPassword: PASSWORD, newPassword: NEXT_PASSWORD }),
@@ -166,9 +167,13 @@ function startAttacker(accountSets: readonly AccountSet[]) {
  * Checks one set of accounts after the restore. Each key of the result describes a violation, and its value is true if
  * the check passed.
  */
-async function checkAccounts(
+export async function checkAccounts(
   { client, unchanged, signedOut, changed, deleted, verified }: AccountSet,
-  { services, highestGeneration, context }: { services: Services; highestGeneration: number; context: ScenarioContext },
+  {
+    services,
+    highestGeneration,
+    generationOf,
+  }: { services: Services; highestGeneration: number; generationOf: (email: string) => Promise<number> },
 ): Promise<Record<string, boolean>> {
   const login = ({ email }: { email: string }, password = PASSWORD) =>
     observeRequest(() => retryRequest(() => client.login({ email, password })));
@@ -191,7 +196,7 @@ async function checkAccounts(
     ...checks,
     'users who could not sign in after a password reset': (await login(changed, NEXT_PASSWORD)).outcome === 'served',
     'generations after a reset that do not exceed all earlier ones':
-      (await readGeneration(changed.email, context)) > highestGeneration,
+      (await generationOf(changed.email)) > highestGeneration,
   };
 }
 

@@ -6,6 +6,7 @@
 
 import type { AccountsClient } from '../../../app/client/client.ts';
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
+import type { StoreEnvironment } from '../environment/environment.ts';
 import { expectZero, type Scenario, type ScenarioContext, scaled } from '../scenario.ts';
 import { observeRequest, type RequestResult, regionClient } from '../services/client.ts';
 import type { Services } from '../services/services.ts';
@@ -48,7 +49,7 @@ interface Observations {
   unavailable: number;
 }
 
-export const signOutNever: Scenario = {
+export const signOutNever: Scenario<StoreEnvironment> = {
   name: 'sign-out.never',
   maxRatio: 0,
   // `maxRatio` counts as a performance threshold, because the result's `value` includes revocations that were only
@@ -227,15 +228,14 @@ async function lastAcceptedMs(send: () => Promise<unknown>): Promise<number> {
 }
 
 /** Samples the replication lag in the background, alternating directions. */
-function sampleLag({ environment, seed }: ScenarioContext): { stop(): Promise<readonly number[]> } {
+function sampleLag({ environment, seed }: ScenarioContext<StoreEnvironment>): { stop(): Promise<readonly number[]> } {
   const lags: number[] = [];
   const random = createRandom(seed);
   let stopped = false;
   const sampling = (async () => {
     for (let round = 0; !stopped; round += 1) {
       const [from, to] = round % 2 === 0 ? environment.regions : [...environment.regions].reverse();
-      const reader = environment.operatorSession(to ?? '');
-      lags.push(await measureSessionLag({ store: await environment.store(from ?? ''), reader, random }));
+      lags.push(await measureSessionLag(environment, { from: from ?? '', to: to ?? '', random }));
       await realClock.pause(LAG_SAMPLE_INTERVAL_MS);
     }
   })();

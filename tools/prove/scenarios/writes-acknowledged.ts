@@ -1,8 +1,9 @@
 /**
- * Fault-injection scenario `writes.acknowledged`: records account and token operations while Cassandra nodes are
+ * Fault-injection scenario `writes.acknowledged`: records account and token operations while database nodes are
  * killed, and checks the recorded history for consistency.
  */
 
+import type { StoreEnvironment } from '../environment/environment.ts';
 import { type Scenario, scaled } from '../scenario.ts';
 import { runMixedWorkload } from '../workload/mixed.ts';
 import { checkGuarantees, countOperations, progressFindings, runWhileKillingNodes } from './history-scenario.ts';
@@ -13,7 +14,7 @@ const SMALL_SCALE_CONCURRENT_ACCOUNTS = 2;
 /** Hard limit, in case nodes recover slowly. */
 const TIMEOUT_MINUTES = 90;
 
-export const writesAcknowledged: Scenario = {
+export const writesAcknowledged: Scenario<StoreEnvironment> = {
   name: 'writes.acknowledged',
   maxRatio: 0,
   run: async (context) => {

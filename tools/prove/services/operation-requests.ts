@@ -14,7 +14,7 @@ interface RequestDeps {
   readonly client: AccountsClient;
   readonly fixtures: MatrixFixtures;
   /** Direct access to the store, for operations that have no HTTP route. */
-  readonly store: AccountStore;
+  readonly store: Pick<AccountStore, 'changeLimit' | 'eventsAfter'>;
   /** Starts a password change without finishing it. */
   readonly beginChange: (account: { email: string; password: string }) => Promise<void>;
   /** Opens a new store, as a starting service does. */

@@ -11,16 +11,19 @@ import { openDataFolder } from '../../../app/box/data-folder.ts';
 import { findPorts } from '../../../app/box/ports.ts';
 import type { Role } from '../../../app/box/roles.ts';
 import { buildPages } from '../../../cli/release/pages.ts';
-import type { TestCluster } from '../cluster/test-cluster.ts';
 import { createServiceProcess, type ServiceProcess } from './process.ts';
-import { planRegionServices } from './settings.ts';
+import type { RegionOptions } from './settings.ts';
 
 export interface Services {
   readonly mailUrl: string;
+  /** Holds the secrets in `data`, and the output of all processes in `log`. */
+  readonly folder: string;
   /** Returns the URL of a region's webhead. */
   urlOf(region: string): string;
   /** Kills the processes of a region with SIGKILL. */
   kill(region: string): Promise<void>;
+  /** Starts the processes of a region again. */
+  start(region: string): Promise<void>;
   /** Starts all services that are not running. */
   startMissing(): Promise<void>;
   stop(): Promise<void>;
@@ -37,7 +40,10 @@ const PROGRAMS: Readonly<Record<Role['name'], string>> = {
   syncstorage: 'app/services/syncstorage/main.ts',
 };
 
-export async function startServices(cluster: TestCluster, regions: readonly string[]): Promise<Services> {
+export async function startServices(
+  regions: readonly string[],
+  plan: (options: RegionOptions) => readonly Role[],
+): Promise<Services> {
   const folder = await mkdtemp(join(tmpdir(), 'picl-idp-prove-'));
   const data = await openDataFolder(join(folder, 'data'));
   buildPages({ root: ROOT, folder: join(folder, 'pages') });
@@ -55,7 +61,7 @@ export async function startServices(cluster: TestCluster, regions: readonly stri
     createServiceProcess({ program: PROGRAMS[name], settings, probeUrl: heartbeatUrl, log });
   for (const region of regions) {
     const ports = { ...sharedPorts, ...(await findPorts({ dbwriter: 0, webhead: 0 })) };
-    const roles = planRegionServices({ cluster, region, ports, data, folder });
+    const roles = plan({ region, ports, data, folder });
     const isShared = ({ name }: Role) => name === 'mail-sink' || name === 'keysigner';
     if (processes.size === 0) processes.set('all regions', roles.filter(isShared).map(toProcess));
     processes.set(region, roles.filter((role) => !isShared(role)).map(toProcess));
@@ -67,10 +73,14 @@ export async function startServices(cluster: TestCluster, regions: readonly stri
   };
   await startMissing();
   return {
+    folder,
     mailUrl: `${LOOPBACK}:${sharedPorts.mailHttp}`,
     urlOf: (region) => `${LOOPBACK}:${webheadPorts.get(region)}`,
     kill: async (region) => {
       await Promise.all((processes.get(region) ?? []).map((service) => service.kill()));
+    },
+    start: async (region) => {
+      await Promise.all((processes.get(region) ?? []).map((service) => service.start()));
     },
     startMissing,
     stop: async () => {

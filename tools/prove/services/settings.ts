@@ -13,6 +13,14 @@ import type { TestCluster } from '../cluster/test-cluster.ts';
 /** All regions share one public URL. A Hawk signature covers the host name, so this lets a client switch regions. */
 export const PUBLIC_URL = `http://${ACCOUNTS_HOST}`;
 
+export const WEBHEAD_OVERRIDES = {
+  // Use the production timeout for calls to other services, so that a 503 arrives as quickly as on AWS.
+  WEBHEAD_CALL_MS_MAX: '2500',
+  // Version 0 skips the expensive password hash, which is tested elsewhere and would take CPU time from Cassandra.
+  WEBHEAD_VERIFIER_VERSION: '0',
+  WEBHEAD_STRETCHER_WAITING_MAX: '1000',
+} as const;
+
 /** Overrides of the box's settings. */
 const settingOverrides = (
   region: string,
@@ -22,17 +30,10 @@ const settingOverrides = (
     DBWRITER_REGION: region,
     DBWRITER_JOURNAL: description.regions.find(({ name }) => name === region)?.journal ?? '',
   },
-  webhead: {
-    // Use the production timeout for calls to other services, so that a 503 arrives as quickly as on AWS.
-    WEBHEAD_CALL_MS_MAX: '2500',
-    // Version 0 skips the expensive password hash, which is tested elsewhere and would take CPU time from Cassandra.
-    WEBHEAD_VERIFIER_VERSION: '0',
-    WEBHEAD_STRETCHER_WAITING_MAX: '1000',
-  },
+  webhead: WEBHEAD_OVERRIDES,
 });
 
-interface RegionOptions {
-  readonly cluster: TestCluster;
+export interface RegionOptions {
   readonly region: string;
   readonly ports: BoxPorts;
   readonly data: DataFolder;
@@ -40,7 +41,10 @@ interface RegionOptions {
   readonly folder: string;
 }
 
-export function planRegionServices({ cluster, region, folder, ...options }: RegionOptions): readonly Role[] {
+export function planRegionServices(
+  cluster: TestCluster,
+  { region, folder, ...options }: RegionOptions,
+): readonly Role[] {
   const parameters = ['--data', folder, '--public-url', PUBLIC_URL, '--processes', '1'];
   const box = loadBoxConfig({ parameters, environment: {} });
   const { roles } = planBox(box, { ...options, release: folder, ring: cluster.access(region) });
