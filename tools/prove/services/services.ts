@@ -71,7 +71,11 @@ export async function startServices(
   const startMissing = async () => {
     await Promise.all(allProcesses.map((service) => service.start()));
   };
-  await startMissing();
+  await startMissing().catch(async (error: unknown) => {
+    // The folder stays, because its log has the cause.
+    await Promise.all(allProcesses.map((service) => service.kill()));
+    throw error;
+  });
   return {
     folder,
     mailUrl: `${LOOPBACK}:${sharedPorts.mailHttp}`,
