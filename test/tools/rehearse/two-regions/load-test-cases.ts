@@ -11,7 +11,7 @@ import { until } from '../../../support/until.ts';
 import { instancesOf, SLOW_POLLING, waitUntilAllHealthy } from './helpers.ts';
 import type { TestRehearsal } from './rehearsal.ts';
 
-const RUN_MS_MAX = 600_000;
+const RUN_MS_MAX = 900_000;
 
 export function loadTestCases(rehearsal: () => TestRehearsal): void {
   describe('a load test', () => {
@@ -32,7 +32,8 @@ export function loadTestCases(rehearsal: () => TestRehearsal): void {
       'seeds accounts, runs generators and lag probes, injects a fault, and stops the generators',
       async () => {
         const json = join(folder, 'result.json');
-        const run = start('--for', '60s', '--during', '40s:cut', '--json', json);
+        // Logins and sign-ups are about 30 s apart at this scale, and the first of each may time out on a cold cluster.
+        const run = start('--for', '180s', '--during', '160s:cut', '--json', json);
         await run.closed;
         expect(run.output).toMatch(/^(pass|fail|invalid) at scale/m);
         const result: LoadTestResult = JSON.parse(readFileSync(json, 'utf8'));
