@@ -34,7 +34,7 @@ const MYSQL_WEBHEAD_CONNECTIONS = 80;
  * third more CPU time, so only low-traffic processes use it. The keysigner needs little memory and uses Node's
  * defaults.
  */
-const NODE_FLAGS: Readonly<Record<Role['name'], readonly string[]>> = {
+export const NODE_FLAGS: Readonly<Record<Role['name'], readonly string[]>> = {
   'mail-sink': ['--optimize-for-size', '--max-semi-space-size=1'],
   keysigner: [],
   dbwriter: ['--max-semi-space-size=4'],

@@ -29,18 +29,19 @@ interface WorkerOptions {
   readonly core?: number | undefined;
   /** The size of the libuv thread pool. */
   readonly threads?: number;
+  readonly nodeFlags?: readonly string[];
 }
 
 function startWorker<Request extends object, Report>(
   bench: Workbench,
   program: string,
-  { core, threads }: WorkerOptions = {},
+  { core, threads, nodeFlags = [] }: WorkerOptions = {},
 ): Worker<Request, Report> {
   const worker = manageProcess(bench, program, (output) =>
     fork(join(import.meta.dirname, program), {
       env: { ...process.env, ...COMPILE_CACHE, ...(threads && { UV_THREADPOOL_SIZE: String(threads) }) },
       stdio: ['ignore', output, output, 'ipc'],
-      execArgv: ['--disable-warning=ExperimentalWarning'],
+      execArgv: [...nodeFlags, '--disable-warning=ExperimentalWarning'],
     }),
   );
   if (core !== undefined) pinToCore(worker, core);
@@ -66,8 +67,8 @@ export const startBaselineServer = (bench: Workbench) =>
 export const startSigningBaseline = (bench: Workbench) =>
   startWorker<object, { url: string }>(bench, 'bare-signing.ts');
 /** The first `run` call starts the server and returns its URL. */
-export const startLayeredServer = (bench: Workbench) =>
-  startWorker<LayeredServerOptions, { url: string }>(bench, 'layers/server.ts');
+export const startLayeredServer = (bench: Workbench, nodeFlags: readonly string[]) =>
+  startWorker<LayeredServerOptions, { url: string }>(bench, 'layers/server.ts', { nodeFlags });
 export const startVerificationBaseline = (bench: Workbench, core?: number) =>
   startWorker<Verification, Rate>(bench, 'token/bare-verification.ts', { core });
 export const startSqliteBaseline = (bench: Workbench) =>

@@ -5,6 +5,7 @@
  */
 
 import { join } from 'node:path';
+import { NODE_FLAGS } from '../../../app/box/roles.ts';
 import { SIGN_BODY } from '../accounts-benchmarks.ts';
 import { median } from '../benchmark.ts';
 import { createCpuMeter, readCpuMs } from '../cpu-time.ts';
@@ -68,7 +69,8 @@ export async function measureLayers(bench: Workbench, route: LayeredRoute): Prom
     return meter.perRequest()[role] ?? Number.NaN;
   };
   const startServer = async (layers: readonly Layer[]) => {
-    const server = startLayeredServer(bench);
+    // With a larger heap than the real service, these servers would spend less time on garbage collection.
+    const server = startLayeredServer(bench, NODE_FLAGS[role]);
     const { url } = await server.run({ ...settings, route, layers });
     return async (ms: number) => {
       const cpuMsBefore = await readCpuMs(server.pid);
