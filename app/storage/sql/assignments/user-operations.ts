@@ -120,11 +120,14 @@ export function credentialOperationsIn(
 async function findNewestUids(transaction: Transaction<Tables>, email: string): Promise<readonly number[]> {
   const rows = await transaction
     .selectFrom('users')
-    .select(({ fn }) => fn.max('uid').as('uid'))
+    .select(['service', 'uid'])
     .where('email', '=', email)
-    .groupBy('service')
+    // The newest uid need not be the highest if the user was moved here from Cassandra, which reserves uids in blocks.
+    .orderBy('service')
+    .orderBy('created_at')
+    .orderBy('uid')
     .execute();
-  return rows.map(({ uid }) => uid);
+  return [...new Map(rows.map(({ service, uid }) => [service, uid])).values()];
 }
 
 /** A user's assignments that are not yet replaced: one, or none for a new user. */
