@@ -48,7 +48,8 @@ export function createDeviceCommandOperations({ client }: StoreContext): DeviceC
         const writtenAt = client.timestamp(index);
         // The delivery marker must expire with the message, whose index is its write time.
         const secondsLeft = DEVICE_COMMAND_SECONDS - Math.floor((writtenAt - index) / 1_000_000);
-        const seconds = Math.max(1, secondsLeft);
+        // A message that was moved here from a SQL store has a lower index. Without its marker, it would be sent again.
+        const seconds = secondsLeft > 0 ? secondsLeft : DEVICE_COMMAND_SECONDS;
         const marker = { ...keyOf(index), given_at: givenAt };
         return client.write(STATEMENTS.giveDeviceCommand, { ...marker, written_at: writtenAt, seconds });
       };
