@@ -10,6 +10,7 @@ import { costCommand } from './cost/command.ts';
 import { doctorCommand } from './doctor/command.ts';
 import { environmentKeysCommand } from './keys/command.ts';
 import { environmentLogsCommand } from './logs/command.ts';
+import { storeCommand } from './store/command.ts';
 
 await runCommandLine(
   'Operates the identity service: AWS account, secrets and keys, Cassandra cluster and schema, storage nodes and their users, and cost.',
@@ -19,6 +20,7 @@ await runCommandLine(
       clusterCommand(),
       ringCommand(),
       regionCommand(),
+      storeCommand(),
       environmentLogsCommand(),
     ),
     ...[costCommand(), doctorCommand()],

@@ -13,7 +13,7 @@ import { openWithKeyring, SealBroken, type SealingKeyring, sealWithKeyring } fro
 import { writeSecretFile } from '../platform/secret-file.ts';
 import { decryptSecrets } from '../services/dbwriter/commands/account-secrets.ts';
 import type { SealedAccountRecord } from '../storage/records.ts';
-import { isCorruptionError } from '../storage/sql/dialect/sqlite.ts';
+import { isCorruptionError, readClosedNotice } from '../storage/sql/dialect/sqlite.ts';
 import { type DataFolder, DataFolderInvalid, DataFolderRefused, MYSQL_STORE_FILE } from './data-folder.ts';
 import { RESTORE_HINT } from './folder-secrets.ts';
 
@@ -42,6 +42,8 @@ export async function checkData(data: DataFolder, options: CheckOptions): Promis
   if (needsRecords) checkRecords(recordsFile);
   // The checks that need a connection are in mysql/start.ts.
   if (store === 'mysql') return [];
+  const notice = readClosedNotice(sqliteFile);
+  if (notice !== undefined && (store === 'sqlite' || !existsSync(data.ringFolder))) throw new DataFolderInvalid(notice);
   if (existsSync(mysqlStoreFile(data)))
     throw new DataFolderInvalid(
       `${mysqlStoreFile(data)} shows that this folder's accounts are in MySQL: start with --mysql FILE or --store mysql, or copy them with \`picl-idp store move\``,

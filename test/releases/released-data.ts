@@ -37,12 +37,16 @@ function touchSessions(file: string): void {
 }
 
 /** Starts the current box on the release's original port. */
-export async function startOn({ folder, port }: DataCopy): Promise<TestBox> {
+export async function startOn({ folder, port }: DataCopy, storeOptions: readonly string[] = []): Promise<TestBox> {
   const deadline = Date.now() + PORT_TIMEOUT_MS;
   for (;;) {
     try {
       await findPorts({ port });
-      return await startBox({ dataFolder: folder, parameters: ['--port', String(port)] });
+      return await startBox({
+        dataFolder: folder,
+        parameters: ['--port', String(port), ...storeOptions],
+        readyTimeoutMs: 600_000,
+      });
     } catch (error) {
       if (!(error instanceof PortTaken) || Date.now() > deadline) throw error;
     }

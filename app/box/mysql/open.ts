@@ -60,7 +60,10 @@ export async function openBoxMysql(folder: string, { file, mysqld, log }: OpenOp
 }
 
 /** Records that the folder's accounts are in this database. The box refuses other stores until the file is deleted. */
-export async function writeStoreFile(folder: string, { url, login, mysqld }: BoxMysql): Promise<void> {
+export async function writeStoreFile(
+  folder: string,
+  { url, login, mysqld }: Pick<BoxMysql, 'url' | 'login' | 'mysqld'>,
+): Promise<void> {
   await makePrivate(join(folder, 'mysql'));
   await writeSecretFile(join(folder, MYSQL_STORE_FILE), JSON.stringify({ url, login, mysqld }), { replace: true });
 }

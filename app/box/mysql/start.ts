@@ -8,7 +8,7 @@ import type { Log } from '../../platform/log.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import { MysqlUnreachable } from '../../storage/mysql/connection-file.ts';
 import { ERRNO, hasErrno, MysqlError } from '../../storage/mysql/errors.ts';
-import { migrateMysql } from '../../storage/mysql/migrate.ts';
+import { assertNoMove, migrateMysql } from '../../storage/mysql/migrate.ts';
 import { assertSupportedServer, MysqlUnsupported } from '../../storage/mysql/server-check.ts';
 import { MigrationRefused } from '../../storage/sql/migrate.ts';
 import type { BoxConfig } from '../config.ts';
@@ -42,6 +42,7 @@ export async function startBoxMysql({ config, data, keyring, log }: StartOptions
   const { database } = connection;
   try {
     await assertSupportedServer(database);
+    await assertNoMove(database);
     const { owner, ...counts } = await testKeyring(database, keyring);
     if (owner === 'none') assertUnused(data, `${url} is empty`);
     if (owner === 'other') throw wrongKeyringError(data.secrets.sealingKeyring, url);

@@ -3,7 +3,9 @@
  * rerun.
  */
 
+import { ClosedForMove } from '../../storage/cassandra/schema-version.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
+import { cassandraMarker, describeMarker, READ_CASSANDRA_MARKER } from '../../storage/move-marker.ts';
 import type { ClusterHosts } from './cluster-hosts.ts';
 import type { ClusterPlan, CqlContact } from './cluster-plan.ts';
 import type { OpenCqlSession } from './cql-session.ts';
@@ -76,7 +78,14 @@ export async function initializeCluster({
     const execute = (step: Step) => runWithRetries(step, { clock: deps.clock, onProgress });
     for (const step of stepsBeforePermissions(stepDeps, atOnce)) await execute(step);
     await beforePermissions?.();
-    await execute(permissionsStep(stepDeps));
+    const permissions = permissionsStep(stepDeps);
+    const run: Step['run'] = async (onWaiting) => {
+      // Granting the missing permissions would end the pause of a move.
+      const marker = cassandraMarker(await (await sessions.asOperator()).read(READ_CASSANDRA_MARKER));
+      if (marker !== undefined) throw new ClosedForMove(describeMarker(marker));
+      await permissions.run(onWaiting);
+    };
+    await execute({ ...permissions, run });
     await execute(repairAuthStep(stepDeps));
     return await findUnplannedRoles(await sessions.asOperator(), logins);
   } finally {

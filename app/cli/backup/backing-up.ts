@@ -7,7 +7,7 @@ import { existsSync, type Stats, statSync } from 'node:fs';
 import { mkdir, readFile, rename, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import { lockForWriting } from '../../storage/sql/dialect/sqlite.ts';
+import { lockForWriting, readClosedNotice } from '../../storage/sql/dialect/sqlite.ts';
 import { type Output, progressLine } from '../options.ts';
 import { packFiles } from './archive.ts';
 import { type BackupSummary, checkRestorable, operatorNotes, undecryptableAccountsError } from './checking.ts';
@@ -151,6 +151,8 @@ function checkSourceFolder(folder: string): void {
   // A box that has been run with both stores may have a stale SQLite database. If the box is running but has not locked
   // that database, it is using Cassandra.
   const usesCassandra = hasCassandra && (!hasAccounts || (isLocked(folder, 'box') && !isLocked(folder, ACCOUNTS_FILE)));
+  const notice = readClosedNotice(join(folder, ACCOUNTS_FILE));
+  if (notice !== undefined) throw new Error(notice);
   if (hasAccounts && !usesCassandra) return;
   if (usesCassandra)
     throw new Error(`the box on ${folder} has its accounts in Cassandra, and only those in SQLite can be backed up`);

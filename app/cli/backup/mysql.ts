@@ -7,7 +7,7 @@ import { MYSQL_STORE_FILE } from '../../box/data-folder.ts';
 import { type BoxMysql, openBoxMysql, writeStoreFile } from '../../box/mysql/open.ts';
 import { testKeyring } from '../../box/mysql/ownership.ts';
 import { parseAccountUser } from '../../domain/assignments/account-users.ts';
-import { pendingMysqlMigrations } from '../../storage/mysql/migrate.ts';
+import { assertNoMove, pendingMysqlMigrations } from '../../storage/mysql/migrate.ts';
 import { openSqlite } from '../../storage/sql/dialect/sqlite.ts';
 import type { Database } from '../../storage/sql/schema.ts';
 import { immutableUri } from './databases.ts';
@@ -83,6 +83,7 @@ async function withMysql<Value>(
   try {
     // Rejects a database that this release must not use.
     await pendingMysqlMigrations(mysql.connection.database);
+    await assertNoMove(mysql.connection.database);
     return await step(mysql);
   } finally {
     await mysql.close();

@@ -9,7 +9,7 @@ import { existsSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { openRecords, RecordsRefused } from '../../services/syncstorage/store/database.ts';
 import { toSyncTime } from '../../services/syncstorage/times.ts';
-import { LockHeld, lockForWriting } from '../../storage/sql/dialect/sqlite.ts';
+import { LockHeld, lockForWriting, readClosedNotice } from '../../storage/sql/dialect/sqlite.ts';
 import { type Output, progressLine } from '../options.ts';
 import { isSameStore, revokeAllCredentials, usersWithData } from './accounts.ts';
 import { unpackInto } from './archive.ts';
@@ -118,13 +118,15 @@ function refuseMissingVolumes(folder: string): void {
 
 /** Locks the folder and the accounts database. @throws Error if a box or a dbwriter is using them */
 function lockFolder(folder: string): () => void {
+  const notice = readClosedNotice(join(folder, ACCOUNTS_FILE));
+  if (notice !== undefined && !usesMysql(folder)) throw new Error(notice);
   const owner = findServiceOwner(folder);
   const unlocks: (() => void)[] = [];
   const unlock = () => {
     for (const release of unlocks) release();
   };
   try {
-    for (const path of LOCKS.map((name) => join(folder, name))) {
+    for (const path of (notice === undefined ? LOCKS : ['box']).map((name) => join(folder, name))) {
       const isNew = !existsSync(`${path}.writer`);
       unlocks.push(lockForWriting(path));
       if (isNew) setOwner(owner, `${path}.writer`);

@@ -236,7 +236,7 @@ function assertNoNulls(cql: string, values: Values): void {
 }
 
 /** Converts a row to plain values. @throws RangeError when a number is above 2^53. */
-function plainRow(row: types.Row): Row {
+export function plainRow(row: types.Row): Row {
   const plain: Record<string, Value> = {};
   for (const name of row.keys()) plain[name] = plainValue(name, row[name]);
   return plain;

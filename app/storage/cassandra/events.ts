@@ -218,7 +218,7 @@ async function* rowsAfter(
 }
 
 /** Whether the account's row shows that the event's change was applied. */
-function wasApplied({ kind, uid, details }: AccountEvent, accountRow: Row | undefined): boolean {
+export function wasApplied({ kind, uid, details }: AccountEvent, accountRow: Row | undefined): boolean {
   if (kind === 'delete') return !isLive(accountRow, uid);
   // If the account was deleted since, a separate event reports that.
   if (!isLive(accountRow, uid)) return false;

@@ -1,5 +1,6 @@
 /** Checks that the Cassandra schema is compatible with this release. */
 
+import { MARKER_MIGRATION } from '../move-marker.ts';
 import { MIGRATIONS, migrationChecksum, migrationTitle } from './migrations/list.ts';
 import type { Migration } from './migrations/table.ts';
 
@@ -20,6 +21,13 @@ export class SchemaRefused extends Error {
     super(`${what}: ${remedy}`);
     this.what = what;
     this.remedy = remedy;
+  }
+}
+
+/** `picl-idp store move` has closed or paused the cluster. */
+export class ClosedForMove extends SchemaRefused {
+  constructor(reason: string) {
+    super({ what: 'the Cassandra store is closed', remedy: reason });
   }
 }
 
@@ -98,6 +106,7 @@ export async function recordedMigrations(client: SchemaReader): Promise<readonly
 /** @throws SchemaRefused if the recorded migrations differ from this release's or have gaps. */
 export function checkMigrationHistory(recorded: readonly RecordedMigration[], migrations: readonly Migration[]): void {
   for (const [index, applied] of recorded.entries()) {
+    if (applied.number === MARKER_MIGRATION) throw new ClosedForMove(applied.name);
     if (applied.number !== index + 1) {
       throw new SchemaRefused({
         what: `the Cassandra schema has ${migrationTitle(applied)} without migration ${index + 1}`,

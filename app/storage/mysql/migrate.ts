@@ -1,6 +1,7 @@
 /** Runs and checks the numbered schema migrations of a MySQL database. */
 
 import { sql } from 'kysely';
+import { describeMarker, isReadable, type MoveMarker, readSqlMarker } from '../move-marker.ts';
 import { MigrationRefused } from '../sql/migrate.ts';
 import type { Database } from '../sql/schema.ts';
 import { ERRNO, hasErrno } from './errors.ts';
@@ -35,6 +36,8 @@ export async function pendingMysqlMigrations(database: Database): Promise<readon
 
 /** @throws MigrationRefused */
 export async function assertMysqlSchema(database: Database): Promise<void> {
+  const marker = await readMysqlMarker(database);
+  if (marker !== undefined && !isReadable(marker)) throw closedForMove(marker);
   const pending = await pendingMysqlMigrations(database);
   if (pending.length > 0)
     throw new MigrationRefused(
@@ -45,10 +48,28 @@ export async function assertMysqlSchema(database: Database): Promise<void> {
 /** Runs pending migrations in order. @returns their names. @throws MysqlUnsupported or MigrationRefused */
 export async function migrateMysql(database: Database): Promise<readonly string[]> {
   await assertSupportedServer(database);
+  await assertNoMove(database);
   const pending = await pendingMysqlMigrations(database);
   for (const { name, statements, compatible } of MIGRATIONS.filter((migration) => pending.includes(migration.name))) {
     for (const statement of statements) await sql.raw(statement).execute(database);
     await sql`insert ignore into migrations values (${name}, ${Number(compatible)})`.execute(database);
   }
   return pending;
+}
+
+/** Also accepts a database that has no tables yet. */
+export function readMysqlMarker(database: Database): Promise<MoveMarker | undefined> {
+  return readSqlMarker(database).catch((error: unknown) =>
+    hasErrno(error, ERRNO.noSuchTable) ? undefined : Promise.reject(error),
+  );
+}
+
+/** @throws MigrationRefused if the database was moved, or is part of an unfinished move. */
+export async function assertNoMove(database: Database): Promise<void> {
+  const marker = await readMysqlMarker(database);
+  if (marker !== undefined) throw closedForMove(marker);
+}
+
+function closedForMove(marker: MoveMarker): MigrationRefused {
+  return new MigrationRefused(`the MySQL database is closed: ${describeMarker(marker)}`);
 }

@@ -1,5 +1,6 @@
 /** The SQLite dialect: kysely on node:sqlite, with one crash-safe database file in WAL mode. */
 
+import { existsSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { DatabaseSync, type SQLInputValue, type StatementSync } from 'node:sqlite';
 import {
@@ -198,6 +199,8 @@ function toKyselyDatabase(sqlite: DatabaseSync): SqliteDatabase {
  * @throws LockHeld if another process holds the lock, or Error if the lock file is unusable.
  */
 export function lockForWriting(file: string): () => void {
+  const notice = readClosedNotice(file);
+  if (notice !== undefined) throw new Error(notice);
   let lock: DatabaseSync;
   try {
     lock = new DatabaseSync(`${file}.writer`, { timeout: 0 });
@@ -215,6 +218,17 @@ export function lockForWriting(file: string): () => void {
   return () => {
     if (lock.isOpen) lock.close();
   };
+}
+
+/** A move between stores replaces the lock file with a directory, in which this file says why the store is closed. */
+export function closedNoticeFile(file: string): string {
+  return `${file}.writer/closed.txt`;
+}
+
+/** Returns why a move has closed the database, or undefined if none has. */
+export function readClosedNotice(file: string): string | undefined {
+  const path = closedNoticeFile(file);
+  return existsSync(path) ? `${file}: ${readFileSync(path, 'utf8')}` : undefined;
 }
 
 /** An LRU cache of prepared statements, keyed by SQL text. */

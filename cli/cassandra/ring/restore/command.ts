@@ -7,6 +7,8 @@ import { servingRegions } from '../../../../app/cassandra/admin/cluster-plan.ts'
 import { ClusterRefused } from '../../../../app/cassandra/admin/wait-for-condition.ts';
 import { explain } from '../../../../app/cli/explain.ts';
 import type { Output } from '../../../../app/cli/options.ts';
+import { ClosedForMove } from '../../../../app/storage/cassandra/schema-version.ts';
+import { cassandraMarker, describeMarker, READ_CASSANDRA_MARKER } from '../../../../app/storage/move-marker.ts';
 import { openTarget } from '../../cluster/open-target.ts';
 import type { ClusterTarget } from '../../cluster/target.ts';
 import { findNode } from '../find-node.ts';
@@ -17,6 +19,7 @@ import {
   runOperation,
   type Terminal,
 } from '../operation.ts';
+import { lazySession } from '../session.ts';
 import { tableLines } from '../table-lines.ts';
 import { restoreCluster } from './all-nodes.ts';
 import { type BackupSet, backupSets, findBackupSet, formatBackupTime, requireBackupQuorum } from './backup-sets.ts';
@@ -120,6 +123,11 @@ async function planClusterRestore(
       throw new ClusterRefused(`${problem}: pass --though-unrecorded to restore anyway`);
     }),
   );
+  const session = lazySession(target);
+  // A cluster that needs a restore may be unreachable.
+  const marker = cassandraMarker(await session.read(READ_CASSANDRA_MARKER).catch(() => []));
+  await session.close();
+  if (marker !== undefined) throw new ClosedForMove(describeMarker(marker));
   const nodesWithoutBackup = plan.nodes.filter(({ name }) => !backupSet.backups.has(name)).map(({ name }) => name);
   return {
     announcement: [

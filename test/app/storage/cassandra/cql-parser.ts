@@ -119,5 +119,7 @@ export function valueIn(operand: Operand, values: Values): Value | undefined {
 /** Returns the values that a statement binds to the given columns. */
 export function namedIn({ assigned, where }: Statement, columns: readonly string[], values: Values): Row {
   const named = [...where, ...assigned].filter(({ column, operator }) => operator === '=' && columns.includes(column));
+  // The simulator identifies rows by this object's JSON, which must not depend on the order in the statement.
+  named.sort((one, other) => columns.indexOf(one.column) - columns.indexOf(other.column));
   return Object.fromEntries(named.map(({ column, operand }) => [column, valueIn(operand, values) ?? null]));
 }

@@ -1,0 +1,59 @@
+/** Defines the `picl-idp store` commands: `move` and `import-secrets`. */
+
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { jsonOption } from '../../app/cli/options.ts';
+import { contactOption } from '../options.ts';
+import type { ImportOptions } from './import-secrets.ts';
+import type { StoreName } from './open.ts';
+import type { MoveCommandOptions } from './run.ts';
+
+const MOVE_HELP = `
+A store is one of:
+  sqlite, mysql, cassandra   the store of a stopped box, as in npm start -- --store
+  mysql:FILE                 a MySQL database, as in npm start -- --mysql FILE
+  ring:FILE                  a Cassandra cluster, as in --ring FILE
+  env:NAME                   the store of an environment in regions/
+
+Example: picl-idp store move --data data --from sqlite --to mysql:mysql.json
+If it is interrupted, run it again to resume. See docs/store-move.md.`;
+
+function parseStoreName(text: string): StoreName {
+  const [, word = '', argument] = /^(\w+)(?::(?!\/\/)(.+))?$/.exec(text.trim()) ?? [];
+  const kind = word.toLowerCase();
+  if (argument === undefined && (kind === 'sqlite' || kind === 'mysql' || kind === 'cassandra'))
+    return { kind: 'box', argument: kind };
+  if (argument !== undefined && (kind === 'mysql' || kind === 'ring' || kind === 'env')) return { kind, argument };
+  // Commander would print the argument, and a URL may contain a password.
+  if (text.includes('://')) throw new Error('store: got a URL, allowed: mysql:FILE, with the URL in the file');
+  throw new InvalidArgumentError('allowed: sqlite, mysql, cassandra, mysql:FILE, ring:FILE or env:NAME.');
+}
+
+export function storeCommand(): Command {
+  const store = new Command('store').description('Moves the accounts between SQLite, MySQL and Cassandra.');
+  store
+    .command('move')
+    .description('Pauses writes, copies and verifies all data, marks the source as moved, and opens the target.')
+    .requiredOption('--from <store>', 'the source', parseStoreName)
+    .option('--to <store>', 'the target, which must be empty', parseStoreName)
+    .option('--data <folder>', "the box's data folder (default: data, if one of the stores is in a box)")
+    .option('--no-open', 'stop after the verification; run again without this option to open the target')
+    .option('--overwrite', 'erase a target that was the source of an earlier move', false)
+    .addOption(new Option('--undo', 'reopen the source of an unfinished move').conflicts('open').default(false))
+    .addOption(contactOption())
+    .addOption(jsonOption())
+    .addHelpText('after', MOVE_HELP)
+    .action(async (options: MoveCommandOptions) => (await import('./run.ts')).moveAndPrint(options, console));
+  store
+    .command('import-secrets')
+    .description("Copies a box's keyring, signing keys and token secret to an environment. Run it before keys init.")
+    .argument('<environment>', 'for example prod')
+    .option('--data <folder>', "the box's data folder", 'data')
+    .option('--replace', 'replace existing values; only for an environment without accounts', false)
+    .addOption(jsonOption())
+    .action(async (environment: string, options: ImportOptions) => {
+      const { importSecrets } = await import('./import-secrets.ts');
+      const { loadEnvironment } = await import('../../regions/environments.ts');
+      process.exitCode = await importSecrets(loadEnvironment(environment), options, console);
+    });
+  return store;
+}

@@ -1,0 +1,154 @@
+/**
+ * Moves all records from one store to another. The markers in the two stores hold all state, so a move can be
+ * interrupted anywhere. The source is marked as moved before the target opens: both are never writable at once.
+ */
+
+import { randomUUID } from 'node:crypto';
+import { SERVICE_PATTERNS } from '../../app/domain/assignments/services.ts';
+import { describeMarker, type MoveMarker } from '../../app/storage/move-marker.ts';
+import { revokeServiceCredentials } from '../../app/storage/revoke-credentials.ts';
+import { type MovableStore, pagesOf } from './ports.ts';
+import { expiryOf, KINDS, type Kind } from './records.ts';
+import { type Totals, verify } from './verify.ts';
+
+export type Progress =
+  | { readonly step: 'prepare' | 'pause' | 'open' }
+  | { readonly step: 'copy' | 'verify'; readonly kind: Kind; readonly rows: number; readonly total: number };
+
+export interface MoveOptions {
+  readonly source: MovableStore;
+  readonly target: MovableStore;
+  /** If false, stops after the verification, with both stores read-only. A later call opens the target. */
+  readonly open: boolean;
+  /** Allows erasing a target that an earlier move marked as moved. */
+  readonly overwrite: boolean;
+  /** The host in `UID@HOST`. It may be unknown for a SQL source, which has already applied its events. */
+  readonly accountsHost: string | undefined;
+  readonly now: () => number;
+  readonly onProgress: (progress: Progress) => void;
+}
+
+/** Starts or resumes a move. @returns the totals, unless an earlier call verified them. */
+export async function moveStore(options: MoveOptions): Promise<{ state: 'verified' | 'moved'; totals: Totals }> {
+  const { source, target, onProgress } = options;
+  const [ofSource, ofTarget] = [await source.readMarker(), await target.readMarker()];
+  if (ofSource?.state === 'moved' && ofSource.peer === target.name && !ofTarget && !(await isEmpty(target)))
+    return { state: 'moved', totals: {} };
+  if (ofSource !== undefined && !(isSource(ofSource) && ofSource.id === ofTarget?.id)) throw refusal(source, ofSource);
+
+  let marker = ofSource !== undefined && ofTarget !== undefined ? ofTarget : await startMarker(ofTarget, options);
+  let totals: Totals = {};
+  if (marker.state === 'reserved') marker = await prepare(marker, options);
+  if (marker.state === 'filling') totals = await copyAndVerify(marker, options);
+  if (ofSource?.state !== 'moved') {
+    await target.setMarker({ ...marker, state: 'verified' });
+    await completeTarget(options);
+    if (!options.open) return { state: 'verified', totals };
+  }
+  onProgress({ step: 'open' });
+  await source.setMarker({ id: marker.id, startedAt: marker.startedAt, state: 'moved', peer: target.name });
+  await target.setMarker(undefined);
+  return { state: 'moved', totals };
+}
+
+/**
+ * Makes the source writable again, and removes the copy.
+ * @param target may be omitted if it is unreachable. Its copy can then never be opened.
+ * @returns false if there was nothing to undo.
+ */
+export async function undoMove(source: MovableStore, target?: MovableStore): Promise<boolean> {
+  const [ofSource, ofTarget] = [await source.readMarker(), await target?.readMarker()];
+  if (ofSource?.state === 'moved')
+    throw new Error(`${source.name} is already marked as moved to ${ofSource.peer}: finish the move, then move back`);
+  if (ofSource !== undefined && !isSource(ofSource)) throw refusal(source, ofSource);
+  const copy = ofTarget === undefined || isSource(ofTarget) ? undefined : ofTarget;
+  if (target && copy && copy.id !== ofSource?.id && copy.peer !== source.name) throw refusal(target, copy);
+
+  // With another id, the move cannot be resumed once the source may have changed.
+  if (ofSource !== undefined) await source.setMarker({ ...ofSource, id: randomUUID() });
+  const hasCopied = copy !== undefined && copy.state !== 'reserved';
+  if (hasCopied) await target?.setMarker({ ...copy, state: 'filling' });
+  if (ofSource !== undefined) await source.setMarker(undefined);
+  if (hasCopied) await target?.clear();
+  if (copy !== undefined) await target?.setMarker(copy.previous);
+  return ofSource !== undefined || copy !== undefined;
+}
+
+/** Checks that a move can start. @returns the target's first marker. */
+async function startMarker(found: MoveMarker | undefined, options: MoveOptions): Promise<MoveMarker> {
+  const { source, target, overwrite, now } = options;
+  if (found?.state === 'reserved' && found.peer === source.name) return found;
+  if (found !== undefined && found.state !== 'moved') throw refusal(target, found);
+  if (await isEmpty(source)) throw new Error(`${source.name} has no accounts and no Sync users: check --from`);
+  if (found === undefined) await assertEmpty(target);
+  else if (!overwrite && !(await isEmpty(target)))
+    throw new Error(`${target.name} still has the data that was moved to ${found.peer}: pass --overwrite to erase it`);
+  return { id: randomUUID(), state: 'reserved', peer: source.name, startedAt: now(), previous: found };
+}
+
+/** Closes and clears the target, and pauses the source. */
+async function prepare(marker: MoveMarker, { source, target, onProgress }: MoveOptions): Promise<MoveMarker> {
+  onProgress({ step: 'prepare' });
+  await target.setMarker(marker);
+  await target.settle();
+  // A user may have signed up just before the target closed.
+  if (marker.previous === undefined) await assertEmpty(target);
+  await target.clear();
+  onProgress({ step: 'pause' });
+  await source.setMarker({ id: marker.id, startedAt: marker.startedAt, state: 'paused', peer: target.name });
+  await source.settle();
+  const filling = { ...marker, state: 'filling' } as const;
+  await target.setMarker(filling);
+  return filling;
+}
+
+async function copyAndVerify(marker: MoveMarker, { source, target, now, onProgress }: MoveOptions): Promise<Totals> {
+  const total = await source.estimateRows();
+  let progress = marker.progress ?? { kind: String(KINDS[0]), after: undefined, rows: 0 };
+  for (const [index, kind] of KINDS.entries()) {
+    if (kind !== progress.kind) continue;
+    for await (const { records, rows, next } of pagesOf(source, kind, progress.after)) {
+      const nextKind = next === undefined ? (KINDS[index + 1] ?? 'none') : kind;
+      progress = { kind: nextKind, after: next, rows: progress.rows + rows };
+      const unexpired = records.filter((record) => expiryOf(kind, record) > marker.startedAt);
+      await target.write(kind, unexpired, { ...marker, progress });
+      onProgress({ step: 'copy', kind, rows: progress.rows, total: Math.max(total, progress.rows) });
+    }
+  }
+  let verified = 0;
+  const onRows = (kind: Kind, rows: number) => {
+    verified += rows;
+    onProgress({ step: 'verify', kind, rows: verified, total: progress.rows });
+  };
+  return verify(source, target, { now, onRows });
+}
+
+/** Sets the counters, and applies undelivered revocations, because the target may have no event relay. Idempotent. */
+async function completeTarget({ source, target, accountsHost }: MoveOptions): Promise<void> {
+  await target.raiseSequences(await source.sequences());
+  if (accountsHost !== undefined)
+    for await (const { records } of pagesOf(target, 'events'))
+      for (const event of records) await revokeServiceCredentials(target.assignments, event, accountsHost);
+  for (const service of Object.keys(SERVICE_PATTERNS)) await target.assignments.recountNodes({ service });
+}
+
+async function isEmpty(store: MovableStore): Promise<boolean> {
+  for (const kind of ['accounts', 'users'] as const)
+    for await (const { records } of pagesOf(store, kind)) if (records.length > 0) return false;
+  return true;
+}
+
+async function assertEmpty(target: MovableStore): Promise<void> {
+  if (!(await isEmpty(target)))
+    throw new Error(`${target.name} is not empty: it has accounts or Sync users, and two stores cannot be merged`);
+}
+
+function isSource({ state }: MoveMarker): boolean {
+  return state === 'paused' || state === 'moved';
+}
+
+function refusal({ name }: MovableStore, marker: MoveMarker): Error {
+  if (marker.state === 'moved') return new Error(`${name}: ${describeMarker(marker)}`);
+  const [from, to] = isSource(marker) ? [name, marker.peer] : [marker.peer, name];
+  return new Error(`another move, from ${from} to ${to}, is unfinished or partly undone: finish or undo it first`);
+}

@@ -1,0 +1,58 @@
+/** What a move needs from a store. The process that opened a store has it to itself until it closes the store. */
+
+import type { AssignmentStore } from '../../app/storage/assignment-ports.ts';
+import type { MoveMarker } from '../../app/storage/move-marker.ts';
+import type { Sequences } from '../../app/storage/sql/dialect/dialect.ts';
+import type { Kind, Records } from './records.ts';
+
+export interface Page<K extends Kind> {
+  /** May be empty even if more pages follow. */
+  readonly records: readonly Records[K][];
+  /** The number of rows that were read, including revoked ones. */
+  readonly rows: number;
+  /** The position after this page, which stays valid for other processes. Undefined after the last page. */
+  readonly next: string | undefined;
+}
+
+export interface ExportPort {
+  /** Reads a page of live records, including expired ones. */
+  read<K extends Kind>(kind: K, after: string | undefined, rowsMax: number): Promise<Page<K>>;
+  /** Estimates how many rows `read` visits for all kinds. */
+  estimateRows(): Promise<number>;
+  sequences(): Promise<Sequences>;
+}
+
+export interface ImportPort {
+  /** Stores a page and the marker with the next position. If the marker was not stored, the page can be repeated. */
+  write<K extends Kind>(kind: K, records: readonly Records[K][], marker: MoveMarker): Promise<void>;
+  /** Deletes all records, but keeps the uid counter. */
+  clear(): Promise<void>;
+  /** Ensures that future Sync uids and message indexes are above the given ones. */
+  raiseSequences(sequences: Sequences): Promise<void>;
+  readonly assignments: Pick<AssignmentStore, 'recountNodes' | 'retireUser' | 'endOlderCredentials'>;
+}
+
+export interface MovableStore extends ExportPort, ImportPort {
+  /** Identifies the store to operators. It contains no secret. */
+  readonly name: string;
+  readMarker(): Promise<MoveMarker | undefined>;
+  /**
+   * Stores the marker and sets the services' access to match. Idempotent. A marker is written before access changes,
+   * and removed afterwards, so that an interruption never leaves a closed store without one.
+   */
+  setMarker(marker: MoveMarker | undefined): Promise<void>;
+  /** After `setMarker`, waits until the last writes of the services have reached every replica that `read` uses. */
+  settle(): Promise<void>;
+}
+
+/** Large enough to hide round trips. Messages have long payloads, and a page must fit into one MySQL packet. */
+const PAGE_ROWS = { messages: 100, others: 500 };
+
+export async function* pagesOf<K extends Kind>(store: ExportPort, kind: K, after?: string): AsyncGenerator<Page<K>> {
+  let next = after;
+  do {
+    const page = await store.read(kind, next, kind === 'messages' ? PAGE_ROWS.messages : PAGE_ROWS.others);
+    yield page;
+    ({ next } = page);
+  } while (next !== undefined);
+}

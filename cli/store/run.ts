@@ -1,0 +1,159 @@
+/** Runs `picl-idp store move`: checks the secrets, opens both stores, and prints the progress and the result. */
+
+import { rm } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { MYSQL_STORE_FILE, openDataFolder } from '../../app/box/data-folder.ts';
+import { writeStoreFile } from '../../app/box/mysql/open.ts';
+import { type Endpoint, type Output, progressLine } from '../../app/cli/options.ts';
+import { trackNewFiles } from '../../app/platform/file-owner.ts';
+import { loadEnvironment } from '../../regions/environments.ts';
+import * as identities from './identity.ts';
+import { moveStore, type Progress, undoMove } from './move.ts';
+import { type OpenedStore, openStoreByName, type StoreName } from './open.ts';
+import type { Totals } from './verify.ts';
+
+export interface MoveCommandOptions {
+  readonly from: StoreName;
+  readonly to?: StoreName;
+  readonly data?: string;
+  readonly open: boolean;
+  readonly overwrite: boolean;
+  readonly undo: boolean;
+  readonly contact?: Endpoint;
+  readonly json: boolean;
+}
+
+/** Without a terminal, progress is printed as lines, at this interval. */
+const LINE_INTERVAL_MS = 5000;
+const STEP_TEXTS = {
+  prepare: 'closing the target',
+  pause: 'pausing writes to the source',
+  copy: 'copying',
+  verify: 'verifying',
+  open: 'marking the source as moved, and opening the target',
+};
+
+export async function moveAndPrint(options: MoveCommandOptions, output: Output): Promise<void> {
+  const { from, to, contact, undo, json } = options;
+  checkOptions(options);
+  const folder = options.data ?? (from.kind === 'box' || to?.kind === 'box' ? 'data' : undefined);
+  const box = folder === undefined ? undefined : await identities.readBoxIdentity(resolve(folder));
+  const identity = to === undefined || undo ? undefined : await checkIdentity({ from, to, box }, output);
+
+  await using cleanup = new AsyncDisposableStack();
+  const data = box && (await lockBox(box.owner, cleanup));
+  const context = { data, contact, cleanup, onNotice: (text: string) => output.error(text) };
+  const source = await openStoreByName(from, { ...context, mustExist: true });
+  if (identity !== undefined) await identities.assertKeyringOpens(source, identity);
+  const target = to && (await openStoreByName(to, { ...context, mustExist: undo }));
+  if (undo || to === undefined || target === undefined) return undoAndPrint({ source, target, json }, output);
+
+  checkClusterHost(identity, target);
+  const { onProgress, end } = createProgressPrinter(json, output);
+  const accountsHost = identity?.host ?? source.accountsHost;
+  const move = moveStore({ ...options, source, target, accountsHost, now: Date.now, onProgress });
+  const { state, totals } = await move.finally(end).catch(async (error: unknown) => {
+    if ((await source.readMarker().catch(() => undefined))?.state === 'paused')
+      output.error(`${source.name} stays paused. Run the move again to resume it, or with --undo.`);
+    throw error;
+  });
+  const hint = state === 'moved' && box !== undefined ? await switchBox(box.owner, to, target) : '';
+  const result = { from: source.name, to: target.name, state, totals };
+  output.log(json ? JSON.stringify(result) : describeResult(result) + hint);
+}
+
+function checkOptions({ from, to, contact, undo }: MoveCommandOptions): void {
+  if (to === undefined && !undo) throw new Error('--to is missing');
+  if (isDeepStrictEqual(from, to)) throw new Error('--from and --to name the same store');
+  if (contact !== undefined && [from, to].filter((name) => name?.kind === 'env' || name?.kind === 'ring').length !== 1)
+    throw new Error('--contact needs exactly one store of the form env:NAME or ring:FILE');
+}
+
+async function undoAndPrint(
+  { source, target, json }: { source: OpenedStore; target: OpenedStore | undefined; json: boolean },
+  output: Output,
+): Promise<void> {
+  const state = (await undoMove(source, target)) ? 'undone' : 'unchanged';
+  const text = state === 'undone' ? `The move is undone: ${source.name} is open.` : 'There is no move to undo.';
+  output.log(json ? JSON.stringify({ from: source.name, to: target?.name, state }) : text);
+}
+
+/** Records for the box and its backups whether the accounts are in MySQL. @returns a line on how to start the box. */
+async function switchBox(folder: string, { kind, argument }: StoreName, { mysql }: OpenedStore): Promise<string> {
+  if (kind !== 'box' && kind !== 'mysql') return '';
+  if (mysql === undefined) await rm(join(folder, MYSQL_STORE_FILE), { force: true });
+  else await writeStoreFile(folder, mysql);
+  return `\nStart the box with ${kind === 'box' ? `--store ${argument}` : `--mysql ${resolve(argument)}`}`;
+}
+
+function describeResult({
+  from,
+  to,
+  state,
+  totals,
+}: Record<'from' | 'to' | 'state', string> & { totals: Totals }): string {
+  return [
+    ...Object.entries(totals).map(
+      ([kind, { count, digest }]) => `${kind.padEnd(8)} ${String(count).padStart(10)}  ${digest}`,
+    ),
+    state === 'verified'
+      ? 'The copy is verified, and writes stay paused. Run this again without --no-open, or with --undo.'
+      : `The accounts are in ${to}. The old data stays in ${from}, which is marked as moved.`,
+  ].join('\n');
+}
+
+/** A MySQL or ring file has no secrets of its own. It belongs to the box, if there is one. */
+async function checkIdentity(
+  { from, to, box }: { from: StoreName; to: StoreName; box: identities.Identity | undefined },
+  output: Output,
+): Promise<identities.Identity | undefined> {
+  if (to.kind === 'env' && from.kind !== 'env' && box === undefined)
+    throw new Error(
+      `--data is missing: name the source's box, so that its secrets can be compared with ${to.argument}`,
+    );
+  const identityOf = (name: StoreName) =>
+    name.kind === 'env' ? identities.readEnvironmentIdentity(loadEnvironment(name.argument), name === to) : box;
+  const [source, target] = [await identityOf(from), await identityOf(to)];
+  if (source !== undefined && target !== undefined) identities.assertSameIdentity(source, target);
+  else output.error('Without --data, no secrets are compared: the services must keep their secrets and public URL.');
+  return source;
+}
+
+/** A ring file that names no host has `localhost`. */
+function checkClusterHost(identity: identities.Identity | undefined, target: OpenedStore): void {
+  const { name: owner, accountsHost: host = 'localhost' } = target;
+  if (identity !== undefined && host !== 'localhost') identities.assertSameHost(identity, { owner, host });
+}
+
+async function lockBox(folder: string, cleanup: AsyncDisposableStack) {
+  process.umask(0o077);
+  cleanup.defer(trackNewFiles(folder));
+  const data = await openDataFolder(folder).catch((error: Error) => {
+    if ((error.cause as Error | undefined)?.name !== 'LockHeld') throw error;
+    throw new Error(`a box, a restore or another move is running on ${folder}: stop it first`);
+  });
+  cleanup.defer(data.release);
+  return data;
+}
+
+function createProgressPrinter(json: boolean, output: Output) {
+  const line = progressLine({ json });
+  let first = { step: '', rows: 0, at: 0 };
+  let printedAt = 0;
+  const onProgress = (progress: Progress) => {
+    const { step, kind, rows, total } = { kind: '', rows: 0, total: 0, ...progress };
+    const at = performance.now();
+    const isNewStep = step !== first.step;
+    if (isNewStep) first = { step, rows, at };
+    if (!isNewStep && !line.isVisible && at - printedAt < LINE_INTERVAL_MS) return;
+    printedAt = at;
+    const msPerRow = (at - first.at) / (rows - first.rows);
+    const secondsLeft = rows > first.rows ? Math.ceil((Math.max(0, total - rows) * msPerRow) / 1000) : undefined;
+    if (json) return output.log(JSON.stringify({ ...progress, secondsLeft }));
+    const estimate = secondsLeft === undefined ? '' : `, about ${secondsLeft} s left`;
+    const text = STEP_TEXTS[step] + (kind && ` ${kind}: ${rows} of ${total} rows${estimate}`);
+    return line.isVisible ? line.print(text) : output.error(text);
+  };
+  return { onProgress, end: line.end };
+}

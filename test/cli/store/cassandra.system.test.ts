@@ -1,0 +1,113 @@
+/** Moves to and from one real Cassandra node, which a ring file describes, while a dbwriter is connected to it. */
+
+import { cpSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from '@jest/globals';
+import { startBoxCassandra } from '../../../app/box/cassandra/cluster.ts';
+import { findPorts } from '../../../app/box/ports.ts';
+import { connectAsOperator } from '../../../app/cassandra/admin/cql-session.ts';
+import { CASSANDRA_ROLES } from '../../../app/cassandra/admin/logins.ts';
+import { managementUrl } from '../../../app/cassandra/node/management/client.ts';
+import { checkSchema } from '../../../app/storage/cassandra/schema-version.ts';
+import { openStore } from '../../../app/storage/open.ts';
+import { ringFileTarget } from '../../../cli/cassandra/cluster/ring-file.ts';
+import type { ClusterTarget } from '../../../cli/cassandra/cluster/target.ts';
+import { fetchCassandra } from '../../../cli/cassandra/jars.ts';
+import { lazySession } from '../../../cli/cassandra/ring/session.ts';
+import { createScan } from '../../../cli/store/cassandra/scan.ts';
+import { openClusterStore } from '../../../cli/store/cassandra/store.ts';
+import { REQUESTER } from '../../app/storage/records.ts';
+import { memoryTmpdir } from '../../support/memory-tmpdir.ts';
+import { SESSION_IDLE_MS, SILENT } from '../../support/store-fixture.ts';
+import { addAccount } from '../../support/stores.ts';
+import { tempDir } from '../../support/temp-dir.ts';
+import { eventually } from '../../support/until.ts';
+import { fill, OWNER, observe } from './sample.ts';
+import { asDbwriter, HOST, move, sqliteStore, type TestStore } from './stores.ts';
+
+const WAIT = { timeoutMs: 120_000, everyMs: 1000 };
+
+async function startCluster(cleanup: AsyncDisposableStack) {
+  const folder = tempDir(memoryTmpdir());
+  const ports = await findPorts({ ringClients: 0, ringNodes: 0, ringManagement: 0, ringJmx: 0 });
+  const { child, bringUp, connection } = await startBoxCassandra({
+    ...{ folder, secretsFolder: folder, ports, log: SILENT, onFatalExit: () => undefined },
+    jarsFolder: await fetchCassandra({ root: process.cwd() }),
+    output: (stream) => stream.resume(),
+  });
+  cleanup.defer(() => child.stop());
+  await bringUp();
+  for (const role of CASSANDRA_ROLES)
+    cpSync(join(folder, `ring-role-${role}.json`), join(folder, `ring-role/${role}.json`));
+  const { contactPoints: address, port: cqlPort, dataCentre } = connection;
+  const node = { name: 'ring-1', dataCentre, rack: 'local', address, cqlPort, seed: true };
+  const nodes = [{ ...node, managementUrl: managementUrl(ports.ringManagement) }];
+  const regions = [{ name: dataCentre, holds: 'everything', replicationFactor: 1, nodes }];
+  const file = join(folder, 'ring.json');
+  writeFileSync(
+    file,
+    JSON.stringify({ clusterName: 'one', supervisor: join(folder, 'none'), secretsFolder: folder, regions }),
+  );
+  const dbwriter = openStore({
+    settings: {
+      ...{ STORE: 'cassandra', CASSANDRA_CONTACT_POINTS: [address], CASSANDRA_PORT: cqlPort },
+      ...{ CASSANDRA_DATA_CENTRE: dataCentre, CASSANDRA_ROLE_SECRET: connection.roleSecrets.DBWRITER },
+      ...{ CASSANDRA_REQUESTS_MAX: 1024, CASSANDRA_REQUEST_MS_MAX: 60_000 },
+      ...{ CASSANDRA_CONFIRMATIONS_MAX: 128, CASSANDRA_CONFIRMATIONS_PER_ADDRESS_MAX: 10_000 },
+    },
+    ...{
+      region: dataCentre,
+      accountsHost: HOST,
+      sessionIdleMs: SESSION_IDLE_MS,
+      migrate: false,
+      now: Date.now,
+      log: SILENT,
+    },
+  });
+  cleanup.defer(() => dbwriter.close());
+  return { target: ringFileTarget(file, { contact: undefined }), dbwriter, bringUp };
+}
+
+/** Scans one row at a time. The second query fails in the middle of a partition, which narrows the token range. */
+async function scanDevicesWithFailure({ contact, login }: ClusterTarget): Promise<readonly unknown[]> {
+  const { client, close } = await connectAsOperator(contact, await login('operator'));
+  let queries = 0;
+  const execute = (...args: unknown[]) =>
+    ++queries === 2 ? Promise.reject(new Error('too many tombstones')) : Reflect.apply(client.execute, client, args);
+  const ids: unknown[] = [];
+  let after: string | undefined;
+  do {
+    const page = await createScan({ execute })({ table: 'picl.devices', key: 'uid', columns: 'id' }, after, 1);
+    ids.push(...page.rows.map(({ id }) => id));
+    after = page.next;
+  } while (after !== undefined);
+  await close();
+  return ids;
+}
+
+test('every kind of record makes the round trip, and Cassandra enforces the pause', async () => {
+  await using cleanup = new AsyncDisposableStack();
+  const { target, dbwriter, bringUp } = await startCluster(cleanup);
+  const opened = await openClusterStore(target, { cleanup, onNotice: () => undefined });
+  const cassandra: TestStore = { open: async () => opened, dbwriter: () => dbwriter };
+  const sqlite = sqliteStore();
+  const before = await asDbwriter(sqlite, (store) => fill(store).then(() => observe(store)));
+  await move(sqlite, cassandra);
+  // Cassandra caches permissions.
+  expect(await eventually(() => observe(dbwriter), WAIT)).toEqual(before);
+  expect(await scanDevicesWithFailure(target)).toEqual(before.devices[0]?.map(({ device }) => device.id));
+
+  await eventually(() => dbwriter.unlockAccount(OWNER), WAIT);
+  const unlocked = await observe(dbwriter);
+  expect(unlocked.byUid[0]?.lockedAt).toBeNull();
+  await move(cassandra, sqlite, { overwrite: true, open: false });
+  await expect(addAccount(dbwriter, 10)).rejects.toMatchObject({ name: 'StoreUnavailable' });
+  expect(await observe(dbwriter)).toEqual(unlocked);
+  await expect(bringUp()).rejects.toThrow('is unfinished');
+
+  await move(cassandra, sqlite);
+  expect(await asDbwriter(sqlite, observe)).toEqual(unlocked);
+  await eventually(() => expect(dbwriter.accountByUid(OWNER.uid, REQUESTER)).rejects.toThrow(), WAIT);
+  const session = cleanup.adopt(lazySession(target), ({ close }) => close());
+  await expect(checkSchema(session)).rejects.toThrow(`the accounts were moved to ${sqlite.file}`);
+}, 1_800_000);

@@ -1,0 +1,56 @@
+/** `picl-idp store import-secrets`, and the comparison of secrets before a move, against moto. */
+
+import { CreateSecretCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { openDataFolder, writeOperatorsFile } from '../../../app/box/data-folder.ts';
+import { environmentKeysTarget } from '../../../cli/keys/target.ts';
+import { identitySecretsOf } from '../../../cli/store/identity.ts';
+import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../tools/moto/moto.ts';
+import { piclIdp } from '../../support/cli/picl-idp.ts';
+import { PROD } from '../../support/construct-stack.ts';
+import { addAccount } from '../../support/stores.ts';
+import { tempDir } from '../../support/temp-dir.ts';
+import { asDbwriter, sqliteStore } from './stores.ts';
+
+let moto: Moto;
+beforeAll(async () => {
+  moto = await startMoto({ accountId: PROD.account });
+}, MOTO_START_TIMEOUT_MS);
+afterAll(() => moto?.stop());
+
+/** Creates a box whose only account was encrypted with another keyring. */
+async function createBox(host = PROD.accountsName): Promise<string> {
+  const folder = tempDir();
+  const data = await openDataFolder(folder);
+  await writeOperatorsFile(data, { accountsUrl: `https://${host}`, dbwriterPort: 0 });
+  await asDbwriter(sqliteStore(data.sqliteFile), (store) => addAccount(store, 1));
+  data.release();
+  return folder;
+}
+
+const run = (box: string, ...args: string[]) => piclIdp(['store', ...args, '--data', box], moto.environment);
+const moveError = async (box: string) => (await run(box, 'move', '--from', 'sqlite', '--to', 'env:prod')).stderr;
+
+test('a move needs the host and the secrets of the box, which are replaced only on request', async () => {
+  const [box, other, elsewhere] = [await createBox(), await createBox(), await createBox('other.example')];
+  expect((await run(box, 'import-secrets', 'prod')).stderr).toContain('does not exist: run npx cdk deploy');
+  for (const { secret } of identitySecretsOf(environmentKeysTarget(PROD))) {
+    const credentials = { accessKeyId: 'moto', secretAccessKey: 'moto' };
+    const client = new SecretsManagerClient({ endpoint: moto.url, credentials, region: secret.region });
+    const replicas = secret.replicaRegions.map((region) => ({ Region: region }));
+    await client.send(new CreateSecretCommand({ Name: secret.name, AddReplicaRegions: replicas }));
+    client.destroy();
+  }
+  expect(await run(other, 'import-secrets', 'prod')).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining('sealing-keyring: imported'),
+  });
+  expect(await moveError(elsewhere)).toContain(`got ${PROD.accountsName}, allowed: other.example`);
+  expect(await moveError(box)).toContain(
+    'sealing-keyring, idp-key-set, token-key-set, token-signing of prod must be the same',
+  );
+  expect((await run(box, 'import-secrets', 'prod')).stderr).toContain('already has another value');
+  const { stdout } = await run(box, 'import-secrets', 'prod', '--replace', '--json');
+  expect(JSON.parse(stdout).secrets).toMatchObject(Array(4).fill({ state: 'replaced' }));
+  expect(await moveError(box)).toContain('decrypts none of the accounts');
+}, 600_000);

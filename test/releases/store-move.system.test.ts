@@ -1,0 +1,184 @@
+/** Takes each release's data through MySQL and a real Cassandra node and back, as an operator would. */
+
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { findPorts } from '../../app/box/ports.ts';
+import { forkRole } from '../../app/box/role-process.ts';
+import { createAccountsClient } from '../../app/client/client.ts';
+import { query } from '../../cli/store/sql/export.ts';
+import { becomesReady, stopProcess } from '../../tools/service-process.ts';
+import { runStart, type TestBox } from '../support/box.ts';
+import { piclIdp } from '../support/cli/picl-idp.ts';
+import { useMysql } from '../support/mysql.ts';
+import { fileOf, RELEASES, unpack, usersOf } from './released.ts';
+import { copyData, type DataCopy, startOn } from './released-data.ts';
+import { rolesOf } from './settings.ts';
+import { findAccess, findAssignment, obtainRefreshToken, readUserState, requestOauthToken } from './users.ts';
+
+const STEP_MS = 1_200_000;
+
+describe.each(RELEASES)('the data of %s', (release) => {
+  const server = useMysql({ migrate: false });
+  const all = usersOf(release);
+  const deleted = all.findLast(({ session }) => session !== undefined);
+  const users = all.filter((user) => user !== deleted);
+  /** Requests that succeeded before their credential was revoked. */
+  const revoked: ((box: TestBox) => Promise<unknown>)[] = [];
+  let data: DataCopy;
+  let mysqlFile: string;
+  beforeAll(async () => {
+    data = await copyData(release);
+    mysqlFile = join(dirname(data.folder), 'mysql.json');
+    const { url, operator, logins } = server();
+    const { password } = logins.operator;
+    // These are the logins that docs/mysql.md recommends. They have no privilege outside the database.
+    for (const [user, privileges] of Object.entries({ picl: 'all', reader: 'select' })) {
+      await query(operator.database, `create user ${user} identified by ?`, [password]);
+      await query(operator.database, `grant ${privileges} on picl.* to ${user}`);
+    }
+    const file = { url, ...logins.operator, username: 'picl', reader: { username: 'reader', password } };
+    writeFileSync(mysqlFile, JSON.stringify(file), { mode: 0o600 });
+  }, STEP_MS);
+  afterAll(() => data?.remove(), STEP_MS);
+
+  const moveCommand = (from: string, to: string) => [
+    'store',
+    'move',
+    '--data',
+    data.folder,
+    '--from',
+    from,
+    '--to',
+    to,
+  ];
+  const move = async (from: string, to: string, ...options: string[]) => {
+    const { code, stderr } = await piclIdp([...moveCommand(from, to), ...options]);
+    if (code !== 0) throw new Error(stderr);
+  };
+  const killMoveAt = async (step: string, from: string, to: string) => {
+    const child = spawn(process.execPath, ['--no-warnings', 'cli/picl-idp.ts', ...moveCommand(from, to), '--json']);
+    child.stderr.pipe(process.stderr);
+    createInterface({ input: child.stdout }).on(
+      'line',
+      (line) => JSON.parse(line).step === step && child.kill('SIGKILL'),
+    );
+    expect(await once(child, 'exit')).toEqual([null, 'SIGKILL']);
+  };
+  const refusedStart = async (...options: string[]) =>
+    (await runStart(['--data', data.folder, '--port', '0', '--mail-port', '0', ...options])).err;
+
+  /** Checks every user and everything that was revoked, and revokes more for the next store. */
+  async function checkBox(...storeOptions: string[]): Promise<void> {
+    const box = await startOn(data, storeOptions);
+    try {
+      const client = createAccountsClient({ url: box.accountsUrl });
+      for (const user of users) expect(await readUserState(box, user)).toEqual(user);
+      for (const request of revoked) await expect(request(box)).rejects.toThrow(/invalid|unknown account/i);
+      const owner = users.find(({ verified }) => verified);
+      if (deleted?.session === undefined || owner === undefined)
+        throw new Error('the fixture needs two verified users');
+      if (revoked.length === 0) {
+        const access = { ...(await findAccess(client, deleted.session)), kB: String(deleted.kB) };
+        await findAssignment(box, access);
+        await client.destroyAccount(deleted);
+        revoked.push(
+          (next) => findAssignment(next, access),
+          () => client.login(deleted),
+        );
+      }
+      const { sessionToken } = await client.login(owner);
+      const grant = { grant_type: 'refresh_token', refresh_token: await obtainRefreshToken(client, sessionToken, box) };
+      const body = JSON.stringify({ token: grant.refresh_token });
+      await fetch(`${box.accountsUrl}/v1/oauth/destroy`, {
+        method: 'POST',
+        headers: { 'content-type': 'application/json' },
+        body,
+      });
+      await client.destroySession(sessionToken);
+      revoked.push(
+        () => client.sessionStatus(sessionToken),
+        (next) => requestOauthToken(grant, next),
+      );
+    } finally {
+      await box.stop({ keepData: true });
+    }
+  }
+
+  test(
+    'moves to MySQL although the command is killed twice',
+    async () => {
+      await killMoveAt('copy', 'sqlite', `mysql:${mysqlFile}`);
+      expect(await refusedStart('--mysql', mysqlFile)).toContain('is unfinished');
+      await killMoveAt('verify', 'sqlite', `mysql:${mysqlFile}`);
+      await move('sqlite', `mysql:${mysqlFile}`);
+      await checkBox('--mysql', mysqlFile);
+    },
+    STEP_MS,
+  );
+
+  test(
+    'leaves a SQLite file that neither release serves',
+    async () => {
+      expect(await refusedStart()).toContain(`the accounts were moved to ${server().url}`);
+      const program = join(dirname(data.folder), 'release');
+      mkdirSync(program);
+      unpack(fileOf(release, 'services.tar.gz'), program);
+      const ports = await findPorts({
+        webhead: 0,
+        mailHttp: 0,
+        mailSmtp: 0,
+        dbwriter: 0,
+        keysigner: 0,
+        tokenserver: 0,
+        syncstorage: undefined,
+      });
+      const publicPorts = { accounts: ports.webhead, tokens: ports.tokenserver };
+      const roles = rolesOf(release, { ports, publicPorts, dataFolder: data.folder, program });
+      for (const role of roles.filter(({ name }) => ['dbwriter', 'webhead', 'tokenserver'].includes(name))) {
+        const child = forkRole({
+          ...role,
+          program: join(program, `${role.name}.js`),
+          output: (stream) => stream.resume(),
+        });
+        // A webhead's heartbeat would also fail for want of a dbwriter.
+        const url = new URL(
+          role.name === 'webhead' ? `/v1/account/status?uid=${users[0]?.uid}` : '',
+          role.heartbeatUrl,
+        );
+        let response: Response | undefined;
+        const responds = async () => {
+          response = await fetch(url, { headers: { connection: 'close' } }).catch(() => undefined);
+          return response !== undefined;
+        };
+        await becomesReady(child, responds, STEP_MS / 4).finally(() => stopProcess(child, 'SIGTERM'));
+        expect([role.name, response?.status]).toEqual([role.name, 503]);
+      }
+    },
+    STEP_MS,
+  );
+
+  test(
+    'moves on to Cassandra',
+    async () => {
+      await move(`mysql:${mysqlFile}`, 'cassandra');
+      expect(await refusedStart('--mysql', mysqlFile)).toContain(`were moved to ${join(data.folder, 'ring')}`);
+      const restored = await piclIdp(['restore', fileOf('3c2abfa', 'backup.tar.gz'), '--data', data.folder]);
+      expect(restored).toMatchObject({ code: 1, stderr: expect.stringContaining('the accounts were moved to') });
+      await checkBox('--store', 'cassandra');
+    },
+    STEP_MS,
+  );
+
+  test(
+    'moves back to SQLite',
+    async () => {
+      await move('cassandra', 'sqlite', '--overwrite');
+      await checkBox();
+    },
+    STEP_MS,
+  );
+});
