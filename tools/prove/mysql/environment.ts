@@ -51,7 +51,8 @@ export async function openMysqlEnvironment(): Promise<MysqlEnvironment> {
     return opened;
   };
   // The commands of both regions run in the writer's region, here as on two dbwriters.
-  const store: StoreEnvironment['store'] = (region, options) => storeOn(pair.roles().writer, region, options?.aheadMs);
+  const store: StoreEnvironment['store'] = async (region, options) =>
+    withBackoff(await storeOn(pair.roles().writer, region, options?.aheadMs));
   const waitForReplication = async () => {
     // A dbwriter's background work may change a row between the two checksums.
     for (let attempt = 0; attempt < CHECKSUM_ATTEMPTS; attempt += 1) {
@@ -94,6 +95,20 @@ export async function openMysqlEnvironment(): Promise<MysqlEnvironment> {
       link.close();
     },
   };
+}
+
+/** Delays each error until the writer is back. A workload would otherwise spend all its operations on the outage. */
+function withBackoff(store: Store): Store {
+  const backOff = async (error: unknown) => {
+    await withRetries(() => store.ping()).catch(() => undefined);
+    throw error;
+  };
+  return new Proxy(store, {
+    get: (_, name) => {
+      const method = Reflect.get(store, name) as ((...input: unknown[]) => Promise<unknown>) | undefined;
+      return method && ((...input: unknown[]) => method(...input).catch(backOff));
+    },
+  });
 }
 
 function startKillingWriter(pair: MysqlPair, random: Random): NodeKiller {
