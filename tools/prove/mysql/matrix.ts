@@ -92,7 +92,7 @@ async function prepare(
     const uid = await syncUid(region, prepared.fixtures.key);
     const cells = await testCaseInRegion(context, prepared, {
       expected: (operation) => expectedMysqlResult(operation, { hasWriter }),
-      store: { changeLimit, eventsAfter: readFeed },
+      ...(hasWriter ? {} : { store: { changeLimit, eventsAfter: readFeed } }),
     });
     // A region with a writer has no 503 whose latency could be measured.
     if (hasWriter) return cellFindings(cells).slice(0, -1);
