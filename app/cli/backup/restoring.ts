@@ -168,10 +168,12 @@ async function prepare(
     ? { keepsAccounts: true, ...(await matchMysqlAccounts({ staging, folder, file: mysql, isFolderNewer })) }
     : await prepareSqliteAccounts(staging, { folder, isFolderNewer, now });
   const { keepsAccounts, keepsKeyring, users } = accounts;
-  const secrets = await stageSecrets({ staging, folder, isFolderNewer, keepsAccounts, keepsKeyring });
+  // Accounts in MySQL are always kept, even if the folder's secrets and records are outdated or belong to another box.
+  const isFolderCurrent = keepsAccounts && isFolderNewer;
+  const secrets = await stageSecrets({ staging, folder, isFolderNewer, keepsAccounts: isFolderCurrent, keepsKeyring });
   // The backup of a box with external storage has no Sync records. If the folder's accounts are replaced, its records
   // database is still replaced too, because those records belong to the old accounts.
-  const hasRecords = manifest.files[RECORDS_FILE] !== undefined || (!keepsAccounts && existsSync(recordsFile));
+  const hasRecords = manifest.files[RECORDS_FILE] !== undefined || (!isFolderCurrent && existsSync(recordsFile));
   const usersWithDeletedData = hasRecords
     ? prepareRestoredRecords({
         file: realPathOf(join(staging, RECORDS_FILE)),
@@ -183,7 +185,7 @@ async function prepare(
     : 0;
   for (const name of [MANIFEST_FILE, USER_LIST_FILE]) unstage(staging, name);
   if (keepsAccounts) unstage(staging, ACCOUNTS_FILE);
-  if (keepsAccounts && isFolderNewer) unstage(staging, BACKUPS_FILE);
+  if (isFolderCurrent) unstage(staging, BACKUPS_FILE);
   const warnings = [...accounts.warnings, ...secrets.warnings];
   return { accounts: keepsAccounts ? 'kept' : 'restored', ...secrets, warnings, usersWithDeletedData };
 }

@@ -146,6 +146,21 @@ test('a restore skips the data of deleted users, and of uids that have another o
   expect(usersWithRecords(fresh)).toEqual([1]);
 });
 
+test("a restore into another box's folder keeps neither its signing keys nor its Sync data", async () => {
+  await start();
+  await addUser(1);
+  rmSync(join(box.folder, 'records.sqlite'));
+  const file = join(root, 'backup.tar.gz');
+  await command('backup', file, '--data', box.folder);
+  const other = await makeStoppedBox(join(root, 'other'));
+  rmSync(join(other.folder, 'accounts.sqlite'));
+  other.withRecords((records) => records.write({ uid: 1, collection: 'tabs' }, [record('a', 'foreign')]));
+  const signingKeys = () => readFileSync(join(other.folder, 'secrets/key-set.json'), 'utf8');
+  const before = signingKeys();
+  await command('restore', file, '--data', other.folder, '--mysql', connectionFile());
+  expect([signingKeys() === before, usersWithRecords(other.folder)]).toEqual([false, []]);
+});
+
 test('a SQLite folder refuses an empty database, and its backup restores only Sync data after a move', async () => {
   copyFileSync(join(root, 'accounts.sqlite'), join(box.folder, 'accounts.sqlite'));
   expect(await start()).toMatch(/^78: .*is empty, but .*accounts\.sqlite/);
