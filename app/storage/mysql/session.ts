@@ -105,7 +105,12 @@ function sessionVariables(timeoutMs: number, waitTimeoutSeconds: number): string
     // An UPDATE that merges two indexes locks other accounts' rows.
     "optimizer_switch = 'index_merge=off'",
   ];
-  // Under REPEATABLE READ, a transaction that waited for a lock might not see what the previous holder wrote.
-  // MariaDB has no such variable and skips the versioned comment, so that the version check gets to reject it.
-  return `set ${assignments.join(', ')} /*!80000 , transaction_isolation = 'READ-COMMITTED' */`;
+  const mysqlOnly = [
+    // Under REPEATABLE READ, a transaction that waited for a lock might not see what the previous holder wrote.
+    "transaction_isolation = 'READ-COMMITTED'",
+    // Closing a connection does not stop its SELECT, so abandoned reads would pile up on a slow server.
+    `max_execution_time = ${2 * timeoutMs}`,
+  ];
+  // MariaDB has no such variables and skips the versioned comment, so that the version check gets to reject it.
+  return `set ${assignments.join(', ')} /*!80000 , ${mysqlOnly.join(', ')} */`;
 }

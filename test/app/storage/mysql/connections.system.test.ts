@@ -154,6 +154,15 @@ describe('failures', () => {
     await expect(openSession(options)).rejects.toThrow('MySQL did not respond within 500 ms');
   });
 
+  test('the server stops a read that has missed its deadline', async () => {
+    const options = { url: server().url, login: server().logins.webhead, timeoutMs: 500, waitTimeoutSeconds: 60 };
+    const session = await eventually(() => openSession(options));
+    await session.query("select benchmark(1e10, sha2('a', 256))").catch(() => undefined);
+    session.close();
+    const running = "select * from information_schema.processlist where info like 'select benchmark%'";
+    await until('the read to stop', async () => (await run(running)).length === 0);
+  });
+
   test('the fourth request is rejected while one runs and two wait', async () => {
     const connection = await open('webhead', { MYSQL_CONNECTIONS_MAX: 1, MYSQL_WAITING_MAX: 2 });
     const results = await Promise.allSettled([1, 2, 3, 4].map(() => run('select 1', connection)));
