@@ -47,7 +47,7 @@ export async function moveAndPrint(options: MoveCommandOptions, output: Output):
   const source = await openStoreByName(from, { ...context, mustExist: true });
   if (identity !== undefined) await identities.assertKeyringOpens(source, identity);
   const target = to && (await openStoreByName(to, { ...context, mustExist: undo }));
-  if (undo || to === undefined || target === undefined) return undoAndPrint({ source, target, json }, output);
+  if (undo || to === undefined || target === undefined) return await undoAndPrint({ source, target, json }, output);
 
   checkClusterHost(identity, target);
   const { onProgress, end } = createProgressPrinter(json, output);

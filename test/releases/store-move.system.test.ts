@@ -109,6 +109,17 @@ describe.each(RELEASES)('the data of %s', (release) => {
   }
 
   test(
+    'is served from SQLite again after an undo',
+    async () => {
+      await move('sqlite', `mysql:${mysqlFile}`, '--no-open');
+      expect(await refusedStart()).toContain('is unfinished');
+      await move('sqlite', `mysql:${mysqlFile}`, '--undo');
+      await checkBox();
+    },
+    STEP_MS,
+  );
+
+  test(
     'moves to MySQL although the command is killed twice',
     async () => {
       await killMoveAt('copy', 'sqlite', `mysql:${mysqlFile}`);
