@@ -40,6 +40,9 @@ export async function moveStore(options: MoveOptions): Promise<{ state: 'verifie
   let totals: Totals = {};
   if (marker.state === 'reserved') marker = await prepare(marker, options);
   if (marker.state === 'filling') totals = await copyAndVerify(marker, options);
+  // A command that was suspended loses its lock, and another one may then have reopened the source.
+  if ((await source.readMarker())?.id !== marker.id)
+    throw new Error(`another command undid the move of ${source.name}: run this one with --undo, and start again`);
   if (ofSource?.state !== 'moved') {
     await target.setMarker({ ...marker, state: 'verified' });
     await completeTarget(options);

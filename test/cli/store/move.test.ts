@@ -161,6 +161,18 @@ test(
 );
 
 test(
+  'the target stays closed if another command has reopened the source meanwhile',
+  async () => {
+    const [source, target] = [await filled(cassandraStore()), sqliteStore()];
+    const other = await source.open(new AsyncDisposableStack());
+    const onProgress = ({ step }: { step: string }) => void (step === 'verify' && other.setMarker(undefined));
+    await expect(move(source, target, { onProgress })).rejects.toThrow('another command undid the move');
+    expect(await statesOf(source, target)).toEqual([undefined, 'filling']);
+  },
+  TIMEOUT_MS,
+);
+
+test(
   'a single changed value keeps the target closed',
   async () => {
     const [source, target] = [await filled(cassandraStore()), sqliteStore()];
