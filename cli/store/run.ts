@@ -56,6 +56,8 @@ export async function moveAndPrint(options: MoveCommandOptions, output: Output):
   const { state, totals } = await move.finally(end).catch(async (error: unknown) => {
     if ((await source.readMarker().catch(() => undefined))?.state === 'paused')
       output.error(`${source.name} stays paused. Run the move again to resume it, or with --undo.`);
+    else if ((await target.readMarker().catch(() => undefined))?.state === 'reserved')
+      output.error(`${target.name} stays closed. Run the move again to resume it, or with --undo.`);
     throw error;
   });
   const hint = state === 'moved' && box !== undefined ? await switchBox(box.owner, to, target) : '';
