@@ -78,7 +78,7 @@ export function assertSameIdentity(source: Identity, target: Identity): void {
     .map(([name]) => name);
   if (different.length === 0) return;
   throw new Error(
-    `${different.join(', ')} of ${target.owner} must be the same as in ${source.owner}: run picl-idp store import-secrets, or see docs/store-move.md`,
+    `${different.join(', ')} of ${target.owner} must be the same as in ${source.owner}: copy them to ${target.owner}, as docs/store-move.md shows`,
   );
 }
 

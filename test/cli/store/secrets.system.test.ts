@@ -49,6 +49,7 @@ test('a move needs the host and the secrets of the box, which are replaced only 
   expect(await moveError(box)).toContain(
     'sealing-keyring, idp-key-set, token-key-set, token-signing of prod must be the same',
   );
+  expect((await run(box, 'move', '--from', 'env:prod', '--to', 'sqlite')).stderr).toContain(`copy them to ${box},`);
   expect((await run(box, 'import-secrets', 'prod')).stderr).toContain('already has another value');
   const { stdout } = await run(box, 'import-secrets', 'prod', '--replace', '--json');
   expect(JSON.parse(stdout).secrets).toMatchObject(Array(4).fill({ state: 'replaced' }));
