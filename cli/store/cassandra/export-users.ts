@@ -1,5 +1,7 @@
 /** Joins the rows of Sync users in Cassandra with the node list and the purge queue. */
 
+import { DatabaseSync } from 'node:sqlite';
+import { deserialize, serialize } from 'node:v8';
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
 import { hasAbandonedUid, storedAssignment } from '../../../app/storage/cassandra/assignments/assignment-row.ts';
 import { PURGE_ENTRY, purgeEntryRecord } from '../../../app/storage/cassandra/assignments/columns.ts';
@@ -25,7 +27,7 @@ const PAGE_ROWS = 100;
 /** @returns a function that converts a row of `picl_claims.assignments`. */
 export async function openUserExport(client: CassandraClient, scan: Scan, lookUp: Lookup) {
   const { nodesOf } = createNodeList({ client, now: Date.now });
-  const unpurged = await readUnpurged(scan, lookUp);
+  const unpurgedOf = await indexUnpurged(scan, lookUp);
   return async (row: Row): Promise<Records['users'] | undefined> => {
     const stored = storedAssignment(row);
     if (stored === undefined) return undefined;
@@ -33,7 +35,7 @@ export async function openUserExport(client: CassandraClient, scan: Scan, lookUp
     const { nodes } = await nodesOf(service);
     const isListed = (data: { node: string }) => nodes.some(({ node }) => node === data.node);
     // Concurrent or failed changes can queue a uid several times. The last entry counts.
-    const queued = (unpurged.get(`${service} ${email}`) ?? []).sort((one, other) => one.leftAt - other.leftAt);
+    const queued = unpurgedOf(`${service} ${email}`).sort((one, other) => one.leftAt - other.leftAt);
     const left = new Map(queued.filter(isListed).map((data) => [data.uid, data]));
     const leftAt = hasAbandonedUid(stored, stored.uid) ? left.get(stored.uid)?.leftAt : null;
     const hasData = isListed(stored) && leftAt !== undefined;
@@ -42,9 +44,13 @@ export async function openUserExport(client: CassandraClient, scan: Scan, lookUp
   };
 }
 
-/** The queue is keyed by time, so its unpurged entries are held in memory to find them by user. */
-async function readUnpurged(scan: Scan, lookUp: Lookup) {
-  const byUser = new Map<string, (Placement & { leftAt: number })[]>();
+/** The queue is keyed by time and may be long, so its unpurged entries are indexed by user on disk. */
+async function indexUnpurged(scan: Scan, lookUp: Lookup) {
+  // Without a name, SQLite uses an unlinked temporary file. Garbage collection closes it.
+  const index = new DatabaseSync('');
+  index.exec('create table entries (user text, entry blob); create index byUser on entries (user)');
+  const insert = index.prepare('insert into entries values (?, ?)');
+  const select = index.prepare('select entry from entries where user = ?');
   let after: string | undefined;
   do {
     const { rows, next } = await scan(PURGE_QUEUE, after, PAGE_ROWS);
@@ -52,10 +58,10 @@ async function readUnpurged(scan: Scan, lookUp: Lookup) {
       const { cursor, email, ...data } = purgeEntryRecord(row);
       const key = { service: row['service'], node: data.node, bucket: bucketOf(data.uid), uid: data.uid };
       if ((await lookUp(ASSIGNMENT_STATEMENTS.readNodeUser, key)) === undefined) return;
-      const user = `${key.service} ${email}`;
-      byUser.set(user, [...(byUser.get(user) ?? []), { ...data, leftAt: Number.parseInt(cursor, 10) }]);
+      insert.run(`${key.service} ${email}`, serialize({ ...data, leftAt: Number.parseInt(cursor, 10) }));
     });
     after = next;
   } while (after !== undefined);
-  return byUser;
+  return (user: string): (Placement & { leftAt: number })[] =>
+    select.all(user).map(({ entry }) => deserialize(entry as Uint8Array));
 }
