@@ -3,6 +3,7 @@
 import type { CompiledQuery } from 'kysely';
 import { type AccountReader, DEVICE_COMMANDS_MAX, DEVICES_MAX, SESSIONS_MAX } from '../ports.ts';
 import type { AccountRecord, OneTimeTokenRecord, SessionRecord, TokenWithAccount } from '../records.ts';
+import { createBatchedLookup } from './batched-lookup.ts';
 import type { SqlConnection } from './dialect/dialect.ts';
 import type { AccountRow, Database, MailRow, SessionRow } from './schema.ts';
 import { withStoreErrors } from './unavailable.ts';
@@ -50,14 +51,14 @@ export function accountRecord(row: ReadAccountRow | undefined): AccountRecord | 
 export function createSqlReader(connection: SqlConnection): AccountReader {
   const { database } = connection;
   // Prepared lazily, because the reader may be created before the tables exist.
-  const sessionById = lazily(() => connection.prepareFirst(sessionQuery(database)));
+  const sessionById = lazily(() => prepareSessionLookup(connection));
   const byEmail = lazily(() => connection.prepareFirst(accountQuery(database, 'normalizedEmail')));
   const byUid = lazily(() => connection.prepareFirst(accountQuery(database, 'uid')));
   const mailFailure = lazily(() => connection.prepareFirst(mailQuery(database)));
   return {
     accountByEmail: (normalizedEmail) => withStoreErrors(async () => accountRecord(await byEmail()([normalizedEmail]))),
     accountByUid: (uid) => withStoreErrors(async () => accountRecord(await byUid()([uid]))),
-    sessionWithAccount: (storedId) => withStoreErrors(async () => splitSession(await sessionById()([storedId]))),
+    sessionWithAccount: (storedId) => withStoreErrors(async () => splitSession(await sessionById()(storedId))),
     oneTimeTokenWithAccount: (kind, storedId) =>
       withStoreErrors(async () => {
         const token = await database
@@ -122,8 +123,16 @@ function accountQuery(database: Database, by: 'uid' | 'normalizedEmail'): Compil
   return database.selectFrom('accounts').select(ACCOUNT_COLUMNS).where(by, '=', '').compile();
 }
 
+/** This is the most frequent read. SQLite runs in this process, so batching would save nothing there. */
+function prepareSessionLookup(connection: SqlConnection): (storedId: string) => Promise<JoinedRow | undefined> {
+  const query = (storedIds: readonly string[]) => sessionQuery(connection.database, storedIds);
+  if (connection.dialect === 'mysql') return createBatchedLookup(connection, { query, keyOf: (row) => row.storedId });
+  const read = connection.prepareFirst(query(['']));
+  return (storedId) => read([storedId]);
+}
+
 /** Joins a session with its account. Account columns are prefixed where the names collide. */
-function sessionQuery(database: Database) {
+function sessionQuery(database: Database, storedIds: readonly string[]) {
   return database
     .selectFrom('sessions as s')
     .leftJoin('accounts as a', 'a.uid', 's.uid')
@@ -140,7 +149,7 @@ function sessionQuery(database: Database) {
       'a.lockedAt',
       'a.locale',
     ])
-    .where('s.storedId', '=', '')
+    .where('s.storedId', 'in', storedIds)
     .compile();
 }
 

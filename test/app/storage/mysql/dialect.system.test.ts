@@ -100,6 +100,17 @@ describe('values', () => {
   });
 });
 
+test.each([1, 3, 32, 70])('%i concurrent session lookups each get their own session', async (count) => {
+  const account = await addAccount(store, 1);
+  for (const number of [0, 2, 3]) await store.createSession(sessionOf(number, account), NO_EVENTS);
+  const numbers = Array.from({ length: count }, (_, index) => index % 5);
+  const found = await Promise.all(
+    numbers.map((number) => store.sessionWithAccount(sessionOf(number, account).storedId, REQUESTER)),
+  );
+  const userAgents = ['agent 0', undefined, 'agent 2', 'agent 3', undefined];
+  expect(found.map((row) => row?.token.userAgent)).toEqual(numbers.map((number) => userAgents[number]));
+});
+
 test('a device is signed out after 400 idle days', async () => {
   const account = await addAccount(store, 1);
   await store.createSession(sessionOf(1, account), NO_EVENTS);
