@@ -3,7 +3,7 @@
  * bundle is encrypted and authenticated with keys derived from the client's key fetch token.
  */
 
-import { createHmac, hkdfSync } from 'node:crypto';
+import { createHmac, createSecretKey, hkdfSync } from 'node:crypto';
 import { ONEPW_NAMESPACE } from './onepw-namespace.ts';
 
 const KEY_BYTES = 32;
@@ -38,7 +38,10 @@ export function makeKeyBundle({
   for (const [name, key] of Object.entries({ bundleKey, kA, wrapKb })) {
     if (key.length !== KEY_BYTES) throw new RangeError(`${name} must be ${KEY_BYTES} bytes, got ${key.length}`);
   }
-  const keys = Buffer.from(hkdfSync('sha256', bundleKey, '', `${ONEPW_NAMESPACE}account/keys`, 3 * KEY_BYTES));
+  const keys = Buffer.from(
+    hkdfSync('sha256', createSecretKey(bundleKey), '', `${ONEPW_NAMESPACE}account/keys`, 3 * KEY_BYTES),
+  );
   const ciphertext = xorBytes(Buffer.concat([kA, wrapKb]), keys.subarray(KEY_BYTES));
-  return Buffer.concat([ciphertext, createHmac('sha256', keys.subarray(0, KEY_BYTES)).update(ciphertext).digest()]);
+  const macKey = createSecretKey(keys.subarray(0, KEY_BYTES));
+  return Buffer.concat([ciphertext, createHmac('sha256', macKey).update(ciphertext).digest()]);
 }

@@ -4,7 +4,7 @@
  * database is not enough.
  */
 
-import { createCipheriv, createDecipheriv, hash, timingSafeEqual } from 'node:crypto';
+import { createCipheriv, createDecipheriv, createSecretKey, hash, timingSafeEqual } from 'node:crypto';
 import type { Hex } from './hex.ts';
 import { xorBytes } from './key-bundle.ts';
 
@@ -123,13 +123,16 @@ function encrypt(
 ): Buffer {
   if (key.length !== KEY_BYTES) throw new RangeError(`a sealing key must be ${KEY_BYTES} bytes, got ${key.length}`);
   const nonce = random(NONCE_BYTES);
-  const cipher = createCipheriv(ALGORITHM, key, nonce).setAAD(Buffer.from(context));
+  // Node's type checks on a raw key take longer than creating a KeyObject and encrypting.
+  const cipher = createCipheriv(ALGORITHM, createSecretKey(key), nonce).setAAD(Buffer.from(context));
   return Buffer.concat([nonce, cipher.update(plaintext), cipher.final(), cipher.getAuthTag()]);
 }
 
 function decrypt(sealed: Buffer, { key, context }: { key: Uint8Array; context: string }): Buffer {
   if (sealed.length < NONCE_BYTES + TAG_BYTES) throw new SealBroken('the encrypted value is too short');
-  const decipher = createDecipheriv(ALGORITHM, key, sealed.subarray(0, NONCE_BYTES), { authTagLength: TAG_BYTES })
+  const decipher = createDecipheriv(ALGORITHM, createSecretKey(key), sealed.subarray(0, NONCE_BYTES), {
+    authTagLength: TAG_BYTES,
+  })
     .setAAD(Buffer.from(context))
     .setAuthTag(sealed.subarray(-TAG_BYTES));
   const plaintext = decipher.update(sealed.subarray(NONCE_BYTES, -TAG_BYTES));

@@ -1,6 +1,6 @@
 /** Derives the token id, Hawk key and bundle key from a client's token. */
 
-import { hkdfSync } from 'node:crypto';
+import { createSecretKey, hkdfSync } from 'node:crypto';
 import type { Hex } from './hex.ts';
 import { ONEPW_NAMESPACE } from './onepw-namespace.ts';
 import { storedTokenId } from './sealing.ts';
@@ -75,6 +75,6 @@ interface TokenKeys {
  */
 export function deriveToken(kind: TokenKind | BearerTokenKind, token: Uint8Array): TokenKeys {
   if (token.length !== TOKEN_BYTES) throw new RangeError(`${kind} must be ${TOKEN_BYTES} bytes, got ${token.length}`);
-  const bytes = Buffer.from(hkdfSync('sha256', token, '', ONEPW_NAMESPACE + kind, 3 * TOKEN_BYTES));
+  const bytes = Buffer.from(hkdfSync('sha256', createSecretKey(token), '', ONEPW_NAMESPACE + kind, 3 * TOKEN_BYTES));
   return { tokenId: bytes.subarray(0, 32), hawkKey: bytes.subarray(32, 64), bundleKey: bytes.subarray(64) };
 }

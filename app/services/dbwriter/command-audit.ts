@@ -4,7 +4,7 @@
  */
 
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { createHmac } from 'node:crypto';
+import { createHmac, createSecretKey } from 'node:crypto';
 
 const UID = /^[0-9a-f]{32}$/;
 const CLIENT_HASH_CHARACTERS = 16;
@@ -38,7 +38,7 @@ export function extractAuditFields(input: AuditedInput, hashKey: Uint8Array | un
   const { uid, request, clientAddress = request?.clientAddress } = input;
   const fields: AuditFields = typeof uid === 'string' && UID.test(uid) ? { uid } : {};
   if (hashKey === undefined || clientAddress === undefined) return fields;
-  const hash = createHmac('sha256', hashKey).update(`log ${clientAddress}`).digest('hex');
+  const hash = createHmac('sha256', createSecretKey(hashKey)).update(`log ${clientAddress}`).digest('hex');
   return { ...fields, client: hash.slice(0, CLIENT_HASH_CHARACTERS) };
 }
 

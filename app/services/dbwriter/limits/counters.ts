@@ -3,7 +3,7 @@
  * addresses.
  */
 
-import { createHmac } from 'node:crypto';
+import { createHmac, createSecretKey } from 'node:crypto';
 import type { AccountStore } from '../../../storage/ports.ts';
 import type { LimitRecord } from '../../../storage/records.ts';
 import { createSerialRunner } from '../serial-runner.ts';
@@ -30,7 +30,7 @@ export function createCounters({ store, now, hashKey }: CountersOptions): Counte
   const runSerially = createSerialRunner();
   const change = (key: string, change: RecordUpdater) => store.changeLimit(key, { now: now(), change });
   return {
-    keyOf: (...parts) => createHmac('sha256', hashKey).update(JSON.stringify(parts)).digest('hex'),
+    keyOf: (...parts) => createHmac('sha256', createSecretKey(hashKey)).update(JSON.stringify(parts)).digest('hex'),
     read: (key) => change(key, (record) => record),
     change,
     // Serialize hits per key. On Cassandra, concurrent conditional writes to one row time out, so a flood of requests
