@@ -20,7 +20,7 @@ const CA_CHARACTERS_MAX = 60_000;
 
 const { username, password, serverName } = mysqlLoginSchema.shape;
 const credentials = z.strictObject({ username, user: username, password }).partial();
-const fileSchema = credentials.extend({
+export const mysqlFileSchema = credentials.extend({
   url: z.string().trim(),
   authorityPem: z.string().min(1).optional(),
   serverName,
@@ -40,7 +40,11 @@ export async function readMysqlFile(path: string): Promise<MysqlFile> {
   // A URL may contain a password, which the error about a missing file would show.
   if (/mysql:\//i.test(path))
     throw new SecretUnavailable('--mysql: got a URL, allowed: a file with {"url": "mysql://..."}');
-  const file = await readJsonSecret(`file:${resolve(path)}`, fileSchema);
+  return resolveMysqlFile(await readJsonSecret(`file:${resolve(path)}`, mysqlFileSchema), path);
+}
+
+/** Separates the login from the URL, and reads the CA file. @param path the file that the fields came from. */
+export async function resolveMysqlFile(file: z.infer<typeof mysqlFileSchema>, path: string): Promise<MysqlFile> {
   const fail = (problem: string): never => {
     throw new SecretUnavailable(`${path}: ${problem}`);
   };

@@ -6,7 +6,8 @@ import * as z from 'zod';
 import { regionName } from '../../../app/platform/config.ts';
 import { readJsonSecret } from '../../../app/platform/secrets.ts';
 import { connectAsOperator } from '../../../app/storage/mysql/connect.ts';
-import { mysqlLoginSchema, mysqlUrl, parseMysqlUrl } from '../../../app/storage/mysql/login.ts';
+import { mysqlFileSchema, resolveMysqlFile } from '../../../app/storage/mysql/connection-file.ts';
+import { mysqlUrl, parseMysqlUrl } from '../../../app/storage/mysql/login.ts';
 import { readReplicationRow } from '../../../app/storage/mysql/replication/position.ts';
 import type { SqlConnection } from '../../../app/storage/sql/dialect/dialect.ts';
 import type { Topology } from './move-writer.ts';
@@ -16,18 +17,19 @@ const CATCH_UP_SECONDS = 20;
 
 const serversSchema = z.strictObject({
   /** `replicationUrl` is how the other server reaches this one, if that differs from `url`. */
-  regions: z.record(regionName, mysqlLoginSchema.extend({ url: mysqlUrl, replicationUrl: mysqlUrl.optional() })),
+  regions: z.record(regionName, mysqlFileSchema.extend({ replicationUrl: mysqlUrl.optional() })),
   /** MySQL limits a replication password to 32 characters. `caFile` is a path on both servers. */
   replication: z.strictObject({ username: z.string().min(1), password: z.string().max(32), caFile: z.string().min(1) }),
 });
 
 export async function openSelfManaged(file: string, print: (line: string) => void): Promise<Topology> {
   const { regions, replication } = await readJsonSecret(`file:${resolve(file)}`, serversSchema);
-  const servers = Object.entries(regions).map(([name, { url, replicationUrl = url, ...login }]) => ({
-    ...connectAsOperator(url, login),
-    name,
-    replicationUrl,
-  }));
+  const servers = await Promise.all(
+    Object.entries(regions).map(async ([name, fields]) => {
+      const { url, login } = await resolveMysqlFile(fields, file);
+      return { ...connectAsOperator(url, login), name, replicationUrl: fields.replicationUrl ?? url };
+    }),
+  );
   if (servers.length !== 2) throw new Error(`regions in ${file}: got ${servers.length}, allowed: exactly 2`);
   const serverOf = (region: string) => {
     const server = servers.find(({ name }) => name === region);
