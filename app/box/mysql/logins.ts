@@ -43,12 +43,14 @@ async function createUser({ url, login, connection }: BoxMysql, role: MysqlRole,
 /** Tests the reader's privileges with statements that match no row, because SHOW GRANTS would need a parser. */
 async function checkReader(url: string, login: MysqlLogin): Promise<void> {
   const { database, close } = await logInToMysql({ url, login });
-  const statements = ['accounts', 'sessions', 'users'].flatMap((table) => [
-    `SELECT * FROM ${table}`,
-    `DELETE FROM ${table}`,
-    `UPDATE ${table} SET uid = uid`,
-    `INSERT INTO ${table} SELECT * FROM ${table}`,
-  ]);
+  const statements = ['accounts', 'sessions', 'oneTimeTokens', 'devices', 'deviceCommands', 'mails', 'users'].flatMap(
+    (table) => [
+      `SELECT * FROM ${table}`,
+      `DELETE FROM ${table}`,
+      `UPDATE ${table} SET uid = uid`,
+      `INSERT INTO ${table} SELECT * FROM ${table}`,
+    ],
+  );
   try {
     for (const statement of statements) {
       const isAllowed = await sql
