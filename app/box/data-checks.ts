@@ -46,7 +46,7 @@ export async function checkData(data: DataFolder, options: CheckOptions): Promis
   if (notice !== undefined && (store === 'sqlite' || !existsSync(data.ringFolder))) throw new DataFolderInvalid(notice);
   if (existsSync(mysqlStoreFile(data)))
     throw new DataFolderInvalid(
-      `${mysqlStoreFile(data)} shows that this folder's accounts are in MySQL: start with --mysql FILE or --store mysql, or copy them with \`picl-idp store move\``,
+      `${mysqlStoreFile(data)} shows that this folder's accounts are in MySQL: start with --mysql FILE or --store mysql, or move them with \`picl-idp store move\``,
     );
   if (store === 'cassandra') return checkCassandra(data, keyring);
   if (hasContent(sqliteFile)) return checkKeyring(data, keyring);

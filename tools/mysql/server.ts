@@ -72,7 +72,12 @@ export async function startMysqlServer(options: ServerOptions = {}): Promise<Mys
   let child: ChildProcess | undefined;
 
   const server: MysqlServer = {
-    ...{ url, port, folder, ca, logins, operator },
+    url,
+    port,
+    folder,
+    ca,
+    logins,
+    operator,
     settings: (user) => ({
       STORE: 'mysql',
       MYSQL_URL: url,

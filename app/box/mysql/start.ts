@@ -70,7 +70,7 @@ function assertUnused(data: DataFolder, problem: string): void {
   const evidence = evidenceOfUse(data);
   if (evidence !== undefined)
     throw new DataFolderInvalid(
-      `${problem}, but ${evidence} shows that this folder has been used with another database. Start with that database, restore it, or copy it with \`picl-idp store move\`. To start without accounts, choose a new folder with --data`,
+      `${problem}, but ${evidence} shows that this folder has been used with another database. Start with that database, restore it, or move it with \`picl-idp store move\`. To start without accounts, choose a new folder with --data`,
     );
 }
 

@@ -5,7 +5,9 @@ import { jsonOption } from '../options.ts';
 
 export function backupCommand(): Command {
   return new Command('backup')
-    .description('Backs up a running or stopped box to a single file. Protect the file, because it contains every key.')
+    .description(
+      'Backs up a running or stopped box to a single file. Protect the file, because it contains every key. Accounts in MySQL need their own backup.',
+    )
     .argument('<file>', 'file to create, for example picl-idp.tar.gz; - for standard output')
     .option('--data <folder>', 'data folder of the box', 'data')
     .option('--verify', 'check that an existing backup (- for standard input) can be restored')
@@ -19,7 +21,7 @@ export function backupCommand(): Command {
 export function restoreCommand(): Command {
   return new Command('restore')
     .description(
-      'Restores a backup into the data folder of a stopped box. Newer accounts in the folder are kept; otherwise all users must sign in again.',
+      'Restores a backup into the data folder of a stopped box. Newer accounts in the folder are kept; otherwise all users must sign in again. Accounts in MySQL are never changed.',
     )
     .argument('<file>', 'backup file; - for standard input')
     .option('--data <folder>', 'data folder of the box; created if missing', 'data')

@@ -41,8 +41,8 @@ interface Result {
 }
 
 /**
- * How many uids and message indexes a promotion skips. A cut-off writer keeps allocating, and its uids also rise by
- * one per second, so this lasts for 115 days less one second per assignment. About 200 promotions fit below 2^31.
+ * How many uids and message indexes a promotion skips. A partitioned writer uses one uid per assignment and up to one
+ * per second, so the gap lasts about three months. About 200 promotions fit below 2^31.
  */
 const SEQUENCE_GAP = 10_000_000;
 const UID_LIMIT = 2 ** 31;

@@ -98,6 +98,9 @@ export function trackReplica({ readPosition, waitMs, now, log }: ReplicaOptions)
     },
     isBehind: () => behind !== undefined || isSuperseded(),
     isStale,
-    isHealthy: () => !(behind && isStale() && (isSuperseded() || writer.micros - applied.micros > HEALTHY_LAG_MICROS)),
+    isHealthy: () => {
+      if (!behind || !isStale()) return true;
+      return !isSuperseded() && writer.micros - applied.micros <= HEALTHY_LAG_MICROS;
+    },
   };
 }

@@ -92,6 +92,7 @@ export async function startRoutingCaller(
 
   await replica.refresh();
   await Promise.all(regions.map(probe));
+  // A second probe confirms that the writer is up, which marks the replica as stale.
   if (replica.isBehind()) await Promise.all(regions.map(probe));
   for (const region of regions) void keepProbing(region);
   return {
