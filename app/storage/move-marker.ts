@@ -29,6 +29,10 @@ export function isReadable(marker: MoveMarker | undefined): boolean {
   return marker === undefined || marker.state === 'paused' || marker.state === 'verified';
 }
 
+export function isSource(marker: MoveMarker | undefined): boolean {
+  return marker?.state === 'paused' || marker?.state === 'moved';
+}
+
 /** Tells the operator why the store is closed. */
 export function describeMarker({ state, peer, startedAt }: MoveMarker): string {
   if (state === 'moved')

@@ -2,8 +2,8 @@
 
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { canDecrypt } from '../../app/box/data-checks.ts';
 import { OPERATORS_FILE, operatorsFileSchema } from '../../app/cli/operators-file.ts';
-import { SealBroken } from '../../app/domain/accounts/sealing.ts';
 import { signingSecretSchema } from '../../app/domain/assignments/signing-secret.ts';
 import { readJsonSecret } from '../../app/platform/secrets.ts';
 import { decryptSecrets } from '../../app/services/dbwriter/commands/account-secrets.ts';
@@ -87,14 +87,8 @@ export async function assertKeyringOpens(source: MovableStore, { owner, secrets 
   const keyring = decodeKeyring(keyringSecret.parse(secrets.get('sealing-keyring')));
   let hasAccounts = false;
   for await (const { records } of pagesOf(source, 'accounts')) {
-    for (const account of records) {
-      try {
-        return void decryptSecrets(account, keyring);
-      } catch (error) {
-        if (!(error instanceof SealBroken)) throw error;
-        hasAccounts = true;
-      }
-    }
+    if (records.some((account) => canDecrypt(() => decryptSecrets(account, keyring)))) return;
+    hasAccounts ||= records.length > 0;
   }
   if (hasAccounts) throw new Error(`the keyring of ${owner} decrypts none of the accounts in ${source.name}`);
 }

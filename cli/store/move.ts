@@ -5,7 +5,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { SERVICE_PATTERNS } from '../../app/domain/assignments/services.ts';
-import { describeMarker, type MoveMarker } from '../../app/storage/move-marker.ts';
+import { describeMarker, isSource, type MoveMarker } from '../../app/storage/move-marker.ts';
 import { revokeServiceCredentials } from '../../app/storage/revoke-credentials.ts';
 import { type MovableStore, pagesOf } from './ports.ts';
 import { expiryOf, KINDS, type Kind } from './records.ts';
@@ -144,10 +144,6 @@ async function isEmpty(store: MovableStore): Promise<boolean> {
 async function assertEmpty(target: MovableStore): Promise<void> {
   if (!(await isEmpty(target)))
     throw new Error(`${target.name} is not empty: it has accounts or Sync users, and two stores cannot be merged`);
-}
-
-function isSource({ state }: MoveMarker): boolean {
-  return state === 'paused' || state === 'moved';
 }
 
 function refusal({ name }: MovableStore, marker: MoveMarker): Error {

@@ -84,7 +84,9 @@ async function openBoxCassandra(data: DataFolder, options: OpenOptions): Promise
   const missing = missingForCassandra({ root: PROJECT_ROOT });
   if (missing.length > 0) throw new Error(`cassandra has missing prerequisites: ${missing.join('; ')}`);
   const { child, bringUp, connection } = await startBoxCassandra({
-    ...{ folder, secretsFolder, log: errorLog(options) },
+    folder,
+    secretsFolder,
+    log: errorLog(options),
     jarsFolder: await fetchCassandra({ root: PROJECT_ROOT }),
     ports: await findPorts({ ringClients: 0, ringNodes: 0, ringManagement: 0, ringJmx: 0 }),
     output: (stream) => stream.resume(),

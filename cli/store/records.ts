@@ -97,7 +97,10 @@ export function canonicalUser({ service, email, placedAt, current, ...user }: Sy
     generation <= current.generation && ['', current.clientState, ...oldClientStates].includes(clientState);
   const left = user.left.filter((data) => data.node !== '' && data.uid !== current.uid && wasAssigned(data));
   return {
-    ...{ service, email, placedAt, oldClientStates },
+    service,
+    email,
+    placedAt,
+    oldClientStates,
     current: canonicalPlacement(current),
     left: left.map(canonicalPlacement).sort((one, other) => one.uid - other.uid),
   };

@@ -122,7 +122,7 @@ async function checkIdentity(
   return source;
 }
 
-/** A ring file that names no host has `localhost`. */
+/** Skips the check for `localhost`, the default host of a ring file. */
 function checkClusterHost(identity: identities.Identity | undefined, target: OpenedStore): void {
   const { name: owner, accountsHost: host = 'localhost' } = target;
   if (identity !== undefined && host !== 'localhost') identities.assertSameHost(identity, { owner, host });

@@ -34,8 +34,12 @@ export async function emptyDatabase({ operator: { database } }: MysqlServer): Pr
 export async function openMysqlStore(server: MysqlServer, changes: Partial<MysqlSettings> = {}, region = 'local') {
   const store = openStore({
     settings: { ...server.settings('dbwriter'), ...PATIENT, ...changes },
-    ...{ region, accountsHost: new URL(PUBLIC_URL).host, sessionIdleMs: SESSION_IDLE_MS },
-    ...{ migrate: false, now: Date.now, log: SILENT },
+    region,
+    accountsHost: new URL(PUBLIC_URL).host,
+    sessionIdleMs: SESSION_IDLE_MS,
+    migrate: false,
+    now: Date.now,
+    log: SILENT,
   });
   await openAtStart(store);
   return store;

@@ -53,7 +53,9 @@ async function measure(accounts: number) {
   const mysqld = (await serverSeconds()) - serverBefore;
   const rows = accounts * ROWS_PER_ACCOUNT;
   return {
-    ...{ accounts, rows, seconds: Math.round((performance.now() - startedAt) / 1000) },
+    accounts,
+    rows,
+    seconds: Math.round((performance.now() - startedAt) / 1000),
     cpuSeconds: { command: Number(command.toFixed(1)), mysqld: Number(mysqld.toFixed(1)) },
     rowsPerCpuSecond: Math.round(rows / (command + mysqld)),
     peakMiB: Math.round(usage.maxRSS / 1024),
@@ -71,7 +73,13 @@ function fill(file: string, count: number, keyring: SealingKeyring): Promise<voi
     const [uid, email] = [filler.slice(0, 32), `user${index}@example.org`];
     const owner = { uid, generation: now, createdAt: now };
     insert('accounts', {
-      ...{ ...owner, email, normalizedEmail: email, verified: 1, keysChangedAt: now, verifierVersion: 2, locale: 'en' },
+      ...owner,
+      email,
+      normalizedEmail: email,
+      verified: 1,
+      keysChangedAt: now,
+      verifierVersion: 2,
+      locale: 'en',
       authSalt: filler,
       sealedSecrets: encryptSecrets({ kA: key, wrapWrapKb: key, verifyHash: key }, owner, {
         keyring,
@@ -92,8 +100,15 @@ function fill(file: string, count: number, keyring: SealingKeyring): Promise<voi
         deviceId: id,
       });
       insert('devices', {
-        ...{ uid, id, sessionStoredId: storedId, name: `Firefox on ${type}`, type, createdAt: now },
-        ...{ pushCallback: filler.repeat(3), pushPublicKey: filler, pushAuthKey: id.slice(8) },
+        uid,
+        id,
+        sessionStoredId: storedId,
+        name: `Firefox on ${type}`,
+        type,
+        createdAt: now,
+        pushCallback: filler.repeat(3),
+        pushPublicKey: filler,
+        pushAuthKey: id.slice(8),
         availableCommands: JSON.stringify({ 'open-uri': filler.repeat(6) }),
       });
     }

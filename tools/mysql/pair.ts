@@ -68,7 +68,10 @@ export async function startMysqlPair(link: Link, options: { parent?: string } = 
   };
   await follow();
   return {
-    ...{ file, server, query, catchUp },
+    file,
+    server,
+    query,
+    catchUp,
     roles: () => ({ writer, replica }),
     moveWriter: async (verb, region) => {
       const command = ['region', verb, region, '--servers', file, '--json', ...(verb === 'promote' ? ['--yes'] : [])];

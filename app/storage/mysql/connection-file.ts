@@ -95,8 +95,8 @@ export class MysqlUnreachable extends Error {
 }
 
 /** Like `connectAsOperator`, but logs in at once. @throws MysqlUnsupported or MysqlUnreachable, with the fix. */
-export async function logInToMysql({ url, login }: MysqlFile): Promise<SqlConnection> {
-  const connection = connectAsOperator(url, login);
+export async function logInToMysql({ url, login }: MysqlFile, timeoutMs?: number): Promise<SqlConnection> {
+  const connection = connectAsOperator(url, login, timeoutMs);
   try {
     await sql`select 1`.execute(connection.database);
     return connection;

@@ -109,8 +109,13 @@ export function createCassandraImport({ client, regions, now }: CassandraAccess)
   const read = (cql: string, keys: Parameters<CassandraClient['read']>[1]) =>
     client.read(cql, keys, { confirmed: 'all' });
   const context: StoreContext = {
-    ...{ client, now, newId: randomUUID, operationTimeoutMs: OPERATION_TIMEOUT_MS },
-    ...{ confirmations: { rows: read, claims: read }, region: String(regions[0]), sessionIdleMs: 0 },
+    client,
+    now,
+    newId: randomUUID,
+    operationTimeoutMs: OPERATION_TIMEOUT_MS,
+    confirmations: { rows: read, claims: read },
+    region: String(regions[0]),
+    sessionIdleMs: 0,
   };
   return {
     write: async (kind, records, marker) => {

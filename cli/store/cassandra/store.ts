@@ -77,7 +77,9 @@ export async function openCassandraStore(
   const client = withRetries(
     createCassandraClient({
       driver: { client: connection.client, nodes: () => [], dataCentres: () => [], shutdown: connection.close },
-      ...{ ...CLIENT_LIMITS, dataCentre: String(regions[0]), roleSecret: 'ring-role/operator' },
+      ...CLIENT_LIMITS,
+      dataCentre: String(regions[0]),
+      roleSecret: 'ring-role/operator',
       timestamp: createMicrosecondClock({ now: Date.now }),
       report: () => undefined,
     }),
@@ -85,7 +87,10 @@ export async function openCassandraStore(
   cleanup.defer(client.close);
   const access = { client, scan: createScan(connection.client), regions, now: Date.now };
   return {
-    ...{ name, settle, ...createCassandraExport(access), ...createCassandraImport(access) },
+    name,
+    settle,
+    ...createCassandraExport(access),
+    ...createCassandraImport(access),
     clear: async () => {
       for (const table of DATA_TABLES) await session.change(`TRUNCATE ${table}`);
     },

@@ -79,7 +79,9 @@ function createWriters(database: Database, insert: Insert, region: string): Writ
     events: (records) => {
       const toRow = ({ details, ...event }: Records['events']) => ({
         ...event,
-        ...{ region, hour: Math.floor(event.at / HOUR_MS), details: JSON.stringify(details) },
+        region,
+        hour: Math.floor(event.at / HOUR_MS),
+        details: JSON.stringify(details),
       });
       return insert(records.map(toRow), [...FIELDS.events, 'region', 'hour']);
     },

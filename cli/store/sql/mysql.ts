@@ -4,8 +4,8 @@
  */
 
 import { MINUTE_MS } from '../../../app/platform/durations.ts';
-import { isReadable, type MoveMarker, readSqlMarker } from '../../../app/storage/move-marker.ts';
-import { connectAsOperator, MYSQL_FEED } from '../../../app/storage/mysql/connect.ts';
+import { isReadable, isSource, type MoveMarker, readSqlMarker } from '../../../app/storage/move-marker.ts';
+import { MYSQL_FEED } from '../../../app/storage/mysql/connect.ts';
 import { logInToMysql } from '../../../app/storage/mysql/connection-file.ts';
 import { type MysqlLogin, parseMysqlUrl } from '../../../app/storage/mysql/login.ts';
 import { migrateMysql, readMysqlMarker } from '../../../app/storage/mysql/migrate.ts';
@@ -34,12 +34,10 @@ interface MysqlStoreOptions {
 
 /** Creates or migrates the tables if necessary. @throws Error if another move has the database open. */
 export async function openMysqlStore(options: MysqlStoreOptions, cleanup: AsyncDisposableStack): Promise<MovableStore> {
-  const { url, login, name = url, isLoginShared } = options;
-  // This explains a failed login.
-  await (await logInToMysql(options)).close();
-  const assertLocked = await lockDatabase(options, cleanup);
-  const connection = connectAsOperator(url, login, STATEMENT_TIMEOUT_MS);
+  const { url, name = url, isLoginShared } = options;
+  const connection = await logInToMysql(options, STATEMENT_TIMEOUT_MS);
   cleanup.defer(connection.close);
+  const assertLocked = await lockDatabase(options, cleanup);
   const { database } = connection;
   if ((await readMysqlMarker(database)) === undefined) await migrateMysql(database);
   const hasDbwriters = (await usersOf(database, 'locks')).length > 0;
@@ -66,8 +64,7 @@ export async function openMysqlStore(options: MysqlStoreOptions, cleanup: AsyncD
         "select 1 from information_schema.schemata_extensions where schema_name = database() and options != ''";
       if ((await query(database, flag)).length > 0) await setReadOnly(0);
       await writeSqlMarker(database, marker);
-      const isSource = marker?.state === 'paused' || marker?.state === 'moved';
-      if (isSource && (isLoginShared || !hasDbwriters)) await setReadOnly(1);
+      if (isSource(marker) && (isLoginShared || !hasDbwriters)) await setReadOnly(1);
       if (marker !== undefined) await setPrivileges(database, marker);
     },
     // A transaction that wrote before its privileges were revoked can still commit. A table lock waits for it.
@@ -98,7 +95,10 @@ async function lockDatabase({ url, login }: MysqlStoreOptions, cleanup: AsyncDis
   return lock;
 }
 
-/** Each role is recognized by its SELECT privilege on a table that the move leaves readable. */
+/**
+ * Finds the users by a table that they can still read during a move: `locks` for dbwriters, `mails` for dbwriters and
+ * webheads, and `node_meta` for dbwriters and token servers.
+ */
 async function setPrivileges(database: Database, marker: MoveMarker | undefined): Promise<void> {
   const rules = [
     { readersOf: 'locks', privileges: 'insert, update, delete', tables: TABLES, isGranted: marker === undefined },

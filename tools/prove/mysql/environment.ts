@@ -43,7 +43,11 @@ export async function openMysqlEnvironment(): Promise<MysqlEnvironment> {
     if (cached !== undefined) return cached;
     const opened = openStore({
       settings: pair.server(serverRegion).settings('dbwriter'),
-      ...{ region, accountsHost: ACCOUNTS_HOST, migrate: false, sessionIdleMs: SESSION_IDLE_MS, log },
+      region,
+      accountsHost: ACCOUNTS_HOST,
+      migrate: false,
+      sessionIdleMs: SESSION_IDLE_MS,
+      log,
       now: () => Date.now() + aheadMs,
     });
     stores.set(key, opened);
@@ -63,7 +67,11 @@ export async function openMysqlEnvironment(): Promise<MysqlEnvironment> {
     throw new Error('the replica has caught up, but its rows differ from those of the writer');
   };
   return {
-    ...{ pair, link, regions: REGIONS, store, waitForReplication },
+    pair,
+    link,
+    regions: REGIONS,
+    store,
+    waitForReplication,
     localStore: (region) => storeOn(region, region),
     testbed: async (random) => {
       const regions = await Promise.all(REGIONS.map(async (name) => ({ name, store: await store(name) })));
