@@ -46,6 +46,9 @@ beforeAll(async () => {
     'aws acm request-certificate --region us-east-1 --domain-name accounts.idp.example.org --output text',
   );
   await createFakeDeployment({ url: moto.url, stacks, certificateArn: certificate.stdout.trim() });
+  await shell.run(
+    'aws secretsmanager create-secret --region us-east-1 --name picl-idp/prod/sealing-keyring --secret-string {}',
+  );
   results = await runLines(commands);
 }, 3 * MOTO_START_TIMEOUT_MS);
 afterAll(async () => {
@@ -78,6 +81,7 @@ test('covers every page that contains AWS CLI commands', () =>
     'ring-operation.md',
     'runbook.md',
     'self-hosting.md',
+    'store-move.md',
     'token-server.md',
   ]));
 
