@@ -75,6 +75,8 @@ export function createSqlExport(
   { database, prepareAll }: SqlConnection,
   accountsTable: () => string,
 ): Omit<ExportPort, 'sequences'> {
+  // SQLite frees a statement only at garbage collection, so preparing one for each page would accumulate memory.
+  const statements = new Map<string, (parameters: readonly string[]) => Promise<readonly Row[]>>();
   return {
     read: async <K extends Kind>(kind: K, after: string | undefined, rowsMax: number) => {
       if (kind === 'users') return (await readUsers(database, after, rowsMax)) as Page<K>;
@@ -88,7 +90,9 @@ export function createSqlExport(
         `select ${columns}, (${isLive}) as isLive from ${tableOf(kind, accountsTable())} t ${joins}
           ${after === undefined ? '' : where} order by ${order} limit ${rowsMax}`,
       ) as CompiledQuery<Row>;
-      const rows = await prepareAll(select)([...last.slice(0, 1), ...last]);
+      const statement = statements.get(select.sql) ?? prepareAll(select);
+      statements.set(select.sql, statement);
+      const rows = await statement([...last.slice(0, 1), ...last]);
       const records: unknown = rows.filter((row) => row['isLive']).map((row) => Object.assign(row, convert?.(row)));
       const next = rows.length < rowsMax ? undefined : JSON.stringify(key.map((name) => String(rows.at(-1)?.[name])));
       return { records: records as Records[K][], rows: rows.length, next };
