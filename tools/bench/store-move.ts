@@ -20,8 +20,10 @@ import { insertInBulk } from './insert-in-bulk.ts';
 const ROWS_PER_ACCOUNT = 6;
 /** As in production, the server has a binary log, and its buffer pool holds the indexes. */
 const VARIABLES = { log_bin: 'binlog', innodb_buffer_pool_size: '1G', innodb_redo_log_capacity: '1G' };
-const PRINT_USAGE =
-  "data:text/javascript,process.on('exit', () => console.log(JSON.stringify(process.resourceUsage())))";
+/** Reads the peak memory from /proc, because `maxRSS` includes what the parent process used before `exec`. */
+const PRINT_USAGE = `data:text/javascript,import { readFileSync } from 'node:fs';
+  const peakKiB = () => Number.parseInt(readFileSync('/proc/self/status', 'utf8').split('VmHWM:')[1]);
+  process.on('exit', () => console.log(JSON.stringify({ ...process.resourceUsage(), maxRSS: peakKiB() })));`;
 
 const sizes = process.argv.slice(2).map(Number);
 if (sizes.length === 0 || !sizes.every((size) => Number.isInteger(size) && size > 0)) {
