@@ -30,6 +30,20 @@ export const sessionIdleMs = integerFrom(1000, 366 * DAY_MS)
   .default(28 * DAY_MS)
   .describe('idle timeout of sessions without a device; must be the same for webheads and dbwriters');
 
+/** Limits on the reads that confirm a missing row, in all Cassandra regions or at the MySQL writer. */
+export const CONFIRMATION_SETTINGS = {
+  CONFIRMATIONS_MAX: integerFrom(1, 8192)
+    .default(128)
+    .describe(
+      'maximum cross-region confirmation reads in flight per process; beyond it, requests that need one get 503',
+    ),
+  CONFIRMATIONS_PER_ADDRESS_MAX: integerFrom(1, 10_000)
+    .default(120)
+    .describe(
+      'maximum confirmation reads per minute, client address and process; beyond it, requests that need one get 503',
+    ),
+} as const;
+
 /** The supported stores and their settings. */
 const STORES = {
   sqlite: {
@@ -47,16 +61,7 @@ const STORES = {
     CASSANDRA_REQUESTS_MAX: integerFrom(1, 32_768)
       .default(1024)
       .describe('maximum Cassandra requests in flight per process; beyond it, clients get 503'),
-    CASSANDRA_CONFIRMATIONS_MAX: integerFrom(1, 8192)
-      .default(128)
-      .describe(
-        'maximum cross-region confirmation reads in flight per process; beyond it, requests that need one get 503',
-      ),
-    CASSANDRA_CONFIRMATIONS_PER_ADDRESS_MAX: integerFrom(1, 10_000)
-      .default(120)
-      .describe(
-        'maximum confirmation reads per minute, client address and process; beyond it, requests that need one get 503',
-      ),
+    ...withRolePrefix('CASSANDRA', CONFIRMATION_SETTINGS),
     CASSANDRA_REQUEST_MS_MAX: integerFrom(100, 10_000)
       .default(2000)
       .describe('Cassandra request timeout; keep it below the timeout for calls to a dbwriter'),

@@ -19,10 +19,11 @@ import {
   readConfig,
   secretReference,
   serviceSettings,
+  withRolePrefix,
 } from '../../platform/config.ts';
 import { DAY_MS, HOUR_MS } from '../../platform/durations.ts';
 import { checkReplication, replicaSettings } from '../../storage/mysql/replication/settings.ts';
-import { checkStore, sessionIdleMs, storeSettings } from '../../storage/settings.ts';
+import { CONFIRMATION_SETTINGS, checkStore, sessionIdleMs, storeSettings } from '../../storage/settings.ts';
 
 /** The CDK app renders settings from this schema, so a template cannot omit a setting or add an unknown one. */
 export const WEBHEAD_SETTINGS = z
@@ -39,16 +40,7 @@ export const WEBHEAD_SETTINGS = z
     WEBHEAD_PAGES_FOLDER: absolutePath.describe('directory of the built pages'),
     ...storeSettings('WEBHEAD'),
     ...replicaSettings('WEBHEAD'),
-    WEBHEAD_MYSQL_CONFIRMATIONS_MAX: integerFrom(1, 8192)
-      .default(128)
-      .describe(
-        'maximum confirmation reads at the MySQL writer in flight per process; beyond it, requests that need one get 503',
-      ),
-    WEBHEAD_MYSQL_CONFIRMATIONS_PER_ADDRESS_MAX: integerFrom(1, 10_000)
-      .default(120)
-      .describe(
-        'maximum confirmation reads per minute, client address and process; beyond it, requests that need one get 503',
-      ),
+    ...withRolePrefix('WEBHEAD_MYSQL', CONFIRMATION_SETTINGS),
     WEBHEAD_DBWRITER_URL: httpUrl,
     WEBHEAD_DBWRITER_SECRET: secretReference.describe('secret shared with the dbwriters'),
     WEBHEAD_KEYSIGNER_URL: httpUrl,
