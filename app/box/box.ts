@@ -17,6 +17,7 @@ import { describeFileError } from '../platform/file-errors.ts';
 import { trackNewFiles } from '../platform/file-owner.ts';
 import { EXIT_CONFIG } from '../platform/lifecycle.ts';
 import type { LogFields } from '../platform/log-fields.ts';
+import { METRICS_SERVICE_VARIABLE } from '../platform/prometheus.ts';
 import { readJsonSecret } from '../platform/secrets.ts';
 import { readKeyring } from '../services/dbwriter/keyring.ts';
 import { resolveStorageNode, storageListenHost, storagePort, withFallbackStorageNode } from './built-in-storage.ts';
@@ -35,7 +36,9 @@ import { createHealthChecker, serveHealth } from './health.ts';
 import { createHealthChecks, httpGet } from './health-checks.ts';
 import { listenHostOf, trustedProxyCount } from './listening.ts';
 import { hasMailSink } from './mail-settings.ts';
+import { serveMetrics } from './metrics.ts';
 import { migrateToCurrentUrl } from './move.ts';
+import { optional } from './optional.ts';
 import { loadBoxConfig } from './options.ts';
 import { type Output, openOutput, printReady } from './output.ts';
 import { type BoxPorts, findPorts, type RequestedPort } from './ports.ts';
@@ -98,6 +101,7 @@ export async function runBox({
       webhead: listenHost,
       tokenserver: listenHost,
       mailHttp: listenHost,
+      metrics: listenHost,
       syncstorage: storageListenHost(config),
     });
     const isStoragePortTaken = isPortTaken(portRequests.syncstorage, ports.syncstorage);
@@ -173,7 +177,7 @@ function isPortTaken(requested: RequestedPort | undefined, allocatedPort: number
   return requested !== undefined && allocatedPort === 0;
 }
 
-type Ports = BoxPorts & BoxCassandraPorts;
+type Ports = BoxPorts & BoxCassandraPorts & { readonly metrics: number };
 
 function requestedPorts(
   config: BoxConfig,
@@ -189,6 +193,7 @@ function requestedPorts(
   const tokenserver = BOX_TOKEN_PORT ?? (BOX_PORT === 0 ? 0 : isFixed ? nextPort : { from: nextPort });
   const publicPorts = { webhead: BOX_PORT, mailHttp: hasMailSink(config) ? BOX_MAIL_PORT : 0, tokenserver };
   return {
+    metrics: config.BOX_METRICS_PORT,
     ...publicPorts,
     syncstorage: storagePort(config, storageHistory),
     mailSmtp: 0,
@@ -234,15 +239,20 @@ async function startAll(
   const plan = planBox(config, { ports, data, release, ring: cassandra, mysql, certificate, caBundleFile });
   await migrateToCurrentUrl({ data, plan, log: output.log });
   const healthUrl = await startHealthServer(plan, context);
+  const collectMetrics = await startMetricsServer(plan, context);
   // If a shutdown signal arrived during `migrateToCurrentUrl`, start nothing more and wait for the process to exit.
   if (shutdown.hasBegun()) return new Promise(() => undefined);
   for (const { name, settings: roleSettings, nodeFlags } of plan.roles) {
-    const settings = name === 'webhead' ? { ...roleSettings, BOX_HEALTH_URL: healthUrl } : roleSettings;
+    const settings = {
+      ...roleSettings,
+      ...(name === 'webhead' ? { BOX_HEALTH_URL: healthUrl } : {}),
+      ...optional(METRICS_SERVICE_VARIABLE, collectMetrics && name),
+    };
     const program = join(release, `${name}.js`);
     children.push(
       startChild({
         name,
-        start: () => forkRole({ program, settings, nodeFlags, output: output.follow }),
+        start: () => forkRole({ program, settings, nodeFlags, output: output.follow, onMessage: collectMetrics }),
         log: output.log,
         isFatalExit: isConfigExitCode,
         onFatalExit: () => {
@@ -268,15 +278,32 @@ function startHealthServer(
   plan: BoxPlan,
   { config, data, keyring, ca, output, isStoragePortTaken }: StartContext,
 ): Promise<string> {
-  const databases = [
-    ...(storeKindOf(config) === 'sqlite' ? [data.sqliteFile] : []),
-    ...(plan.storageUrl === undefined ? [] : [data.recordsFile]),
-  ];
+  const databases = sqliteFiles(plan, { config, data });
   // If another program uses the storage port, a development box treats that program as its storage node. A production
   // box does not, so its users have no storage.
   const lacksStorage = isStoragePortTaken && plan.storageNode === undefined;
   const checks = createHealthChecks({ plan, data, databases, keyring, ca, lacksStorage });
   return serveHealth(createHealthChecker(checks, { log: output.log, now: Date.now }));
+}
+
+/** @returns the listener for the services' reports, or undefined if metrics are off */
+async function startMetricsServer(plan: BoxPlan, { config, data, output: { log } }: StartContext) {
+  const { BOX_METRICS_PORT: port, BOX_DATA_FOLDER: dataFolder } = config;
+  if (port === undefined) return undefined;
+  return serveMetrics({
+    host: listenHostOf(config),
+    port,
+    dataFolder,
+    databases: sqliteFiles(plan, { config, data }),
+    log,
+  });
+}
+
+function sqliteFiles(plan: BoxPlan, { config, data }: Pick<StartContext, 'config' | 'data'>): readonly string[] {
+  return [
+    ...(storeKindOf(config) === 'sqlite' ? [data.sqliteFile] : []),
+    ...(plan.storageUrl === undefined ? [] : [data.recordsFile]),
+  ];
 }
 
 /** Starts and initializes Cassandra. The promise never resolves if the box is shutting down. */

@@ -13,6 +13,7 @@ import {
   addressRanges,
   createIssueReporter,
   type Environment,
+  fixedPort,
   flag,
   hostname,
   httpUrl,
@@ -205,6 +206,11 @@ export const BOX_OPTIONS = {
     '--hawk-skew <seconds>',
     'accept only Hawk-signed requests whose timestamp is this close; rejects clients that do not sign (default: off)',
     integerFrom(1, 3600).optional(),
+  ),
+  BOX_METRICS_PORT: option(
+    '--metrics-port <number>',
+    'serve Prometheus metrics at /metrics on this port of the listen address, without a login (default: off)',
+    fixedPort.optional(),
   ),
   BOX_PROCESSES: option(
     '--processes <number>',

@@ -19,6 +19,8 @@ interface RoleProcessOptions {
   readonly nodeFlags: readonly string[];
   /** Destination of stdout and stderr: a callback or a file descriptor. Undefined selects the parent's stderr. */
   readonly output: ((stream: Readable) => void) | number | undefined;
+  /** Receives the child's IPC messages. */
+  readonly onMessage?: ((message: unknown) => void) | undefined;
 }
 
 /** Forks the program. The child exits when this process exits. */
@@ -45,6 +47,7 @@ export function forkRole(options: RoleProcessOptions): ChildProcess {
   if (typeof output === 'function') {
     for (const stream of [child.stdout, child.stderr]) if (stream !== null) output(stream);
   }
+  if (options.onMessage !== undefined) child.on('message', options.onMessage);
   return child;
 }
 

@@ -8,6 +8,7 @@ import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest }
 import { cachedCall } from './bounded-calls.ts';
 import { prepareDraining } from './draining.ts';
 import { JsonTooDeep, parseBoundedJson } from './json-depth.ts';
+import { METRICS_SERVICE_VARIABLE, reportRequests } from './prometheus.ts';
 import { assignRequestIds } from './request-id.ts';
 import { measureRequests } from './request-metrics.ts';
 import { type ReleaseVersion, versionText } from './version.ts';
@@ -78,6 +79,8 @@ export function createHttpServer({
   );
   assignRequestIds(app);
   measureRequests(app);
+  const metricsService = process.env[METRICS_SERVICE_VARIABLE];
+  if (metricsService !== undefined) reportRequests(app, metricsService);
   prepareDraining(app, { drainMs });
   return app;
 }

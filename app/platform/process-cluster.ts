@@ -5,6 +5,7 @@ import { withTimeout } from './bounded-calls.ts';
 import { type Child, startChild } from './child.ts';
 import type { Log } from './log.ts';
 import { nodeProgram } from './node-program.ts';
+import { isMetricsReport, sendReport } from './prometheus.ts';
 
 /** A worker's shutdown timeout. It is shorter than the primary's 30 s, so that no worker outlives the primary. */
 const STOP_TIMEOUT_MS = 28_000;
@@ -85,6 +86,7 @@ function startWorker({ log, environment, onListening }: ProcessClusterOptions): 
         log.info({ worker: worker.process.pid }, 'a worker is listening');
         resolve(true);
       });
+      worker.on('message', (message) => isMetricsReport(message) && sendReport(message));
       worker.on('exit', () => resolve(false));
       // This duplicates the child process's `error` event, which `startChild` handles.
       worker.on('error', () => resolve(false));

@@ -4,7 +4,7 @@ import type { FastifyInstance, FastifyReply, onResponseHookHandler } from 'fasti
 import { type Metrics, processMetrics } from './metrics.ts';
 
 /** Health checks are excluded, because load balancers poll them every few seconds. */
-const HEALTH_CHECK_PATH = /\/__\w+__$/;
+export const HEALTH_CHECK_PATH = /\/__\w+__$/;
 
 /**
  * Records each route's latency and status classes, for example `GET /v1/keys.p99` and `GET /v1/keys.5xx`, and totals

@@ -1,0 +1,72 @@
+/** Serves the Prometheus metrics of a box (the single-host deployment), in the text exposition format. */
+
+import { once } from 'node:events';
+import { realpath, stat, statfs } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import { basename } from 'node:path';
+import { singleFlight } from '../platform/bounded-calls.ts';
+import type { Log } from '../platform/log.ts';
+import { DURATION_METRIC, isMetricsReport, REQUESTS_METRIC } from '../platform/prometheus.ts';
+
+/** Shorter than Prometheus's default scrape timeout of 10 s. */
+const SCRAPE_TIMEOUT_MS = 5000;
+const CONNECTIONS_MAX = 16;
+const DATABASE_METRIC = 'picl_idp_database_bytes';
+const DISK_METRIC = 'picl_idp_disk_free_bytes';
+const FAMILIES = [
+  [REQUESTS_METRIC, 'counter', 'Responses by route and status code.'],
+  [DURATION_METRIC, 'histogram', 'Response time by route.'],
+  [DATABASE_METRIC, 'gauge', 'Size of a SQLite database, including its write-ahead log.'],
+  [DISK_METRIC, 'gauge', "Free space on the data folder's disk."],
+] as const;
+
+interface MetricsOptions {
+  readonly host: string;
+  readonly port: number;
+  readonly dataFolder: string;
+  /** The SQLite files in use. */
+  readonly databases: readonly string[];
+  readonly log: Log;
+}
+
+/** Serves `/metrics`. @returns the listener for the services' IPC messages */
+export async function serveMetrics(options: MetricsOptions): Promise<(message: unknown) => void> {
+  const totals = new Map<string, number>();
+  const scrape = singleFlight(SCRAPE_TIMEOUT_MS, async () => render([...totals, ...(await measureStorage(options))]));
+  const server = createServer(({ url = '' }, response) => {
+    if (url.split('?')[0] !== '/metrics') response.writeHead(404).end('The metrics are at /metrics\n');
+    else
+      scrape().then(
+        (text) => response.writeHead(200, { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' }).end(text),
+        (err: unknown) => {
+          options.log.warn({ err }, 'failed to collect metrics');
+          response.writeHead(503).end();
+        },
+      );
+  });
+  server.maxConnections = CONNECTIONS_MAX;
+  await once(server.listen(options.port, options.host), 'listening');
+  return (message) => {
+    if (!isMetricsReport(message)) return;
+    for (const [series, increment] of message.increments) totals.set(series, (totals.get(series) ?? 0) + increment);
+  };
+}
+
+async function measureStorage({ dataFolder, databases }: MetricsOptions): Promise<ReadonlyMap<string, number>> {
+  const { bavail, bsize } = await statfs(dataFolder);
+  const samples = new Map([[DISK_METRIC, bavail * bsize]]);
+  for (const database of databases) {
+    // SQLite keeps the write-ahead log next to a link's target.
+    const file = await realpath(database);
+    const wal = await stat(`${file}-wal`).catch(() => ({ size: 0 }));
+    samples.set(`${DATABASE_METRIC}{database="${basename(database, '.sqlite')}"}`, (await stat(file)).size + wal.size);
+  }
+  return samples;
+}
+
+function render(samples: readonly (readonly [string, number])[]): string {
+  return FAMILIES.flatMap(([name, type, help]) => [
+    `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n`,
+    ...samples.filter(([series]) => series.startsWith(name)).map(([series, value]) => `${series} ${value}\n`),
+  ]).join('');
+}
