@@ -87,6 +87,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     // Whether the operator has added storage nodes.
     'domain/assignments/node-secrets.ts',
     'mail/smtp-login.ts',
+    'domain/accounts/sign-up-policy.ts',
     // It checks at start that the keyring opens the accounts.
     ...['domain/accounts/sealing.ts', 'services/dbwriter/commands/account-secrets.ts'],
     // It configures and starts a local Cassandra cluster with the same code as on AWS.

@@ -5,6 +5,7 @@
 
 import { resolve } from 'node:path';
 import * as z from 'zod';
+import { allowlist } from '../domain/accounts/sign-up-policy.ts';
 import { isNodeAddress } from '../domain/assignments/node-secrets.ts';
 import { addedClients } from '../domain/oauth/clients.ts';
 import { isLoopback } from '../platform/addresses.ts';
@@ -45,13 +46,15 @@ export interface BoxOption<Setting extends z.ZodType = z.ZodType> {
   readonly defaultValue?: string | false;
   /** Converts the option's argument to the value of the environment variable. */
   readonly parse?: (argument: string) => string;
+  /** Whether repeated arguments are joined with commas. Otherwise the last one wins. */
+  readonly isRepeatable?: boolean;
 }
 
 function option<Setting extends z.ZodType>(
   flags: string,
   help: string,
   setting: Setting,
-  extras: Pick<BoxOption, 'defaultValue' | 'parse'> = {},
+  extras: Pick<BoxOption, 'defaultValue' | 'parse' | 'isRepeatable'> = {},
 ): BoxOption<Setting> {
   return { flags, help, setting, ...extras };
 }
@@ -197,6 +200,17 @@ export const BOX_OPTIONS = {
   BOX_MAIL_SENDER: option('--sender <address>', 'From address of outgoing email', mailAddress, {
     defaultValue: 'no-reply@localhost.localdomain',
   }),
+  BOX_SIGN_UP: option(
+    '--sign-up <policy>',
+    'open, or closed to all but invited and allowed users (default: open, or closed with --allow)',
+    oneOf('open', 'closed').optional(),
+  ),
+  BOX_SIGN_UP_ALLOW: option(
+    '--allow <list>',
+    'comma-separated email addresses and domains that may sign up; repeatable',
+    allowlist.optional(),
+    { isRepeatable: true },
+  ),
   BOX_RATE_LIMIT_EXEMPT: option(
     '--rate-limit-exempt <ranges>',
     'comma-separated client addresses or CIDR ranges that are exempt from the per-address rate limits',
@@ -234,6 +248,8 @@ export const BOX_SETTINGS = z
     checkStore(value, report);
     checkMysql(value, report);
     checkHttps(value, report);
+    if (value.BOX_SIGN_UP === 'open' && value.BOX_SIGN_UP_ALLOW !== undefined)
+      report('BOX_SIGN_UP', 'closed when BOX_SIGN_UP_ALLOW is set');
     if (value.BOX_PRODUCTION) checkProduction(value, report);
     else if (value.BOX_LOADTEST === true && !isLoopback(value.BOX_LISTEN_HOST ?? '127.0.0.1'))
       report('BOX_LOADTEST', 'false unless BOX_LISTEN_HOST is a loopback address');

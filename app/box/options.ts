@@ -8,12 +8,19 @@ import { ConfigError, type Environment } from '../platform/config.ts';
 import { BOX_OPTIONS, type BoxConfig, type BoxOption, readBoxConfig } from './config.ts';
 
 const OPTIONS = Object.entries<BoxOption>(BOX_OPTIONS).map(
-  ([setting, { flags, help, defaultValue, parse = String }]) => ({
+  ([setting, { flags, help, defaultValue, parse = String, isRepeatable }]) => ({
     setting,
     parse,
-    option: new Option(flags, help).default(defaultValue),
+    option: isRepeatable
+      ? new Option(flags, help).argParser(appendToList)
+      : new Option(flags, help).default(defaultValue),
   }),
 );
+
+function appendToList(argument: string, list = ''): string {
+  // An empty argument must fail validation. As an empty string, it would count as an option that was not given.
+  return list === '' ? argument || ' ' : `${list},${argument}`;
+}
 
 /** `EX_USAGE`: the command line is wrong. */
 export const EXIT_USAGE = 64;

@@ -202,6 +202,8 @@ function dbwriterSettings(context: RoleContext) {
     // Limit the number of users, so that open sign-up cannot fill the disk.
     ...(config.BOX_PRODUCTION && storage ? { DBWRITER_STORAGE_NODE_CAPACITY: STORAGE_USERS_MAX } : {}),
     ...optional('DBWRITER_RATE_LIMIT_EXEMPT', config.BOX_RATE_LIMIT_EXEMPT?.join(',')),
+    ...optional('DBWRITER_SIGN_UP', config.BOX_SIGN_UP),
+    ...optional('DBWRITER_SIGN_UP_ALLOW', config.BOX_SIGN_UP_ALLOW?.join(',')),
     DBWRITER_MAIL_SENDER: config.BOX_MAIL_SENDER,
     DBWRITER_MAIL_CONTENT_URL: `${publicUrl}/pages`,
     DBWRITER_MAIL_SYNC_URL: `${publicUrl}/pages/connect`,

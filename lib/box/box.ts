@@ -13,7 +13,7 @@ import { addRecord } from '../network/records.ts';
 import type { RegionNetwork } from '../network/region-network.ts';
 import { allow, INTERNET, SecurityGroup } from '../network/security-group.ts';
 import { HTTP_PORT, HTTPS_PORT } from '../ports.ts';
-import { clientSettings, exemptSettings } from '../services/machine-settings.ts';
+import { clientSettings, exemptSettings, signUpSettings } from '../services/machine-settings.ts';
 import { configurationSetSettings, sendsMail } from '../services/sends-mail.ts';
 
 const NAME = 'box';
@@ -104,6 +104,7 @@ function boxSettings(environment: Environment, region: Region): Settings {
     BOX_STORAGE_PORT: STORAGE_PORT,
     ...clientSettings('BOX_OAUTH_CLIENTS', environment),
     ...exemptSettings('BOX_RATE_LIMIT_EXEMPT', environment),
+    ...signUpSettings('BOX', environment),
     // The box and Caddy share the volume. Root owns its top directory, and each systemd unit gets a subdirectory.
     BOX_DATA_FOLDER: `${MOUNT_POINT}/box`,
     ...(mail.via === 'ses'

@@ -19,7 +19,13 @@ import {
   secretReference,
 } from '../names.ts';
 import { SMTP_PORT } from '../ports.ts';
-import { exemptSettings, listenSettings, ringSettings, withExemptGenerators } from './machine-settings.ts';
+import {
+  exemptSettings,
+  listenSettings,
+  ringSettings,
+  signUpSettings,
+  withExemptGenerators,
+} from './machine-settings.ts';
 import { mailSinkAddress } from './mail-sink.ts';
 import { readsSecrets } from './reads-secrets.ts';
 import { configurationSetSettings, sendsMail } from './sends-mail.ts';
@@ -43,6 +49,7 @@ export function dbwriterPlan(
     DBWRITER_REGION: region.name,
     ...ringSettings('DBWRITER', environment, region),
     ...exemptSettings('DBWRITER_RATE_LIMIT_EXEMPT', environment),
+    ...signUpSettings('DBWRITER', environment),
     DBWRITER_PUBLIC_URL: publicUrl,
     DBWRITER_SEALING_KEYRING_SECRET: secretReference(environment, 'sealing-keyring'),
     DBWRITER_WEBHEAD_SECRET: secretReference(environment, 'webhead-dbwriter'),

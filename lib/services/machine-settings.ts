@@ -21,6 +21,12 @@ export function clientSettings(setting: string, { oauthClients }: Environment): 
   return oauthClients === undefined ? {} : { [setting]: JSON.stringify(oauthClients) };
 }
 
+/** The sign-up policy as settings. Open sign-up needs none, so it also works with the AMIs of older releases. */
+export function signUpSettings(role: 'BOX' | 'DBWRITER', { signUp, signUpAllow }: Environment): Record<string, string> {
+  if (signUpAllow === undefined) return signUp === 'closed' ? { [`${role}_SIGN_UP`]: signUp } : {};
+  return { [`${role}_SIGN_UP`]: signUp ?? 'closed', [`${role}_SIGN_UP_ALLOW`]: signUpAllow.join(',') };
+}
+
 /** The IP ranges that are exempt from rate limits, as a setting. Empty if there are none. */
 export function exemptSettings(setting: string, { rateLimitExempt }: Environment): Record<string, string> {
   return rateLimitExempt === undefined ? {} : { [setting]: rateLimitExempt.join(',') };

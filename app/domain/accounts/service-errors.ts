@@ -61,6 +61,8 @@ export const SERVICE_ERRORS = {
   MALFORMED_REQUEST: { errno: 999, statusCode: 400, message: 'Bad Request' },
   UNSUPPORTED_MEDIA_TYPE: { errno: 999, statusCode: 415, message: 'Unsupported Media Type' },
   UNSPECIFIED: { errno: 999, statusCode: 500, message: 'Unspecified error' },
+  // Mozilla's server has no such error, so the number is outside its range.
+  SIGN_UP_CLOSED: { errno: 1100, statusCode: 403, message: 'Sign-up is closed: ask the operator for an invitation' },
 } as const satisfies Record<string, ServiceErrorDefinition>;
 
 export type ServiceErrorCode = keyof typeof SERVICE_ERRORS;

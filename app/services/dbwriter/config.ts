@@ -1,6 +1,7 @@
 /** The configuration schema of the dbwriter, the only service that writes to the account store. */
 
 import * as z from 'zod';
+import { allowlist } from '../../domain/accounts/sign-up-policy.ts';
 import { isLoopback } from '../../platform/addresses.ts';
 import {
   addressRanges,
@@ -92,6 +93,10 @@ export const DBWRITER_SETTINGS = z
       .describe(
         'journal of deletions and password changes, which keeps a Cassandra restore from undoing them; disabled if unset',
       ),
+    DBWRITER_SIGN_UP: oneOf('open', 'closed')
+      .optional()
+      .describe('who may sign up; unset: open, or closed if there is an allowlist'),
+    DBWRITER_SIGN_UP_ALLOW: allowlist.optional().describe('email addresses and domains that may sign up'),
     DBWRITER_LIMITS: flag.default(true).describe('enable rate limits'),
     DBWRITER_RATE_LIMIT_EXEMPT: addressRanges
       .default([])
@@ -120,6 +125,8 @@ export const DBWRITER_SETTINGS = z
       );
     checkReplication('DBWRITER', value, reportIssue);
     checkMail(value, reportIssue);
+    if (value.DBWRITER_SIGN_UP === 'open' && value.DBWRITER_SIGN_UP_ALLOW !== undefined)
+      reportIssue('DBWRITER_SIGN_UP', 'closed when DBWRITER_SIGN_UP_ALLOW is set');
     checkStorage(value, reportIssue);
     checkTlsFiles('DBWRITER', value, reportIssue);
     if (value.DBWRITER_ENVIRONMENT === 'production') checkProduction(value, reportIssue);

@@ -74,6 +74,7 @@ await runService({
       keyring,
       limits,
       postMail: queue.post,
+      signUpAllowlist: config.DBWRITER_SIGN_UP_ALLOW ?? (config.DBWRITER_SIGN_UP === 'closed' ? [] : undefined),
       syncData: storage && createSyncData({ ...storage, reader: store, accountsHost }),
       publicUrl: config.DBWRITER_PUBLIC_URL,
       development: config.DBWRITER_ENVIRONMENT === 'development',

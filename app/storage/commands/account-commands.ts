@@ -41,6 +41,7 @@ export const accountCommands = {
     outcome: z.discriminatedUnion('outcome', [
       outcomeSchema('created', { uid, verified: z.boolean(), session: newSession, deviceId: hexBytes(16).optional() }),
       outcomeSchema('email-taken', {}),
+      outcomeSchema('sign-up-closed', {}),
     ]),
   },
   /** Verifies the email address with the emailed code, and sends a notification to the user. */

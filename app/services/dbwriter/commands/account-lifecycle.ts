@@ -8,6 +8,7 @@
 import { normalizeEmail } from '../../../domain/accounts/email-address.ts';
 import { nextGeneration } from '../../../domain/accounts/generation.ts';
 import { isContested, withSignUpMark } from '../../../domain/accounts/sign-up-marks.ts';
+import { maySignUp } from '../../../domain/accounts/sign-up-policy.ts';
 import { findAccountBeforeSignUp, findAccountByAddress } from '../../../storage/account-lookup.ts';
 import type { AccountWriter, CommandInput } from '../../../storage/commands/table.ts';
 import type { AccountRecord, SealedAccountRecord } from '../../../storage/records.ts';
@@ -38,6 +39,7 @@ export function createAccountLifecycle(
   return {
     createAccount: async (input) => {
       rejectTestOptions(context, input);
+      if (!maySignUp(input.email, context.signUpAllowlist)) return { outcome: 'sign-up-closed' };
       const claimed = await claimEmailAddress(context, input);
       if (claimed === undefined) return { outcome: 'email-taken' };
       const { account, secrets, code } = claimed;

@@ -16,6 +16,8 @@ export interface CommandContext {
   readonly keyring: SealingKeyring;
   readonly limits: Limits;
   readonly postMail: PostMail;
+  /** The addresses and domains that may sign up. Undefined if sign-up is open. */
+  readonly signUpAllowlist?: readonly string[] | undefined;
   /** Undefined unless the built-in Sync storage service is in use. */
   readonly syncData?: SyncData | undefined;
   /** The public URL of the accounts API. The MAC of each client request covers this URL's host and port. */

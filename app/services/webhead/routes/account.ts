@@ -108,7 +108,7 @@ function createAccount(service: WebheadService): Route {
       ...unsupported(...KEY_STRETCHING_V2_FIELDS, 'wrapKb'),
     }),
     response: z.object({ ...sessionFields, ...verificationFields, device: deviceResponse }),
-    errors: ['ACCOUNT_EXISTS', 'INVALID_VERIFICATION_CODE', 'TOO_MANY_REQUESTS'],
+    errors: ['ACCOUNT_EXISTS', 'SIGN_UP_CLOSED', 'INVALID_VERIFICATION_CODE', 'TOO_MANY_REQUESTS'],
     handle: async ({ body, query, context, disconnectSignal }) => {
       const signal = disconnectSignal();
       const { email, authPW, device, preVerified = false, redirectTo: redirect, resume: resumed } = body;
@@ -128,6 +128,7 @@ function createAccount(service: WebheadService): Route {
         ...backDated,
         ...deviceInput,
       });
+      if (created.outcome === 'sign-up-closed') throw serviceError('SIGN_UP_CLOSED');
       if (created.outcome === 'email-taken') throw serviceError('ACCOUNT_EXISTS', { extras: { email } });
       const { uid, verified, session } = created;
       const account = { uid, normalizedEmail: existing?.normalizedEmail ?? normalizeEmail(email) };
