@@ -42,7 +42,7 @@ export interface BoxOption<Setting extends z.ZodType = z.ZodType> {
   readonly flags: string;
   readonly help: string;
   readonly setting: Setting;
-  /** The default of the command-line option. The corresponding environment variable has no default. */
+  /** The default of the command-line option. It does not apply to the environment variable. */
   readonly defaultValue?: string | false;
   /** Converts the option's argument to the value of the environment variable. */
   readonly parse?: (argument: string) => string;
@@ -58,6 +58,8 @@ function option<Setting extends z.ZodType>(
 ): BoxOption<Setting> {
   return { flags, help, setting, ...extras };
 }
+
+const DEFAULT_SENDER = 'no-reply@localhost.localdomain';
 
 const trimTrailingSlashes = (url: string) => url.replace(/\/+$/, '');
 
@@ -167,9 +169,14 @@ export const BOX_OPTIONS = {
   ),
   BOX_PRODUCTION: option(
     '--production',
-    'disable development features; requires an https --public-url, and --smtp or --ses',
+    'disable development features; requires an https --public-url, and --smtp, --ses or --no-mail',
     flag,
     { defaultValue: false },
+  ),
+  BOX_MAIL: option(
+    '--no-mail',
+    'send no email; `picl-idp accounts` prints the links for users instead',
+    flag.optional(),
   ),
   BOX_SMTP: option(
     '--smtp <server>',
@@ -197,8 +204,8 @@ export const BOX_OPTIONS = {
     'SQS queue that receives SES bounces and complaints',
     httpUrl.optional(),
   ),
-  BOX_MAIL_SENDER: option('--sender <address>', 'From address of outgoing email', mailAddress, {
-    defaultValue: 'no-reply@localhost.localdomain',
+  BOX_MAIL_SENDER: option('--sender <address>', 'From address of outgoing email', mailAddress.default(DEFAULT_SENDER), {
+    defaultValue: DEFAULT_SENDER,
   }),
   BOX_SIGN_UP: option(
     '--sign-up <policy>',
@@ -275,6 +282,8 @@ function checkMail(value: BoxConfig, report: ReportIssue): void {
   const { BOX_SMTP: smtp, BOX_SES_REGION: ses } = value;
   if (smtp !== undefined && ses !== undefined)
     report('BOX_SMTP', 'unset when BOX_SES_REGION is set: choose one email transport');
+  if (value.BOX_MAIL === false && (smtp ?? ses) !== undefined)
+    report(smtp === undefined ? 'BOX_SES_REGION' : 'BOX_SMTP', 'unset when BOX_MAIL turns email off');
   if (value.BOX_BOUNCE_QUEUE_URL !== undefined && ses === undefined)
     report('BOX_BOUNCE_QUEUE_URL', 'only with BOX_SES_REGION');
   if (value.BOX_SES_CONFIGURATION_SET !== undefined && ses === undefined)
@@ -298,8 +307,12 @@ function checkProduction(value: BoxConfig, report: ReportIssue): void {
   else if (!url.startsWith('https:')) report('BOX_PUBLIC_URL', 'an https URL in production');
   for (const name of ['BOX_TOKEN_URL', 'BOX_STORAGE_URL'] as const)
     if (value[name]?.startsWith('http:') === true) report(name, 'an https URL in production');
+  if (value.BOX_MAIL === false) return;
   if (smtp === undefined && ses === undefined)
-    report('BOX_SMTP', 'is missing, and so is BOX_SES_REGION; production needs one of them to send email');
+    report(
+      'BOX_SMTP',
+      'is missing, and so is BOX_SES_REGION; production needs one of them to send email, unless BOX_MAIL turns email off',
+    );
   if (value.BOX_MAIL_SENDER.endsWith('.localdomain'))
     report('BOX_MAIL_SENDER', 'an address in your own domain in production');
 }

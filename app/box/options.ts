@@ -83,7 +83,8 @@ function readOptions(parameters: readonly string[], name: string): Environment {
     .opts<Readonly<Record<string, string | boolean>>>();
   const variables = OPTIONS.flatMap(({ setting, parse, option }) => {
     const value = parsedOptions[option.attributeName()];
-    return value === undefined || value === false ? [] : [[setting, parse(String(value))]];
+    // A flag that was not given is false, or true if its name starts with `--no-`.
+    return value === undefined || value === option.negate ? [] : [[setting, parse(String(value))]];
   });
   return { BOX_PRODUCTION: 'false', ...Object.fromEntries(variables) };
 }

@@ -53,7 +53,7 @@ export interface Role {
 
 export interface BoxPlan {
   readonly publicUrl: string;
-  /** The URL of the mail sink's inbox, or undefined if real email is sent. */
+  /** The URL of the mail sink's inbox, or undefined if there is no sink. */
   readonly mailUrl: string | undefined;
   /** The URL of the token server, or undefined if it is disabled. */
   readonly tokensUrl: string | undefined;
@@ -270,6 +270,7 @@ function webheadSettings(
     ...optional('WEBHEAD_TOKENS_URL', tokenUrl),
     ...optional('WEBHEAD_OAUTH_CLIENTS', clients && JSON.stringify(clients)),
     ...optional('WEBHEAD_HAWK_SKEW_SECONDS', config.BOX_HAWK_SKEW_SECONDS),
+    ...optional('WEBHEAD_MAIL', config.BOX_MAIL),
     WEBHEAD_PAGES_FOLDER: join(release, 'pages'),
     ...storeSettings('WEBHEAD', context, processes),
     WEBHEAD_DBWRITER_URL: `http://${LOOPBACK}:${ports.dbwriter}`,

@@ -35,6 +35,12 @@ export interface MailTransport {
   close(): void;
 }
 
+/** For a server without email. Emails that were queued earlier fail without a retry. */
+export const NO_TRANSPORT: MailTransport = {
+  send: () => Promise.reject(new MailFailed('email is turned off', { fault: 'address' })),
+  close: () => undefined,
+};
+
 /**
  * Converts an email to nodemailer's format. The recipient is an object, because nodemailer parses a string as an
  * address list.

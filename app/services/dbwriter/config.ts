@@ -61,7 +61,7 @@ export const DBWRITER_SETTINGS = z
     DBWRITER_WRITES_MAX: integerFrom(1, 4096)
       .default(256)
       .describe('maximum concurrent writes; further requests get 503'),
-    DBWRITER_MAIL_TRANSPORT: oneOf('smtp', 'ses'),
+    DBWRITER_MAIL_TRANSPORT: oneOf('smtp', 'ses', 'none'),
     DBWRITER_MAIL_SENDER: mailAddress,
     DBWRITER_SMTP_HOST: hostname.optional(),
     DBWRITER_SMTP_PORT: port.optional(),
@@ -135,6 +135,7 @@ export const DBWRITER_SETTINGS = z
 export type DbwriterConfig = Readonly<z.infer<typeof DBWRITER_SETTINGS>>;
 
 function checkMail(value: DbwriterConfig, reportIssue: ReportIssue): void {
+  if (value.DBWRITER_MAIL_TRANSPORT === 'none') return;
   if (value.DBWRITER_MAIL_TRANSPORT === 'ses') {
     if (value.DBWRITER_SES_REGION === undefined) reportIssue('DBWRITER_SES_REGION', 'is required by the ses transport');
     return;

@@ -5,7 +5,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { SYNC_SERVICE } from '../../domain/assignments/services.ts';
-import { openMailer } from '../../mail/mailer.ts';
+import { NO_TRANSPORT, openMailer } from '../../mail/mailer.ts';
 import { smtpLogin } from '../../mail/smtp-login.ts';
 import { openSesTransport } from '../../mail/transport-ses.ts';
 import { openSmtpTransport } from '../../mail/transport-smtp.ts';
@@ -73,7 +73,7 @@ await runService({
       store,
       keyring,
       limits,
-      postMail: queue.post,
+      postMail: config.DBWRITER_MAIL_TRANSPORT === 'none' ? async () => undefined : queue.post,
       signUpAllowlist: config.DBWRITER_SIGN_UP_ALLOW ?? (config.DBWRITER_SIGN_UP === 'closed' ? [] : undefined),
       syncData: storage && createSyncData({ ...storage, reader: store, accountsHost }),
       publicUrl: config.DBWRITER_PUBLIC_URL,
@@ -216,6 +216,7 @@ async function startRelay(
 }
 
 async function openTransport(config: DbwriterConfig) {
+  if (config.DBWRITER_MAIL_TRANSPORT === 'none') return NO_TRANSPORT;
   const { DBWRITER_SMTP_HOST: host, DBWRITER_SMTP_PORT: port, DBWRITER_SMTP_TLS: tls = false } = config;
   const { DBWRITER_SMTP_LOGIN_SECRET: secret, DBWRITER_SMTP_TLS_FIRST: tlsFirst = false } = config;
   const login = secret === undefined ? undefined : await readJsonSecret(secret, smtpLogin);

@@ -37,6 +37,9 @@ export const WEBHEAD_SETTINGS = z
       .optional()
       .describe('public URL of the token server, advertised to Firefox; if unset, Sync is unavailable'),
     WEBHEAD_OAUTH_CLIENTS: addedClients.optional().describe('additional OAuth clients, as JSON'),
+    WEBHEAD_MAIL: flag
+      .default(true)
+      .describe('whether the dbwriters send email; if not, the pages refer users to the operator'),
     WEBHEAD_PAGES_FOLDER: absolutePath.describe('directory of the built pages'),
     ...storeSettings('WEBHEAD'),
     ...replicaSettings('WEBHEAD'),

@@ -108,6 +108,7 @@ export async function startWorker({ log, environment }: ServiceContext): Promise
     registerPages: (server) =>
       registerPages(server, {
         pages,
+        hasMail: config.WEBHEAD_MAIL,
         publicUrl,
         redirectDomain: config.WEBHEAD_REDIRECT_DOMAIN,
       }),

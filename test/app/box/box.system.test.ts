@@ -231,7 +231,7 @@ describe('the command line', () => {
     expect(code).toBe(64);
     expect(err.trimEnd().split('\n')).toEqual([
       '--public-url: is missing; production needs an https URL',
-      '--smtp: is missing, and so is --ses; production needs one of them to send email',
+      '--smtp: is missing, and so is --ses; production needs one of them to send email, unless --no-mail turns email off',
       '--sender: got "no-reply@localhost.localdomain", allowed: an address in your own domain in production',
     ]);
   });

@@ -277,13 +277,13 @@ test('--oauth-clients is passed to the webhead', () => {
 
 test('production requires exactly one of SMTP and SES', () => {
   expect(optionErrors(...PRODUCTION)).toEqual([
-    '--smtp: is missing, and so is --ses; production needs one of them to send email',
+    '--smtp: is missing, and so is --ses; production needs one of them to send email, unless --no-mail turns email off',
   ]);
   expect(optionErrors(...PRODUCTION, '--smtp', 'mail.example.org:587', '--ses', 'us-east-1')).toEqual([
     '--smtp: got "mail.example.org:587", allowed: unset when --ses is set: choose one email transport',
   ]);
   expect(variableErrors({ BOX_SES_REGION: undefined, BOX_BOUNCE_QUEUE_URL: undefined })).toEqual([
-    'BOX_SMTP: is missing, and so is BOX_SES_REGION; production needs one of them to send email',
+    'BOX_SMTP: is missing, and so is BOX_SES_REGION; production needs one of them to send email, unless BOX_MAIL turns email off',
   ]);
 });
 

@@ -13,6 +13,8 @@ interface PageOptions {
   readonly publicUrl: string;
   /** Pages may link onward to this domain and its subdomains. */
   readonly redirectDomain: string;
+  /** Whether the server sends email. */
+  readonly hasMail: boolean;
   /** The base path of the pages. */
   readonly base: string;
   /** Names of the built files. */
@@ -35,7 +37,7 @@ export function pageHtml(options: PageOptions): string {
 <link rel="stylesheet" href="${base}/assets/${style}">
 <script type="module" src="${base}/assets/${script}"></script>
 </head>
-<body data-page="${page}" data-url="${publicUrl}" data-redirect-domain="${redirectDomain}">
+<body data-page="${page}" data-url="${publicUrl}" data-redirect-domain="${redirectDomain}" data-mail="${options.hasMail}">
 <main>
 <noscript><p class="notice">${texts.noScript}</p></noscript>
 ${main}

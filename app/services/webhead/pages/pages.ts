@@ -65,7 +65,12 @@ export async function readPages(folder: string): Promise<BuiltPages> {
 /** Registers the pages at the paths that browsers expect, and their assets under `/pages`. */
 export function registerPages(
   app: FastifyInstance,
-  { pages, publicUrl, redirectDomain }: { pages: BuiltPages; publicUrl: string; redirectDomain: string },
+  {
+    pages,
+    publicUrl,
+    redirectDomain,
+    hasMail = true,
+  }: { pages: BuiltPages; publicUrl: string; redirectDomain: string; hasMail?: boolean },
 ): void {
   const prefix = pathPrefixOf(publicUrl);
   const base = `${prefix}/pages`;
@@ -73,7 +78,7 @@ export function registerPages(
   const pageHandler = (page: PageName) => async (request: FastifyRequest, reply: FastifyReply) => {
     const language = pageLanguage(request.headers['accept-language']);
     const files = { script: pages.script.name, style: pages.style.name };
-    const html = pageHtml({ page, language, publicUrl, redirectDomain, base, ...files });
+    const html = pageHtml({ page, language, publicUrl, redirectDomain, hasMail, base, ...files });
     return reply
       .type('text/html; charset=utf-8')
       .headers({
