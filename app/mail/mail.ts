@@ -1,4 +1,4 @@
-/** Types for the six emails that the service sends. `render.ts` turns them into messages. */
+/** Types for the emails that the service sends. `render.ts` turns them into messages. */
 
 import type { Hex } from '../domain/accounts/hex.ts';
 
@@ -10,6 +10,20 @@ export interface MailContext {
   readonly resume?: string | undefined;
 }
 
+/** Emails that report a security event. They contain no code. */
+export type NoticeKind =
+  | 'new-sign-in'
+  | 'wrong-codes'
+  | 'totp-added'
+  | 'totp-removed'
+  | 'backup-codes-created'
+  | 'backup-code-used'
+  | 'recovery-key-added'
+  | 'recovery-key-removed'
+  | 'recovery-key-used'
+  | 'account-suspended'
+  | 'account-deleted';
+
 export type Mail = { readonly to: string; readonly context: MailContext } & (
   | { readonly kind: 'verify-email'; readonly uid: Hex; readonly code: Hex }
   | { readonly kind: 'email-verified' }
@@ -17,4 +31,5 @@ export type Mail = { readonly to: string; readonly context: MailContext } & (
   | { readonly kind: 'password-reset' }
   | { readonly kind: 'password-changed' }
   | { readonly kind: 'unlock-account'; readonly uid: Hex; readonly code: Hex }
+  | { readonly kind: NoticeKind; readonly detail?: string | undefined }
 );

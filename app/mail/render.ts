@@ -36,7 +36,7 @@ export interface RenderedMail {
 /** @param settings `id` is 32 hex characters, unique per email */
 export function renderMail(mail: Mail, { id, ...settings }: MailSettings & { readonly id: string }): RenderedMail {
   const language = mailLanguage(mail.context.acceptLanguage);
-  const text = mailText(mail.kind, language);
+  const text = mailText(mail, language);
   const links = candidateLinks(mail, settings);
   const link = links.find(({ length }) => length <= BODY_LINK_CHARACTERS_MAX) ?? links[2];
   const headerLink = links.find(({ length }) => length <= HEADER_LINK_CHARACTERS_MAX);
@@ -68,9 +68,7 @@ function codeHeaders(mail: Mail): Record<string, string> {
       return { 'X-Uid': mail.uid, 'X-Unlock-Code': mail.code, ...service };
     case 'reset-password':
       return { 'X-Recovery-Code': mail.code, ...service };
-    case 'email-verified':
-    case 'password-reset':
-    case 'password-changed':
+    default:
       return {};
   }
 }
@@ -108,6 +106,8 @@ function mailLink(mail: Mail, { contentUrl, syncUrl }: MailSettings): string {
     case 'password-reset':
     case 'password-changed':
       return withQuery(`${contentUrl}/reset_password`, { email: mail.to });
+    default:
+      return `${contentUrl}/`;
   }
 }
 

@@ -1,7 +1,8 @@
 /** Email text in every supported language. */
 
 import Negotiator from 'negotiator';
-import type { Mail } from './mail.ts';
+import type { Mail, NoticeKind } from './mail.ts';
+import { isNotice, NOTICE_TEXTS } from './notice-texts.ts';
 
 export interface MailText {
   readonly subject: string;
@@ -14,7 +15,7 @@ export interface MailText {
 }
 
 export type MailLanguage = 'en' | 'pt-BR';
-type MailKind = Mail['kind'];
+type MailKind = Exclude<Mail['kind'], NoticeKind>;
 
 const ENGLISH: Record<MailKind, MailText> = {
   'verify-email': {
@@ -116,6 +117,9 @@ export function mailLanguage(acceptLanguage: string | undefined): MailLanguage {
   return best === 'pt-BR' || best === 'pt' ? 'pt-BR' : 'en';
 }
 
-export function mailText(kind: MailKind, language: MailLanguage): MailText {
-  return TEXTS[language][kind];
+export function mailText(mail: Mail, language: MailLanguage): MailText {
+  if (!isNotice(mail)) return TEXTS[language][mail.kind];
+  const { prefix, notices, ...defaults } = NOTICE_TEXTS[language];
+  const text = { ...defaults, ...notices[mail.kind] };
+  return { ...text, subject: `${prefix}: ${text.heading}`, body: [text.body, mail.detail].join(' ').trim() };
 }

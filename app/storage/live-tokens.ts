@@ -3,6 +3,7 @@
 import { compareGeneration } from '../domain/accounts/generation.ts';
 import { isSessionIdle, isTokenExpired } from '../domain/accounts/lifetimes.ts';
 import { SYNC_SCOPES } from '../domain/oauth/scopes.ts';
+import type { AccountReader, Requester } from './ports.ts';
 import type { AccountRecord, OneTimeTokenRecord, SessionRecord, TokenWithAccount } from './records.ts';
 
 export interface LiveToken<Token> {
@@ -72,4 +73,33 @@ function liveToken<Token extends { generation: number; deadAt: number | null }>(
   const { token, account } = stored;
   if (token.deadAt !== null || account === undefined) return undefined;
   return compareGeneration(token, account) === 'same' ? { token, account } : undefined;
+}
+
+/** A session, or a pending session, which waits for the second factor. */
+export type SignInRecord = SessionRecord | OneTimeTokenRecord;
+
+export function isPending(token: SignInRecord): token is OneTimeTokenRecord {
+  return 'kind' in token;
+}
+
+/**
+ * Finds a valid session or pending session. A session takes one lookup, and an unknown token one cross-region read.
+ * @param options with `expectsPending`, a pending session is found without a cross-region read if this region has it,
+ * and with one if it does not.
+ */
+export async function findSignIn(
+  reader: Pick<AccountReader, 'sessionWithAccount' | 'oneTimeTokenWithAccount'>,
+  storedId: string,
+  options: { requester: Requester; expectsPending: boolean; now: number; maxIdleMs: number },
+): Promise<LiveToken<SignInRecord> | undefined> {
+  const { requester, expectsPending } = options;
+  const findPending = async (unconfirmed: boolean) =>
+    liveOneTimeToken(
+      await reader.oneTimeTokenWithAccount('pendingSession', storedId, requester, { unconfirmed }),
+      options,
+    );
+  const pending = expectsPending ? await findPending(true) : undefined;
+  if (pending !== undefined) return pending;
+  const session = await reader.sessionWithAccount(storedId, requester);
+  return session === undefined ? findPending(!expectsPending) : liveSession(session, options);
 }

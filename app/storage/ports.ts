@@ -53,10 +53,12 @@ export interface AccountReader extends MailReader {
   accountByUid(uid: Hex, requester: Requester): Promise<AccountRecord | undefined>;
   /** Returns the stored row even if it is revoked. `app/storage/live-tokens.ts` decides whether it is valid. */
   sessionWithAccount(storedId: Hex, requester: Requester): Promise<TokenWithAccount<SessionRecord> | undefined>;
+  /** With `unconfirmed`, a token that the local region lacks is reported as missing. */
   oneTimeTokenWithAccount(
     kind: OneTimeTokenKind,
     storedId: Hex,
     requester: Requester,
+    options?: { readonly unconfirmed: boolean },
   ): Promise<TokenWithAccount<OneTimeTokenRecord> | undefined>;
   /**
    * Lists up to {@link DEVICES_MAX} devices whose session is not revoked, oldest first. Callers must skip sessions of
@@ -155,6 +157,16 @@ export interface AccountStore extends AccountReader, MailStore {
     account: AccountKey,
     options: { seenGeneration: number; password: NewPassword; events: readonly AccountEvent[] },
   ): Promise<'set' | 'generation-moved' | 'unknown-account'>;
+  /**
+   * Replaces the security record, if it still equals `seen`. If callers race with the same `seen`, even in different
+   * regions, at most one gets `set`. A deleted account gives `conflict` too.
+   */
+  setSecurity(
+    account: AccountKey,
+    options: { seen: string | undefined; sealedSecurity: string; events: readonly AccountEvent[] },
+  ): Promise<'set' | 'conflict'>;
+  /** Whether the store rejects releases that would ignore security records. Until then, none may be created. */
+  isSecurityEnabled(): Promise<boolean>;
   /** Stores re-encrypted secrets, if the stored ones still equal `seen`. */
   resealSecrets(account: AccountKey, options: { seen: string; sealedSecrets: string }): Promise<void>;
   /** Stores the email spelling with which the password was verified, if the account still has that generation. */

@@ -47,6 +47,8 @@ export interface SealedAccountRecord extends AccountRecord, SpelledAccount {
   readonly sealedEmailCode: string;
   /** The encrypted 16-byte unlock code, while the account is locked. */
   readonly sealedUnlockCode: string | null;
+  /** The second factor, recovery key and operator lock, if any was ever set (see `app/domain/accounts/security.ts`). */
+  readonly sealedSecurity?: string | undefined;
 }
 
 /** A long-lived credential: a session of the account's owner, or an OAuth client's refresh token. */
@@ -83,12 +85,16 @@ export interface SessionRecord {
   readonly deadAt: number | null;
 }
 
-/** Tokens that are used once. */
+/**
+ * Tokens that are used once. A `pendingSession` is a session token that waits for the second factor. It has no session
+ * row until then, so nothing that accepts sessions can accept it by mistake.
+ */
 export type OneTimeTokenKind =
   | 'keyFetchToken'
   | 'passwordChangeToken'
   | 'passwordForgotToken'
   | 'accountResetToken'
+  | 'pendingSession'
   | 'authorizationCode';
 
 /**
@@ -109,7 +115,8 @@ export interface OneTimeTokenRecord {
   readonly createdAt: number;
   /**
    * Depends on the kind, and is null for kinds not listed.
-   * keyFetchToken: the encrypted key bundle, in hex.
+   * keyFetchToken: the encrypted key bundle, in hex, and the stored id of the pending session that it waits for.
+   * pendingSession: the service to notify of the login, if any.
    * passwordForgotToken: the encrypted code, and the email as typed.
    * accountResetToken: the email as typed, if known.
    * authorizationCode: the grant, as JSON.
@@ -164,9 +171,9 @@ export interface TokenWithAccount<Token> {
   readonly account: AccountRecord | undefined;
 }
 
-/** An event about an account, for attached services. */
+/** An event about an account, for attached services. A `security` event, with `details.sealed`, is only for the journal. */
 export interface AccountEvent {
-  readonly kind: 'verified' | 'login' | 'reset' | 'passwordChange' | 'delete';
+  readonly kind: 'verified' | 'login' | 'reset' | 'passwordChange' | 'delete' | 'security';
   readonly uid: Hex;
   readonly at: number;
   /** The rest of the event as attached services receive it: `email`, `locale`, `service`, `deviceCount`, `userAgent`, `generation`. */

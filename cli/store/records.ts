@@ -54,7 +54,7 @@ export type Kind = keyof Records;
 /** The fields of each kind, in the order in which the kinds are copied. */
 export const FIELDS: Readonly<Record<Kind, readonly string[]>> = {
   nodes: ['service', ...Object.keys(NODE)],
-  accounts: Object.keys({ ...columns.ACCOUNT, ...columns.SEALED, ...columns.SPELLING }),
+  accounts: Object.keys({ ...columns.ACCOUNT, ...columns.SEALED, ...columns.SECURITY, ...columns.SPELLING }),
   sessions: [...Object.keys(columns.SESSION), 'deviceId'],
   devices: Object.keys({ ...columns.DEVICE_KEY, ...columns.DEVICE }),
   tokens: Object.keys(columns.TOKEN),

@@ -67,6 +67,7 @@ function accountRow(index: number, now: number): AccountRow {
     sealedSecrets: `none.${fillerHex.repeat(4).slice(0, 248)}`,
     sealedEmailCode: `none.${fillerHex.repeat(2).slice(0, 88)}`,
     sealedUnlockCode: null,
+    sealedSecurity: null,
     lockedAt: null,
     locale: 'en',
     deadAt: null,

@@ -23,6 +23,7 @@ import { JAVA_ARGUMENTS_FILE, renderNode } from '../../cassandra/node/configurat
 import { managementUrl } from '../../cassandra/node/management/client.ts';
 import { type Child, startChild } from '../../platform/child.ts';
 import type { Log } from '../../platform/log.ts';
+import { enableSecurity } from '../../storage/cassandra/security-gate.ts';
 import { makePrivate } from '../data-folder.ts';
 import { STOP_TIMEOUT_MS, startDatabase, stopLeftoverDatabase } from '../database-process.ts';
 import { type BoxCassandraSecrets, openCassandraSecrets } from './secrets.ts';
@@ -190,11 +191,12 @@ async function bringUp({ ports, secrets: { roles }, onServing, onProgress }: Bri
       { name: NODE_NAME, dataCentre: REGION, rack: RACK, address: ADDRESS, cqlPort: ports.ringClients, seed: true },
     ],
   };
+  const contact = { host: ADDRESS, port: ports.ringClients, certificateName: undefined };
   try {
     await initializeCluster({
       plan,
       hosts,
-      contact: { host: ADDRESS, port: ports.ringClients, certificateName: undefined },
+      contact,
       logins: {
         operator: roles.operator.login,
         dbwriter: roles.dbwriter.login,
@@ -207,6 +209,9 @@ async function bringUp({ ports, secrets: { roles }, onServing, onProgress }: Bri
       clock: { now: Date.now, sleep },
       onProgress,
     });
+    // A box runs one release at a time.
+    const session = await openCqlSession(contact, roles.operator.login);
+    await enableSecurity(session).finally(() => session.close());
   } finally {
     await hosts.close();
   }

@@ -44,6 +44,8 @@ import { type StagedSecrets, stageSecrets } from './secrets.ts';
 import { type ArchiveSource, openSource } from './streams.ts';
 
 const LOCKS = ['box', ACCOUNTS_FILE];
+const SECURITY_ROLLBACK =
+  'Two-step authentication, recovery keys and account locks went back too: later ones are gone, and backup codes and recovery keys that were used since then work again. Tell your users.';
 
 interface RestoreOptions {
   readonly data: string;
@@ -262,7 +264,7 @@ function formatReport({ folder, madeAt, replaced, ...prepared }: RestoreResult):
   return [
     ...(accounts === 'kept'
       ? [`${folder} has the Sync data of ${madeAt}. Its newer accounts, passwords and sessions were kept.`]
-      : [`${folder} has all data of ${madeAt}. All users must sign in again.`]),
+      : [`${folder} has all data of ${madeAt}. All users must sign in again.`, SECURITY_ROLLBACK]),
     ...(usersWithDeletedData === 0
       ? []
       : [

@@ -11,10 +11,11 @@ export const TOKEN_LIFETIME_MS = {
   passwordForgotToken: 60 * MINUTE_MS,
   // The page hands the code to the browser immediately, but a user may take a while to reopen an app.
   authorizationCode: 10 * MINUTE_MS,
+  pendingSession: 15 * MINUTE_MS,
   refreshToken: Number.POSITIVE_INFINITY,
   keyFetchToken: Number.POSITIVE_INFINITY,
   sessionToken: Number.POSITIVE_INFINITY,
-} as const satisfies Record<TokenKind | BearerTokenKind, number>;
+} as const satisfies Record<TokenKind | BearerTokenKind | 'pendingSession', number>;
 
 /** How long a device command stays queued for its target device. */
 export const DEVICE_COMMAND_LIFETIME_MS = 30 * 24 * 60 * MINUTE_MS;
@@ -37,7 +38,11 @@ export function ttlSeconds(kind: TokenKind, token: { createdAt: number }, now: n
   return Math.max(0, Math.ceil((TOKEN_LIFETIME_MS[kind] - (now - token.createdAt)) / 1000));
 }
 
-export function isTokenExpired(kind: TokenKind | BearerTokenKind, token: { createdAt: number }, now: number): boolean {
+export function isTokenExpired(
+  kind: keyof typeof TOKEN_LIFETIME_MS,
+  token: { createdAt: number },
+  now: number,
+): boolean {
   return now - token.createdAt >= TOKEN_LIFETIME_MS[kind];
 }
 

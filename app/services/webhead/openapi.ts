@@ -44,6 +44,7 @@ export function listRouteErrors({
 
 function authenticationErrors(authentication: RouteAuthentication): readonly ServiceErrorCode[] {
   if (authentication === 'none') return [];
+  if (/session.*Token/i.test(authentication)) return [...HAWK_ERRORS, 'SECOND_FACTOR_REQUIRED'];
   return authentication === 'accessToken' ? ACCESS_TOKEN_ERRORS : HAWK_ERRORS;
 }
 

@@ -30,7 +30,7 @@ type HashParameters = Pick<StretchedPassword, 'authSalt' | 'verifierVersion'>;
 
 type PasswordRejection =
   | { readonly outcome: 'wrong-password'; readonly spelling?: string | null | undefined }
-  | { readonly outcome: 'locked' | 'unknown-account' }
+  | { readonly outcome: 'locked' | 'suspended' | 'code-required' | 'unknown-account' }
   | { readonly outcome: 'too-many-guesses'; readonly retryAfterSeconds: number }
   | ({ readonly outcome: 'password-moved' } & HashParameters);
 
@@ -54,6 +54,7 @@ export const PASSWORD_ERRORS = [
   'INCORRECT_PASSWORD',
   'INCORRECT_EMAIL_CASE',
   'ACCOUNT_LOCKED',
+  'ACCOUNT_SUSPENDED',
   'ACCOUNT_MUST_BE_RESET',
 ] as const;
 
@@ -106,6 +107,8 @@ function throwIfResetRequired(authSalt: string, { email }: AccountRecord): void 
 const REJECTION_OUTCOMES: ReadonlySet<string> = new Set<PasswordRejection['outcome']>([
   'wrong-password',
   'locked',
+  'suspended',
+  'code-required',
   'password-moved',
   'unknown-account',
   'too-many-guesses',
@@ -124,6 +127,10 @@ function rejectionError(
       return serviceError('UNKNOWN_ACCOUNT', { extras: { email: credentials.email } });
     case 'locked':
       return serviceError('ACCOUNT_LOCKED');
+    case 'suspended':
+      return serviceError('ACCOUNT_SUSPENDED');
+    case 'code-required':
+      return serviceError('SECOND_FACTOR_REQUIRED');
     case 'too-many-guesses':
       return serviceError('TOO_MANY_REQUESTS', { extras: { retryAfter: rejection.retryAfterSeconds } });
     case 'wrong-password':

@@ -13,18 +13,23 @@ import { parseHawkHeader } from '../../platform/hawk/header.ts';
 import { verifyHawkPayload } from '../../platform/hawk/mac.ts';
 import type { Log } from '../../platform/log.ts';
 import type { HawkProof, RequestContext } from '../../storage/commands/values.ts';
-import type { LiveToken } from '../../storage/live-tokens.ts';
+import type { LiveToken, SignInRecord } from '../../storage/live-tokens.ts';
 import type { OneTimeTokenRecord, SessionRecord } from '../../storage/records.ts';
 import { type AccessTokens, type GrantedAccess, hasAccessToken } from './access-tokens.ts';
 import { requestContext } from './request-context.ts';
 import type { Authenticated, TokenAuthentication } from './token-authentication.ts';
 
-/** `sessionOrRefreshToken`: a session, or the refresh token of a browser that has no session. */
+/**
+ * `sessionOrRefreshToken`: a session, or the refresh token of a browser that has no session.
+ * `sessionOrPending` and `pendingOrSession`: a session, even if it waits for the second factor. The usual case is first.
+ */
 export type RouteAuthentication =
   | 'none'
   | 'optionalSessionToken'
   | 'sessionOrRefreshToken'
   | 'sessionOrAccessToken'
+  | 'sessionOrPending'
+  | 'pendingOrSession'
   | 'accessToken'
   | TokenKind;
 
@@ -34,6 +39,8 @@ interface AuthResults {
   readonly optionalSessionToken: LiveToken<SessionRecord> | undefined;
   readonly sessionOrRefreshToken: LiveToken<SessionRecord>;
   readonly sessionOrAccessToken: LiveToken<SessionRecord> | GrantedAccess;
+  readonly sessionOrPending: LiveToken<SignInRecord>;
+  readonly pendingOrSession: LiveToken<SignInRecord>;
   readonly accessToken: GrantedAccess;
   readonly keyFetchToken: LiveToken<OneTimeTokenRecord>;
   readonly passwordChangeToken: LiveToken<OneTimeTokenRecord>;
@@ -224,6 +231,10 @@ function authenticator(
         return;
       case 'sessionToken':
         attach(await tokens.session(authRequest));
+        return;
+      case 'sessionOrPending':
+      case 'pendingOrSession':
+        attach(await tokens.signIn(authRequest, authentication === 'pendingOrSession'));
         return;
       case 'sessionOrRefreshToken':
         attach(await tokens.sessionOrRefreshToken(authRequest));

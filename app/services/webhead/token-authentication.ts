@@ -12,7 +12,14 @@ import type { OAuthClients } from '../../domain/oauth/clients.ts';
 import { type HawkHeader, isHawkHeader, parseHawkHeader, writeHawkHeader } from '../../platform/hawk/header.ts';
 import { hawkMac, portOf, verifyHawkMac, verifyHawkPayload } from '../../platform/hawk/mac.ts';
 import type { HawkProof } from '../../storage/commands/values.ts';
-import { type LiveToken, liveDeviceToken, liveOneTimeToken, liveSession } from '../../storage/live-tokens.ts';
+import {
+  findSignIn,
+  isPending,
+  type LiveToken,
+  liveDeviceToken,
+  liveOneTimeToken,
+  type SignInRecord,
+} from '../../storage/live-tokens.ts';
 import type { AccountReader, Requester } from '../../storage/ports.ts';
 import type { OneTimeTokenRecord, SessionRecord } from '../../storage/records.ts';
 
@@ -42,8 +49,10 @@ export interface Authenticated<Token> {
 }
 
 export interface TokenAuthentication {
-  /** @throws ServiceError with errno 110, 109, 111 or 115, or 999 for a malformed header */
+  /** @throws ServiceError with errno 110, 109, 111, 115 or 138, or 999 for a malformed header */
   session(request: ClientRequest): Promise<Authenticated<SessionRecord>>;
+  /** Also accepts a session that waits for the second factor. @see findSignIn */
+  signIn(request: ClientRequest, expectsPending: boolean): Promise<Authenticated<SignInRecord>>;
   /** Accepts a refresh token instead of a session. @throws as above */
   sessionOrRefreshToken(request: ClientRequest): Promise<Authenticated<SessionRecord>>;
   /** @throws as above */
@@ -118,13 +127,21 @@ export function createTokenAuthentication(options: TokenAuthenticationOptions): 
     return { live, proof: toProof(request) };
   };
 
-  const session: TokenAuthentication['session'] = (request) =>
-    authenticate('sessionToken', request, async (storedId, requester) =>
-      liveSession(await reader.sessionWithAccount(storedId, requester), { now: now(), maxIdleMs: sessionIdleMs }),
+  const signIn: TokenAuthentication['signIn'] = (request, expectsPending) =>
+    authenticate('sessionToken', request, (storedId, requester) =>
+      findSignIn(reader, storedId, { requester, expectsPending, now: now(), maxIdleMs: sessionIdleMs }),
     );
+
+  const session: TokenAuthentication['session'] = async (request) => {
+    const { live, proof } = await signIn(request, false);
+    const { token, account } = live;
+    if (isPending(token)) throw serviceError('SECOND_FACTOR_REQUIRED');
+    return { live: { token, account }, proof };
+  };
 
   return {
     session,
+    signIn,
     sessionOrRefreshToken: async (request) => {
       const storedId = refreshTokenInHeader(request.authorization);
       if (storedId === undefined) return session(request);

@@ -15,6 +15,7 @@ import { deleteAccountMessages } from './device-command-operations.ts';
 import type { EventFeed } from './events.ts';
 import type { ChangeState, LwtOutcome } from './lwt.ts';
 import { operationDeadline, runLwt, type StoreContext } from './operation.ts';
+import { isSecurityEnabled } from './security-gate.ts';
 import { STATEMENTS } from './statements.ts';
 import { repairEntry } from './uid-index.ts';
 
@@ -24,6 +25,8 @@ type AccountOperations = Pick<
   | 'sealedAccountByEmail'
   | 'confirmedAccount'
   | 'setPassword'
+  | 'setSecurity'
+  | 'isSecurityEnabled'
   | 'resealSecrets'
   | 'rememberSpelling'
   | 'markVerified'
@@ -52,6 +55,11 @@ export function createAccountOperations(context: StoreContext, feed: EventFeed):
       feed.withEvents('set', { account, events }, (deadline) =>
         setPassword(context, { account, ...options, deadline }),
       ),
+    setSecurity: (account, { events, ...options }) =>
+      feed.withEvents('set', { account, events }, (deadline) =>
+        setSecurity(context, { account, ...options, deadline }),
+      ),
+    isSecurityEnabled: () => isSecurityEnabled(client),
     markVerified: (account, { events, unlock }) =>
       feed.withEvents('verified', { account, events }, (deadline) =>
         markVerified(context, { account, unlock, deadline }),
@@ -89,7 +97,7 @@ function toSealedAccount(claim: Row | undefined): SealedAccountRecord | undefine
   return claim === undefined ? undefined : sealedAccountRecord(claim);
 }
 
-type UpdateOptions<Operation extends 'setPassword' | 'markVerified'> = {
+type UpdateOptions<Operation extends 'setPassword' | 'setSecurity' | 'markVerified'> = {
   readonly account: AccountKey;
   readonly deadline: number;
 } & Omit<Parameters<AccountStore[Operation]>[1], 'events'>;
@@ -105,8 +113,8 @@ async function setPassword(
     values: { ...passwordValues(password), seen_generation: seenGeneration },
     judge: (row) => {
       // Compare the salt, which is unique per password. The secrets are not stable, because a login may re-encrypt
-      // them.
-      if (textOf(row, 'auth_salt') === authSalt) return 'mine';
+      // them. An operator's lock keeps the salt and raises only the generation.
+      if (textOf(row, 'auth_salt') === authSalt && numberOf(row, 'generation') >= generation) return 'mine';
       if (numberOf(row, 'generation') === seenGeneration) return 'as-seen';
       // A later password change may have overwritten ours, unless `previous_generation` shows that it replaced a
       // password older than ours.
@@ -118,6 +126,26 @@ async function setPassword(
   if (result.outcome !== 'done') return isLive(result.row, account.uid) ? 'generation-moved' : 'unknown-account';
   await deleteAccountMessages(context.client, account.uid);
   return 'set';
+}
+
+async function setSecurity(
+  context: StoreContext,
+  { account, seen, sealedSecurity, deadline }: UpdateOptions<'setSecurity'>,
+): Promise<'set' | 'conflict'> {
+  for (const expected of seen === undefined ? [null, ''] : [seen]) {
+    const { outcome } = await updateAccountRow(context, account, {
+      deadline,
+      cql: expected === null ? STATEMENTS.setAccountSecurityOverNull : STATEMENTS.setAccountSecurity,
+      values: { sealed_security: sealedSecurity, seen_sealed_security: expected ?? undefined },
+      judge: ({ sealed_security: stored }) => {
+        if (stored === sealedSecurity) return 'mine';
+        if (stored === expected) return 'as-seen';
+        return stored ? 'obscured' : 'moved';
+      },
+    });
+    if (outcome === 'done') return 'set';
+  }
+  return 'conflict';
 }
 
 async function markVerified(

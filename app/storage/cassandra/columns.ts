@@ -68,6 +68,8 @@ export const SEALED = {
   sealedEmailCode: text('sealed_email_code'),
   sealedUnlockCode: textOrNull('sealed_unlock_code'),
 };
+/** The encrypted security record. Without one, the column is null, or empty if the row held an earlier account. */
+export const SECURITY = { sealedSecurity: optionalText('sealed_security') };
 /** The exact form (spelling) of the email address with which the password was verified; empty until it is known. */
 export const SPELLING = { spelling: text('spelling'), spellingGeneration: number('spelling_generation') };
 /** The columns written when a password is set. */
@@ -83,7 +85,7 @@ export const PASSWORD = {
 export const accountRecord: (row: Row) => AccountRecord = createRowReader(ACCOUNT);
 export const newAccountValues = createRowWriter({ ...ACCOUNT, ...SEALED });
 export const passwordValues = createPartialRowWriter(PASSWORD);
-const sealedRecord = createRowReader({ ...ACCOUNT, ...SEALED });
+const sealedRecord = createRowReader({ ...ACCOUNT, ...SEALED, ...SECURITY });
 const spellingRecord = createRowReader(SPELLING);
 
 export function sealedAccountRecord(row: Row): SealedAccountRecord {

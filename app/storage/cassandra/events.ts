@@ -223,6 +223,8 @@ export function wasApplied({ kind, uid, details }: AccountEvent, accountRow: Row
   // If the account was deleted since, a separate event reports that.
   if (!isLive(accountRow, uid)) return false;
   if (kind === 'verified') return accountRow['verified'] === true;
+  // If the record has changed again since, the event of that change has the whole record.
+  if (kind === 'security') return accountRow['sealed_security'] === details['sealed'];
   // The event is a password change or reset. If the password has changed again since, the row cannot show whether this
   // change was applied. Delivering the event is then harmless, because the older credentials are revoked either way.
   const generation = Number(details['generation']);

@@ -84,8 +84,8 @@ export function createCassandraReader(context: CassandraReaderOptions): AccountR
       const owner = { uid, generation, deadAt, normalizedEmail: textOf(row, 'normalized_email') };
       return { token, account: await readTokenAccount(context, owner, requester) };
     },
-    oneTimeTokenWithAccount: async (kind, storedId, requester) => {
-      const isThere = (row: Row | undefined) => oneTimeTokenRecord(row) !== undefined;
+    oneTimeTokenWithAccount: async (kind, storedId, requester, options) => {
+      const isThere = (row: Row | undefined) => options?.unconfirmed === true || oneTimeTokenRecord(row) !== undefined;
       const row = await findRow(context, STATEMENTS.readToken, { keys: { stored_id: storedId }, requester, isThere });
       const record = oneTimeTokenRecord(row);
       if (record === undefined || record.kind !== kind) return undefined;

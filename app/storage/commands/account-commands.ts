@@ -12,6 +12,7 @@ import {
   mailContext,
   newSession,
   outcomeSchema,
+  passwordAction,
   passwordInput,
   passwordRejections,
   requestContext,
@@ -75,8 +76,7 @@ export const accountCommands = {
     ]),
   },
   destroyAccount: {
-    input: z.strictObject({ ...passwordInput, request: requestContext }),
-    newer: TYPED_EMAIL_FIELDS,
+    ...passwordAction,
     outcome: z.discriminatedUnion('outcome', [
       outcomeSchema('destroyed', {}),
       outcomeSchema('contested', {}),

@@ -15,6 +15,7 @@ const lookup = z.strictObject({
     'passwordForgotToken',
     'accountResetToken',
     'authorizationCode',
+    'pendingSession',
   ]),
   /** A normalized email address, a uid or a token's stored id. */
   key: z.string().max(4096),

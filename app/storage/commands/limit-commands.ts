@@ -18,6 +18,7 @@ const LIMITED_ACTIONS = [
   'createAuthorizationCode',
   'sendDeviceCommand',
   'notifyDevices',
+  'changeSecurity',
 ] as const;
 export type LimitedAction = (typeof LIMITED_ACTIONS)[number];
 

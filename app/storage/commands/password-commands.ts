@@ -4,6 +4,7 @@
  */
 
 import * as z from 'zod';
+import { securityRejections } from './security-commands.ts';
 import {
   email,
   hawkProof,
@@ -11,10 +12,11 @@ import {
   mailContext,
   newSession,
   outcomeSchema,
-  passwordInput,
+  passwordAction,
   passwordRejections,
   requestContext,
   stretchedPassword,
+  suspended,
   TYPED_EMAIL_FIELDS,
   token,
   typedEmail,
@@ -28,8 +30,7 @@ const forgotToken = { passwordForgotToken: token, ttlSeconds: z.int().nonnegativ
 
 export const passwordCommands = {
   startPasswordChange: {
-    input: z.strictObject({ ...passwordInput, request: requestContext }),
-    newer: TYPED_EMAIL_FIELDS,
+    ...passwordAction,
     outcome: z.discriminatedUnion('outcome', [
       outcomeSchema('started', { keyFetchToken: token, passwordChangeToken: token, verified: z.boolean() }),
       outcomeSchema('locked', {}),
@@ -82,23 +83,31 @@ export const passwordCommands = {
       request: requestContext,
     }),
     outcome: z.discriminatedUnion('outcome', [
-      outcomeSchema('verified', { accountResetToken: token }),
+      outcomeSchema('verified', {
+        accountResetToken: token,
+        // Omitted unless true, because older webheads reject unknown fields.
+        hasTotp: z.literal(true).optional(),
+        hasRecoveryKey: z.literal(true).optional(),
+      }),
+      suspended,
       outcomeSchema('wrong-code', { tries: z.int().nonnegative(), ttlSeconds: z.int().nonnegative() }),
       outcomeSchema('invalid-token', {}),
     ]),
   },
-  /** Sets a new password and a new kB, and revokes all of the account's tokens. */
+  /** Sets a new password, and revokes all of the account's tokens. Without `recovery`, kB is replaced too. */
   resetAccount: {
     input: z.strictObject({
       proof: hawkProof,
       password: stretchedPassword,
+      /** Not in `newer`, because a retry without it would destroy kB. */
+      recovery: z.strictObject({ recoveryKeyId: hexBytes(16), wrapKb: hexBytes(32) }).optional(),
       wantsSession: z.boolean(),
       wantsKeys: z.boolean(),
       typedEmail,
       request: requestContext,
     }),
     newer: TYPED_EMAIL_FIELDS,
-    outcome: z.discriminatedUnion('outcome', [passwordSet, outcomeSchema('invalid-token', {})]),
+    outcome: z.discriminatedUnion('outcome', [passwordSet, ...securityRejections]),
   },
   /**
    * Returns the key bundle and consumes the token. If the account is unverified, no keys are returned and the token

@@ -37,6 +37,8 @@ export const sessionCommands = {
     newer: TYPED_EMAIL_FIELDS,
     outcome: z.discriminatedUnion('outcome', [
       outcomeSchema('session', { verified: z.boolean(), session: newSession }),
+      /** The tokens work once `verifySessionCode` has accepted a code. */
+      outcomeSchema('pending-session', { session: newSession }),
       outcomeSchema('locked', {}),
       ...passwordRejections,
     ]),

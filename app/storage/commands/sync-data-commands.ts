@@ -5,14 +5,7 @@
 
 import * as z from 'zod';
 import { userKeyed } from '../../platform/user-keyed.ts';
-import {
-  hawkProof,
-  outcomeSchema,
-  passwordInput,
-  passwordRejections,
-  requestContext,
-  TYPED_EMAIL_FIELDS,
-} from './values.ts';
+import { hawkProof, outcomeSchema, passwordAction, passwordRejections, requestContext } from './values.ts';
 
 /** Some or all of the data is on an external storage node. */
 const storedExternally = outcomeSchema('elsewhere', {});
@@ -32,8 +25,7 @@ export const syncDataCommands = {
   },
   /** Deletes all of the account's Sync data. Signed-in devices upload their copies again. */
   deleteSyncData: {
-    input: z.strictObject({ ...passwordInput, request: requestContext }),
-    newer: TYPED_EMAIL_FIELDS,
+    ...passwordAction,
     outcome: z.discriminatedUnion('outcome', [
       outcomeSchema('deleted', {}),
       storedExternally,

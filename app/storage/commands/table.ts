@@ -11,6 +11,7 @@ import { limitCommands } from './limit-commands.ts';
 import { nodeCommands } from './node-commands.ts';
 import { oauthCommands } from './oauth-commands.ts';
 import { passwordCommands } from './password-commands.ts';
+import { securityCommands } from './security-commands.ts';
 import { sessionCommands } from './session-commands.ts';
 import { syncDataCommands } from './sync-data-commands.ts';
 
@@ -35,6 +36,7 @@ export const COMMANDS = {
   ...accountCommands,
   ...passwordCommands,
   ...sessionCommands,
+  ...securityCommands,
   ...oauthCommands,
   ...limitCommands,
   ...syncDataCommands,

@@ -59,6 +59,12 @@ export const requestContext = z.strictObject({
 });
 export type RequestContext = z.infer<typeof requestContext>;
 
+/** The input of a command that acts on a password. With a second factor, it also needs the `proof` of a session. */
+export const passwordAction = {
+  input: z.strictObject({ ...passwordInput, proof: hawkProof.optional(), request: requestContext }),
+  newer: [...TYPED_EMAIL_FIELDS, 'proof'],
+} as const;
+
 /** Parameters that the link in an email passes to its landing page. */
 export const mailContext = z.strictObject({
   service: z.string().max(16).optional(),
@@ -90,8 +96,8 @@ export const newSession = z.strictObject({
 export const outcomeSchema = <Name extends string, Shape extends z.core.$ZodLooseShape>(name: Name, shape: Shape) =>
   z.strictObject({ outcome: z.literal(name), ...shape });
 
-/** The password was not checked, because this IP address has made too many failed attempts on the account. */
-const tooManyGuesses = outcomeSchema('too-many-guesses', { retryAfterSeconds: z.int().positive() });
+/** The password or code was not checked, because of too many failed attempts. */
+export const tooManyGuesses = outcomeSchema('too-many-guesses', { retryAfterSeconds: z.int().positive() });
 
 /**
  * The password was hashed with an outdated salt or verifier version. Hash it again with these values; the account need
@@ -106,10 +112,17 @@ const outdatedHashParameters = outcomeSchema('password-moved', { authSalt: hexBy
  */
 const wrongPassword = outcomeSchema('wrong-password', { spelling: email.nullable().optional() });
 
+/** An operator has locked the account. */
+export const suspended = outcomeSchema('suspended', {});
+/** The account has a second factor, which the client has not passed. */
+export const codeRequired = outcomeSchema('code-required', {});
+
 /** The outcomes of a failed password check. */
 export const passwordRejections = [
   wrongPassword,
   outdatedHashParameters,
   tooManyGuesses,
   outcomeSchema('unknown-account', {}),
+  suspended,
+  codeRequired,
 ] as const;

@@ -13,6 +13,8 @@ const at = z.number();
 const journalEntry = z.discriminatedUnion('kind', [
   z.object({ kind: z.enum(['delete', 'verified']), uid, at }),
   z.object({ kind: z.enum(['reset', 'passwordChange']), uid, at, generation: z.int().positive() }),
+  // The account's whole security record, encrypted.
+  z.object({ kind: z.literal('security'), uid, at, sealed: z.string() }),
   // Distinguishes an idle journal from one whose writer was not running.
   z.object({ kind: z.literal('heartbeat'), at }),
 ]);
@@ -26,10 +28,11 @@ export interface LineLog {
   read(since: number): AsyncIterable<string>;
 }
 
-/** Converts account events to journal entries. Logins are not journaled. */
+/** Converts account events to journal entries. Logins and sign-outs are omitted, because a restore revokes all sessions. */
 export function toJournalEntries(events: readonly AccountEvent[]): readonly JournalEntry[] {
   return events.flatMap(({ kind, uid, at, details }): JournalEntry[] => {
-    if (kind === 'login') return [];
+    if (kind === 'login' || details['reason'] === 'sign-out') return [];
+    if (kind === 'security') return [{ kind, uid, at, sealed: String(details['sealed']) }];
     if (kind === 'delete' || kind === 'verified') return [{ kind, uid, at }];
     return [{ kind, uid, at, generation: Number(details['generation']) }];
   });

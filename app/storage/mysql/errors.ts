@@ -2,6 +2,7 @@
 
 export const ERRNO = {
   accessDenied: 1045,
+  duplicateColumn: 1060,
   duplicateKey: 1062,
   tableAccessDenied: 1142,
   noSuchTable: 1146,

@@ -17,7 +17,10 @@ interface Migration {
 }
 
 /** Never edit a migration that has run anywhere. Add one with the next number instead. */
-const MIGRATIONS: readonly Migration[] = [{ name: '0001-schema', statements: INITIAL_SCHEMA, compatible: false }];
+const MIGRATIONS: readonly Migration[] = [
+  { name: '0001-schema', statements: INITIAL_SCHEMA, compatible: false },
+  { name: '0002-security', statements: ['alter table accounts add column sealedSecurity text'], compatible: false },
+];
 
 /** Lists the migrations that have not run yet. Read-only. @throws MigrationRefused if the schema is too new. */
 export async function pendingMysqlMigrations(database: Database): Promise<readonly string[]> {
@@ -51,7 +54,14 @@ export async function migrateMysql(database: Database): Promise<readonly string[
   await assertNoMove(database);
   const pending = await pendingMysqlMigrations(database);
   for (const { name, statements, compatible } of MIGRATIONS.filter((migration) => pending.includes(migration.name))) {
-    for (const statement of statements) await sql.raw(statement).execute(database);
+    for (const statement of statements)
+      await sql
+        .raw(statement)
+        .execute(database)
+        .catch((error: unknown) => {
+          // MySQL has no `add column if not exists`.
+          if (!hasErrno(error, ERRNO.duplicateColumn)) throw error;
+        });
     await sql`insert ignore into migrations values (${name}, ${Number(compatible)})`.execute(database);
   }
   return pending;

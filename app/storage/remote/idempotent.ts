@@ -23,6 +23,7 @@ const IDEMPOTENT_COMMANDS: ReadonlySet<string> = new Set<
   // These only read.
   'confirmRead',
   'measureSyncData',
+  'securityStatus',
   // Assigns a storage node with a conditional write. If two calls race, both return the winner's assignment.
   'settleUser',
   // Events are delivered at least once anyway.

@@ -20,6 +20,8 @@ type AccountOperations = Pick<
   | 'confirmedAccount'
   | 'createAccount'
   | 'setPassword'
+  | 'setSecurity'
+  | 'isSecurityEnabled'
   | 'resealSecrets'
   | 'rememberSpelling'
   | 'markVerified'
@@ -79,6 +81,22 @@ export function createAccountOperations(context: SqlStoreContext): AccountOperat
         await appendEvents(transaction, context, events);
         return 'set';
       }),
+
+    setSecurity: ({ uid }, { seen, sealedSecurity, events }) =>
+      inTransaction(async (transaction) => {
+        const { numUpdatedRows } = await transaction
+          .updateTable('accounts')
+          .set({ sealedSecurity })
+          .where('uid', '=', uid)
+          .where('sealedSecurity', seen === undefined ? 'is' : '=', seen ?? null)
+          .where('deadAt', 'is', null)
+          .executeTakeFirst();
+        if (numUpdatedRows === 0n) return 'conflict';
+        await appendEvents(transaction, context, events);
+        return 'set';
+      }),
+    // Older releases reject the migration that added the column.
+    isSecurityEnabled: async () => true,
 
     resealSecrets: ({ uid }, { seen, sealedSecrets }) =>
       withStoreErrors(async () => {
@@ -165,8 +183,16 @@ async function findSealedAccount(
 ): Promise<SealedAccountRecord | undefined> {
   const row = await database.selectFrom('accounts').selectAll().where(keyColumn, '=', value).executeTakeFirst();
   if (row === undefined) return undefined;
-  const { deadAt, sealedSecrets, sealedEmailCode, sealedUnlockCode, spelling, spellingGeneration, ...unencrypted } =
-    row;
+  const {
+    deadAt,
+    sealedSecrets,
+    sealedEmailCode,
+    sealedUnlockCode,
+    sealedSecurity,
+    spelling,
+    spellingGeneration,
+    ...unencrypted
+  } = row;
   const account = accountRecord(unencrypted);
   if (account === undefined) return undefined;
   return {
@@ -174,6 +200,7 @@ async function findSealedAccount(
     sealedSecrets,
     sealedEmailCode,
     sealedUnlockCode,
+    sealedSecurity: sealedSecurity ?? undefined,
     ...(spelling === null ? {} : { spelling, spellingGeneration: spellingGeneration ?? undefined }),
   };
 }
@@ -188,7 +215,14 @@ async function unlockAccount(database: Database | Transaction<Tables>, uid: stri
 }
 
 export function accountRow(account: SealedAccountRecord): AccountRow {
-  return { ...account, verified: account.verified ? 1 : 0, deadAt: null, spelling: null, spellingGeneration: null };
+  return {
+    ...account,
+    verified: account.verified ? 1 : 0,
+    deadAt: null,
+    sealedSecurity: null,
+    spelling: null,
+    spellingGeneration: null,
+  };
 }
 
 /** Erases an account's data and frees its email. The row is retained with `deadAt` until it is pruned. */
@@ -205,6 +239,7 @@ export async function softDeleteAccount(
       sealedSecrets: '',
       sealedEmailCode: '',
       sealedUnlockCode: null,
+      sealedSecurity: null,
       lockedAt: null,
       locale: null,
       spelling: null,

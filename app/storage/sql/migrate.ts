@@ -10,6 +10,7 @@ import { up as addMails } from './migrations/0005-mails.ts';
 import { up as addSyncTimes } from './migrations/0006-sync-times.ts';
 import { up as addLineage } from './migrations/0007-lineage.ts';
 import { up as indexSignUps } from './migrations/0008-expired-sign-ups.ts';
+import { up as addSecurity } from './migrations/0009-security.ts';
 import type { Database } from './schema.ts';
 
 /** Never edit a migration that has run anywhere. Add one with the next number instead. */
@@ -22,6 +23,7 @@ const MIGRATIONS: Readonly<Record<string, Migration>> = {
   '0006-sync-times': { up: addSyncTimes },
   '0007-lineage': { up: addLineage },
   '0008-expired-sign-ups': { up: indexSignUps },
+  '0009-security': { up: addSecurity },
 };
 
 /**

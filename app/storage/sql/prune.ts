@@ -40,6 +40,7 @@ const PRUNE_STEPS: readonly ((database: Database, removal: PruneBatch) => Promis
   removeOldTokens('accountResetToken'),
   removeOldTokens('keyFetchToken'),
   removeOldTokens('authorizationCode'),
+  removeOldTokens('pendingSession'),
   removeOldDeviceCommands,
   removeOldMails,
   deleteExpiredSignUps,

@@ -22,6 +22,7 @@ export interface AccountRow {
   sealedSecrets: string;
   sealedEmailCode: string;
   sealedUnlockCode: string | null;
+  sealedSecurity: string | null;
   lockedAt: number | null;
   locale: string | null;
   deadAt: number | null;

@@ -1,8 +1,9 @@
-/** Defines the `picl-idp cluster` commands: `init` and `migrate`. */
+/** Defines the `picl-idp cluster` commands: `init`, `migrate` and `enable-account-security`. */
 
 import { Command } from 'commander';
 import { integerUpTo, jsonOption } from '../../../app/cli/options.ts';
 import { contactOption, ignoredAssemblyOption, ringOption } from '../../options.ts';
+import { operationCommand } from '../ring/command.ts';
 import type { InitOptions } from './init.ts';
 import type { MigrateOptions } from './migrate.ts';
 
@@ -46,5 +47,11 @@ export function clusterCommand(): Command {
       const { migrateAndPrint } = await import('./migrate.ts');
       await migrateAndPrint(environment, options, console);
     });
+  cluster.addCommand(
+    operationCommand(
+      'enable-account-security',
+      async () => (await import('./enable-security.ts')).enableSecurityAndPrint,
+    ).description('Enables two-step authentication, recovery keys and account locks, and excludes older releases.'),
+  );
   return cluster;
 }

@@ -35,7 +35,7 @@ function scanned(table: string, key: string, mapping: Parameters<typeof selectLi
   return { table, key, columns: `${selectList(mapping)}, ${more}` };
 }
 
-const ACCOUNT = { ...columns.ACCOUNT, ...columns.SEALED, ...columns.SPELLING };
+const ACCOUNT = { ...columns.ACCOUNT, ...columns.SEALED, ...columns.SECURITY, ...columns.SPELLING };
 const TABLES: Readonly<Record<Kind, ScannedTable>> = {
   nodes: scanned('picl.nodes', 'service', NODE, 'service, removed'),
   accounts: scanned('picl_claims.accounts', 'normalized_email', ACCOUNT, 'state'),

@@ -42,8 +42,9 @@ const INSERTS: { readonly [K in Kind]: (record: Records[K], regions: readonly st
   accounts: (account) => {
     const state = { state: 'live', verified_by: columns.NO_UID, previous_generation: 0 };
     const spelling = { spelling: account.spelling ?? '', spelling_generation: account.spellingGeneration ?? 0 };
+    const security = { sealed_security: account.sealedSecurity ?? undefined };
     return [
-      ['picl_claims.accounts', { ...columns.newAccountValues(account), ...state, ...spelling }],
+      ['picl_claims.accounts', { ...columns.newAccountValues(account), ...state, ...spelling, ...security }],
       ['picl.account_emails', { uid: account.uid, normalized_email: account.normalizedEmail }],
     ];
   },

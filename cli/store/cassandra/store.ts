@@ -8,8 +8,10 @@ import { SERVICE_ROLES } from '../../../app/cassandra/admin/steps/roles.ts';
 import { type CassandraClient, createCassandraClient } from '../../../app/storage/cassandra/client.ts';
 import { createMicrosecondClock } from '../../../app/storage/cassandra/clock.ts';
 import { checkSchema } from '../../../app/storage/cassandra/schema-version.ts';
+import { enableSecurity } from '../../../app/storage/cassandra/security-gate.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import * as markers from '../../../app/storage/move-marker.ts';
+import { lazily } from '../../../app/storage/sql/reader.ts';
 import { type ClusterTarget, readAllLogins } from '../../cassandra/cluster/target.ts';
 import { acquireLock } from '../../cassandra/ring/lock.ts';
 import { repairAll } from '../../cassandra/ring/repair/steps.ts';
@@ -86,11 +88,17 @@ export async function openCassandraStore(
   );
   cleanup.defer(client.close);
   const access = { client, scan: createScan(connection.client), regions, now: Date.now };
+  const enableSecurityOnce = lazily(() => enableSecurity(session));
+  const importer = createCassandraImport(access);
   return {
     name,
     settle,
     ...createCassandraExport(access),
-    ...createCassandraImport(access),
+    ...importer,
+    write: async (kind, records, marker) => {
+      if (records.some((record) => 'sealedSecurity' in record && record.sealedSecurity)) await enableSecurityOnce();
+      await importer.write(kind, records, marker);
+    },
     clear: async () => {
       for (const table of DATA_TABLES) await session.change(`TRUNCATE ${table}`);
     },

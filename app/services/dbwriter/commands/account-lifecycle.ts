@@ -7,6 +7,7 @@
 
 import { normalizeEmail } from '../../../domain/accounts/email-address.ts';
 import { nextGeneration } from '../../../domain/accounts/generation.ts';
+import { openSecurity } from '../../../domain/accounts/security.ts';
 import { isContested, withSignUpMark } from '../../../domain/accounts/sign-up-marks.ts';
 import { maySignUp } from '../../../domain/accounts/sign-up-policy.ts';
 import { findAccountBeforeSignUp, findAccountByAddress } from '../../../storage/account-lookup.ts';
@@ -16,16 +17,16 @@ import { auditAccount } from '../command-audit.ts';
 import { deleteEvent, loginEvents, verifiedEvent } from './account-events.ts';
 import {
   type AccountSecrets,
-  authenticatePassword,
   checkPassword,
   encryptSecrets,
   generateCode,
   readAccountWithSecrets,
   rejectWeakVerifier,
 } from './account-secrets.ts';
-import { type CommandContext, CommandRefused, tryQueueEmail } from './context.ts';
+import { type CommandContext, CommandRefused, sendNotice, tryQueueEmail } from './context.ts';
 import { tryPutDevice } from './devices.ts';
 import { issueSession } from './new-tokens.ts';
+import { authorizePasswordAction } from './security-record.ts';
 
 const KEY_BYTES = 32;
 const UID_BYTES = 16;
@@ -77,7 +78,7 @@ export function createAccountLifecycle(
     },
 
     destroyAccount: async (input) => {
-      const auth = await authenticatePassword(context, input);
+      const auth = await authorizePasswordAction(context, 'destroyAccount', input);
       if (auth.outcome !== 'right') return auth;
       // A contested account cannot be deleted. Otherwise an attacker could clear the mark by deleting the account and
       // signing up again.
@@ -88,6 +89,7 @@ export function createAccountLifecycle(
         onlyUnverified: false,
         events: [deleteEvent(input.uid, at)],
       });
+      if (deleted === 'deleted') await sendNotice(context, auth.account, { kind: 'account-deleted' });
       return { outcome: deleted === 'deleted' ? 'destroyed' : 'unknown-account' };
     },
   };
@@ -132,10 +134,12 @@ async function checkReplacement(
 ): Promise<'same-password' | 'contested' | 'blocked'> {
   const limitOutcome = await context.limits.countReplacement(email);
   if (limitOutcome === 'blocked') return 'blocked';
+  const accountWithSecrets = await readAccountWithSecrets(context, replaced, request);
+  if (accountWithSecrets && openSecurity(accountWithSecrets, context.keyring).suspendedAt !== undefined)
+    return 'blocked';
   // The rate limit blocks further replacements. If this sign-up is an attacker's, the mailbox owner cannot undo it by
   // signing up again, so treat it as contested.
   if (limitOutcome === 'last') return 'contested';
-  const accountWithSecrets = await readAccountWithSecrets(context, replaced, request);
   if (accountWithSecrets === undefined || isContested(accountWithSecrets)) return 'contested';
   return checkPassword(accountWithSecrets, password, context.keyring).outcome === 'right'
     ? 'same-password'

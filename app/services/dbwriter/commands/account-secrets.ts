@@ -9,6 +9,7 @@ import {
   type SealingKeyring,
   sealWithKeyring,
 } from '../../../domain/accounts/sealing.ts';
+import { openSecurity } from '../../../domain/accounts/security.ts';
 import type { StretchedPassword } from '../../../storage/commands/values.ts';
 import type { AccountKey, Requester } from '../../../storage/ports.ts';
 import { type AccountRecord, FORCED_RESET_SALT, type SealedAccountRecord } from '../../../storage/records.ts';
@@ -122,7 +123,7 @@ type PasswordAttempt = {
 type PasswordAuthResult =
   | { readonly outcome: 'right'; readonly account: SealedAccountRecord; readonly secrets: AccountSecrets }
   | { readonly outcome: 'wrong-password'; readonly spelling?: string | null }
-  | { readonly outcome: 'locked' | 'unknown-account' }
+  | { readonly outcome: 'locked' | 'suspended' | 'unknown-account' }
   | ({ readonly outcome: 'password-moved' } & HashParameters);
 
 /**
@@ -199,6 +200,7 @@ async function checkAgainstAccount(
   if (account.lockedAt !== null) return { outcome: 'locked' };
   const checked = checkPassword(account, password, context.keyring);
   if (checked.outcome !== 'right') return checked;
+  if (openSecurity(account, context.keyring).suspendedAt !== undefined) return { outcome: 'suspended' };
   await reencryptIfOldKey(context, account, checked.secrets);
   await rememberSpelling(context, account, attempt);
   return { ...checked, account };

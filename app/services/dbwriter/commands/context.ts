@@ -4,9 +4,10 @@
  */
 
 import type { RandomBytes, SealingKeyring } from '../../../domain/accounts/sealing.ts';
-import type { Mail } from '../../../mail/mail.ts';
+import type { Mail, NoticeKind } from '../../../mail/mail.ts';
 import type { Log } from '../../../platform/log.ts';
 import type { AccountStore } from '../../../storage/ports.ts';
+import type { AccountRecord } from '../../../storage/records.ts';
 import type { SyncData } from '../assignments/sync-data.ts';
 import type { Limits } from '../limits/limits.ts';
 import type { MailOwner, PostMail } from '../mails/queue.ts';
@@ -45,4 +46,14 @@ export async function tryQueueEmail({ postMail, log }: CommandContext, mail: Mai
     log.error({ err: error, mail: mail.kind }, 'failed to queue email');
     return false;
   }
+}
+
+/** Emails a security notice. An unverified address gets none, because it may not belong to the user. */
+export async function sendNotice(
+  context: CommandContext,
+  account: AccountRecord,
+  { kind, detail }: { kind: NoticeKind; detail?: string },
+): Promise<void> {
+  const mail = { kind, detail, to: account.email, context: { acceptLanguage: account.locale ?? undefined } };
+  if (account.verified) await tryQueueEmail(context, mail, { account });
 }

@@ -9,6 +9,8 @@ import { createEmailVerification } from './email-verification.ts';
 import { createOauth } from './oauth.ts';
 import { createPasswordForgot } from './password-forgot.ts';
 import { createPasswordSet } from './password-set.ts';
+import { createRecoveryKeyCommands } from './recovery-key.ts';
+import { createSecondFactor } from './second-factor.ts';
 import { createSessions } from './sessions.ts';
 import { createSyncDataCommands } from './sync-data.ts';
 
@@ -23,6 +25,8 @@ export function createCommands(context: CommandContext): AccountWriter {
     ...createPasswordSet(context),
     ...createPasswordForgot(context),
     ...createSessions(context),
+    ...createSecondFactor(context),
+    ...createRecoveryKeyCommands(context),
     ...createDevices(context),
     ...createDeviceCommands(context),
     ...createOauth(context),

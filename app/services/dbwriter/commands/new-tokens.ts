@@ -67,6 +67,22 @@ export async function issueSession(
   };
 }
 
+/** Like {@link issueSession}, but the tokens wait for the second factor. @returns the fields to send to the client */
+export async function issuePendingSession(
+  context: CommandContext,
+  { account, keys, service }: Pick<NewSessionOptions, 'account' | 'keys'> & { readonly service: string | undefined },
+): Promise<{ sessionToken: Hex; authAt: number; keyFetchToken?: Hex }> {
+  const { token, tokenId, sealedHawkKey } = generateToken(context, 'sessionToken');
+  const fields = { kind: 'pendingSession', tokenId, sealedHawkKey, payload: service ?? null, triesLeft: 0 } as const;
+  const record = buildOneTimeTokenRecord(context, account, fields);
+  await context.store.createOneTimeToken(record, account);
+  return {
+    sessionToken: token,
+    authAt: Math.floor(record.createdAt / 1000),
+    ...(keys && { keyFetchToken: await issueKeyFetchToken(context, account, { ...keys, waitsFor: record.storedId }) }),
+  };
+}
+
 interface NewRefreshTokenOptions extends Provenance {
   readonly clientId: string;
   readonly scope: string;
@@ -94,7 +110,7 @@ type NewCredential = Pick<SessionRecord, 'storedId' | 'sealedHawkKey' | 'created
   Provenance;
 
 /** Stores a new session or refresh token. */
-async function storeCredential(
+export async function storeCredential(
   { store, now }: CommandContext,
   { uid, generation, normalizedEmail }: TokenOwner,
   {
@@ -115,15 +131,20 @@ export function issueAuthorizationCode(context: TokenDeps, account: TokenOwner, 
 
 type TokenDeps = Pick<CommandContext, 'store' | 'now' | 'random'>;
 
-/** Creates a key fetch token and a key bundle that only this token can decrypt. @returns the token in hex */
+/**
+ * Creates a key fetch token and a key bundle that only this token can decrypt. With `waitsFor`, the token works only
+ * while a session with that stored id is valid.
+ * @returns the token in hex
+ */
 export async function issueKeyFetchToken(
   context: TokenDeps,
   account: TokenOwner,
-  { secrets, wrapwrapKey }: { secrets: AccountSecrets; wrapwrapKey: Hex },
+  { secrets, wrapwrapKey, waitsFor }: { secrets: AccountSecrets; wrapwrapKey: Hex; waitsFor?: Hex },
 ): Promise<Hex> {
   const { token, tokenId, sealedHawkKey, bundleKey } = generateToken(context, 'keyFetchToken');
   const wrapKb = xorBytes(secrets.wrapWrapKb, Buffer.from(wrapwrapKey, 'hex'));
-  const payload = makeKeyBundle({ bundleKey, kA: secrets.kA, wrapKb }).toString('hex');
+  const bundle = makeKeyBundle({ bundleKey, kA: secrets.kA, wrapKb }).toString('hex');
+  const payload = waitsFor === undefined ? bundle : `${bundle}.${waitsFor}`;
   await context.store.createOneTimeToken(
     buildOneTimeTokenRecord(context, account, { kind: 'keyFetchToken', tokenId, sealedHawkKey, payload, triesLeft: 0 }),
     account,
@@ -143,7 +164,7 @@ export function issuePasswordSetToken(
 async function issueOneTimeToken(
   context: TokenDeps,
   account: TokenOwner,
-  { kind, payload }: Pick<OneTimeTokenRecord, 'kind' | 'payload'>,
+  { kind, payload }: { kind: Exclude<OneTimeTokenRecord['kind'], 'pendingSession'>; payload: string | null },
 ): Promise<Hex> {
   const { token, tokenId, sealedHawkKey } = generateToken(context, kind);
   await context.store.createOneTimeToken(

@@ -2,11 +2,12 @@
 
 import type { Hex } from '../../../domain/accounts/hex.ts';
 import { FORGOT_CODE_TRIES, TOKEN_LIFETIME_MS, ttlSeconds } from '../../../domain/accounts/lifetimes.ts';
+import { openSecurity, usableRecoveryKey } from '../../../domain/accounts/security.ts';
 import { isContested } from '../../../domain/accounts/sign-up-marks.ts';
 import { findAccountByAddress } from '../../../storage/account-lookup.ts';
-import type { AccountWriter, CommandInput } from '../../../storage/commands/table.ts';
-import type { Requester } from '../../../storage/ports.ts';
-import type { AccountRecord } from '../../../storage/records.ts';
+import type { AccountWriter, CommandInput, CommandOutcome } from '../../../storage/commands/table.ts';
+import type { LiveToken } from '../../../storage/live-tokens.ts';
+import type { AccountRecord, OneTimeTokenRecord, SealedAccountRecord } from '../../../storage/records.ts';
 import { auditAccount } from '../command-audit.ts';
 import { verificationEvents } from './account-events.ts';
 import { readAccountWithSecrets, sameCode } from './account-secrets.ts';
@@ -42,12 +43,38 @@ export function createPasswordForgot(context: CommandContext): ForgotCommands {
    * its password may be an attacker's. The reset verifies such an account later, after replacing the password.
    * @returns false if the account no longer exists
    */
-  const verifyAndUnlock = async (account: AccountRecord, requester: Requester): Promise<boolean> => {
-    const accountWithSecrets = await readAccountWithSecrets(context, account, requester);
-    if (accountWithSecrets === undefined) return false;
-    if (isContested(accountWithSecrets)) return true;
+  const verifyAndUnlock = async (account: SealedAccountRecord): Promise<boolean> => {
+    if (isContested(account)) return true;
     const events = verificationEvents(account, now());
     return (await store.markVerified(account, { unlock: true, events })) !== 'unknown-account';
+  };
+
+  /** Exchanges a forgot token, whose emailed code was correct, for a reset token. */
+  const exchangeToken = async (
+    { token, account: owner }: LiveToken<OneTimeTokenRecord>,
+    { typedEmail, request }: Pick<MailRequest, 'request'> & { typedEmail: string | null },
+  ): Promise<CommandOutcome<'verifyForgotCode'>> => {
+    const account = await readAccountWithSecrets(context, owner, request);
+    if (account === undefined) return { outcome: 'invalid-token' };
+    const security = openSecurity(account, keyring);
+    if (security.suspendedAt !== undefined) return { outcome: 'suspended' };
+    // With a second factor, the account must not change before the reset token has passed it.
+    const hasTotp = security.secondFactor !== undefined;
+    // Consume the token last. Unlocking fails during a partition between regions, and the user then needs the token to
+    // retry.
+    if (!hasTotp && !(await verifyAndUnlock(account))) return { outcome: 'invalid-token' };
+    if (!(await store.takeOneTimeToken(KIND, token.storedId, { deadAt: now() }))) return { outcome: 'invalid-token' };
+    const accountResetToken = await issuePasswordSetToken(context, owner, { kind: 'accountResetToken', typedEmail });
+    const acceptLanguage = request.acceptLanguage ?? account.locale ?? undefined;
+    const mail = { kind: 'password-reset', to: account.email, context: { acceptLanguage } } as const;
+    if (!hasTotp) await tryQueueEmail(context, mail, { account });
+    const hasRecoveryKey = usableRecoveryKey(security, account) !== undefined;
+    return {
+      outcome: 'verified',
+      accountResetToken,
+      ...(hasTotp && { hasTotp }),
+      ...(hasRecoveryKey && { hasRecoveryKey }),
+    };
   };
 
   return {
@@ -81,29 +108,14 @@ export function createPasswordForgot(context: CommandContext): ForgotCommands {
     verifyForgotCode: async ({ proof, code, request }) => {
       const auth = await authenticateOneTimeToken(context, 'verifyForgotCode', { kind: KIND, proof, request });
       if (auth === undefined) return { outcome: 'invalid-token' };
-      const { token, account } = auth;
-      const deadAt = now();
+      const { token } = auth;
       const payload = decryptForgotPayload(token, keyring);
       if (!sameCode(payload.code, code)) {
         const updated = await store.spendTry(token.storedId);
         if (updated === undefined) return { outcome: 'invalid-token' };
-        return { outcome: 'wrong-code', tries: updated.triesLeft, ttlSeconds: ttlSeconds(KIND, token, deadAt) };
+        return { outcome: 'wrong-code', tries: updated.triesLeft, ttlSeconds: ttlSeconds(KIND, token, now()) };
       }
-      // Consume the token last. Unlocking fails during a partition between regions, and the user then needs the token
-      // to retry.
-      if (!(await verifyAndUnlock(account, request))) return { outcome: 'invalid-token' };
-      if (!(await store.takeOneTimeToken(KIND, token.storedId, { deadAt }))) return { outcome: 'invalid-token' };
-      const accountResetToken = await issuePasswordSetToken(context, account, {
-        kind: 'accountResetToken',
-        typedEmail: payload.typedEmail,
-      });
-      const acceptLanguage = request.acceptLanguage ?? account.locale ?? undefined;
-      await tryQueueEmail(
-        context,
-        { kind: 'password-reset', to: account.email, context: { acceptLanguage } },
-        { account },
-      );
-      return { outcome: 'verified', accountResetToken };
+      return exchangeToken(auth, { typedEmail: payload.typedEmail, request });
     },
   };
 }

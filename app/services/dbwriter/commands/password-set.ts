@@ -2,13 +2,12 @@
 
 import { nextGeneration } from '../../../domain/accounts/generation.ts';
 import { xorBytes } from '../../../domain/accounts/key-bundle.ts';
-import type { AccountWriter, CommandInput } from '../../../storage/commands/table.ts';
-import type { LiveToken } from '../../../storage/live-tokens.ts';
+import { openSecurity } from '../../../domain/accounts/security.ts';
+import type { AccountWriter, CommandInput, CommandOutcome } from '../../../storage/commands/table.ts';
 import type { AccountRecord, DeviceRecord, OneTimeTokenRecord, SealedAccountRecord } from '../../../storage/records.ts';
 import { passwordEvent, verificationEvents } from './account-events.ts';
 import {
   type AccountSecrets,
-  authenticatePassword,
   decryptSecrets,
   encryptSecrets,
   readAccountWithSecrets,
@@ -18,6 +17,8 @@ import { type CommandContext, CommandRefused, tryQueueEmail } from './context.ts
 import { findDeviceToInherit, issueSessionWithDevice } from './inherited-device.ts';
 import { issueKeyFetchToken, issuePasswordSetToken } from './new-tokens.ts';
 import { authenticateOneTimeToken } from './proofs.ts';
+import { authorizeReset, removeKeyAfterReset } from './recovery-key.ts';
+import { authorizePasswordAction } from './security-record.ts';
 import { matchingSpelling } from './spellings.ts';
 
 const KEY_BYTES = 32;
@@ -25,10 +26,10 @@ const KEY_BYTES = 32;
 type PasswordSetCommands = Pick<AccountWriter, 'startPasswordChange' | 'finishPasswordChange' | 'resetAccount'>;
 
 export function createPasswordSet(context: CommandContext): PasswordSetCommands {
-  const { limits, random } = context;
+  const { limits, keyring } = context;
   return {
     startPasswordChange: async (input) => {
-      const auth = await authenticatePassword(context, input);
+      const auth = await authorizePasswordAction(context, 'startPasswordChange', input);
       if (auth.outcome !== 'right') return auth;
       const { account, secrets } = auth;
       const retryAfterSeconds = await limits.countPasswordChange(account.email);
@@ -47,29 +48,49 @@ export function createPasswordSet(context: CommandContext): PasswordSetCommands 
         proof: input.proof,
         request: input.request,
       });
-      if (auth === undefined) return { outcome: 'invalid-token' };
-      const wrapWrapKb = xorBytes(Buffer.from(input.wrapKb, 'hex'), Buffer.from(input.password.wrapwrapKey, 'hex'));
+      const account = auth && (await readAccountWithSecrets(context, auth.account, input.request));
+      if (auth === undefined || account?.generation !== auth.token.generation) return { outcome: 'invalid-token' };
+      const { token } = auth;
+      // A token that predates the second factor was issued for the password alone.
+      if (token.createdAt < (openSecurity(account, keyring).secondFactor?.enabledAt ?? 0))
+        return { outcome: 'invalid-token' };
+      const keys = { wrapWrapKb: wrapAgain(input.wrapKb, input.password), keysChangedAt: account.keysChangedAt };
       const device = await findDeviceToInherit(context, auth.account, input);
-      const result = await setPassword(context, auth, { kind: 'passwordChange', input, wrapWrapKb, device });
+      const result = await setPassword(context, { token, account }, { kind: 'passwordChange', input, ...keys, device });
       if (result === undefined) return { outcome: 'invalid-token' };
       // Skip unverified accounts: anyone can create one and could flood the mailbox by changing its password.
       if (result.account.verified) await notifyOwner(context, 'password-changed', result.account, input);
       return result.ended;
     },
 
-    resetAccount: async (input) => {
-      const auth = await authenticateOneTimeToken(context, 'resetAccount', {
-        kind: 'accountResetToken',
-        proof: input.proof,
-        request: input.request,
-      });
-      if (auth === undefined) return { outcome: 'invalid-token' };
-      const result = await setPassword(context, auth, { kind: 'reset', input, wrapWrapKb: random(KEY_BYTES) });
-      if (result === undefined) return { outcome: 'invalid-token' };
-      await limits.recordRecovery({ clientAddress: input.request.clientAddress, email: result.account.email });
-      return result.ended;
-    },
+    resetAccount: (input) => resetAccount(context, input),
   };
+}
+
+async function resetAccount(
+  context: CommandContext,
+  input: CommandInput<'resetAccount'>,
+): Promise<CommandOutcome<'resetAccount'>> {
+  const { recovery, request, password } = input;
+  const auth = await authorizeReset(context, 'resetAccount', { ...input, recoveryKeyId: recovery?.recoveryKeyId });
+  if (auth.outcome !== 'authorized') return auth;
+  const { account, security } = auth;
+  // With a second factor, the emailed code alone has neither unlocked the account nor caused an email.
+  const hasTotp = security.secondFactor !== undefined;
+  if (hasTotp && account.lockedAt !== null) await context.store.unlockAccount(account);
+  const keys = recovery
+    ? { wrapWrapKb: wrapAgain(recovery.wrapKb, password), keysChangedAt: security.recoveryKey?.keysChangedAt }
+    : { wrapWrapKb: context.random(KEY_BYTES), keysChangedAt: undefined };
+  const result = await setPassword(context, auth, { kind: 'reset', input, ...keys });
+  if (result === undefined) return { outcome: 'invalid-token' };
+  if (hasTotp) await notifyOwner(context, 'password-reset', result.account, input);
+  await removeKeyAfterReset(context, auth, { request, wasUsed: recovery !== undefined });
+  await context.limits.recordRecovery({ clientAddress: request.clientAddress, email: account.email });
+  return result.ended;
+}
+
+function wrapAgain(wrapKb: string, { wrapwrapKey }: PasswordSetInput['password']): Buffer {
+  return xorBytes(Buffer.from(wrapKb, 'hex'), Buffer.from(wrapwrapKey, 'hex'));
 }
 
 type PasswordSetInput = Omit<CommandInput<'resetAccount'>, 'proof'>;
@@ -78,10 +99,12 @@ interface PasswordUpdate {
   readonly kind: 'passwordChange' | 'reset';
   readonly input: PasswordSetInput;
   /**
-   * The user's Sync key (kB), encrypted by the client and again by the server. A reset uses random bytes, which
-   * creates a new key.
+   * The user's Sync key (kB), encrypted by the client and again by the server. Random bytes create a new
+   * key.
    */
   readonly wrapWrapKb: Buffer;
+  /** When that key was created. Undefined for a new key. */
+  readonly keysChangedAt: number | undefined;
   /** The device that the new session inherits. */
   readonly device?: DeviceRecord | undefined;
 }
@@ -94,14 +117,12 @@ interface PasswordUpdate {
  */
 async function setPassword(
   context: CommandContext,
-  { token, account: tokenAccount }: LiveToken<OneTimeTokenRecord>,
-  { kind, input, wrapWrapKb, device }: PasswordUpdate,
+  { token, account: previous }: { token: OneTimeTokenRecord; account: SealedAccountRecord },
+  { kind, input, wrapWrapKb, keysChangedAt: keptKeysChangedAt, device }: PasswordUpdate,
 ) {
   const { store, keyring, now } = context;
   const { password } = input;
   rejectWeakVerifier(context, password);
-  const previous = await readAccountWithSecrets(context, tokenAccount, input.request);
-  if (previous === undefined || previous.generation !== token.generation) return undefined;
   // The user's key is encrypted by XOR with a pad that is derived from the password and salt. A reused salt could
   // repeat the pad, which would reveal the XOR of the old and new key.
   if (previous.authSalt === password.authSalt)
@@ -112,7 +133,7 @@ async function setPassword(
   const account: SealedAccountRecord = {
     ...previous,
     generation,
-    keysChangedAt: kind === 'reset' ? generation : previous.keysChangedAt,
+    keysChangedAt: keptKeysChangedAt ?? generation,
     verifierVersion: password.verifierVersion,
     authSalt: password.authSalt,
     sealedSecrets: encryptSecrets(secrets, { uid: previous.uid, generation }, context),
@@ -126,7 +147,7 @@ async function setPassword(
       ? { spelling: token.payload ?? undefined }
       : { spelling: typedSpelling, spellingGeneration: generation };
   const result = await store.setPassword(previous, {
-    seenGeneration: previous.generation,
+    seenGeneration: token.generation,
     password: { generation, keysChangedAt, verifierVersion, authSalt, sealedSecrets, ...spellingFields },
     events: [passwordEvent(kind, account, now())],
   });
@@ -175,7 +196,7 @@ async function completePasswordSet(
 
 async function notifyOwner(
   context: CommandContext,
-  kind: 'password-changed',
+  kind: 'password-changed' | 'password-reset',
   account: AccountRecord,
   { request }: PasswordSetInput,
 ): Promise<void> {

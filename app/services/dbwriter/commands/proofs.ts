@@ -11,11 +11,13 @@ import { pathPrefixOf } from '../../../platform/path-prefix.ts';
 import type { CommandName } from '../../../storage/commands/table.ts';
 import type { HawkProof } from '../../../storage/commands/values.ts';
 import {
+  findSignIn,
   type LiveToken,
   liveDeviceToken,
   liveOneTimeToken,
   liveRefreshToken,
   liveSession,
+  type SignInRecord,
 } from '../../../storage/live-tokens.ts';
 import type { Requester } from '../../../storage/ports.ts';
 import type { OneTimeTokenKind, OneTimeTokenRecord, SessionRecord } from '../../../storage/records.ts';
@@ -52,11 +54,23 @@ const COMMAND_ROUTES = {
   resetAccount: { method: 'POST', path: '/v1/account/reset' },
   fetchKeys: { method: 'GET', path: '/v1/account/keys' },
   measureSyncData: { method: 'GET', path: '/v1/account/sync_data' },
+  destroyAccount: { method: 'POST', path: '/v1/account/destroy' },
+  deleteSyncData: { method: 'POST', path: '/v1/account/sync_data/destroy' },
+  startPasswordChange: { method: 'POST', path: '/v1/password/change/start' },
+  securityStatus: { method: 'GET', path: '/v1/account/security', alias: '/v1/totp/exists' },
+  createTotp: { method: 'POST', path: '/v1/totp/create' },
+  destroyTotp: { method: 'POST', path: '/v1/totp/destroy' },
+  verifySessionCode: { method: 'POST', path: '/v1/session/verify/totp', alias: '/v1/session/verify/recoveryCode' },
+  verifyResetCode: { method: 'POST', path: '/v1/totp/verify', alias: '/v1/totp/verify/recoveryCode' },
+  replaceBackupCodes: { method: 'POST', path: '/v1/recoveryCodes' },
+  createRecoveryKey: { method: 'POST', path: '/v1/recoveryKey' },
+  destroyRecoveryKey: { method: 'POST', path: '/v1/recoveryKey/destroy' },
+  readRecoveryData: { method: 'POST', path: '/v1/recoveryKey/data' },
 } as const satisfies Partial<Record<CommandName, CommandRoute>>;
-type AuthenticatedCommand = keyof typeof COMMAND_ROUTES;
+export type AuthenticatedCommand = keyof typeof COMMAND_ROUTES;
 
 /** A client's signed request and its source IP address. */
-interface SignedRequest {
+export interface SignedRequest {
   readonly proof: HawkProof;
   readonly request: Requester;
 }
@@ -85,6 +99,17 @@ export async function authenticateSession(
   return authenticateHawk(context, command, proof, async (storedId) =>
     liveSession(await store.sessionWithAccount(storedId, request), { now: now(), maxIdleMs: sessionIdleMs }),
   );
+}
+
+/** Like {@link authenticateSession}, but also accepts a session that waits for the second factor. */
+export function authenticateSignIn(
+  context: CommandContext,
+  command: 'verifySessionCode' | 'destroySession' | 'securityStatus',
+  { proof, request: requester }: SignedRequest,
+): Promise<LiveToken<SignInRecord> | undefined> {
+  const { store, now, sessionIdleMs: maxIdleMs } = context;
+  const options = { requester, expectsPending: command === 'verifySessionCode', now: now(), maxIdleMs };
+  return authenticateHawk(context, command, proof, (storedId) => findSignIn(store, storedId, options));
 }
 
 function matchesCommandRoute(

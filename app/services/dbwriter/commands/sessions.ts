@@ -4,14 +4,19 @@
  */
 
 import { storedTokenId } from '../../../domain/accounts/sealing.ts';
-import type { AccountWriter } from '../../../storage/commands/table.ts';
+import { openSecurity } from '../../../domain/accounts/security.ts';
+import { parseUserAgent } from '../../../domain/accounts/user-agent.ts';
+import type { AccountWriter, CommandInput, CommandOutcome } from '../../../storage/commands/table.ts';
+import type { RequestContext } from '../../../storage/commands/values.ts';
+import { isPending, type LiveToken } from '../../../storage/live-tokens.ts';
+import type { AccountEvent, AccountRecord, OneTimeTokenRecord } from '../../../storage/records.ts';
 import { loginEvents } from './account-events.ts';
 import { authenticatePassword } from './account-secrets.ts';
-import type { CommandContext } from './context.ts';
+import { type CommandContext, sendNotice } from './context.ts';
 import { makeRoomForSignIn } from './credential-limits.ts';
 import { tryPutDevice } from './devices.ts';
-import { issueSession } from './new-tokens.ts';
-import { authenticateOneTimeToken, authenticateSession } from './proofs.ts';
+import { issuePendingSession, issueSession, storeCredential } from './new-tokens.ts';
+import { authenticateOneTimeToken, authenticateSession, authenticateSignIn } from './proofs.ts';
 import { signOutTarget } from './sign-out.ts';
 
 type SessionCommands = Pick<AccountWriter, 'login' | 'touchSession' | 'destroySession' | 'fetchKeys'>;
@@ -25,14 +30,13 @@ export function createSessions(context: CommandContext): SessionCommands {
       const { account, secrets } = auth;
       const { wantsKeys, service, reason = 'signin', request, device, password } = input;
       const eventService = reason === 'signin' ? service : undefined;
-      const deviceCount = eventService === undefined ? 0 : (await store.devicesOf(account)).length;
-      await makeRoomForSignIn(context, account);
-      const { shown, storedId } = await issueSession(context, {
-        account,
-        request,
-        keys: wantsKeys ? { secrets, wrapwrapKey: password.wrapwrapKey } : undefined,
-        events: loginEvents(account, { service: eventService, deviceCount, userAgent: request.userAgent, at: now() }),
-      });
+      const keys = wantsKeys ? { secrets, wrapwrapKey: password.wrapwrapKey } : undefined;
+      if (openSecurity(account, context.keyring).secondFactor !== undefined) {
+        const session = await issuePendingSession(context, { account, keys, service: eventService });
+        return { outcome: 'pending-session', session };
+      }
+      const events = await prepareSignIn(context, account, { service: eventService, request });
+      const { shown, storedId } = await issueSession(context, { account, request, keys, events });
       await tryPutDevice(context, { uid: account.uid, sessionStoredId: storedId, device });
       return { outcome: 'session', verified: account.verified, session: shown };
     },
@@ -48,27 +52,93 @@ export function createSessions(context: CommandContext): SessionCommands {
       return { outcome: 'touched' };
     },
 
-    destroySession: async ({ proof, otherTokenId, request }) => {
-      const auth = await authenticateSession(context, 'destroySession', { proof, request });
-      if (auth === undefined) return { outcome: 'invalid-token' };
-      const storedId = otherTokenId === undefined ? auth.token.storedId : storedTokenId(otherTokenId);
-      if (storedId === auth.token.storedId) {
-        // Revoke only the session, because a client may discard it and keep using its refresh token.
-        await store.killSession(storedId, { deadAt: now() });
-        return { outcome: 'destroyed' };
-      }
-      const target = await store.sessionWithAccount(storedId, request);
-      if (target === undefined || target.token.uid !== auth.account.uid) return { outcome: 'invalid-token' };
-      await signOutTarget(context, auth, target.token);
-      return { outcome: target.token.deadAt === null ? 'destroyed' : 'invalid-token' };
-    },
-
-    fetchKeys: async (signedRequest) => {
-      const auth = await authenticateOneTimeToken(context, 'fetchKeys', { kind: 'keyFetchToken', ...signedRequest });
-      if (auth === undefined || auth.token.payload === null) return { outcome: 'invalid-token' };
-      if (!auth.account.verified) return { outcome: 'unverified-account' };
-      const isConsumed = await store.takeOneTimeToken('keyFetchToken', auth.token.storedId, { deadAt: now() });
-      return isConsumed ? { outcome: 'keys', bundle: auth.token.payload } : { outcome: 'invalid-token' };
-    },
+    destroySession: (input) => destroySession(context, input),
+    fetchKeys: (input) => fetchKeys(context, input),
   };
+}
+
+async function destroySession(
+  context: CommandContext,
+  { proof, otherTokenId, request }: CommandInput<'destroySession'>,
+): Promise<CommandOutcome<'destroySession'>> {
+  const { store, now } = context;
+  const auth = await authenticateSignIn(context, 'destroySession', { proof, request });
+  if (auth === undefined) return { outcome: 'invalid-token' };
+  const { token, account } = auth;
+  const storedId = otherTokenId === undefined ? token.storedId : storedTokenId(otherTokenId);
+  if (isPending(token)) {
+    const isTaken =
+      storedId === token.storedId && (await store.takeOneTimeToken(token.kind, storedId, { deadAt: now() }));
+    return { outcome: isTaken ? 'destroyed' : 'invalid-token' };
+  }
+  if (storedId === token.storedId) {
+    // Revoke only the session, because a client may discard it and keep using its refresh token.
+    await store.killSession(storedId, { deadAt: now() });
+    return { outcome: 'destroyed' };
+  }
+  const target = await store.sessionWithAccount(storedId, request);
+  if (target === undefined || target.token.uid !== account.uid) return { outcome: 'invalid-token' };
+  await signOutTarget(context, { token, account }, target.token);
+  return { outcome: target.token.deadAt === null ? 'destroyed' : 'invalid-token' };
+}
+
+async function fetchKeys(
+  context: CommandContext,
+  signedRequest: CommandInput<'fetchKeys'>,
+): Promise<CommandOutcome<'fetchKeys'>> {
+  const { store, now } = context;
+  const auth = await authenticateOneTimeToken(context, 'fetchKeys', { kind: 'keyFetchToken', ...signedRequest });
+  if (auth === undefined || auth.token.payload === null) return { outcome: 'invalid-token' };
+  if (!auth.account.verified) return { outcome: 'unverified-account' };
+  const [bundle = '', waitsFor] = auth.token.payload.split('.');
+  if (waitsFor !== undefined) {
+    const session = await store.sessionWithAccount(waitsFor, signedRequest.request);
+    if (session?.token.deadAt !== null) return { outcome: session ? 'invalid-token' : 'unverified-account' };
+  }
+  const isConsumed = await store.takeOneTimeToken('keyFetchToken', auth.token.storedId, { deadAt: now() });
+  return isConsumed ? { outcome: 'keys', bundle } : { outcome: 'invalid-token' };
+}
+
+/** Turns a pending session into a session with the same token. @returns false if it was already used or revoked */
+export async function completePendingSession(
+  context: CommandContext,
+  { account, token }: LiveToken<OneTimeTokenRecord>,
+  request: RequestContext,
+): Promise<boolean> {
+  const { kind, storedId, sealedHawkKey, createdAt, payload } = token;
+  if (!(await context.store.takeOneTimeToken(kind, storedId, { deadAt: context.now() }))) return false;
+  const events = await prepareSignIn(context, account, { service: payload ?? undefined, request });
+  const holder = { storedId, sealedHawkKey, createdAt, clientId: null, scope: null };
+  await storeCredential(context, account, { holder, request, events });
+  return true;
+}
+
+/** Makes room for a session, and tells the user if the device is new. @returns the events to store with the session */
+async function prepareSignIn(
+  context: CommandContext,
+  account: AccountRecord,
+  { service, request }: { readonly service: string | undefined; readonly request: RequestContext },
+): Promise<readonly AccountEvent[]> {
+  const [devices] = await Promise.all([
+    service === undefined ? [] : context.store.devicesOf(account),
+    makeRoomForSignIn(context, account),
+    notifyOfNewDevice(context, account, request),
+  ]);
+  return loginEvents(account, {
+    service,
+    deviceCount: devices.length,
+    userAgent: request.userAgent,
+    at: context.now(),
+  });
+}
+
+async function notifyOfNewDevice(
+  context: CommandContext,
+  account: AccountRecord,
+  { clientAddress, userAgent }: RequestContext,
+): Promise<void> {
+  const { program, system } = parseUserAgent(userAgent ?? '');
+  const device = [program, system, clientAddress].filter(Boolean).join(', ');
+  if (await context.limits.isNewDevice({ uid: account.uid, clientAddress, device }))
+    await sendNotice(context, account, { kind: 'new-sign-in', detail: device });
 }

@@ -4,9 +4,9 @@
  */
 
 import type { AccountWriter } from '../../../storage/commands/table.ts';
-import { authenticatePassword } from './account-secrets.ts';
 import type { CommandContext } from './context.ts';
 import { authenticateSession } from './proofs.ts';
+import { authorizePasswordAction } from './security-record.ts';
 
 export function createSyncDataCommands(
   context: CommandContext,
@@ -20,7 +20,7 @@ export function createSyncDataCommands(
       return collections === undefined ? { outcome: 'elsewhere' } : { outcome: 'measured', collections };
     },
     deleteSyncData: async (input) => {
-      const auth = await authenticatePassword(context, input);
+      const auth = await authorizePasswordAction(context, 'deleteSyncData', input);
       if (auth.outcome !== 'right') return auth;
       const isDeleted = await syncData?.delete(auth.account.uid);
       return { outcome: isDeleted === true ? 'deleted' : 'elsewhere' };

@@ -18,7 +18,9 @@ export async function deliverToTopic(topicArn: string, accountsHost: string): Pr
   const { PublishBatchCommand, SNSClient } = (await import('@aws-sdk/client-sns')).default;
   const region = topicArn.split(':')[3] ?? '';
   const client = new SNSClient({ region });
-  return async (events) => {
+  return async (allEvents) => {
+    const events = allEvents.filter(({ kind }) => kind !== 'security');
+    if (events.length === 0) return;
     const PublishBatchRequestEntries = events.map((event, index) => ({
       Id: String(index),
       Message: formatMessage(event, accountsHost),

@@ -17,6 +17,7 @@ import {
   BAN_MS,
   blockedSeconds,
   countHit,
+  KNOWN_DEVICE_MS,
   MAIL_KIND_BY_ACTION,
   MANUAL_ACTION_RULE,
   PASSWORD_ACTIONS,
@@ -35,6 +36,8 @@ export interface Limits extends PasswordLimits {
   check(request: LimitedRequest): Promise<CommandOutcome<'checkLimit'>>;
   /** Counts a sign-up that replaces an unverified account. Returns `last` if the next one will be blocked. */
   countReplacement(email: string): Promise<'allowed' | 'last' | 'blocked'>;
+  /** Records a device's sign-in, and returns whether it is the first in a while. Exempt addresses are never new. */
+  isNewDevice(signIn: { uid: string; clientAddress: string; device: string }): Promise<boolean>;
   ban(target: CommandInput<'ban'>): Promise<void>;
   /**
    * Reserves one of the recipient's rate limit slots for an email. Returns undefined if no slot is free, in which case
@@ -132,6 +135,13 @@ export function createLimits(options: LimitsOptions): Limits {
       const record = await hit(keyOf('replacements', normalizeEmail(email)), REPLACEMENT_RULE);
       if (blockedSeconds(record, now()) > 0) return 'blocked';
       return record?.hits === REPLACEMENT_RULE.hitsMax ? 'last' : 'allowed';
+    },
+
+    isNewDevice: async ({ uid, clientAddress, device }) => {
+      if (!enabled || siteOf(clientAddress) === undefined) return false;
+      const first = { hits: 1, windowStartedAt: now(), blockedUntil: 0, expiresAt: now() + KNOWN_DEVICE_MS };
+      // If the store fails, an extra email is better than a missing one or a failed sign-in.
+      return (await change(keyOf('device', uid, device), (known) => known ?? first).catch(() => first)) === first;
     },
 
     ban: async ({ clientAddress, email }) => {

@@ -53,6 +53,8 @@ export const RECOVERY_LOCKOUT_RULE: LimitRule = { ...LOCKOUT_RULE, blockMs: LOCK
  */
 export const SPELLING_HINT_MS = 5 * MINUTE_MS;
 export const BAN_MS = 24 * HOUR_MS;
+/** How long a device's further sign-ins cause no email. Cassandra keeps four SSTables of counters for each day of it. */
+export const KNOWN_DEVICE_MS = 7 * 24 * HOUR_MS;
 
 /** The kind of email that each action sends. */
 export const MAIL_KIND_BY_ACTION: Readonly<Partial<Record<LimitedAction, Mail['kind']>>> = {
@@ -78,6 +80,7 @@ export const SESSION_ACTIONS: ReadonlySet<LimitedAction> = new Set([
   'createAuthorizationCode',
   'sendDeviceCommand',
   'notifyDevices',
+  'changeSecurity',
 ]);
 
 /** Actions that check a password. */

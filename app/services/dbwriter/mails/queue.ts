@@ -35,8 +35,8 @@ const ORDERING_TIMEOUT_MS = 2000;
 /** How long shutdown waits for in-flight sends. Unsent emails stay queued. */
 const STOP_TIMEOUT_MS = 5000;
 
-/** Emails that anyone can trigger. Each needs an allowance: a slot in the recipient's rate limit. */
-const RATE_LIMITED_KINDS: readonly Mail['kind'][] = ['verify-email', 'reset-password', 'unlock-account'];
+/** Emails that an attacker can repeat. Each needs an allowance: a slot in the recipient's rate limit. */
+const RATE_LIMITED_KINDS: readonly Mail['kind'][] = ['verify-email', 'reset-password', 'unlock-account', 'new-sign-in'];
 
 /** The queue is full. */
 export class MailUnavailable extends Error {
@@ -248,7 +248,7 @@ function isNeeded(
   mail: Mail,
   { account, generation }: Pick<MailPayload, 'generation'> & { readonly account: AccountRecord | undefined },
 ): boolean {
-  if (account === undefined) return false;
+  if (account === undefined) return mail.kind === 'account-deleted';
   switch (mail.kind) {
     case 'verify-email':
       return !account.verified;
@@ -256,9 +256,7 @@ function isNeeded(
       return account.lockedAt !== null;
     case 'reset-password':
       return account.generation === generation;
-    case 'email-verified':
-    case 'password-reset':
-    case 'password-changed':
+    default:
       return true;
   }
 }

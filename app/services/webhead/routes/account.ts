@@ -34,12 +34,13 @@ const sessionFields = {
 };
 /** Fields that newer clients read. */
 const verificationFields = {
-  verificationMethod: z.literal('email').optional(),
-  verificationReason: z.literal('signup').optional(),
+  verificationMethod: z.enum(['email', 'totp-2fa']).optional(),
+  verificationReason: z.enum(['signup', 'login']).optional(),
 };
 /** The device as the client described it, with its new id. */
 const deviceResponse = z.looseObject({ id: z.string(), createdAt: z.int().describe('ms') }).optional();
 const UNVERIFIED_FIELDS = { verificationMethod: 'email', verificationReason: 'signup' } as const;
+const PENDING_FIELDS = { verified: false, verificationMethod: 'totp-2fa', verificationReason: 'login' } as const;
 
 /** The schema of the device sent with a sign-up or login. */
 function deviceInputSchema({ development }: WebheadService) {
@@ -182,7 +183,8 @@ function login(service: WebheadService): Route {
   return defineRoute({
     method: 'POST',
     path: '/v1/account/login',
-    summary: 'Signs in and creates a session.',
+    summary:
+      'Signs in and creates a session. With two-step authentication, the tokens work only after a code is verified, and `device` is ignored.',
     authentication: 'none',
     query: z.object({ keys: keysQuery, service: serviceName.optional() }),
     body: z.object({
@@ -213,6 +215,8 @@ function login(service: WebheadService): Route {
             ...deviceInput,
           }),
       );
+      if (loginResult.outcome === 'pending-session')
+        return { uid: account.uid, ...loginResult.session, ...PENDING_FIELDS };
       const { verified, session } = loginResult;
       const stored = await readSessionDevice(service, { account, device, ...session });
       if (stored.device !== undefined && device?.id === undefined) {
@@ -292,17 +296,21 @@ function destroyAccount(service: WebheadService): Route {
   return defineRoute({
     method: 'POST',
     path: '/v1/account/destroy',
-    summary: 'Deletes an account and all its data.',
+    summary: 'Deletes an account and all its data. With two-step authentication, a session is required.',
     authentication: 'optionalSessionToken',
     body: z.object({ email: emailAddress, authPW: hex(64) }),
     response: emptyResponse,
     errors: [...PASSWORD_ERRORS, 'TOO_MANY_REQUESTS', 'UNVERIFIED_ACCOUNT'],
-    handle: async ({ auth, body: { email, authPW }, context, disconnectSignal }) => {
+    handle: async ({ auth, proof, body: { email, authPW }, context, disconnectSignal }) => {
       const signal = disconnectSignal();
       await service.limiter.check({ action: 'accountDestroy', clientAddress: context.clientAddress, email });
       await withPassword(service, { email, authPW, signal, requester: context }, async (credentials, account) => {
         const devices = devicesToNotify(service, account);
-        const result = await service.writer.destroyAccount({ ...credentials, request: context });
+        const result = await service.writer.destroyAccount({
+          ...credentials,
+          ...(auth && { proof }),
+          request: context,
+        });
         if (result.outcome === 'contested')
           throw serviceError('UNVERIFIED_ACCOUNT', {
             message: 'This address was signed up more than once: verify it before you delete the account',

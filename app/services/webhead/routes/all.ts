@@ -12,6 +12,8 @@ import { passwordRoutes } from './password.ts';
 import { profileRoutes } from './profile.ts';
 import { randomBytesRoutes } from './random-bytes.ts';
 import { recoveryEmailRoutes } from './recovery-email.ts';
+import { secondFactorRoutes } from './second-factor.ts';
+import { securitySettingsRoutes } from './security-settings.ts';
 import { sessionRoutes } from './session.ts';
 import { syncDataRoutes } from './sync-data.ts';
 
@@ -22,6 +24,8 @@ export function allRoutes(service: WebheadService): readonly Route[] {
     ...sessionRoutes(service),
     ...recoveryEmailRoutes(service),
     ...passwordRoutes(service),
+    ...secondFactorRoutes(service),
+    ...securitySettingsRoutes(service),
     ...deviceRoutes(service),
     ...deviceCommandRoutes(service),
     ...attachedClientRoutes(service),

@@ -11,6 +11,7 @@ import { devicesToNotify, notifyDevices } from '../device-notices.ts';
 import { mailFailedAt, mailFailure } from '../mail-failures.ts';
 import { hashNewPassword, PASSWORD_ERRORS, withPassword } from '../passwords.ts';
 import { defineRoute, invalidParameter, missingParameter, type Route } from '../route.ts';
+import { accepted } from '../security-errors.ts';
 import type { WebheadService } from '../service.ts';
 import {
   emailAddress,
@@ -64,18 +65,21 @@ function startChange(service: WebheadService): Route {
   return defineRoute({
     method: 'POST',
     path: '/v1/password/change/start',
-    summary: 'Starts a password change by verifying the old password.',
-    authentication: 'none',
+    summary:
+      'Starts a password change by verifying the old password. With two-step authentication, a session is required.',
+    authentication: 'optionalSessionToken',
+    ignoresInvalidToken: true,
     body: z.object({ email: emailAddress, oldAuthPW: hex(64) }),
     response: z.object({ keyFetchToken: z.string(), passwordChangeToken: z.string(), verified: z.boolean() }),
     errors: [...PASSWORD_ERRORS, 'TOO_MANY_REQUESTS'],
-    handle: async ({ body: { email, oldAuthPW }, context, disconnectSignal }) => {
+    handle: async ({ auth, proof, body: { email, oldAuthPW }, context, disconnectSignal }) => {
       const signal = disconnectSignal();
       await service.limiter.check({ action: 'passwordChange', clientAddress: context.clientAddress, email });
       const { ended: result } = await withPassword(
         service,
         { email, authPW: oldAuthPW, signal, requester: context },
-        (credentials) => service.writer.startPasswordChange({ ...credentials, request: context }),
+        (credentials) =>
+          service.writer.startPasswordChange({ ...credentials, ...(auth && { proof }), request: context }),
       );
       const { keyFetchToken, passwordChangeToken, verified } = result;
       return { keyFetchToken, passwordChangeToken, verified };
@@ -129,7 +133,8 @@ function resetAccount(service: WebheadService): Route {
   return defineRoute({
     method: 'POST',
     path: '/v1/account/reset',
-    summary: 'Resets the password and replaces the keys, after verification of an emailed code.',
+    summary:
+      'Resets the password, after verification of an emailed code and of the second factor, if any. Replaces kB, unless `recoveryKeyId` and `wrapKb` are given.',
     authentication: 'accountResetToken',
     signedPayload: true,
     query: z.object({ keys: keysQuery }),
@@ -137,19 +142,22 @@ function resetAccount(service: WebheadService): Route {
       authPW: hex(64),
       sessionToken: z.boolean().optional(),
       email: saltingEmail,
-      // Recovery keys, which preserve kB across a reset, are not supported.
-      ...unsupported(...KEY_STRETCHING_V2_FIELDS, 'wrapKb', 'recoveryKeyId'),
+      recoveryKeyId: hex(32).optional(),
+      wrapKb: hex(64).optional(),
+      ...unsupported(...KEY_STRETCHING_V2_FIELDS),
     }),
     response: passwordSetResponse,
-    errors: ['TOO_MANY_REQUESTS'],
+    errors: ['TOO_MANY_REQUESTS', 'SECOND_FACTOR_REQUIRED', 'RECOVERY_KEY_NOT_FOUND', 'INCORRECT_RECOVERY_KEY'],
     handle: async ({ auth: { account }, body, query, proof, context, disconnectSignal }) => {
       const signal = disconnectSignal();
-      const { authPW, sessionToken: wantsSession = false, email: typedEmail } = body;
+      const { authPW, sessionToken: wantsSession = false, email: typedEmail, recoveryKeyId, wrapKb } = body;
+      const recovery = recoveryKeyId && wrapKb ? { recoveryKeyId, wrapKb } : undefined;
+      if (!recovery && (recoveryKeyId || wrapKb)) throw missingParameter(wrapKb ? 'recoveryKeyId' : 'wrapKb');
       if (query.keys && !wantsSession) throw missingParameter('sessionToken');
       requireAccountEmail(account, typedEmail);
       const devices = devicesToNotify(service, account);
       const password = await hashNewPassword(service, { authPW, signal, requester: context });
-      const input = { proof, password, wantsSession, wantsKeys: query.keys, typedEmail, request: context };
+      const input = { proof, password, recovery, wantsSession, wantsKeys: query.keys, typedEmail, request: context };
       const result = await service.writer.resetAccount(input);
       if (result.outcome === 'password-set') notifyDevices(service, devices, { event: 'password_reset' });
       return passwordSetBody(result);
@@ -167,8 +175,7 @@ function requireAccountEmail(account: { readonly email: string }, typedEmail: st
 }
 
 function passwordSetBody(result: CommandOutcome<'resetAccount'>): z.infer<typeof passwordSetResponse> {
-  if (result.outcome === 'invalid-token') throw serviceError('INVALID_TOKEN');
-  const { uid, verified, session } = result;
+  const { uid, verified, session } = accepted(result);
   return session === undefined ? {} : { uid, verified, ...session };
 }
 
@@ -250,13 +257,21 @@ function verifyForgotCode({ writer }: WebheadService): Route {
       code: hex(32),
       accountResetWithRecoveryKey: z.boolean().optional().describe('Ignored: the owner is always notified.'),
     }),
-    response: z.object({ accountResetToken: z.string() }),
-    errors: ['INVALID_VERIFICATION_CODE'],
+    response: z.object({
+      accountResetToken: z.string(),
+      hasTotp: z.boolean().optional().describe('the token must pass /v1/totp/verify first'),
+      hasRecoveryKey: z.boolean().optional(),
+    }),
+    errors: ['ACCOUNT_SUSPENDED', 'INVALID_VERIFICATION_CODE'],
     handle: async ({ body: { code }, proof, context }) => {
       const verified = await writer.verifyForgotCode({ proof, code, notify: true, request: context });
       switch (verified.outcome) {
-        case 'verified':
-          return { accountResetToken: verified.accountResetToken };
+        case 'verified': {
+          const { accountResetToken, hasTotp, hasRecoveryKey } = verified;
+          return { accountResetToken, hasTotp, hasRecoveryKey };
+        }
+        case 'suspended':
+          throw serviceError('ACCOUNT_SUSPENDED');
         case 'wrong-code': {
           const { tries, ttlSeconds: ttl } = verified;
           throw serviceError('INVALID_VERIFICATION_CODE', { extras: { tries, ttl } });

@@ -2,6 +2,7 @@
 
 import * as z from 'zod';
 import { serviceError } from '../../../domain/accounts/service-errors.ts';
+import { isPending } from '../../../storage/live-tokens.ts';
 import { mailFailedAt, mailFailure } from '../mail-failures.ts';
 import { defineRoute, emptyResponse, type Route } from '../route.ts';
 import type { WebheadService } from '../service.ts';
@@ -19,7 +20,7 @@ function emailStatus(service: WebheadService): Route {
     method: 'GET',
     path: '/v1/recovery_email/status',
     summary: 'Returns the email address and whether it is verified.',
-    authentication: 'sessionToken',
+    authentication: 'sessionOrPending',
     response: z.object({
       email: z.string(),
       verified: z.boolean(),
@@ -30,8 +31,9 @@ function emailStatus(service: WebheadService): Route {
     errors: [],
     handle: async ({ auth, proof, context }) => {
       const { token, account } = auth;
-      service.toucher.touch({ token, account, proof, context });
       const { uid, email, verified } = account;
+      if (isPending(token)) return { email, verified: false, emailVerified: verified, sessionVerified: false };
+      service.toucher.touch({ token, account, proof, context });
       const failure = verified ? {} : await mailFailure(service, { uid, kind: 'verify-email' });
       return { email, verified, emailVerified: verified, sessionVerified: verified, ...failure };
     },

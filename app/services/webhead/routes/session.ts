@@ -3,6 +3,7 @@
 import * as z from 'zod';
 import { serviceError } from '../../../domain/accounts/service-errors.ts';
 import { clientPublicKey, missingKeyField } from '../../../domain/browserid/public-key.ts';
+import { isPending } from '../../../storage/live-tokens.ts';
 import { defineRoute, emptyResponse, invalidParameter, missingParameter, type Route } from '../route.ts';
 import type { WebheadService } from '../service.ts';
 import { withSignOutNotices } from '../sign-out-notices.ts';
@@ -19,12 +20,12 @@ function sessionStatus(): Route {
     method: 'GET',
     path: '/v1/session/status',
     summary: 'Checks whether the session is valid.',
-    authentication: 'sessionToken',
+    authentication: 'sessionOrPending',
     response: z.object({ uid: z.string(), state: z.string().describe('verified or unverified') }),
     errors: [],
-    handle: async ({ auth: { account } }) => ({
+    handle: async ({ auth: { account, token } }) => ({
       uid: account.uid,
-      state: account.verified ? 'verified' : 'unverified',
+      state: account.verified && !isPending(token) ? 'verified' : 'unverified',
     }),
   });
 }
@@ -35,7 +36,7 @@ function destroySession(service: WebheadService): Route {
     path: '/v1/session/destroy',
     summary:
       'Revokes only this session. With the token id of another session of the account, signs out that client instead.',
-    authentication: 'sessionToken',
+    authentication: 'sessionOrPending',
     // `customSessionToken` is the token id of the session to revoke. The default is the caller's session.
     body: z.object({ customSessionToken: hex(64).optional() }),
     response: emptyResponse,
@@ -43,9 +44,11 @@ function destroySession(service: WebheadService): Route {
     handle: async ({ auth, proof, body: { customSessionToken: otherTokenId }, context }) => {
       // `auth` holds the authenticated session and account. `proof` is the client's signed request, which the dbwriter
       // verifies again.
-      const { outcome } = await withSignOutNotices(service, auth, () =>
-        service.writer.destroySession({ proof, otherTokenId, request: context }),
-      );
+      const { token, account } = auth;
+      const destroy = () => service.writer.destroySession({ proof, otherTokenId, request: context });
+      const { outcome } = await (isPending(token)
+        ? destroy()
+        : withSignOutNotices(service, { token, account }, destroy));
       if (outcome === 'invalid-token') throw serviceError('INVALID_TOKEN');
       return {};
     },
@@ -57,7 +60,7 @@ function fetchKeys({ writer }: WebheadService): Route {
     method: 'GET',
     path: '/v1/account/keys',
     summary:
-      'Returns the encrypted keys and consumes the key fetch token. The token is not consumed while the account is unverified.',
+      'Returns the encrypted keys and consumes the key fetch token. The token is not consumed while the account is unverified or its session waits for the second factor.',
     authentication: 'keyFetchToken',
     response: z.object({ bundle: z.string() }),
     errors: ['UNVERIFIED_ACCOUNT'],

@@ -42,19 +42,20 @@ function destroy(service: WebheadService): Route {
     method: 'POST',
     path: '/v1/account/sync_data/destroy',
     summary:
-      "Deletes the account's Firefox Sync data. Signed-in devices will upload their data again. Used only by the account page.",
-    authentication: 'none',
+      "Deletes the account's Firefox Sync data. Signed-in devices will upload their data again. With two-step authentication, a session is required. Used only by the account page.",
+    authentication: 'optionalSessionToken',
+    ignoresInvalidToken: true,
     body: z.object({ email: emailAddress, authPW: hex(64) }),
     response: z.object({ isStoredHere }),
     errors: [...PASSWORD_ERRORS, 'TOO_MANY_REQUESTS'],
-    handle: async ({ body: { email, authPW }, context, disconnectSignal }) => {
+    handle: async ({ auth, proof, body: { email, authPW }, context, disconnectSignal }) => {
       const signal = disconnectSignal();
       // Shares the account deletion limit, since both are rare manual actions.
       await service.limiter.check({ action: 'accountDestroy', clientAddress: context.clientAddress, email });
       const { ended: result } = await withPassword(
         service,
         { email, authPW, signal, requester: context },
-        (credentials) => service.writer.deleteSyncData({ ...credentials, request: context }),
+        (credentials) => service.writer.deleteSyncData({ ...credentials, ...(auth && { proof }), request: context }),
       );
       return { isStoredHere: result.outcome === 'deleted' };
     },

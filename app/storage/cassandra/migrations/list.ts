@@ -8,9 +8,19 @@ import { spellings } from './0004-spellings.ts';
 import { mails } from './0005-mails.ts';
 import { syncTimes } from './0006-sync-times.ts';
 import { lineage } from './0007-lineage.ts';
+import { security } from './0008-security.ts';
 import type { Migration } from './table.ts';
 
-export const MIGRATIONS: readonly Migration[] = [accounts, assignments, oauth, spellings, mails, syncTimes, lineage];
+export const MIGRATIONS: readonly Migration[] = [
+  accounts,
+  assignments,
+  oauth,
+  spellings,
+  mails,
+  syncTimes,
+  lineage,
+  security,
+];
 
 /** For example `0001-accounts`. */
 export function migrationTitle({ number, name }: Pick<Migration, 'number' | 'name'>): string {

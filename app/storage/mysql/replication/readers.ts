@@ -29,8 +29,10 @@ export function replicaAccountReader(
       confirmed({ kind: 'uid', key }, requester, () => local.accountByUid(key, requester)),
     sessionWithAccount: (key, requester) =>
       confirmed({ kind: 'session', key }, requester, () => local.sessionWithAccount(key, requester)),
-    oneTimeTokenWithAccount: (kind, key, requester) =>
-      confirmed({ kind, key }, requester, () => local.oneTimeTokenWithAccount(kind, key, requester)),
+    oneTimeTokenWithAccount: (kind, key, requester, options) =>
+      options?.unconfirmed
+        ? local.oneTimeTokenWithAccount(kind, key, requester)
+        : confirmed({ kind, key }, requester, () => local.oneTimeTokenWithAccount(kind, key, requester)),
     devicesOf: unlessStale(replica, local.devicesOf),
     sessionsOf: unlessStale(replica, local.sessionsOf),
     deviceCommands: unlessStale(replica, local.deviceCommands),

@@ -118,7 +118,7 @@ async function planClusterRestore(
           : await summarizeJournal(location, { from: backupSet.at, now: clock.now() }).catch(onReadError);
       if (summary !== undefined)
         return `Journal of ${region}, last written at ${formatBackupTime(summary.until)}. Since the backup: deletions ${summary.deletions}, new passwords ${summary.passwords}.`;
-      const problem = `the journal of ${region} ${failureReason}, so deleted accounts and replaced passwords may come back`;
+      const problem = `the journal of ${region} ${failureReason}, so newer second factors, recovery keys and locks may be lost, and used codes, deleted accounts and replaced passwords may come back`;
       if (thoughUnrecorded) return `WARNING: ${problem}.`;
       throw new ClusterRefused(`${problem}: pass --though-unrecorded to restore anyway`);
     }),

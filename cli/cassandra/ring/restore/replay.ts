@@ -1,21 +1,23 @@
 /**
- * Reapplies the deletions, verifications and password changes from the journal to accounts that were restored from a
- * backup. Replay is idempotent and independent of order.
+ * Reapplies the deletions, verifications, password changes and security records from the journal to accounts that were
+ * restored from a backup. Replay is idempotent and independent of order.
  */
 
+import { securityVersion } from '../../../../app/domain/accounts/security.ts';
+import { StoreUnavailable } from '../../../../app/storage/errors.ts';
 import type { JournalEntry } from '../../../../app/storage/journal/entries.ts';
 import type { AccountStore } from '../../../../app/storage/ports.ts';
-import { FORCED_RESET_SALT } from '../../../../app/storage/records.ts';
+import { FORCED_RESET_SALT, type SealedAccountRecord } from '../../../../app/storage/records.ts';
 import { type CredentialOperations, revokeServiceCredentials } from '../../../../app/storage/revoke-credentials.ts';
 
 interface ReplayDeps {
   readonly store: CredentialOperations &
-    Pick<AccountStore, 'sealedAccountByUid' | 'deleteAccount' | 'markVerified' | 'setPassword'>;
+    Pick<AccountStore, 'sealedAccountByUid' | 'deleteAccount' | 'markVerified' | 'setPassword' | 'setSecurity'>;
   readonly accountsHost: string;
   readonly now: () => number;
 }
 
-export type ReplayOutcome = 'deleted' | 'verified' | 'mustReset';
+export type ReplayOutcome = 'deleted' | 'verified' | 'mustReset' | 'secured';
 
 /**
  * @returns the change made, or undefined if the backup already has the change or lacks the account.
@@ -49,6 +51,8 @@ export async function replayEntry(
       // If the account stayed unverified, anyone could replace it by signing up with its email address.
       if (account.verified) return undefined;
       return (await store.markVerified(account, { unlock: false, events })) === 'verified' ? 'verified' : undefined;
+    case 'security':
+      return replaySecurity(store, account, entry.sealed);
     case 'reset':
     case 'passwordChange': {
       const { generation, keysChangedAt, verifierVersion, sealedSecrets, authSalt } = account;
@@ -62,4 +66,16 @@ export async function replayEntry(
         : undefined;
     }
   }
+}
+
+/** Each entry has the whole record, so the highest version wins. */
+async function replaySecurity(
+  store: ReplayDeps['store'],
+  account: SealedAccountRecord,
+  sealedSecurity: string,
+): Promise<'secured' | undefined> {
+  const { sealedSecurity: seen } = account;
+  if (securityVersion(seen) >= securityVersion(sealedSecurity)) return undefined;
+  if ((await store.setSecurity(account, { seen, sealedSecurity, events: [] })) === 'set') return 'secured';
+  throw new StoreUnavailable('another entry changed the security record concurrently: try again');
 }

@@ -10,6 +10,7 @@ import { revokePermissions, unplannedRoleFix } from '../../../../app/cassandra/a
 import { ClusterRefused, waitForCondition } from '../../../../app/cassandra/admin/wait-for-condition.ts';
 import { explain } from '../../../../app/cli/explain.ts';
 import { forEachConcurrent } from '../../../../app/platform/for-each-concurrent.ts';
+import { enableSecurity } from '../../../../app/storage/cassandra/security-gate.ts';
 import { openJournal } from '../../../../app/storage/journal/journal.ts';
 import { processLabel } from '../../../this-process.ts';
 import { type ClusterTarget, readAllLogins } from '../../cluster/target.ts';
@@ -154,8 +155,10 @@ function replayJournal(
         deleted: new Set(),
         verified: new Set(),
         mustReset: new Set(),
+        secured: new Set(),
       };
       let [entryCount, highestGeneration] = [0, 0];
+      let hasSecurityRecords = false;
       await forEachConcurrent(readEntries(), { atOnce: REPLAY_CONCURRENCY }, async (entry) => {
         await waitForCondition({ what: step.title, timeoutMs: RETRY_TIMEOUT_MS, clock, onWaiting }, async () => {
           const replayed = await replayEntry(entry, { store, accountsHost: target.accountsHost, now: clock.now });
@@ -163,16 +166,19 @@ function replayJournal(
           return undefined;
         });
         if ('generation' in entry) highestGeneration = Math.max(highestGeneration, entry.generation);
+        hasSecurityRecords ||= entry.kind === 'security';
         entryCount += 1;
         if (entryCount % ENTRIES_PER_REPORT === 0) onWaiting(`${entryCount} entries so far`);
       });
+      // The backup may predate the operator's step that excluded older releases.
+      if (hasSecurityRecords) await withSession(target, enableSecurity);
       // A generation is the time at which a password was set, and it must increase with each password change. A host
       // with a fast clock may have issued a generation that is still in the future, so wait until that time has passed.
       if (highestGeneration > clock.now()) {
         onWaiting('the clock has not reached the highest generation yet');
         await clock.sleep(Math.min(highestGeneration - clock.now(), MAX_CLOCK_LEAD_MS));
       }
-      return `accounts deleted: ${changed.deleted.size}, verified: ${changed.verified.size}, requiring a password reset: ${changed.mustReset.size}`;
+      return `accounts deleted: ${changed.deleted.size}, verified: ${changed.verified.size}, requiring a password reset: ${changed.mustReset.size}, with newer security settings: ${changed.secured.size}`;
     }),
   );
 }

@@ -1,0 +1,68 @@
+/**
+ * An account's security record: its second factor, recovery key and operator lock. The record is stored as one
+ * encrypted value, `KEYID.HEX.VERSION`, so stores and the journal can order and copy it without knowing its contents.
+ */
+
+import { nextGeneration } from './generation.ts';
+import type { Hex } from './hex.ts';
+import { openWithKeyring, type RandomBytes, type SealingKeyring, sealWithKeyring } from './sealing.ts';
+import type { SecondFactor } from './totp.ts';
+
+export interface Security {
+  readonly secondFactor?: SecondFactor | undefined;
+  /** A TOTP secret that waits for its first code from the session `storedId`. */
+  readonly setup?: { readonly secret: Hex; readonly storedId: Hex; readonly at: number } | undefined;
+  readonly recoveryKey?: RecoveryKey | undefined;
+  /** When an operator locked the account. Unlike `lockedAt`, no emailed link lifts this lock. */
+  readonly suspendedAt?: number | undefined;
+}
+
+interface RecoveryKey {
+  /** SHA-256 of the id that the client derives from the key. */
+  readonly idHash: Hex;
+  /** kB, encrypted by the client. */
+  readonly data: Hex;
+  /** When that kB was created. */
+  readonly keysChangedAt: number;
+}
+
+interface SecuredAccount {
+  readonly uid: Hex;
+  readonly keysChangedAt: number;
+  readonly sealedSecurity?: string | undefined;
+}
+
+/** Decrypts the record. Most accounts have none. @throws SealBroken */
+export function openSecurity({ uid, sealedSecurity }: SecuredAccount, keyring: SealingKeyring): Security {
+  if (sealedSecurity === undefined) return {};
+  const context = `security:${uid}:${securityVersion(sealedSecurity)}`;
+  return JSON.parse(openWithKeyring(sealedSecurity, { keyring, context }).toString());
+}
+
+/** Encrypts the account's next record. Versions follow the clock, so they also exceed those that a restore has lost. */
+export function sealSecurity(
+  { uid, sealedSecurity }: SecuredAccount,
+  security: Security,
+  { keyring, random, now }: { keyring: SealingKeyring; random: RandomBytes; now: () => number },
+): string {
+  const version = nextGeneration(now(), securityVersion(sealedSecurity));
+  const context = `security:${uid}:${version}`;
+  return `${sealWithKeyring(Buffer.from(JSON.stringify(security)), { keyring, random, context })}.${version}`;
+}
+
+export function securityVersion(sealed: string | undefined): number {
+  return Number(sealed?.split('.')[2] ?? 0);
+}
+
+/**
+ * Returns the recovery key, unless a reset has replaced the kB that it holds. After a restore, the key can hold a newer
+ * kB than the account does. It is then still valid.
+ */
+export function usableRecoveryKey({ recoveryKey }: Security, account: SecuredAccount): RecoveryKey | undefined {
+  return recoveryKey !== undefined && recoveryKey.keysChangedAt >= account.keysChangedAt ? recoveryKey : undefined;
+}
+
+/** Whether the account has a second factor that this session or reset token has not recently passed. */
+export function needsCode({ secondFactor }: Security, token: { readonly storedId: Hex }): boolean {
+  return secondFactor !== undefined && !secondFactor.passedBy.includes(token.storedId);
+}

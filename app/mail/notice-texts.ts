@@ -1,0 +1,116 @@
+/** The text of security notices in every supported language. */
+
+import type { Mail, NoticeKind } from './mail.ts';
+
+interface NoticeTexts {
+  /** Precedes the heading in the subject. */
+  readonly prefix: string;
+  readonly action: string;
+  readonly footnote: string;
+  readonly notices: Readonly<Record<NoticeKind, { heading: string; body: string; footnote?: string }>>;
+}
+
+const ENGLISH: NoticeTexts = {
+  prefix: 'Firefox Account',
+  action: 'Open the account page',
+  footnote: 'If this was not you, change your password immediately and tell the operator of the server.',
+  notices: {
+    'new-sign-in': { heading: 'New sign-in', body: 'Your account was signed in to from a new device or network:' },
+    'wrong-codes': {
+      heading: 'Several wrong codes were entered',
+      body: 'Someone with access to your password, your mailbox or a signed-in device entered five wrong codes for two-step authentication. Further attempts are slowed down.',
+    },
+    'totp-added': {
+      heading: 'Two-step authentication is on',
+      body: 'Signing in and resetting your password now need a code from your authenticator app. Devices that are signed in stay signed in.',
+    },
+    'totp-removed': {
+      heading: 'Two-step authentication is off',
+      body: 'Your password alone is now enough to sign in. Your backup codes no longer work.',
+    },
+    'backup-codes-created': { heading: 'New backup codes were created', body: 'Earlier backup codes no longer work.' },
+    'backup-code-used': {
+      heading: 'A backup code was used',
+      body: 'Each code works once. Your account page shows how many are left.',
+    },
+    'recovery-key-added': {
+      heading: 'A recovery key was created',
+      body: 'With this key, you keep your synced data when you reset your password. Earlier keys no longer work.',
+    },
+    'recovery-key-removed': {
+      heading: 'Your recovery key was removed',
+      body: 'Until you create a new key, resetting your password loses the synced data on the server.',
+    },
+    'recovery-key-used': {
+      heading: 'Your recovery key was used',
+      body: 'Your password was reset, and your synced data was kept. A key works once, so create a new one.',
+    },
+    'account-suspended': {
+      heading: 'Your account was locked',
+      body: 'The operator of the server locked your account and signed out all your devices. Your data is kept.',
+      footnote: 'If you did not expect this, contact the operator of the server.',
+    },
+    'account-deleted': {
+      heading: 'Your account was deleted',
+      body: 'Your account and its synced data cannot be recovered. The data on your devices is not affected.',
+      footnote: 'If you did not expect this, contact the operator of the server.',
+    },
+  },
+};
+
+const BRAZILIAN_PORTUGUESE: NoticeTexts = {
+  prefix: 'Conta Firefox',
+  action: 'Abrir a página da conta',
+  footnote: 'Não foi você? Então altere sua senha agora mesmo e avise o operador do servidor.',
+  notices: {
+    'new-sign-in': { heading: 'Novo acesso', body: 'Sua conta foi acessada de um novo dispositivo ou rede:' },
+    'wrong-codes': {
+      heading: 'Vários códigos errados foram digitados',
+      body: 'Alguém com acesso à sua senha, ao seu e-mail ou a um dispositivo conectado digitou cinco códigos errados na autenticação em duas etapas. As próximas tentativas serão mais lentas.',
+    },
+    'totp-added': {
+      heading: 'A autenticação em duas etapas está ativada',
+      body: 'Entrar e redefinir a senha agora exigem um código do seu aplicativo autenticador. Os dispositivos conectados continuam conectados.',
+    },
+    'totp-removed': {
+      heading: 'A autenticação em duas etapas está desativada',
+      body: 'Agora sua senha basta para entrar. Seus códigos de reserva não funcionam mais.',
+    },
+    'backup-codes-created': {
+      heading: 'Novos códigos de reserva foram criados',
+      body: 'Os códigos de reserva anteriores não funcionam mais.',
+    },
+    'backup-code-used': {
+      heading: 'Um código de reserva foi usado',
+      body: 'Cada código funciona uma vez. A página da sua conta mostra quantos restam.',
+    },
+    'recovery-key-added': {
+      heading: 'Uma chave de recuperação foi criada',
+      body: 'Com esta chave, você mantém seus dados sincronizados ao redefinir a senha. As chaves anteriores não funcionam mais.',
+    },
+    'recovery-key-removed': {
+      heading: 'Sua chave de recuperação foi removida',
+      body: 'Até você criar uma nova chave, redefinir a senha faz perder os dados sincronizados no servidor.',
+    },
+    'recovery-key-used': {
+      heading: 'Sua chave de recuperação foi usada',
+      body: 'Sua senha foi redefinida e seus dados sincronizados foram mantidos. A chave funciona uma vez, então crie uma nova.',
+    },
+    'account-suspended': {
+      heading: 'Sua conta foi bloqueada',
+      body: 'O operador do servidor bloqueou sua conta e desconectou todos os seus dispositivos. Seus dados foram mantidos.',
+      footnote: 'Se você não esperava isso, fale com o operador do servidor.',
+    },
+    'account-deleted': {
+      heading: 'Sua conta foi excluída',
+      body: 'Sua conta e os dados sincronizados não podem ser recuperados. Os dados nos seus dispositivos não são afetados.',
+      footnote: 'Se você não esperava isso, fale com o operador do servidor.',
+    },
+  },
+};
+
+export const NOTICE_TEXTS = { en: ENGLISH, 'pt-BR': BRAZILIAN_PORTUGUESE };
+
+export function isNotice(mail: Mail): mail is Extract<Mail, { kind: NoticeKind }> {
+  return mail.kind in ENGLISH.notices;
+}

@@ -1,0 +1,122 @@
+/** Commands that set up, check and remove two-step authentication. */
+
+import { toBase32 } from '../../../domain/accounts/base32.ts';
+import { openSecurity, type Security, usableRecoveryKey } from '../../../domain/accounts/security.ts';
+import {
+  type CodeAttempt,
+  codeBlockSeconds,
+  FAILURES_BEFORE_BLOCK,
+  newSecondFactor,
+  tryCode,
+  withNewBackupCodes,
+} from '../../../domain/accounts/totp.ts';
+import { HOUR_MS } from '../../../platform/durations.ts';
+import type { AccountWriter, CommandInput, CommandOutcome } from '../../../storage/commands/table.ts';
+import { isPending, type LiveToken } from '../../../storage/live-tokens.ts';
+import { readAccountWithSecrets } from './account-secrets.ts';
+import type { CommandContext } from './context.ts';
+import { authenticateOneTimeToken, authenticateSignIn } from './proofs.ts';
+import { changeSetting, type SecurityUpdate, updateOwnSecurity } from './security-record.ts';
+import { completePendingSession } from './sessions.ts';
+
+/** @see RFC 4226, 4 */
+const SECRET_BYTES = 20;
+/** Leaves time to install an authenticator app. */
+const SETUP_LIFETIME_MS = HOUR_MS;
+
+type SecondFactorCommands = Pick<
+  AccountWriter,
+  'securityStatus' | 'createTotp' | 'verifySessionCode' | 'verifyResetCode' | 'destroyTotp' | 'replaceBackupCodes'
+>;
+type CodeOutcome = CommandOutcome<'verifySessionCode'>;
+
+export function createSecondFactor(context: CommandContext): SecondFactorCommands {
+  const { store, keyring, now, random } = context;
+
+  const verify = (
+    { account, token: { storedId } }: LiveToken<{ storedId: string }>,
+    { kind, code, request }: CommandInput<'verifySessionCode'>,
+  ) =>
+    updateOwnSecurity<CodeOutcome>(context, { account, request }, (security) =>
+      checkCode(security, { kind, code, storedId, now: now() }),
+    );
+
+  return {
+    securityStatus: async (signed) => {
+      const auth = await authenticateSignIn(context, 'securityStatus', signed);
+      const account = auth && (await readAccountWithSecrets(context, auth.account, signed.request));
+      if (account === undefined) return { outcome: 'invalid-token' };
+      const security = openSecurity(account, keyring);
+      return {
+        outcome: 'done',
+        isEnabled: account.sealedSecurity !== undefined || (await store.isSecurityEnabled()),
+        hasTotp: security.secondFactor !== undefined,
+        backupCodes: security.secondFactor?.backupHashes.length ?? 0,
+        hasRecoveryKey: usableRecoveryKey(security, account) !== undefined,
+      };
+    },
+
+    createTotp: (signed) =>
+      changeSetting(context, { command: 'createTotp', ...signed }, ({ secondFactor }, { token: { storedId } }) => {
+        if (secondFactor !== undefined) return { result: { outcome: 'totp-exists' } };
+        const secret = random(SECRET_BYTES);
+        const setup = { secret: secret.toString('hex'), storedId, at: now() };
+        return { change: { setup }, result: { outcome: 'done', secret: toBase32(secret) } };
+      }),
+
+    verifySessionCode: async (input) => {
+      const auth = await authenticateSignIn(context, 'verifySessionCode', input);
+      if (auth === undefined) return { outcome: 'invalid-token' };
+      const { account, token } = auth;
+      const result = await verify(auth, input);
+      if (result.outcome !== 'done' || !isPending(token)) return result;
+      return (await completePendingSession(context, { account, token }, input.request))
+        ? result
+        : { outcome: 'invalid-token' };
+    },
+
+    verifyResetCode: async (input) => {
+      const auth = await authenticateOneTimeToken(context, 'verifyResetCode', { ...input, kind: 'accountResetToken' });
+      return auth === undefined ? { outcome: 'invalid-token' } : verify(auth, input);
+    },
+
+    destroyTotp: (signed) =>
+      changeSetting(context, { command: 'destroyTotp', ...signed }, ({ secondFactor, setup }) => {
+        if (secondFactor === undefined && setup === undefined) return { result: { outcome: 'done' } };
+        const change = { secondFactor: undefined, setup: undefined };
+        return { change, notice: secondFactor && 'totp-removed', result: { outcome: 'done' } };
+      }),
+
+    replaceBackupCodes: (signed) =>
+      changeSetting(context, { command: 'replaceBackupCodes', ...signed }, ({ secondFactor }) => {
+        if (secondFactor === undefined) return { result: { outcome: 'no-totp' } };
+        const { factor, codes } = withNewBackupCodes(secondFactor, random);
+        return { change: { secondFactor: factor }, notice: 'backup-codes-created', result: { outcome: 'done', codes } };
+      }),
+  };
+}
+
+function checkCode({ secondFactor, setup }: Security, attempt: CodeAttempt): SecurityUpdate<CodeOutcome> {
+  if (secondFactor === undefined) return completeSetup(setup, attempt);
+  const { kind, now } = attempt;
+  const retryAfterSeconds = codeBlockSeconds(secondFactor, kind, now);
+  if (retryAfterSeconds > 0) return { result: { outcome: 'too-many-guesses', retryAfterSeconds } };
+  const { isCorrect, factor } = tryCode(secondFactor, attempt);
+  const change = { secondFactor: factor };
+  if (!isCorrect) {
+    const notice = factor.failures[kind]?.count === FAILURES_BEFORE_BLOCK ? 'wrong-codes' : undefined;
+    return { change, notice, result: { outcome: 'wrong-code' } };
+  }
+  const notice = kind === 'backup' ? 'backup-code-used' : undefined;
+  return { change, notice, result: { outcome: 'done', backupCodes: factor.backupHashes.length } };
+}
+
+/** Wrong codes are not counted here, because only the session that knows the secret may try. */
+function completeSetup(setup: Security['setup'], attempt: CodeAttempt): SecurityUpdate<CodeOutcome> {
+  if (setup?.storedId !== attempt.storedId || attempt.now - setup.at > SETUP_LIFETIME_MS)
+    return { result: { outcome: 'no-totp' } };
+  const { isCorrect, factor } = tryCode(newSecondFactor(setup.secret, attempt.now), attempt);
+  if (!isCorrect) return { result: { outcome: 'wrong-code' } };
+  const change = { secondFactor: factor, setup: undefined };
+  return { change, notice: 'totp-added', result: { outcome: 'done', backupCodes: 0 } };
+}

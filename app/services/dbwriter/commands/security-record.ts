@@ -1,0 +1,96 @@
+/** Updates an account's security record by compare-and-set, and enforces the second factor for other commands. */
+
+import { needsCode, openSecurity, type Security, sealSecurity } from '../../../domain/accounts/security.ts';
+import type { NoticeKind } from '../../../mail/mail.ts';
+import { MINUTE_MS } from '../../../platform/durations.ts';
+import type { SecurityRejection } from '../../../storage/commands/security-commands.ts';
+import type { CommandInput, CommandOutcome } from '../../../storage/commands/table.ts';
+import { StoreUnavailable } from '../../../storage/errors.ts';
+import type { LiveToken } from '../../../storage/live-tokens.ts';
+import type { AccountKey, Requester } from '../../../storage/ports.ts';
+import type { AccountRecord, SessionRecord } from '../../../storage/records.ts';
+import { authenticatePassword } from './account-secrets.ts';
+import { type CommandContext, sendNotice } from './context.ts';
+import { type AuthenticatedCommand, authenticateSession, type SignedRequest } from './proofs.ts';
+
+/** Enough to outlast a burst of wrong codes, which stop being written once they are blocked. */
+const ATTEMPTS_MAX = 12;
+/** How long after entering the password a session may change security settings. */
+const RECENT_SIGN_IN_MS = 10 * MINUTE_MS;
+
+export interface SecurityUpdate<Result> {
+  readonly result: Result;
+  /** The fields to replace. @default nothing is written */
+  readonly change?: Security;
+  /** The email to send after the write. */
+  readonly notice?: NoticeKind | undefined;
+}
+
+/**
+ * Reads the record with global consistency and applies `update`, which is called again after a conflict. A result is
+ * returned only once its change is stored, so concurrent requests can neither share a code nor guess uncounted.
+ */
+export async function updateSecurity<const Result>(
+  context: CommandContext,
+  { account: key, request }: { readonly account: AccountKey; readonly request: Requester },
+  update: (security: Security, account: AccountRecord) => SecurityUpdate<Result>,
+): Promise<Result | 'unknown-account' | 'not-enabled'> {
+  const { store, keyring, now } = context;
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
+    const account = await store.confirmedAccount(key, request);
+    if (account === undefined) return 'unknown-account';
+    const security = openSecurity(account, keyring);
+    const { result, change, notice } = update(security, account);
+    if (change === undefined) return result;
+    const { uid, sealedSecurity: seen } = account;
+    if (seen === undefined && !(await store.isSecurityEnabled())) return 'not-enabled';
+    const sealed = sealSecurity(account, { ...security, ...change }, context);
+    const events = [{ kind: 'security', uid, at: now(), details: { sealed } }] as const;
+    if ((await store.setSecurity(account, { seen, sealedSecurity: sealed, events })) === 'conflict') continue;
+    if (notice !== undefined) await sendNotice(context, account, { kind: notice });
+    return result;
+  }
+  throw new StoreUnavailable(`the security record was modified concurrently ${ATTEMPTS_MAX} times: try again`);
+}
+
+/** Like {@link updateSecurity}, for a client whose token was valid for `caller.account`. */
+export async function updateOwnSecurity<Result extends object>(
+  context: CommandContext,
+  caller: { readonly account: AccountRecord; readonly request: Requester },
+  update: (security: Security) => SecurityUpdate<Result | SecurityRejection>,
+): Promise<Result | SecurityRejection> {
+  const result = await updateSecurity<Result | SecurityRejection>(context, caller, (security, { generation }) => {
+    if (generation !== caller.account.generation) return { result: { outcome: 'invalid-token' } };
+    return security.suspendedAt === undefined ? update(security) : { result: { outcome: 'suspended' } };
+  });
+  if (typeof result !== 'string') return result;
+  return { outcome: result === 'unknown-account' ? 'invalid-token' : result };
+}
+
+/** Changes a security setting. The session must have given the password recently, and the second factor if there is one. */
+export async function changeSetting<Name extends AuthenticatedCommand>(
+  context: CommandContext,
+  { command, ...signed }: SignedRequest & { readonly command: Name },
+  update: (security: Security, auth: LiveToken<SessionRecord>) => SecurityUpdate<CommandOutcome<NoInfer<Name>>>,
+): Promise<CommandOutcome<Name> | SecurityRejection> {
+  const auth = await authenticateSession(context, command, signed);
+  if (auth === undefined) return { outcome: 'invalid-token' };
+  const { account, token } = auth;
+  if (!account.verified) return { outcome: 'unverified-account' };
+  if (context.now() - token.createdAt > RECENT_SIGN_IN_MS) return { outcome: 'stale-sign-in' };
+  return updateOwnSecurity<CommandOutcome<Name>>(context, { account, request: signed.request }, (security) =>
+    needsCode(security, token) ? { result: { outcome: 'code-required' } } : update(security, auth),
+  );
+}
+
+/** Verifies the password. If the account has a second factor, the request must also be signed by one of its sessions. */
+export async function authorizePasswordAction(
+  context: CommandContext,
+  command: 'destroyAccount' | 'deleteSyncData' | 'startPasswordChange',
+  { proof, ...attempt }: CommandInput<typeof command>,
+): Promise<Awaited<ReturnType<typeof authenticatePassword>> | { readonly outcome: 'code-required' }> {
+  const auth = await authenticatePassword(context, attempt);
+  if (auth.outcome !== 'right' || openSecurity(auth.account, context.keyring).secondFactor === undefined) return auth;
+  const session = proof && (await authenticateSession(context, command, { proof, request: attempt.request }));
+  return session?.account.uid === auth.account.uid ? auth : { outcome: 'code-required' };
+}
