@@ -62,6 +62,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   // Runs in browsers, so it may import only files that use no Node API.
   client: [
     ...['domain/accounts/onepw-namespace.ts', 'domain/accounts/service-errors.ts', 'platform/hawk/normalized.ts'],
+    'domain/accounts/base32.ts',
     'domain/oauth/scopes.ts',
   ],
   // It runs beside a dbwriter, with its settings and keyring.

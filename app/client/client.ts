@@ -10,31 +10,25 @@ import {
   deriveCredentials as stretchCredentials,
   xor,
 } from './onepw.ts';
+import { createSecurityMethods, recoverKb } from './security.ts';
 import { type ClientRequest, createTransport, type TransportOptions } from './transport.ts';
 import type {
   AttachedClient,
   AuthorizationParameters,
+  AuthorizationPreview,
   BrowserIdPublicKey,
   Device,
   DeviceChange,
   ForgotCodeSent,
   MailOptions,
   MailStatus,
+  PasswordAction,
   Session,
+  StartedReset,
   SyncData,
 } from './types.ts';
 
-export type {
-  AttachedClient,
-  AuthorizationParameters,
-  BrowserIdPublicKey,
-  Device,
-  DeviceChange,
-  MailOptions,
-  MailStatus,
-  Session,
-  SyncData,
-};
+export type * from './types.ts';
 
 const ERRNO_EMAIL_CASE = 120;
 const TIMEOUT_MS = 30_000;
@@ -74,6 +68,7 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
     token?: ClientRequest['token'],
   ) => transport.send({ method: 'POST', path, body, ...(token === undefined ? {} : { token }) }) as Promise<Result>;
   const sessionKeys = (token: string) => deriveTokenKeys('sessionToken', token);
+  const optionalSession = (token: string | undefined) => (token === undefined ? undefined : sessionKeys(token));
 
   /**
    * Sends a password-authenticated request. The email address salts the password hash, so its letter case matters. If
@@ -108,7 +103,14 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
     return { kA: bytesToHex(kA), kB: bytesToHex(xor(wrapKb, unwrapBkey)) };
   };
 
+  const startReset = (passwordForgotToken: string, code: string) => {
+    const token = deriveTokenKeys('passwordForgotToken', passwordForgotToken);
+    return post<StartedReset>('/v1/password/forgot/verify_code', { code }, token);
+  };
+
   return {
+    ...createSecurityMethods({ get, post }),
+
     createAccount: async ({
       email,
       password,
@@ -161,9 +163,9 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
     accountStatus: (uid: string) => get<{ exists: boolean }>(`/v1/account/status?uid=${encodeURIComponent(uid)}`),
     profile: (sessionToken: string) =>
       get<{ email?: string; locale?: string }>('/v1/account/profile', sessionKeys(sessionToken)),
-    destroyAccount: ({ email, password }: { email: string; password: string }) =>
+    destroyAccount: ({ email, password, sessionToken }: PasswordAction) =>
       withStoredSpelling({ email, password }, ({ email: saltEmail, authPW }) =>
-        post('/v1/account/destroy', { email: saltEmail, authPW }),
+        post('/v1/account/destroy', { email: saltEmail, authPW }, optionalSession(sessionToken)),
       ),
 
     sessionStatus: (sessionToken: string) =>
@@ -179,11 +181,7 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
       post<MailStatus>('/v1/recovery_email/resend_code', { ...mail }, sessionKeys(sessionToken)),
     /** `sessionToken` is needed only after an error with `extras.sessionRequired`. */
     verifyEmail: ({ uid, code, sessionToken }: { uid: string; code: string; sessionToken?: string }) =>
-      post(
-        '/v1/recovery_email/verify_code',
-        { uid, code },
-        sessionToken === undefined ? undefined : sessionKeys(sessionToken),
-      ),
+      post('/v1/recovery_email/verify_code', { uid, code }, optionalSession(sessionToken)),
 
     /** @param durationMs at most 24 hours */
     signCertificate: async (
@@ -219,6 +217,7 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
             email: credentials.email,
             oldAuthPW: credentials.authPW,
           },
+          optionalSession(sessionToken),
         )),
         credentials,
       }));
@@ -231,7 +230,7 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
         authPW,
         wrapKb: bytesToHex(xor(hexToBytes(kB), unwrapBkey)),
         email: started.credentials.email,
-        sessionToken: sessionToken === undefined ? undefined : sessionKeys(sessionToken).id,
+        sessionToken: optionalSession(sessionToken)?.id,
       };
       const token = deriveTokenKeys('passwordChangeToken', started.passwordChangeToken);
       const changed = await post<SessionResponse>(`/v1/password/change/finish${keysQuery(keys)}`, body, token);
@@ -256,33 +255,35 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
         deriveTokenKeys('passwordForgotToken', passwordForgotToken),
       ),
     /** @returns a token for one password reset */
-    verifyForgotCode: async (passwordForgotToken: string, code: string) => {
-      const token = deriveTokenKeys('passwordForgotToken', passwordForgotToken);
-      return (await post<{ accountResetToken: string }>('/v1/password/forgot/verify_code', { code }, token))
-        .accountResetToken;
-    },
+    verifyForgotCode: async (passwordForgotToken: string, code: string) =>
+      (await startReset(passwordForgotToken, code)).accountResetToken,
+    /** Like `verifyForgotCode`, and also returns what else the reset involves. */
+    startReset,
     /**
-     * Resets the password. This also replaces kB, the master key from which the Sync encryption key is derived.
+     * Resets the password. Without `recoveryKey`, this also replaces kB, from which the Sync encryption key is derived.
      * @returns a session if one was requested
      */
     resetAccount: async ({
       accountResetToken,
       email,
       newPassword,
+      recoveryKey,
       wantsSession = false,
       keys = false,
     }: {
       accountResetToken: string;
       email: string;
       newPassword: string;
+      recoveryKey?: string | undefined;
       wantsSession?: boolean;
       keys?: boolean;
     }): Promise<Session | undefined> => {
       const { authPW, unwrapBkey } = await deriveCredentials(email, newPassword);
       const token = deriveTokenKeys('accountResetToken', accountResetToken);
+      const recovery = recoveryKey === undefined ? {} : await recoverKb(post, { token, recoveryKey, unwrapBkey });
       const reset = await post<SessionResponse>(
         `/v1/account/reset${keysQuery(keys)}`,
-        { authPW, email, sessionToken: wantsSession || undefined },
+        { authPW, email, sessionToken: wantsSession || undefined, ...recovery },
         token,
       );
       return wantsSession ? { verified: true, ...reset, unwrapBkey } : undefined;
@@ -308,11 +309,18 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
     /** Returns the account's Firefox Sync storage usage. */
     syncData: (sessionToken: string) => get<SyncData>('/v1/account/sync_data', sessionKeys(sessionToken)),
     /** Deletes the account's Firefox Sync data. Signed-in devices will upload their data again. */
-    deleteSyncData: ({ email, password }: { email: string; password: string }) =>
+    deleteSyncData: ({ email, password, sessionToken }: PasswordAction) =>
       withStoredSpelling({ email, password }, ({ email: saltEmail, authPW }) =>
-        post<Pick<SyncData, 'isStoredHere'>>('/v1/account/sync_data/destroy', { email: saltEmail, authPW }),
+        post<Pick<SyncData, 'isStoredHere'>>(
+          '/v1/account/sync_data/destroy',
+          { email: saltEmail, authPW },
+          optionalSession(sessionToken),
+        ),
       ),
 
+    /** Validates an OAuth request without granting it. */
+    previewAuthorization: (parameters: AuthorizationParameters) =>
+      post<AuthorizationPreview>('/v1/oauth/authorization/preview', { ...parameters }),
     /** Creates an authorization code, which an OAuth client exchanges for tokens. */
     authorize: (sessionToken: string, parameters: AuthorizationParameters) =>
       post<{ code: string; state: string; redirect: string; scope: string }>(

@@ -1,11 +1,16 @@
-/** Bundles the web pages' script and stylesheet, with content hashes in their file names. */
+/** Bundles the web pages' script, stylesheet and password list, with content hashes in their file names. */
 
 import '../esbuild-without-thread.ts';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { hash } from 'node:crypto';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { basename, join } from 'node:path';
 import { buildSync } from 'esbuild';
 
-/** Writes the script, the stylesheet and a `manifest.json` with their names into `folder`. */
+/** The forms reject shorter passwords anyway. */
+const PASSWORD_CHARACTERS_MIN = 8;
+
+/** Writes the files and a `manifest.json` with their names into `folder`. */
 export function buildPages({ root, folder }: { root: string; folder: string }): void {
   mkdirSync(folder, { recursive: true });
   const { metafile } = buildSync({
@@ -31,5 +36,19 @@ export function buildPages({ root, folder }: { root: string; folder: string }): 
   const names = Object.keys(metafile.outputs).map((path) => basename(path));
   const script = names.find((name) => name.endsWith('.js'));
   const style = names.find((name) => name.endsWith('.css'));
-  writeFileSync(join(folder, 'manifest.json'), `${JSON.stringify({ script, style })}\n`);
+  const list = readCommonPasswords(root);
+  const passwords = `common-passwords-${hash('sha256', list).slice(0, 8)}.txt`;
+  writeFileSync(join(folder, passwords), list);
+  writeFileSync(join(folder, 'manifest.json'), `${JSON.stringify({ script, style, passwords })}\n`);
+}
+
+/** Returns one lowercase password per line, sorted for better compression. */
+function readCommonPasswords(root: string): string {
+  const file = createRequire(join(root, 'package.json')).resolve('@zxcvbn-ts/language-common/src/passwords.json');
+  const passwords: string[] = JSON.parse(readFileSync(file, 'utf8'));
+  return passwords
+    .filter(({ length }) => length >= PASSWORD_CHARACTERS_MIN)
+    .sort()
+    .join('\n')
+    .toLowerCase();
 }

@@ -44,7 +44,11 @@ export interface AccountsService {
 }
 
 /** Empty page assets. The browser code has separate tests. */
-const PAGES = { script: { name: 'script.js', content: '' }, style: { name: 'style.css', content: '' } };
+const PAGES = {
+  script: { name: 'script.js', content: '' },
+  style: { name: 'style.css', content: '' },
+  passwords: { name: 'passwords.txt', content: '' },
+};
 
 interface AccountsServiceOptions {
   readonly development?: boolean;

@@ -6,7 +6,7 @@ import { isGranted, parseScopes, SYNC_SCOPES } from './scopes.ts';
 /** The default scopes for browsers. */
 const BROWSER_SCOPE = `profile ${SYNC_SCOPES.join(' ')}`;
 
-/** The only authentication level of this service: a password, without a second factor. @see NIST SP 800-63B */
+/** The only level that this service asserts, because sessions do not record a second factor. @see NIST SP 800-63B */
 const PASSWORD_LEVEL = 'AAL1';
 
 interface AuthorizationRequest {

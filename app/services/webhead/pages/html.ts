@@ -20,11 +20,12 @@ interface PageOptions {
   /** Names of the built files. */
   readonly script: string;
   readonly style: string;
+  readonly passwords: string;
 }
 
 /** Renders a complete page. No request data is interpolated: the script reads codes and tokens from the URL. */
 export function pageHtml(options: PageOptions): string {
-  const { page, language, publicUrl, redirectDomain, base, script, style } = options;
+  const { page, language, publicUrl, redirectDomain, base, script, style, passwords } = options;
   const texts = pageTexts(language);
   const { title, main } = PAGE_RENDERERS[page](texts, base);
   return `<!doctype html>
@@ -37,7 +38,7 @@ export function pageHtml(options: PageOptions): string {
 <link rel="stylesheet" href="${base}/assets/${style}">
 <script type="module" src="${base}/assets/${script}"></script>
 </head>
-<body data-page="${page}" data-url="${publicUrl}" data-redirect-domain="${redirectDomain}" data-mail="${options.hasMail}">
+<body data-page="${page}" data-url="${publicUrl}" data-passwords="${base}/assets/${passwords}" data-redirect-domain="${redirectDomain}" data-mail="${options.hasMail}">
 <main>
 <noscript><p class="notice">${texts.noScript}</p></noscript>
 ${main}
@@ -68,11 +69,16 @@ const PAGE_RENDERERS: Readonly<Record<PageName, (texts: PageTexts, base: string)
     }),
     reset: (texts) => ({
       title: texts.resetTitle,
-      main: `<h1>${texts.resetTitle}</h1>
+      main: `<div id="reset-intro"><h1>${texts.resetTitle}</h1>
 <p>${texts.resetIntro}</p>
+<p id="reset-loss" class="warning">${texts.resetLoss}</p></div>
+<div id="invited" hidden><h1>${texts.invitedTitle}</h1><p>${texts.invitedIntro}</p></div>
 <form id="reset">
 <label>${texts.email}<input name="email" ${EMAIL_INPUT_ATTRIBUTES} readonly></label>
-${newPasswordFields(texts)}<button type="submit">${texts.reset}</button></form>`,
+${newPasswordFields(texts)}<div id="reset-code" hidden>${codeField(texts, 'disabled')}</div>
+<div id="reset-key" hidden><label>${texts.recoveryKey}<input name="recoveryKey" autocomplete="off" spellcheck="false"></label>
+<label class="choice"><input type="checkbox" name="withoutKey"> ${texts.withoutKey}</label></div>
+<button type="submit">${texts.reset}</button></form>`,
     }),
     verify: (texts, base) => ({
       title: texts.verifyTitle,
@@ -121,12 +127,15 @@ ${ENGINES.map((engine) => engineCheckbox(engine, texts)).join('\n')}
 <p class="buttons"><button type="button" id="resend" class="second">${texts.resendCode}</button>
 <button type="button" id="leave" class="second">${texts.otherAccount}</button></p>
 </section>
+${signInSteps(texts)}
+${securitySteps(texts)}
 <section id="signed-in" hidden>
 <h1 tabindex="-1">${texts.accountTitle}</h1>
 <p class="who"><img src="${base}/assets/avatar.svg" alt="" width="40" height="40"> <strong id="who"></strong></p>
 <h2 id="clients-title">${texts.clients}</h2>
 <ul id="clients" aria-labelledby="clients-title"></ul>
 <p class="buttons"><button type="button" id="sign-out-others" class="second" hidden>${texts.signOutOthers}</button></p>
+${securitySettings(texts)}
 <h2>${texts.stored}</h2>
 <p id="stored"></p>
 <p id="kinds" class="hint" ${dataTypeLabels(texts)}></p>
@@ -149,6 +158,70 @@ ${passwordField(texts)}
 <section id="signed-out" hidden>
 <h1 tabindex="-1">${texts.accountTitle}</h1>
 </section>`;
+}
+
+/** The steps that may follow the password. */
+function signInSteps(texts: PageTexts): string {
+  return `<section id="second-step" hidden>
+<h1>${texts.totp}</h1>
+<form id="sign-in-code">${codeField(texts)}<button type="submit">${texts.signIn}</button></form>
+<p class="other"><button type="button" id="leave-code" class="link">${texts.otherAccount}</button></p>
+</section>
+<section id="consent" hidden>
+<h1 tabindex="-1">${texts.consentTitle}</h1>
+<p><strong id="consent-client"></strong> ${texts.consentIntro}</p>
+<ul id="consent-scopes"></ul>
+<p class="buttons"><button type="button" id="allow">${texts.allow}</button>${secondaryButton('deny', texts.deny)}</p>
+</section>`;
+}
+
+function securitySettings(texts: PageTexts): string {
+  return `<div id="security" hidden>
+<h2>${texts.totp}</h2>
+<div id="totp-off"><p>${texts.totpOff}</p><p class="buttons">${secondaryButton('add-totp', texts.addTotp)}</p></div>
+<div id="totp-on"><p>${texts.totpOn} <strong id="codes-left"></strong></p>
+<p id="no-codes" class="warning">${texts.noCodes}</p>
+<p class="buttons">${secondaryButton('new-codes', texts.newCodes)}${secondaryButton('remove-totp', texts.removeTotp)}</p></div>
+<h2>${texts.recoveryKey}</h2>
+<p id="key-off">${texts.keyOff}</p><p id="key-on">${texts.keyOn}</p>
+<p class="buttons">${secondaryButton('new-key', texts.newKey)}${secondaryButton('remove-key', texts.removeKey)}</p>
+</div>`;
+}
+
+/** The steps of a change to the security settings. */
+function securitySteps(texts: PageTexts): string {
+  return `<section id="reauthenticating" hidden>
+<h1 id="change-title">${texts.accountTitle}</h1>
+<p>${texts.reauthenticate}</p>
+<form id="reauthenticate">${HIDDEN_USERNAME_INPUT}${passwordField(texts)}
+<div id="reauthenticate-code">${codeField(texts)}</div><button type="submit">${texts.continue}</button></form>
+<p class="other"><button type="button" id="cancel-change" class="link">${texts.cancel}</button></p>
+</section>
+<section id="totp-setup" hidden>
+<h1 tabindex="-1">${texts.totp}</h1>
+<p>${texts.scan}</p>
+<img id="qr-code" alt="${texts.qrCode}">
+<p id="totp-secret" class="secret" translate="no"></p>
+<form id="confirm-totp"><label>${texts.appCode}<input name="code" inputmode="numeric" autocomplete="one-time-code" required maxlength="32"></label>
+<button type="submit">${texts.continue}</button></form>
+<p class="other"><button type="button" id="cancel-setup" class="link">${texts.cancel}</button></p>
+</section>
+<section id="saving" hidden>
+<h1 tabindex="-1">${texts.saveTitle}</h1>
+<p id="save-codes">${texts.saveCodes}</p><p id="save-key">${texts.saveKey}</p>
+<p id="secret" class="secret" translate="no"></p>
+<p><a id="download">${texts.download}</a></p>
+<p class="buttons"><button type="button" id="saved">${texts.saved}</button></p>
+</section>`;
+}
+
+function secondaryButton(id: string, label: string): string {
+  return `<button type="button" id="${id}" class="second">${label}</button>`;
+}
+
+function codeField(texts: PageTexts, attributes = ''): string {
+  return `<label>${texts.code}<input name="code" autocomplete="one-time-code" spellcheck="false" required maxlength="32" ${attributes}></label>
+<p class="hint">${texts.codeHint}</p>`;
 }
 
 /** A hidden username field that identifies the account to password managers. */

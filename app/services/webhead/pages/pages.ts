@@ -12,9 +12,9 @@ import { pageLanguage } from './texts.ts';
 
 const IMMUTABLE_CACHE_CONTROL = 'public, max-age=31536000, immutable';
 
-/** Blocks cross-origin resources, inline code, framing and native form submission. */
+/** Blocks cross-origin resources, inline code, framing and native form submission. The QR code is a data URL. */
 const CONTENT_SECURITY_POLICY =
-  "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self'; form-action 'none'; base-uri 'none'; frame-ancestors 'none'";
+  "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' data:; form-action 'none'; base-uri 'none'; frame-ancestors 'none'";
 
 /** Maps paths under `/pages` to page names, which the browser script also uses. */
 const PAGES = {
@@ -51,15 +51,16 @@ interface Asset {
 interface BuiltPages {
   readonly script: Asset;
   readonly style: Asset;
+  readonly passwords: Asset;
 }
 
-const manifest = z.object({ script: z.string(), style: z.string() });
+const manifest = z.object({ script: z.string(), style: z.string(), passwords: z.string() });
 
-/** Reads the built script and stylesheet. Rejects if they are missing. */
+/** Reads the built files. Rejects if they are missing. */
 export async function readPages(folder: string): Promise<BuiltPages> {
   const names = manifest.parse(JSON.parse(await readFile(join(folder, 'manifest.json'), 'utf8')));
   const read = async (name: string) => ({ name, content: await readFile(join(folder, name), 'utf8') });
-  return { script: await read(names.script), style: await read(names.style) };
+  return { script: await read(names.script), style: await read(names.style), passwords: await read(names.passwords) };
 }
 
 /** Registers the pages at the paths that browsers expect, and their assets under `/pages`. */
@@ -77,7 +78,7 @@ export function registerPages(
   registerAssets(app, { base, pages });
   const pageHandler = (page: PageName) => async (request: FastifyRequest, reply: FastifyReply) => {
     const language = pageLanguage(request.headers['accept-language']);
-    const files = { script: pages.script.name, style: pages.style.name };
+    const files = { script: pages.script.name, style: pages.style.name, passwords: pages.passwords.name };
     const html = pageHtml({ page, language, publicUrl, redirectDomain, hasMail, base, ...files });
     return reply
       .type('text/html; charset=utf-8')
@@ -115,6 +116,7 @@ function registerAssets(app: FastifyInstance, { base, pages }: { base: string; p
   const assets = [
     { ...pages.script, type: 'text/javascript; charset=utf-8' },
     { ...pages.style, type: 'text/css; charset=utf-8' },
+    { ...pages.passwords, type: 'text/plain; charset=utf-8' },
     { name: 'avatar.svg', content: AVATAR, type: 'image/svg+xml' },
   ];
   for (const { name, content, type } of assets) {

@@ -30,10 +30,68 @@ export function oauthRoutes(service: WebheadService): readonly Route[] {
       destroyToken(service, `${base}/destroy`),
       verifyToken(service, `${base}/verify`),
     ]),
+    previewAuthorization(service),
     introspect(service),
     keySet(service),
     scopedKeyData(service),
   ];
+}
+
+const authorizationRequest = z.object({
+  client_id: hex(16),
+  scope: requestedScope,
+  state: z.string().max(512),
+  response_type: z.string().max(16).default('code'),
+  access_type: z.enum(['online', 'offline']).default('online'),
+  redirect_uri: z.string().max(512).optional(),
+  code_challenge: base64url(43).optional(),
+  code_challenge_method: z.string().max(16).optional(),
+  acr_values: z.string().max(256).trim().optional().describe('accepted authentication levels; must include AAL1'),
+  keys_jwe: z
+    .string()
+    .max(KEYS_JWE_CHARACTERS_MAX)
+    .regex(/^[\w-]+\.[\w-]*\.[\w-]+\.[\w-]+\.[\w-]+$/)
+    .optional()
+    .describe('scoped keys encrypted to the client, returned with its tokens'),
+});
+
+const REQUEST_ERRORS = [
+  'UNKNOWN_CLIENT',
+  'INVALID_SCOPES',
+  'INCORRECT_REDIRECT_URI',
+  'INVALID_RESPONSE_TYPE',
+  'MISSING_PKCE_PARAMETERS',
+  'UNSUPPORTED_ACR_VALUES',
+] as const;
+
+function validateRequest(clients: WebheadService['clients'], body: z.infer<typeof authorizationRequest>) {
+  const decision = decideAuthorization(clients, {
+    clientId: body.client_id,
+    scope: body.scope,
+    redirectUri: body.redirect_uri,
+    responseType: body.response_type,
+    codeChallenge: body.code_challenge,
+    codeChallengeMethod: body.code_challenge_method,
+    acrValues: body.acr_values,
+  });
+  if (decision.refusal !== undefined) throw serviceError(decision.refusal);
+  return decision;
+}
+
+function previewAuthorization({ clients }: WebheadService): Route {
+  return defineRoute({
+    method: 'POST',
+    path: '/v1/oauth/authorization/preview',
+    summary: 'Validates an authorization request, and returns what the consent page shows. Grants nothing.',
+    authentication: 'none',
+    body: authorizationRequest,
+    response: z.object({ name: z.string(), scope: z.string(), redirectUri: z.string() }),
+    errors: REQUEST_ERRORS,
+    handle: async ({ body }) => {
+      const { client, scope } = validateRequest(clients, body);
+      return { name: client.name, scope, redirectUri: client.redirectUri };
+    },
+  });
 }
 
 function authorize({ clients, limiter, writer }: WebheadService, path: string): Route {
@@ -42,45 +100,11 @@ function authorize({ clients, limiter, writer }: WebheadService, path: string): 
     path,
     summary: 'Creates a single-use authorization code, which the client redeems with its PKCE verifier.',
     authentication: 'sessionToken',
-    body: z.object({
-      client_id: hex(16),
-      scope: requestedScope,
-      state: z.string().max(512),
-      response_type: z.string().max(16).default('code'),
-      access_type: z.enum(['online', 'offline']).default('online'),
-      redirect_uri: z.string().max(512).optional(),
-      code_challenge: base64url(43).optional(),
-      code_challenge_method: z.string().max(16).optional(),
-      acr_values: z.string().max(256).trim().optional().describe('accepted authentication levels; must include AAL1'),
-      keys_jwe: z
-        .string()
-        .max(KEYS_JWE_CHARACTERS_MAX)
-        .regex(/^[\w-]+\.[\w-]*\.[\w-]+\.[\w-]+\.[\w-]+$/)
-        .optional()
-        .describe('scoped keys encrypted to the client, returned with its tokens'),
-    }),
+    body: authorizationRequest,
     response: z.object({ code: z.string(), state: z.string(), redirect: z.string(), scope: z.string() }),
-    errors: [
-      'UNKNOWN_CLIENT',
-      'INVALID_SCOPES',
-      'INCORRECT_REDIRECT_URI',
-      'INVALID_RESPONSE_TYPE',
-      'MISSING_PKCE_PARAMETERS',
-      'UNSUPPORTED_ACR_VALUES',
-      'UNVERIFIED_ACCOUNT',
-      'TOO_MANY_REQUESTS',
-    ],
+    errors: [...REQUEST_ERRORS, 'UNVERIFIED_ACCOUNT', 'TOO_MANY_REQUESTS'],
     handle: async ({ auth: { account }, body, proof, context }) => {
-      const decision = decideAuthorization(clients, {
-        clientId: body.client_id,
-        scope: body.scope,
-        redirectUri: body.redirect_uri,
-        responseType: body.response_type,
-        codeChallenge: body.code_challenge,
-        codeChallengeMethod: body.code_challenge_method,
-        acrValues: body.acr_values,
-      });
-      if (decision.refusal !== undefined) throw serviceError(decision.refusal);
+      const decision = validateRequest(clients, body);
       const { client, codeChallenge } = decision;
       const { clientAddress } = context;
       await limiter.check({ action: 'createAuthorizationCode', clientAddress, email: account.email });

@@ -7,6 +7,7 @@ import { findFirefox, notifySignedOut, sendPasswordChange } from './firefox.ts';
 import { element, field, newPassword, onPress, onSubmit, runAction, UserFacingError } from './form.ts';
 import { withUnlockEmail } from './locked.ts';
 import { message } from './messages.ts';
+import { clearSecrets, runSecuritySettings, showSecurity } from './security.ts';
 import { runSignIn, type SignedInUser } from './sign-in.ts';
 import { forgetSession, storeSession } from './stored-session.ts';
 import { showSyncData } from './sync-data.ts';
@@ -31,7 +32,7 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
     // earlier session.
     forgetSession();
     currentUser = undefined;
-    for (const form of document.forms) form.reset();
+    clearSecrets();
     signIn.begin();
   };
 
@@ -66,6 +67,7 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
     await withSession(async (displayedUser) => {
       const { email, sessionToken } = displayedUser;
       const clients = await client.attachedClients(sessionToken);
+      showSecurity(undefined);
       element('who').textContent = email;
       for (const owner of document.querySelectorAll('[name=owner]')) owner.setAttribute('value', email);
       listClients(clients, (attachedClient) =>
@@ -76,7 +78,11 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
         }),
       );
       show('signed-in');
-      // Not awaited, because this calls another service and the rest of the page works without it.
+      // Not awaited, because these call other services and the rest of the page works without them.
+      void client
+        .securityStatus(sessionToken)
+        .catch(() => undefined)
+        .then((status) => currentUser === displayedUser && showSecurity(status));
       void client
         .syncData(sessionToken)
         .catch(() => undefined)
@@ -85,9 +91,11 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
     });
   };
 
+  runSecuritySettings(client, { withSession, showAccount });
+
   onSubmit('change', (fields) =>
     withSession(async (user) => {
-      const passwords = { oldPassword: field(fields, 'oldPassword'), newPassword: newPassword(fields) };
+      const passwords = { oldPassword: field(fields, 'oldPassword'), newPassword: await newPassword(fields) };
       const { email, sessionToken } = user;
       const session = await withUnlockEmail(client, user, () =>
         client.changePassword({ email, ...passwords, sessionToken }),
@@ -111,7 +119,7 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
 
   onSubmit('delete-stored', (fields) =>
     withSession(async (user) => {
-      const credentials = { email: user.email, password: field(fields, 'password') };
+      const credentials = { ...user, password: field(fields, 'password') };
       const { isStoredHere } = await withUnlockEmail(client, user, () => client.deleteSyncData(credentials));
       element<HTMLFormElement>('delete-stored').reset();
       showSyncData({ isStoredHere, collections: {} });
@@ -121,7 +129,7 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
 
   onSubmit('destroy', (fields) =>
     withSession(async (user) => {
-      const credentials = { email: user.email, password: field(fields, 'password') };
+      const credentials = { ...user, password: field(fields, 'password') };
       await withUnlockEmail(client, user, () => client.destroyAccount(credentials));
       return finishSignOut(user, 'destroyed');
     }),

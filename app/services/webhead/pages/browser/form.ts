@@ -1,7 +1,11 @@
 /** Form helpers. They run one action at a time and show its result in a status line that screen readers announce. */
 
+import { AccountsError } from '../../../../client/errors.ts';
 import { isEmailAddress } from '../../../../domain/accounts/email-address.ts';
 import { failureMessage, message } from './messages.ts';
+
+const LIST_TIMEOUT_MS = 30_000;
+const RUNS = '01234567890 09876543210 abcdefghijklmnopqrstuvwxyz';
 
 /** An error that the user can correct. Its message is displayed as is. */
 export class UserFacingError extends Error {}
@@ -72,9 +76,40 @@ export function emailAddress(fields: FormData): string {
   return email;
 }
 
-/** Returns the new password. @throws UserFacingError if its confirmation differs */
-export function newPassword(fields: FormData): string {
+/** Returns the new password. @throws UserFacingError if its confirmation differs, or it is easy to guess */
+export async function newPassword(fields: FormData): Promise<string> {
   const password = field(fields, 'newPassword');
   if (password !== field(fields, 'again')) throw new UserFacingError(message('passwordsDiffer'));
+  const email = (field(fields, 'email') || field(fields, 'owner')).trim().toLowerCase();
+  const guesses = [email, email.split('@')[0], location.hostname, ...(await loadCommonPasswords())];
+  // The list omits repetitions and runs of digits or letters.
+  const lowercase = password.toLowerCase();
+  if (guesses.includes(lowercase) || /^(.{1,4})\1+$/.test(lowercase) || RUNS.includes(lowercase))
+    throw new UserFacingError(message('commonPassword'));
   return password;
+}
+
+/** The list is larger than the rest of the page, so it is loaded only when a password is chosen. */
+async function loadCommonPasswords(): Promise<readonly string[]> {
+  const response = await fetch(document.body.dataset['passwords'] ?? '', {
+    signal: AbortSignal.timeout(LIST_TIMEOUT_MS),
+  });
+  if (!response.ok) throw new Error(`the list of common passwords gave status ${response.status}`);
+  return (await response.text()).split('\n');
+}
+
+/** Shows or hides a group of fields. Hidden fields are disabled, so that the form does not require them. */
+export function showFields(id: string, isShown: boolean): void {
+  element(id).hidden = !isShown;
+  for (const input of element(id).querySelectorAll('input')) input.disabled = !isShown;
+}
+
+/** Awaits the check of a TOTP code or backup code. @throws UserFacingError if the code was not accepted */
+export async function requireCorrectCode(check: Promise<boolean>): Promise<void> {
+  const isCorrect = await check.catch((error: unknown) => {
+    throw error instanceof AccountsError && error.is('TOO_MANY_REQUESTS')
+      ? new UserFacingError(message('tooManyCodes'))
+      : error;
+  });
+  if (!isCorrect) throw new UserFacingError(message('wrongCode'));
 }

@@ -6,8 +6,9 @@ import { type AccountsClient, createAccountsClient } from '../../../../client/cl
 import { isRedirectUrl } from '../../../../domain/accounts/redirect-url.ts';
 import { runAccountPage } from './account.ts';
 import { runForgotPage } from './forgot.ts';
-import { element, newPassword, onSubmit, UserFacingError } from './form.ts';
+import { element, onSubmit, UserFacingError } from './form.ts';
 import { message } from './messages.ts';
+import { runResetPage } from './reset.ts';
 import { runVerifyPage } from './verify.ts';
 
 /** A user is waiting, so fail fast instead of retrying for long. */
@@ -37,25 +38,10 @@ function finish(form: string): void {
   continueLink.hidden = false;
 }
 
-function runResetPage(client: AccountsClient): void {
-  // A code can be exchanged only once, so keep the reset token for retries.
-  let accountResetToken: string | undefined;
-  element('reset')
-    .querySelector('input')
-    ?.setAttribute('value', query.get('email') ?? '');
-  onSubmit('reset', async (fields) => {
-    const password = newPassword(fields);
-    accountResetToken ??= await client.verifyForgotCode(linkParameter('token'), linkParameter('code'));
-    await client.resetAccount({ accountResetToken, email: linkParameter('email'), newPassword: password });
-    finish('reset');
-    return message('passwordSet');
-  });
-}
-
 const PAGE_HANDLERS: Readonly<Record<string, (client: AccountsClient) => void>> = {
   account: (client) => runAccountPage(client, query),
   forgot: (client) => runForgotPage(client, query),
-  reset: runResetPage,
+  reset: (client) => runResetPage(client, { query, linkParameter, finish }),
   verify: (client) => runVerifyPage(client, { linkParameter, finish }),
   unlock: (client) =>
     onSubmit('unlock', async () => {

@@ -42,6 +42,20 @@ const ENGLISH = {
   linkBroken: 'This link is incomplete. Open it again from the mail.',
   noAddress: 'Enter a valid email address, such as me@example.org.',
   passwordsDiffer: 'The two passwords differ.',
+  commonPassword: 'This password is too easy to guess. Choose another, such as several unrelated words.',
+  wrongCode: 'The code is incorrect or was already used. Try the next one, and check the clock of your phone.',
+  tooManyCodes: 'Too many wrong codes. Wait a minute, then use a backup code, or try again later.',
+  enterCode: 'Enter your code for two-step authentication to finish.',
+  enterKey: 'Enter your recovery key to keep your synced data.',
+  wrongKey: 'The recovery key is incorrect. It has 32 letters and digits, and only the newest key works.',
+  keyUsed: 'Your synced data is kept. The recovery key is used up: create a new one on your account page.',
+  keyRemoved: 'Your recovery key is removed.',
+  totpAdded: 'Two-step authentication is on. Devices that are signed in stay signed in.',
+  totpRemoved: 'Two-step authentication is off.',
+  suspended: 'The operator of this server has locked your account. Ask them to unlock it.',
+  scopeProfile: 'Your profile, such as your email address',
+  scopeSync: 'All your synced data, including saved passwords',
+  scopeSession: 'Your whole account, like a signed-in device',
   codeUsed: 'This link is not valid any more. Ask for a new one.',
   unknownAccount: 'There is no account with this address.',
   wrongPassword: 'The password is incorrect.',
@@ -62,7 +76,7 @@ const ENGLISH = {
   unsupportedFlow:
     'The app that sent you here must use the OAuth code flow with PKCE (S256), and does not. Tell the operator of the app.',
   unsupportedLevel:
-    'The app that sent you here requires more than a password, such as a second factor. This server does not offer that.',
+    'The app that sent you here requires more than a password, such as a second factor. This server does not certify that to apps.',
   invalidRequest: 'The request has a missing or invalid value:',
   tooManyDevices:
     'Firefox is signed in, but it cannot be added to your devices: the account has too many. Sign some of them out.',
@@ -109,6 +123,21 @@ const BRAZILIAN_PORTUGUESE: Record<MessageName, string> = {
   linkBroken: 'Este link está incompleto. Abra-o de novo a partir do e-mail.',
   noAddress: 'Isso não é um endereço de e-mail: ele tem a forma eu@example.org.',
   passwordsDiffer: 'As duas senhas são diferentes.',
+  commonPassword: 'Esta senha é fácil demais de adivinhar. Escolha outra, como várias palavras sem relação entre si.',
+  wrongCode: 'O código está errado ou já foi usado. Tente o próximo e verifique o relógio do seu celular.',
+  tooManyCodes: 'Códigos errados demais. Espere um minuto e use um código de reserva, ou tente mais tarde.',
+  enterCode: 'Digite seu código da autenticação em duas etapas para concluir.',
+  enterKey: 'Digite sua chave de recuperação para manter seus dados sincronizados.',
+  wrongKey: 'A chave de recuperação está errada. Ela tem 32 letras e dígitos, e só a mais recente funciona.',
+  keyUsed:
+    'Seus dados sincronizados foram mantidos. A chave de recuperação foi usada: crie uma nova na página da sua conta.',
+  keyRemoved: 'Sua chave de recuperação foi removida.',
+  totpAdded: 'A autenticação em duas etapas está ativada. Os dispositivos conectados continuam conectados.',
+  totpRemoved: 'A autenticação em duas etapas está desativada.',
+  suspended: 'O operador deste servidor bloqueou sua conta. Peça a ele que a desbloqueie.',
+  scopeProfile: 'Seu perfil, como seu endereço de e-mail',
+  scopeSync: 'Todos os seus dados sincronizados, inclusive as senhas salvas',
+  scopeSession: 'Toda a sua conta, como um dispositivo conectado',
   codeUsed: 'Este link não é mais válido. Peça um novo.',
   unknownAccount: 'Não há conta com este endereço.',
   wrongPassword: 'A senha não está certa.',
@@ -130,7 +159,7 @@ const BRAZILIAN_PORTUGUESE: Record<MessageName, string> = {
   unsupportedFlow:
     'O aplicativo que enviou você para cá precisa usar o fluxo de código do OAuth com PKCE (S256), e não usa. Avise o operador do aplicativo.',
   unsupportedLevel:
-    'O aplicativo que enviou você para cá exige mais que uma senha, como um segundo fator. Este servidor não oferece isso.',
+    'O aplicativo que enviou você para cá exige mais que uma senha, como um segundo fator. Este servidor não atesta isso a aplicativos.',
   invalidRequest: 'A solicitação tem um valor ausente ou inválido:',
   tooManyDevices:
     'O Firefox está conectado, mas não pode ser adicionado aos seus dispositivos: a conta tem dispositivos demais. Desconecte alguns.',
@@ -160,6 +189,7 @@ const BY_ERRNO: ReadonlyMap<number, MessageName> = new Map([
   [SERVICE_ERRORS.ACCOUNT_LOCKED.errno, 'locked'],
   [SERVICE_ERRORS.UNVERIFIED_ACCOUNT.errno, 'unverified'],
   [SERVICE_ERRORS.ACCOUNT_MUST_BE_RESET.errno, 'mustReset'],
+  [SERVICE_ERRORS.INCORRECT_RECOVERY_KEY.errno, 'wrongKey'],
   [SERVICE_ERRORS.UNKNOWN_CLIENT.errno, 'unknownClient'],
   [SERVICE_ERRORS.INCORRECT_REDIRECT_URI.errno, 'wrongRedirect'],
   [SERVICE_ERRORS.INVALID_SCOPES.errno, 'wrongScope'],
@@ -174,6 +204,7 @@ const BY_ERRNO: ReadonlyMap<number, MessageName> = new Map([
 export function failureMessage(error: unknown): string {
   if (error instanceof BrowserRefused) return `${message('browserRefused')} ${error.message}`;
   if (!(error instanceof AccountsError)) return message('failed');
+  if (error.is('ACCOUNT_SUSPENDED')) return message('suspended');
   const messageName = BY_ERRNO.get(error.errno);
   if (messageName !== undefined) return message(messageName);
   if (error.statusCode >= 500) return message('failed');

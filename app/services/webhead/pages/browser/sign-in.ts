@@ -2,7 +2,7 @@
  * The sign-in and sign-up flow: handles the forms and waits for email verification. The last step depends on how the
  * page was opened:
  * - By Firefox: the page hands the session and keys to Firefox.
- * - By a relying service (an OAuth client): the page redirects back with an authorization code.
+ * - By a relying service (an OAuth client): the page asks for consent, and redirects back with an authorization code.
  * - Directly by the user: the page keeps the session and shows the account.
  */
 
@@ -21,6 +21,7 @@ import { element, emailAddress, field, newPassword, onPress, onSubmit, runAction
 import { withUnlockEmail } from './locked.ts';
 import { POLL_EVERY_MS, showMailStatus } from './mail-status.ts';
 import { message } from './messages.ts';
+import { createSignInSteps } from './sign-in-steps.ts';
 import { forgetSession, type StoredSession, storedSession, storeSession } from './stored-session.ts';
 import { show } from './views.ts';
 
@@ -52,6 +53,7 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
     pendingVerification = undefined;
     show(query.get('action') === 'signup' ? 'signing-up' : 'signing-in');
   };
+  const steps = createSignInSteps(client, showInitialForm);
 
   /**
    * @returns the Firefox instance that opened the page to sign in, if any
@@ -152,12 +154,14 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
       const keys = await revokeOnError(newSession, () => sendSessionToFirefox(client, signIn));
       await signInFirefox(client, { ...signIn, keys, asked: oauthRequest });
     } else if (oauthRequest !== undefined) {
-      location.assign(
-        await revokeOnError(newSession, () =>
-          authorizeRelyingService(client, { opened: newSession, asked: oauthRequest }),
-        ),
-      );
-      return message('working');
+      const preview = await revokeOnError(newSession, () => client.previewAuthorization(oauthRequest));
+      const redirect = async () => {
+        location.assign(await authorizeRelyingService(client, { opened: newSession, asked: oauthRequest }));
+        return message('working');
+      };
+      const step = { sessionToken, next: () => revokeOnError(newSession, redirect) };
+      steps.askForConsent(step, { ...preview, state: oauthRequest.state });
+      return '';
     }
     await done({ email, uid, sessionToken, firefox: requestingFirefox });
     if (devices.length >= DEVICES_MAX) throw new UserFacingError(message('tooManyDevices'));
@@ -170,11 +174,14 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
     const credentials = { email: emailAddress(fields), password: field(fields, 'password') };
     const session = await withUnlockEmail(client, credentials, () => client.login({ ...credentials, keys: wantsKeys }));
     await revokeOnError(session, () => checkLink({ email: credentials.email, uid: session.uid }));
-    return completeOrAwaitVerification(session);
+    const next = () => completeOrAwaitVerification(session);
+    if (session.verificationMethod !== 'totp-2fa') return next();
+    steps.askForCode({ sessionToken: session.sessionToken, next });
+    return '';
   });
   onSubmit('sign-up', async (fields) => {
     await startAttempt();
-    const credentials = { email: emailAddress(fields), password: newPassword(fields) };
+    const credentials = { email: emailAddress(fields), password: await newPassword(fields) };
     await checkLink({ email: credentials.email });
     const session = await client.createAccount({ ...credentials, keys: wantsKeys });
     return completeOrAwaitVerification(session, isForFirefox ? chosenEngines(fields) : undefined);

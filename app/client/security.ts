@@ -1,0 +1,88 @@
+/** The client's methods for two-step authentication and recovery keys. */
+
+import { hkdf } from '@noble/hashes/hkdf.js';
+import { sha256 } from '@noble/hashes/sha2.js';
+import { bytesToHex, hexToBytes, randomBytes, utf8ToBytes } from '@noble/hashes/utils.js';
+import { normalizeBase32, toBase32 } from '../domain/accounts/base32.ts';
+import { AccountsError } from './errors.ts';
+import { type ClientTokenKeys, deriveTokenKeys, xor } from './onepw.ts';
+import type { SecurityStatus } from './types.ts';
+
+const RECOVERY_KEY_BYTES = 20;
+const ID_BYTES = 16;
+const KB_BYTES = 32;
+
+interface Requests {
+  get<Result>(path: string, token: ClientTokenKeys): Promise<Result>;
+  post<Result>(path: string, body: Readonly<Record<string, unknown>>, token: ClientTokenKeys): Promise<Result>;
+}
+
+/** Changes need a session that signed in within 10 minutes, with the second factor if the account has one. */
+export function createSecurityMethods({ get, post }: Requests) {
+  const session = (token: string) => deriveTokenKeys('sessionToken', token);
+
+  const verifyCode = async (
+    token: ClientTokenKeys,
+    code: string,
+    paths: { totp: string; backup: string },
+  ): Promise<boolean> => {
+    if (/^\s*(\d\s*){6}$/.test(code)) return (await post<{ success: boolean }>(paths.totp, { code }, token)).success;
+    try {
+      await post(paths.backup, { code }, token);
+      return true;
+    } catch (error) {
+      if (error instanceof AccountsError && error.is('INCORRECT_BACKUP_CODE')) return false;
+      throw error;
+    }
+  };
+
+  return {
+    securityStatus: (sessionToken: string) => get<SecurityStatus>('/v1/account/security', session(sessionToken)),
+    /** Starts the setup, which `verifySessionCode` completes. */
+    createTotp: (sessionToken: string) =>
+      post<{ secret: string; qrCodeUrl: string }>('/v1/totp/create', {}, session(sessionToken)),
+    destroyTotp: (sessionToken: string) => post<object>('/v1/totp/destroy', {}, session(sessionToken)),
+    replaceBackupCodes: async (sessionToken: string) =>
+      (await post<{ recoveryCodes: string[] }>('/v1/recoveryCodes', {}, session(sessionToken))).recoveryCodes,
+
+    /** Sends a TOTP code or a backup code. @returns false if it is wrong or already used */
+    verifySessionCode: (sessionToken: string, code: string) =>
+      verifyCode(session(sessionToken), code, {
+        totp: '/v1/session/verify/totp',
+        backup: '/v1/session/verify/recoveryCode',
+      }),
+    /** Like `verifySessionCode`, before `resetAccount`. */
+    verifyResetCode: (accountResetToken: string, code: string) =>
+      verifyCode(deriveTokenKeys('accountResetToken', accountResetToken), code, {
+        totp: '/v1/totp/verify',
+        backup: '/v1/totp/verify/recoveryCode',
+      }),
+
+    /** Replaces any earlier key. @param keys from `fetchKeys` @returns the key, which the server never sees */
+    createRecoveryKey: async (sessionToken: string, { kB }: { kB: string }): Promise<string> => {
+      const recoveryKey = toBase32(randomBytes(RECOVERY_KEY_BYTES));
+      const { recoveryKeyId, pad } = expandRecoveryKey(recoveryKey);
+      const recoveryData = bytesToHex(xor(hexToBytes(kB), pad));
+      await post('/v1/recoveryKey', { recoveryKeyId, recoveryData }, session(sessionToken));
+      return recoveryKey;
+    },
+    destroyRecoveryKey: (sessionToken: string) => post<object>('/v1/recoveryKey/destroy', {}, session(sessionToken)),
+  };
+}
+
+/** Recovers kB and wraps it for the new password. @returns the fields with which a reset keeps kB */
+export async function recoverKb(
+  post: Requests['post'],
+  { token, recoveryKey, unwrapBkey }: { token: ClientTokenKeys; recoveryKey: string; unwrapBkey: Uint8Array },
+): Promise<{ recoveryKeyId: string; wrapKb: string }> {
+  const { recoveryKeyId, pad } = expandRecoveryKey(recoveryKey);
+  const { recoveryData } = await post<{ recoveryData: string }>('/v1/recoveryKey/data', { recoveryKeyId }, token);
+  return { recoveryKeyId, wrapKb: bytesToHex(xor(xor(hexToBytes(recoveryData), pad), unwrapBkey)) };
+}
+
+/** Each key encrypts one kB, so a one-time pad is enough, as for `wrapKb`. The server rejects a mistyped key by its id. */
+function expandRecoveryKey(typed: string): { recoveryKeyId: string; pad: Uint8Array } {
+  const info = utf8ToBytes('picl-idp/recovery-key/1');
+  const bytes = hkdf(sha256, utf8ToBytes(normalizeBase32(typed)), undefined, info, ID_BYTES + KB_BYTES);
+  return { recoveryKeyId: bytesToHex(bytes.subarray(0, ID_BYTES)), pad: bytes.subarray(ID_BYTES) };
+}

@@ -1,0 +1,131 @@
+/**
+ * The account page's settings for two-step authentication and the recovery key. Each change signs in again with a
+ * temporary session, because the server requires a recent password, and the page's own session may belong to Firefox.
+ */
+
+import type { AccountsClient, SecurityStatus, Session } from '../../../../client/client.ts';
+import { element, field, onPress, onSubmit, requireCorrectCode, showFields, UserFacingError } from './form.ts';
+import { withUnlockEmail } from './locked.ts';
+import { message } from './messages.ts';
+import { show } from './views.ts';
+
+interface AccountPage {
+  readonly withSession: (action: (user: { readonly email: string }) => Promise<string>) => Promise<string>;
+  readonly showAccount: () => Promise<void>;
+}
+
+/** @param status undefined if the request failed */
+export function showSecurity(status: SecurityStatus | undefined): void {
+  element('security').hidden = status?.isEnabled !== true;
+  if (status === undefined) return;
+  const { hasTotp, backupCodes, hasRecoveryKey } = status;
+  element('totp-off').hidden = hasTotp;
+  element('totp-on').hidden = !hasTotp;
+  element('codes-left').textContent = String(backupCodes);
+  element('no-codes').hidden = backupCodes > 0;
+  element('key-off').hidden = hasRecoveryKey;
+  for (const id of ['key-on', 'remove-key']) element(id).hidden = !hasRecoveryKey;
+  showFields('reauthenticate-code', hasTotp);
+}
+
+export function runSecuritySettings(client: AccountsClient, { withSession, showAccount }: AccountPage): void {
+  let temporaryToken = '';
+  const endTemporarySession = async (): Promise<void> => {
+    if (temporaryToken !== '') await client.destroySession(temporaryToken).catch(() => undefined);
+    temporaryToken = '';
+  };
+
+  const returnToAccount = async (statusText = ''): Promise<string> => {
+    await endTemporarySession();
+    await showAccount();
+    clearSecrets();
+    return statusText;
+  };
+
+  const offerToSave = async (kind: 'backup-codes' | 'recovery-key', lines: readonly string[]): Promise<string> => {
+    await endTemporarySession();
+    const text = lines.map(inGroups).join('\n');
+    element('secret').textContent = text;
+    element('save-codes').hidden = kind !== 'backup-codes';
+    element('save-key').hidden = kind !== 'recovery-key';
+    const href = URL.createObjectURL(new Blob([text, '\n'], { type: 'text/plain' }));
+    Object.assign(element('download'), { href, download: `${location.hostname}-${kind}.txt` });
+    show('saving');
+    return '';
+  };
+
+  /** The changes, by the id of their button. */
+  const changes = {
+    'add-totp': async ({ sessionToken }) => {
+      const { secret, qrCodeUrl } = await client.createTotp(sessionToken);
+      element<HTMLImageElement>('qr-code').src = qrCodeUrl;
+      element('totp-secret').textContent = inGroups(secret);
+      show('totp-setup');
+      return '';
+    },
+    'remove-totp': ({ sessionToken }) =>
+      client.destroyTotp(sessionToken).then(() => returnToAccount(message('totpRemoved'))),
+    'new-codes': async ({ sessionToken }) => offerToSave('backup-codes', await client.replaceBackupCodes(sessionToken)),
+    'new-key': async ({ sessionToken, keyFetchToken = '', unwrapBkey }) => {
+      const keys = await client.fetchKeys({ keyFetchToken, unwrapBkey });
+      return offerToSave('recovery-key', [await client.createRecoveryKey(sessionToken, keys)]);
+    },
+    'remove-key': ({ sessionToken }) =>
+      client.destroyRecoveryKey(sessionToken).then(() => returnToAccount(message('keyRemoved'))),
+  } satisfies Record<string, (session: Session) => Promise<string>>;
+
+  let chosen: keyof typeof changes;
+  for (const id of Object.keys(changes) as (typeof chosen)[])
+    onPress(id, async () => {
+      chosen = id;
+      element('change-title').textContent = element(id).textContent;
+      show('reauthenticating');
+      return '';
+    });
+
+  const passSecondFactor = async ({ sessionToken }: Session, code: string): Promise<void> => {
+    // Another device may have turned it on since the page was loaded.
+    showFields('reauthenticate-code', true);
+    if (code === '') throw new UserFacingError(message('enterCode'));
+    await requireCorrectCode(client.verifySessionCode(sessionToken, code));
+  };
+
+  onSubmit('reauthenticate', (fields) =>
+    withSession(async ({ email }) => {
+      const login = { email, password: field(fields, 'password'), keys: chosen === 'new-key' };
+      const session = await withUnlockEmail(client, login, () => client.login(login));
+      temporaryToken = session.sessionToken;
+      try {
+        if (session.verificationMethod === 'totp-2fa') await passSecondFactor(session, field(fields, 'code'));
+        return await changes[chosen](session);
+      } catch (error) {
+        await endTemporarySession();
+        throw error;
+      }
+    }),
+  );
+
+  onSubmit('confirm-totp', (fields) =>
+    withSession(async () => {
+      await requireCorrectCode(client.verifySessionCode(temporaryToken, field(fields, 'code')));
+      // After a slow setup, the sign-in is too old for this. The account page then warns that there are no codes.
+      const codes = await client.replaceBackupCodes(temporaryToken).catch(() => undefined);
+      await (codes === undefined ? returnToAccount() : offerToSave('backup-codes', codes));
+      return message('totpAdded');
+    }),
+  );
+
+  for (const id of ['cancel-change', 'cancel-setup', 'saved']) onPress(id, returnToAccount);
+}
+
+/** Removes passwords, codes and keys from the hidden sections. */
+export function clearSecrets(): void {
+  for (const form of document.forms) form.reset();
+  for (const id of ['secret', 'totp-secret']) element(id).textContent = '';
+  element('qr-code').removeAttribute('src');
+  URL.revokeObjectURL(element<HTMLAnchorElement>('download').href);
+}
+
+function inGroups(text: string): string {
+  return text.replace(/.{4}(?!$)/g, '$& ');
+}
