@@ -6,6 +6,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, test } from '@jest/globals';
 import { MIGRATIONS, migrationChecksum, migrationTitle } from '../../app/storage/cassandra/migrations/list.ts';
 import { checkSchema, type SchemaReader } from '../../app/storage/cassandra/schema-version.ts';
+import { enableSecurity, isSecurityEnabled } from '../../app/storage/cassandra/security-gate.ts';
 import { openSqlite } from '../../app/storage/sql/dialect/sqlite.ts';
 import { migrateToLatest } from '../../app/storage/sql/migrate.ts';
 import { tempDir } from '../support/temp-dir.ts';
@@ -34,7 +35,7 @@ describe.each(RELEASES)('the schema of %s', (release) => {
     expect(today).toEqual(released.ring.map((step) => [migrationTitle(step), step.digest, step.compatibleWith]));
   });
 
-  test('Cassandra: the released services accept later migrations, which a deploy runs first', async () => {
+  test('Cassandra: the released services accept later migrations, until account security is enabled', async () => {
     const rows = MIGRATIONS.map((step) => ({
       ...step,
       digest: migrationChecksum(step),
@@ -45,6 +46,15 @@ describe.each(RELEASES)('the schema of %s', (release) => {
       read: async (cql) => (cql.includes('system_schema') ? [{ table_name: 'schema_migrations' }] : rows),
     };
     await checkSchema(ring, MIGRATIONS.slice(0, released.ring.length));
+    expect(await isSecurityEnabled(ring)).toBe(false);
+    await enableSecurity({
+      executeSerial: async (_cql, [value, number]) => {
+        for (const row of rows) if (row.number === number) row.compatible_with = Number(value);
+        return [{ '[applied]': true }];
+      },
+    });
+    expect(await isSecurityEnabled(ring)).toBe(true);
+    await expect(checkSchema(ring, MIGRATIONS.slice(0, released.ring.length))).rejects.toThrow('it has 0008-security');
   });
 
   test('SQLite: an upgraded database has the same schema as a new one', async () => {

@@ -17,6 +17,7 @@ import { hawkMac, hawkPayloadHash } from '../../app/platform/hawk/mac.ts';
 import { listeningPort } from '../../app/platform/http-server.ts';
 import { createServiceCaller } from '../../app/platform/service-call/caller.ts';
 import type { SyncData } from '../../app/services/dbwriter/assignments/sync-data.ts';
+import type { CommandContext } from '../../app/services/dbwriter/commands/context.ts';
 import { createCommands } from '../../app/services/dbwriter/commands/create-commands.ts';
 import { createLimits } from '../../app/services/dbwriter/limits/limits.ts';
 import { createMailQueue, type MailQueue, MailUnavailable } from '../../app/services/dbwriter/mails/queue.ts';
@@ -46,6 +47,7 @@ export interface StoreFixture {
   readonly store: AccountStore;
   readonly reader: AccountReader;
   readonly writer: AccountWriter;
+  readonly context: CommandContext;
   /** The emails that were sent. */
   readonly mails: Mail[];
   readonly queue: MailQueue;
@@ -108,7 +110,7 @@ export async function openStoreFixture({
   const abuse = createLimits({ store, now, enabled: limits, lockout: limits, exempt, hashKey: randomBytes(32) });
   const parts = { store, keyring, limits: abuse, now, random: randomBytes, log: SILENT };
   const queue = createMailQueue({ ...parts, mailer: { send } });
-  const commands = createCommands({
+  const context: CommandContext = {
     ...parts,
     postMail: async (...posted) => {
       if (transport.full) throw new MailUnavailable('full');
@@ -118,12 +120,14 @@ export async function openStoreFixture({
     publicUrl: PUBLIC_URL,
     development,
     sessionIdleMs: SESSION_IDLE_MS,
-  });
+  };
+  const commands = createCommands(context);
   const endpoint = remote ? await serve(commands, store, log) : { writer: commands, close: async () => undefined };
   return {
     store,
     reader,
     writer: endpoint.writer,
+    context,
     mails,
     queue,
     clock,

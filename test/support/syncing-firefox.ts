@@ -12,6 +12,8 @@ const WAIT_TIMEOUT_MS = 45_000;
 interface User {
   readonly email: string;
   readonly password: string;
+  /** Returns the code for two-step authentication. */
+  readonly code?: () => string;
 }
 
 /** Creates an account and verifies its email. */
@@ -38,10 +40,15 @@ export async function startSyncingFirefox(
 }
 
 /** Signs in or reauthenticates. */
-export async function signIn(firefox: TestFirefox, person: User): Promise<void> {
+export async function signIn(firefox: TestFirefox, { code, ...person }: User): Promise<void> {
   const page = await firefox.openSignIn();
   for (const [name, value] of Object.entries(person)) await page.locator(`#sign-in [name=${name}]`).fill(value);
   await page.locator('#sign-in button[type=submit]').click();
+  if (code !== undefined) {
+    await page.waitForSelector('#second-step:not([hidden])');
+    await page.locator('#sign-in-code input').fill(code());
+    await page.locator('#sign-in-code button').click();
+  }
   await until('signed in', async () => SYNC_SCOPE in ((await firefox.signedInUser())?.scopedKeys ?? {}));
 }
 

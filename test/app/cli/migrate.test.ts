@@ -32,6 +32,7 @@ const MIGRATIONS = [
   '0006-sync-times',
   '0007-lineage',
   '0008-expired-sign-ups',
+  '0009-security',
 ];
 
 test('--dry-run lists pending migrations without creating the file, and a real run applies them once', async () => {

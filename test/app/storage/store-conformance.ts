@@ -73,6 +73,50 @@ export function describeAccountOperations(
       await store.createOneTimeToken(tokenOf('keyFetchToken', number, account), account);
       return { account, session };
     };
+
+    describe('the security record', () => {
+      const set = (account: SealedAccountRecord, seen: string | undefined, sealed: string) => {
+        const events = [{ kind: 'security', uid: account.uid, at: CREATED_AT, details: { sealed } }] as const;
+        return store.setSecurity(account, { seen, sealedSecurity: sealed, events });
+      };
+      const read = async (account: SealedAccountRecord) =>
+        (await store.confirmedAccount(account, REQUESTER))?.sealedSecurity;
+
+      test('is changed by only one of several concurrent callers', async () => {
+        const account = await create(1);
+        for (const version of [1, 2]) {
+          const seen = await read(account);
+          const results = await racing((index) => orLost(set(account, seen, `a.0${index}.${version}`)));
+          if (!results.includes('lost')) expect(results).toContain('set');
+const stored = await read(account);
+expect(results.filter((_, index) => stored !== `a.0${index}.${version}`)).not.toContain('set');
+        }
+      });
+
+      it('emits an event only when it is set, and is hidden from readers', async () => {
+        const account = await create(1);
+        expect([await set(account, undefined, 'a.00.1'), await set(account, 'other', 'a.00.2')]).toEqual([
+          'set',
+          'conflict',
+        ]);
+        expect(await kinds()).toEqual(['security']);
+        expect(await store.accountByUid(account.uid, REQUESTER)).not.toHaveProperty('sealedSecurity');
+      });
+
+      it.each(['deleted', 'replaced'])('of a %s account does not pass to the next one', async (ending) => {
+        const old = await create(1);
+        await set(old, undefined, 'a.00.1');
+        if (ending === 'deleted')
+          await store.deleteAccount(old, { deadAt: CREATED_AT, onlyUnverified: false, events: [] });
+        const next = accountOf(2, { normalizedEmail: old.normalizedEmail });
+        await store.createAccount(next, { replacesUid: ending === 'replaced' ? old.uid : undefined, events: [] });
+        expect(await read(next)).toBeUndefined();
+        expect([await set(old, undefined, 'a.00.2'), await set(next, undefined, 'a.00.3')]).toEqual([
+          'conflict',
+          'set',
+        ]);
+      });
+    });
     const expectDeleted = async (account: SealedAccountRecord, number: number) => {
       const { uid } = account;
       expect(await store.accountByUid(uid, REQUESTER)).toBeUndefined();

@@ -51,6 +51,7 @@ export async function fill(store: Store): Promise<void> {
   for (const account of ACCOUNTS) await store.createAccount(account, { replacesUid: undefined, events: [] });
   await store.rememberSpelling(OWNER, { generation: OWNER.generation, spelling: 'José@Bücher.example' });
   await store.lockAccount(OWNER, { lockedAt: NOW, sealedUnlockCode: 'code' });
+  await store.setSecurity(OWNER, { seen: undefined, sealedSecurity: 'a.00.1', events: [] });
   for (const session of SESSIONS)
     await store.createSession(session, { ...keyOf(session), events: [eventOf('login', session, NOW)] });
   for (const device of DEVICES) await store.registerDevice(device);

@@ -13,39 +13,39 @@ const DISPLAYS = [
   { colorScheme: 'dark', width: 320 },
 ] as const;
 
+/** Returns one line per violation in the current view. */
+export async function findViolations(on: OpenedPages): Promise<readonly string[]> {
+  const found: string[] = [];
+  for (const { colorScheme, width } of DISPLAYS) {
+    await on.page.emulateMedia({ colorScheme });
+    await on.page.setViewportSize({ width, height: 800 });
+    const { violations } = await on.page.evaluate<AxeResults>(
+      `axe.run({ rules: { 'target-size': { enabled: true } } })`,
+    );
+    for (const { id, nodes } of violations)
+      found.push(
+        ...nodes.map(({ html, failureSummary }) => `${colorScheme}, ${width} px, ${id}: ${html} ${failureSummary}`),
+      );
+    if (await on.page.evaluate('document.documentElement.scrollWidth > innerWidth'))
+      found.push(`${width} px is too narrow`);
+  }
+  return found;
+}
+
 export function accessibilityCases(on: OpenedPages): void {
   describe('have no axe-core violations', () => {
     // The pages' CSP blocks injected script tags, but not the driver's init scripts.
     beforeEach(() => on.context.addInitScript({ content: axe.source }));
 
-    /** Returns one line per violation in the current view. */
-    const findViolations = async (): Promise<readonly string[]> => {
-      const found: string[] = [];
-      for (const { colorScheme, width } of DISPLAYS) {
-        await on.page.emulateMedia({ colorScheme });
-        await on.page.setViewportSize({ width, height: 800 });
-        const { violations } = await on.page.evaluate<AxeResults>(
-          `axe.run({ rules: { 'target-size': { enabled: true } } })`,
-        );
-        for (const { id, nodes } of violations)
-          found.push(
-            ...nodes.map(({ html, failureSummary }) => `${colorScheme}, ${width} px, ${id}: ${html} ${failureSummary}`),
-          );
-        if (await on.page.evaluate('document.documentElement.scrollWidth > innerWidth'))
-          found.push(`${width} px is too narrow`);
-      }
-      return found;
-    };
-
     test.each(['reset_password', 'v1/complete_reset_password', 'v1/verify_email', 'v1/complete_unlock_account'])(
       'on /pages/%s, including its error state',
       async (path) => {
         await on.page.goto(`${on.accountsUrl}/pages/${path}?email=nobody@example.org`);
-        expect(await findViolations()).toEqual([]);
+        expect(await findViolations(on)).toEqual([]);
         for (const field of await on.page.locator('[type=password]:visible').all()) await field.fill(PASSWORD);
         await on.page.getByRole('button').click();
         await on.page.locator('#status.refused').waitFor();
-        expect(await findViolations()).toEqual([]);
+        expect(await findViolations(on)).toEqual([]);
       },
       STEP_MS,
     );
@@ -56,10 +56,10 @@ export function accessibilityCases(on: OpenedPages): void {
         await simulateFirefox(on.context);
         await on.page.goto(`${on.accountsUrl}/?context=oauth_webchannel_v1&action=signup`);
         await on.page.getByRole('group', { name: 'What to sync' }).waitFor();
-        expect(await findViolations()).toEqual([]);
+        expect(await findViolations(on)).toEqual([]);
         await on.signUp();
         await on.page.getByRole('heading', { name: 'Confirm your address' }).waitFor();
-        expect(await findViolations()).toEqual([]);
+        expect(await findViolations(on)).toEqual([]);
       },
       STEP_MS,
     );
@@ -73,14 +73,14 @@ export function accessibilityCases(on: OpenedPages): void {
         await client.putDevice(sessionToken, { name: 'My laptop', type: 'desktop' });
         await (await syncingDevice(client, sessionToken, on.tokensUrl))('tabs', 1000);
         await on.page.goto(`${on.accountsUrl}/pages/`);
-        expect(await findViolations()).toEqual([]);
+        expect(await findViolations(on)).toEqual([]);
         await on.shown().getByLabel('E-mail').fill(email);
         await on.shown().getByLabel('Password').fill(PASSWORD);
         await on.page.keyboard.press('Enter');
         await on.page.getByRole('button', { name: 'Sign out: My laptop' }).waitFor();
         await on.page.locator('#deletion').waitFor();
         for (const summary of await on.page.locator('summary').all()) await summary.click();
-        expect(await findViolations()).toEqual([]);
+        expect(await findViolations(on)).toEqual([]);
       },
       STEP_MS,
     );

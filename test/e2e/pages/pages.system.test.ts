@@ -4,11 +4,14 @@
 
 import { createHash, randomBytes } from 'node:crypto';
 import { beforeEach, describe, expect, test } from '@jest/globals';
+import axe from 'axe-core';
 import type { Page } from 'playwright-core';
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { waitForEmails } from '../../../tools/prove/services/mailbox.ts';
 import { hasBrowser } from '../../support/browser.ts';
+import { findViolations } from './accessibility-cases.ts';
 import { newAddress, openPages, PASSWORD, STEP_MS } from './opened-pages.ts';
+import { securityCases } from './security-cases.ts';
 
 /** A relying service that signs its users in through OAuth. */
 const NOTES = {
@@ -308,7 +311,7 @@ const PRESS_MS_MAX = 5000;
   );
 
   test(
-    'signs in to a relying service, which gets the code only at its registered URI',
+    'signs in to a relying service, which gets the code only with consent and at its registered URI',
     async () => {
       const email = newAddress();
       const { uid } = await client().createAccount({ email, password: PASSWORD, preVerified: true });
@@ -330,7 +333,15 @@ const PRESS_MS_MAX = 5000;
       };
       await signIn({ ...asked, redirect_uri: 'https://elsewhere.example/' });
       await status('a return address that is not registered');
+      await pages.context.addInitScript({ content: axe.source });
       await signIn(asked);
+      await shown().getByText('Notes (notes.example)').waitFor();
+      await shown().getByText('Your profile, such as your email address').waitFor();
+      expect(await findViolations(pages)).toEqual([]);
+      await page.getByRole('button', { name: 'Deny' }).click();
+      await page.waitForURL('https://notes.example/signed-in?error=access_denied&state=of+the+notes');
+      await signIn(asked);
+      await page.getByRole('button', { name: 'Allow' }).click();
       await page.waitForURL('https://notes.example/**');
       const { searchParams } = new URL(page.url());
       expect(searchParams.get('state')).toBe('of the notes');
@@ -350,6 +361,8 @@ const PRESS_MS_MAX = 5000;
     },
     STEP_MS,
   );
+
+  securityCases(pages);
 
   test(
     'sees Portuguese pages if the browser requests them',

@@ -2,6 +2,8 @@
 
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { createAccountsClient } from '../../../../app/client/client.ts';
+import { waitForLastEmail } from '../../../../tools/prove/services/mailbox.ts';
+import { enroll, totpCode } from '../../../support/authenticator.ts';
 import { startBox, type TestBox } from '../../../support/box.ts';
 import { hasFirefox, type TestFirefox } from '../../../support/firefox.ts';
 import { signalProcess } from '../../../support/processes.ts';
@@ -110,6 +112,41 @@ const ADDON = 'notes@example.org';
       await syncs(first);
       expect((await client.syncData(sessionToken)).collections['bookmarks']).toBe(before);
       expect(await first.bookmarks()).toContainEqual(BOOKMARK);
+    },
+    STEP_MS,
+  );
+
+  test(
+    'signs in with a code, and gets the bookmarks into a new profile after a reset with the recovery key',
+    async () => {
+      const client = createAccountsClient({ url: box.accountsUrl });
+      const { sessionToken, keyFetchToken = '', unwrapBkey } = await client.login({ ...ANA, keys: true });
+      const recoveryKey = await client.createRecoveryKey(
+        sessionToken,
+        await client.fetchKeys({ keyFetchToken, unwrapBkey }),
+      );
+      const { secret, backupCodes } = await enroll(client, sessionToken);
+      await syncs(first);
+
+      const { email } = ANA;
+      const { passwordForgotToken } = await client.sendForgotCode(email);
+      const { headers } = await waitForLastEmail(box.mailUrl, email, 6);
+      const accountResetToken = await client.verifyForgotCode(passwordForgotToken, headers['x-recovery-code'] ?? '');
+      await client.verifyResetCode(accountResetToken, backupCodes[0]);
+      const password = 'the new password';
+      await client.resetAccount({ accountResetToken, email, newPassword: password, recoveryKey });
+
+      const third = await startSyncingFirefox(box, {
+        email,
+        password,
+        code: () => totpCode(secret, Date.now() + 30_000),
+      });
+      try {
+        await syncs(third);
+        expect(await third.bookmarks()).toContainEqual(BOOKMARK);
+      } finally {
+        await third.stop();
+      }
     },
     STEP_MS,
   );

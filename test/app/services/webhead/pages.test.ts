@@ -38,7 +38,8 @@ test.each([
   );
   for (const name of ['default-src', 'frame-ancestors', 'base-uri', 'form-action'])
     expect(policy.get(name)).toBe("'none'");
-  for (const name of ['script-src', 'style-src', 'connect-src', 'img-src']) expect(policy.get(name)).toBe("'self'");
+  for (const name of ['script-src', 'style-src', 'connect-src']) expect(policy.get(name)).toBe("'self'");
+  expect(policy.get('img-src')).toBe("'self' data:");
   // The query string is never reflected.
   expect(body).not.toContain('client_id');
 });

@@ -14,6 +14,7 @@ import {
 import { MIGRATIONS, migrationTitle } from '../../../../app/storage/cassandra/migrations/list.ts';
 import type { Migration } from '../../../../app/storage/cassandra/migrations/table.ts';
 import { checkSchema } from '../../../../app/storage/cassandra/schema-version.ts';
+import { enableSecurity, isSecurityEnabled } from '../../../../app/storage/cassandra/security-gate.ts';
 import { ringFileTarget } from '../../../../cli/cassandra/cluster/ring-file.ts';
 import type { TestCluster } from '../../../../tools/prove/cluster/test-cluster.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
@@ -60,6 +61,19 @@ export function migrateCases(getCluster: () => TestCluster): void {
       other = await openCqlSession({ ...contact, host: plan.nodes[1]?.address ?? '' }, operator);
     }, TIMEOUT_MS);
     afterAll(() => Promise.all([session?.close(), other?.close()]));
+
+    test(
+      'enabling account security excludes releases without its migration',
+      async () => {
+        expect(await isSecurityEnabled(session)).toBe(false);
+        await checkSchema(session, MIGRATIONS.slice(0, 6));
+        for (const operator of [session, other]) await enableSecurity(operator);
+        expect(await isSecurityEnabled(session)).toBe(true);
+        await expect(checkSchema(session, MIGRATIONS.slice(0, 6))).rejects.toThrow('it has 0008-security');
+        await checkSchema(session);
+      },
+      TIMEOUT_MS,
+    );
 
     test(
       'the schema check names the missing migrations',

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals
 import { createAccountsClient } from '../../../../app/client/client.ts';
 import { HOUR_MS } from '../../../../app/platform/durations.ts';
 import { type AccountsService, startAccountsService } from '../../../support/accounts-service.ts';
+import { enroll, totpCode } from '../../../support/authenticator.ts';
 import {
   type Cost,
   costOf,
@@ -116,7 +117,9 @@ describe('request costs on Cassandra', () => {
     note.now = '';
     await client.sendUnlockCode(email);
     await client.unlockAccount({ uid, code: codeOf() });
+    note.now = 'from a new device';
     const other = await client.login({ email, password: PASSWORD });
+    note.now = '';
     const withKeys = await client.login({ email, password: PASSWORD, keys: true });
     await client.fetchKeys({ keyFetchToken: withKeys.keyFetchToken ?? '', unwrapBkey: withKeys.unwrapBkey });
     const { id } = await client.putDevice(sessionToken, { name: 'one', type: 'desktop' });
@@ -194,6 +197,8 @@ describe('request costs on Cassandra', () => {
     }
     await send('POST', '/v1/introspect', { token: accessToken });
     await send('GET', '/v1/jwks', {});
+    await signed('GET', '/v1/totp/exists');
+    await client.previewAuthorization({ ...AUTHORIZATION, client_id: FIREFOX });
     await send('GET', '/profile/v1/profile', { authorization: `Bearer ${accessToken}` });
     await client.scopedKeyData(sessionToken, { clientId: FIREFOX, scope: 'profile' });
     const device = { name: 'one', type: 'desktop', availableCommands: { open: 'key' } };
@@ -204,7 +209,7 @@ describe('request costs on Cassandra', () => {
     const listed = await client.attachedClients(sessionToken);
     note.now = 'with a message';
     await signed('GET', '/v1/account/device/commands');
-    note.now = '';
+    note.now = 'from a new device';
     const other = await client.login({ email, password: PASSWORD });
     note.now = 'of a device';
     for (const one of listed) await client.endAttachedClient(other.sessionToken, one);
@@ -214,10 +219,34 @@ describe('request costs on Cassandra', () => {
     await client.endOtherClients(other.sessionToken);
   }
 
+  /** Sends every request for two-step authentication and recovery keys. */
+  async function everySecurityRequest(seen: Map<string, readonly RecordedStatement[]>): Promise<void> {
+    const client = clientOver(watchedFetch({ now: '' }, seen));
+    const { clock, mails } = accounts.fixture;
+    const credentials = { email: 'secured@example.org', password: PASSWORD };
+    const { email } = credentials;
+    const { sessionToken } = await client.createAccount({ ...credentials, preVerified: true });
+    const { secret, backupCodes } = await enroll(client, sessionToken, () => clock.now);
+    await client.securityStatus(sessionToken);
+    await client.verifySessionCode((await client.login(credentials)).sessionToken, backupCodes[0]);
+    await client.createRecoveryKey(sessionToken, { kB: '00'.repeat(32) });
+    const { passwordForgotToken } = await client.sendForgotCode(email);
+    const code = mails.findLast((mail) => mail.kind === 'reset-password')?.code ?? '';
+    const accountResetToken = await client.verifyForgotCode(passwordForgotToken, code);
+    await client.verifyResetCode(accountResetToken, totpCode(secret, clock.now + 30_000));
+    await client.verifyResetCode(accountResetToken, backupCodes[1]);
+    await client
+      .resetAccount({ accountResetToken, email, newPassword: '', recoveryKey: 'wrong' })
+      .catch(() => undefined);
+    await client.destroyRecoveryKey(sessionToken);
+    await client.destroyTotp(sessionToken);
+  }
+
   test('every request has the documented cost, and binds no null', async () => {
     const seen = new Map<string, readonly RecordedStatement[]>();
     await everyRequest(seen);
     await everyOAuthRequest(seen);
+    await everySecurityRequest(seen);
     const costs: Record<string, Cost> = {};
     for (const [name, asked] of seen)
       costs[name] = costOf(asked.filter(({ statement }) => statement !== 'writeEventHour'));

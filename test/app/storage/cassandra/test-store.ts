@@ -89,7 +89,8 @@ export function backingOver(cluster: StoreCluster, options: TestStoreOptions = {
   const { store, close } = storeOver(cluster, options);
   const client = closable(options.client ?? cluster.client);
   const reader = createCassandraReader({ client, confirmations: confirmationsOf(client) });
-  return { store, reader, close };
+  // The simulator has no table of migrations.
+  return { store: { ...store, isSecurityEnabled: async () => true }, reader, close };
 }
 
 /** Wraps the shared client, so that closing one store does not affect other tests. */

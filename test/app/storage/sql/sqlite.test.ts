@@ -19,6 +19,7 @@ const MIGRATION_NAMES = [
   '0006-sync-times',
   '0007-lineage',
   '0008-expired-sign-ups',
+  '0009-security',
 ];
 
 let temporary: TemporaryFile;

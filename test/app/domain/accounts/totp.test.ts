@@ -1,0 +1,37 @@
+/** Tests TOTP against the RFC's vectors, and the limit on guesses. */
+
+import { expect, test } from '@jest/globals';
+import { toBase32 } from '../../../../app/domain/accounts/base32.ts';
+import { codeBlockSeconds, newSecondFactor, tryCode } from '../../../../app/domain/accounts/totp.ts';
+
+const SECRET = Buffer.from('12345678901234567890');
+const FACTOR = newSecondFactor(SECRET.toString('hex'), 0);
+const attempt = (code: string, seconds: number, factor = FACTOR) =>
+  tryCode(factor, { kind: 'totp', code, storedId: 'aa', now: 1000 * seconds });
+
+test.each([
+  [59, '287082'],
+  [1111111109, '081804'],
+  [1234567890, '005 924'],
+  [20000000000, '353130'],
+])('accepts the RFC 6238 code at %d s', (seconds, code) => {
+  expect(attempt(code, seconds).isCorrect).toBe(true);
+});
+
+test('encodes a secret as authenticator apps expect', () => {
+  expect(toBase32(SECRET)).toBe('GEZDGNBVGY3TQOJQGEZDGNBVGY3TQOJQ');
+});
+
+test('tolerates one step of clock skew', () => {
+  const results = [-60, -30, 30, 60].map((skew) => attempt('005924', 1234567890 + skew).isCorrect);
+  expect(results).toEqual([false, true, true, false]);
+});
+
+test('doubles the block from the fifth wrong code, up to a day', () => {
+  let factor = FACTOR;
+  const blocks = Array.from({ length: 2000 }, () => {
+    ({ factor } = attempt('éééééé', 0, factor));
+    return codeBlockSeconds(factor, 'totp', 0);
+  });
+  expect([...blocks.slice(0, 7), blocks.at(-1)]).toEqual([0, 0, 0, 0, 60, 120, 240, 86_400]);
+});

@@ -1,0 +1,101 @@
+/** Tests password resets with a recovery key, also after a restore that replays the journal. */
+
+import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { suspendAccount, unsuspendAccount } from '../../../../app/services/dbwriter/commands/operator-actions.ts';
+import { parseJournalEntry, toJournalEntries } from '../../../../app/storage/journal/entries.ts';
+import type { Store } from '../../../../app/storage/open.ts';
+import type { SealedAccountRecord } from '../../../../app/storage/records.ts';
+import { replayEntry } from '../../../../cli/cassandra/ring/restore/replay.ts';
+import { type AccountsService, startAccountsService } from '../../../support/accounts-service.ts';
+import { bearer } from '../../../support/bearer-fetch.ts';
+import { clientOf, errnoOf, plainUser, secure } from '../../../support/secured-user.ts';
+import { CONTEXT } from '../../../support/store-fixture.ts';
+import { STORES } from '../../../support/stores.ts';
+
+describe.each(STORES)('on $name', ({ open }) => {
+  let service: AccountsService;
+  beforeAll(async () => {
+    service = await startAccountsService({ backing: await open(), remote: true });
+  });
+  afterAll(() => service.close());
+  const securedUser = () => plainUser(service).then(secure);
+
+  test('a reset with the key keeps kB and its timestamp, revokes sessions, and uses up the key', async () => {
+    const { client, owner, email, account, kB, kBOf, startReset, mailKinds } = await plainUser(service);
+    const keysChangedAt = async () => (await service.fixture.reader.accountByUid(account.uid, CONTEXT))?.keysChangedAt;
+    const before = await keysChangedAt();
+    const [replaced, key] = [
+      await client.createRecoveryKey(owner, { kB }),
+      await client.createRecoveryKey(owner, { kB }),
+    ];
+    const changed = await client.changePassword({
+      email,
+      oldPassword: 'first',
+      newPassword: 'forgotten',
+      sessionToken: owner,
+    });
+    const reset = await startReset();
+    expect(await errnoOf(client.resetAccount({ ...reset, recoveryKey: replaced }))).toBe(159);
+    await client.resetAccount({ ...reset, recoveryKey: key.toLowerCase().replace(/.{4}/g, '$& ') });
+    expect(await kBOf(await client.login({ email, password: 'second', keys: true }))).toBe(kB);
+    expect(await keysChangedAt()).toBe(before);
+    expect(await errnoOf(client.sessionStatus(changed?.sessionToken ?? ''))).toBe(110);
+    expect(mailKinds().at(-1)).toBe('recovery-key-used');
+    expect(await errnoOf(client.resetAccount({ ...(await startReset()), recoveryKey: key }))).toBe(158);
+  });
+
+  test('a reset without the key replaces kB and removes the key', async () => {
+    const { client, owner, email, kB, kBOf, startReset, mailKinds } = await plainUser(service);
+    await client.createRecoveryKey(owner, { kB });
+    await client.resetAccount(await startReset());
+    const session = await client.login({ email, password: 'second', keys: true });
+    expect(await kBOf(session)).not.toBe(kB);
+    expect((await client.securityStatus(session.sessionToken)).hasRecoveryKey).toBe(false);
+    expect(mailKinds().at(-1)).toBe('recovery-key-removed');
+  });
+
+  test('a reset cannot choose kB without the id of the key', async () => {
+    const { client, startReset, nextCode } = await securedUser();
+    const { accountResetToken } = await startReset();
+    await client.verifyResetCode(accountResetToken, nextCode());
+    const request = {
+      method: 'POST',
+      url: '/v1/account/reset',
+      headers: bearer('accountResetToken', accountResetToken),
+    } as const;
+    const send = async (fields: object) =>
+      (
+        await service.app.inject({ ...request, payload: { authPW: 'a'.repeat(64), wrapKb: 'a'.repeat(64), ...fields } })
+      ).json().errno;
+    expect([await send({}), await send({ recoveryKeyId: 'a'.repeat(32) })]).toEqual([108, 159]);
+  });
+
+  test('a restore keeps a later second factor, used code, recovery key and lock, in any order of replay', async () => {
+    const { store, context } = service.fixture;
+    const user = await plainUser(service);
+    const backup = (await store.confirmedAccount(user.account, CONTEXT)) as SealedAccountRecord;
+    const { client, owner, backupCodes, credentials, secret } = await secure(user);
+    await client.verifySessionCode(owner, backupCodes[0]);
+    await suspendAccount(context, user.account);
+    const lines = toJournalEntries(await store.eventsAfter(undefined, 1000)).map((entry) => JSON.stringify(entry));
+    expect(lines.join()).not.toContain(secret);
+    const entries = lines.flatMap((line) => parseJournalEntry(line) ?? []);
+    for (const order of [entries, entries.toReversed()]) {
+      const restored = await startAccountsService({ backing: await open() });
+      try {
+        const target = restored.fixture.store as Store;
+        await target.createAccount(backup, { replacesUid: undefined, events: [] });
+        for (const entry of order) await replayEntry(entry, { store: target, accountsHost: 'host', now: Date.now });
+        const after = clientOf(restored);
+        expect(await errnoOf(after.login(credentials))).toBe(121);
+        await unsuspendAccount(restored.fixture.context, user.account);
+        const { sessionToken } = await after.login(credentials);
+        expect(await after.verifySessionCode(sessionToken, backupCodes[0])).toBe(false);
+        expect(await after.verifySessionCode(sessionToken, backupCodes[1])).toBe(true);
+        expect((await after.securityStatus(sessionToken)).hasRecoveryKey).toBe(true);
+      } finally {
+        await restored.close();
+      }
+    }
+  });
+});

@@ -1,0 +1,219 @@
+/** Tests two-step authentication and the security emails through the API. */
+
+import { hash } from 'node:crypto';
+import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { allRoutes } from '../../../../app/services/webhead/routes/all.ts';
+import { startLimitedService } from '../../../support/account-requests.ts';
+import { type AccountsService, startAccountsService } from '../../../support/accounts-service.ts';
+import { totpCode } from '../../../support/authenticator.ts';
+import { bearer, tokenIdOf } from '../../../support/bearer-fetch.ts';
+import { clientOf, errnoOf, plainUser, secure } from '../../../support/secured-user.ts';
+import { CONTEXT, proofOf } from '../../../support/store-fixture.ts';
+import { STORES } from '../../../support/stores.ts';
+import { faultyClient, laggingClient } from '../../storage/cassandra/faulty-client.ts';
+import { backingOver, memoryCluster } from '../../storage/cassandra/test-store.ts';
+
+describe.each(STORES)('on $name', ({ open }) => {
+  let service: AccountsService;
+  beforeAll(async () => {
+    service = await startAccountsService({ backing: await open(), remote: true });
+  });
+  afterAll(() => service.close());
+  const securedUser = () => plainUser(service).then(secure);
+
+  test('a sign-in gets its session and keys only after a code', async () => {
+    const { client, credentials, nextCode, kBOf, kB } = await securedUser();
+    const session = await client.login(credentials);
+    const { sessionToken } = session;
+    expect(session).toMatchObject({ verified: false, verificationMethod: 'totp-2fa', verificationReason: 'login' });
+    expect(await client.emailStatus(sessionToken)).toMatchObject({ verified: false, emailVerified: true });
+    expect((await client.sessionStatus(sessionToken)).state).toBe('unverified');
+    expect(await errnoOf(kBOf(session))).toBe(104);
+    expect(await client.verifySessionCode(sessionToken, nextCode())).toBe(true);
+    expect((await client.sessionStatus(sessionToken)).state).toBe('verified');
+    expect(await kBOf(session)).toBe(kB);
+  });
+
+  test('a pending session is rejected by every route but those that complete or cancel it', async () => {
+    const { login, client, owner } = await securedUser();
+    const pending = await login();
+    const open: string[] = [];
+    for (const { method, path: url, authentication } of allRoutes(service.service)) {
+      if (authentication === 'none') continue;
+      const request = { method, url, headers: bearer('sessionToken', await login()) };
+      if (![110, 138].includes((await service.app.inject(request)).json().errno)) open.push(url);
+    }
+    // These treat it as no session at all.
+    const ignoring = ['/v1/account/sync_data/destroy', '/v1/password/change/start', '/v1/recovery_email/verify_code'];
+    expect(open.filter((url) => !ignoring.includes(url)).sort()).toEqual([
+      '/v1/recovery_email/status',
+      '/v1/session/destroy',
+      '/v1/session/status',
+      '/v1/session/verify/recoveryCode',
+      '/v1/session/verify/totp',
+      '/v1/totp/exists',
+    ]);
+    expect(await errnoOf(client.destroySession(pending, tokenIdOf(owner)))).toBe(110);
+    expect(await client.attachedClients(owner)).toHaveLength(1);
+    const proof = proofOf('sessionToken', pending, 'POST', '/v1/totp/destroy');
+    expect(await service.fixture.writer.destroyTotp({ proof, request: CONTEXT })).toEqual({ outcome: 'invalid-token' });
+  });
+
+  test('a pending session can be cancelled, and expires after 15 minutes', async () => {
+    const { client, login, nextCode, clock } = await securedUser();
+    const [cancelled, expired] = [await login(), await login()];
+    await client.destroySession(cancelled);
+    expect(await errnoOf(client.verifySessionCode(cancelled, nextCode()))).toBe(110);
+    clock.now += 15 * 60_000;
+    expect(await errnoOf(client.verifySessionCode(expired, nextCode()))).toBe(110);
+  });
+
+  test('the password alone can neither be changed nor delete anything', async () => {
+    const { client, credentials, email, owner, login, mailKinds } = await securedUser();
+    const change = { email, oldPassword: 'first', newPassword: 'first' };
+    for (const session of [{}, { sessionToken: await login() }, { sessionToken: (await plainUser(service)).owner }]) {
+      expect(await errnoOf(client.changePassword({ ...change, ...session }))).toBe(138);
+      expect(await errnoOf(client.deleteSyncData({ ...credentials, ...session }))).toBe(138);
+      expect(await errnoOf(client.destroyAccount({ ...credentials, ...session }))).toBe(138);
+    }
+    const { sessionToken = '' } = (await client.changePassword({ ...change, sessionToken: owner })) ?? {};
+    await client.deleteSyncData({ ...credentials, sessionToken });
+    await client.destroyAccount({ ...credentials, sessionToken });
+    expect(mailKinds().at(-1)).toBe('account-deleted');
+  });
+
+  test('tokens from before the setup cannot set a password', async () => {
+    const user = await plainUser(service);
+    const reset = await user.startReset();
+    const authPW = hash('sha256', 'first');
+    const post = async (step: string, payload: object, headers = {}) =>
+      (await service.app.inject({ method: 'POST', url: `/v1/password/change/${step}`, payload, headers })).json();
+    const { passwordChangeToken } = await post('start', { email: user.email, oldAuthPW: authPW });
+    user.clock.now += 1;
+    await secure(user);
+    expect(await errnoOf(user.client.resetAccount(reset))).toBe(138);
+    expect(
+      (await post('finish', { authPW, wrapKb: authPW }, bearer('passwordChangeToken', passwordChangeToken))).errno,
+    ).toBe(110);
+  });
+
+  test('a reset changes nothing before a code, and leaves the second factor on', async () => {
+    const { client, credentials, email, startReset, nextCode, recoveryKey, mailKinds } = await securedUser();
+    await client.lockAccount(credentials);
+    const reset = await startReset();
+    expect(await errnoOf(client.resetAccount(reset))).toBe(138);
+    expect(await errnoOf(client.resetAccount({ ...reset, recoveryKey }))).toBe(138);
+    expect(await errnoOf(client.login(credentials))).toBe(121);
+    expect(mailKinds()).not.toContain('password-reset');
+    await client.verifyResetCode(reset.accountResetToken, nextCode());
+    await client.resetAccount(reset);
+    expect(mailKinds()).toContain('password-reset');
+    expect((await client.login({ email, password: 'second' })).verificationMethod).toBe('totp-2fa');
+  });
+
+  test('each code works once, even if it is sent concurrently', async () => {
+    const { client, login, nextCode, backupCodes, owner, mailKinds } = await securedUser();
+    for (const code of [nextCode(), ` ${backupCodes[0].toLowerCase().replace(/.{4}/g, '$&-')}`]) {
+      const sessions = [await login(), await login(), await login()];
+      const results = await Promise.all(sessions.map((session) => client.verifySessionCode(session, code)));
+      expect(results.sort()).toEqual([false, false, true]);
+    }
+    expect((await client.securityStatus(owner)).backupCodes).toBe(7);
+    expect(mailKinds().at(-1)).toBe('backup-code-used');
+    await client.replaceBackupCodes(owner);
+    expect(await client.verifySessionCode(await login(), backupCodes[1])).toBe(false);
+  });
+
+  test('five wrong codes block all sessions and resets, but not the backup codes', async () => {
+    const { client, login, startReset, nextCode, secret, backupCodes, mailKinds } = await securedUser();
+    const guesses = Array.from({ length: 8 }, async () =>
+      errnoOf(client.verifySessionCode(await login(), totpCode(secret, 0))),
+    );
+    expect((await Promise.all(guesses)).sort()).toEqual([114, 114, 114, 'ok', 'ok', 'ok', 'ok', 'ok']);
+    expect(mailKinds().at(-1)).toBe('wrong-codes');
+    expect(await errnoOf(client.verifyResetCode((await startReset()).accountResetToken, nextCode()))).toBe(114);
+    expect(await client.verifySessionCode(await login(), backupCodes[0])).toBe(true);
+  });
+
+  test('setup needs a recent password, and a correct code from the same session', async () => {
+    const { client, owner, login, clock } = await plainUser(service);
+    clock.now += 600_001;
+    expect(await errnoOf(client.createTotp(owner))).toBe(164);
+    const session = await login();
+    const { secret } = await client.createTotp(session);
+    expect(await errnoOf(client.verifySessionCode(owner, totpCode(secret, clock.now)))).toBe(155);
+    expect(await client.verifySessionCode(session, totpCode(secret, 0))).toBe(false);
+    expect((await client.securityStatus(owner)).hasTotp).toBe(false);
+    expect(await client.verifySessionCode(session, totpCode(secret, clock.now))).toBe(true);
+    expect(await errnoOf(client.createTotp(session))).toBe(154);
+  });
+
+  test('earlier sessions stay signed in, but changes need a recent password and a code', async () => {
+    const user = await plainUser(service);
+    const earlier = await user.login();
+    const { client, owner, login, clock, nextCode, credentials, mailKinds } = await secure(user);
+    expect((await client.sessionStatus(earlier)).state).toBe('verified');
+    const changes = [
+      client.destroyTotp,
+      client.replaceBackupCodes,
+      client.destroyRecoveryKey,
+      (session: string) => client.createRecoveryKey(session, user),
+    ];
+    for (const change of changes) expect(await errnoOf(change(earlier))).toBe(138);
+    clock.now += 600_001;
+    for (const change of changes) expect(await errnoOf(change(owner))).toBe(164);
+    const session = await login();
+    await client.verifySessionCode(session, nextCode());
+    await client.destroyTotp(session);
+    expect((await client.login(credentials)).verified).toBe(true);
+    expect(mailKinds()).toEqual(['totp-added', 'backup-codes-created', 'recovery-key-added', 'totp-removed']);
+  });
+});
+
+test('a lagging region whose writes time out completes a sign-in, and uses up its code everywhere', async () => {
+  const cluster = memoryCluster();
+  const lagging = laggingClient(cluster.client, ['readToken', 'readSession', 'readSealedAccount']);
+  const client = faultyClient(lagging, { setAccountSecurity: ['lost', 'done-in-silence'] });
+  const east = await startAccountsService({ backing: backingOver(cluster) });
+  const west = await startAccountsService({ backing: backingOver(cluster, { client }) });
+  try {
+    const user = await secure(await plainUser(east));
+    const [session, code] = [await user.login(), user.nextCode()];
+    expect(await clientOf(west).verifySessionCode(session, code)).toBe(true);
+    expect((await user.client.sessionStatus(session)).state).toBe('verified');
+    expect(await user.client.verifySessionCode(await user.login(), code)).toBe(false);
+  } finally {
+    await Promise.all([east.close(), west.close()]);
+  }
+});
+
+test('nobody can enroll until the operator has excluded older releases', async () => {
+  const { store, ...backing } = backingOver(memoryCluster());
+  const service = await startAccountsService({
+    backing: { ...backing, store: { ...store, isSecurityEnabled: async () => false } },
+  });
+  try {
+    const { client, owner, kB } = await plainUser(service);
+    expect((await client.securityStatus(owner)).isEnabled).toBe(false);
+    expect(await errnoOf(client.createTotp(owner))).toBe(202);
+    expect(await errnoOf(client.createRecoveryKey(owner, { kB }))).toBe(202);
+  } finally {
+    await service.close();
+  }
+});
+
+test('the first sign-in from each device and address sends an email', async () => {
+  const { from, fixture, close } = await startLimitedService();
+  try {
+    const credentials = { email: 'ana@example.org', authPW: 'ab'.repeat(32) };
+    await from('192.0.2.1')('/account/create', { ...credentials, preVerified: true });
+    for (const address of ['192.0.2.1', '192.0.2.1', '192.0.2.2'])
+      await from(address)('/account/login', credentials, { 'user-agent': 'Mozilla/5.0 (X11) Firefox/140.0' });
+    expect(fixture.mails).toMatchObject([
+      { kind: 'new-sign-in', detail: 'Firefox, Linux, 192.0.2.1' },
+      { kind: 'new-sign-in', detail: 'Firefox, Linux, 192.0.2.2' },
+    ]);
+  } finally {
+    await close();
+  }
+});

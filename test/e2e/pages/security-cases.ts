@@ -1,0 +1,134 @@
+/** Two-step authentication, the recovery key and common passwords in a browser, with axe-core on each view. */
+
+import { readFile } from 'node:fs/promises';
+import { beforeEach, describe, expect, test } from '@jest/globals';
+import axe from 'axe-core';
+import { decodeQR } from 'qr/decode.js';
+import { createAccountsClient } from '../../../app/client/client.ts';
+import { waitForLastEmail } from '../../../tools/prove/services/mailbox.ts';
+import { enroll, totpCode } from '../../support/authenticator.ts';
+import { findViolations } from './accessibility-cases.ts';
+import { newAddress, type OpenedPages, PASSWORD, STEP_MS } from './opened-pages.ts';
+
+export function securityCases(on: OpenedPages): void {
+  describe('protects the account:', () => {
+    beforeEach(() => on.context.addInitScript({ content: axe.source }));
+
+    const press = (name: string) => on.page.getByRole('button', { name, exact: true }).click();
+    const submit = async (fields: Readonly<Record<string, string>>) => {
+      for (const [label, value] of Object.entries(fields))
+        await on.page.getByLabel(label, { exact: true }).filter({ visible: true }).fill(value);
+      await on.page.locator('[type=submit]:visible').click();
+    };
+    const sees = async (text: string) => {
+      await on.page.getByText(text).filter({ visible: true }).waitFor();
+      expect(await findViolations(on)).toEqual([]);
+    };
+    const newUser = async () => {
+      const [client, email] = [createAccountsClient({ url: on.accountsUrl }), newAddress()];
+      const session = await client.createAccount({ email, password: PASSWORD, preVerified: true, keys: true });
+      return { client, email, keyFetchToken: '', ...session };
+    };
+    const signIn = async (email: string) => {
+      await on.page.goto(`${on.accountsUrl}/pages/`);
+      await submit({ 'E-mail': email, Password: PASSWORD });
+    };
+    const scanQrCode = async () => {
+      const { size, pixels } = await on.page.locator('#qr-code').evaluate((image: HTMLImageElement) => {
+        const size = image.naturalWidth;
+        const canvas = new OffscreenCanvas(size, size).getContext('2d');
+        canvas?.drawImage(image, 0, 0);
+        return { size, pixels: canvas?.getImageData(0, 0, size, size).data.join() ?? '' };
+      });
+      return new URL(decodeQR({ width: size, height: size, data: Uint8Array.from(pixels.split(','), Number) }));
+    };
+
+    test(
+      'turns on two-step authentication by QR code, and turns it off with a backup code',
+      async () => {
+        const { client, email, sessionToken } = await newUser();
+        await signIn(email);
+        await press('Turn on two-step authentication');
+        await submit({ Password: PASSWORD });
+        await sees('Scan this QR code');
+        await submit({ 'Code from the app': totpCode((await scanQrCode()).searchParams.get('secret') ?? '') });
+        await sees('Each of these backup codes');
+        const [download] = await Promise.all([on.page.waitForEvent('download'), on.page.getByText('Download').click()]);
+        const [code = ''] = (await readFile(await download.path(), 'utf8')).split('\n');
+        await press('I have saved it');
+        await on.page.getByText('Backup codes left: 8').waitFor();
+        expect(await on.page.content()).not.toContain(code);
+        await press('Turn off two-step authentication');
+        await sees('First confirm that it is you');
+        await submit({ Password: PASSWORD, Code: code });
+        await on.status('Two-step authentication is off');
+        expect(await client.attachedClients(sessionToken)).toHaveLength(2);
+      },
+      STEP_MS,
+    );
+
+    test(
+      'signs in with a code, is warned about missing backup codes, and deletes the account',
+      async () => {
+        const { client, email, sessionToken } = await newUser();
+        const { secret } = await client.createTotp(sessionToken);
+        const used = totpCode(secret);
+        await client.verifySessionCode(sessionToken, used);
+        await signIn(email);
+        await submit({ Code: used });
+        await sees('The code is incorrect or was already used');
+        await submit({ Code: totpCode(secret, Date.now() + 30_000) });
+        await sees('You have no backup codes');
+        await on.page.getByText('Delete this account').first().click();
+        await submit({ Password: PASSWORD });
+        await on.status('Your account is deleted');
+      },
+      STEP_MS,
+    );
+
+    test(
+      'creates a recovery key, and keeps kB in a reset that needs a code',
+      async () => {
+        const { client, email, ...first } = await newUser();
+        const keys = await client.fetchKeys(first);
+        await signIn(email);
+        await press('Create a new recovery key');
+        await submit({ Password: PASSWORD });
+        await sees('This recovery key works once');
+        const key = (await on.page.locator('#secret').textContent()) ?? '';
+        const { backupCodes } = await enroll(client, first.sessionToken);
+        await client.sendForgotCode(email);
+        await on.page.goto((await waitForLastEmail(on.mailUrl, email, 4)).headers['x-link'] ?? '');
+        const password = 'the new password';
+        await submit({ 'New password': password, 'New password again': password });
+        await sees('Enter your recovery key');
+        await submit({ Code: backupCodes[0] });
+        await on.page.locator('#status.refused').getByText('Enter your recovery key').waitFor();
+        await submit({ 'Recovery key': 'a typo' });
+        await on.status('The recovery key is incorrect');
+        await submit({ 'Recovery key': key });
+        await on.status('Your synced data is kept');
+        const session = await client.login({ email, password, keys: true });
+        await client.verifySessionCode(session.sessionToken, backupCodes[1]);
+        expect(await client.fetchKeys({ keyFetchToken: '', ...session })).toEqual(keys);
+      },
+      STEP_MS,
+    );
+
+    test(
+      'cannot choose a common password, and loads the list only then',
+      async () => {
+        const loaded: string[] = [];
+        on.page.on('request', (request) => loaded.push(request.url()));
+        await on.page.goto(`${on.accountsUrl}/?action=signup`);
+        expect(loaded.join()).not.toContain('common-passwords');
+        const email = newAddress();
+        for (const password of ['Password123', '12345678', 'abababab', email]) {
+          await submit({ 'E-mail': email, 'New password': password, 'New password again': password });
+          await on.status('too easy to guess');
+        }
+      },
+      STEP_MS,
+    );
+  });
+}
