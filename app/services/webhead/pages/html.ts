@@ -3,6 +3,7 @@
  * submission.
  */
 
+import { NO_MAIL_TEXTS } from './no-mail-texts.ts';
 import { type PageLanguage, type PageTexts, pageTexts } from './texts.ts';
 
 export type PageName = 'account' | 'forgot' | 'verify' | 'reset' | 'unlock';
@@ -26,7 +27,7 @@ interface PageOptions {
 /** Renders a complete page. No request data is interpolated: the script reads codes and tokens from the URL. */
 export function pageHtml(options: PageOptions): string {
   const { page, language, publicUrl, redirectDomain, base, script, style, passwords } = options;
-  const texts = pageTexts(language);
+  const texts = { ...pageTexts(language), ...(options.hasMail ? {} : NO_MAIL_TEXTS[language]) };
   const { title, main } = PAGE_RENDERERS[page](texts, base);
   return `<!doctype html>
 <html lang="${language}">

@@ -62,6 +62,9 @@ const ENGLISH = {
   accountExists: 'There is an account with this address already. Sign in instead.',
   locked: 'The account is locked. Check your inbox for the unlock link.',
   lockedUnsent: 'The account is locked. The last attempt to email the unlock link failed. We are retrying now.',
+  lockedNoMail: 'The account is locked. Ask the operator of this server to unlock it.',
+  unverifiedNoMail: 'Ask the operator of this server to activate your account first.',
+  signUpClosed: 'This server does not accept a sign-up with this address. Ask its operator for an invitation.',
   tooMany: 'Too many tries. Wait a while, then try again.',
   unverified: 'Activate your account first: follow the link that we mailed you.',
   mustReset: 'This account needs a new password. Ask for a link to reset it.',
@@ -145,6 +148,9 @@ const BRAZILIAN_PORTUGUESE: Record<MessageName, string> = {
   locked: 'A conta está bloqueada. Veja sua caixa de entrada para o link que a desbloqueia.',
   lockedUnsent:
     'A conta está bloqueada. A última tentativa de enviar o link que a desbloqueia falhou. Estamos tentando de novo agora.',
+  lockedNoMail: 'A conta está bloqueada. Peça ao operador deste servidor que a desbloqueie.',
+  unverifiedNoMail: 'Peça primeiro ao operador deste servidor que ative sua conta.',
+  signUpClosed: 'Este servidor não aceita um cadastro com este endereço. Peça um convite ao operador.',
   tooMany: 'Tentativas demais. Espere um pouco e tente de novo.',
   unverified: 'Ative sua conta primeiro: siga o link que enviamos por e-mail.',
   mustReset: 'Esta conta precisa de uma nova senha. Peça um link para redefini-la.',
@@ -178,6 +184,8 @@ export function message(name: MessageName): string {
   return MESSAGES[name];
 }
 
+const HAS_MAIL = document.body.dataset['mail'] !== 'false';
+
 const BY_ERRNO: ReadonlyMap<number, MessageName> = new Map([
   [SERVICE_ERRORS.ACCOUNT_EXISTS.errno, 'accountExists'],
   [SERVICE_ERRORS.UNKNOWN_ACCOUNT.errno, 'unknownAccount'],
@@ -186,8 +194,9 @@ const BY_ERRNO: ReadonlyMap<number, MessageName> = new Map([
   [SERVICE_ERRORS.INVALID_VERIFICATION_CODE.errno, 'codeUsed'],
   [SERVICE_ERRORS.INVALID_TOKEN.errno, 'codeUsed'],
   [SERVICE_ERRORS.TOO_MANY_REQUESTS.errno, 'tooMany'],
-  [SERVICE_ERRORS.ACCOUNT_LOCKED.errno, 'locked'],
-  [SERVICE_ERRORS.UNVERIFIED_ACCOUNT.errno, 'unverified'],
+  [SERVICE_ERRORS.ACCOUNT_LOCKED.errno, HAS_MAIL ? 'locked' : 'lockedNoMail'],
+  [SERVICE_ERRORS.UNVERIFIED_ACCOUNT.errno, HAS_MAIL ? 'unverified' : 'unverifiedNoMail'],
+  [SERVICE_ERRORS.SIGN_UP_CLOSED.errno, 'signUpClosed'],
   [SERVICE_ERRORS.ACCOUNT_MUST_BE_RESET.errno, 'mustReset'],
   [SERVICE_ERRORS.INCORRECT_RECOVERY_KEY.errno, 'wrongKey'],
   [SERVICE_ERRORS.UNKNOWN_CLIENT.errno, 'unknownClient'],
