@@ -117,6 +117,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     // A backup reads the users of a box on MySQL.
     ...['box/data-folder.ts', 'box/mysql/open.ts', 'box/mysql/ownership.ts'],
     ...['platform', 'services/keysigner/key-set.ts', 'storage', 'domain/assignments'],
+    'domain/accounts/email-address.ts',
     // It creates assertions for load test users.
     'loadtest',
     // A restore checks that the keyring can decrypt the accounts.

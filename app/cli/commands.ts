@@ -1,6 +1,7 @@
 /** Lists the `picl-idp` commands that are available in both a release bundle and a source checkout. */
 
 import type { Command } from 'commander';
+import { accountsCommand } from './accounts/command.ts';
 import { assertionsCommand } from './assertions.ts';
 import { nodesCommand, purgeCommand, secretsCommand, usersCommand } from './assignments/commands.ts';
 import { backupCommand, restoreCommand } from './backup/command.ts';
@@ -12,6 +13,7 @@ import { startCommand } from './start.ts';
 export function serviceCommands(...extraCommands: readonly Command[]): readonly Command[] {
   return [
     startCommand(),
+    accountsCommand(),
     backupCommand(),
     restoreCommand(),
     migrateCommand(),

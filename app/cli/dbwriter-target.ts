@@ -6,7 +6,7 @@
 import { join, resolve } from 'node:path';
 import { readJsonSecret, readPairSecrets } from '../platform/secrets.ts';
 import { createServiceCaller } from '../platform/service-call/caller.ts';
-import { NODE_COMMANDS, type NodeWriter } from '../storage/commands/table.ts';
+import { NODE_COMMANDS, type NodeWriter, OPERATOR_COMMANDS, type OperatorWriter } from '../storage/commands/table.ts';
 import { createRemoteWriter } from '../storage/remote/writer.ts';
 import { OPERATORS_FILE, type OperatorsFile, operatorsFileSchema } from './operators-file.ts';
 import type { Endpoint } from './options.ts';
@@ -49,7 +49,7 @@ async function findTarget(options: TargetOptions): Promise<Target> {
  */
 export async function withDbwriters<Result>(
   options: TargetOptions,
-  run: (writer: NodeWriter, signingSecret: string) => Promise<Result>,
+  run: (writer: NodeWriter & OperatorWriter, signingSecret: string) => Promise<Result>,
 ): Promise<Result> {
   const { dbwriterUrl: url, operatorSecret, signingSecret, contact } = await findTarget(options);
   const caller = createServiceCaller({
@@ -61,7 +61,7 @@ export async function withDbwriters<Result>(
     contact,
   });
   try {
-    return await run(createRemoteWriter(NODE_COMMANDS, { caller }), signingSecret);
+    return await run(createRemoteWriter({ ...NODE_COMMANDS, ...OPERATOR_COMMANDS }, { caller }), signingSecret);
   } finally {
     await caller.close();
   }

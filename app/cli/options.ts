@@ -1,10 +1,28 @@
 /** Options and output that several commands share. */
 
-import { InvalidArgumentError, Option } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import { isHostName, withoutBrackets } from '../platform/addresses.ts';
 
 export function jsonOption(): Option {
   return new Option('--json', 'print JSON').default(false);
+}
+
+/** Creates a command with the options that select a dbwriter. */
+export function dbwriterCommand(name: string, description: string): Command {
+  return new Command(name)
+    .description(description)
+    .option('--data <folder>', 'data folder of a box running on this host', 'data')
+    .option(
+      '--dbwriter <url>',
+      'URL of remote dbwriters, as configured on them; requires --operator-secret',
+      parseOrigin,
+    )
+    .option(
+      '--contact <host:port>',
+      'address to connect to instead of the dbwriter URL, for example a tunnel endpoint',
+      readEndpoint,
+    )
+    .option('--operator-secret <reference>', 'secret that signs operator requests: file:/PATH or secretsmanager:NAME');
 }
 
 /** Returns a parser for an integer from 1 to `max`. */

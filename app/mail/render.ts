@@ -99,7 +99,7 @@ function mailLink(mail: Mail, { contentUrl, syncUrl }: MailSettings): string {
       });
     case 'reset-password': {
       const { token, code, to: email, context } = mail;
-      return withQuery(`${contentUrl}/v1/complete_reset_password`, { token, code, email, ...linkParameters(context) });
+      return resetLink(contentUrl, { token, code, email, ...linkParameters(context) });
     }
     case 'email-verified':
       return withQuery(syncUrl, { utm_source: 'email', utm_medium: 'email', utm_campaign: 'fx-account-verified' });
@@ -109,6 +109,10 @@ function mailLink(mail: Mail, { contentUrl, syncUrl }: MailSettings): string {
     default:
       return `${contentUrl}/`;
   }
+}
+
+export function resetLink(contentUrl: string, parameters: Readonly<Record<string, string | undefined>>): string {
+  return withQuery(`${contentUrl}/v1/complete_reset_password`, parameters);
 }
 
 function linkParameters({ service, redirectTo, resume }: MailContext) {

@@ -184,6 +184,11 @@ export interface AccountStore extends AccountReader, MailStore {
     options: { lockedAt: number; sealedUnlockCode: string },
   ): Promise<'locked' | 'already-locked' | 'unknown-account'>;
   unlockAccount(account: AccountKey): Promise<void>;
+  /**
+   * Lists up to `limit` normalized emails that follow `after` in the store's own order. It reads only this region, and
+   * may include deleted accounts. Paging returns each account once, unless it is created or deleted meanwhile.
+   */
+  accountKeysAfter(after: string | undefined, limit: number): Promise<readonly string[]>;
   /** Sets the locale of an account that has none. */
   backfillLocale(account: AccountKey, locale: string): Promise<void>;
   /** Erases the account's data and frees its email. With `onlyUnverified`, a verified account is left unchanged. */

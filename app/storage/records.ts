@@ -10,6 +10,13 @@ import type { VerifierVersion } from '../domain/accounts/verifier.ts';
 /** A special salt that invalidates the password, so that the user must reset it by email. */
 export const FORCED_RESET_SALT = 'ff'.repeat(32);
 
+/** Marks an invited account until its first password is set. No password in production has verifier version 0. */
+export const INVITED_PASSWORD = { authSalt: FORCED_RESET_SALT, verifierVersion: 0 } as const;
+
+export function isInvited({ authSalt, verifierVersion }: AccountRecord): boolean {
+  return authSalt === INVITED_PASSWORD.authSalt && verifierVersion === INVITED_PASSWORD.verifierVersion;
+}
+
 /** An account without its encrypted fields. */
 export interface AccountRecord {
   readonly uid: Hex;

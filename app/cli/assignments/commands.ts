@@ -2,7 +2,7 @@
 
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { SERVICE_PATTERNS, SYNC_SERVICE } from '../../domain/assignments/services.ts';
-import { integerUpTo, jsonOption, parseOrigin, readEndpoint } from '../options.ts';
+import { dbwriterCommand, integerUpTo, jsonOption } from '../options.ts';
 import { parseExistingNodeUrl, parseNewNodeUrl, parseUserAddress } from './node-address.ts';
 
 const RETENTION_DAYS = 7;
@@ -14,20 +14,7 @@ function subcommand(name: string, description: string): Command {
   const service = new Option('--service <name>', 'service name')
     .choices(Object.keys(SERVICE_PATTERNS))
     .default(SYNC_SERVICE);
-  return new Command(name)
-    .description(description)
-    .option('--data <folder>', 'data folder of a box running on this host', 'data')
-    .option(
-      '--dbwriter <url>',
-      'URL of remote dbwriters, as configured on them; requires --operator-secret',
-      parseOrigin,
-    )
-    .option(
-      '--contact <host:port>',
-      'address to connect to instead of the dbwriter URL, for example a tunnel endpoint',
-      readEndpoint,
-    )
-    .option('--operator-secret <reference>', 'secret that signs operator requests: file:/PATH or secretsmanager:NAME')
+  return dbwriterCommand(name, description)
     .option('--signing-secret <reference>', 'secrets that nodes share with token servers, for commands that need them')
     .addOption(service)
     .addOption(jsonOption());

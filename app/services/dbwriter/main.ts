@@ -15,7 +15,7 @@ import type { Log } from '../../platform/log.ts';
 import { readQueue } from '../../platform/queue-reader.ts';
 import { readJsonSecret, readPairSecrets } from '../../platform/secrets.ts';
 import { CONFIRM_COMMANDS, createConfirmCommands } from '../../storage/commands/confirm-commands.ts';
-import { ASSIGNMENT_COMMANDS, COMMANDS, NODE_COMMANDS } from '../../storage/commands/table.ts';
+import { ASSIGNMENT_COMMANDS, COMMANDS, NODE_COMMANDS, OPERATOR_COMMANDS } from '../../storage/commands/table.ts';
 import { openJournal } from '../../storage/journal/journal.ts';
 import { openAtStart } from '../../storage/lazy-store.ts';
 import { startWriterRole } from '../../storage/mysql/replication/writer-role.ts';
@@ -27,6 +27,7 @@ import { createNodeCommands } from './assignments/nodes.ts';
 import { startSweeper } from './assignments/sweeper.ts';
 import { createSyncData } from './assignments/sync-data.ts';
 import { handleBounceMessage } from './bounces.ts';
+import type { CommandContext } from './commands/context.ts';
 import { createCommands } from './commands/create-commands.ts';
 import { type DbwriterConfig, readDbwriterConfig } from './config.ts';
 import { deliverToAssignments, deliverToTopic } from './events/deliveries.ts';
@@ -36,6 +37,7 @@ import { readKeyring } from './keyring.ts';
 import { createLimits } from './limits/limits.ts';
 import { createMailQueue } from './mails/queue.ts';
 import { startMailRetries } from './mails/retries.ts';
+import { createOperatorCommands } from './operator/commands.ts';
 import { startPruning } from './pruning.ts';
 import { createDbwriterServer, defineCaller } from './server.ts';
 import { openStorageClient } from './storage-client.ts';
@@ -69,7 +71,7 @@ await runService({
     const limits = createLimits({ store, now, enabled, lockout, exempt, hashKey: limitsKey });
     const queue = createMailQueue({ store, mailer, keyring, limits, now, random: randomBytes, log });
     const storage = openStorageService(config);
-    const commands = createCommands({
+    const context: CommandContext = {
       store,
       keyring,
       limits,
@@ -82,7 +84,8 @@ await runService({
       now,
       random: randomBytes,
       log,
-    });
+    };
+    const commands = createCommands(context);
     const accountOf = createAccountLookup(store, accountsHost);
     const node = config.DBWRITER_STORAGE_NODE;
     const sweeper = startSweeper({ store, accountOf, storage: storage?.storage, node, now, log });
@@ -92,6 +95,7 @@ await runService({
         ? await startWriterRole({ settings, region: config.DBWRITER_REGION, startWork, log })
         : undefined;
     const webheadTable: typeof COMMANDS = { ...COMMANDS, ...(role && CONFIRM_COMMANDS) };
+    const operatorTable = { ...NODE_COMMANDS, ...OPERATOR_COMMANDS };
     const app = createDbwriterServer({
       log,
       callers: {
@@ -107,8 +111,11 @@ await runService({
           commands: createAssignmentCommands(store, { lookUpAccount: accountOf, onReplaced: sweeper.sweep }),
           secrets: await readPairSecrets(config.DBWRITER_TOKENSERVER_SECRET),
         }),
-        operator: defineCaller(NODE_COMMANDS, {
-          commands: createNodeCommands({ store, accountsHost, now }),
+        operator: defineCaller(operatorTable, {
+          commands: {
+            ...createNodeCommands({ store, accountsHost, now }),
+            ...createOperatorCommands(context, { contentUrl: config.DBWRITER_MAIL_CONTENT_URL, sweep: sweeper.sweep }),
+          },
           secrets: await readPairSecrets(config.DBWRITER_OPERATOR_SECRET),
         }),
       },

@@ -15,6 +15,7 @@ import { createNodeOperations } from './assignments/node-operations.ts';
 import { createNodeSlots } from './assignments/node-slots.ts';
 import { findUser } from './assignments/reader.ts';
 import { createUserOperations } from './assignments/user-operations.ts';
+import { textOf } from './columns.ts';
 import { createDeviceCommandOperations } from './device-command-operations.ts';
 import { createDeviceOperations } from './device-operations.ts';
 import { createEventFeed } from './events.ts';
@@ -25,6 +26,7 @@ import { createMailOperations } from './mail-operations.ts';
 import type { StoreContext } from './operation.ts';
 import { createCassandraReader } from './reader.ts';
 import { createSessionOperations } from './session-operations.ts';
+import { STATEMENTS } from './statements.ts';
 import { createTokenOperations } from './token-operations.ts';
 
 /**
@@ -61,6 +63,13 @@ export function createCassandraStore({
     ...createLimitOperations(context),
     ...createMailOperations(context),
     ...createFeedLease(context),
+    accountKeysAfter: async (after, limit) => {
+      const rows =
+        after === undefined
+          ? await context.client.read(STATEMENTS.firstAccounts, { rows_max: limit })
+          : await context.client.read(STATEMENTS.accountsAfter, { normalized_email: after, rows_max: limit });
+      return rows.map((row) => textOf(row, 'normalized_email'));
+    },
     eventsAfter: (cursor, limit) => feed.after(cursor, limit),
     prune: createJanitor(context.client, lifecycle),
     close: async () => {

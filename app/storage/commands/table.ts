@@ -10,6 +10,7 @@ import { assignmentCommands } from './assignment-commands.ts';
 import { limitCommands } from './limit-commands.ts';
 import { nodeCommands } from './node-commands.ts';
 import { oauthCommands } from './oauth-commands.ts';
+import { operatorCommands } from './operator-commands.ts';
 import { passwordCommands } from './password-commands.ts';
 import { securityCommands } from './security-commands.ts';
 import { sessionCommands } from './session-commands.ts';
@@ -53,3 +54,5 @@ export type AssignmentWriter = WriterOf<typeof ASSIGNMENT_COMMANDS>;
 /** Commands for operators. */
 export const NODE_COMMANDS = nodeCommands;
 export type NodeWriter = WriterOf<typeof NODE_COMMANDS>;
+export const OPERATOR_COMMANDS = operatorCommands;
+export type OperatorWriter = WriterOf<typeof OPERATOR_COMMANDS>;

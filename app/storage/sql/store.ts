@@ -33,6 +33,15 @@ export function createSqlStore(context: SqlStoreContext): AccountStore & Assignm
     ...createUserOperations(context),
     ...createNodeOperations(context),
     ...createLeftDataOperations(connection),
+    accountKeysAfter: (after, limit) =>
+      withStoreErrors(async () => {
+        const keys = connection.database.selectFrom('accounts').select('normalizedEmail').orderBy('normalizedEmail');
+        const rows = await keys
+          .where('normalizedEmail', '>', after ?? '')
+          .limit(limit)
+          .execute();
+        return rows.flatMap(({ normalizedEmail }) => normalizedEmail ?? []);
+      }),
     eventsAfter: (after, limit) => withStoreErrors(() => readEvents(context, { after, limit })),
     takeFeed: (reader, lease) => withStoreErrors(() => takeFeed(context, reader, lease)),
     prune: (options) => withStoreErrors(() => pruneRows(context, options)),

@@ -387,3 +387,20 @@ test('command-line defaults do not apply to environment variables', () => {
     'BOX_PRODUCTION: is missing, allowed: true or false',
   ]);
 });
+
+test('--production --no-mail needs no sender and starts no inbox', () => {
+  const { sink, dbwriter, webhead } = rolesOf(['--production', '--url', 'https://sync.example.org', '--no-mail']);
+  expect([sink, dbwriter.DBWRITER_MAIL_TRANSPORT, webhead.WEBHEAD_MAIL]).toEqual([undefined, 'none', false]);
+});
+
+test('--allow can be repeated', () =>
+  expect(rolesOf(['--allow', 'Ana@example.org', '--allow', 'example.com']).dbwriter.DBWRITER_SIGN_UP_ALLOW).toEqual([
+    'ana@example.org',
+    '@example.com',
+  ]));
+
+test.each([
+  [['--allow', ''], '--allow: got " "'],
+  [['--allow', 'example.org', '--sign-up', 'open'], 'closed when --allow is set'],
+  [['--no-mail', '--smtp', 'localhost'], 'unset when --no-mail turns email off'],
+])('%j is rejected', (parameters, message) => expect(() => rolesOf(parameters)).toThrow(message));

@@ -261,3 +261,11 @@ describe('user data', () => {
   test('converts numbers and booleans to strings', () =>
     expect(textSettings({ A: 1, B: true, C: 'c' })).toEqual({ A: '1', B: 'true', C: 'c' }));
 });
+
+test('the sign-up policy reaches the dbwriters', () => {
+  const settingsWith = (policy: Partial<typeof PROD>) => dbwriterPlan({ ...PROD, ...policy }, EAST).settings;
+  expect(settingsWith({ signUp: 'open' })).toEqual(settingsWith({}));
+  expect(settingsWith({ signUp: 'closed' })).toMatchObject({ DBWRITER_SIGN_UP: 'closed' });
+  expect(settingsWith({ signUpAllow: ['example.org'] })).toMatchObject({ DBWRITER_SIGN_UP_ALLOW: 'example.org' });
+  expect(() => settingsWith({ signUp: 'open', signUpAllow: ['example.org'] })).toThrow('allowed: closed');
+});

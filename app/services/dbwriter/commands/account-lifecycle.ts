@@ -157,7 +157,7 @@ function rejectTestOptions(context: CommandContext, input: CommandInput<'createA
   if (input.sessionCreatedAt !== undefined) throw new CommandRefused('sessionCreatedAt: is for development only');
 }
 
-function newAccount(
+export function newAccount(
   context: CommandContext,
   {
     input,

@@ -7,7 +7,12 @@ import { isContested } from '../../../domain/accounts/sign-up-marks.ts';
 import { findAccountByAddress } from '../../../storage/account-lookup.ts';
 import type { AccountWriter, CommandInput, CommandOutcome } from '../../../storage/commands/table.ts';
 import type { LiveToken } from '../../../storage/live-tokens.ts';
-import type { AccountRecord, OneTimeTokenRecord, SealedAccountRecord } from '../../../storage/records.ts';
+import {
+  type AccountRecord,
+  isInvited,
+  type OneTimeTokenRecord,
+  type SealedAccountRecord,
+} from '../../../storage/records.ts';
 import { auditAccount } from '../command-audit.ts';
 import { verificationEvents } from './account-events.ts';
 import { readAccountWithSecrets, sameCode } from './account-secrets.ts';
@@ -67,7 +72,7 @@ export function createPasswordForgot(context: CommandContext): ForgotCommands {
     const accountResetToken = await issuePasswordSetToken(context, owner, { kind: 'accountResetToken', typedEmail });
     const acceptLanguage = request.acceptLanguage ?? account.locale ?? undefined;
     const mail = { kind: 'password-reset', to: account.email, context: { acceptLanguage } } as const;
-    if (!hasTotp) await tryQueueEmail(context, mail, { account });
+    if (!hasTotp && !isInvited(account)) await tryQueueEmail(context, mail, { account });
     const hasRecoveryKey = usableRecoveryKey(security, account) !== undefined;
     return {
       outcome: 'verified',

@@ -1,0 +1,69 @@
+/** Defines `picl-idp accounts`, which manages user accounts through a dbwriter. */
+
+import { Command, InvalidArgumentError } from 'commander';
+import { isEmailAddress } from '../../domain/accounts/email-address.ts';
+import { dbwriterCommand, integerUpTo, jsonOption } from '../options.ts';
+
+const LIST_LIMIT = 100;
+/** The list is held in memory to align its columns. */
+const LIST_LIMIT_MAX = 100_000;
+
+/** The subcommands that take an existing account. */
+const DESCRIPTIONS = {
+  show: "Prints an account's state, last use and storage used.",
+  verify: 'Activates a sign-up without its email. Check first that the owner of the address made it.',
+  'reset-link': 'Prints a password reset link to hand to the user. It does not bypass the second factor.',
+  'sign-out': "Signs out all of the account's devices and apps.",
+  lock: 'Revokes all credentials, and blocks sign-in and password resets until you unlock the account.',
+  unlock: 'Lifts your lock, or a lockout after too many wrong passwords.',
+  'remove-second-factor': "Turns off two-step authentication. Check the user's identity first.",
+  delete: 'Deletes an account and its Sync data, after asking for confirmation.',
+} as const;
+
+export function accountsCommand(): Command {
+  const accounts = new Command('accounts').description('Lists, invites, locks and deletes user accounts.');
+  const add = (name: string, description: string) => {
+    const command = dbwriterCommand(name, description).addOption(jsonOption());
+    accounts.addCommand(command);
+    return command;
+  };
+  add('list', 'Lists accounts with their state, last use and storage used.')
+    .option('--limit <number>', 'maximum number of accounts', integerUpTo(LIST_LIMIT_MAX), LIST_LIMIT)
+    .option('--after <cursor>', 'continue a list, with the cursor that it printed', parseCursor)
+    .action(async (options) => (await import('./list.ts')).listAccounts(options, console));
+  add('invite', 'Creates an account, even if sign-up is closed, and prints a link at which the user sets a password.')
+    .argument('<address>', 'email address', parseAddress)
+    .action(action('invite'));
+  for (const name of Object.keys(DESCRIPTIONS) as (keyof typeof DESCRIPTIONS)[]) {
+    const command = add(name, DESCRIPTIONS[name])
+      .argument('<account>', 'email address or uid', parseAccount)
+      .action(action(name));
+    if (name === 'delete') command.option('--yes', 'do not ask', false);
+  }
+  return accounts;
+}
+
+function action(name: keyof typeof DESCRIPTIONS | 'invite') {
+  return async (account: string, _options: object, command: Command): Promise<void> => {
+    const { runAction } = await import('./actions.ts');
+    process.exitCode = await runAction({ name, account }, command.opts(), console);
+  };
+}
+
+function parseAddress(text: string): string {
+  if (isEmailAddress(text.trim())) return text.trim();
+  throw new InvalidArgumentError('allowed: an email address, such as ana@example.org.');
+}
+
+function parseAccount(text: string): string {
+  const account = text.trim();
+  if (/^[0-9a-f]{32}$/i.test(account)) return account.toLowerCase();
+  if (isEmailAddress(account)) return account;
+  throw new InvalidArgumentError('allowed: an email address, or a uid of 32 hexadecimal digits.');
+}
+
+function parseCursor(text: string): string {
+  const key = Buffer.from(text, 'hex').toString();
+  if (/^([0-9a-f]{2}){3,1024}$/.test(text) && key.includes('@')) return key;
+  throw new InvalidArgumentError('allowed: the cursor that the previous page printed.');
+}

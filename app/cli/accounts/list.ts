@@ -1,0 +1,71 @@
+/** Implements `picl-idp accounts list`, and formats accounts for the terminal. */
+
+import { escapeForTerminal } from '../../platform/terminal-text.ts';
+import { ACCOUNT_PAGE_SIZE_MAX, type AccountSummary } from '../../storage/commands/operator-commands.ts';
+import { type TargetOptions, withDbwriters } from '../dbwriter-target.ts';
+import { type Output, progressLine } from '../options.ts';
+
+interface ListOptions extends TargetOptions {
+  readonly limit: number;
+  readonly after?: string;
+  readonly json: boolean;
+}
+
+const FIELDS = {
+  email: ({ email }) => escapeForTerminal(email),
+  uid: ({ uid }) => uid,
+  state: ({ state }) => state,
+  'two-step': ({ secondFactor }) => (secondFactor ? 'on' : 'off'),
+  'recovery key': ({ recoveryKey }) => (recoveryKey ? 'yes' : 'no'),
+  created: ({ createdAt }) => formatTime(createdAt),
+  'last used': ({ lastUsedAt }) => (lastUsedAt === null ? '-' : formatTime(lastUsedAt)),
+  devices: ({ devices }) => String(devices),
+  storage: ({ storageBytes }) => (storageBytes === null ? '-' : formatSize(storageBytes)),
+} satisfies Record<string, (account: AccountSummary) => string>;
+const COLUMNS = ['email', 'state', 'two-step', 'last used', 'devices', 'storage'] as const;
+
+export async function listAccounts(options: ListOptions, output: Output): Promise<void> {
+  const accounts: AccountSummary[] = [];
+  const progress = progressLine(options);
+  let { after } = options;
+  await withDbwriters(options, async (writer) => {
+    do {
+      progress.print(`${accounts.length} accounts`);
+      const page = await writer.operatorList({
+        after,
+        limit: Math.min(ACCOUNT_PAGE_SIZE_MAX, options.limit - accounts.length),
+      });
+      accounts.push(...page.accounts);
+      after = page.next ?? undefined;
+    } while (after !== undefined && accounts.length < options.limit);
+  }).finally(() => progress.print(''));
+  // The key is an address that a user chose. As hex, it is safe to paste into a shell.
+  const next = after === undefined ? null : Buffer.from(after).toString('hex');
+  if (options.json) return output.log(escapeForTerminal(JSON.stringify({ accounts, next })));
+  output.log(
+    accounts.length === 0
+      ? 'no accounts'
+      : formatTable([COLUMNS, ...accounts.map((account) => COLUMNS.map((name) => FIELDS[name](account)))]),
+  );
+  if (next !== null) output.error(`for the next page, add --after ${next}`);
+}
+
+export function formatAccount(account: AccountSummary): string {
+  return formatTable(Object.entries(FIELDS).map(([name, format]) => [name, format(account)]));
+}
+
+export function formatTime(ms: number): string {
+  return `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
+}
+
+function formatSize(bytes: number): string {
+  return bytes < 2 ** 20 ? `${Math.ceil(bytes / 2 ** 10)} KiB` : `${(bytes / 2 ** 20).toFixed(1)} MiB`;
+}
+
+function formatTable(rows: readonly (readonly string[])[]): string {
+  const widths: number[] = [];
+  for (const row of rows)
+    for (const [column, cell] of row.entries()) widths[column] = Math.max(widths[column] ?? 0, cell.length);
+  const formatRow = (row: readonly string[]) => row.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join('  ');
+  return rows.map((row) => formatRow(row).trimEnd()).join('\n');
+}

@@ -1,0 +1,113 @@
+/** The dbwriter commands behind `picl-idp accounts`. They need no user credential, so only operators may call them. */
+
+import { openSecurity } from '../../../domain/accounts/security.ts';
+import { isContested } from '../../../domain/accounts/sign-up-marks.ts';
+import { findAccountByAddress } from '../../../storage/account-lookup.ts';
+import type { OperatorWriter } from '../../../storage/commands/table.ts';
+import { isInvited, type SealedAccountRecord } from '../../../storage/records.ts';
+import { auditAccount } from '../command-audit.ts';
+import { deleteEvent, verificationEvents } from '../commands/account-events.ts';
+import { type CommandContext, sendNotice } from '../commands/context.ts';
+import {
+  removeSecondFactor,
+  revokeAccountCredentials,
+  suspendAccount,
+  unsuspendAccount,
+} from '../commands/operator-actions.ts';
+import { createInvitedAccount, issueLink } from './links.ts';
+import { OPERATOR, summarize, summarizeAll } from './summary.ts';
+
+interface OperatorOptions {
+  /** The base URL of the pages. */
+  readonly contentUrl: string;
+  /** Deletes the Sync data of deleted accounts. */
+  readonly sweep: () => Promise<void>;
+}
+
+const VERIFY_OUTCOMES = {
+  verified: 'changed',
+  'already-verified': 'unchanged',
+  'unknown-account': 'unknown-account',
+} as const;
+
+export function createOperatorCommands(
+  context: CommandContext,
+  { contentUrl, sweep }: OperatorOptions,
+): OperatorWriter {
+  const { store, keyring, limits, now } = context;
+  const isLocked = (account: SealedAccountRecord) => openSecurity(account, keyring).suspendedAt !== undefined;
+  const withAccount =
+    <const Outcome>(run: (account: SealedAccountRecord) => Promise<Outcome>) =>
+    async (input: { readonly account: string }) => {
+      const account = await findAccount(context, input.account);
+      return account === undefined ? ({ outcome: 'unknown-account' } as const) : run(account);
+    };
+
+  return {
+    operatorList: async ({ after, limit }) => {
+      // The extra key shows whether there is another page.
+      const keys = await store.accountKeysAfter(after, limit + 1);
+      const next = keys.length > limit ? (keys[limit - 1] ?? null) : null;
+      return { outcome: 'listed', accounts: await summarizeAll(context, keys.slice(0, limit)), next };
+    },
+
+    operatorShow: withAccount(async (account) => ({ outcome: 'found', account: await summarize(context, account) })),
+
+    operatorInvite: async ({ email }) => {
+      const existing = await findAccount(context, email);
+      if (existing !== undefined && isLocked(existing)) return { outcome: 'locked' };
+      const account = existing?.verified === true ? existing : await createInvitedAccount(context, email, existing);
+      if (account === undefined || !isInvited(account)) return { outcome: 'email-taken' };
+      auditAccount(account.uid);
+      return issueLink(context, account, contentUrl);
+    },
+
+    operatorResetLink: withAccount(async (account) =>
+      isLocked(account) ? ({ outcome: 'locked' } as const) : issueLink(context, account, contentUrl),
+    ),
+
+    operatorVerify: withAccount(async (account) => {
+      if (isContested(account)) return { outcome: 'contested' };
+      const events = verificationEvents(account, now());
+      return { outcome: VERIFY_OUTCOMES[await store.markVerified(account, { unlock: false, events })] };
+    }),
+
+    operatorSignOut: withAccount(async (account) => {
+      await revokeAccountCredentials(context, account);
+      return { outcome: 'changed' };
+    }),
+
+    operatorLock: withAccount(async (account) => ({ outcome: await suspendAccount(context, account) })),
+
+    operatorUnlock: withAccount(async (account) => {
+      const outcome = await unsuspendAccount(context, account);
+      if (account.lockedAt === null) return { outcome };
+      // Clear the count of wrong passwords, or the next one would lock the account again.
+      await limits.recordRecovery({ ...OPERATOR, email: account.email });
+      await store.unlockAccount(account);
+      return { outcome: 'changed' };
+    }),
+
+    operatorRemoveSecondFactor: withAccount(async (account) => ({
+      outcome: await removeSecondFactor(context, account),
+    })),
+
+    operatorDelete: withAccount(async (account) => {
+      const deletion = { deadAt: now(), onlyUnverified: false, events: [deleteEvent(account.uid, now())] };
+      if ((await store.deleteAccount(account, deletion)) !== 'deleted') return { outcome: 'unknown-account' };
+      if (!isInvited(account)) await sendNotice(context, account, { kind: 'account-deleted' });
+      await sweep();
+      return { outcome: 'changed' };
+    }),
+  };
+}
+
+/** Reads an account by email address or uid, with global consistency, and adds its uid to the command's log line. */
+async function findAccount({ store }: CommandContext, name: string): Promise<SealedAccountRecord | undefined> {
+  const account = await (name.includes('@')
+    ? findAccountByAddress(store, name, OPERATOR)
+    : store.accountByUid(name, OPERATOR));
+  if (account === undefined) return undefined;
+  auditAccount(account.uid);
+  return store.confirmedAccount(account, OPERATOR);
+}

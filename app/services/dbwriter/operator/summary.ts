@@ -1,0 +1,63 @@
+/** Describes accounts for operators, without any of their secrets. */
+
+import { openSecurity, type Security, usableRecoveryKey } from '../../../domain/accounts/security.ts';
+import { forEachConcurrent } from '../../../platform/for-each-concurrent.ts';
+import type { AccountSummary } from '../../../storage/commands/operator-commands.ts';
+import type { RequestContext } from '../../../storage/commands/values.ts';
+import { StoreUnavailable } from '../../../storage/errors.ts';
+import {
+  type AccountRecord,
+  FORCED_RESET_SALT,
+  isInvited,
+  type SealedAccountRecord,
+} from '../../../storage/records.ts';
+import type { CommandContext } from '../commands/context.ts';
+
+export const OPERATOR: RequestContext = { clientAddress: 'operator', userAgent: null, acceptLanguage: null };
+const READ_CONCURRENCY = 8;
+
+/** Describes the accounts with these keys, in order, and skips deleted ones. */
+export async function summarizeAll(context: CommandContext, keys: readonly string[]): Promise<AccountSummary[]> {
+  const { store } = context;
+  const summaries = new Map<string, AccountSummary>();
+  await forEachConcurrent(keys, { atOnce: READ_CONCURRENCY }, async (key) => {
+    // Without the local read, each deleted account would cost a rate-limited read in all regions.
+    const account =
+      (await store.accountByEmail(key, 'unconfirmed')) && (await store.sealedAccountByEmail(key, OPERATOR));
+    if (account !== undefined) summaries.set(key, await summarize(context, account));
+  });
+  return keys.flatMap((key) => summaries.get(key) ?? []);
+}
+
+export async function summarize(
+  { store, keyring, syncData }: CommandContext,
+  account: SealedAccountRecord,
+): Promise<AccountSummary> {
+  const { uid, email, createdAt, generation } = account;
+  const security = openSecurity(account, keyring);
+  const sessions = (await store.sessionsOf(account)).filter((session) => session.generation >= generation);
+  // Operators must be able to manage accounts while the storage service is down.
+  const usage = await syncData?.measure(uid).catch((error: unknown) => {
+    if (error instanceof StoreUnavailable) return undefined;
+    throw error;
+  });
+  return {
+    uid,
+    email,
+    state: stateOf(account, security),
+    secondFactor: security.secondFactor !== undefined,
+    recoveryKey: usableRecoveryKey(security, account) !== undefined,
+    createdAt,
+    lastUsedAt: sessions.length === 0 ? null : Math.max(...sessions.map(({ lastAccessAt }) => lastAccessAt)),
+    devices: sessions.filter(({ deviceId }) => deviceId !== null).length,
+    storageBytes: usage === undefined ? null : Object.values(usage).reduce((sum, bytes) => sum + bytes, 0),
+  };
+}
+
+function stateOf(account: AccountRecord, { suspendedAt }: Security): AccountSummary['state'] {
+  if (suspendedAt !== undefined) return 'locked';
+  if (account.lockedAt !== null) return 'locked-out';
+  if (!account.verified) return 'unverified';
+  if (isInvited(account)) return 'invited';
+  return account.authSalt === FORCED_RESET_SALT ? 'must-reset' : 'active';
+}

@@ -1,0 +1,66 @@
+/** Schemas of the dbwriter commands with which operators manage accounts. Only the operator secret authorizes them. */
+
+import * as z from 'zod';
+import { email, outcomeSchema, uid } from './values.ts';
+
+/** Each listed account costs several reads, and a page must be complete within the caller's timeout. */
+export const ACCOUNT_PAGE_SIZE_MAX = 100;
+
+/** Times are epoch ms. */
+const accountSummary = z.object({
+  uid,
+  email,
+  /** `locked`: by an operator. `locked-out`: after too many wrong passwords. */
+  state: z.enum(['active', 'invited', 'unverified', 'must-reset', 'locked-out', 'locked']),
+  secondFactor: z.boolean(),
+  recoveryKey: z.boolean(),
+  createdAt: z.int(),
+  /** The last use of any unrevoked session or refresh token, or null if there is none. */
+  lastUsedAt: z.int().nullable(),
+  devices: z.int(),
+  /** Null unless the data is on the built-in storage service, and that service responds. */
+  storageBytes: z.int().nullable(),
+});
+export type AccountSummary = z.infer<typeof accountSummary>;
+
+const link = outcomeSchema('link', { uid, link: z.string(), expiresAt: z.int() });
+const changed = outcomeSchema('changed', {});
+const unchanged = outcomeSchema('unchanged', {});
+const unknownAccount = outcomeSchema('unknown-account', {});
+const locked = outcomeSchema('locked', {});
+
+/** `account` is an email address or a uid. */
+const input = z.strictObject({ account: email });
+const change = {
+  input,
+  outcome: z.discriminatedUnion('outcome', [changed, unchanged, unknownAccount, outcomeSchema('not-enabled', {})]),
+};
+
+export const operatorCommands = {
+  /** A page may be short, or empty. The list ends when `next` is null. */
+  operatorList: {
+    input: z.strictObject({
+      after: z.string().min(1).max(1024).optional(),
+      limit: z.int().min(1).max(ACCOUNT_PAGE_SIZE_MAX),
+    }),
+    outcome: outcomeSchema('listed', { accounts: z.array(accountSummary), next: z.string().nullable() }),
+  },
+  operatorShow: {
+    input,
+    outcome: z.discriminatedUnion('outcome', [outcomeSchema('found', { account: accountSummary }), unknownAccount]),
+  },
+  operatorInvite: {
+    input: z.strictObject({ email }),
+    outcome: z.discriminatedUnion('outcome', [link, outcomeSchema('email-taken', {}), locked]),
+  },
+  operatorResetLink: { input, outcome: z.discriminatedUnion('outcome', [link, unknownAccount, locked]) },
+  operatorVerify: {
+    input,
+    outcome: z.discriminatedUnion('outcome', [changed, unchanged, unknownAccount, outcomeSchema('contested', {})]),
+  },
+  operatorSignOut: change,
+  operatorLock: change,
+  operatorUnlock: change,
+  operatorRemoveSecondFactor: change,
+  operatorDelete: change,
+} as const;

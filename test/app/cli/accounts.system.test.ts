@@ -1,0 +1,100 @@
+/** Tests `picl-idp accounts` and the metrics on a real, closed box without email. */
+
+import { readFileSync } from 'node:fs';
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { findPorts } from '../../../app/box/ports.ts';
+import { accountsCommand } from '../../../app/cli/accounts/command.ts';
+import { createAccountsClient } from '../../../app/client/client.ts';
+import { readPairSecrets } from '../../../app/platform/secrets.ts';
+import { createServiceCaller } from '../../../app/platform/service-call/caller.ts';
+import { OPERATOR_COMMANDS } from '../../../app/storage/commands/table.ts';
+import { startBox, type TestBox } from '../../support/box.ts';
+import { piclIdp, runInProcess } from '../../support/cli/picl-idp.ts';
+import { acceptInvitation } from '../../support/invited-user.ts';
+import { callStorageNode } from '../../support/storage-node.ts';
+import { eventually } from '../../support/until.ts';
+
+let box: TestBox;
+let metricsUrl: string;
+beforeAll(async () => {
+  const { port } = await findPorts({ port: 0 });
+  metricsUrl = `http://127.0.0.1:${port}/metrics`;
+  box = await startBox({
+    isInMemory: true,
+    parameters: ['--no-mail', '--allow', 'example.com', '--metrics-port', String(port), '--processes', '2'],
+  });
+});
+afterAll(() => box?.stop());
+
+const accounts = (...args: string[]) =>
+  runInProcess([accountsCommand()], ['accounts', ...args, '--data', box.dataFolder]);
+const json = async (...args: string[]) => JSON.parse((await accounts(...args, '--json')).stdout);
+const client = () => createAccountsClient({ url: box.accountsUrl });
+
+test('a new server has no accounts, and only allowed addresses can sign up', async () => {
+  await expect(client().createAccount({ email: 'eve@example.org', password: 'a password' })).rejects.toMatchObject({
+    statusCode: 403,
+    errno: 1100,
+  });
+  expect((await accounts('list')).stdout).toBe('no accounts\n');
+  await client().createAccount({ email: 'bo@example.com', password: 'a password' });
+  expect((await accounts('verify', ' BO@example.com ')).stdout).toBe('BO@example.com: verified\n');
+});
+
+test('a password of any length and composition is checked exactly', async () => {
+  const [email, password] = ['cy@example.com', ` ${'long '.repeat(30)}ü🔑 A`];
+  await client().createAccount({ email, password });
+  await client().login({ email, password });
+  for (const similar of [password.slice(0, -1), password.trim(), password.toLowerCase()])
+    await expect(client().login({ email, password: similar })).rejects.toMatchObject({ errno: 103 });
+});
+
+test('an invited user syncs, a deletion removes the data, and both actions are logged without the link', async () => {
+  const { uid, link } = await json('invite', 'ana@example.org');
+  const token = await acceptInvitation(link, { url: box.accountsUrl, tokensUrl: box.tokensUrl });
+  const path = '/storage/bookmarks/one';
+  const body = JSON.stringify({ payload: 'x'.repeat(3000) });
+  await callStorageNode(token, { method: 'PUT', path, headers: { 'content-type': 'application/json' }, body });
+  expect((await accounts('list')).stdout).toMatch(/^ana@example.org +active +off +20.* UTC +0 +3 KiB$/m);
+  expect(await piclIdp(['accounts', 'delete', uid, '--data', box.dataFolder])).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('pass --yes'),
+  });
+  expect(await json('delete', uid, '--yes')).toEqual({ outcome: 'changed' });
+  await eventually(async () => expect((await callStorageNode(token, { path })).status).toBe(404));
+  expect(await accounts('show', uid)).toMatchObject({ code: 1, stderr: expect.stringContaining('no such account') });
+  for (const command of ['operatorInvite', 'operatorDelete'])
+    await eventually(() => expect(box.logs()).toMatch(new RegExp(`"command":"${command}".*"uid":"${uid}"`)));
+  for (const secret of ['token', 'code', 'email'])
+    expect(box.logs()).not.toContain(new URL(link).searchParams.get(secret));
+});
+
+test('a list continues at its cursor', async () => {
+  for (const user of ['di', 'ed']) await accounts('invite', `${user}@example.org`);
+  const first = await json('list', '--limit', '1');
+  const rest = await json('list', '--after', first.next);
+  expect(await json('list')).toEqual({ accounts: [...first.accounts, ...rest.accounts], next: null });
+});
+
+test('the secrets of webheads and token servers authorize no operator command', async () => {
+  const { dbwriterUrl: url } = JSON.parse(readFileSync(`${box.dataFolder}/operators.json`, 'utf8'));
+  for (const service of ['webhead', 'tokenserver']) {
+    const secrets = await readPairSecrets(`file:${box.dataFolder}/secrets/${service}-dbwriter.json`);
+    const caller = createServiceCaller({ url, secrets, connectionsMax: 1, callsMax: 1, timeoutMs: 30_000 });
+    for (const name of Object.keys(OPERATOR_COMMANDS))
+      expect((await caller.call(`/v1/commands/${name}`, { account: 'bo@example.com' })).statusCode).toBe(404);
+    await caller.close();
+  }
+});
+
+test('the metrics add up all processes, and contain no client input', async () => {
+  await Promise.all(Array.from({ length: 6 }, () => fetch(`${box.accountsUrl}/no-such-path`)));
+  const labels = 'service="webhead",method="",route="unmatched"';
+  await eventually(async () => {
+    const text = await (await fetch(metricsUrl)).text();
+    expect(text).toContain(`picl_idp_http_requests_total{${labels},status="404"} 6\n`);
+    expect(text).toContain(`picl_idp_http_request_duration_seconds_bucket{${labels},le="+Inf"} 6\n`);
+    expect(text).toMatch(/^picl_idp_database_bytes\{database="records"\} [1-9]\d*$/m);
+    expect(text).not.toContain('no-such-path');
+  });
+});

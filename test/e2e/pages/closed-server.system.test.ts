@@ -1,0 +1,50 @@
+/** Tests the pages of a closed server without email, in a real browser. */
+
+import { describe, expect, test } from '@jest/globals';
+import { accountsCommand } from '../../../app/cli/accounts/command.ts';
+import { hasBrowser } from '../../support/browser.ts';
+import { runInProcess } from '../../support/cli/picl-idp.ts';
+import { tempDir } from '../../support/temp-dir.ts';
+import { openPages, PASSWORD, STEP_MS } from './opened-pages.ts';
+
+(hasBrowser() ? describe : describe.skip)('a closed server without email', () => {
+  const data = ['--data', tempDir()];
+  const on = openPages(() => [...data, '--no-mail', '--allow', 'bo@example.org']);
+  const accounts = async (...args: string[]) =>
+    (await runInProcess([accountsCommand()], ['accounts', ...args, ...data])).stdout;
+  const submit = async (url: string, fields: Readonly<Record<string, string>>) => {
+    await on.page.goto(url);
+    for (const [name, value] of Object.entries(fields)) await on.page.locator(`[name=${name}]:visible`).fill(value);
+    await on.page.locator('[type=submit]:visible').click();
+  };
+  const newPassword = { newPassword: PASSWORD, again: PASSWORD };
+
+  test(
+    'turns a stranger away, and admits an invited user',
+    async () => {
+      const email = 'ana@example.org';
+      await submit(`${on.accountsUrl}/signup?action=signup`, { email, ...newPassword });
+      await on.status('Ask its operator for an invitation');
+      await submit(await accounts('invite', email), newPassword);
+      await on.status('password is set');
+      await submit(`${on.accountsUrl}/settings`, { email, password: PASSWORD });
+      await on.page.getByText('Signed in on').waitFor();
+    },
+    STEP_MS,
+  );
+
+  test(
+    'refers users to the operator for activation and resets',
+    async () => {
+      await submit(`${on.accountsUrl}/signup?action=signup`, { email: 'bo@example.org', ...newPassword });
+      await on.page.getByText('Ask its operator to activate').waitFor();
+      expect(await on.page.locator('#resend').isVisible()).toBe(false);
+      await accounts('verify', 'bo@example.org');
+      await on.page.getByText('Signed in on').waitFor();
+      await on.page.goto(`${on.accountsUrl}/pages/reset_password`);
+      await on.page.getByText('Ask its operator for a reset link').waitFor();
+      expect(await on.page.locator('#forgot').isVisible()).toBe(false);
+    },
+    STEP_MS,
+  );
+});
