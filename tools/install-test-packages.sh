@@ -3,10 +3,12 @@
 set -euo pipefail
 
 packages=(
+  buildah # builds the container image without a Docker engine
   caddy # terminates HTTPS on the dev instance
   chromium # the pages are tested in a real browser
   chromium-headless-shell # headless build, which halves the time of the page tests
   dbus-daemon # networkctl reaches the systemd-networkd of a test through it
+  docker-compose # validates compose.yaml
   firefox-esr # end-to-end sign-in and sync tests
   iproute2 # network namespaces for Cassandra nodes and for tests that bind the HTTP ports
   maven # downloads Cassandra, which Debian does not package

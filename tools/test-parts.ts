@@ -5,7 +5,7 @@ import { SCENARIOS } from './prove/scenarios/all.ts';
 import { type Lane, laneOf } from './test-lanes.ts';
 
 export const DEFAULT_PARTS = ['plain', 'system', 'cassandra-core'] as const;
-export const FULL_PARTS = ['cassandra', 'mysql', 'benchmarks', 'proofs', 'rehearsal', 'drills'] as const;
+export const FULL_PARTS = ['cassandra', 'mysql', 'container', 'benchmarks', 'proofs', 'rehearsal', 'drills'] as const;
 
 export type Part = (typeof DEFAULT_PARTS)[number] | (typeof FULL_PARTS)[number];
 
@@ -24,6 +24,7 @@ export const MOVED_FILES: Readonly<Record<string, Part>> = {
   'test/e2e/mysql.system.test.ts': 'mysql',
   'test/app/box/mysql-restarts.system.test.ts': 'mysql',
   'test/cli/mysql/region.system.test.ts': 'mysql',
+  'test/e2e/container/container.system.test.ts': 'container',
   // These test the AWS emulation, or deploy whole environments to it.
   'test/tools/moto.system.test.ts': 'rehearsal',
   'test/tools/rehearse/aws.system.test.ts': 'rehearsal',

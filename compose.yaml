@@ -1,0 +1,48 @@
+# A Firefox Sync server behind Caddy. Set DOMAIN, and optionally OPTIONS, in .env: see docs/self-hosting.md.
+services:
+  picl-idp:
+    build: .
+    command: >-
+      start --production --listen 0.0.0.0 --url https://${DOMAIN:?set it to the DNS name of the server}
+      ${OPTIONS:---no-mail --sign-up closed}
+    volumes:
+      - data:/data
+    read_only: true
+    tmpfs:
+      - /tmp
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+    init: true
+    restart: unless-stopped
+    stop_grace_period: 70s
+    # Unlike the default driver, this one rotates its files.
+    logging:
+      driver: local
+
+  caddy:
+    image: docker.io/library/caddy:2
+    environment:
+      DOMAIN: ${DOMAIN}
+    ports:
+      - "80:80"
+      - "443:443"
+    networks:
+      default:
+        # The token server fetches keys from the public URL. With this alias, that needs no hairpin NAT.
+        aliases: ["${DOMAIN}"]
+    volumes:
+      - ./Caddyfile:/etc/caddy/Caddyfile:ro
+      - certificates:/data
+    read_only: true
+    tmpfs:
+      - /config
+    cap_drop: [ALL]
+    cap_add: [NET_BIND_SERVICE]
+    security_opt: ["no-new-privileges:true"]
+    restart: unless-stopped
+    logging:
+      driver: local
+
+volumes:
+  data:
+  certificates:
