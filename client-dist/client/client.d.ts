@@ -1,8 +1,8 @@
 /** The accounts API client for Node and browsers. It stores no sessions or tokens: callers pass them to each method. */
 import { type AccountKeys, type ClientCredentials } from './onepw.ts';
 import { type TransportOptions } from './transport.ts';
-import type { AttachedClient, AuthorizationParameters, BrowserIdPublicKey, Device, DeviceChange, ForgotCodeSent, MailOptions, MailStatus, Session, SyncData } from './types.ts';
-export type { AttachedClient, AuthorizationParameters, BrowserIdPublicKey, Device, DeviceChange, MailOptions, MailStatus, Session, SyncData, };
+import type { AttachedClient, AuthorizationParameters, AuthorizationPreview, BrowserIdPublicKey, Device, DeviceChange, ForgotCodeSent, MailOptions, MailStatus, PasswordAction, Session, StartedReset, SyncData } from './types.ts';
+export type * from './types.ts';
 export type AccountsClientOptions = Pick<TransportOptions, 'url'> & Partial<TransportOptions> & {
     /** Overrides password hashing, for callers that already have credentials, such as load generators. */
     readonly deriveCredentials?: (email: string, password: string) => Promise<ClientCredentials>;
@@ -10,6 +10,19 @@ export type AccountsClientOptions = Pick<TransportOptions, 'url'> & Partial<Tran
 export type AccountsClient = ReturnType<typeof createAccountsClient>;
 /** Creates a client. Its methods throw AccountsError for an API error and NetworkError for a transport failure. */
 export declare function createAccountsClient({ deriveCredentials, ...options }: AccountsClientOptions): {
+    securityStatus: (sessionToken: string) => Promise<import("./types.ts").SecurityStatus>;
+    createTotp: (sessionToken: string) => Promise<{
+        secret: string;
+        qrCodeUrl: string;
+    }>;
+    destroyTotp: (sessionToken: string) => Promise<object>;
+    replaceBackupCodes: (sessionToken: string) => Promise<string[]>;
+    verifySessionCode: (sessionToken: string, code: string) => Promise<boolean>;
+    verifyResetCode: (accountResetToken: string, code: string) => Promise<boolean>;
+    createRecoveryKey: (sessionToken: string, { kB }: {
+        kB: string;
+    }) => Promise<string>;
+    destroyRecoveryKey: (sessionToken: string) => Promise<object>;
     createAccount: ({ email, password, keys, preVerified, device, ...mail }: {
         email: string;
         password: string;
@@ -37,10 +50,7 @@ export declare function createAccountsClient({ deriveCredentials, ...options }: 
         email?: string;
         locale?: string;
     }>;
-    destroyAccount: ({ email, password }: {
-        email: string;
-        password: string;
-    }) => Promise<Record<string, never>>;
+    destroyAccount: ({ email, password, sessionToken }: PasswordAction) => Promise<Record<string, never>>;
     sessionStatus: (sessionToken: string) => Promise<{
         uid: string;
         state: string;
@@ -84,14 +94,17 @@ export declare function createAccountsClient({ deriveCredentials, ...options }: 
     } & MailStatus>;
     /** @returns a token for one password reset */
     verifyForgotCode: (passwordForgotToken: string, code: string) => Promise<string>;
+    /** Like `verifyForgotCode`, and also returns what else the reset involves. */
+    startReset: (passwordForgotToken: string, code: string) => Promise<StartedReset>;
     /**
-     * Resets the password. This also replaces kB, the master key from which the Sync encryption key is derived.
+     * Resets the password. Without `recoveryKey`, this also replaces kB, from which the Sync encryption key is derived.
      * @returns a session if one was requested
      */
-    resetAccount: ({ accountResetToken, email, newPassword, wantsSession, keys, }: {
+    resetAccount: ({ accountResetToken, email, newPassword, recoveryKey, wantsSession, keys, }: {
         accountResetToken: string;
         email: string;
         newPassword: string;
+        recoveryKey?: string | undefined;
         wantsSession?: boolean;
         keys?: boolean;
     }) => Promise<Session | undefined>;
@@ -109,10 +122,9 @@ export declare function createAccountsClient({ deriveCredentials, ...options }: 
     /** Returns the account's Firefox Sync storage usage. */
     syncData: (sessionToken: string) => Promise<SyncData>;
     /** Deletes the account's Firefox Sync data. Signed-in devices will upload their data again. */
-    deleteSyncData: ({ email, password }: {
-        email: string;
-        password: string;
-    }) => Promise<Pick<SyncData, "isStoredHere">>;
+    deleteSyncData: ({ email, password, sessionToken }: PasswordAction) => Promise<Pick<SyncData, "isStoredHere">>;
+    /** Validates an OAuth request without granting it. */
+    previewAuthorization: (parameters: AuthorizationParameters) => Promise<AuthorizationPreview>;
     /** Creates an authorization code, which an OAuth client exchanges for tokens. */
     authorize: (sessionToken: string, parameters: AuthorizationParameters) => Promise<{
         code: string;

@@ -2,6 +2,7 @@
 import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js';
 import { AccountsError } from './errors.js';
 import { deriveTokenKeys, openKeyBundle, deriveCredentials as stretchCredentials, xor, } from './onepw.js';
+import { createSecurityMethods, recoverKb } from './security.js';
 import { createTransport } from './transport.js';
 const ERRNO_EMAIL_CASE = 120;
 const TIMEOUT_MS = 30_000;
@@ -27,6 +28,7 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
     const get = (path, token) => transport.send({ method: 'GET', path, ...(token === undefined ? {} : { token }) });
     const post = (path, body, token) => transport.send({ method: 'POST', path, body, ...(token === undefined ? {} : { token }) });
     const sessionKeys = (token) => deriveTokenKeys('sessionToken', token);
+    const optionalSession = (token) => (token === undefined ? undefined : sessionKeys(token));
     /**
      * Sends a password-authenticated request. The email address salts the password hash, so its letter case matters. If
      * the service returns a different spelling of the address, the request is retried once with that spelling.
@@ -48,7 +50,12 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
         const { kA, wrapKb } = openKeyBundle(token.bundleKey, bundle);
         return { kA: bytesToHex(kA), kB: bytesToHex(xor(wrapKb, unwrapBkey)) };
     };
+    const startReset = (passwordForgotToken, code) => {
+        const token = deriveTokenKeys('passwordForgotToken', passwordForgotToken);
+        return post('/v1/password/forgot/verify_code', { code }, token);
+    };
     return {
+        ...createSecurityMethods({ get, post }),
         createAccount: async ({ email, password, keys = false, preVerified, device, ...mail }) => {
             const { authPW, unwrapBkey } = await deriveCredentials(email, password);
             const created = await post(`/v1/account/create${keysQuery(keys)}`, {
@@ -71,7 +78,7 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
         accountExists: async (email) => (await post('/v1/account/status', { email })).exists,
         accountStatus: (uid) => get(`/v1/account/status?uid=${encodeURIComponent(uid)}`),
         profile: (sessionToken) => get('/v1/account/profile', sessionKeys(sessionToken)),
-        destroyAccount: ({ email, password }) => withStoredSpelling({ email, password }, ({ email: saltEmail, authPW }) => post('/v1/account/destroy', { email: saltEmail, authPW })),
+        destroyAccount: ({ email, password, sessionToken }) => withStoredSpelling({ email, password }, ({ email: saltEmail, authPW }) => post('/v1/account/destroy', { email: saltEmail, authPW }, optionalSession(sessionToken))),
         sessionStatus: (sessionToken) => get('/v1/session/status', sessionKeys(sessionToken)),
         /** Revokes this session, or the same account's session with the given token id. */
         destroySession: (sessionToken, otherTokenId) => post('/v1/session/destroy', { customSessionToken: otherTokenId }, sessionKeys(sessionToken)),
@@ -79,7 +86,7 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
         /** @returns the delivery status of the previous email */
         resendVerifyCode: (sessionToken, mail = {}) => post('/v1/recovery_email/resend_code', { ...mail }, sessionKeys(sessionToken)),
         /** `sessionToken` is needed only after an error with `extras.sessionRequired`. */
-        verifyEmail: ({ uid, code, sessionToken }) => post('/v1/recovery_email/verify_code', { uid, code }, sessionToken === undefined ? undefined : sessionKeys(sessionToken)),
+        verifyEmail: ({ uid, code, sessionToken }) => post('/v1/recovery_email/verify_code', { uid, code }, optionalSession(sessionToken)),
         /** @param durationMs at most 24 hours */
         signCertificate: async (sessionToken, { publicKey, durationMs }) => (await post('/v1/certificate/sign', { publicKey, duration: durationMs }, sessionKeys(sessionToken))).cert,
         /** Changes the password and preserves the keys. @returns a replacement session if `sessionToken` was passed. */
@@ -88,7 +95,7 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
                 ...(await post('/v1/password/change/start', {
                     email: credentials.email,
                     oldAuthPW: credentials.authPW,
-                })),
+                }, optionalSession(sessionToken))),
                 credentials,
             }));
             const { kB } = await fetchKeys({
@@ -100,7 +107,7 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
                 authPW,
                 wrapKb: bytesToHex(xor(hexToBytes(kB), unwrapBkey)),
                 email: started.credentials.email,
-                sessionToken: sessionToken === undefined ? undefined : sessionKeys(sessionToken).id,
+                sessionToken: optionalSession(sessionToken)?.id,
             };
             const token = deriveTokenKeys('passwordChangeToken', started.passwordChangeToken);
             const changed = await post(`/v1/password/change/finish${keysQuery(keys)}`, body, token);
@@ -114,19 +121,18 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
         resendForgotCode: (passwordForgotToken, email, mail = {}) => post('/v1/password/forgot/resend_code', { email, ...mail }, deriveTokenKeys('passwordForgotToken', passwordForgotToken)),
         forgotStatus: (passwordForgotToken) => get('/v1/password/forgot/status', deriveTokenKeys('passwordForgotToken', passwordForgotToken)),
         /** @returns a token for one password reset */
-        verifyForgotCode: async (passwordForgotToken, code) => {
-            const token = deriveTokenKeys('passwordForgotToken', passwordForgotToken);
-            return (await post('/v1/password/forgot/verify_code', { code }, token))
-                .accountResetToken;
-        },
+        verifyForgotCode: async (passwordForgotToken, code) => (await startReset(passwordForgotToken, code)).accountResetToken,
+        /** Like `verifyForgotCode`, and also returns what else the reset involves. */
+        startReset,
         /**
-         * Resets the password. This also replaces kB, the master key from which the Sync encryption key is derived.
+         * Resets the password. Without `recoveryKey`, this also replaces kB, from which the Sync encryption key is derived.
          * @returns a session if one was requested
          */
-        resetAccount: async ({ accountResetToken, email, newPassword, wantsSession = false, keys = false, }) => {
+        resetAccount: async ({ accountResetToken, email, newPassword, recoveryKey, wantsSession = false, keys = false, }) => {
             const { authPW, unwrapBkey } = await deriveCredentials(email, newPassword);
             const token = deriveTokenKeys('accountResetToken', accountResetToken);
-            const reset = await post(`/v1/account/reset${keysQuery(keys)}`, { authPW, email, sessionToken: wantsSession || undefined }, token);
+            const recovery = recoveryKey === undefined ? {} : await recoverKb(post, { token, recoveryKey, unwrapBkey });
+            const reset = await post(`/v1/account/reset${keysQuery(keys)}`, { authPW, email, sessionToken: wantsSession || undefined, ...recovery }, token);
             return wantsSession ? { verified: true, ...reset, unwrapBkey } : undefined;
         },
         putDevice: (sessionToken, device) => post('/v1/account/device', { ...device }, sessionKeys(sessionToken)),
@@ -140,7 +146,9 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
         /** Returns the account's Firefox Sync storage usage. */
         syncData: (sessionToken) => get('/v1/account/sync_data', sessionKeys(sessionToken)),
         /** Deletes the account's Firefox Sync data. Signed-in devices will upload their data again. */
-        deleteSyncData: ({ email, password }) => withStoredSpelling({ email, password }, ({ email: saltEmail, authPW }) => post('/v1/account/sync_data/destroy', { email: saltEmail, authPW })),
+        deleteSyncData: ({ email, password, sessionToken }) => withStoredSpelling({ email, password }, ({ email: saltEmail, authPW }) => post('/v1/account/sync_data/destroy', { email: saltEmail, authPW }, optionalSession(sessionToken))),
+        /** Validates an OAuth request without granting it. */
+        previewAuthorization: (parameters) => post('/v1/oauth/authorization/preview', { ...parameters }),
         /** Creates an authorization code, which an OAuth client exchanges for tokens. */
         authorize: (sessionToken, parameters) => post('/v1/oauth/authorization', { ...parameters }, sessionKeys(sessionToken)),
         /** Exchanges the session for an access token, as Firefox does. */

@@ -11,11 +11,39 @@ export interface Session {
     /** The time of authentication, in seconds since the epoch. */
     readonly authAt: number;
     readonly verified: boolean;
+    /** With `totp-2fa`, the tokens work only after `verifySessionCode`. */
+    readonly verificationMethod?: 'email' | 'totp-2fa';
     readonly keyFetchToken?: string;
     /**
      * The password-derived key that decrypts kB, the account's master key. Pass it to `fetchKeys` with `keyFetchToken`.
      */
     readonly unwrapBkey: Uint8Array;
+}
+/** An account with two-step authentication also needs `sessionToken`. */
+export interface PasswordAction {
+    readonly email: string;
+    readonly password: string;
+    readonly sessionToken?: string;
+}
+export interface SecurityStatus {
+    /** False until the operator has enabled two-step authentication and recovery keys. */
+    readonly isEnabled: boolean;
+    readonly hasTotp: boolean;
+    /** The number of unused codes. */
+    readonly backupCodes: number;
+    readonly hasRecoveryKey: boolean;
+}
+export interface StartedReset {
+    readonly accountResetToken: string;
+    /** If set, call `verifyResetCode` before `resetAccount`. */
+    readonly hasTotp?: boolean;
+    readonly hasRecoveryKey?: boolean;
+}
+/** What the user is asked to allow. */
+export interface AuthorizationPreview {
+    readonly name: string;
+    readonly scope: string;
+    readonly redirectUri: string;
 }
 export interface Device {
     readonly id: string;

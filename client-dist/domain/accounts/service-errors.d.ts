@@ -106,6 +106,11 @@ export declare const SERVICE_ERRORS: {
         readonly statusCode: 400;
         readonly message: 'Account is locked';
     };
+    readonly ACCOUNT_SUSPENDED: {
+        readonly errno: 121;
+        readonly statusCode: 403;
+        readonly message: "Account is locked by the server's operator";
+    };
     readonly ACCOUNT_NOT_LOCKED: {
         readonly errno: 122;
         readonly statusCode: 400;
@@ -131,15 +136,45 @@ export declare const SERVICE_ERRORS: {
         readonly statusCode: 400;
         readonly message: 'Account must be reset';
     };
+    readonly SECOND_FACTOR_REQUIRED: {
+        readonly errno: 138;
+        readonly statusCode: 400;
+        readonly message: 'Two-step authentication is required';
+    };
     readonly LOGIN_WITH_OTHER_EMAIL: {
         readonly errno: 142;
         readonly statusCode: 400;
         readonly message: 'Sign in with this email type is not currently supported';
     };
+    readonly TOTP_EXISTS: {
+        readonly errno: 154;
+        readonly statusCode: 400;
+        readonly message: 'Two-step authentication is already on';
+    };
+    readonly TOTP_NOT_FOUND: {
+        readonly errno: 155;
+        readonly statusCode: 400;
+        readonly message: 'Two-step authentication is off, or its setup has expired';
+    };
+    readonly INCORRECT_BACKUP_CODE: {
+        readonly errno: 156;
+        readonly statusCode: 400;
+        readonly message: 'Incorrect or used backup code';
+    };
     readonly DEVICE_COMMAND_UNAVAILABLE: {
         readonly errno: 157;
         readonly statusCode: 400;
         readonly message: 'Requested device command unavailable';
+    };
+    readonly RECOVERY_KEY_NOT_FOUND: {
+        readonly errno: 158;
+        readonly statusCode: 400;
+        readonly message: 'The account has no recovery key';
+    };
+    readonly INCORRECT_RECOVERY_KEY: {
+        readonly errno: 159;
+        readonly statusCode: 400;
+        readonly message: 'Incorrect recovery key';
     };
     readonly UNKNOWN_CLIENT: {
         readonly errno: 162;
@@ -150,6 +185,11 @@ export declare const SERVICE_ERRORS: {
         readonly errno: 163;
         readonly statusCode: 400;
         readonly message: 'Requested scopes are not allowed';
+    };
+    readonly STALE_SIGN_IN: {
+        readonly errno: 164;
+        readonly statusCode: 400;
+        readonly message: 'The sign-in is more than 10 minutes old: sign in again';
     };
     readonly INCORRECT_REDIRECT_URI: {
         readonly errno: 167;
@@ -225,6 +265,11 @@ export declare const SERVICE_ERRORS: {
         readonly errno: 999;
         readonly statusCode: 500;
         readonly message: 'Unspecified error';
+    };
+    readonly SIGN_UP_CLOSED: {
+        readonly errno: 1100;
+        readonly statusCode: 403;
+        readonly message: 'Sign-up is closed: ask the operator for an invitation';
     };
 };
 export type ServiceErrorCode = keyof typeof SERVICE_ERRORS;

@@ -22,19 +22,27 @@ export const SERVICE_ERRORS = {
     ENDPOINT_RETIRED: { errno: 116, statusCode: 410, message: 'This endpoint is no longer supported' },
     INCORRECT_EMAIL_CASE: { errno: 120, statusCode: 400, message: 'Incorrect email case' },
     ACCOUNT_LOCKED: { errno: 121, statusCode: 400, message: 'Account is locked' },
+    ACCOUNT_SUSPENDED: { errno: 121, statusCode: 403, message: "Account is locked by the server's operator" },
     ACCOUNT_NOT_LOCKED: { errno: 122, statusCode: 400, message: 'Account is not locked' },
     UNKNOWN_DEVICE: { errno: 123, statusCode: 400, message: 'Unknown device' },
     SESSION_HAS_DEVICE: { errno: 124, statusCode: 400, message: 'Session already registered by another device' },
     REQUEST_BLOCKED: { errno: 125, statusCode: 400, message: 'The request was blocked for security reasons' },
     ACCOUNT_MUST_BE_RESET: { errno: 126, statusCode: 400, message: 'Account must be reset' },
+    SECOND_FACTOR_REQUIRED: { errno: 138, statusCode: 400, message: 'Two-step authentication is required' },
     LOGIN_WITH_OTHER_EMAIL: {
         errno: 142,
         statusCode: 400,
         message: 'Sign in with this email type is not currently supported',
     },
+    TOTP_EXISTS: { errno: 154, statusCode: 400, message: 'Two-step authentication is already on' },
+    TOTP_NOT_FOUND: { errno: 155, statusCode: 400, message: 'Two-step authentication is off, or its setup has expired' },
+    INCORRECT_BACKUP_CODE: { errno: 156, statusCode: 400, message: 'Incorrect or used backup code' },
     DEVICE_COMMAND_UNAVAILABLE: { errno: 157, statusCode: 400, message: 'Requested device command unavailable' },
+    RECOVERY_KEY_NOT_FOUND: { errno: 158, statusCode: 400, message: 'The account has no recovery key' },
+    INCORRECT_RECOVERY_KEY: { errno: 159, statusCode: 400, message: 'Incorrect recovery key' },
     UNKNOWN_CLIENT: { errno: 162, statusCode: 400, message: 'Unknown OAuth client' },
     INVALID_SCOPES: { errno: 163, statusCode: 400, message: 'Requested scopes are not allowed' },
+    STALE_SIGN_IN: { errno: 164, statusCode: 400, message: 'The sign-in is more than 10 minutes old: sign in again' },
     INCORRECT_REDIRECT_URI: { errno: 167, statusCode: 400, message: 'Incorrect redirect URI' },
     INVALID_RESPONSE_TYPE: { errno: 168, statusCode: 400, message: 'Invalid response type' },
     MISSING_PKCE_PARAMETERS: { errno: 169, statusCode: 400, message: 'Public clients require PKCE with S256' },
@@ -54,6 +62,8 @@ export const SERVICE_ERRORS = {
     MALFORMED_REQUEST: { errno: 999, statusCode: 400, message: 'Bad Request' },
     UNSUPPORTED_MEDIA_TYPE: { errno: 999, statusCode: 415, message: 'Unsupported Media Type' },
     UNSPECIFIED: { errno: 999, statusCode: 500, message: 'Unspecified error' },
+    // Mozilla's server has no such error, so the number is outside its range.
+    SIGN_UP_CLOSED: { errno: 1100, statusCode: 403, message: 'Sign-up is closed: ask the operator for an invitation' },
 };
 /** Creates an error that is sent to the client as defined in `SERVICE_ERRORS`, with `extras` added to the body. */
 export function serviceError(code, { extras = {}, message, ...options } = {}) {

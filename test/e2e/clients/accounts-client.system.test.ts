@@ -3,6 +3,8 @@
  * uses real scrypt.
  */
 
+import { promisify } from 'node:util';
+import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { makeBackedAssertion, makeBrowserIdKeyPair } from '../../../app/client/browserid.ts';
@@ -17,6 +19,8 @@ const PASSWORD = 'pässwörd of our own client';
 const NEW_PASSWORD = 'the next pässwörd';
 const AUDIENCE = 'https://token.example.org';
 const STEP_MS = 60_000;
+/** Version 0.9 sets up TOTP through `/mfa/` routes, which the service lacks. */
+const PYFXA_VERSION = '0.8.1';
 
 let box: TestBox;
 const secrets: string[] = [PASSWORD, NEW_PASSWORD];
@@ -271,6 +275,15 @@ describe('a certificate, checked by the verifier that relying services use,', ()
     STEP_MS,
   );
 });
+
+test('PyFxA sets up, uses and removes two-step authentication', async () => {
+  const [run, folder] = [promisify(execFile), `.cache/pyfxa-${PYFXA_VERSION}`];
+  await run('python3', ['tools/moto/python_environment.py', folder, `pyfxa==${PYFXA_VERSION}`]);
+  const script = ['test/e2e/clients/pyfxa_totp.py', box.accountsUrl, (await signUp()).email, PASSWORD];
+  const secret = (await run(`${folder}/bin/python`, script)).stdout.trim();
+  expect(secret).toMatch(/^[A-Z2-7]{32}$/);
+  secrets.push(secret);
+}, 5 * STEP_MS);
 
 test('no secrets from these tests appear in the logs', () => {
   expect(box.logs()).toContain('/v1/account/login');

@@ -42,6 +42,7 @@ export function signInCases(on: OpenedPages): void {
       async (changes, reason) => {
         const parameters = Object.entries({ ...AUTHORIZATION, ...changes }).filter(([, value]) => value !== undefined);
         await signIn(String(new URLSearchParams(parameters)));
+        if ('keys_jwk' in changes) await on.page.getByRole('button', { name: 'Allow' }).click();
         expect(await refusal()).toContain(reason);
       },
       STEP_MS,

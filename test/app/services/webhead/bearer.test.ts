@@ -59,14 +59,15 @@ const makeIds = async (): Promise<Readonly<Record<TokenKind, string>>> => {
 };
 
 const kindOf = (authentication: string): TokenKind | undefined =>
-  ['optionalSessionToken', 'sessionOrRefreshToken', 'sessionOrAccessToken'].includes(authentication)
+  /session/i.test(authentication)
     ? 'sessionToken'
     : TOKEN_KINDS.find((kind) => kind === authentication);
+/** These routes ignore a token that they cannot use. */
+const IGNORING_PATHS = ['/v1/recovery_email/verify_code', '/v1/password/change/start', '/v1/account/sync_data/destroy'];
 const ROUTES = allRoutes({ redirectDomain: 'firefox.com', development: false } as WebheadService).flatMap(
   ({ method, path, authentication }) => {
     const kind = kindOf(authentication);
-    // This route ignores a token that it cannot use.
-    return kind === undefined || path === '/v1/recovery_email/verify_code' ? [] : [{ method, path, kind }];
+    return kind === undefined || IGNORING_PATHS.includes(path) ? [] : [{ method, path, kind }];
   },
 );
 

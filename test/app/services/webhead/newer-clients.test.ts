@@ -239,10 +239,10 @@ test.each([
   expect(await post(path, body, bearer)).toMatchObject({ status: 200 });
 });
 
-test('a reset with a recovery key is rejected and changes nothing', async () => {
+test('a reset with a recovery key that the account lacks changes nothing', async () => {
   const { bearer, body } = await readyFor('/v1/account/reset');
   const withKey = { ...body, wrapKb: 'ab'.repeat(32), recoveryKeyId: 'ab'.repeat(16) };
-  expect(await post('/v1/account/reset', withKey, bearer)).toMatchObject({ status: 400, errno: 107 });
+  expect(await post('/v1/account/reset', withKey, bearer)).toMatchObject({ status: 400, errno: 158 });
   expect(await post('/v1/account/login', { email, authPW: AUTH_PW })).toMatchObject({ status: 200 });
 });
 

@@ -21,7 +21,6 @@ test('every error is declared by a route or is a known exception', () => {
     'NOT_FOUND',
     'ENDPOINT_RETIRED',
     'MISSING_CONTENT_LENGTH',
-    'FEATURE_NOT_ENABLED',
     'REQUEST_BLOCKED',
     'UNKNOWN_REFRESH_TOKEN',
   ];

@@ -1,5 +1,6 @@
 /** A Hawk payload hash is verified on every route where it comes with a body, and required only where it was before. */
 
+import { clientOf } from '../../../support/secured-user.ts';
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
 import type { TokenKind } from '../../../../app/domain/accounts/tokens.ts';
 import { allRoutes } from '../../../../app/services/webhead/routes/all.ts';
@@ -45,6 +46,11 @@ test('every route that takes a Hawk token refuses a body other than the signed o
     (await user.must<'passwordForgotToken'>('/v1/password/forgot/send_code', { email })).passwordForgotToken;
   const tokenOf = async (authentication: string): Promise<readonly [TokenKind, string]> => {
     if (authentication === 'passwordForgotToken') return [authentication, await forgot()];
+    if (authentication === 'accountResetToken') {
+      const token = await forgot();
+      const code = accounts.fixture.mails.findLast((mail) => mail.kind === 'reset-password')?.code ?? '';
+      return [authentication, await clientOf(accounts).verifyForgotCode(token, code)];
+    }
     if (authentication !== 'passwordChangeToken') return ['sessionToken', user.owner];
     const started = await user.must<'passwordChangeToken'>('/v1/password/change/start', { email, oldAuthPW: AUTH_PW });
     return [authentication, started.passwordChangeToken];

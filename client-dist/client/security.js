@@ -1,0 +1,65 @@
+/** The client's methods for two-step authentication and recovery keys. */
+import { hkdf } from '@noble/hashes/hkdf.js';
+import { sha256 } from '@noble/hashes/sha2.js';
+import { bytesToHex, hexToBytes, randomBytes, utf8ToBytes } from '@noble/hashes/utils.js';
+import { normalizeBase32, toBase32 } from '../domain/accounts/base32.js';
+import { AccountsError } from './errors.js';
+import { deriveTokenKeys, xor } from './onepw.js';
+const RECOVERY_KEY_BYTES = 20;
+const ID_BYTES = 16;
+const KB_BYTES = 32;
+/** Changes need a session that signed in within 10 minutes, with the second factor if the account has one. */
+export function createSecurityMethods({ get, post }) {
+    const session = (token) => deriveTokenKeys('sessionToken', token);
+    const verifyCode = async (token, code, paths) => {
+        if (/^\s*(\d\s*){6}$/.test(code))
+            return (await post(paths.totp, { code }, token)).success;
+        try {
+            await post(paths.backup, { code }, token);
+            return true;
+        }
+        catch (error) {
+            if (error instanceof AccountsError && error.is('INCORRECT_BACKUP_CODE'))
+                return false;
+            throw error;
+        }
+    };
+    return {
+        securityStatus: (sessionToken) => get('/v1/account/security', session(sessionToken)),
+        /** Starts the setup, which `verifySessionCode` completes. */
+        createTotp: (sessionToken) => post('/v1/totp/create', {}, session(sessionToken)),
+        destroyTotp: (sessionToken) => post('/v1/totp/destroy', {}, session(sessionToken)),
+        replaceBackupCodes: async (sessionToken) => (await post('/v1/recoveryCodes', {}, session(sessionToken))).recoveryCodes,
+        /** Sends a TOTP code or a backup code. @returns false if it is wrong or already used */
+        verifySessionCode: (sessionToken, code) => verifyCode(session(sessionToken), code, {
+            totp: '/v1/session/verify/totp',
+            backup: '/v1/session/verify/recoveryCode',
+        }),
+        /** Like `verifySessionCode`, before `resetAccount`. */
+        verifyResetCode: (accountResetToken, code) => verifyCode(deriveTokenKeys('accountResetToken', accountResetToken), code, {
+            totp: '/v1/totp/verify',
+            backup: '/v1/totp/verify/recoveryCode',
+        }),
+        /** Replaces any earlier key. @param keys from `fetchKeys` @returns the key, which the server never sees */
+        createRecoveryKey: async (sessionToken, { kB }) => {
+            const recoveryKey = toBase32(randomBytes(RECOVERY_KEY_BYTES));
+            const { recoveryKeyId, pad } = expandRecoveryKey(recoveryKey);
+            const recoveryData = bytesToHex(xor(hexToBytes(kB), pad));
+            await post('/v1/recoveryKey', { recoveryKeyId, recoveryData }, session(sessionToken));
+            return recoveryKey;
+        },
+        destroyRecoveryKey: (sessionToken) => post('/v1/recoveryKey/destroy', {}, session(sessionToken)),
+    };
+}
+/** Recovers kB and wraps it for the new password. @returns the fields with which a reset keeps kB */
+export async function recoverKb(post, { token, recoveryKey, unwrapBkey }) {
+    const { recoveryKeyId, pad } = expandRecoveryKey(recoveryKey);
+    const { recoveryData } = await post('/v1/recoveryKey/data', { recoveryKeyId }, token);
+    return { recoveryKeyId, wrapKb: bytesToHex(xor(xor(hexToBytes(recoveryData), pad), unwrapBkey)) };
+}
+/** Each key encrypts one kB, so a one-time pad is enough, as for `wrapKb`. The server rejects a mistyped key by its id. */
+function expandRecoveryKey(typed) {
+    const info = utf8ToBytes('picl-idp/recovery-key/1');
+    const bytes = hkdf(sha256, utf8ToBytes(normalizeBase32(typed)), undefined, info, ID_BYTES + KB_BYTES);
+    return { recoveryKeyId: bytesToHex(bytes.subarray(0, ID_BYTES)), pad: bytes.subarray(ID_BYTES) };
+}
