@@ -90,7 +90,7 @@ export function describeOperatorCommands(name: string, open: () => Promise<Store
         'invalid-token',
       ]);
       expect(fixture.mails).toEqual([]);
-      expect(await login('two')).toBe('logged-in');
+      expect(await login('two')).toBe('session');
       expect(await operator.operatorInvite({ email })).toEqual({ outcome: 'email-taken' });
     });
 
@@ -121,7 +121,7 @@ export function describeOperatorCommands(name: string, open: () => Promise<Store
       expect(await useSession()).toEqual({ outcome: 'done' });
       await operator.operatorSignOut(ANA);
       expect(await useSession()).toEqual({ outcome: 'invalid-token' });
-      expect(await login('one')).toBe('logged-in');
+      expect(await login('one')).toBe('session');
     });
 
     test('a lock revokes sessions and links, and only unlock lifts it', async () => {
@@ -134,7 +134,7 @@ export function describeOperatorCommands(name: string, open: () => Promise<Store
       expect(await operator.operatorResetLink(ANA)).toEqual({ outcome: 'locked' });
       expect(await show()).toMatchObject({ state: 'locked', lastUsedAt: null });
       await operator.operatorUnlock(ANA);
-      expect(await login('one')).toBe('logged-in');
+      expect(await login('one')).toBe('session');
     });
 
     test('unlock also lifts a lockout', async () => {
@@ -143,7 +143,7 @@ export function describeOperatorCommands(name: string, open: () => Promise<Store
       await fixture.store.lockAccount(account, { lockedAt: 1, sealedUnlockCode: 'a.00' });
       expect(await show()).toMatchObject({ state: 'locked-out' });
       expect(await operator.operatorUnlock({ account: account.uid })).toEqual({ outcome: 'changed' });
-      expect(await login('one')).toBe('logged-in');
+      expect(await login('one')).toBe('session');
     });
 
     test('the pages of a list hold each live account once', async () => {
