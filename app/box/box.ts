@@ -193,9 +193,9 @@ function requestedPorts(
   const tokenserver = BOX_TOKEN_PORT ?? (BOX_PORT === 0 ? 0 : isFixed ? nextPort : { from: nextPort });
   const publicPorts = { webhead: BOX_PORT, mailHttp: hasMailSink(config) ? BOX_MAIL_PORT : 0, tokenserver };
   return {
-    metrics: config.BOX_METRICS_PORT,
     ...publicPorts,
     syncstorage: storagePort(config, storageHistory),
+    metrics: config.BOX_METRICS_PORT,
     mailSmtp: 0,
     dbwriter: 0,
     keysigner: 0,

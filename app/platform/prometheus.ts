@@ -31,7 +31,7 @@ export function sendReport(report: MetricsReport): void {
 }
 
 /** Measures the routes that are added after this call. Labels never contain client input. */
-export function reportRequests(app: FastifyInstance, service: string, send = sendReport): void {
+export function reportRequests(app: FastifyInstance, service: string): void {
   /** The responses since the last report, by their route's labels. */
   const pending = new Map<string, { readonly status: number; readonly seconds: number }[]>();
   const createHook = (method: string, route: string): onResponseHookHandler => {
@@ -53,7 +53,7 @@ export function reportRequests(app: FastifyInstance, service: string, send = sen
       ),
     ]);
     pending.clear();
-    if (increments.length > 0) send({ increments });
+    if (increments.length > 0) sendReport({ increments });
   };
 
   const unmatched = createHook('', 'unmatched');
