@@ -47,7 +47,9 @@ async function composeCommand(env: Record<string, string>): Promise<string[]> {
 async function createBaseImage(): Promise<void> {
   const container = await buildah('from', 'scratch');
   const root = await buildah('mount', container);
-  await run('mmdebstrap', ['--mode=root', '--variant=essential', '--include=libstdc++6', 'bookworm', root]);
+  const bootstrap = ['--mode=root', '--variant=essential', '--include=libstdc++6', 'bookworm', root];
+  // In its own namespace, an interrupted run leaves no mounts behind.
+  await run('unshare', ['--mount', 'mmdebstrap', ...bootstrap]);
   cpSync(realpathSync(process.execPath), join(root, 'usr/local/bin/node'));
   cpSync(join(realpathSync(await run('which', ['npm'])), '../..'), join(root, 'usr/local/lib/npm'), {
     recursive: true,
