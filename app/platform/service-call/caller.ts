@@ -68,7 +68,7 @@ interface ServiceCallerOptions {
    * Overrides the address to connect to, for example with a tunnel endpoint. Signing and certificate checks still use
    * the URL's host.
    */
-  readonly contact?: { readonly host: string; readonly port: number } | undefined;
+  readonly contact?: { readonly host: string; readonly port?: number } | undefined;
   /** The default of a call's `idempotent` option. @default false */
   readonly idempotent?: boolean;
   /** Logs when one of the service's IP addresses becomes unhealthy or recovers. */

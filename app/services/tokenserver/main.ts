@@ -58,6 +58,8 @@ await runService({
         settings: storeOf('TOKENSERVER', config),
         isReplicated: config.TOKENSERVER_MYSQL_REPLICATED,
         remoteUrl: config.TOKENSERVER_REMOTE_DBWRITER_URL,
+        remoteHost: config.TOKENSERVER_REMOTE_DBWRITER_HOST,
+        replicaUrls: config.TOKENSERVER_MYSQL_REPLICA_URLS,
         waitMs: config.TOKENSERVER_MYSQL_REPLICA_WAIT_MS,
       },
     );

@@ -153,6 +153,8 @@ async function openCallers(config: WebheadConfig, log: ServiceContext['log']) {
         settings: storeOf('WEBHEAD', config),
         isReplicated: config.WEBHEAD_MYSQL_REPLICATED,
         remoteUrl: config.WEBHEAD_REMOTE_DBWRITER_URL,
+        remoteHost: config.WEBHEAD_REMOTE_DBWRITER_HOST,
+        replicaUrls: config.WEBHEAD_MYSQL_REPLICA_URLS,
         waitMs: config.WEBHEAD_MYSQL_REPLICA_WAIT_MS,
       },
     ),

@@ -44,6 +44,7 @@ interface LogMetric {
 /** The published metrics. Each costs $0.30 a month, so list only those that an alarm uses. */
 const LOG_METRICS: readonly LogMetric[] = [
   { metric: 'ProcessesRestarted', fieldPattern: /^figures\.restarts\./ },
+  { metric: 'ProcessesWithoutWriter', fieldPattern: /^figures\.mysql\.withoutWriter$/ },
   { metric: 'LinesLost', fieldPattern: /^lostLines$/, omitTimestamp: true },
   { metric: 'HintsNotKept', fieldPattern: /^figures\.hintsNotKept\./, omitTimestamp: true },
   { metric: 'VolumeUsedPercent', fieldPattern: /^figures\.volume\.usedPercent$/, byNode: true },

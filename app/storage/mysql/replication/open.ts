@@ -8,31 +8,42 @@ import { connectMysql } from '../connect.ts';
 import { readReplicationRow } from './position.ts';
 import { type Replica, trackReplica } from './replica.ts';
 import { type CommandCaller, startRoutingCaller } from './routing-caller.ts';
+import { slowestPosition } from './slowest.ts';
 
 interface ReplicationOptions {
   readonly settings: StoreSettings;
   readonly isReplicated: boolean;
   /** The other region's dbwriters, which share the secret and the CA of the local ones. */
   readonly remoteUrl: string | undefined;
+  readonly remoteHost: string | undefined;
+  readonly replicaUrls: readonly string[] | undefined;
   readonly waitMs: number;
 }
 
 /** If a replica is returned, the service's reader must be wrapped with it: see `readers.ts`. */
 export async function openDbwriters(
   local: Parameters<typeof createServiceCaller>[0] & { readonly log: Log },
-  { settings, isReplicated, remoteUrl, waitMs }: ReplicationOptions,
+  { settings, isReplicated, remoteUrl, remoteHost, replicaUrls, waitMs }: ReplicationOptions,
 ): Promise<{ caller: CommandCaller; replica?: Replica }> {
   if (settings.STORE !== 'mysql' || !isReplicated) return { caller: createServiceCaller(local) };
   const { log } = local;
-  const connect = async () => {
+  const connect = async (url: string) => {
     // A connection of its own, so that a full pool does not look like lag.
-    const { database, close } = await connectMysql({ ...settings, MYSQL_CONNECTIONS_MAX: 1 }, { readOnly: true });
+    const { database, close } = await connectMysql(
+      { ...settings, MYSQL_URL: url, MYSQL_CONNECTIONS_MAX: 1 },
+      { readOnly: true },
+    );
     return { read: () => readReplicationRow(database), close };
   };
-  const positions = createLazyStore(connect, { now: Date.now, log });
-  const replica = trackReplica({ readPosition: positions.read, waitMs, now: () => performance.now(), log });
-  const urls = remoteUrl === undefined ? [local.url] : [local.url, remoteUrl];
-  const callers = urls.map((url) => createServiceCaller({ ...local, url }));
+  const servers = (replicaUrls ?? [settings.MYSQL_URL]).map((url) =>
+    createLazyStore(() => connect(url), { now: Date.now, log }),
+  );
+  const readPosition = slowestPosition(servers.map(({ read }) => read));
+  const replica = trackReplica({ readPosition, waitMs, now: () => performance.now(), log });
+  const contact = remoteHost === undefined ? undefined : { host: remoteHost };
+  const remotes = remoteUrl === undefined ? [] : [{ ...local, url: remoteUrl, contact }];
+  const callers = [local, ...remotes].map(createServiceCaller);
   const { call, close } = await startRoutingCaller(callers, { replica, log });
-  return { replica, caller: { call, close: () => close().finally(positions.close) } };
+  const closeServers = () => Promise.all(servers.map((server) => server.close()));
+  return { replica, caller: { call, close: () => close().finally(closeServers) } };
 }

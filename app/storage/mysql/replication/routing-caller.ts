@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createLogThrottle, type Log } from '../../../platform/log.ts';
+import { processMetrics } from '../../../platform/metrics.ts';
 import type { ServiceCaller } from '../../../platform/service-call/caller.ts';
 import { StoreUnavailable } from '../../errors.ts';
 import {
@@ -95,6 +96,7 @@ export async function startRoutingCaller(
   // A second probe confirms that the writer is up, which marks the replica as stale.
   if (replica.isBehind()) await Promise.all(regions.map(probe));
   for (const region of regions) void keepProbing(region);
+  const removeGauge = processMetrics.gauge('mysql.withoutWriter', () => Number(findWriter() === undefined));
   return {
     call: async (...request) => {
       // The pause lets the probes find the new writer.
@@ -105,6 +107,7 @@ export async function startRoutingCaller(
     },
     close: async () => {
       isClosed = true;
+      removeGauge();
       await Promise.all(callers.map((caller) => caller.close()));
     },
   };

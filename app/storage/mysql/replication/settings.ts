@@ -1,6 +1,17 @@
 /** The settings for a MySQL store with replicas. `role` is the service's prefix in setting names. */
 
-import { flag, httpUrl, integerFrom, type ReportIssue, withRolePrefix } from '../../../platform/config.ts';
+import * as z from 'zod';
+import { flag, hostname, httpUrl, integerFrom, type ReportIssue, withRolePrefix } from '../../../platform/config.ts';
+import { mysqlUrl } from '../login.ts';
+
+/** Aurora's limit for the instances of a cluster. */
+const REPLICAS_MAX = 16;
+const replicaUrls = z
+  .string()
+  .transform((value): readonly string[] => value.split(',').map((url) => url.trim()))
+  .refine((urls) => urls.length <= REPLICAS_MAX && urls.every((url) => mysqlUrl.safeParse(url).success), {
+    error: `1 to ${REPLICAS_MAX} URLs of the form mysql://HOST[:PORT]/DATABASE, with commas between them`,
+  });
 
 export const mysqlReplicated = flag
   .default(false)
@@ -11,9 +22,15 @@ const REPLICA_SETTINGS = {
   MYSQL_REPLICA_WAIT_MS: integerFrom(100, 30_000)
     .default(1000)
     .describe('how long a write may take to reach the replica; beyond it, the replica counts as behind'),
+  MYSQL_REPLICA_URLS: replicaUrls
+    .optional()
+    .describe('if MYSQL_URL balances over several servers: the URL of each, so that a write waits for all of them'),
   REMOTE_DBWRITER_URL: httpUrl
     .optional()
     .describe("URL of the other region's dbwriters, with a replicated MySQL store"),
+  REMOTE_DBWRITER_HOST: hostname
+    .optional()
+    .describe("the host to connect to for REMOTE_DBWRITER_URL, if the URL's host resolves to the local dbwriters"),
 } as const;
 
 /** Returns the settings of a role that reads from a replica. Its schema's check must call `checkReplication`. */
@@ -25,6 +42,8 @@ export function checkReplication(role: string, settings: Readonly<Record<string,
   const [replicated, remoteUrl] = [`${role}_MYSQL_REPLICATED`, `${role}_REMOTE_DBWRITER_URL`];
   if (settings[replicated] && settings[`${role}_STORE`] !== 'mysql')
     report(replicated, 'false unless the store is mysql');
-  if (!settings[replicated] && settings[remoteUrl] !== undefined)
-    report(remoteUrl, `unset unless ${replicated} is true`);
+  for (const name of [remoteUrl, `${role}_MYSQL_REPLICA_URLS`])
+    if (!settings[replicated] && settings[name] !== undefined) report(name, `unset unless ${replicated} is true`);
+  if (settings[remoteUrl] === undefined && settings[`${role}_REMOTE_DBWRITER_HOST`] !== undefined)
+    report(`${role}_REMOTE_DBWRITER_HOST`, `unset unless ${remoteUrl} is set`);
 }
