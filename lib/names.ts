@@ -49,6 +49,25 @@ export function regionalName(publicName: string, { name }: Region): string {
   return `${name}.${publicName}`;
 }
 
+/**
+ * The name by which the other region finds a region's dbwriters. It resolves to private addresses, but is in the
+ * public zone, because each private zone serves only one VPC.
+ */
+export function regionalDbwriterName({ publicZone }: Environment, region: Region): string {
+  return regionalName(`dbwriter.${publicZone.name}`, region);
+}
+
+export const MYSQL_DATABASE = 'picl';
+
+export function globalDatabaseName({ name }: Pick<Environment, 'name'>): string {
+  return `picl-idp-${name}`;
+}
+
+/** The identifier of a region's Aurora cluster. It must be unique within the global database. */
+export function auroraClusterName(environment: Pick<Environment, 'name'>, region: string): string {
+  return `${globalDatabaseName(environment)}-${region}`;
+}
+
 /** Secret names, without the environment's prefix. */
 export type SecretName =
   | 'idp-key-set'
@@ -63,9 +82,9 @@ export type SecretName =
   | `log-${'authority' | 'router' | 'agent'}`
   | `ring-authority/${'nodes' | 'clients'}`
   | `ring-node/${string}`
-  | `ring-role/${'operator' | 'dbwriter' | 'webhead' | 'tokenserver'}`;
+  | `${'ring' | 'mysql'}-role/${'operator' | 'dbwriter' | 'webhead' | 'tokenserver'}`;
 
-export function secretName({ name }: Environment, secret: SecretName): string {
+export function secretName({ name }: Pick<Environment, 'name'>, secret: SecretName): string {
   return `picl-idp/${name}/${secret}`;
 }
 
@@ -75,7 +94,11 @@ export function secretReference(environment: Environment, secret: SecretName): s
 }
 
 /** The ARN of a secret in a region, with a `?` for each of the six characters that AWS appends. */
-export function secretArn(environment: Environment, region: Pick<Region, 'name'>, secret: SecretName): string {
+export function secretArn(
+  environment: Pick<Environment, 'name' | 'account'>,
+  region: Pick<Region, 'name'>,
+  secret: SecretName,
+): string {
   return `arn:aws:secretsmanager:${region.name}:${environment.account}:secret:${secretName(environment, secret)}-??????`;
 }
 

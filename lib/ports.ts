@@ -17,6 +17,9 @@ export const MANAGEMENT_PORT = 8778;
 /** Cassandra's JMX port for nodetool, on loopback only. */
 export const JMX_PORT = 7199;
 
+/** MySQL client connections, over TLS. */
+export const MYSQL_PORT = 3306;
+
 /** The log routers' port for RELP over TLS. It is the unprivileged port used in RELP's documentation. */
 export const LOG_PORT = 2514;
 

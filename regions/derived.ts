@@ -1,6 +1,6 @@
 /** Values derived from an environment's definition, such as the role of each region and the AMIs that it needs. */
 
-import type { Environment, RecordedImages, Region, TwoRegions } from './schema.ts';
+import type { Environment, RecordedImages, Region, StoreKind, TwoRegions } from './schema.ts';
 
 export type ImageKind = keyof RecordedImages;
 
@@ -41,6 +41,27 @@ export function isWitness(environment: Environment, region: Region): boolean {
   return witnessRegion(environment) === region;
 }
 
+/** The stores that a clustered environment deploys: one, or both during a move. */
+export function declaredStores({ shape }: Environment): readonly StoreKind[] {
+  if (!('twoRegions' in shape)) return [];
+  const { ring, mysql } = shape.twoRegions;
+  return [...(ring ? (['cassandra'] as const) : []), ...(mysql ? (['mysql'] as const) : [])];
+}
+
+export function hasStore(environment: Environment, store: StoreKind): boolean {
+  return declaredStores(environment).includes(store);
+}
+
+/** The store that the services use. Undefined for a single-instance environment. */
+export function servingStore({ shape }: Environment): StoreKind | undefined {
+  return 'twoRegions' in shape ? (shape.twoRegions.store ?? 'cassandra') : undefined;
+}
+
+/** The serving region that is not `region`, if there is one. */
+export function otherServingRegion(environment: Environment, region: Pick<Region, 'name'>): Region | undefined {
+  return servingRegions(environment).find(({ name }) => name !== region.name);
+}
+
 /** Whether the environment has load generators. */
 export function hasGenerators({ shape }: Environment): boolean {
   return 'twoRegions' in shape && shape.twoRegions.generators !== undefined;
@@ -48,7 +69,7 @@ export function hasGenerators({ shape }: Environment): boolean {
 
 /** The instance types and sizes of the serving infrastructure, for reuse in another environment. */
 export function sizesOf({ clusters, logRouters, ring, search }: TwoRegions): ServingSizes {
-  return { clusters, logRouters, ring, search };
+  return { clusters, logRouters, search, ...(ring && { ring }) };
 }
 
 type ServingSizes = Pick<TwoRegions, 'clusters' | 'logRouters' | 'ring' | 'search'>;

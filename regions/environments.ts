@@ -9,6 +9,7 @@ import { type BakeLocation, bakeLocations } from './derived.ts';
 import { dev } from './dev.ts';
 import { type Fault, faultLine, schemaFaults } from './faults.ts';
 import { loadtest } from './loadtest.ts';
+import { mysqltest } from './mysqltest.ts';
 import { prod } from './prod.ts';
 import recordedImages from './recorded-images.json' with { type: 'json' };
 import { readReleaseFiles } from './releases.ts';
@@ -23,7 +24,7 @@ import {
   recordedReleasesSchema,
 } from './schema.ts';
 
-const ENVIRONMENTS = [dev, loadtest, prod];
+const ENVIRONMENTS = [dev, loadtest, mysqltest, prod];
 
 /** Thrown if environments violate the schema or a rule. The message has one line per error. */
 export class EnvironmentsWrong extends Error {

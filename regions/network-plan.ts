@@ -20,6 +20,7 @@ const SUBNET_POSITIONS = {
   imageBuilder: 9,
   generator: 10,
   box: 11,
+  mysql: 12,
 } as const;
 
 export type SubnetKind = keyof typeof SUBNET_POSITIONS;

@@ -11,12 +11,14 @@ import { NETWORK_RULES } from './rules/network.ts';
 import { RING_RULES } from './rules/ring.ts';
 import type { Candidates, Rule, WithImages } from './rules/rule.ts';
 import { SIZE_RULES } from './rules/size.ts';
+import { STORE_RULES } from './rules/store.ts';
 
 /** The rules that do not depend on `recorded-images.json`, the list of built AMIs. */
 const DEFINITION_RULES: readonly Rule[] = [
   ...ENVIRONMENT_RULES,
   ...NETWORK_RULES,
   ...SIZE_RULES,
+  ...STORE_RULES,
   ...RING_RULES,
   ...KEY_RULES,
   ...IMAGE_SOURCE_RULES,

@@ -83,6 +83,21 @@ const ring = z.strictObject({
   replicationFactor: integerBetween(1, 5),
 });
 
+/** An Aurora MySQL global database, with two instances in each serving region. */
+const mysql = z.strictObject({
+  /** A global database does not support burstable classes. */
+  instanceType: stringMatching(
+    'a memory-optimized Graviton DB instance class, for example db.r7g.large',
+    /^db\.r[678]g\.(large|(2|4|8|12|16)?xlarge)$/,
+  ),
+  engineVersion: stringMatching(
+    'an Aurora MySQL 8.4 version, for example 8.4.mysql_aurora.8.4.7',
+    /^8\.4\.mysql_aurora\.8\.4(\.\d+)+$/,
+  ),
+});
+
+const store = z.enum(['cassandra', 'mysql'], { error: 'cassandra or mysql' });
+
 /** Either a third region with one Cassandra node that breaks quorum ties, or the reason for having no such node. */
 const witness = z.union(
   [
@@ -148,7 +163,13 @@ const twoRegions = z.strictObject({
   }),
   /** The instance type and the number of log routers in each serving region. */
   logRouters: z.strictObject({ instanceType, machines: integerBetween(1, 50) }),
-  ring,
+  /**
+   * The store that the services use. An environment declares `ring`, `mysql`, or both during a move (docs/aurora.md).
+   * @default 'cassandra'
+   */
+  store: store.optional(),
+  ring: ring.optional(),
+  mysql: mysql.optional(),
   witness,
   natGateways: z.enum(['one', 'one-a-zone'], { error: 'one or one-a-zone' }),
   endpointZones: z.enum(['one', 'all'], { error: 'one or all' }),
@@ -263,6 +284,7 @@ export type Region = Environment['regions'][number];
 export type Zone = Region['zones'][number];
 export type RingNode = Region['ringNodes'][number];
 export type TwoRegions = z.infer<typeof twoRegions>;
+export type StoreKind = z.infer<typeof store>;
 export type OneMachine = z.infer<typeof oneMachine>;
 export type ClusterSize = z.infer<typeof clusterSize>;
 

@@ -72,15 +72,15 @@ export function encodedUserData(options: ResolvedUserDataOptions): string {
 }
 
 function settingLine(setting: string, value: string): string {
-  if (value.split(',').every((item) => PLAIN_VALUE.test(item) || isSingleCdkToken(item))) return `${setting}=${value}`;
+  if (PLAIN_VALUE.test(withoutTokens(value))) return `${setting}=${value}`;
   if (LIST_VALUE.test(value)) return `${setting}='${value}'`;
   throw new RangeError(`${setting}: got "${value}", allowed: letters, digits and _@%+=:,./?*~-, or a list as JSON`);
 }
 
-/** Whether the whole value is a single deploy-time token, such as an Elastic IP address. */
-function isSingleCdkToken(value: string): boolean {
-  const fragments = Tokenization.reverseString(value);
-  return fragments.length === 1 && fragments.tokens.length === 1;
+/** Replaces each deploy-time token, such as an IP address or a host name, so that the rest can be validated. */
+function withoutTokens(value: string): string {
+  const fragments = Tokenization.reverseString(value).mapTokens({ mapToken: () => 'token' });
+  return fragments.join({ join: (left = '', right = '') => `${left}${right}` });
 }
 
 /** Converts setting values to strings for use as environment variables. */
@@ -98,6 +98,6 @@ export function checkedSettings(
   values: Readonly<Record<string, string | number | boolean>>,
 ): Settings {
   const settings = textSettings(values);
-  parseConfig(settings);
+  parseConfig(Object.fromEntries(Object.entries(settings).map(([name, value]) => [name, withoutTokens(value)])));
   return settings;
 }

@@ -46,17 +46,33 @@ const ROWS: readonly Row[] = [
   },
 ];
 
+const MYSQL_ROWS: readonly Row[] = [
+  {
+    title: 'MySQL CPU utilization (%)',
+    expressions: [search('AWS/RDS,DBInstanceIdentifier', 'CPUUtilization', 'Average')],
+  },
+  {
+    title: 'MySQL replica lag (ms)',
+    expressions: [
+      search('AWS/RDS,DBInstanceIdentifier', 'AuroraReplicaLag', 'Maximum'),
+      search('AWS/RDS,DBClusterIdentifier', 'AuroraGlobalDBRPOLag', 'Maximum'),
+    ],
+  },
+];
+
 export interface DashboardProps {
   readonly environmentName: string;
   readonly regionNames: readonly string[];
+  /** @default false */
+  readonly hasMysql?: boolean;
 }
 
 /** Resources: one dashboard, in the primary region, that reads the metrics of every region. */
 export class Dashboard extends Construct {
-  constructor(scope: Construct, id: string, { environmentName, regionNames }: DashboardProps) {
+  constructor(scope: Construct, id: string, { environmentName, regionNames, hasMysql }: DashboardProps) {
     super(scope, id);
     const width = Math.floor(COLUMNS / regionNames.length);
-    const widgets = ROWS.flatMap(({ title, expressions }, row) =>
+    const widgets = [...ROWS, ...(hasMysql ? MYSQL_ROWS : [])].flatMap(({ title, expressions }, row) =>
       regionNames.map((region, column) => ({
         type: 'metric',
         x: column * width,

@@ -45,7 +45,7 @@ export function addFigureAlarms(alarms: Alarms, options: LogMetricAlarmsOptions)
   for (const index of routers.groupNames.keys()) {
     addQueueAlarms(alarms, { namespace, router: `log-router-${index + 1}`, hasArchive: environment.keepsData });
   }
-  addCountAlarms(alarms, namespace);
+  addCountAlarms(alarms, namespace, region);
 }
 
 function addNodeAlarms(alarms: Alarms, namespace: string, name: string): void {
@@ -150,7 +150,7 @@ function addQueueAlarms(alarms: Alarms, { namespace, router, hasArchive }: Queue
 }
 
 /** Alarms on error counters. These are published only when nonzero, so missing data is healthy. */
-function addCountAlarms(alarms: Alarms, namespace: string): void {
+function addCountAlarms(alarms: Alarms, namespace: string, { ringNodes }: Region): void {
   const counterAlarmProps = (name: string) =>
     ({ metric: { namespace, name, statistic: 'Sum' }, when: 'above', periodSeconds: FIVE_MINUTES_SECONDS }) as const;
   alarms.add('LinesLost', {
@@ -159,12 +159,13 @@ function addCountAlarms(alarms: Alarms, namespace: string): void {
     threshold: 0,
     periods: 1,
   });
-  alarms.add('HintsNotKept', {
-    article: 'Cassandra hint window is exceeded',
-    ...counterAlarmProps('HintsNotKept'),
-    threshold: 0,
-    periods: 1,
-  });
+  if (ringNodes.length > 0)
+    alarms.add('HintsNotKept', {
+      article: 'Cassandra hint window is exceeded',
+      ...counterAlarmProps('HintsNotKept'),
+      threshold: 0,
+      periods: 1,
+    });
   alarms.add('ProcessesEnd', {
     article: 'Service processes are crash-looping',
     ...counterAlarmProps('ProcessesRestarted'),

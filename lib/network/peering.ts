@@ -26,6 +26,14 @@ const CROSS_REGION_FLOWS: readonly (readonly [SubnetKind, SubnetKind])[] = [
   ['dbwriter', 'generator'],
 ];
 
+/** With MySQL, either region may have the writer, and the other region then sends commands to its dbwriters. */
+const MYSQL_ROUTES: readonly (readonly [SubnetKind, SubnetKind])[] = [
+  ['webhead', 'dbwriter'],
+  ['dbwriter', 'webhead'],
+  ['tokenserver', 'dbwriter'],
+  ['dbwriter', 'tokenserver'],
+];
+
 /** One side of a peering connection. */
 export interface Side {
   readonly region: Region;
@@ -61,7 +69,8 @@ export interface PeerRoutesProps {
 export class PeerRoutes extends Construct {
   constructor(scope: Construct, id: string, { here, there, connectionId }: PeerRoutesProps) {
     super(scope, id);
-    for (const [localKind, remoteKind] of routedPairs(here, there)) {
+    const haveMysql = here.network.hasSubnets('mysql') && there.network.hasSubnets('mysql');
+    for (const [localKind, remoteKind] of [...routedPairs(here, there), ...(haveMysql ? MYSQL_ROUTES : [])]) {
       const routeScope = new Construct(this, `${localKind}To${remoteKind}`);
       for (const { suffix, routeTableId } of here.network.routeTablesOf(localKind)) {
         new CfnRoute(routeScope, `Route${suffix}`, {

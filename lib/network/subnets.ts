@@ -3,7 +3,7 @@
  * they host: `ring` is Cassandra, `search` is OpenSearch, and `box` is the single-instance deployment.
  */
 
-import { hasGenerators, isPrimary, isWitness } from '../../regions/derived.ts';
+import { hasGenerators, hasStore, isPrimary, isWitness } from '../../regions/derived.ts';
 import { type SubnetKind, subnetsCidr } from '../../regions/network-plan.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 
@@ -23,6 +23,7 @@ const INTERNET_ACCESS: Readonly<Record<SubnetKind, Reach>> = {
   imageBuilder: 'internet',
   generator: 'nat',
   box: 'internet',
+  mysql: 'none',
 };
 
 const SERVING_REGION_KINDS: readonly SubnetKind[] = [
@@ -51,8 +52,12 @@ export function subnetKinds(environment: Environment, region: Region): ReadonlyM
  */
 function clusteredKinds(environment: Environment, region: Region): readonly SubnetKind[] {
   if (isWitness(environment, region)) return ['ring', 'endpoint'];
-  if (!isPrimary(environment, region)) return SERVING_REGION_KINDS;
-  return [...SERVING_REGION_KINDS, 'search', ...(hasGenerators(environment) ? (['generator'] as const) : [])];
+  const kinds = [
+    ...SERVING_REGION_KINDS.filter((kind) => kind !== 'ring' || hasStore(environment, 'cassandra')),
+    ...(hasStore(environment, 'mysql') ? (['mysql'] as const) : []),
+  ];
+  if (!isPrimary(environment, region)) return kinds;
+  return [...kinds, 'search', ...(hasGenerators(environment) ? (['generator'] as const) : [])];
 }
 
 /** The CIDR range that covers all subnets of a kind, for cross-region routes and rules. */

@@ -6,7 +6,7 @@
  * encrypt. Webheads serve the public API, keysigners sign certificates and tokens, and dbwriters write accounts.
  */
 
-import { hasGenerators, idpKeysInKms, servingRegions } from '../../regions/derived.ts';
+import { hasGenerators, hasStore, idpKeysInKms, servingRegions } from '../../regions/derived.ts';
 import type { Environment, RingNode } from '../../regions/schema.ts';
 import type { SecretName } from '../names.ts';
 
@@ -25,7 +25,8 @@ export type SecretKind =
   | 'log-certificate'
   | 'ring-authority'
   | 'ring-node'
-  | 'ring-role';
+  | 'ring-role'
+  | 'mysql-role';
 
 interface Declaration {
   readonly id: string;
@@ -146,7 +147,7 @@ const CASSANDRA_CA_SECRETS: readonly Declaration[] = [
   },
 ];
 
-const CASSANDRA_ROLES = {
+const DATABASE_ROLES = {
   Operator: 'operator',
   Dbwriter: 'dbwriter',
   Webhead: 'webhead',
@@ -163,12 +164,10 @@ export function secretDeclarations(environment: Environment): readonly SecretDec
   const [, ...secondaryServingRegions] = servingRegions(environment).map(({ name }) => name);
   // The witness region, which has only a tie-breaking Cassandra node, gets only the node and log agent secrets.
   return [
-    ...[...serviceSecrets(environment), ...LOG_ROUTER_SECRETS, ...CASSANDRA_CA_SECRETS, ...cassandraRoleSecrets()].map(
-      (declaration) => ({
-        ...declaration,
-        replicaRegions: secondaryServingRegions,
-      }),
-    ),
+    ...[...serviceSecrets(environment), ...LOG_ROUTER_SECRETS, ...storeSecrets(environment)].map((declaration) => ({
+      ...declaration,
+      replicaRegions: secondaryServingRegions,
+    })),
     ...[LOG_AGENT_SECRET, ...cassandraNodeSecrets(environment)].map((declaration) => ({
       ...declaration,
       replicaRegions: secondaryRegions,
@@ -183,8 +182,24 @@ function serviceSecrets(environment: Environment): readonly Declaration[] {
   return [...SERVICE_SECRETS, ...generatorSecrets].filter(({ name }) => !(inKms && name === 'idp-key-set'));
 }
 
+function storeSecrets(environment: Environment): readonly Declaration[] {
+  return [
+    ...(hasStore(environment, 'cassandra') ? [...CASSANDRA_CA_SECRETS, ...cassandraRoleSecrets()] : []),
+    ...(hasStore(environment, 'mysql') ? mysqlRoleSecrets() : []),
+  ];
+}
+
+function mysqlRoleSecrets(): readonly Declaration[] {
+  return Object.entries(DATABASE_ROLES).map(([id, role]) => ({
+    id: `MysqlRole${id}`,
+    name: `mysql-role/${role}`,
+    kind: 'mysql-role',
+    holds: `the MySQL login of the role ${role}`,
+  }));
+}
+
 function cassandraRoleSecrets(): readonly Declaration[] {
-  return Object.entries(CASSANDRA_ROLES).map(([id, role]) => ({
+  return Object.entries(DATABASE_ROLES).map(([id, role]) => ({
     id: `RingRole${id}`,
     name: `ring-role/${role}`,
     kind: 'ring-role',

@@ -8,7 +8,7 @@ import { Construct } from 'constructs';
 import type { Environment } from '../../regions/schema.ts';
 import { acknowledge } from '../acknowledge.ts';
 import { keyValues } from '../key-values.ts';
-import { NODE_TAG, secretName } from '../names.ts';
+import { NODE_TAG, type SecretName, secretName } from '../names.ts';
 import { retainWith } from '../retention.ts';
 import { type SecretDeclaration, secretDeclarations } from './declarations.ts';
 
@@ -23,9 +23,18 @@ export interface EnvironmentSecretsProps {
  * changed.
  */
 export class EnvironmentSecrets extends Construct {
+  private readonly arns = new Map<SecretName, string>();
+
   constructor(scope: Construct, id: string, { environment }: EnvironmentSecretsProps) {
     super(scope, id);
     for (const declaration of secretDeclarations(environment)) this.declareSecret(environment, declaration);
+  }
+
+  /** @throws RangeError if the environment does not declare the secret. */
+  arnOf(name: SecretName): string {
+    const arn = this.arns.get(name);
+    if (arn === undefined) throw new RangeError(`the secret ${name} is not declared`);
+    return arn;
   }
 
   private declareSecret(
@@ -46,5 +55,6 @@ export class EnvironmentSecrets extends Construct {
         'Operator commands rotate secrets with two values valid at once. Scheduled rotation would need a Lambda function.',
     });
     retainWith(environment, secret);
+    this.arns.set(name, secret.ref);
   }
 }

@@ -9,6 +9,7 @@ import type { Environment, Region } from '../../regions/schema.ts';
 import type { ClusterPlan } from '../cluster/cluster.ts';
 import { allowed } from '../machine/policy.ts';
 import { checkedSettings, textSettings } from '../machine/user-data.ts';
+import type { AuroraEndpoints } from '../mysql/aurora.ts';
 import {
   accountsUrl,
   bounceQueueName,
@@ -19,16 +20,11 @@ import {
   secretReference,
 } from '../names.ts';
 import { SMTP_PORT } from '../ports.ts';
-import {
-  exemptSettings,
-  listenSettings,
-  ringSettings,
-  signUpSettings,
-  withExemptGenerators,
-} from './machine-settings.ts';
+import { exemptSettings, listenSettings, signUpSettings, withExemptGenerators } from './machine-settings.ts';
 import { mailSinkAddress } from './mail-sink.ts';
 import { readsSecrets } from './reads-secrets.ts';
 import { configurationSetSettings, sendsMail } from './sends-mail.ts';
+import { storeSecrets, storeSettings } from './store-settings.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -40,6 +36,7 @@ export function dbwriterPlan(
   environment: Environment,
   region: Region,
   generatorAddresses: readonly string[] = [],
+  mysql?: AuroraEndpoints,
 ): ClusterPlan {
   const hostName = internalName(environment, 'dbwriter');
   const publicUrl = accountsUrl(environment);
@@ -47,7 +44,7 @@ export function dbwriterPlan(
     ...listenSettings('DBWRITER'),
     DBWRITER_URL: `https://${hostName}`,
     DBWRITER_REGION: region.name,
-    ...ringSettings('DBWRITER', environment, region),
+    ...storeSettings('dbwriter', { environment, region, mysql }),
     ...exemptSettings('DBWRITER_RATE_LIMIT_EXEMPT', environment),
     ...signUpSettings('DBWRITER', environment),
     DBWRITER_PUBLIC_URL: publicUrl,
@@ -65,7 +62,12 @@ export function dbwriterPlan(
   const requestSigningSecrets = ['webhead-dbwriter', 'tokenserver-dbwriter', 'operator-dbwriter'] as const;
   // A load test inserts its accounts from a dbwriter instance, and derives their credentials from this secret.
   const loadTestSecrets = hasGenerators(environment) ? (['loadtest-key/private'] as const) : [];
-  const secrets = ['sealing-keyring', ...requestSigningSecrets, 'ring-role/dbwriter', ...loadTestSecrets] as const;
+  const secrets = [
+    'sealing-keyring',
+    ...requestSigningSecrets,
+    ...storeSecrets('dbwriter', environment),
+    ...loadTestSecrets,
+  ] as const;
   return {
     role: 'dbwriter',
     subnets: 'dbwriter',

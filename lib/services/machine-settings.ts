@@ -47,7 +47,7 @@ export function withExemptGenerators(settings: Settings, setting: string, addres
  * users share the load generators' IP address and this limit has no exemptions, so it is set to the highest allowed
  * value.
  */
-const LOAD_TEST_CONFIRMATIONS_PER_ADDRESS = 10_000;
+export const LOAD_TEST_CONFIRMATIONS_PER_ADDRESS = 10_000;
 
 const CASSANDRA_ROLE_SECRETS = {
   WEBHEAD: 'ring-role/webhead',

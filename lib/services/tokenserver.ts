@@ -1,6 +1,6 @@
 /**
  * The settings and IAM permissions of the token server cluster. Token servers assign users to Sync storage nodes and
- * sign tokens. They read Cassandra (the "ring") directly, and write through the dbwriter service.
+ * sign tokens. They read the database directly, and write through the dbwriter service.
  */
 
 import { readTokenserverConfig } from '../../app/services/tokenserver/config.ts';
@@ -10,6 +10,7 @@ import type { Environment, Region } from '../../regions/schema.ts';
 import type { ClusterPlan } from '../cluster/cluster.ts';
 import { allowed } from '../machine/policy.ts';
 import { checkedSettings, textSettings } from '../machine/user-data.ts';
+import type { AuroraEndpoints } from '../mysql/aurora.ts';
 import {
   accountsUrl,
   eventQueueName,
@@ -21,18 +22,19 @@ import {
   secretReference,
   tokensUrl,
 } from '../names.ts';
-import { listenSettings, ringSettings } from './machine-settings.ts';
+import { listenSettings } from './machine-settings.ts';
 import { readsSecrets } from './reads-secrets.ts';
+import { storeSecrets, storeSettings } from './store-settings.ts';
 
 /** @throws ConfigError that lists every invalid token server setting. */
-export function tokenserverPlan(environment: Environment, region: Region): ClusterPlan {
+export function tokenserverPlan(environment: Environment, region: Region, mysql?: AuroraEndpoints): ClusterPlan {
   const { vcpus } = instanceTypeFacts(twoRegionsOf(environment).clusters.tokenserver.instanceType);
   const isLoadTest = hasGenerators(environment);
   const queue = eventQueueName(environment);
   const settings = checkedSettings(readTokenserverConfig, {
     ...listenSettings('TOKENSERVER'),
     TOKENSERVER_PUBLIC_URL: tokensUrl(environment),
-    ...ringSettings('TOKENSERVER', environment, region),
+    ...storeSettings('tokenserver', { environment, region, mysql }),
     TOKENSERVER_DBWRITER_URL: `https://${internalName(environment, 'dbwriter')}`,
     TOKENSERVER_DBWRITER_SECRET: secretReference(environment, 'tokenserver-dbwriter'),
     TOKENSERVER_SIGNING_SECRET: secretReference(environment, 'token-signing'),
@@ -49,7 +51,7 @@ export function tokenserverPlan(environment: Environment, region: Region): Clust
   const secrets: readonly SecretName[] = [
     'tokenserver-dbwriter',
     'token-signing',
-    'ring-role/tokenserver',
+    ...storeSecrets('tokenserver', environment),
     ...(isLoadTest ? (['loadtest-key/public'] as const) : []),
   ];
   return {

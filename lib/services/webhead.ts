@@ -1,6 +1,6 @@
 /**
- * The settings and IAM permissions of the webhead cluster. Webheads serve the public accounts API. They read Cassandra
- * (the "ring") directly, and write through the dbwriter service.
+ * The settings and IAM permissions of the webhead cluster. Webheads serve the public accounts API. They read the
+ * database directly, and write through the dbwriter service.
  */
 
 import { readWebheadConfig } from '../../app/services/webhead/config.ts';
@@ -9,15 +9,11 @@ import { twoRegionsOf } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 import type { ClusterPlan } from '../cluster/cluster.ts';
 import { checkedSettings } from '../machine/user-data.ts';
+import type { AuroraEndpoints } from '../mysql/aurora.ts';
 import { accountsUrl, internalName, regionalName, secretReference, tokensUrl } from '../names.ts';
-import {
-  clientSettings,
-  exemptSettings,
-  listenSettings,
-  ringSettings,
-  withExemptGenerators,
-} from './machine-settings.ts';
+import { clientSettings, exemptSettings, listenSettings, withExemptGenerators } from './machine-settings.ts';
 import { readsSecrets } from './reads-secrets.ts';
+import { storeSecrets, storeSettings } from './store-settings.ts';
 
 /**
  * @param generatorAddresses the load generators' public addresses, which are exempt from the per-address rate limits.
@@ -27,6 +23,7 @@ export function webheadPlan(
   environment: Environment,
   region: Region,
   generatorAddresses: readonly string[] = [],
+  mysql?: AuroraEndpoints,
 ): ClusterPlan {
   const url = accountsUrl(environment);
   const { vcpus } = instanceTypeFacts(twoRegionsOf(environment).clusters.webhead.instanceType);
@@ -39,7 +36,7 @@ export function webheadPlan(
     ...clientSettings('WEBHEAD_OAUTH_CLIENTS', environment),
     ...exemptSettings('WEBHEAD_RATE_LIMIT_EXEMPT', environment),
     WEBHEAD_PAGES_FOLDER: '/opt/picl-idp/release/pages',
-    ...ringSettings('WEBHEAD', environment, region),
+    ...storeSettings('webhead', { environment, region, mysql }),
     WEBHEAD_DBWRITER_URL: `https://${internalName(environment, 'dbwriter')}`,
     WEBHEAD_DBWRITER_SECRET: secretReference(environment, 'webhead-dbwriter'),
     WEBHEAD_KEYSIGNER_URL: `https://${internalName(environment, 'keysigner')}`,
@@ -54,7 +51,13 @@ export function webheadPlan(
     role: 'webhead',
     subnets: 'webhead',
     settings: withExemptGenerators(settings, 'WEBHEAD_RATE_LIMIT_EXEMPT', generatorAddresses),
-    statements: [readsSecrets(environment, region, ['webhead-dbwriter', 'webhead-keysigner', 'ring-role/webhead'])],
+    statements: [
+      readsSecrets(environment, region, [
+        'webhead-dbwriter',
+        'webhead-keysigner',
+        ...storeSecrets('webhead', environment),
+      ]),
+    ],
     // Operators may open SSM sessions.
     sessions: true,
     exposure: 'public',

@@ -4,7 +4,7 @@
  */
 
 import type { Construct } from 'constructs';
-import { isWitness, primaryRegion } from '../../regions/derived.ts';
+import { hasStore, isWitness, primaryRegion } from '../../regions/derived.ts';
 import { balancerAddress, subnetCidr } from '../../regions/network-plan.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { Ring } from '../cassandra/ring.ts';
@@ -29,14 +29,18 @@ export interface DataStackProps extends RegionStackProps {
 }
 
 export class DataStack extends RegionStack {
-  readonly ring: Ring;
+  /** Undefined if the environment has only MySQL. */
+  readonly ring: Ring | undefined;
 
   constructor(scope: Construct, props: DataStackProps) {
     const { environment, region, networkStack, logsStack, images, idpKeys } = props;
-    super(scope, 'data', props, `The Cassandra nodes of ${environment.name} in ${region.name}.`);
+    const hasCassandra = hasStore(environment, 'cassandra');
+    const contents = hasCassandra ? 'Cassandra nodes' : 'account journal';
+    super(scope, 'data', props, `The ${contents} of ${environment.name} in ${region.name}.`);
     if (logsStack === undefined) addRemoteRouters(this, { environment, network: networkStack.network });
     if (idpKeys !== undefined) new IdpKeyReplicas(this, 'IdpKeys', { environment, keys: idpKeys });
     if (!isWitness(environment, region)) new Journal(this, 'Journal', { environment });
+    if (!hasCassandra) return;
     this.ring = new Ring(this, 'Ring', {
       environment,
       region,

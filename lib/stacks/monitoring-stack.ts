@@ -8,10 +8,12 @@ import { Budget } from '../monitoring/budget.ts';
 import { Dashboard } from '../monitoring/dashboard.ts';
 import { addEventAlarms, addFirewallAlarm, addMailAlarms, addNatAlarms } from '../monitoring/edge-alarms.ts';
 import { addFigureAlarms } from '../monitoring/figure-alarms.ts';
+import { addMysqlAlarms } from '../monitoring/mysql-alarms.ts';
 import { OperatorsTopic } from '../monitoring/operators-topic.ts';
 import { addRegionAlarms } from '../monitoring/region-alarms.ts';
 import { addCertificateAlarm, addClusterAlarms } from '../monitoring/service-alarms.ts';
 import { addBackupAlarms, addLogRouterAlarms, addRingAlarms, addSearchAlarms } from '../monitoring/stateful-alarms.ts';
+import type { Aurora } from '../mysql/aurora.ts';
 import {
   bounceQueueName,
   deadBounceQueueName,
@@ -29,6 +31,8 @@ import type { ServicesStack } from './services-stack.ts';
 export interface MonitoringStackProps extends RegionStackProps {
   readonly networkStack: NetworkStack;
   readonly dataStack: DataStack;
+  /** @default - the region has no MySQL */
+  readonly aurora?: Aurora | undefined;
   readonly images: ImageSources;
   /**
    * The stacks of a region that serves clients. Undefined in the region that has only the tie-breaking Cassandra node.
@@ -40,15 +44,18 @@ export interface MonitoringStackProps extends RegionStackProps {
 
 export class MonitoringStack extends RegionStack {
   constructor(scope: Construct, props: MonitoringStackProps) {
-    const { environment, region, networkStack, dataStack, serving } = props;
+    const { environment, region, networkStack, dataStack, aurora, serving } = props;
     super(scope, 'monitoring', props, `Alarms of ${environment.name} in ${region.name}.`);
     const { name, account, operatorsMailbox: mailbox } = environment;
     const topic = new OperatorsTopic(this, 'Topic', { account, mailbox });
     const alarms = new Alarms(this, 'Alarms', { topicArn: topic.arn, place: `${name} ${region.name}` });
-    addRingAlarms(alarms, dataStack.ring);
-    const { vaultName, members: cassandraNodes } = dataStack.ring;
-    const isCopied = servingRegions(environment).length > 1;
-    if (vaultName !== undefined) addBackupAlarms(alarms, { vaultName, volumes: cassandraNodes.length, isCopied });
+    if (dataStack.ring !== undefined) {
+      addRingAlarms(alarms, dataStack.ring);
+      const { vaultName, members: cassandraNodes } = dataStack.ring;
+      const isCopied = servingRegions(environment).length > 1;
+      if (vaultName !== undefined) addBackupAlarms(alarms, { vaultName, volumes: cassandraNodes.length, isCopied });
+    }
+    if (aurora !== undefined) addMysqlAlarms(alarms, aurora, environment);
     if (serving !== undefined) this.addServingAlarms(alarms, { ...props, serving });
     addNatAlarms(alarms, networkStack.network.natGateways);
     addRegionAlarms(this, alarms, { environment, region, ownCheckId: serving?.edgeStack.names.healthCheckId });
@@ -58,6 +65,7 @@ export class MonitoringStack extends RegionStack {
     new Dashboard(this, 'Dashboard', {
       environmentName: name,
       regionNames: environment.regions.map((dashboardRegion) => dashboardRegion.name),
+      hasMysql: aurora !== undefined,
     });
   }
 

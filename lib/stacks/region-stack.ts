@@ -18,6 +18,7 @@ const LAYERS = [
   'images',
   'logs',
   'data',
+  'mysql',
   'services',
   'edge',
   'generators',

@@ -1,18 +1,22 @@
 /**
  * The stack with a region's service clusters and the security group rules between them. Webheads serve the public API,
- * and token servers issue Sync tokens. Both read Cassandra (the "ring") directly, and write by sending commands to
+ * and token servers issue Sync tokens. Both read the database directly, and write by sending commands to
  * dbwriters. Keysigners sign certificates and access tokens.
  */
 
 import type { Construct } from 'constructs';
-import { primaryRegion, twoRegionsOf } from '../../regions/derived.ts';
+import { otherServingRegion, primaryRegion, twoRegionsOf } from '../../regions/derived.ts';
 import { acknowledge } from '../acknowledge.ts';
+import type { Ring } from '../cassandra/ring.ts';
 import { Cluster, type ClusterPlan } from '../cluster/cluster.ts';
 import { AccountEvents } from '../events/account-events.ts';
 import type { StartImage } from '../image/start-image.ts';
+import type { Aurora } from '../mysql/aurora.ts';
+import { regionalDbwriterName } from '../names.ts';
+import { addBalancerRecord } from '../network/records.ts';
 import { allow, INTERNET } from '../network/security-group.ts';
 import { kindCidr } from '../network/subnets.ts';
-import { CQL_PORT, HTTPS_PORT, LOG_PORT, SMTP_PORT } from '../ports.ts';
+import { CQL_PORT, HTTPS_PORT, LOG_PORT, MYSQL_PORT, SMTP_PORT } from '../ports.ts';
 import { dbwriterPlan } from '../services/dbwriter.ts';
 import { keysignerPlan } from '../services/keysigner.ts';
 import { findingsOfSigning } from '../services/signs-in-kms.ts';
@@ -26,6 +30,8 @@ import { RegionStack, type RegionStackProps } from './region-stack.ts';
 export interface ServicesStackProps extends RegionStackProps {
   readonly networkStack: NetworkStack;
   readonly dataStack: DataStack;
+  /** @default - the environment has no MySQL */
+  readonly aurora?: Aurora | undefined;
   readonly logsStack: LogsStack;
   readonly image: StartImage;
   /** Public addresses of the load generators. @default - none */
@@ -39,7 +45,7 @@ export class ServicesStack extends RegionStack {
   readonly tokenserver: Cluster;
 
   constructor(scope: Construct, props: ServicesStackProps) {
-    const { environment, region, networkStack, dataStack, logsStack, image, generatorAddresses } = props;
+    const { environment, region, networkStack, dataStack, aurora, logsStack, image, generatorAddresses } = props;
     super(scope, 'services', props, `The accounts service of ${environment.name} in ${region.name}.`);
     const { clusters } = twoRegionsOf(environment);
     new AccountEvents(this, 'AccountEvents', { environment, region });
@@ -61,9 +67,10 @@ export class ServicesStack extends RegionStack {
     };
     this.keysigner = addCluster('Keysigner', keysignerPlan(environment, region), 'keysigner');
     acknowledge(this.keysigner, findingsOfSigning(environment, region));
-    this.dbwriter = addCluster('Dbwriter', dbwriterPlan(environment, region, generatorAddresses), 'dbwriter');
-    this.webhead = addCluster('Webhead', webheadPlan(environment, region, generatorAddresses), 'webhead');
-    this.tokenserver = addCluster('Tokenserver', tokenserverPlan(environment, region), 'tokenserver');
+    const mysql = aurora?.endpoints;
+    this.dbwriter = addCluster('Dbwriter', dbwriterPlan(environment, region, generatorAddresses, mysql), 'dbwriter');
+    this.webhead = addCluster('Webhead', webheadPlan(environment, region, generatorAddresses, mysql), 'webhead');
+    this.tokenserver = addCluster('Tokenserver', tokenserverPlan(environment, region, mysql), 'tokenserver');
 
     const { webhead, keysigner, dbwriter, tokenserver } = this;
     this.allowFrom(webhead, 'Keysigners', {
@@ -76,38 +83,24 @@ export class ServicesStack extends RegionStack {
       port: HTTPS_PORT,
       why: 'database write commands',
     });
-    this.allowFrom(webhead, 'Ring', {
-      to: dataStack.ring.nodes,
-      port: CQL_PORT,
-      why: 'read-only CQL queries',
+    this.allowFrom(tokenserver, 'Dbwriters', {
+      to: dbwriter.balancerGroup,
+      port: HTTPS_PORT,
+      why: 'database write commands',
     });
+    // During a move, both stores are reachable, because old and new instances run side by side.
+    if (dataStack.ring !== undefined) this.allowCassandra(dataStack.ring);
+    if (aurora !== undefined) this.allowMysql(aurora, props);
     // For push notifications.
     this.allowFrom(webhead, 'Internet', {
       to: INTERNET,
       port: HTTPS_PORT,
       why: 'push notifications',
     });
-    this.allowFrom(tokenserver, 'Dbwriters', {
-      to: dbwriter.balancerGroup,
-      port: HTTPS_PORT,
-      why: 'database write commands',
-    });
-    this.allowFrom(tokenserver, 'Ring', {
-      to: dataStack.ring.nodes,
-      port: CQL_PORT,
-      why: 'read-only CQL queries',
-    });
     this.allowFrom(tokenserver, 'Internet', {
       to: INTERNET,
       port: HTTPS_PORT,
       why: 'fetching public keys of token issuers and reading account events',
-    });
-    this.allowFrom(dbwriter, 'Ring', { to: dataStack.ring.nodes, port: CQL_PORT, why: 'CQL reads and writes' });
-    // Operators reach Cassandra by forwarding a port through a dbwriter instance.
-    this.allowFrom(dbwriter, 'RingBalancer', {
-      to: dataStack.ring.balancerGroup,
-      port: CQL_PORT,
-      why: 'port-forwarded CQL connections from operators',
     });
     // For publishing account events (SNS), sending email (SES) and reading bounces (SQS).
     this.allowFrom(dbwriter, 'Internet', {
@@ -118,6 +111,40 @@ export class ServicesStack extends RegionStack {
     if (environment.mail.via === 'sink') {
       const sink = { cidr: kindCidr(primaryRegion(environment), 'generator') };
       this.allowFrom(dbwriter, 'MailSink', { to: sink, port: SMTP_PORT, why: 'delivering test emails by SMTP' });
+    }
+  }
+
+  private allowCassandra({ nodes, balancerGroup }: Ring): void {
+    for (const reader of [this.webhead, this.tokenserver])
+      this.allowFrom(reader, 'Ring', { to: nodes, port: CQL_PORT, why: 'read-only CQL queries' });
+    this.allowFrom(this.dbwriter, 'Ring', { to: nodes, port: CQL_PORT, why: 'CQL reads and writes' });
+    // Operators reach Cassandra by forwarding a port through a dbwriter instance.
+    this.allowFrom(this.dbwriter, 'RingBalancer', {
+      to: balancerGroup,
+      port: CQL_PORT,
+      why: 'port-forwarded CQL connections from operators',
+    });
+  }
+
+  /** SQL stays within the region. Commands go to the dbwriters of the region that has the writer. */
+  private allowMysql({ securityGroup }: Aurora, { environment, region }: RegionStackProps): void {
+    const { webhead, tokenserver, dbwriter } = this;
+    const sql = { to: securityGroup, port: MYSQL_PORT };
+    this.allowFrom(dbwriter, 'Mysql', { ...sql, why: 'SQL reads and writes' });
+    for (const reader of [webhead, tokenserver])
+      this.allowFrom(reader, 'Mysql', { ...sql, why: 'read-only SQL queries' });
+    const other = otherServingRegion(environment, region);
+    if (other === undefined) return;
+    addBalancerRecord(dbwriter, 'RegionalName', {
+      zoneId: environment.publicZone.id,
+      name: regionalDbwriterName(environment, region),
+      balancer: dbwriter.balancer,
+    });
+    const commands = { port: HTTPS_PORT, why: 'database write commands' };
+    for (const caller of [webhead, tokenserver]) {
+      this.allowFrom(caller, 'RemoteDbwriters', { ...commands, to: { cidr: kindCidr(other, 'dbwriter') } });
+      const from = { cidr: kindCidr(other, caller.plan.subnets) };
+      allow(dbwriter, `FromRemote${caller.node.id}`, { ...commands, from, to: dbwriter.balancerGroup });
     }
   }
 

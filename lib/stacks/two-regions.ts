@@ -5,7 +5,14 @@
 
 import { ReferenceStrength, Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { hasGenerators, isPrimary, primaryRegion, servingRegions, witnessRegion } from '../../regions/derived.ts';
+import {
+  hasGenerators,
+  isPrimary,
+  primaryRegion,
+  servingRegions,
+  twoRegionsOf,
+  witnessRegion,
+} from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 import { type ImageSources, serviceImage } from '../image/start-image.ts';
 import { DataStack } from './data-stack.ts';
@@ -15,6 +22,7 @@ import { ImagesStack } from './images-stack.ts';
 import { LifetimeStack } from './lifetime-stack.ts';
 import { LogsStack } from './logs-stack.ts';
 import { MonitoringStack } from './monitoring-stack.ts';
+import { MysqlStack } from './mysql-stack.ts';
 import { NetworkStack } from './network-stack.ts';
 import { PeeringStack } from './peering-stack.ts';
 import { createRegionAlarmsStacks } from './region-alarms-stack.ts';
@@ -38,7 +46,7 @@ export function createTwoRegions(scope: Construct, options: TwoRegionsOptions): 
   const commonOptions = { ...options, secrets, networks };
   const serving: ServingStacks[] = [];
   for (const region of servingRegions(environment)) {
-    serving.push(createServingStacks(scope, { ...commonOptions, region, primaryLogs: serving[0]?.logsStack }));
+    serving.push(createServingStacks(scope, { ...commonOptions, region, primary: serving[0] }));
   }
   const witness = witnessRegion(environment);
   const regionalStacks = [
@@ -61,16 +69,17 @@ interface RegionOptions extends TwoRegionsOptions {
 
 interface ServingStacks {
   readonly logsStack: LogsStack;
+  readonly mysqlStack: MysqlStack | undefined;
   /** The region's stacks, except for network and peering. */
   readonly stacks: readonly RegionStack[];
 }
 
-/** Creates a serving region's stacks. @param options.primaryLogs undefined for the primary region. */
+/** Creates a serving region's stacks. @param options.primary undefined for the primary region. */
 function createServingStacks(
   scope: Construct,
-  options: RegionOptions & { readonly primaryLogs: LogsStack | undefined },
+  options: RegionOptions & { readonly primary: ServingStacks | undefined },
 ): ServingStacks {
-  const { environment, region, images, secrets, networks, primaryLogs } = options;
+  const { environment, region, images, secrets, networks, primary } = options;
   const commonProps = {
     environment,
     region,
@@ -78,11 +87,17 @@ function createServingStacks(
     image: serviceImage(images, options),
   };
   const imagesStacks = createImages(scope, options);
-  const logsStack = new LogsStack(scope, { ...commonProps, primaryLogs });
+  const logsStack = new LogsStack(scope, { ...commonProps, primaryLogs: primary?.logsStack });
   const idpKeys = isPrimary(environment, region) ? {} : { idpKeys: secrets.idpKeys };
   const dataStack = new DataStack(scope, { ...commonProps, logsStack, images, ...idpKeys });
+  const mysqlStack = createMysql(scope, options);
+  // The first cluster that joins the global database becomes its writer.
+  if (primary?.mysqlStack !== undefined) mysqlStack?.addStackDependency(primary.mysqlStack);
+  const stores = { dataStack, aurora: mysqlStack?.aurora };
   const generatorAddresses = generatorAddressesSeenBy(region, environment, networks);
-  const servicesStack = new ServicesStack(scope, { ...commonProps, dataStack, logsStack, generatorAddresses });
+  const servicesStack = new ServicesStack(scope, { ...commonProps, ...stores, logsStack, generatorAddresses });
+  // Dbwriters need the journal, which they refer to by name.
+  servicesStack.addStackDependency(dataStack);
   const edgeStack = new EdgeStack(scope, { environment, region, servicesStack, generatorAddresses });
   const generatorsStacks =
     isPrimary(environment, region) && hasGenerators(environment)
@@ -90,11 +105,33 @@ function createServingStacks(
       : [];
   addDependencies([secrets, ...imagesStacks], [logsStack, dataStack, servicesStack, ...generatorsStacks]);
   const serving = { logsStack, servicesStack, edgeStack };
-  const monitoringStack = new MonitoringStack(scope, { ...commonProps, dataStack, images, serving });
+  const monitoringStack = new MonitoringStack(scope, { ...commonProps, ...stores, images, serving });
   return {
     logsStack,
-    stacks: [...imagesStacks, logsStack, dataStack, servicesStack, edgeStack, ...generatorsStacks, monitoringStack],
+    mysqlStack,
+    stacks: [
+      ...imagesStacks,
+      logsStack,
+      dataStack,
+      ...(mysqlStack ? [mysqlStack] : []),
+      servicesStack,
+      edgeStack,
+      ...generatorsStacks,
+      monitoringStack,
+    ],
   };
+}
+
+function createMysql(
+  scope: Construct,
+  { environment, region, networks, secrets }: RegionOptions,
+): MysqlStack | undefined {
+  const { mysql } = twoRegionsOf(environment);
+  if (mysql === undefined) return undefined;
+  const { network } = networkOf(networks, region);
+  // Importing the ARN keeps the nightly deletion from removing the secret while the cluster refers to it.
+  const operatorSecretArn = secrets.secrets.arnOf('mysql-role/operator');
+  return new MysqlStack(scope, { environment, region, network, operatorSecretArn, ...mysql });
 }
 
 /** Creates the witness region's stacks, except for network and peering. */

@@ -5,7 +5,7 @@
  */
 
 import { INSTANCE_TYPES } from '../aws-facts.ts';
-import { witnessRegion } from '../derived.ts';
+import { hasStore, witnessRegion } from '../derived.ts';
 import {
   balancerAddress,
   isInSubnet,
@@ -44,7 +44,7 @@ export const RING_RULES: readonly Rule[] = [
     id: 'ring-connections',
     rule: `services may open at most ${SERVICE_CONNECTIONS_MAX} connections to a Cassandra node, and a webhead opens one for each vCPU`,
     check: (candidates) =>
-      twoRegionsLocations(candidates).flatMap(({ at, twoRegions: { clusters } }) => {
+      ringLocations(candidates).flatMap(({ at, twoRegions: { clusters } }) => {
         const { webhead, dbwriter, tokenserver } = clusters;
         const vcpus = INSTANCE_TYPES[webhead.instanceType]?.vcpus ?? 1;
         const maxWebheads = Math.floor(
@@ -145,7 +145,7 @@ export const RING_RULES: readonly Rule[] = [
     rule: `a serving region needs at least ${SEEDS_MIN} seeds`,
     check: (candidates) =>
       servingLocations(candidates)
-        .filter(({ region }) => seedNames(region).length < SEEDS_MIN)
+        .filter(({ environment, region }) => hasStore(environment, 'cassandra') && seedNames(region).length < SEEDS_MIN)
         .map(({ at, region }) => ({ path: `${at}.ringNodes`, got: seedNames(region) })),
   },
   {
@@ -169,7 +169,7 @@ export const RING_RULES: readonly Rule[] = [
     id: 'replication-racks',
     rule: 'the replication factor must not exceed the number of zones with Cassandra nodes',
     check: (candidates) =>
-      twoRegionsLocations(candidates).flatMap(({ at, label, twoRegions: { ring } }) =>
+      ringLocations(candidates).flatMap(({ at, label, ring }) =>
         servingLocations(candidates)
           .filter((location) => location.label === label)
           .filter(({ region }) => ring.replicationFactor > nodesByZone(region).size)
@@ -184,10 +184,10 @@ export const RING_RULES: readonly Rule[] = [
     id: 'replication-quorum',
     rule: 'keepsData requires enough replicas for a quorum during a zone outage',
     check: (candidates) =>
-      twoRegionsLocations(candidates)
+      ringLocations(candidates)
         .filter(({ environment }) => environment.keepsData)
-        .filter(({ twoRegions: { ring } }) => ring.replicationFactor < REPLICATION_FACTOR_MIN_KEEPING_DATA)
-        .map(({ at, twoRegions: { ring } }) => ({
+        .filter(({ ring }) => ring.replicationFactor < REPLICATION_FACTOR_MIN_KEEPING_DATA)
+        .map(({ at, ring }) => ({
           path: `${at}.ring.replicationFactor`,
           got: ring.replicationFactor,
           allowed: `at least ${REPLICATION_FACTOR_MIN_KEEPING_DATA}`,
@@ -214,6 +214,14 @@ export const RING_RULES: readonly Rule[] = [
         .map(({ at, region }) => ({ path: `${at}.ringNodes`, got: region.ringNodes.map(({ name }) => name) })),
   },
 ];
+
+/** Every environment that declares Cassandra. */
+function ringLocations(candidates: Candidates) {
+  return twoRegionsLocations(candidates).flatMap((location) => {
+    const { ring } = location.twoRegions;
+    return ring === undefined ? [] : [{ ...location, ring }];
+  });
+}
 
 interface AddressLocation {
   readonly path: string;

@@ -15,6 +15,8 @@ interface Example {
 
 const NEWEST_SERVICE_HASH = recordedImages.service[0]?.contentHash ?? '';
 
+const MYSQL = { instanceType: 'db.r7g.large', engineVersion: '8.4.mysql_aurora.8.4.7' };
+
 const EXAMPLES: readonly Example[] = [
   {
     broken: 'environment-name-once',
@@ -369,6 +371,33 @@ const EXAMPLES: readonly Example[] = [
     changes: { 'prod.shape.twoRegions.search.machines': 1 },
     faults: [
       'prod.shape.twoRegions.search.machines: got 1, keepsData requires OpenSearch instances in at least two zones',
+    ],
+  },
+  {
+    broken: 'store-declared',
+    changes: { 'prod.shape.twoRegions.store': 'mysql' },
+    faults: [
+      'prod.shape.twoRegions.mysql: is missing, the store that the services use must be declared (store is mysql)',
+    ],
+  },
+  {
+    broken: 'ring-nodes-declared',
+    changes: {
+      'prod.shape.twoRegions.store': 'mysql',
+      'prod.shape.twoRegions.mysql': MYSQL,
+      'prod.shape.twoRegions.ring': undefined,
+      'prod.regions[0].ringNodes': [],
+      'prod.regions[1].ringNodes': [],
+    },
+    faults: [
+      'prod.regions[2].ringNodes: got ["ring-7"], an environment without ring must have no Cassandra nodes and no witness region',
+    ],
+  },
+  {
+    broken: 'mysql-connections',
+    changes: { 'prod.shape.twoRegions.mysql': MYSQL, 'prod.shape.twoRegions.clusters.webhead.machinesMax': 57 },
+    faults: [
+      'prod.shape.twoRegions.clusters: got 132, at most 130 processes in a region may connect to MySQL: one for each webhead vCPU, dbwriter and token server at machinesMax',
     ],
   },
   {

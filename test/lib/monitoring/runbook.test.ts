@@ -35,7 +35,9 @@ test('every runbook entry belongs to an alarm or a budget', () => {
   const budgets = resourcesOf(sharedStacks(), 'AWS::Budgets::Budget').map(({ resource }) =>
     String(Object(resource.Properties?.['Budget']).BudgetName),
   );
+  // test/lib/mysql/aurora.system.test.ts checks the entries for MySQL, which no shared fixture has.
   const linked = new Set([
+    ...entries.flatMap(({ heading }) => (heading.startsWith('MySQL ') ? anchorOf(heading) : [])),
     ...alarms.map(({ properties }) => anchorIn(properties['AlarmDescription'])),
     ...budgets.map((name) => anchorOf(name.split(' / ')[1] ?? '')),
   ]);

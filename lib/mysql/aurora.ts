@@ -1,0 +1,155 @@
+/** One region's part of an Aurora MySQL global database. */
+
+import { SecretValue } from 'aws-cdk-lib';
+import { CfnKey } from 'aws-cdk-lib/aws-kms';
+import {
+  CfnDBCluster,
+  CfnDBClusterParameterGroup,
+  CfnDBInstance,
+  CfnDBSubnetGroup,
+  CfnGlobalCluster,
+} from 'aws-cdk-lib/aws-rds';
+import { Construct } from 'constructs';
+import { isPrimary } from '../../regions/derived.ts';
+import { MYSQL_CONNECTIONS_MAX } from '../../regions/rules/store.ts';
+import type { Environment, Region } from '../../regions/schema.ts';
+import { acknowledge } from '../acknowledge.ts';
+import { accountDecides, policy } from '../machine/policy.ts';
+import { auroraClusterName, globalDatabaseName } from '../names.ts';
+import type { RegionNetwork } from '../network/region-network.ts';
+import { SecurityGroup } from '../network/security-group.ts';
+import { MYSQL_PORT } from '../ports.ts';
+import { keyDeletionDays, retainWith } from '../retention.ts';
+import { AURORA_ENGINE, RDS_CA } from './engine.ts';
+
+/** Storage spans three zones by itself. The second instance takes over faster than a new one could start. */
+const INSTANCES = 2;
+/** Aurora's maximum and minimum. */
+const BACKUP_DAYS = { kept: 35, disposable: 1 };
+
+export interface AuroraProps {
+  readonly environment: Environment;
+  readonly region: Region;
+  readonly network: RegionNetwork;
+  readonly instanceType: string;
+  readonly engineVersion: string;
+  /** The secret with the master password. Only the primary region reads it, because RDS replicates the users. */
+  readonly operatorSecretArn: string;
+}
+
+export interface AuroraEndpoints {
+  /** Accepts writes only in the region that has the writer. */
+  readonly writer: string;
+  /** Balances connections over the region's readers. */
+  readonly reader: string;
+  readonly instances: readonly string[];
+}
+
+/**
+ * Uses L1 constructs, because the CDK has no L2 for global databases.
+ * Resources: a cluster with its KMS key, subnet group and parameter group, all retained if `keepsData` is set; a
+ * security group; instances in two zones. The primary region also has the global cluster, even if it is the only region.
+ * Failure behavior: RDS fails over between a region's instances by itself. Only an operator moves the writer to the
+ * other region. No property says which region has the writer, so the templates stay valid afterwards.
+ */
+export class Aurora extends Construct {
+  readonly securityGroup: SecurityGroup;
+  readonly clusterName: string;
+  readonly instanceNames: readonly string[];
+  readonly endpoints: AuroraEndpoints;
+
+  constructor(scope: Construct, id: string, props: AuroraProps) {
+    super(scope, id);
+    const { environment, region, network, instanceType } = props;
+    this.clusterName = auroraClusterName(environment, region.name);
+    this.securityGroup = new SecurityGroup(this, 'SecurityGroup', { vpcId: network.vpcId, name: 'MySQL instances' });
+    const cluster = this.addCluster(props);
+    const instances: CfnDBInstance[] = [];
+    for (const [index, zone] of region.zones.slice(0, INSTANCES).entries()) {
+      const instance = new CfnDBInstance(this, `Instance${index + 1}`, {
+        dbInstanceIdentifier: `${this.clusterName}-${index + 1}`,
+        dbClusterIdentifier: cluster.ref,
+        engine: AURORA_ENGINE,
+        dbInstanceClass: instanceType,
+        availabilityZone: zone.name,
+        caCertificateIdentifier: RDS_CA.identifier,
+        publiclyAccessible: false,
+        // A switchover needs the same version in both regions.
+        autoMinorVersionUpgrade: false,
+      });
+      // A deploy then restarts one instance at a time.
+      for (const earlier of instances) instance.addResourceDependency(earlier);
+      instances.push(instance);
+    }
+    this.instanceNames = instances.flatMap(({ dbInstanceIdentifier }) => dbInstanceIdentifier ?? []);
+    this.endpoints = {
+      writer: cluster.attrEndpointAddress,
+      reader: cluster.attrReadEndpointAddress,
+      instances: instances.map(({ attrEndpointAddress }) => attrEndpointAddress),
+    };
+    acknowledge(this, {
+      'AwsSolutions-RDS6': 'Each service has its own password and table privileges, as on a self-managed server.',
+      'AwsSolutions-RDS11': 'Only the services can reach the port, so another number would hide nothing.',
+      'AwsSolutions-RDS14': 'Global databases do not support Backtrack.',
+      'CloudFormation-Validate::W3010': 'The instances must be in different zones, which the configuration names.',
+      ...(environment.keepsData ? {} : { 'AwsSolutions-RDS10': 'The data of this environment is disposable.' }),
+    });
+  }
+
+  private addCluster(props: AuroraProps): CfnDBCluster {
+    const { environment, region, network, engineVersion, operatorSecretArn } = props;
+    const { keepsData } = environment;
+    const description = `MySQL data of ${environment.name} in ${region.name}`;
+    const key = new CfnKey(this, 'Key', {
+      description,
+      enableKeyRotation: true,
+      pendingWindowInDays: keyDeletionDays(environment),
+      keyPolicy: policy([accountDecides(environment)]),
+    });
+    const subnets = new CfnDBSubnetGroup(this, 'Subnets', {
+      dbSubnetGroupDescription: description,
+      subnetIds: network.subnetIds('mysql'),
+    });
+    const parameters = new CfnDBClusterParameterGroup(this, 'Parameters', {
+      description,
+      family: 'aurora-mysql8.4',
+      parameters: {
+        require_secure_transport: 'ON',
+        // The services refuse a server without a strict mode.
+        sql_mode: 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION',
+        max_connections: String(MYSQL_CONNECTIONS_MAX),
+      },
+    });
+    const shared = {
+      globalClusterIdentifier: globalDatabaseName(environment),
+      engine: AURORA_ENGINE,
+      engineVersion,
+      storageEncrypted: true,
+      deletionProtection: keepsData,
+    };
+    const cluster = new CfnDBCluster(this, 'Cluster', {
+      ...shared,
+      dbClusterIdentifier: this.clusterName,
+      kmsKeyId: key.attrArn,
+      port: MYSQL_PORT,
+      dbSubnetGroupName: subnets.ref,
+      dbClusterParameterGroupName: parameters.ref,
+      vpcSecurityGroupIds: [this.securityGroup.groupId],
+      backupRetentionPeriod: keepsData ? BACKUP_DAYS.kept : BACKUP_DAYS.disposable,
+      copyTagsToSnapshot: true,
+    });
+    for (const resource of [key, subnets, parameters, cluster]) retainWith(environment, resource);
+    if (!isPrimary(environment, region)) return cluster;
+    // Both clusters join an empty global cluster, so each stack detaches its own cluster on deletion. With
+    // `SourceDBClusterIdentifier`, neither stack could be deleted while the second region has the writer.
+    const globalCluster = new CfnGlobalCluster(this, 'Global', shared);
+    retainWith(environment, globalCluster);
+    cluster.addResourceDependency(globalCluster);
+    // RDS does not manage the master password of a global database. The template holds only a dynamic reference.
+    cluster.masterUsername = 'operator';
+    cluster.masterUserPassword = SecretValue.secretsManager(operatorSecretArn, {
+      jsonField: 'password',
+    }).unsafeUnwrap();
+    return cluster;
+  }
+}
