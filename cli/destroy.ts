@@ -6,6 +6,7 @@ import { Command } from 'commander';
 import { EXIT_FAILURE, EXIT_OK } from '../app/cli/options.ts';
 import { requireAccount } from './account.ts';
 import { type AssembledStack, accountAndRegionOf, readAssembly, resourcesOf, stacksOf } from './assembly.ts';
+import { requireWriterInPrimary } from './destroy/aurora.ts';
 import { deleteStacks } from './destroy/delete-stacks.ts';
 import { removeLogGroups } from './destroy/log-groups.ts';
 import { findDeletionBlocker, lostResources, retainedResources } from './destroy/plan.ts';
@@ -51,6 +52,7 @@ async function destroy(environment: string, { assembly, yes, dryRun }: Options):
     return EXIT_FAILURE;
   }
   await requireAccount(accountAndRegionOf(stacks));
+  await requireWriterInPrimary(environment, stacks);
   const remaining = await deleteStacks({ stacks, log: console.log, sleep, now: Date.now });
   if (remaining.length === 0) {
     await removeLogGroups(stacks, console.log);

@@ -1,5 +1,5 @@
 /**
- * Forwards a local port to an internal HTTPS host, through an SSM session on an instance that has network access to
+ * Forwards a local port to an internal host, through an SSM session on an instance that has network access to
  * that host.
  */
 
@@ -32,6 +32,8 @@ interface PortSessionOptions {
   /** The instance's role, for error messages. */
   readonly via: string;
   readonly host: string;
+  /** @default 443 */
+  readonly remotePort?: number;
 }
 
 /** @throws Error when the session does not open */
@@ -40,6 +42,7 @@ export async function openPortSession({
   instanceId,
   via: instanceRole,
   host,
+  remotePort = HTTPS_PORT,
 }: PortSessionOptions): Promise<PortSession> {
   // Pick a free local port.
   const { near: port } = await findPorts({ near: 0 });
@@ -50,7 +53,7 @@ export async function openPortSession({
     DocumentName: 'AWS-StartPortForwardingSessionToRemoteHost',
     Parameters: {
       host: [host],
-      portNumber: [String(HTTPS_PORT)],
+      portNumber: [String(remotePort)],
       localPortNumber: [String(port)],
     },
   };

@@ -33,8 +33,14 @@ export function isSource(marker: MoveMarker | undefined): boolean {
   return marker?.state === 'paused' || marker?.state === 'moved';
 }
 
+/** Whether the other store is the temporary cluster of `picl-idp cluster restore`. */
+export function isRestore({ peer }: Pick<MoveMarker, 'peer'>): boolean {
+  return /^picl-idp-\w+-restore-\w+$/.test(peer);
+}
+
 /** Tells the operator why the store is closed. */
 export function describeMarker({ state, peer, startedAt }: MoveMarker): string {
+  if (isRestore({ peer })) return `a restore through ${peer} is unfinished; run picl-idp cluster restore again`;
   if (state === 'moved')
     return `the accounts were moved to ${peer} on ${new Date(startedAt).toISOString().slice(0, 10)}; use that store`;
   return `a move ${state === 'paused' ? 'to' : 'from'} ${peer} is unfinished; run picl-idp store move again, or with --undo`;

@@ -33,6 +33,12 @@ const KB_PER_GB = 1_000_000;
 
 /** Backup size as a fraction of volume size: the used blocks plus a few days of changes. */
 export const BACKUP_SIZE_RATIO = 0.5;
+/** The size of an Aurora cluster volume. Backups beyond the free first day are assumed to take as much again. */
+export const AURORA_GB = 100;
+/** Aurora I/Os in one region for each of its requests, including replicated writes. Most reads are cached. */
+export const AURORA_IOS_PER_REQUEST = 2;
+/** Services commit a replication position several times a second, even without requests. */
+export const AURORA_IDLE_MILLION_IOS = (30 * SECONDS_PER_MONTH) / 1e6;
 /** Snapshot size of one AMI. */
 export const IMAGE_GB = 8;
 /** New connections per second that one load balancer capacity unit (LCU) covers. */

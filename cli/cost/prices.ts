@@ -60,7 +60,19 @@ export const OPENSEARCH_INSTANCE_PRICES: Readonly<Record<string, Price>> = {
   'r6g.large.search': unverifiedHourly(0.167),
 };
 
+/** Aurora MySQL instance prices by class, with Aurora Standard storage. */
+export const AURORA_INSTANCE_PRICES: Readonly<Record<string, Price>> = {
+  'db.r6g.large': unverifiedHourly(0.26),
+  'db.r7g.large': unverifiedHourly(0.276),
+  'db.r7g.xlarge': unverifiedHourly(0.553),
+  'db.r7g.2xlarge': unverifiedHourly(1.106),
+};
+
 export const PRICES = {
+  auroraStorage: { dollars: 0.1, per: 'GB-month', recalled: true },
+  /** Also the price of write I/Os that are replicated to another region. */
+  auroraIo: { dollars: 0.2, per: 'million', recalled: true },
+  auroraBackup: { dollars: 0.021, per: 'GB-month', recalled: true },
   gp3: { dollars: 0.08, per: 'GB-month' },
   /** Charged for IOPS above the 3,000 that each volume includes. */
   gp3Iops: { dollars: 0.005, per: 'IOPS-month' },

@@ -6,10 +6,18 @@
 
 import { NODE_TAG } from '../../lib/names.ts';
 import { asArray, asObject, type Properties, type StackResource, tagOf } from '../assembly.ts';
-import { BACKUP_SIZE_RATIO, CONNECTIONS_PER_CAPACITY_UNIT, IMAGE_GB, type Traffic } from './assumptions.ts';
+import {
+  AURORA_GB,
+  AURORA_IDLE_MILLION_IOS,
+  AURORA_IOS_PER_REQUEST,
+  BACKUP_SIZE_RATIO,
+  CONNECTIONS_PER_CAPACITY_UNIT,
+  IMAGE_GB,
+  type Traffic,
+} from './assumptions.ts';
 import { costCategoryForRole } from './instance-lines.ts';
 import type { CostLine } from './lines.ts';
-import { OPENSEARCH_INSTANCE_PRICES, PRICES, type Price, UNKNOWN_PRICE } from './prices.ts';
+import { AURORA_INSTANCE_PRICES, OPENSEARCH_INSTANCE_PRICES, PRICES, type Price, UNKNOWN_PRICE } from './prices.ts';
 
 interface PricingContext {
   /** Traffic in the resource's region. */
@@ -89,6 +97,18 @@ export const PRICED: Readonly<Record<string, Pricer>> = {
   ],
   'AWS::CloudWatch::Dashboard': () => [singleItem('monitoring', 'dashboard', PRICES.dashboard)],
   'AWS::OpenSearchService::Domain': (properties) => openSearchLines(properties),
+  'AWS::RDS::DBInstance': ({ DBInstanceClass: type }) => [
+    singleItem('Aurora MySQL', String(type), AURORA_INSTANCE_PRICES[String(type)] ?? UNKNOWN_PRICE),
+  ],
+  'AWS::RDS::DBCluster': ({ BackupRetentionPeriod: days }, _stackResource, { traffic }) => {
+    const usage = { group: 'Aurora MySQL', assumed: true } as const;
+    const millionIos = AURORA_IDLE_MILLION_IOS + traffic.millionRequests * AURORA_IOS_PER_REQUEST;
+    return [
+      { ...usage, what: 'storage', quantity: AURORA_GB, price: PRICES.auroraStorage },
+      { ...usage, what: 'I/O', quantity: millionIos, price: PRICES.auroraIo },
+      { ...usage, what: 'backups', quantity: Number(days) > 1 ? AURORA_GB : 0, price: PRICES.auroraBackup },
+    ];
+  },
   'AWS::Backup::BackupPlan': ({ BackupPlan: plan }, { stack }, { backedUpGib }) => {
     const rules = asArray(asObject(plan)['BackupPlanRule']).map(asObject);
     const copies = Math.max(0, ...rules.map((rule) => asArray(rule['CopyActions']).length));
@@ -163,6 +183,9 @@ export const FREE: readonly string[] = [
   'AWS::ImageBuilder::LifecyclePolicy',
   'AWS::KMS::Alias',
   'AWS::Logs::ResourcePolicy',
+  'AWS::RDS::DBClusterParameterGroup',
+  'AWS::RDS::DBSubnetGroup',
+  'AWS::RDS::GlobalCluster',
   'AWS::Route53::RecordSet',
   'AWS::S3::BucketPolicy',
   'AWS::SES::ConfigurationSet',

@@ -8,6 +8,7 @@ import { readAssembly, stacksOf } from '../assembly.ts';
 import { openTarget } from '../cassandra/cluster/open-target.ts';
 import type { TemplatesOptions } from '../options.ts';
 import { alarmsCheck } from './alarms.ts';
+import { auroraCheck } from './aurora.ts';
 import { backupsCheck } from './backups.ts';
 import { bootstrapCheck } from './bootstrap.ts';
 import { cassandraCheck, checkCassandra } from './cassandra.ts';
@@ -49,6 +50,7 @@ const CHECKS: readonly Check[] = [
   alarmsCheck,
   certificatesCheck,
   cassandraCheck,
+  auroraCheck,
 ];
 
 const VERDICT_TEXTS: Readonly<Record<Verdict, string>> = { ok: 'ok', fault: 'FAULT', 'cannot-tell': 'unknown' };

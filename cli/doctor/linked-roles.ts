@@ -12,6 +12,7 @@ const SERVICES: Readonly<Record<string, readonly string[]>> = {
   'autoscaling.amazonaws.com': ['AWS::AutoScaling::AutoScalingGroup'],
   'elasticloadbalancing.amazonaws.com': ['AWS::ElasticLoadBalancingV2::LoadBalancer'],
   'opensearchservice.amazonaws.com': ['AWS::OpenSearchService::Domain'],
+  'rds.amazonaws.com': ['AWS::RDS::DBCluster'],
   'imagebuilder.amazonaws.com': ['AWS::ImageBuilder::Image', 'AWS::ImageBuilder::ImagePipeline'],
   'backup.amazonaws.com': ['AWS::Backup::BackupPlan'],
 };

@@ -2,6 +2,7 @@
 
 import { isAwsError, timeoutOptions, withClient } from '../../app/cli/aws.ts';
 import type { Properties } from '../assembly.ts';
+import { readCluster } from '../mysql/aurora/rds.ts';
 
 interface NamedResource {
   readonly region: string;
@@ -41,6 +42,12 @@ export const NAME_LOOKUPS: Readonly<Partial<Record<string, NameLookup>>> = {
         isFound(client.send(command, timeoutOptions()), 'NotFoundException'),
       );
     },
+  },
+  'AWS::RDS::DBCluster': {
+    kind: 'Aurora cluster',
+    property: 'DBClusterIdentifier',
+    remedy: 'if an earlier deploy of this environment left it, import it into the stack: it may still hold accounts',
+    exists: async ({ region, name }) => (await readCluster(region, name)) !== undefined,
   },
   'AWS::SES::ConfigurationSet': {
     kind: 'SES configuration set',

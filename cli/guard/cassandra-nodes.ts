@@ -6,6 +6,7 @@
 import type { VolumeConfig } from '../../app/cassandra/node/configuration/volume.ts';
 import { NODE_TAG, VOLUME_TAG } from '../../lib/names.ts';
 import { type AssembledStack, asObject, keyOf, resourcesOf, type StackResource, tagOf } from '../assembly.ts';
+import { storeInUse } from '../topology/stores.ts';
 import { extractScript } from '../topology/user-data.ts';
 import { type BeforeAfter, environmentOf } from './before-after.ts';
 import type { Refusal } from './refusal.ts';
@@ -83,9 +84,10 @@ export function replicationFactorDelta({ old: oldNode, now: newNode }: NodeChang
   );
 }
 
-/** @param stackSets the stacks of one environment. @returns no findings if the entire environment is removed. */
+/** @param stackSets the stacks of one environment. @returns no findings if the entire cluster is removed. */
 export function refusedCassandraChanges(stackSets: BeforeAfter): readonly Refusal[] {
-  if (stackSets.after.length === 0) return [];
+  const isRetired = storeInUse(stackSets.after) === 'mysql' && listCassandraNodes(stackSets.after).length === 0;
+  if (stackSets.after.length === 0 || isRetired) return [];
   const changes = diffCassandraNodes(stackSets);
   return [
     ...changes.removed.map((node) => removalRefusal(node, changes)),

@@ -23,6 +23,7 @@ import type { Refusal } from './refusal.ts';
 import { asSnapshot, type Snapshots } from './snapshot.ts';
 import { requireFreshSnapshots } from './stale-base.ts';
 import { dataLostWith } from './stateful.ts';
+import { refusedStoreChanges } from './store-change.ts';
 
 export interface Comparison extends BeforeAfter {
   readonly changes: Changes;
@@ -106,6 +107,7 @@ function findRefusals(stackSets: BeforeAfter, { losses }: Changes): readonly Ref
     ...findPropertyRefusals(stackSets),
     ...findNameRefusals(stackSets, losses),
     ...findExportRefusals(stackSets, losses),
+    ...environments.flatMap((name) => refusedStoreChanges(filterByEnvironment(stackSets, name))),
     ...environments.flatMap((name) => refusedCassandraChanges(filterByEnvironment(stackSets, name))),
   ];
 }

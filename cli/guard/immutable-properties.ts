@@ -27,6 +27,8 @@ const RULES: Readonly<Record<string, (pair: ResourcePair) => readonly Reason[]>>
       way: 'Keep the old value, and add a new key with a new logical id.',
     }),
   'AWS::OpenSearchService::Domain': (pair) => [...unsupportedEngineChange(pair), ...encryptionSwitchedOff(pair)],
+  'AWS::RDS::DBCluster': auroraChanges,
+  'AWS::RDS::GlobalCluster': auroraChanges,
 };
 
 export function findPropertyRefusals(stackSets: BeforeAfter): readonly Refusal[] {
@@ -66,6 +68,20 @@ function immutableChanges(
       const [from, to] = [oldProperties, newProperties].map((properties) => formatValue(properties[name]));
       return { what: `changes its ${name} from ${from} to ${to}`, why, way: [way] };
     });
+}
+
+function auroraChanges(pair: ResourcePair): readonly Reason[] {
+  const replacements = immutableChanges(pair, {
+    why: 'CloudFormation would replace the cluster, or detach it from the global database, after which the regions diverge.',
+    way: 'Keep the old value. To move the writer or restore data, use the commands in docs/aurora.md.',
+  }).map((reason) => ({ ...reason, isBreaking: true as const }));
+  const [from = '', to = ''] = [pair.old, pair.now].map(({ EngineVersion: version }) => String(version));
+  if (from.localeCompare(to, 'en', { numeric: true }) <= 0) return replacements;
+  const way = [`Leave engineVersion at ${from} or newer.`];
+  return [
+    ...replacements,
+    { what: `changes its engine from ${from} to ${to}`, why: 'RDS cannot downgrade a cluster.', way },
+  ];
 }
 
 function unsupportedEngineChange({

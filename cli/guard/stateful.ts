@@ -34,6 +34,24 @@ const STATEFUL: Readonly<Record<string, Stateful>> = {
     lost: 'its logs and any dashboards that users created',
     immutable: ['EncryptionAtRestOptions', 'NodeToNodeEncryptionOptions'],
   },
+  'AWS::RDS::DBCluster': {
+    lost: "the region's copy of the accounts, and its automated backups",
+    immutable: [
+      'DBClusterIdentifier',
+      'DBSubnetGroupName',
+      'Engine',
+      'GlobalClusterIdentifier',
+      'KmsKeyId',
+      'MasterUsername',
+      'SnapshotIdentifier',
+      'SourceDBClusterIdentifier',
+      'StorageEncrypted',
+    ],
+  },
+  'AWS::RDS::GlobalCluster': {
+    lost: 'MySQL replication between the regions',
+    immutable: ['Engine', 'GlobalClusterIdentifier', 'SourceDBClusterIdentifier', 'StorageEncrypted'],
+  },
   'AWS::Route53::HostedZone': {
     lost: 'its name servers and DNS records, including records created outside the templates',
   },

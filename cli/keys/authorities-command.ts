@@ -54,7 +54,9 @@ export function authoritiesCommand(): Command {
           import('./replace-authorities.ts'),
         ]);
         const keysTarget = await openKeysTarget({ environment, ring });
-        const clusterTarget = await openTarget({ environment, ring, contact });
+        // An environment with only MySQL has just the CA for log shipping.
+        const hasCassandra = keysTarget.secrets.some(({ kind }) => kind === 'ring-authority');
+        const clusterTarget = hasCassandra ? await openTarget({ environment, ring, contact }) : undefined;
         const step = name as CaRotationStep;
         process.exitCode = await runCaRotationStep(
           step,

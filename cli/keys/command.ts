@@ -6,6 +6,7 @@
 import { Command, Option } from 'commander';
 import { keysCommand } from '../../app/cli/keys/command.ts';
 import { type Endpoint, jsonOption } from '../../app/cli/options.ts';
+import { type StoreOptions, selectMysql, storeOption } from '../mysql/aurora/select.ts';
 import { contactOption, ignoredAssemblyOption, ringOption } from '../options.ts';
 import { authoritiesCommand } from './authorities-command.ts';
 import type { InitOptions } from './init.ts';
@@ -31,7 +32,7 @@ export function environmentKeysCommand(): Command {
     .addHelpText('after', AWS_ROTATION_HELP);
 }
 
-interface RenewCommandOptions extends RenewOptions, PasswordsOptions {
+interface RenewCommandOptions extends RenewOptions, PasswordsOptions, StoreOptions {
   readonly passwords: boolean;
   /** The path of a file that describes a Cassandra cluster, used instead of an environment. */
   readonly ring?: string;
@@ -44,9 +45,8 @@ function renewCommand(): Command {
     .argument('[environment]', 'for example prod')
     .addOption(ringOption())
     .option('--all', 'renew regardless of expiry, except certificates issued in the last hour', false)
-    .addOption(
-      new Option('--passwords', 'rotate the Cassandra role passwords instead of certificates').conflicts('all'),
-    )
+    .addOption(new Option('--passwords', 'rotate the database passwords instead of certificates').conflicts('all'))
+    .addOption(storeOption())
     .addOption(contactOption())
     .option('--dry-run', 'only print what would be renewed', false)
     .addOption(jsonOption())
@@ -56,9 +56,12 @@ function renewCommand(): Command {
 Safe to run again after an interruption.
 Certificates: the CAs do not change, and old certificates stay valid until they expire. Instances load the new ones without
 a restart: Cassandra nodes within 30 minutes, others within a day.
-Passwords: \`picl-idp cluster init\` applies them to Cassandra. Until then, clients fall back to the previous password.`,
+Passwords: \`picl-idp cluster init\` applies them to Cassandra. Until then, clients fall back to the previous password.
+MySQL gets them at once.`,
     )
     .action(async (environment: string | undefined, { passwords, ring, contact, ...options }: RenewCommandOptions) => {
+      const mysql = passwords && (await selectMysql(environment, { ...options, ring, contact }));
+      if (mysql) return (await import('../mysql/aurora/setup.ts')).renewLoginsAndPrint(mysql, options, console);
       const { openKeysTarget } = await import('./target.ts');
       const keys = await openKeysTarget({ environment, ring });
       if (passwords) {

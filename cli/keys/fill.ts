@@ -13,6 +13,7 @@ import { createPairSecrets } from '../../app/platform/secrets.ts';
 import { createKeyring } from '../../app/services/dbwriter/keyring.ts';
 import { createKeySet } from '../../app/services/keysigner/key-set.ts';
 import type { SecretKind } from '../../lib/secrets/declarations.ts';
+import { createAuroraLogin } from '../mysql/aurora/login.ts';
 import { type CaSecret, caSecretSchema, trustedPem } from './ca-secret.ts';
 import type { DeclaredSecret } from './declared-secrets.ts';
 import type { ReplicaState, SecretState, SecretStore } from './secret-store.ts';
@@ -55,6 +56,7 @@ const CREATION_ORDER: readonly SecretKind[] = [
   'log-certificate',
   'ring-node',
   'ring-role',
+  'mysql-role',
 ];
 const PASSWORD_BYTES = 32;
 
@@ -119,7 +121,7 @@ async function fill(
 
 /** Generates a new value for a secret. @throws Error if a secret that it depends on is empty. */
 export async function generateSecretValue(
-  { kind, shortName, identity }: DeclaredSecret,
+  declared: DeclaredSecret,
   {
     store,
     environment,
@@ -127,6 +129,7 @@ export async function generateSecretValue(
     secrets,
   }: Pick<FillOptions, 'store' | 'environment' | 'now'> & { readonly secrets: readonly DeclaredSecret[] },
 ): Promise<unknown> {
+  const { kind, shortName, identity } = declared;
   const readCassandraCa = (name: CaName) => readCa(name, { store, secrets });
   const requireSecret = (wantedKind: SecretKind): DeclaredSecret => {
     const match = secrets.find((secret) => secret.kind === wantedKind);
@@ -156,6 +159,8 @@ export async function generateSecretValue(
     }
     case 'ring-authority':
       return createCa(`picl-idp ${environment} ring ${shortName}`, now());
+    case 'mysql-role':
+      return createAuroraLogin(declared);
     case 'ring-role': {
       return {
         username: shortName,

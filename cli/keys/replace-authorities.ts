@@ -46,20 +46,21 @@ interface PrintOptions {
  */
 export async function runCaRotationStep(
   name: CaRotationStep,
-  { keys, ring: cluster }: { readonly keys: KeysTarget; readonly ring: ClusterTarget },
+  { keys, ring: cluster }: { readonly keys: KeysTarget; readonly ring: ClusterTarget | undefined },
   { json, output }: PrintOptions,
 ): Promise<number> {
   const { secrets, environment, startedBefore } = keys;
-  const [store, hosts] = [await keys.openStore(), cluster.openHosts()];
+  const [store, hosts] = [await keys.openStore(), cluster?.openHosts()];
   const written = new Set<DeclaredSecret>();
   try {
     await STEPS[name].run({
       ...{ secrets, store, environment, startedBefore, now: Date.now },
       loadedCertificates: async (nodeName) => {
-        const node = cluster.plan.nodes.find((candidate) => candidate.name === nodeName);
-        return node === undefined ? undefined : hosts.runCommand(node, 'certificates');
+        const node = cluster?.plan.nodes.find((candidate) => candidate.name === nodeName);
+        return node === undefined ? undefined : hosts?.runCommand(node, 'certificates');
       },
       pendingPasswords: async () => {
+        if (cluster === undefined) return undefined;
         const pendingRoles = await rolesWithPendingPassword({ target: cluster, open: openCqlSession });
         if (pendingRoles.length === 0) return undefined;
         return `the newest password of ${pendingRoles.join(', ')} is not yet applied to Cassandra: first run ${initCommand(cluster)}`;
@@ -76,7 +77,7 @@ export async function runCaRotationStep(
     return areInSync(replicated) ? EXIT_OK : EXIT_FAILURE;
   } finally {
     store.close();
-    await hosts.close();
+    await hosts?.close();
   }
 }
 

@@ -9,6 +9,7 @@ import { type AssembledStack, keyOf, resourcesByKey, resourcesOf } from '../asse
 import { type BeforeAfter, environmentOf, filterByEnvironment, pairResources } from '../guard/before-after.ts';
 import { deletionCommands, deployOrder, type Wave, waveCommands } from '../guard/deploy-order.ts';
 import type { Refusal } from '../guard/refusal.ts';
+import { storeChange } from '../guard/store-change.ts';
 import { hasPlaceholderAmi, isNeverBaked } from './images.ts';
 import type { InstanceChange } from './instances.ts';
 import {
@@ -26,6 +27,7 @@ import {
 import type { DeployStep } from './recorded-images.ts';
 import { refusalsIn } from './refused.ts';
 import { accountSteps, bakeSteps } from './setup-steps.ts';
+import { storeStepsAfter, storeStepsBefore } from './store-steps.ts';
 
 /**
  * The maximum number of stacks that a command lists by name. More stacks are selected with a wildcard, which is easier
@@ -98,6 +100,7 @@ function firstDeploySteps(
     ...subscriptionSteps(stackSets),
     ...logsSteps(name, stackSets, context),
     ...cassandraJoinSteps(name, stackSets),
+    ...storeStepsAfter(name, stackSets),
   ];
 }
 
@@ -111,7 +114,9 @@ function updateSteps(name: string, change: EnvironmentChange, context: DeployCon
   // If a stack removes an export that another stack still imports, the stacks must be deployed in a specific order.
   const order = refusals.some(({ isMatterOfOrder }) => isMatterOfOrder) ? deployOrder(change) : undefined;
   const toDeploy = after.filter((stack) => stacks.includes(stack) || stacksToRecreate.includes(stack));
-  const checkNote = postDeployCheck(after);
+  const checkNote = storeChange(change)
+    ? 'check that /__heartbeat__ passes; writes still get 503'
+    : postDeployCheck(after);
   const bakingSteps = bakesImages ? [bakingStep(name, checkNote)] : [];
   const joinSteps = cassandraJoinSteps(name, change);
   // New Cassandra nodes must join before the services are deployed in two cases:
@@ -128,7 +133,8 @@ function updateSteps(name: string, change: EnvironmentChange, context: DeployCon
       : { commands: ['npm run synth', `npx cdk diff ${stackSelector(name, stacks)}`], afterwards: 'review the diff' },
     ...secretSteps(name, change),
     ...(nodesJoinBeforeServices ? [{ commands: [deployNodesCommand] }, ...joinSteps] : []),
-    ...migrationSteps(name, migrations),
+    ...migrationSteps(name, change, migrations),
+    ...storeStepsBefore(name, change, bakesImages),
     ...(stacksToRecreate.length === 0
       ? []
       : [
@@ -143,6 +149,7 @@ function updateSteps(name: string, change: EnvironmentChange, context: DeployCon
           ...removedStackSteps(removedStacks),
         ]
       : [...waveSteps(order, { waiting: toDeploy, all: after }), ...bakingSteps]),
+    ...storeStepsAfter(name, change),
     ...subscriptionSteps(change),
     ...volumeSteps(change),
     ...logsSteps(name, change, context),

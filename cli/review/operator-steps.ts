@@ -15,6 +15,7 @@ import {
   type TemplateNode,
 } from '../guard/cassandra-nodes.ts';
 import type { Comparison } from '../guard/compare.ts';
+import { hasAurora, storeInUse } from '../topology/stores.ts';
 import { imageOf, isFirstBake } from './images.ts';
 import type { InstanceChange } from './instances.ts';
 import { formatNames } from './labels.ts';
@@ -46,10 +47,19 @@ export function secretSteps(name: string, { before, after }: BeforeAfter): reado
   return [{ commands, afterwards: 'new secrets have values now, which instances need when they start' }];
 }
 
-export function migrationSteps(name: string, migrations: readonly string[]): readonly DeployStep[] {
-  if (migrations.length === 0) return [];
-  const commands = [`npx picl-idp cluster migrate ${name}`];
+export function migrationSteps(
+  name: string,
+  { before, after }: BeforeAfter,
+  migrations: readonly string[],
+): readonly DeployStep[] {
+  if (migrations.length === 0 || [before, after].every((stacks) => storeInUse(stacks) === 'mysql')) return [];
+  const commands = [`npx picl-idp cluster migrate ${cassandraOf(name, after)}`];
   return [{ commands, afterwards: `the new services refuse a schema without ${migrations.join(' and ')}` }];
+}
+
+/** The arguments of a `cluster` command that select the environment's Cassandra cluster. */
+function cassandraOf(name: string, stacks: readonly AssembledStack[]): string {
+  return hasAurora(stacks) ? `${name} --store cassandra` : name;
 }
 
 /** Plans the removal of Cassandra nodes. It must happen before the deploy, which terminates their instances. */
@@ -57,6 +67,8 @@ export function cassandraRemoveSteps(name: string, stackSets: BeforeAfter, base:
   const { removed } = diffCassandraNodes(stackSets);
   const [removedNode] = removed;
   if (removedNode === undefined) return [];
+  if (hasAurora(stackSets.after) && listCassandraNodes(stackSets.after).length === 0)
+    return [{ commands: [], afterwards: 'this deploy removes Cassandra, so the store move must be finished by now' }];
   if (removed.length > 1) {
     const afterwards = `${namesOf(removed)} must have left the cluster by now: docs/ring-operation.md, "ring remove"`;
     return [{ commands: [], afterwards }];
@@ -82,7 +94,12 @@ export function cassandraJoinSteps(name: string, stackSets: BeforeAfter): readon
   );
   const joining = [...added, ...nodesWithFirstAmi.map(({ now: newNode }) => newNode)];
   if (joining.length > 0 && joining.length === listCassandraNodes(stackSets.after).length)
-    return [{ commands: [`npx picl-idp cluster init ${name}`], afterwards: `this starts ${namesOf(joining)}` }];
+    return [
+      {
+        commands: [`npx picl-idp cluster init ${cassandraOf(name, stackSets.after)}`],
+        afterwards: `this starts ${namesOf(joining)}`,
+      },
+    ];
   if (joining.length === 0 && !kept.some((pair) => replicationFactorDelta(pair) > 0)) return [];
   const afterwards =
     joining.length === 0 ? 'this adds the planned replicas' : `this streams data to ${namesOf(joining)}, one at a time`;

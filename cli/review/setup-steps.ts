@@ -6,12 +6,12 @@
 import { BAKE_COMMAND } from '../../regions/baked-images.ts';
 import type { AssembledStack } from '../assembly.ts';
 import { bootstrapCommand } from '../doctor/bootstrap.ts';
+import { DEPLOY_POLICY_FILES, deployPolicyFile } from '../topology/stores.ts';
 import { hasPlaceholderAmi } from './images.ts';
 import type { DeployContext } from './operator-steps.ts';
 import type { DeployStep } from './recorded-images.ts';
 
 const POLICY = 'picl-idp-deploy';
-const POLICY_DOCUMENT = '--policy-document file://docs/deploy-policy.json';
 
 /** Plans the deploy policy and bootstrap commands. @param stacks one environment's stacks after the change. */
 export function accountSteps(stacks: readonly AssembledStack[], context: DeployContext): readonly DeployStep[] {
@@ -23,14 +23,18 @@ export function accountSteps(stacks: readonly AssembledStack[], context: DeployC
     context.comparison.before.flatMap((stack) => (stack.account === account ? stack.region : [])),
   );
   const newRegions = [...new Set(stacks.map(({ region }) => region))].filter((region) => !deployedRegions.has(region));
-  const updatePolicyCommand = `aws iam create-policy-version --policy-arn ${arn} --set-as-default ${POLICY_DOCUMENT}`;
+  const file = deployPolicyFile(account, context.comparison.after);
+  const document = `--policy-document file://${file}`;
+  const { isDeployPolicyChanged, isMysqlPolicyChanged } = context.sources;
+  const isPolicyChanged =
+    file !== deployPolicyFile(account, context.comparison.before) ||
+    (file === DEPLOY_POLICY_FILES.mysql ? isMysqlPolicyChanged : isDeployPolicyChanged);
+  const updatePolicyCommand = `aws iam create-policy-version --policy-arn ${arn} --set-as-default ${document}`;
   const commands = [
     // The policy lists the regions that it allows, so `npm run docs` must regenerate it for a new region.
     ...(newRegions.length > 0 ? ['npm run docs'] : []),
-    ...(deployedRegions.size === 0 ? [`aws iam create-policy --policy-name ${POLICY} ${POLICY_DOCUMENT}`] : []),
-    ...(deployedRegions.size > 0 && (newRegions.length > 0 || context.sources.isDeployPolicyChanged)
-      ? [updatePolicyCommand]
-      : []),
+    ...(deployedRegions.size === 0 ? [`aws iam create-policy --policy-name ${POLICY} ${document}`] : []),
+    ...(deployedRegions.size > 0 && (newRegions.length > 0 || isPolicyChanged) ? [updatePolicyCommand] : []),
     ...newRegions.map((region) => bootstrapCommand(account, region)),
   ];
   return commands.map((command) => ({ commands: [command], account }));

@@ -6,6 +6,7 @@ import { changedFiles } from '../git.ts';
 import { type OperatorSettings, operatorSettingsOf } from '../guard/operator-settings.ts';
 import { type ReleaseLag, releaseLag } from '../images/release-lag.ts';
 import { type ReleaseInputs, readReleaseInputs, readReleaseInputsAt } from '../release/inputs.ts';
+import { DEPLOY_POLICY_FILES } from '../topology/stores.ts';
 import { type RecordedState, readRecordedStates } from './recorded-images.ts';
 import { type ReleasesBeforeAfter, releasesAt, releasesInWorkingTree } from './releases.ts';
 
@@ -16,6 +17,8 @@ export interface SourceChanges {
   readonly releases: ReleasesBeforeAfter;
   /** Whether the CloudFormation execution policy changed. */
   readonly isDeployPolicyChanged: boolean;
+  /** The same for the policy of accounts with Aurora. */
+  readonly isMysqlPolicyChanged: boolean;
   /** Whether the index template, retention policy or dashboard that `logs init` writes has changed. */
   readonly isLogSchemaChanged: boolean;
   /** The settings that `picl-idp logs init` applies. `before` is undefined if the base commit does not record them. */
@@ -51,7 +54,8 @@ export function readSourceChanges(
   return {
     programs: diffReleaseInputs(readReleaseInputsAt(base, folder), readReleaseInputs(folder)),
     releases: { before: releasesAt(base, folder), after: releasesInWorkingTree(folder) },
-    isDeployPolicyChanged: changedFiles(folder, base, ['docs/deploy-policy.json']).length > 0,
+    isDeployPolicyChanged: changedFiles(folder, base, [DEPLOY_POLICY_FILES.default]).length > 0,
+    isMysqlPolicyChanged: changedFiles(folder, base, [DEPLOY_POLICY_FILES.mysql]).length > 0,
     isLogSchemaChanged: changedFiles(folder, base, LOG_SCHEMA_FILES).length > 0,
     operatorSettings: { before: baseOperatorSettings, after: operatorSettingsOf(environments.environments) },
     lags: readLags(environments, folder),

@@ -2,6 +2,7 @@
 
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { jsonOption } from '../../app/cli/options.ts';
+import type { StoreKind } from '../../regions/schema.ts';
 import { contactOption } from '../options.ts';
 import type { ImportOptions } from './import-secrets.ts';
 import type { StoreName } from './open.ts';
@@ -13,6 +14,7 @@ A store is one of:
   mysql:FILE                 a MySQL database, as in npm start -- --mysql FILE
   ring:FILE                  a Cassandra cluster, as in --ring FILE
   env:NAME                   the store of an environment in regions/
+  env:NAME/STORE             cassandra or mysql, for an environment that declares both
 
 Example: picl-idp store move --data data --from sqlite --to mysql:mysql.json
 If it is interrupted, run it again to resume. See docs/store-move.md.`;
@@ -22,10 +24,15 @@ function parseStoreName(text: string): StoreName {
   const kind = word.toLowerCase();
   if (argument === undefined && (kind === 'sqlite' || kind === 'mysql' || kind === 'cassandra'))
     return { kind: 'box', argument: kind };
-  if (argument !== undefined && (kind === 'mysql' || kind === 'ring' || kind === 'env')) return { kind, argument };
+  const [, environment, store] = /^(\w+)\/(cassandra|mysql)$/.exec(argument?.toLowerCase() ?? '') ?? [];
+  if (kind === 'env' && environment !== undefined) return { kind, argument: environment, store: store as StoreKind };
+  if (argument !== undefined && (kind === 'mysql' || kind === 'ring' || (kind === 'env' && !argument.includes('/'))))
+    return { kind, argument };
   // Commander would print the argument, and a URL may contain a password.
   if (text.includes('://')) throw new Error('store: got a URL, allowed: mysql:FILE, with the URL in the file');
-  throw new InvalidArgumentError('allowed: sqlite, mysql, cassandra, mysql:FILE, ring:FILE or env:NAME.');
+  throw new InvalidArgumentError(
+    'allowed: sqlite, mysql, cassandra, mysql:FILE, ring:FILE or env:NAME[/cassandra|/mysql].',
+  );
 }
 
 export function storeCommand(): Command {

@@ -135,7 +135,7 @@ async function completeTarget({ source, target, accountsHost }: MoveOptions): Pr
   for (const service of Object.keys(SERVICE_PATTERNS)) await target.assignments.recountNodes({ service });
 }
 
-async function isEmpty(store: MovableStore): Promise<boolean> {
+export async function isEmpty(store: MovableStore): Promise<boolean> {
   for (const kind of ['accounts', 'users'] as const)
     for await (const { records } of pagesOf(store, kind)) if (records.length > 0) return false;
   return true;

@@ -10,7 +10,12 @@ import type { Endpoint } from '../../app/cli/options.ts';
 import { createLogger } from '../../app/platform/log.ts';
 import { ClosedForMove } from '../../app/storage/cassandra/schema-version.ts';
 import { readMysqlFile } from '../../app/storage/mysql/connection-file.ts';
+import { declaredStores } from '../../regions/derived.ts';
+import { loadEnvironment } from '../../regions/environments.ts';
+import type { StoreKind } from '../../regions/schema.ts';
 import { openTarget } from '../cassandra/cluster/open-target.ts';
+import { openAurora, reachWriter } from '../mysql/aurora/access.ts';
+import { logInToWriter } from '../mysql/aurora/setup.ts';
 import { findMysqld } from '../mysql/mysqld.ts';
 import type { MovableStore } from './ports.ts';
 import { openMysqlStore } from './sql/mysql.ts';
@@ -20,6 +25,8 @@ export interface StoreName {
   readonly kind: 'box' | 'mysql' | 'ring' | 'env';
   /** The box's kind of store, a file, or the environment's name. */
   readonly argument: string;
+  /** Which of an environment's stores. */
+  readonly store?: StoreKind;
 }
 
 interface OpenOptions {
@@ -41,7 +48,18 @@ export interface OpenedStore extends MovableStore {
 const folderOf = ({ sqliteFile }: DataFolder) => dirname(sqliteFile);
 const PROJECT_ROOT = join(import.meta.dirname, '../..');
 
-export async function openStoreByName({ kind, argument }: StoreName, options: OpenOptions): Promise<OpenedStore> {
+/** Fills in the store of `env:NAME`. With two stores there is no default, because `store` changes during a move. */
+export function resolveStoreName(name: StoreName): StoreName {
+  if (name.kind !== 'env' || name.store !== undefined) return name;
+  const [store = 'cassandra', other] = declaredStores(loadEnvironment(name.argument));
+  if (other === undefined) return { ...name, store };
+  throw new Error(`${name.argument} has two stores: use env:${name.argument}/cassandra or env:${name.argument}/mysql`);
+}
+
+export async function openStoreByName(
+  { kind, argument, store }: StoreName,
+  options: OpenOptions,
+): Promise<OpenedStore> {
   const { data, contact, cleanup, mustExist } = options;
   if (kind === 'mysql') {
     const mysql = await readMysqlFile(argument);
@@ -56,10 +74,20 @@ export async function openStoreByName({ kind, argument }: StoreName, options: Op
     options.onNotice(`starting ${argument} in ${path}`);
     return argument === 'mysql' ? openLocalMysql(data, options) : openBoxCassandra(data, options);
   }
+  if (store === 'mysql') return openAuroraStore(argument, cleanup);
   const [environment, ring] = kind === 'env' ? [argument, undefined] : [undefined, argument];
   const target = await openTarget({ environment, ring, contact });
   const { openClusterStore } = await import('./cassandra/store.ts');
   return { ...(await openClusterStore(target, options)), accountsHost: target.accountsHost };
+}
+
+async function openAuroraStore(name: string, cleanup: AsyncDisposableStack): Promise<OpenedStore> {
+  const environment = loadEnvironment(name);
+  const writer = await reachWriter(await openAurora(environment, cleanup));
+  // Reports a failure in terms of the environment, not of the tunnel.
+  await logInToWriter(writer, cleanup);
+  const store = await openMysqlStore({ ...writer, isLoginShared: false }, cleanup);
+  return { ...store, accountsHost: environment.accountsName };
 }
 
 function errorLog({ onNotice }: OpenOptions) {

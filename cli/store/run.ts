@@ -7,15 +7,16 @@ import { MYSQL_STORE_FILE, openDataFolder } from '../../app/box/data-folder.ts';
 import { writeStoreFile } from '../../app/box/mysql/open.ts';
 import { type Endpoint, type Output, progressLine } from '../../app/cli/options.ts';
 import { trackNewFiles } from '../../app/platform/file-owner.ts';
+import { servingStore } from '../../regions/derived.ts';
 import { loadEnvironment } from '../../regions/environments.ts';
 import * as identities from './identity.ts';
 import { moveStore, type Progress, undoMove } from './move.ts';
-import { type OpenedStore, openStoreByName, type StoreName } from './open.ts';
+import { type OpenedStore, openStoreByName, resolveStoreName, type StoreName } from './open.ts';
 import type { Totals } from './verify.ts';
 
 export interface MoveCommandOptions {
   readonly from: StoreName;
-  readonly to?: StoreName;
+  readonly to?: StoreName | undefined;
   readonly data?: string;
   readonly open: boolean;
   readonly overwrite: boolean;
@@ -35,8 +36,9 @@ const STEP_TEXTS = {
 };
 
 export async function moveAndPrint(options: MoveCommandOptions, output: Output): Promise<void> {
-  const { from, to, contact, undo, json } = options;
-  checkOptions(options);
+  const { contact, undo, json } = options;
+  const { from, to } = resolveNames(options);
+  checkOptions({ ...options, from, to });
   const folder = options.data ?? (from.kind === 'box' || to?.kind === 'box' ? 'data' : undefined);
   const box = folder === undefined ? undefined : await identities.readBoxIdentity(resolve(folder));
   const identity = to === undefined || undo ? undefined : await checkIdentity({ from, to, box }, output);
@@ -65,11 +67,24 @@ export async function moveAndPrint(options: MoveCommandOptions, output: Output):
   output.log(json ? JSON.stringify(result) : describeResult(result) + hint);
 }
 
-function checkOptions({ from, to, contact, undo }: MoveCommandOptions): void {
+function resolveNames({ from, to }: MoveCommandOptions): Pick<MoveCommandOptions, 'from' | 'to'> {
+  return { from: resolveStoreName(from), to: to && resolveStoreName(to) };
+}
+
+function checkOptions({ from, to, contact, undo, open }: MoveCommandOptions): void {
   if (to === undefined && !undo) throw new Error('--to is missing');
   if (isDeepStrictEqual(from, to)) throw new Error('--from and --to name the same store');
-  if (contact !== undefined && [from, to].filter((name) => name?.kind === 'env' || name?.kind === 'ring').length !== 1)
-    throw new Error('--contact needs exactly one store of the form env:NAME or ring:FILE');
+  if (
+    contact !== undefined &&
+    [from, to].filter((name) => name?.store === 'cassandra' || name?.kind === 'ring').length !== 1
+  )
+    throw new Error('--contact needs exactly one Cassandra store of the form env:NAME or ring:FILE');
+  if (from.kind !== 'env' || to?.kind !== 'env' || from.argument !== to.argument || !open) return;
+  // Opening and undoing each close one of the environment's stores, which its services must have left by then.
+  const remaining = undo ? from.store : to.store;
+  if (servingStore(loadEnvironment(from.argument)) === remaining) return;
+  const steps = `${undo ? '' : 'run this with --no-open, '}deploy ${from.argument} with store: '${remaining}'`;
+  throw new Error(`this would close the store that the services use: first ${steps}`);
 }
 
 async function undoAndPrint(
@@ -139,7 +154,7 @@ async function lockBox(folder: string, cleanup: AsyncDisposableStack) {
   return data;
 }
 
-function createProgressPrinter(json: boolean, output: Output) {
+export function createProgressPrinter(json: boolean, output: Output) {
   const line = progressLine({ json });
   let first = { step: '', rows: 0, at: 0 };
   let printedAt = 0;

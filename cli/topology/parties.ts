@@ -11,6 +11,7 @@ const PATTERNS = {
   dbwriter: /^dbwriter\b/,
   tokenserver: /^tokenserver\b/,
   Cassandra: /^(Cassandra|ring)\b/,
+  MySQL: /^MySQL\b/,
   'log routers': /^log\b/,
   OpenSearch: /^OpenSearch\b/,
   generator: /^(load )?generator\b/,

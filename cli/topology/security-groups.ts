@@ -6,6 +6,7 @@ import {
   asObject,
   keyOf,
   type Properties,
+  referredId,
   resourcesOf,
   type StackResource,
   type TemplateValue,
@@ -82,7 +83,7 @@ function instanceAttachments(instanceGroups: readonly ResolvedInstanceGroup[]): 
 
 /** Extracts the subnets and security groups of each resource type. */
 const ATTACHMENT_READERS: Readonly<
-  Record<string, (properties: Properties) => readonly [TemplateValue[], TemplateValue[]]>
+  Record<string, (properties: Properties, stack: AssembledStack) => readonly [TemplateValue[], TemplateValue[]]>
 > = {
   'AWS::ElasticLoadBalancingV2::LoadBalancer': (balancer) => [
     [
@@ -100,6 +101,10 @@ const ATTACHMENT_READERS: Readonly<
     [...asArray(asObject(options)['SubnetIds'])],
     [...asArray(asObject(options)['SecurityGroupIds'])],
   ],
+  'AWS::RDS::DBCluster': ({ DBSubnetGroupName: subnetGroup, VpcSecurityGroupIds: groups }, { template }) => [
+    [...asArray(template.Resources[referredId(subnetGroup) ?? '']?.Properties?.['SubnetIds'])],
+    [...asArray(groups)],
+  ],
   'AWS::ImageBuilder::InfrastructureConfiguration': ({ SubnetId: subnet, SecurityGroupIds: groups }) => [
     [subnet ?? ''],
     [...asArray(groups)],
@@ -112,7 +117,10 @@ function otherAttachments(
   networks: Networks,
 ): readonly MemberOfGroups[] {
   return resourcesOf(stacks, ...Object.keys(ATTACHMENT_READERS)).map((entry) => {
-    const [subnets, groups] = ATTACHMENT_READERS[entry.resource.Type]?.(entry.resource.Properties ?? {}) ?? [[], []];
+    const [subnets, groups] = ATTACHMENT_READERS[entry.resource.Type]?.(
+      entry.resource.Properties ?? {},
+      entry.stack,
+    ) ?? [[], []];
     return {
       ...entry,
       subnets: subnets.map((reference) => networks.subnet(reference, entry.stack)),

@@ -10,7 +10,7 @@ import { assertSupportedServer } from './server-check.ts';
 
 interface Migration {
   readonly name: string;
-  /** MySQL commits each DDL statement by itself, so each must be safe to repeat after an interruption. */
+  /** MySQL commits each DDL statement by itself, so each must be safe to repeat, also after later migrations. */
   readonly statements: readonly string[];
   /** Whether releases that do not know this migration may keep running, as they do during a rolling deploy. */
   readonly compatible: boolean;
@@ -44,7 +44,7 @@ export async function assertMysqlSchema(database: Database): Promise<void> {
   const pending = await pendingMysqlMigrations(database);
   if (pending.length > 0)
     throw new MigrationRefused(
-      `the MySQL schema lacks ${pending.join(', ')}: run picl-idp migrate --store mysql --mysql FILE`,
+      `the MySQL schema lacks ${pending.join(', ')}: run picl-idp migrate --store mysql --mysql FILE, or on AWS picl-idp cluster migrate ENV`,
     );
 }
 
@@ -65,6 +65,12 @@ export async function migrateMysql(database: Database): Promise<readonly string[
     await sql`insert ignore into migrations values (${name}, ${Number(compatible)})`.execute(database);
   }
   return pending;
+}
+
+/** Repeats every migration, so that a restore can fill a table that was dropped by mistake. */
+export async function recreateMissingTables(database: Database): Promise<void> {
+  for (const statement of MIGRATIONS.flatMap(({ statements }) => statements))
+    await sql.raw(statement).execute(database);
 }
 
 /** Also accepts a database that has no tables yet. */

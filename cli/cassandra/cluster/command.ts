@@ -1,7 +1,9 @@
-/** Defines the `picl-idp cluster` commands: `init`, `migrate` and `enable-account-security`. */
+/** Defines the `picl-idp cluster` commands: `init`, `migrate`, `restore` and `enable-account-security`. */
 
 import { Command } from 'commander';
 import { integerUpTo, jsonOption } from '../../../app/cli/options.ts';
+import { type StoreOptions, selectMysql, storeOption } from '../../mysql/aurora/select.ts';
+import { restoreCommand } from '../../mysql/restore/command.ts';
 import { contactOption, ignoredAssemblyOption, ringOption } from '../../options.ts';
 import { operationCommand } from '../ring/command.ts';
 import type { InitOptions } from './init.ts';
@@ -10,11 +12,14 @@ import type { MigrateOptions } from './migrate.ts';
 const MAX_CONCURRENT_STARTS = 12;
 
 export function clusterCommand(): Command {
-  const cluster = new Command('cluster').description('Initializes the Cassandra cluster and migrates its schema.');
+  const cluster = new Command('cluster').description(
+    'Initializes a Cassandra or Aurora MySQL cluster, and migrates its schema.',
+  );
   cluster
     .command('init')
-    .description('Starts the Cassandra nodes in order, then creates the roles, keyspaces and schema.')
+    .description('Creates the roles and the schema. On Cassandra, first starts the nodes in order.')
     .argument('[environment]', 'for example prod')
+    .addOption(storeOption())
     .addOption(ringOption())
     .addOption(contactOption())
     .option(
@@ -29,7 +34,9 @@ export function clusterCommand(): Command {
       'after',
       '\nIf it is interrupted, run it again: completed steps are skipped. See docs/ring-operation.md for how to connect.\nFor a node that lost its volume, use picl-idp ring replace.',
     )
-    .action(async (environment: string | undefined, options: InitOptions) => {
+    .action(async (environment: string | undefined, options: InitOptions & StoreOptions) => {
+      const mysql = await selectMysql(environment, options);
+      if (mysql) return (await import('../../mysql/aurora/setup.ts')).setUpAndPrint(mysql, options, console);
       const { initializeAndPrint } = await import('./init.ts');
       await initializeAndPrint(environment, options, console);
     });
@@ -37,13 +44,16 @@ export function clusterCommand(): Command {
     .command('migrate')
     .description('Runs pending schema migrations. All Cassandra nodes must be up.')
     .argument('[environment]', 'for example prod')
+    .addOption(storeOption())
     .addOption(ringOption())
     .addOption(contactOption())
     .option('--dry-run', 'only print what would run', false)
     .addOption(ignoredAssemblyOption())
     .addOption(jsonOption())
-    .addHelpText('after', '\nConcurrent runs are safe: one runs each migration while the others wait.')
-    .action(async (environment: string | undefined, options: MigrateOptions) => {
+    .addHelpText('after', '\nOn Cassandra, concurrent runs are safe: one runs each migration while the others wait.')
+    .action(async (environment: string | undefined, options: MigrateOptions & StoreOptions) => {
+      const mysql = await selectMysql(environment, options);
+      if (mysql) return (await import('../../mysql/aurora/setup.ts')).setUpAndPrint(mysql, options, console);
       const { migrateAndPrint } = await import('./migrate.ts');
       await migrateAndPrint(environment, options, console);
     });
@@ -53,5 +63,5 @@ export function clusterCommand(): Command {
       async () => (await import('./enable-security.ts')).enableSecurityAndPrint,
     ).description('Enables two-step authentication, recovery keys and account locks, and excludes older releases.'),
   );
-  return cluster;
+  return cluster.addCommand(restoreCommand());
 }

@@ -15,7 +15,7 @@ import { isLoopback } from '../../../app/platform/addresses.ts';
 import { ringPlan } from '../../../lib/cassandra/ring-plan.ts';
 import { accountsUrl, internalName, journalArn } from '../../../lib/names.ts';
 import { CQL_PORT } from '../../../lib/ports.ts';
-import { servingRegions } from '../../../regions/derived.ts';
+import { hasStore, servingRegions } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import { requireAccount } from '../../account.ts';
 import { declaredSecrets } from '../../keys/declared-secrets.ts';
@@ -40,7 +40,10 @@ export async function environmentTarget(
   const { name, account, regions } = environment;
   const target = createClusterTarget(environment, options);
   const region = regions.find((candidate) => candidate.name !== options.awayFrom);
-  if (target === undefined) throw new ClusterRefused(`${name} has no Cassandra cluster`);
+  if (target === undefined)
+    throw new ClusterRefused(
+      `${name} has no Cassandra cluster${hasStore(environment, 'mysql') ? ': see docs/aurora.md for MySQL' : ''}`,
+    );
   if (region === undefined)
     throw new ClusterRefused(`${options.awayFrom} is the only region of ${name}: no other region can serve without it`);
   await requireAccount({ account, region: region.name });
@@ -55,7 +58,7 @@ export function createClusterTarget(
   environment: Environment,
   { contact, awayFrom }: EnvironmentTargetOptions,
 ): ClusterTarget | undefined {
-  if ('oneMachine' in environment.shape) return undefined;
+  if (!hasStore(environment, 'cassandra')) return undefined;
   // Every node's certificate includes the load balancer's name, so it validates on any node and through a port forward.
   const certificateName = internalName(environment, 'ring');
   const plan = ringPlan(environment);

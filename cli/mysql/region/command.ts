@@ -2,6 +2,14 @@
 
 import { Command } from 'commander';
 import { jsonOption } from '../../../app/cli/options.ts';
+import type { Topology } from './move-writer.ts';
+
+interface WriterOptions {
+  readonly environment?: string;
+  readonly servers?: string;
+  readonly json: boolean;
+  readonly yes?: boolean;
+}
 
 export function writerCommands(): readonly Command[] {
   return [
@@ -17,19 +25,33 @@ function writerCommand(verb: 'switchover' | 'promote', description: string): Com
   return new Command(verb)
     .description(description)
     .argument('<region>', 'the region that gets the writer, for example us-west-2')
-    .requiredOption('--servers <file>', 'a file that describes the MySQL server of each region')
+    .option('--environment <name>', 'an environment on Aurora, for example mysqltest')
+    .option('--servers <file>', 'a file that describes the self-managed MySQL server of each region')
     .addOption(jsonOption())
-    .action(async (region: string, { servers, json, yes }: { servers: string; json: boolean; yes?: boolean }) => {
-      const [operations, { openSelfManaged }, { promptOnTerminal }] = await Promise.all([
+    .action(async (region: string, options: WriterOptions) => {
+      const { json, yes } = options;
+      const [operations, { promptOnTerminal }] = await Promise.all([
         import('./move-writer.ts'),
-        import('./self-managed.ts'),
         import('../../this-process.ts'),
       ]);
       const print = json ? console.error : console.log;
-      const topology = await openSelfManaged(servers, print);
+      const topology = await openTopology(region, options, print);
       const prompt = yes ? async () => region : promptOnTerminal;
       const result = await operations[verb](region, { topology, print, prompt, now: Date.now }).finally(topology.close);
       const summary = `${region} ${result.outcome === 'already' ? 'already' : 'now'} has the writer (epoch ${result.epoch}).`;
       console.log(json ? JSON.stringify(result) : summary);
     });
+}
+
+async function openTopology(
+  region: string,
+  { environment, servers }: WriterOptions,
+  print: (line: string) => void,
+): Promise<Topology> {
+  if (servers !== undefined && environment === undefined)
+    return (await import('./self-managed.ts')).openSelfManaged(servers, print);
+  if (servers !== undefined || environment === undefined)
+    throw new Error('specify either --environment ENV or --servers FILE, but not both');
+  const { loadEnvironment } = await import('../../../regions/environments.ts');
+  return (await import('./aurora.ts')).openAuroraTopology(loadEnvironment(environment), region, print);
 }

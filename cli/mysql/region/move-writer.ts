@@ -14,8 +14,10 @@ import type { Sequences, SqlConnection } from '../../../app/storage/sql/dialect/
 /** The MySQL servers of two regions. Both operations must be safe to repeat, also after an interruption. */
 export interface Topology {
   readonly regions: readonly string[];
+  /** How long the old writer may take to replicate again after a switchover. @default 30 s */
+  readonly followTimeoutMs?: number;
   /** An operator's connection to a region: to the writer if the region has it, and otherwise to a replica. */
-  connection(region: string): SqlConnection;
+  connection(region: string): SqlConnection | Promise<SqlConnection>;
   /** Makes `to` writable once it has every commit of `from`, and makes `from` its replica. */
   switchover(regions: { from: string; to: string }): Promise<void>;
   /** Makes `to` writable with the commits that it has received. Stops the writes of `from` if `isReachable`. */
@@ -47,7 +49,7 @@ interface Result {
 const SEQUENCE_GAP = 10_000_000;
 const UID_LIMIT = 2 ** 31;
 const FOLLOW_TIMEOUT_MS = 30_000;
-const POLL_INTERVAL_MS = 100;
+const POLL_INTERVAL_MS = 500;
 
 export async function switchover(region: string, deps: Deps): Promise<Result> {
   const { topology, print, now } = deps;
@@ -57,8 +59,9 @@ export async function switchover(region: string, deps: Deps): Promise<Result> {
   if (!isDone) await topology.switchover({ from, to: region });
   const epoch = isDone ? target.epoch : await openWrites(region, deps);
   print(`Waiting for ${from} to replicate from ${region}.`);
-  const deadline = now() + FOLLOW_TIMEOUT_MS;
-  while ((await inspect(from, topology)).epoch < epoch) {
+  const deadline = now() + (topology.followTimeoutMs ?? FOLLOW_TIMEOUT_MS);
+  // The old writer may be restarting.
+  while ((await inspect(from, topology).catch(() => source)).epoch < epoch) {
     if (now() > deadline)
       throw new Error(`${region} has the writer, but ${from} does not replicate from it: check its replica status`);
     await sleep(POLL_INTERVAL_MS);
@@ -88,7 +91,7 @@ export async function promote(region: string, deps: Deps): Promise<Result> {
     throw new Error(`${region} was not promoted: ${reason}`);
   }
   await topology.failover({ from, to: region, isReachable });
-  const connection = topology.connection(region);
+  const connection = await topology.connection(region);
   const { rows } = await sql<Sequences>`select value as uid,
     (select coalesce(max(\`index\`), 0) from deviceCommands) as messageIndex
     from counters where name = 'uid'`.execute(connection.database);
@@ -122,9 +125,9 @@ async function survey(region: string, topology: Topology) {
   return { from, source, target, isDone: target.isWritable && target.region === region };
 }
 
-async function inspect(region: string, topology: Topology): Promise<ReplicationRow & { isWritable: boolean }> {
-  const { database } = topology.connection(region);
+export async function inspect(region: string, topology: Topology): Promise<ReplicationRow & { isWritable: boolean }> {
   try {
+    const { database } = await topology.connection(region);
     const { rows } = await sql<{ closed: number }>`select @@read_only or @@innodb_read_only as closed`.execute(
       database,
     );
@@ -136,7 +139,7 @@ async function inspect(region: string, topology: Topology): Promise<ReplicationR
 
 /** The new epoch is at least the time in seconds, so it also exceeds an epoch that never reached this server. */
 async function openWrites(region: string, { topology, print }: Deps): Promise<number> {
-  const { database } = topology.connection(region);
+  const { database } = await topology.connection(region);
   print(`Opening writes in ${region}.`);
   await sql`update replication set region = ${region}, epoch = greatest(epoch + 1, unix_timestamp())`.execute(database);
   return (await readReplicationRow(database)).epoch;

@@ -103,11 +103,11 @@ export async function replicateFrom(
   await run(server, 'start replica');
 }
 
-function makeWriter(server: SqlConnection): Promise<void> {
+export function makeWriter(server: SqlConnection): Promise<void> {
   return run(server, 'stop replica', 'reset replica all', 'set persist super_read_only = off, read_only = off');
 }
 
-async function executedGtids(server: SqlConnection): Promise<string> {
+export async function executedGtids(server: SqlConnection): Promise<string> {
   return String(await select(server, sql`@@global.gtid_executed`));
 }
 

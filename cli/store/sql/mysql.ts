@@ -79,13 +79,13 @@ export async function openMysqlStore(options: MysqlStoreOptions, cleanup: AsyncD
 }
 
 /** @returns a function that throws if the lock was lost with its connection. */
-async function lockDatabase({ url, login }: MysqlStoreOptions, cleanup: AsyncDisposableStack) {
+async function lockDatabase({ url, login, name = url }: MysqlStoreOptions, cleanup: AsyncDisposableStack) {
   const timeouts = { timeoutMs: LOCK_TIMEOUT_SECONDS * 1000, waitTimeoutSeconds: LOCK_TIMEOUT_SECONDS };
   const session = await openSession({ url, login, ...timeouts });
   cleanup.defer(session.close);
   const lock = async () => {
     const rows = await session.query("select get_lock(left(concat('move ', database()), 64), 2) as granted");
-    if ((rows as { granted: number }[])[0]?.granted !== 1) throw new Error(`another move is running on ${url}`);
+    if ((rows as { granted: number }[])[0]?.granted !== 1) throw new Error(`another move is running on ${name}`);
   };
   await lock();
   cleanup.adopt(

@@ -39,10 +39,11 @@ interface Summary {
 
 /**
  * Summarizes a journal from the time `from`, in ms.
+ * @param locations several are read as one. With MySQL, only the region that has the writer writes its journal.
  * @returns undefined if the journal has a gap that the feed can no longer fill.
  */
 export async function summarizeJournal(
-  location: string,
+  locations: string | readonly string[],
   { from, now }: { readonly from: number; readonly now: number },
 ): Promise<Summary | undefined> {
   if (now - from > (JOURNAL_DAYS - 1) * DAY_MS) return undefined;
@@ -51,7 +52,7 @@ export async function summarizeJournal(
   const [deletedUids, passwordChangedUids] = [new Set<string>(), new Set<string>()];
   let until = 0;
   const heartbeatTimes: number[] = [];
-  for await (const entry of openJournal(location).read(since)) {
+  for await (const entry of readAll([locations].flat(), since)) {
     const { kind, at } = entry;
     if (kind === 'heartbeat' && at >= since) heartbeatTimes.push(at);
     until = Math.max(until, at);
@@ -66,6 +67,10 @@ export async function summarizeJournal(
     : [...laterHeartbeats, now].map((at, index) => at - (heartbeatTimes[index] ?? at));
   if (gaps.some((ms) => ms > MAX_GAP_MS)) return undefined;
   return { until, deletions: deletedUids.size, passwords: passwordChangedUids.size, startsLate };
+}
+
+async function* readAll(locations: readonly string[], since: number) {
+  for (const location of locations) yield* openJournal(location).read(since);
 }
 
 /** Reports the regions whose journal is stale or unreadable, which would block a restore. */

@@ -14,6 +14,7 @@ export const NO_SOURCES: SourceChanges = {
   programs: { files: 0, packages: [] },
   releases: { before: () => ({}), after: () => ({}) },
   isDeployPolicyChanged: false,
+  isMysqlPolicyChanged: false,
   isLogSchemaChanged: false,
   operatorSettings: { before: {}, after: {} },
   lags: new Map(),

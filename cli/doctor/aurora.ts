@@ -1,0 +1,120 @@
+/** `picl-idp doctor` checks of Aurora MySQL: that it can be deployed and, once it is, that it can serve. */
+
+import { timeoutOptions } from '../../app/cli/aws.ts';
+import { explain } from '../../app/cli/explain.ts';
+import { describeMarker } from '../../app/storage/move-marker.ts';
+import { pendingMysqlMigrations, readMysqlMarker } from '../../app/storage/mysql/migrate.ts';
+import { readReplicationRow } from '../../app/storage/mysql/replication/position.ts';
+import { AURORA_ENGINE } from '../../lib/mysql/engine.ts';
+import { auroraClusterName, journalArn } from '../../lib/names.ts';
+import { hasStore, primaryRegion, servingRegions, servingStore, twoRegionsOf } from '../../regions/derived.ts';
+import type { Environment } from '../../regions/schema.ts';
+import { type AssembledStack, resourcesOf } from '../assembly.ts';
+import { summarizeJournal } from '../cassandra/ring/restore/journals.ts';
+import { openAurora, reachWriter } from '../mysql/aurora/access.ts';
+import { callRds, type GlobalDatabase, readGlobalDatabase, readInstance } from '../mysql/aurora/rds.ts';
+import { logInToWriter, NotInitialized } from '../mysql/aurora/setup.ts';
+import { temporaryPrefix } from '../mysql/restore/temporary-cluster.ts';
+import type { Check, Finding } from './finding.ts';
+
+type Result = Omit<Finding, 'subject'>;
+
+/** The states in which an instance accepts connections. */
+const SERVING_STATES = ['available', 'backing-up', 'storage-optimization'];
+
+const ok = (detail: string): Result => ({ verdict: 'ok', detail });
+const fault = (detail: string, remedy: string): Result => ({ verdict: 'fault', detail, remedy });
+
+export const auroraCheck: Check = {
+  name: 'MySQL',
+  async run({ environment, stacks }) {
+    if (!hasStore(environment, 'mysql')) return [];
+    const database = await readGlobalDatabase(environment, primaryRegion(environment).name);
+    const findings: Finding[] = [];
+    const add = async (subject: string, result: Promise<Result>) => {
+      const unknown = (error: unknown): Result => ({ verdict: 'cannot-tell', detail: explain(error) });
+      findings.push({ subject, ...(await result.catch(unknown)) });
+    };
+    for (const stack of stacks.filter(({ layer }) => layer === 'mysql')) {
+      await add(`MySQL version and class ${stack.region}`, checkOffering(environment, stack));
+      if (database !== undefined)
+        await add(`MySQL cluster ${stack.region}`, checkCluster(environment, stack, database));
+    }
+    if (database !== undefined) await add('MySQL database', checkDatabase(environment));
+    return findings;
+  },
+};
+
+function instanceProperty(stack: AssembledStack, name: string): readonly string[] {
+  return resourcesOf([stack], 'AWS::RDS::DBInstance').map(({ resource }) => String(resource.Properties?.[name]));
+}
+
+async function checkOffering(environment: Environment, stack: AssembledStack): Promise<Result> {
+  const { instanceType, engineVersion } = twoRegionsOf(environment).mysql ?? {};
+  const request = { Engine: AURORA_ENGINE, EngineVersion: engineVersion, DBInstanceClass: instanceType };
+  const { OrderableDBInstanceOptions: options = [] } = await callRds(stack.region, 'list instance classes', (rds) =>
+    rds.describeOrderableDBInstanceOptions(request, timeoutOptions()),
+  );
+  const offered = options.flatMap((option) => (option.SupportsGlobalDatabases && option.AvailabilityZones) || []);
+  const missing = instanceProperty(stack, 'AvailabilityZone').filter(
+    (zone) => !offered.some(({ Name }) => Name === zone),
+  );
+  const what = `${engineVersion} on ${instanceType}`;
+  if (missing.length === 0) return ok(what);
+  return fault(`${what} is not offered for global databases in ${missing.join(', ')}`, 'change mysql in regions/');
+}
+
+async function checkCluster(
+  environment: Environment,
+  stack: AssembledStack,
+  database: GlobalDatabase,
+): Promise<Result> {
+  const { region } = stack;
+  const { DBClusters: clusters = [] } = await callRds(region, 'list clusters', (rds) =>
+    rds.describeDBClusters({}, timeoutOptions()),
+  );
+  const names = clusters.flatMap(({ DBClusterIdentifier: name }) => name ?? []);
+  if (!names.includes(auroraClusterName(environment, region)))
+    return { verdict: 'cannot-tell', detail: 'not deployed yet' };
+  if (!database.regions.includes(region))
+    return fault('it is not part of the global database', 'see "Promote the other region" in docs/runbook.md');
+  for (const name of instanceProperty(stack, 'DBInstanceIdentifier')) {
+    const status = (await readInstance(region, name))?.DBInstanceStatus ?? 'missing';
+    if (!SERVING_STATES.includes(status))
+      return fault(`${name} is ${status}`, 'see "MySQL instance is down" in docs/runbook.md');
+  }
+  const leftover = clusters.find(
+    ({ DBClusterIdentifier: name, Status }) => name?.startsWith(temporaryPrefix(environment)) && Status !== 'deleting',
+  );
+  if (leftover !== undefined)
+    return fault(`${leftover.DBClusterIdentifier} belongs to an unfinished restore`, 'see "Restore" in docs/aurora.md');
+  return ok(database.writerRegion === region ? 'has the writer' : 'is a replica');
+}
+
+async function checkDatabase(environment: Environment): Promise<Result> {
+  const { name } = environment;
+  const init = `npx picl-idp cluster init ${name} --store mysql`;
+  await using cleanup = new AsyncDisposableStack();
+  const writer = await reachWriter(await openAurora(environment, cleanup));
+  const connection = await logInToWriter(writer, cleanup).catch((error: unknown) =>
+    error instanceof NotInitialized ? undefined : Promise.reject(error),
+  );
+  if (connection === undefined) return fault('it is not initialized', init);
+  const { database } = connection;
+  const marker = await readMysqlMarker(database);
+  const isInUse = servingStore(environment) === 'mysql';
+  if (marker !== undefined)
+    return isInUse ? fault(describeMarker(marker), 'see docs/aurora.md') : ok(describeMarker(marker));
+  const pending = await pendingMysqlMigrations(database);
+  if (pending.length > 0) return fault(`the schema lacks ${pending.join(', ')}`, init);
+  const { region } = await readReplicationRow(database);
+  if (region !== null && region !== writer.region)
+    return fault(
+      `RDS has moved the writer to ${writer.region}, but writes have not been opened there`,
+      `npx picl-idp region promote ${writer.region} --environment ${name}`,
+    );
+  const journals = servingRegions(environment).map((serving) => journalArn(environment, serving));
+  if (isInUse && (await summarizeJournal(journals, { from: Date.now(), now: Date.now() })) === undefined)
+    return fault('no dbwriter has written the journal for an hour', 'see "The journal" in docs/ring-restore.md');
+  return ok(`the schema is current, and the writer is in ${writer.region}`);
+}

@@ -1,0 +1,130 @@
+/**
+ * Gives operator commands SQL access to an environment's Aurora clusters. Connections go through SSM port forwarding on
+ * a service instance. TLS ends at the database, so that instance never sees the operator's password.
+ */
+
+import type { DBCluster } from '@aws-sdk/client-rds';
+import type { MysqlFile } from '../../../app/storage/mysql/connection-file.ts';
+import { type MysqlLogin, mysqlLoginSchema } from '../../../app/storage/mysql/login.ts';
+import type { MysqlRole } from '../../../app/storage/mysql/roles.ts';
+import { auroraClusterName, globalDatabaseName, MYSQL_DATABASE } from '../../../lib/names.ts';
+import { MYSQL_PORT } from '../../../lib/ports.ts';
+import { hasStore, servingRegions } from '../../../regions/derived.ts';
+import type { Environment } from '../../../regions/schema.ts';
+import { requireAccount } from '../../account.ts';
+import { declaredSecrets } from '../../keys/declared-secrets.ts';
+import { listInstances } from '../../keys/older-instances.ts';
+import { openSecretStore } from '../../keys/secret-store.ts';
+import { openPortSession, type PortSession } from '../../port-session.ts';
+import { type GlobalDatabase, readCluster, readGlobalDatabase } from './rds.ts';
+
+/** Webheads are the fallback for a region that has lost its dbwriters. */
+const TUNNEL_ROLES = ['dbwriter', 'webhead'];
+const TUNNEL_ATTEMPTS_PER_ROLE = 2;
+
+export interface AuroraAccess {
+  readonly environment: Environment;
+  /** The state at the time of opening. */
+  readonly database: GlobalDatabase;
+  login(role: MysqlRole | 'operator'): Promise<MysqlLogin>;
+  cluster(region: string): Promise<DBCluster>;
+  /** Opens a tunnel to an endpoint. @returns its local URL, with the operator's login. */
+  reach(region: string, endpoint: string | undefined): Promise<MysqlFile>;
+}
+
+/**
+ * @param cleanup closes the tunnels.
+ * @param apiRegions where to read the state and the secrets. The first region that responds is used.
+ */
+export async function openAurora(
+  environment: Environment,
+  cleanup: AsyncDisposableStack,
+  apiRegions: readonly string[] = servingRegions(environment).map(({ name }) => name),
+): Promise<AuroraAccess> {
+  const { name, account } = environment;
+  if (!hasStore(environment, 'mysql')) throw new Error(`${name} declares no MySQL database in regions/`);
+  const { apiRegion, database } = await firstSuccess(apiRegions, async (region) => {
+    await requireAccount({ account, region });
+    return { apiRegion: region, database: await readGlobalDatabase(environment, region) };
+  });
+  const notDeployed = (what: string) => new Error(`${what} does not exist: run npx cdk deploy '${name}-*'`);
+  if (database === undefined) throw notDeployed(`the global database ${globalDatabaseName(environment)}`);
+  const secrets = cleanup.adopt(await openSecretStore(), (store) => store.close());
+  const login: AuroraAccess['login'] = (role) => {
+    const secret = declaredSecrets(environment).find(
+      ({ kind, shortName }) => kind === 'mysql-role' && shortName === role,
+    );
+    if (secret === undefined) throw new RangeError(`${name} declares no secret for the MySQL role ${role}`);
+    return secrets.read({ ...secret, region: apiRegion }, mysqlLoginSchema);
+  };
+  const operator = await login('operator');
+  return {
+    environment,
+    database,
+    login,
+    cluster: async (region) => {
+      const clusterName = auroraClusterName(environment, region);
+      return (await readCluster(region, clusterName)) ?? Promise.reject(notDeployed(`the cluster ${clusterName}`));
+    },
+    reach: async (region, host) => {
+      if (host === undefined) throw new Error(`the Aurora cluster in ${region} has no endpoint yet`);
+      const { port, close } = await openTunnel({ environment: name, region, host });
+      // The command may have failed elsewhere meanwhile. An open tunnel would keep it from exiting.
+      if (cleanup.disposed) await close();
+      cleanup.defer(close);
+      return { url: `mysql://127.0.0.1:${port}/${MYSQL_DATABASE}`, login: { ...operator, serverName: host } };
+    },
+  };
+}
+
+export interface AuroraWriter extends MysqlFile {
+  readonly region: string;
+  readonly cluster: DBCluster;
+  /** Identifies the database in messages and move markers, whichever region has the writer. */
+  readonly name: string;
+}
+
+export async function reachWriter(access: AuroraAccess): Promise<AuroraWriter> {
+  const { writerRegion: region, moving, status } = access.database;
+  const name = `the Aurora database ${globalDatabaseName(access.environment)}`;
+  if (region === undefined || (moving !== undefined && moving.to !== region))
+    throw new Error(`${name} has no settled writer (status: ${status}): wait for the deploy, switchover or failover`);
+  const cluster = await access.cluster(region);
+  return { name, region, cluster, ...(await access.reach(region, cluster.Endpoint)) };
+}
+
+async function openTunnel({
+  environment,
+  region,
+  host,
+}: Record<'environment' | 'region' | 'host', string>): Promise<PortSession> {
+  const candidates: { via: string; instanceId: string }[] = [];
+  for (const role of TUNNEL_ROLES) {
+    const running = (await listInstances({ environment, role, region })).filter(
+      ({ State }) => State?.Name === 'running',
+    );
+    for (const { InstanceId: instanceId = '' } of running.slice(0, TUNNEL_ATTEMPTS_PER_ROLE))
+      candidates.push({ via: role, instanceId });
+  }
+  if (candidates.length === 0)
+    throw new Error(
+      `no dbwriter or webhead of ${environment} is running in ${region}, and MySQL is reachable only through one`,
+    );
+  return firstSuccess(candidates, (instance) => openPortSession({ ...instance, region, host, remotePort: MYSQL_PORT }));
+}
+
+/** Tries the candidates in order. @throws the first error if all fail. */
+async function firstSuccess<Candidate, Result>(
+  candidates: readonly Candidate[],
+  attempt: (candidate: Candidate) => Promise<Result>,
+): Promise<Result> {
+  const errors: unknown[] = [];
+  for (const candidate of candidates) {
+    try {
+      return await attempt(candidate);
+    } catch (error) {
+      errors.push(error);
+    }
+  }
+  throw errors[0];
+}

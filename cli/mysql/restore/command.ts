@@ -1,0 +1,38 @@
+/** Defines `picl-idp cluster restore`, the point-in-time restore of an environment's Aurora database. */
+
+import { Command, InvalidArgumentError } from 'commander';
+import * as z from 'zod';
+import { jsonOption } from '../../../app/cli/options.ts';
+import type { RestoreOptions } from './restore.ts';
+
+export function restoreCommand(): Command {
+  return new Command('restore')
+    .description(
+      'Restores Aurora MySQL to a point in time, and reapplies later revocations. For Cassandra, use ring restore.',
+    )
+    .argument('<environment>', 'for example mysqltest')
+    .requiredOption('--to <time>', 'for example 2026-12-22T10:15:00Z', parseTime)
+    .option('--though-unrecorded', 'continue even if a journal is incomplete or unreadable', false)
+    .option('--dry-run', 'print the consequences without changing anything', false)
+    .option('--yes', 'skip the confirmation prompt', false)
+    .addOption(jsonOption())
+    .addHelpText('after', '\nIf it is interrupted, run it again with the same time. See docs/aurora.md.')
+    .action(async (name: string, options: RestoreOptions & { readonly json: boolean; readonly yes: boolean }) => {
+      const [{ restore }, { loadEnvironment }, { promptOnTerminal }] = await Promise.all([
+        import('./restore.ts'),
+        import('../../../regions/environments.ts'),
+        import('../../this-process.ts'),
+      ]);
+      const print = options.json ? console.error : console.log;
+      const prompt = options.yes ? async () => name : promptOnTerminal;
+      const result = await restore(loadEnvironment(name), options, { print, prompt });
+      if (options.json) console.log(JSON.stringify(result));
+    });
+}
+
+/** @returns ms since 1970, in whole seconds. A time without a zone would be ambiguous. */
+function parseTime(text: string): number {
+  const time = text.trim().toUpperCase().replace(' ', 'T');
+  if (z.iso.datetime({ offset: true }).safeParse(time).success) return Math.floor(Date.parse(time) / 1000) * 1000;
+  throw new InvalidArgumentError('allowed: a time with seconds and a zone, for example 2026-12-22T10:15:00Z.');
+}

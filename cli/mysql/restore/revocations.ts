@@ -1,0 +1,111 @@
+/** Applies to a restored copy everything that has been revoked since its point in time. Safe to repeat. */
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { explain } from '../../../app/cli/explain.ts';
+import { HOUR_MS } from '../../../app/platform/durations.ts';
+import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
+import { type JournalEntry, toJournalEntries } from '../../../app/storage/journal/entries.ts';
+import { openJournal } from '../../../app/storage/journal/journal.ts';
+import { MYSQL_FEED } from '../../../app/storage/mysql/connect.ts';
+import type { AccountEvent } from '../../../app/storage/records.ts';
+import type { SqlConnection } from '../../../app/storage/sql/dialect/dialect.ts';
+import type { Database } from '../../../app/storage/sql/schema.ts';
+import { createSqlStore } from '../../../app/storage/sql/store.ts';
+import { type ReplayOutcome, replayEntry } from '../../cassandra/ring/restore/replay.ts';
+import { query } from '../../store/sql/export.ts';
+
+/** The journal has no sign-outs, so no credential survives. Queued emails contain one-time codes. */
+const CREDENTIAL_TABLES = ['sessions', 'oneTimeTokens', 'devices', 'deviceCommands', 'mails'];
+/** Allows for the clocks of the dbwriters. Replaying a change that the copy has already does nothing. */
+const CLOCK_MARGIN_MS = HOUR_MS;
+const PAGE_ROWS = 500;
+/** The size of an operator's connection pool. */
+const REPLAY_CONCURRENCY = 4;
+const ENTRIES_PER_REPORT = 1000;
+
+interface RevocationOptions {
+  /** The database that is being replaced. Its writes must be paused. */
+  readonly live: Database;
+  readonly copy: SqlConnection;
+  readonly to: number;
+  /** The journal of each region, starting with the writer's. */
+  readonly journals: readonly string[];
+  readonly accountsHost: string;
+  readonly thoughUnrecorded: boolean;
+  readonly print: (line: string) => void;
+}
+
+export async function reapplyRevocations(options: RevocationOptions): Promise<void> {
+  const { live, copy, accountsHost, print } = options;
+  for (const table of CREDENTIAL_TABLES) await query(copy.database, `truncate ${table}`);
+  await copyNodeRevocations(live, copy.database);
+  const store = createSqlStore({ connection: copy, region: MYSQL_FEED, accountsHost, now: Date.now });
+  const changed: Record<ReplayOutcome, Set<string>> = { deleted: new Set(), verified: new Set(), mustReset: new Set() };
+  let [entryCount, highestGeneration] = [0, 0];
+  await forEachConcurrent(entriesSince(options), { atOnce: REPLAY_CONCURRENCY }, async (entry) => {
+    const outcome = await replayEntry(entry, { store, accountsHost, now: Date.now });
+    if (outcome !== undefined && 'uid' in entry) changed[outcome].add(entry.uid);
+    if ('generation' in entry) highestGeneration = Math.max(highestGeneration, entry.generation);
+    entryCount += 1;
+    if (entryCount % ENTRIES_PER_REPORT === 0) print(`Replayed ${entryCount} journal entries so far.`);
+  });
+  const { deleted, verified, mustReset } = changed;
+  print(
+    `Accounts deleted: ${deleted.size}, verified: ${verified.size}, requiring a password reset: ${mustReset.size}.`,
+  );
+  // A generation is a time, and a later reset must get a higher one than any host with a fast clock has issued.
+  const leadMs = Math.min(highestGeneration - Date.now(), CLOCK_MARGIN_MS);
+  if (leadMs <= 0) return;
+  print(`Waiting ${Math.ceil(leadMs / 1000)} s for the clock to pass the newest password change.`);
+  await sleep(leadMs);
+}
+
+/** Reads the journals, and then the live event feed, which has the events that no dbwriter has journaled yet. */
+async function* entriesSince({
+  live,
+  to,
+  journals,
+  thoughUnrecorded,
+  print,
+}: RevocationOptions): AsyncGenerator<JournalEntry> {
+  const since = to - CLOCK_MARGIN_MS;
+  const onJournalError = (error: unknown) => {
+    if (!thoughUnrecorded) throw error;
+    print(`WARNING: a journal is unavailable: ${explain(error)}`);
+  };
+  const opened = journals.map(openJournal);
+  for (const journal of opened) {
+    try {
+      yield* journal.read(since);
+    } catch (error) {
+      onJournalError(error);
+    }
+  }
+  for (let after: number | undefined = 0; after !== undefined; ) {
+    const rows: (Omit<AccountEvent, 'details'> & { rowid: number; details: string })[] = await query(
+      live,
+      `select * from events where rowid > ? and at >= ? and kind != 'login' order by rowid limit ${PAGE_ROWS}`,
+      [after, since],
+    );
+    const entries = toJournalEntries(rows.map((row) => ({ ...row, details: JSON.parse(row.details) })));
+    // The restore erases the feed, and a later restore needs these events too.
+    await opened[0]?.append(entries).catch(onJournalError);
+    yield* entries;
+    after = rows.at(-1)?.rowid;
+  }
+}
+
+/** `nodes revoke` writes no event. Node ids change in a move or restore, so nodes are matched by URL. */
+async function copyNodeRevocations(live: Database, copy: Database): Promise<void> {
+  const revoked = await query<{ node: string; at: number }>(
+    live,
+    'select node, revoked_before as at from nodes join node_meta on node_id = id',
+  );
+  for (const { node, at } of revoked)
+    await query(
+      copy,
+      `insert into node_meta select id, ? from nodes where node = ?
+        on duplicate key update revoked_before = greatest(revoked_before, ?)`,
+      [at, node, at],
+    );
+}
