@@ -47,7 +47,7 @@ export async function runLoadTest(target: Target, options: RunOptions, context: 
   const processes = Math.ceil(Math.max(...steps.map(({ rates }) => totalRate(rates))) / RATE_PER_PROCESS);
 
   context.log(`${target.name}: profile ${profile} for ${formatDuration(seconds)} at scale ${scale}`);
-  const cost = await priceProduction();
+  const cost = await priceProduction(target.topology?.mysqlClass);
   const runningTarget = await target.open({ accounts, processes, seconds }, context);
   const observed = await applyLoad(runningTarget, { steps, sliceSeconds, seconds, faults }, context);
   const { measurements } = observed;

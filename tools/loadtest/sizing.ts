@@ -13,7 +13,7 @@ import { readAssembly, stacksOf } from '../../cli/assembly.ts';
 import { priceEnvironment } from '../../cli/cost/price-environment.ts';
 import { instanceTypeFacts } from '../../regions/aws-facts.ts';
 import { criteriaOf } from '../../regions/criteria.ts';
-import { twoRegionsOf } from '../../regions/derived.ts';
+import { servingStore, twoRegionsOf } from '../../regions/derived.ts';
 import { loadEnvironment } from '../../regions/environments.ts';
 import type { ClusterSize } from '../../regions/schema.ts';
 import type { RoleCpu } from './result.ts';
@@ -60,8 +60,9 @@ function productionClusters(): Partial<Record<string, ClusterSize>> {
 /**
  * Synthesizes the working tree's templates and estimates their cost. On failure, it returns the reason as a string
  * instead of throwing, so that the load test can continue.
+ * @param mysqlClass prices production on Aurora instances of this class, if it does not use MySQL already.
  */
-export async function priceProduction(): Promise<Evidence['cost']> {
+export async function priceProduction(mysqlClass?: string): Promise<Evidence['cost']> {
   if (COST_CRITERION === undefined) return 'regions/criteria.ts has no cost criterion';
   const { environment, averageRequestsPerSecond: requestsPerSecond } = COST_CRITERION;
   const folder = await mkdtemp(join(tmpdir(), 'picl-idp-price-'));
@@ -69,8 +70,11 @@ export async function priceProduction(): Promise<Evidence['cost']> {
     const { budgetDollarsAMonth } = loadEnvironment(environment);
     const assembly = join(folder, 'assembly');
     const synthArgs = [...process.execArgv, join(import.meta.dirname, '../../cli/synth.ts'), '--output', assembly];
-    await promisify(execFile)(process.execPath, synthArgs);
-    const price = priceEnvironment(stacksOf(readAssembly(assembly), environment), { requestsPerSecond });
+    const stacks =
+      mysqlClass === undefined || servingStore(loadEnvironment(environment)) === 'mysql'
+        ? await promisify(execFile)(process.execPath, synthArgs).then(() => readAssembly(assembly))
+        : (await import('../../cli/cost/on-mysql.ts')).synthesizeOnMysql(environment, mysqlClass);
+    const price = priceEnvironment(stacksOf(stacks, environment), { requestsPerSecond });
     if (price.unknown.length > 0) return `no price is known for ${price.unknown.map(({ type }) => type).join(', ')}`;
     const groups = price.groups.map(({ group, dollarsAMonth }) => ({ group, dollarsAMonth }));
     return { dollarsAMonth: price.dollarsAMonth, budgetDollarsAMonth, requestsPerSecond, groups };

@@ -1,14 +1,20 @@
 /**
  * The entry point of `loadtest-store`, which accesses the account store directly. `seed` inserts test accounts, and
  * `probe` measures replication lag between regions. Both print one JSON object per line. On AWS they use the
- * configuration of a dbwriter, the service that writes to the store.
+ * configuration of a dbwriter, the service that writes to the store. On MySQL, `probe` uses that of a token server,
+ * which reads the region's replica.
  */
 
 import { parseArgs } from 'node:util';
 import { describeError } from '../../platform/log-errors.ts';
 import { readSecret } from '../../platform/secrets.ts';
 import { readDbwriterConfig } from '../../services/dbwriter/config.ts';
+import { readTokenserverConfig } from '../../services/tokenserver/config.ts';
+import { connectMysql } from '../../storage/mysql/connect.ts';
+import { readReplicationRow } from '../../storage/mysql/replication/position.ts';
+import { storeOf } from '../../storage/settings.ts';
 import { seededAccounts } from '../seeded-accounts.ts';
+import { probeMysql } from './mysql-probe.ts';
 import { probe } from './probe.ts';
 import { seed } from './seed.ts';
 import { openBoxTarget, openCassandra, openDbwriterTarget } from './targets.ts';
@@ -57,12 +63,13 @@ async function runProbe(args: string[]): Promise<void> {
     options: { region: STRING_OPTION, others: STRING_OPTION, seconds: STRING_OPTION },
   });
   const seconds = parsePositiveInteger('--seconds', values.seconds, 4 * 86_400);
+  const stop = new AbortController();
+  for (const signal of ['SIGTERM', 'SIGINT']) process.on(signal, () => stop.abort());
+  if (process.env['TOKENSERVER_STORE'] !== undefined) return runMysqlProbe(values.region, seconds, stop);
   const config = readDbwriterConfig(process.env);
   const region = config.DBWRITER_REGION;
   if (values.region !== region)
     throw invalidArgumentError('--region', values.region, `${region}, the region of this dbwriter`);
-  const stop = new AbortController();
-  for (const signal of ['SIGTERM', 'SIGINT']) process.on(signal, () => stop.abort());
   const client = await openCassandra(config);
   const remoteDataCenters = client.dataCentres('picl').filter((name) => name !== region);
   const otherRegions = [...new Set((values.others ?? '').split(','))];
@@ -75,6 +82,16 @@ async function runProbe(args: string[]): Promise<void> {
   setTimeout(() => stop.abort(), seconds * 1000).unref();
   await probe({ client, region, now: Date.now, onSample: print }, otherRegions, stop.signal);
   await client.close();
+}
+
+async function runMysqlProbe(region: string | undefined, seconds: number, stop: AbortController): Promise<void> {
+  const settings = storeOf('TOKENSERVER', readTokenserverConfig(process.env));
+  if (settings.STORE !== 'mysql') throw invalidArgumentError('TOKENSERVER_STORE', settings.STORE, 'mysql');
+  if (!region) throw invalidArgumentError('--region', region, 'the region of this token server');
+  const { database, close } = await connectMysql(settings, { readOnly: true });
+  setTimeout(() => stop.abort(), seconds * 1000).unref();
+  await probeMysql({ read: () => readReplicationRow(database), region, now: Date.now, onSample: print }, stop.signal);
+  await close();
 }
 
 try {

@@ -31,6 +31,9 @@ const MAIL_SINK_PORT = 2525;
  */
 const REQUESTS_MAX = 8192;
 
+/** A batch takes longer than a service's statement may. */
+const MYSQL_BATCH_TIMEOUT = { MYSQL_REQUEST_MS_MAX: 60_000 };
+
 type OpenedTarget = { readonly target: SeedTarget; readonly keyring: SealingKeyring };
 
 /**
@@ -69,7 +72,10 @@ export async function openDbwriterTarget(config: DbwriterConfig): Promise<Opened
   const { keyring } = await readKeyring(config.DBWRITER_SEALING_KEYRING_SECRET);
   const settings = storeOf('DBWRITER', config);
   if (settings.STORE === 'mysql')
-    return { keyring, target: createMysqlTarget(await connectMysql(settings, { readOnly: false })) };
+    return {
+      keyring,
+      target: createMysqlTarget(await connectMysql({ ...settings, ...MYSQL_BATCH_TIMEOUT }, { readOnly: false })),
+    };
   return { keyring, target: createCassandraTarget(await openCassandra(config)) };
 }
 

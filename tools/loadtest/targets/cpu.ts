@@ -52,25 +52,48 @@ export async function readDescendantCounters(pid: number): Promise<readonly CpuC
   return (await Promise.all(counters)).flat();
 }
 
+export interface MeteredInstance {
+  readonly service: 'EC2' | 'RDS';
+  readonly region: string;
+  readonly id: string;
+  readonly role: string;
+  readonly vcpus: number;
+}
+
 /**
  * Measures CPU use from each instance's `CPUUtilization` metric. Reading the counters on the instances would need SSM
  * commands, which the signing service's instances do not accept. Without detailed monitoring, the metric has one data
  * point per five minutes, so a shorter measurement has no result.
  */
-export function cpuFromCloudWatch(readGroups: () => Promise<readonly Group[]>): MeasureCpu {
+export function cpuFromCloudWatch(
+  readGroups: () => Promise<readonly Group[]>,
+  databases: readonly MeteredInstance[] = [],
+): MeasureCpu {
   return async (seconds, signal) => {
     const StartTime = new Date();
     await sleep(1000 * seconds, undefined, { signal });
     const { default: sdk } = await import('@aws-sdk/client-cloudwatch');
-    const query = { Namespace: 'AWS/EC2', MetricName: 'CPUUtilization', StartTime, EndTime: new Date(), Period: 300 };
+    const query = { MetricName: 'CPUUtilization', StartTime, EndTime: new Date(), Period: 300 };
     const samples: BusyCores[] = [];
-    for (const { region, instanceId, role, type } of (await readGroups()).flatMap(({ instances }) => instances)) {
-      const Dimensions = [{ Name: 'InstanceId', Value: instanceId }];
+    const servers = (await readGroups())
+      .flatMap(({ instances }) => instances)
+      .map(({ region, instanceId: id, role, type }) => ({
+        service: 'EC2',
+        region,
+        id,
+        role,
+        ...instanceTypeFacts(type),
+      }));
+    for (const { service, region, id, role, vcpus } of [...servers, ...databases]) {
+      const Dimensions = [{ Name: service === 'RDS' ? 'DBInstanceIdentifier' : 'InstanceId', Value: id }];
       const { Datapoints: points = [] } = await withClient(new sdk.CloudWatch({ region }), (client) =>
-        client.getMetricStatistics({ ...query, Dimensions, Statistics: ['Average'] }, timeoutOptions()),
+        client.getMetricStatistics(
+          { ...query, Namespace: `AWS/${service}`, Dimensions, Statistics: ['Average'] },
+          timeoutOptions(),
+        ),
       );
       const percent = points.reduce((sum, { Average = 0 }) => sum + Average, 0) / points.length;
-      if (points.length > 0) samples.push({ role, cores: (percent / 100) * instanceTypeFacts(type).vcpus });
+      if (points.length > 0) samples.push({ role, cores: (percent / 100) * vcpus });
     }
     return samples;
   };

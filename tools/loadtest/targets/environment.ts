@@ -15,6 +15,7 @@ import { primaryRegion, servingRegions, twoRegionsOf, witnessRegion } from '../.
 import type { Environment } from '../../../regions/schema.ts';
 import type { FaultName } from '../faults.ts';
 import { formatDuration } from '../options.ts';
+import { mysqlClassOf, readAuroraState } from './aurora.ts';
 import { type GroupInstance, readGroups, refreshGroup, startGenerators } from './auto-scaling.ts';
 import { cpuFromCloudWatch } from './cpu.ts';
 import { RELEASE_DIR, retryFor, runScript, ssmProgram } from './ssm-program.ts';
@@ -61,7 +62,11 @@ export function environmentTarget(environment: Environment, rehearsal?: Rehearsa
   const isRehearsal = rehearsal !== undefined;
   return {
     name: isRehearsal ? `rehearsal of ${name}` : name,
-    topology: { regions: regionCount, hasWitness: witnessRegion(environment) !== undefined },
+    topology: {
+      regions: regionCount,
+      hasWitness: witnessRegion(environment) !== undefined,
+      mysqlClass: mysqlClassOf(environment),
+    },
     hopVia: isRehearsal ? 'HAProxy' : 'ALB',
     accountsMax: isRehearsal ? 10_000 : Infinity,
     // In the rehearsal, every instance shares this host's cores.
@@ -110,16 +115,23 @@ async function openEnvironment(
       throw new Error(`${environment.name} has no ${role} in service in ${region.name}: deploy it first`);
     return chosen;
   };
-  // `loadtest-store` seeds accounts and measures replication lag. It needs write access to Cassandra, so it runs on
-  // an instance of the dbwriter (the service that writes accounts), with that service's user and settings.
-  const storeProgram = (region: typeof primary, secondsMax: number) => {
-    const properties = ['User=picl-idp-dbwriter', 'EnvironmentFile=/etc/picl-idp/dbwriter.env'];
-    return ssmProgram(pickInstance('dbwriter', region), { program: 'loadtest-store', properties, secondsMax }, context);
+  // `loadtest-store` seeds accounts and measures replication lag. It needs access to the database, so it runs on a
+  // service's instance, with that service's user and settings.
+  const storeProgram = (role: string, region: typeof primary, secondsMax: number) => {
+    const properties = [`User=picl-idp-${role}`, `EnvironmentFile=/etc/picl-idp/${role}.env`];
+    return ssmProgram(pickInstance(role, region), { program: 'loadtest-store', properties, secondsMax }, context);
   };
   const secret = secretReference(environment, 'loadtest-key/private');
-  await addStorageNode(environment, pickInstance('tokenserver'));
+  const aurora = await readAuroraState(environment);
+  const writerRegion = aurora?.writerRegion ?? primary;
+  await addStorageNode(environment, pickInstance('tokenserver', writerRegion));
   const seedSecondsMax = Math.ceil(MARGIN_SECONDS + requirements.accounts * SEED_TIMEOUT_SECONDS_PER_ACCOUNT);
-  await seed(storeProgram(primary, seedSecondsMax), ['--secret', secret], requirements.accounts, context);
+  await seed(
+    storeProgram('dbwriter', writerRegion, seedSecondsMax),
+    ['--secret', secret],
+    requirements.accounts,
+    context,
+  );
 
   const secondsMax = requirements.seconds + MARGIN_SECONDS;
   const { instanceType = '', machinesMax = 1 } = twoRegionsOf(environment).generators ?? {};
@@ -156,15 +168,16 @@ async function openEnvironment(
     }),
     probes: (regions.length < 2 ? [] : regions).map((region) => (args, onLine) => {
       const otherRegions = regions.filter((other) => other !== region).map(({ name }) => name);
-      return storeProgram(region, secondsMax)(
-        ['probe', '--region', region.name, '--others', otherRegions.join(), ...args],
-        onLine,
-      );
+      return storeProgram(
+        aurora ? 'tokenserver' : 'dbwriter',
+        region,
+        secondsMax,
+      )(['probe', '--region', region.name, '--others', otherRegions.join(), ...args], onLine);
     }),
     instances: [...Map.groupBy([...instances, ...generators], ({ role, type }) => `${role} ${type}`).values()].flatMap(
       (matching) => matching.slice(0, 1).map(({ role, type }) => ({ role, type, count: matching.length })),
     ),
-    measureCpu: rehearsal?.measureCpu ?? cpuFromCloudWatch(readPrimaryGroups),
+    measureCpu: rehearsal?.measureCpu ?? cpuFromCloudWatch(readPrimaryGroups, aurora?.instances),
     inject: async (fault, signal) => {
       if (fault !== 'deploy') {
         context.defer(async () => rehearsal?.breakNetwork({ command: 'heal' }));

@@ -14,7 +14,7 @@ import { RUNTIME_DIRECTORY, readPid } from '../../rehearse/console/runtime-direc
 import { cgroupPath } from '../../rehearse/instances/container.ts';
 import { nsenterArguments, SHARED_FOLDER } from '../../rehearse/sandbox.ts';
 import { sandboxEnvironment } from '../../rehearse/sandbox-environment.ts';
-import { cpuFromCounters } from './cpu.ts';
+import { cpuFromCounters, parseCpuMs } from './cpu.ts';
 import { environmentTarget } from './environment.ts';
 import type { Target } from './target.ts';
 
@@ -31,14 +31,22 @@ export async function rehearsalTarget(): Promise<Target> {
   return environmentTarget(environment, {
     breakNetwork: (fault) => sendConsoleRequest(fault, () => undefined),
     measureCpu: cpuFromCounters(async () => {
-      const { machines: instances } = await readStatus();
+      const { machines: instances, databases } = await readStatus();
       const running = instances.filter(
         ({ region, pid }) => region === primaryRegion(environment).name && pid !== undefined,
       );
-      return running.map(({ name, instanceId: id, role }) => {
+      const containers = running.map(({ name, instanceId: id, role }) => {
         const microseconds = /^usage_usec (\d+)/.exec(readFileSync(`${cgroupPath(name)}/cpu.stat`, 'utf8'))?.[1];
         return { id, role: role.replace('ring-node', 'cassandra'), cpuMs: Number(microseconds) / 1000 };
       });
+      const servers = databases
+        .filter(({ region }) => region === primaryRegion(environment).name)
+        .map(({ pid }) => ({
+          id: String(pid),
+          role: 'mysql',
+          cpuMs: parseCpuMs(readFileSync(`/proc/${pid}/stat`, 'utf8')),
+        }));
+      return [...containers, ...servers];
     }),
   });
 }

@@ -28,7 +28,14 @@ export interface Evidence {
    * The number of serving regions, and whether a third region has a tie-breaking Cassandra node (a witness). Undefined
    * unless the target is an environment on real or emulated AWS.
    */
-  readonly topology: { readonly regions: number; readonly hasWitness: boolean } | undefined;
+  readonly topology:
+    | {
+        readonly regions: number;
+        readonly hasWitness: boolean;
+        /** The Aurora instance class, if the services use MySQL. */
+        readonly mysqlClass?: string | undefined;
+      }
+    | undefined;
   /** The cost estimate, or a string that explains why there is none. */
   readonly cost: NonNullable<LoadTestResult['cost']> | string;
 }

@@ -20,7 +20,7 @@ import {
 
 /**
  * The requests that must keep working while the other region is unreachable. Sign-ups also work if a third region has a
- * witness (a tie-breaking Cassandra node). See docs/region-failures.md.
+ * witness (a tie-breaking Cassandra node), or if this region has the MySQL writer. See docs/region-failures.md.
  */
 const LOCAL_REQUESTS = ['poll', 'certificate', 'login'];
 
@@ -108,7 +108,8 @@ export function judgeZoneLoss(limits: Requirement & { kind: 'zone-loss' }, evide
 export function judgeRegionLoss(limits: Requirement & { kind: 'region-loss' }, evidence: Evidence): Judgment {
   return judgeWorstInjection('lose-region', evidence, (window) => {
     if (window.seconds <= limits.recoverySecondsMax) return faultTooShort(window, limits.recoverySecondsMax);
-    const requests = evidence.topology?.hasWitness ? [...LOCAL_REQUESTS, 'sign-up'] : LOCAL_REQUESTS;
+    const { hasWitness, mysqlClass } = evidence.topology ?? {};
+    const requests = hasWitness || mysqlClass ? [...LOCAL_REQUESTS, 'sign-up'] : LOCAL_REQUESTS;
     const seconds = recoverySeconds(window, evidence, requests);
     const accountAudit = summarizeAccountAudit(evidence);
     return decideVerdict({
@@ -154,7 +155,7 @@ export function judgeDeploy(evidence: Evidence): Judgment {
       periods,
       problems: [errorPercent > FAILED_PERCENT_MAX && 'too many requests failed'],
       limitations: [
-        'Cassandra nodes were not replaced',
+        `${evidence.topology?.mysqlClass ? 'Aurora instances' : 'Cassandra nodes'} were not replaced`,
         fault.endsAt === null && 'the run ended before the deploy finished',
       ],
     });

@@ -68,7 +68,7 @@ function judgeCriterion(criterion: Criterion, evidence: Evidence): readonly [str
       return [`at most ${criterion.failedPercentMax} % fail, none is wrong`, judgeErrors(criterion, evidence)];
     case 'lag': {
       const limits = [criterion.p50, criterion.p99, criterion.p999].map(formatNumber);
-      return [`p50/p99/p99.9: ${limits.join('/')} ms in both directions`, judgeLag(criterion, evidence)];
+      return [`p50/p99/p99.9: ${limits.join('/')} ms in each direction`, judgeLag(criterion, evidence)];
     }
     case 'zone-loss':
       return [

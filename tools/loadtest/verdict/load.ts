@@ -170,7 +170,9 @@ export function lagByDirection(evidence: Evidence) {
 export function judgeLag(limits: Requirement & { kind: 'lag' }, evidence: Evidence): Judgment {
   if ((evidence.topology?.regions ?? 1) < 2) return notMeasurable('it needs an environment with two regions');
   const directions = lagByDirection(evidence);
-  if (directions.length < 2) return notMeasurable('the probe has no samples without a fault in both directions');
+  // MySQL replicates in one direction.
+  if (directions.length < (evidence.topology?.mysqlClass ? 1 : 2))
+    return notMeasurable('the probe has no samples without a fault in each direction');
   const percentiles = ['p50', 'p99', 'p999'] as const;
   const summaries = directions.map(
     (lag) => `to ${lag.to} ${percentiles.map((percentile) => formatNumber(lag[percentile])).join('/')}`,
