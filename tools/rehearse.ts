@@ -116,6 +116,7 @@ program
   )
   .option('--assembly <folder>', 'deploy this cloud assembly instead (the output of `npm run synth`)')
   .option('--region <region>', 'deploy only the stacks of this region')
+  .option('--layer <layer>', 'deploy only the stacks whose names end in this, for example secrets')
   .action((options: DeployOptions) => reportErrors(redeploy(options, printProgress).then(printResult)));
 
 // `exec` and `logs` pass through the output of other programs, so they have no --json option.

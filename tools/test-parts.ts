@@ -23,6 +23,8 @@ export const MOVED_FILES: Readonly<Record<string, Part>> = {
   'test/app/storage/mysql/connections.system.test.ts': 'mysql',
   'test/e2e/mysql.system.test.ts': 'mysql',
   'test/app/box/mysql-restarts.system.test.ts': 'mysql',
+  'test/lib/mysql/aurora.system.test.ts': 'mysql',
+  'test/cli/mysql/aurora.system.test.ts': 'mysql',
   'test/cli/mysql/region.system.test.ts': 'mysql',
   'test/e2e/container/container.system.test.ts': 'container',
   // These test the AWS emulation, or deploy whole environments to it.

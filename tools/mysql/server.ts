@@ -49,6 +49,8 @@ interface ServerOptions {
   readonly variables?: Readonly<Record<string, string | number>>;
   /** Those of another server, to make this one its replica. @default new ones */
   readonly credentials?: Credentials;
+  /** The names in the server's certificate, besides 127.0.0.1. @default mysql.test */
+  readonly domainNames?: readonly [string, ...string[]];
   /** Whether to create the schema and the services' users. @default true */
   readonly migrate?: boolean;
 }
@@ -57,7 +59,7 @@ interface ServerOptions {
 export async function startMysqlServer(options: ServerOptions = {}): Promise<MysqlServer> {
   const { parent = tmpdir(), variables = {}, migrate = true } = options;
   const mysqld = await findMysqld();
-  const { ca, logins } = options.credentials ?? (await createCredentials());
+  const { ca, logins } = options.credentials ?? createCredentials(await createCa('picl-idp test MySQL', Date.now()));
   const folder = await mkdtemp(join(parent, 'picl-idp-mysql-'));
   const secretFile = (user: User) => join(folder, `${user}.json`);
   for (const user of USERS) await writeFile(secretFile(user), JSON.stringify(logins[user]), { mode: 0o600 });
@@ -65,7 +67,7 @@ export async function startMysqlServer(options: ServerOptions = {}): Promise<Mys
   const url = `mysql://127.0.0.1:${port}/${LOCAL_DATABASE}`;
   const certificate = await createNodeCertificate(
     ca,
-    { address: '127.0.0.1', domainNames: ['mysql.test'] },
+    { address: '127.0.0.1', domainNames: options.domainNames ?? ['mysql.test'] },
     Date.now(),
   );
   const operator = connectAsOperator(url, logins.operator);
@@ -124,8 +126,7 @@ export async function startMysqlServer(options: ServerOptions = {}): Promise<Mys
   }
 }
 
-async function createCredentials(): Promise<Credentials> {
-  const ca = await createCa('picl-idp test MySQL', Date.now());
+export function createCredentials(ca: CertifiedKey): Credentials {
   const loginOf = (username: User) => ({
     username,
     password: randomBytes(16).toString('hex'),

@@ -5,8 +5,9 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type AssembledStack, asObject } from '../../cli/assembly.ts';
-import { internalName } from '../../lib/names.ts';
+import { internalName, regionalName } from '../../lib/names.ts';
 import { CQL_PORT } from '../../lib/ports.ts';
+import { hasStore, primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import type { Rehearsal } from './rehearsal.ts';
 import { restoreSecrets, startCassandraNodes } from './saved-state.ts';
@@ -17,7 +18,8 @@ import type { EmulatedAccount } from './types.ts';
  * together.
  */
 const CONCURRENT_NODE_STARTS = '5';
-const HEALTHY_TIMEOUT_MS = 180_000;
+/** With MySQL, this includes most of the instances' boot time. */
+const HEALTHY_TIMEOUT_MS = 600_000;
 const RESPONSE_TIMEOUT_MS = 5000;
 const POLL_INTERVAL_MS = 1000;
 /** A health check reaches only one instance of each service, and each retries its connection to Cassandra every 5 s. */
@@ -68,6 +70,39 @@ export function createStartupSteps(
       { name: 'wait for the instance to respond', run: () => waitUntilHealthy([heartbeat]) },
     ];
   }
+  const cassandraStep: Step = {
+    name: `npx picl-idp cluster init ${name} --at-once ${CONCURRENT_NODE_STARTS}`,
+    run: async (report) => {
+      if (hasSavedState) await startCassandraNodes(emulator);
+      // Open an SSM tunnel to Cassandra (internal DNS name `ring`) through a dbwriter instance.
+      const target = { role: 'dbwriter', host: internalName(environment, 'ring'), port: CQL_PORT };
+      const tunnelAddress = await operator.session(target);
+      await operator.runCli(
+        [
+          'cluster',
+          'init',
+          name,
+          '--store',
+          'cassandra',
+          '--contact',
+          tunnelAddress,
+          '--at-once',
+          CONCURRENT_NODE_STARTS,
+        ],
+        report,
+      );
+    },
+  };
+  const mysqlStep: Step = {
+    name: `npx picl-idp cluster init ${name} --store mysql`,
+    run: async (report) => {
+      // The command connects through a service instance, which may still be booting.
+      await waitUntilHealthy([
+        `https://${regionalName(environment.accountsName, primaryRegion(environment))}/__lbheartbeat__`,
+      ]);
+      await operator.runCli(['cluster', 'init', name, '--store', 'mysql'], report);
+    },
+  };
   return [
     doctorStep,
     deployStep('*-secrets', earlyStacks),
@@ -87,21 +122,10 @@ export function createStartupSteps(
         await operator.runCli(['logs', 'init', name], report);
       },
     },
+    ...(hasStore(environment, 'cassandra') ? [cassandraStep] : []),
+    ...(hasStore(environment, 'mysql') ? [mysqlStep] : []),
     {
-      name: `npx picl-idp cluster init ${name} --at-once ${CONCURRENT_NODE_STARTS}`,
-      run: async (report) => {
-        if (hasSavedState) await startCassandraNodes(emulator);
-        // Open an SSM tunnel to Cassandra (internal DNS name `ring`) through a dbwriter instance.
-        const target = { role: 'dbwriter', host: internalName(environment, 'ring'), port: CQL_PORT };
-        const tunnelAddress = await operator.session(target);
-        await operator.runCli(
-          ['cluster', 'init', name, '--contact', tunnelAddress, '--at-once', CONCURRENT_NODE_STARTS],
-          report,
-        );
-      },
-    },
-    {
-      name: 'wait for the services to connect to Cassandra',
+      name: 'wait for the services to connect to the database',
       run: () => waitUntilHealthy(healthCheckUrls(emulator, onlyRegion), HEALTHY_ROUNDS),
     },
   ];

@@ -21,6 +21,8 @@ const ERROR_TAIL_LINES = 20;
 /** A port forwarding destination, and the service role (such as `tokenserver`) of the instance to forward through. */
 interface TunnelTarget extends Destination {
   readonly role: string;
+  /** @default any region */
+  readonly region?: string;
 }
 
 export interface OperatorWorkstation {
@@ -59,8 +61,11 @@ export function openOperatorWorkstation(
   const tunnels: ChildProcess[] = [];
   return {
     environment,
-    session: async ({ role, ...destination }) => {
-      const instance = instances.running.find((candidate) => candidate.role === role && candidate.pid !== undefined);
+    session: async ({ role, region, ...destination }) => {
+      const instance = instances.running.find(
+        (candidate) =>
+          candidate.role === role && candidate.region === (region ?? candidate.region) && candidate.pid !== undefined,
+      );
       if (instance === undefined) throw new Error(`no ${role} instance is running to forward the session through`);
       const server = createServer().listen(0, '127.0.0.1');
       await once(server, 'listening');

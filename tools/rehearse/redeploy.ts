@@ -6,6 +6,8 @@
 import { spawnSync } from 'node:child_process';
 import { resolve } from 'node:path';
 import { readAssembly, stacksOf } from '../../cli/assembly.ts';
+import { findMysqld } from '../../cli/mysql/mysqld.ts';
+import { hasAurora } from '../../cli/topology/stores.ts';
 import { sendConsoleRequest } from './console/client.ts';
 import type { Status } from './console/protocol.ts';
 import { prepareImages } from './images/images.ts';
@@ -22,6 +24,8 @@ export interface DeployOptions {
   readonly assembly?: string;
   /** @default - all regions, sequentially */
   readonly region?: string;
+  /** @default - all layers */
+  readonly layer?: string;
 }
 
 /**
@@ -29,7 +33,7 @@ export interface DeployOptions {
  * @throws Error that names the stack that rolled back, and the reason.
  */
 export async function redeploy(
-  { assembly: folder, region }: DeployOptions,
+  { assembly: folder, region, layer }: DeployOptions,
   report: (line: string) => void,
 ): Promise<void> {
   const { environment } = (await sendConsoleRequest({ command: 'status' }, report)) as Status;
@@ -39,8 +43,12 @@ export async function redeploy(
   if (region !== undefined && !regions.includes(region)) {
     throw new RangeError(`--region: got "${region}", allowed: ${regions.join(', ')}`);
   }
+  const layers = [...new Set(stacks.map((stack) => stack.layer))];
+  if (layer !== undefined && !layers.includes(layer))
+    throw new RangeError(`--layer: got "${layer}", allowed: ${layers.join(', ')}`);
+  if (hasAurora(stacks)) await findMysqld();
   const images = await prepareImages(stacks, { assembly, folder: IMAGE_CACHE, onProgress: report });
-  await sendConsoleRequest({ command: 'deploy', assembly, region, images: Object.fromEntries(images) }, report);
+  await sendConsoleRequest({ command: 'deploy', assembly, region, layer, images: Object.fromEntries(images) }, report);
 }
 
 function synthesize(): string {

@@ -10,6 +10,7 @@ import { startMoto } from '../moto/moto.ts';
 import { createDeployment } from '../trial/deploy.ts';
 import { prepareAccount } from '../trial/try-deploy.ts';
 import { startAcmeCa } from './acme-ca.ts';
+import { type RehearsedAurora, startAurora } from './aurora/aurora.ts';
 import { type AwsEndpoints, startAwsEndpoints } from './aws/aws.ts';
 import { withInstanceCache } from './aws/instance-cache.ts';
 import { createRehearsalCa } from './ca.ts';
@@ -42,6 +43,7 @@ export interface Rehearsal {
   readonly machines: InstanceManager;
   readonly balancers: LoadBalancers;
   readonly dns: Dns;
+  readonly aurora: RehearsedAurora;
   readonly aws: AwsEndpoints;
   readonly operator: OperatorWorkstation;
   readonly stacks: RehearsedStacks;
@@ -76,6 +78,7 @@ export async function openRehearsal({
   const dns = await startDns(emulator, { balancers });
   const acmeCa = await startAcmeCa(ca, images.values());
   const openSearch = manageOpenSearch(emulator, network);
+  const aurora = await startAurora(emulator, { network, folder, onError: logError });
   const refreshRouting = coalesce(async () => {
     await balancers.refresh();
     await dns.refresh();
@@ -91,6 +94,7 @@ export async function openRehearsal({
   const syncNetwork = async () => {
     await network.refresh();
     openSearch.follow();
+    await aurora.follow();
     await refreshRouting();
   };
   const stacks = createStacks(deployment, syncNetwork);
@@ -107,6 +111,7 @@ export async function openRehearsal({
     balancers,
     deployment: stacks,
     refreshes,
+    operations: aurora.operations,
     onCall: (call) => {
       moto.noteCall(call);
       if (call.operation === 'PutSecretValue') persistSecrets().catch(logError);
@@ -114,10 +119,10 @@ export async function openRehearsal({
   });
   const operator = openOperatorWorkstation(emulator, { instances, caBundleFile });
   return {
-    ...{ emulator, network, machines: instances, balancers, dns, aws, operator, stacks },
+    ...{ emulator, network, machines: instances, balancers, dns, aurora, aws, operator, stacks },
     waitForOpenSearch: openSearch.started,
     close: async () => {
-      for (const component of [operator, instances, aws, openSearch, acmeCa, dns, balancers, network])
+      for (const component of [operator, instances, aws, aurora, openSearch, acmeCa, dns, balancers, network])
         await component.close();
       await moto.stop();
     },

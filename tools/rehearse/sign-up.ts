@@ -14,12 +14,19 @@ import { INTERNET } from './types.ts';
 /** A placeholder. Token servers return this URL, but nothing connects to it. */
 const STORAGE_NODE = 'https://storage.example.org';
 
+interface SignUpDeps {
+  readonly environment: Environment;
+  readonly operator: OperatorWorkstation;
+  /** A region whose dbwriters accept commands. @default the primary region */
+  readonly writerRegion?: string | undefined;
+}
+
 /**
  * @param onStep receives a progress line for each step.
  * @returns the user's credentials.
  */
 export async function signUp(
-  { environment, operator }: { readonly environment: Environment; readonly operator: OperatorWorkstation },
+  { environment, operator, writerRegion = primaryRegion(environment).name }: SignUpDeps,
   onStep: (line: string) => void,
 ): Promise<Credentials> {
   const options = {
@@ -30,16 +37,16 @@ export async function signUp(
         ? `http://${INTERNET.mailboxes}`
         : `http://${await operator.session({ role: 'mail-sink', host: 'localhost', port: INBOX_PORT })}`,
     // A single-instance environment already has its own storage service registered.
-    addStorageNode: async () => ('oneMachine' in environment.shape ? undefined : addStorageNode(environment, operator)),
+    addStorageNode: async () =>
+      'oneMachine' in environment.shape ? undefined : addStorageNode(environment, operator, writerRegion),
   };
   return signUpAndSync(options, (step, milliseconds) => onStep(`${step} (${milliseconds} ms)`));
 }
 
 /** Registers a storage node, which the token server needs before it can issue Sync tokens. */
-async function addStorageNode(environment: Environment, operator: OperatorWorkstation): Promise<void> {
-  const { name: region } = primaryRegion(environment);
+async function addStorageNode(environment: Environment, operator: OperatorWorkstation, region: string): Promise<void> {
   const dbwriterHost = internalName(environment, 'dbwriter');
-  const tunnelAddress = await operator.session({ role: 'tokenserver', host: dbwriterHost, port: HTTPS_PORT });
+  const tunnelAddress = await operator.session({ role: 'tokenserver', region, host: dbwriterHost, port: HTTPS_PORT });
   const connectionOptions = [
     ...['--dbwriter', `https://${dbwriterHost}`, '--contact', tunnelAddress],
     ...['--operator-secret', `secretsmanager:picl-idp/${environment.name}/operator-dbwriter`],

@@ -8,7 +8,9 @@ import { once } from 'node:events';
 import { chownSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { readAssembly, stacksOf } from '../../cli/assembly.ts';
+import { findMysqld } from '../../cli/mysql/mysqld.ts';
 import type { TemplatesOptions } from '../../cli/options.ts';
+import { hasAurora } from '../../cli/topology/stores.ts';
 import { primaryRegion } from '../../regions/derived.ts';
 import { loadEnvironment } from '../../regions/environments.ts';
 import { installMoto } from '../moto/moto.ts';
@@ -40,6 +42,8 @@ export async function start({ environment, only, keep, assembly, json }: StartOp
   const { name: primary } = primaryRegion(loadEnvironment(environment));
   if (only !== undefined && only !== primary)
     throw new RangeError(`--only: got "${only}", allowed: ${primary}, which hosts OpenSearch and the mail sink`);
+  if (keep && hasAurora(stacks))
+    throw new Error(`--keep: ${environment} has MySQL, whose data a rehearsal cannot keep`);
   const report = (line: string) => console.log(json ? JSON.stringify({ line }) : line);
   const images = await prepareImages(stacks, { assembly, folder: IMAGE_CACHE, onProgress: report });
   if (images.size === 0) {
@@ -48,6 +52,7 @@ export async function start({ environment, only, keep, assembly, json }: StartOp
   // Download these first, because the sandbox has no network access.
   await fetchOpenSearch();
   await installMoto();
+  if (hasAurora(stacks)) await findMysqld();
   removeStaleDirectories();
   // Volumes are too large for a tmpfs, so they are stored on disk.
   const folder = keep

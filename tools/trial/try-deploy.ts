@@ -3,7 +3,7 @@
  * resources and compares them with the templates.
  */
 
-import type { AssembledStack } from '../../cli/assembly.ts';
+import { type AssembledStack, resourcesOf, tagOf } from '../../cli/assembly.ts';
 import { BAKE_COMMAND, NOT_BAKED_RULE } from '../../regions/baked-images.ts';
 import type { Moto } from '../moto/moto.ts';
 import { deploy } from './deploy.ts';
@@ -37,8 +37,20 @@ export async function runTrialDeployment(
   if (unbaked.length > 0)
     throw new Error(`images for ${unbaked.join(', ')} are not baked yet. Run: ${BAKE_COMMAND}, then npm run synth`);
   await prepareAccount(moto, stacks, zones);
-  const deployed = await deploy(stacks, moto, onStack);
+  const deployed = await deploy(stacks, moto, async (stack) => {
+    await fillMysqlSecrets(moto, stack);
+    onStack?.(stack);
+  });
   return { ...deployed, stacks: stacksInOrder(stacks), inspected: await inspect(deployed.registry, moto) };
+}
+
+/** Stands in for `keys init`, because an Aurora cluster reads its master password during the deploy. */
+async function fillMysqlSecrets(moto: Moto, stack: AssembledStack): Promise<void> {
+  for (const { resource } of resourcesOf([stack], 'AWS::SecretsManager::Secret')) {
+    if (tagOf(resource, 'picl-idp:secret') !== 'mysql-role') continue;
+    const parameters = { SecretId: resource.Properties?.['Name'], SecretString: '{"password":"placeholder"}' };
+    await moto.call({ service: 'secretsmanager', region: stack.region, operation: 'PutSecretValue', parameters });
+  }
 }
 
 /** Creates the prerequisites of a first deployment: the CDK bootstrap version parameter and the public hosted zones. */

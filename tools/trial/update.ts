@@ -43,6 +43,7 @@ const UPDATE_RULES: Readonly<Record<string, UpdateRule>> = {
       return { physicalId, attributes };
     },
   },
+  'AWS::CloudWatch::Dashboard': { allowed: ['DashboardBody'] },
   'AWS::IAM::Role': { allowed: ['Policies', 'ManagedPolicyArns', 'Description', 'AssumeRolePolicyDocument'] },
   // The change applies to the next image that is built.
   'AWS::ImageBuilder::DistributionConfiguration': { allowed: ['Distributions', 'Description'] },

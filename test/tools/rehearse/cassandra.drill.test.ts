@@ -5,14 +5,11 @@
 
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { until } from '../../support/until.ts';
-import { inOperatorShell, shellAfter } from './two-regions/operator-shell.ts';
+import { withCassandraPort } from './two-regions/operator-shell.ts';
 import { openRehearsal, START_TIMEOUT_MS, type TestRehearsal } from './two-regions/rehearsal.ts';
 
 const TEST_TIMEOUT_MS = 1_200_000;
 const SLOW_POLLING = { timeoutMs: 240_000, everyMs: 2000 };
-const [SESSION] = shellAfter('## Connecting to the cluster', 'docs/ring-operation.md')
-  .replace('.idp.', '.loadtest.idp.')
-  .split(' &');
 
 let rehearsal: TestRehearsal;
 beforeAll(async () => {
@@ -21,15 +18,7 @@ beforeAll(async () => {
 afterAll(() => rehearsal?.stop(), START_TIMEOUT_MS);
 
 const piclIdp = (command: string) =>
-  inOperatorShell(
-    rehearsal,
-    [
-      // Run the session in its own process group, so that it can be killed as a unit.
-      `set -m; ${SESSION} >/dev/null 2>&1 </dev/null & trap "kill -- -$!" EXIT; set +m`,
-      'for _ in {1..60}; do (: </dev/tcp/127.0.0.1/9042) 2>/dev/null && break; sleep 1; done',
-      `node bin/picl-idp.cjs ${command} --contact 127.0.0.1:9042`,
-    ].join('\n'),
-  );
+  withCassandraPort(rehearsal, `node bin/picl-idp.cjs ${command} --contact 127.0.0.1:9042`);
 const accounts = () => piclIdp(`ring cql $E --execute 'SELECT uid, state, generation FROM picl_claims.accounts'`);
 const signUp = () =>
   until('a sign-up', async () => (await rehearsal.console('sign-up', 'us-east-1')).code === 0, SLOW_POLLING);

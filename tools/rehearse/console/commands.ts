@@ -26,6 +26,10 @@ export function createCommands({ rehearsal, environment, images, readStacks, pro
   // The injected network faults: a cut link between the regions, its latency, and the disconnected regions and
   // zones.
   const state = { isCut: false, delayMs: INTER_REGION_DELAY_MS, lost: new Set<string>() };
+  const { database } = rehearsal.aurora;
+  // MySQL replicates outside the VPCs, so it needs the faults too.
+  const updateReplication = () =>
+    database.setLink({ ...state, isCut: state.isCut || database.members.some(({ region }) => state.lost.has(region)) });
   return async (request, report) => {
     switch (request.command) {
       case 'status':
@@ -33,6 +37,11 @@ export function createCommands({ rehearsal, environment, images, readStacks, pro
           environment: environment.name,
           ...progress(),
           machines: instances.running.map((instance) => instanceStatus(instance, balancers.health())),
+          databases: database.members.map(({ region, server }) => ({
+            region,
+            isWriter: region === database.writer?.region,
+            pid: server.pid(),
+          })),
           isCut: state.isCut,
           delayMs: state.delayMs,
           lost: [...state.lost],
@@ -47,7 +56,7 @@ export function createCommands({ rehearsal, environment, images, readStacks, pro
         return instances[request.command](request.machine);
       case 'cut':
         state.isCut = true;
-        return network.cut();
+        return network.cut().then(updateReplication);
       case 'backup':
         return instances.backUp();
       case 'heal':
@@ -57,26 +66,28 @@ export function createCommands({ rehearsal, environment, images, readStacks, pro
         }
         state.lost.clear();
         state.isCut = false;
-        return network.heal();
+        return network.heal().then(updateReplication);
       case 'delay':
         state.delayMs = request.milliseconds;
-        return network.delay(request.milliseconds);
+        return network.delay(request.milliseconds).then(updateReplication);
       case 'lose':
         await network.lose(request.place);
         dns.lose(request.place);
         state.lost.add(request.place);
-        return undefined;
+        return updateReplication();
       // Sets the region that latency-based DNS routing prefers for internet clients.
       case 'near':
         return dns.near(request.region);
       case 'sign-up':
         dns.near(request.region);
-        return signUp({ environment, operator }, report);
+        return signUp({ environment, operator, writerRegion: database.writer?.region }, report);
       case 'deploy':
         if (!progress().isReady) throw new Error('the rehearsal is still starting: deploy when it is ready');
         for (const [parameter, folder] of Object.entries(request.images)) images.set(parameter, folder);
         return stacks.deploy(
-          readStacks(request.assembly).filter(({ region }) => region === (request.region ?? region)),
+          readStacks(request.assembly).filter(
+            ({ region, layer }) => region === (request.region ?? region) && layer === (request.layer ?? layer),
+          ),
           report,
         );
     }

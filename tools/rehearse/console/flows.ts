@@ -4,6 +4,8 @@
  */
 
 import { readTopology } from '../../../cli/topology/model.ts';
+import { auroraHost } from '../aurora/aurora.ts';
+import { readAuroraClusters } from '../aurora/declared.ts';
 import { readLoadBalancers } from '../load-balancers/declared.ts';
 import { findViolations, probeFlows } from '../network/flows.ts';
 import type { Rehearsal } from '../rehearsal.ts';
@@ -22,7 +24,11 @@ export async function checkFlows({ emulator, machines: instances, stacks }: Rehe
   const activeStacks = stacks.stacks
     .filter(({ status }) => status !== DELETE_COMPLETE)
     .map(({ assembled }) => assembled);
-  const hosts = [...instances.running, ...readLoadBalancers(emulator.registry)];
+  const databases = readAuroraClusters(emulator.registry).map((cluster) => ({
+    name: auroraHost(cluster),
+    links: cluster.links,
+  }));
+  const hosts = [...instances.running, ...readLoadBalancers(emulator.registry), ...databases];
   const attempts = await probeFlows(emulator.registry, readTopology(activeStacks).flows, { hosts });
   const attemptsByAllowedFlow = Map.groupBy(
     attempts.filter(({ isMeant: isAllowed }) => isAllowed),

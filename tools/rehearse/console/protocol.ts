@@ -22,6 +22,8 @@ export const requestSchema = z.discriminatedUnion('command', [
     assembly: z.string(),
     /** Deploys only the stacks of this region. */
     region: z.string().optional(),
+    /** Deploys only the stacks of this layer, such as `secrets`. */
+    layer: z.string().optional(),
     /**
      * Image directories, keyed by the SSM parameter that launch templates resolve. The sender builds the images,
      * because the rehearsal has no internet access.
@@ -50,6 +52,12 @@ export interface Status {
   /** The startup step that is running or has failed. */
   readonly step: string | undefined;
   readonly machines: readonly InstanceStatus[];
+  /** The MySQL server that stands in for each Aurora cluster. */
+  readonly databases: readonly {
+    readonly region: string;
+    readonly isWriter: boolean;
+    readonly pid: number | undefined;
+  }[];
   /** Whether the link between the regions is cut. */
   readonly isCut: boolean;
   /** The one-way latency between the regions. */

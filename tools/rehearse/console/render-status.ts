@@ -17,6 +17,7 @@ export function renderStatus(status: Status): readonly string[] {
     `${environment}: ${state}, ${instances.length} instances${regions.length > 1 ? `; between the regions ${link}` : ''}`,
     ...regions.flatMap(([region, regionInstances]) => ['', ...regionLines(region, regionInstances, lost)]),
     '',
+    ...status.databases.map(({ region, isWriter }) => `MySQL in ${region}: ${isWriter ? 'writer' : 'replica'}`),
     `${HEALTH_SYMBOLS.healthy} healthy  ${HEALTH_SYMBOLS.initial} initializing  ${HEALTH_SYMBOLS.unhealthy} unhealthy  ${HEALTH_SYMBOLS.none} no load balancer`,
     ...(deniedCalls.length === 0
       ? []

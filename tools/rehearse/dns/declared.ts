@@ -5,6 +5,7 @@
 
 import { asArray, asObject, type Properties } from '../../../cli/assembly.ts';
 import type { ResourceRegistry } from '../../trial/resource-registry.ts';
+import { readAuroraClusters } from '../aurora/declared.ts';
 import { type LoadBalancer, readLoadBalancers } from '../load-balancers/declared.ts';
 import { endpointAddresses } from '../network/aws-addresses.ts';
 import { readRegionNetworks } from '../network/declared.ts';
@@ -44,8 +45,8 @@ export interface DnsConfig {
     readonly name: string;
     readonly addresses: readonly string[];
   }[];
-  /** OpenSearch domains, by their AWS-assigned endpoint name. */
-  readonly domains: readonly { readonly name: string; readonly address: string }[];
+  /** OpenSearch and Aurora endpoints. A name resolves to its first entry whose zone is not lost. */
+  readonly domains: readonly { readonly name: string; readonly address: string; readonly zone?: string }[];
 }
 
 /** The CIDR block and Availability Zone of each subnet. */
@@ -68,10 +69,13 @@ export function readDnsConfig(registry: ResourceRegistry): DnsConfig {
       const service = serviceName.split('.').at(-1);
       return { region, name: `${service}.${region}.amazonaws.com`, addresses };
     }),
-    domains: registry.ofType('AWS::OpenSearchService::Domain').map((domain) => ({
-      name: normalizeDnsName(domain.attributes['DomainEndpoint']),
-      address: openSearchInterface(registry, domain).address,
-    })),
+    domains: [
+      ...registry.ofType('AWS::OpenSearchService::Domain').map((domain) => ({
+        name: normalizeDnsName(domain.attributes['DomainEndpoint']),
+        address: openSearchInterface(registry, domain).address,
+      })),
+      ...readAuroraClusters(registry).flatMap(({ endpoints }) => endpoints),
+    ],
   };
 }
 

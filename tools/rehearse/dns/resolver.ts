@@ -122,7 +122,8 @@ function resolveExternalName(
   if (ACME_HOST_NAMES.includes(name)) return [INTERNET.authority];
   const balancer = config.balancers.find(({ dnsName }) => dnsName.toLowerCase() === name);
   if (balancer !== undefined) return balancerAddresses(config, balancer, state);
-  const domain = config.domains.find((candidate) => candidate.name === name);
+  const domains = config.domains.filter((candidate) => candidate.name === name);
+  const domain = domains.find(({ zone = '' }) => !state.lostPlaces.has(zone)) ?? domains[0];
   if (domain !== undefined) return [domain.address];
   const endpoint = config.endpoints.find((candidate) => candidate.region === region && candidate.name === name);
   if (endpoint !== undefined) return endpoint.addresses;

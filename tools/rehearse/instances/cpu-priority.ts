@@ -31,6 +31,11 @@ export function lowerCpuPriority(cgroup: string): void {
   setContainerNiceness(cgroup, REPLACEMENT_NICENESS);
 }
 
+/** Gives a server outside the containers the priority of a healthy instance. */
+export function raiseProcessPriority(pid: number): void {
+  ignoreExited(() => setProcessNiceness(String(pid), 0));
+}
+
 function setContainerNiceness(cgroup: string, niceness: number): void {
   for (const file of globSync(`${cgroup}/**/cgroup.procs`)) {
     ignoreExited(() => {

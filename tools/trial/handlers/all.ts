@@ -8,6 +8,7 @@ import { LOAD_BALANCER_HANDLERS } from './load-balancers.ts';
 import { MESSAGING_HANDLERS } from './messages.ts';
 import { NETWORK_HANDLERS } from './network.ts';
 import { OPERATIONS_HANDLERS } from './operation.ts';
+import { RDS_HANDLERS } from './rds.ts';
 import type { ResourceHandlers } from './resource-handler.ts';
 import { SECRET_HANDLERS } from './secrets.ts';
 import { SECURITY_GROUP_HANDLERS } from './security-groups.ts';
@@ -21,6 +22,7 @@ export const HANDLERS: ResourceHandlers = {
   ...SECRET_HANDLERS,
   ...MESSAGING_HANDLERS,
   ...OPERATIONS_HANDLERS,
+  ...RDS_HANDLERS,
   ...BUCKET_HANDLERS,
   ...IMAGE_BUILDER_HANDLERS,
 };

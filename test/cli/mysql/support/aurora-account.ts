@@ -1,0 +1,98 @@
+/** An AWS account on loopback with mysqltest's database stacks: moto, the emulated global database and SSM tunnels. */
+
+import { execFile } from 'node:child_process';
+import { once } from 'node:events';
+import type { AddressInfo } from 'node:net';
+import { delimiter, dirname, resolve } from 'node:path';
+import { startMoto } from '../../../../tools/moto/moto.ts';
+import { trustRehearsalCa } from '../../../../tools/rehearse/aurora/aurora.ts';
+import { readAuroraClusters } from '../../../../tools/rehearse/aurora/declared.ts';
+import { GlobalDatabase } from '../../../../tools/rehearse/aurora/global-database.ts';
+import { rdsOperations } from '../../../../tools/rehearse/aurora/operations.ts';
+import { createApiProxy, type Operations } from '../../../../tools/rehearse/aws/api-proxy.ts';
+import { createCallLog } from '../../../../tools/rehearse/aws/call-log.ts';
+import { AwsApiError } from '../../../../tools/rehearse/aws/response.ts';
+import { createRehearsalCa } from '../../../../tools/rehearse/ca.ts';
+import { createDeployment } from '../../../../tools/trial/deploy.ts';
+import { prepareAccount } from '../../../../tools/trial/try-deploy.ts';
+import { copyFixtureRegions } from '../../../fixtures/copy-regions.ts';
+import { mysqltest } from '../../../fixtures/regions/mysqltest.ts';
+import { memoryTmpdir } from '../../../support/memory-tmpdir.ts';
+import { checkout, type RunResult, temporaryFolder } from '../../../support/stacks/checkout.ts';
+import { stacksAfter } from '../../../support/topology/synthesized.ts';
+
+export async function startAuroraAccount(cleanup: AsyncDisposableStack) {
+  const root = checkout(cleanup.adopt(temporaryFolder(), (folder) => folder.remove()).path);
+  copyFixtureRegions(root, ['mysqltest']);
+  const stacks = stacksAfter({ mysqltest }, 'mysqltest');
+  const moto = cleanup.adopt(await startMoto({ accountId: mysqltest.account }), (started) => started.stop());
+  const authority = await createRehearsalCa();
+  const ca = { certificatePem: authority.certificate, privateKeyPem: authority.privateKey };
+  const database = cleanup.adopt(new GlobalDatabase({ ca, folder: memoryTmpdir() }), (opened) => opened.close());
+  const { deploy, registry } = createDeployment(moto);
+  /** Tests change these. `restoredPort` returns the port of the server behind a temporary cluster's endpoint. */
+  const state = { lostRegion: '', restoredPort: async (_host: string) => 0 };
+  const operations: Operations = {
+    ...rdsOperations(database, console.error),
+    'ec2:DescribeInstances': () => {
+      const item = ['i-offline', 'i-online'].map((instanceId) => ({ instanceId, instanceState: { name: 'running' } }));
+      return { reservationSet: { item: { instancesSet: { item } } } };
+    },
+    'ssm:StartSession': async ({ region, parameters: { Target: instance, Parameters: forward } }) => {
+      const host = String(Object(forward).host);
+      const isInactive = !host.includes('.cluster-ro-') && region !== database.writer?.region;
+      if (instance === 'i-offline' || isInactive) throw new AwsApiError('TargetNotConnected', `no route to ${host}`);
+      const member = database.members.find((candidate) => candidate.region === region);
+      return {
+        SessionId: 'session',
+        StreamUrl: String(host.includes('-restore-') ? await state.restoredPort(host) : member?.server.port),
+      };
+    },
+    'ssm:TerminateSession': () => ({}),
+  };
+  const unlessLost = new Proxy(operations, {
+    get:
+      (_, name: string): Operations[string] =>
+      (call, caller) => {
+        if (call.region === state.lostRegion) throw new AwsApiError('RegionLost', `${call.region} is lost`);
+        return operations[name]?.(call, caller);
+      },
+  });
+  const proxy = createApiProxy({
+    motoUrl: moto.url,
+    machines: { running: [] },
+    operations: unlessLost,
+    checkAccess: async () => undefined,
+    log: createCallLog(),
+  });
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  cleanup.defer(() => proxy.close().closeAllConnections());
+  const env = {
+    ...moto.environment,
+    AWS_ENDPOINT_URL: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`,
+    PATH: [resolve('test/cli/mysql/support'), dirname(process.execPath), process.env['PATH']].join(delimiter),
+  };
+  /** Runs `picl-idp` as a process, which must exit by itself. */
+  const piclIdp = (line: string) =>
+    new Promise<RunResult>((done) =>
+      execFile(
+        process.execPath,
+        ['bin/picl-idp.cjs', ...line.split(' ')],
+        { cwd: root, env },
+        (error, stdout, stderr) => done({ code: error === null ? 0 : Number(error.code), stdout, stderr }),
+      ),
+    );
+  const deployLayers = async (...layers: string[]) => {
+    const [failure] = await deploy(stacks.filter(({ layer = '' }) => layers.includes(layer)));
+    if (failure !== undefined) throw new Error(JSON.stringify(failure));
+  };
+
+  await prepareAccount(moto, stacks, [mysqltest.publicZone]);
+  await deployLayers('lifetime', 'secrets', 'network', 'data');
+  const { code, stderr } = await piclIdp('keys init mysqltest');
+  if (code !== 0) throw new Error(stderr);
+  await deployLayers('mysql');
+  await trustRehearsalCa({ account: mysqltest.account, moto, registry, authority });
+  for (const cluster of readAuroraClusters(registry)) await database.add(cluster);
+  return { root, stacks, moto, registry, ca, database, state, env, piclIdp };
+}

@@ -1,0 +1,66 @@
+/** Users and documented commands for the rehearsals with MySQL. */
+
+import { mkdirSync, symlinkSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { expect } from '@jest/globals';
+import type { Credentials } from '../../../../tools/rehearse/journey.ts';
+import { copyFixtureRegions } from '../../../fixtures/copy-regions.ts';
+import { eventually } from '../../../support/until.ts';
+import { copyProject } from '../two-regions/changed-release.ts';
+import { runConsole } from '../two-regions/helpers.ts';
+import { shellAfter } from '../two-regions/operator-shell.ts';
+import type { TestRehearsal } from '../two-regions/rehearsal.ts';
+import type { SyncingUser } from './user.ts';
+
+/** A loaded host causes 503s. The pause keeps the retries below the rate limits. */
+const RETRIES = { timeoutMs: 300_000, everyMs: 10_000 };
+
+/** @returns a copy of the project whose only environment is this fixture. */
+export function projectWith(environment: string): string {
+  const root = copyProject();
+  copyFixtureRegions(root, [environment]);
+  mkdirSync('.cache', { recursive: true });
+  symlinkSync(resolve('.cache'), join(root, '.cache'));
+  return root;
+}
+
+/** Returns the `picl-idp` commands of the shell block after the given words. Their progress goes to standard output. */
+export function documentedCommands(words: string, page?: string): readonly string[] {
+  const lines = shellAfter(words, page).matchAll(/^npx picl-idp ([^#\n]+)/gm);
+  return [...lines].map(([, command]) => `2>&1 node bin/picl-idp.cjs ${command}`);
+}
+
+export function usersOf(rehearsal: TestRehearsal, environment: string) {
+  const act = async (region: string, user: Credentials): Promise<SyncingUser> => {
+    await runConsole(rehearsal, 'near', region);
+    const program = [
+      resolve('test/tools/rehearse/mysql/user.ts'),
+      `${environment}.idp.example.org`,
+      JSON.stringify(user),
+    ];
+    const { code, stdout, stderr } = await rehearsal.exec('client', process.execPath, ...program);
+    if (code !== 0) throw new Error(stderr);
+    return JSON.parse(stdout);
+  };
+  const signIn = (region: string, { email, password }: Credentials) => act(region, { email, password });
+  const expectSyncing = async (region: string, user: SyncingUser) =>
+    expect(await eventually(() => act(region, user), RETRIES)).toEqual(user);
+  return {
+    signIn,
+    signUp: async (region: string) => {
+      const output = await eventually(() => runConsole(rehearsal, 'sign-up', region), RETRIES);
+      const [, email = '', password = ''] = /^(\S+@\S+) with the password (\S+) syncs$/m.exec(output) ?? [];
+      return eventually(() => signIn(region, { email, password }), RETRIES);
+    },
+    /** Checks that the user's session still leads to the same Sync uid. This needs no write. */
+    expectSyncing,
+    /** Also checks that a new sign-in gets the same keys and Sync uid. */
+    expectIntact: async (region: string, user: SyncingUser) => {
+      await expectSyncing(region, user);
+      expect(await eventually(() => signIn(region, user), RETRIES)).toEqual({
+        ...user,
+        sessionToken: expect.any(String),
+      });
+    },
+  };
+}

@@ -1,0 +1,74 @@
+/** Moves a running loadtest from Cassandra to MySQL by the steps in docs/aurora.md. The tests run in order. */
+
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
+import { mysqltest } from '../../fixtures/regions/mysqltest.ts';
+import { documentedCommands, projectWith, usersOf } from './mysql/helpers.ts';
+import type { SyncingUser } from './mysql/user.ts';
+import { FIRST_REGION, SECOND_REGION } from './two-regions/helpers.ts';
+import { inOperatorShell, withCassandraPort } from './two-regions/operator-shell.ts';
+import { START_TIMEOUT_MS, startRehearsal, type TestRehearsal } from './two-regions/rehearsal.ts';
+
+jest.setTimeout(2 * START_TIMEOUT_MS);
+
+let root = '';
+let rehearsal: TestRehearsal;
+let clients: ReturnType<typeof usersOf>;
+const users: SyncingUser[] = [];
+
+beforeAll(async () => {
+  root = projectWith('loadtest');
+  rehearsal = await startRehearsal('loadtest', [], root);
+  clients = usersOf(rehearsal, 'loadtest');
+});
+afterAll(async () => {
+  await rehearsal?.stop();
+  rmSync(root, { recursive: true, force: true });
+});
+
+const [keysInit = '', clusterInit = ''] = documentedCommands('### 1. Add MySQL', 'docs/aurora.md');
+const [copy = '', open = ''] = documentedCommands('### 2. Move the accounts', 'docs/aurora.md');
+
+function addField(field: string): void {
+  const file = join(root, 'regions/loadtest.ts');
+  writeFileSync(file, readFileSync(file, 'utf8').replace('twoRegions: {', `$& ${field},`));
+}
+
+async function deploy(...options: string[]): Promise<void> {
+  const { code, stdout, stderr } = await rehearsal.console('deploy', ...options);
+  if (code !== 0) throw new Error(stdout + stderr);
+}
+
+test('MySQL is added while Cassandra serves', async () => {
+  for (const region of [FIRST_REGION, SECOND_REGION]) users.push(await clients.signUp(region));
+  addField(`mysql: ${JSON.stringify(mysqltest.shape.twoRegions.mysql)}`);
+  await deploy('--layer', 'secrets');
+  await inOperatorShell(rehearsal, keysInit);
+  await deploy();
+  await inOperatorShell(rehearsal, clusterInit);
+  users.push(await clients.signUp(FIRST_REGION));
+});
+
+test('during the move, users keep syncing but cannot sign in', async () => {
+  const expectPaused = async () => {
+    for (const user of users) await clients.expectSyncing(SECOND_REGION, user);
+    await expect(clients.signIn(FIRST_REGION, users[0] as SyncingUser)).rejects.toThrow('503');
+  };
+  addField("store: 'mysql'");
+  expect(await withCassandraPort(rehearsal, copy)).toContain('The copy is verified');
+  await expectPaused();
+  await deploy();
+  await expectPaused();
+});
+
+test('afterwards, every user has the same keys, session and Sync uid, and a new user gets a new uid', async () => {
+  expect(await withCassandraPort(rehearsal, open)).toContain('The accounts are in the Aurora database');
+  for (const region of [FIRST_REGION, SECOND_REGION])
+    for (const user of users) await clients.expectIntact(region, user);
+  users.push(await clients.signUp(SECOND_REGION));
+  expect(new Set(users.map(({ syncUid }) => syncUid)).size).toBe(4);
+});
+
+test('no instance calls anything that its role does not allow', async () =>
+  expect((await rehearsal.status()).refused).toEqual([]));

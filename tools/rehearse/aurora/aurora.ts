@@ -1,0 +1,105 @@
+/** Puts the emulated Aurora global database into the VPCs of a rehearsal, behind its security groups. */
+
+import { mkdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { tagOf } from '../../../cli/assembly.ts';
+import { MYSQL_PORT } from '../../../lib/ports.ts';
+import type { Operations } from '../aws/api-proxy.ts';
+import { AwsApiError } from '../aws/response.ts';
+import { raiseProcessPriority } from '../instances/cpu-priority.ts';
+import { type Haproxy, startHaproxy } from '../load-balancers/haproxy.ts';
+import { createSerialQueue } from '../network/change-queue.ts';
+import { INTER_REGION_DELAY_MS } from '../network/network.ts';
+import type { EmulatedAccount, Network } from '../types.ts';
+import { type DeclaredCluster, readAuroraClusters } from './declared.ts';
+import { GlobalDatabase } from './global-database.ts';
+import { rdsOperations } from './operations.ts';
+
+export interface RehearsedAurora {
+  readonly database: GlobalDatabase;
+  readonly operations: Operations;
+  /** Starts a server for each cluster that has been deployed since the last call. */
+  follow(): Promise<void>;
+  close(): Promise<void>;
+}
+
+interface AuroraOptions {
+  readonly network: Pick<Network, 'addHost'>;
+  /** The directory for the servers' data. */
+  readonly folder: string;
+  readonly onError: (error: unknown) => void;
+}
+
+export async function startAurora(
+  emulator: EmulatedAccount,
+  { network, folder, onError }: AuroraOptions,
+): Promise<RehearsedAurora> {
+  const { certificate: certificatePem, privateKey: privateKeyPem } = emulator.authority;
+  const database = new GlobalDatabase({ ca: { certificatePem, privateKeyPem }, folder });
+  await database.setLink({ isCut: false, delayMs: INTER_REGION_DELAY_MS });
+  const enqueue = createSerialQueue();
+  const proxies: Haproxy[] = [];
+  const start = async (cluster: DeclaredCluster) => {
+    if (cluster.master !== undefined) await trustRehearsalCa(emulator);
+    const { server } = await database.add(cluster);
+    raiseProcessPriority(Number(server.pid()));
+    await network.addHost(auroraHost(cluster), cluster.links);
+    proxies.push(await startProxy(cluster, server.port));
+  };
+  return {
+    database,
+    operations: {
+      ...rdsOperations(database, onError),
+      'rds:RestoreDBClusterToPointInTime': () => {
+        throw new AwsApiError('InvalidRestoreFault', 'a rehearsal keeps no backups of MySQL');
+      },
+    },
+    follow: () =>
+      enqueue(async () => {
+        for (const cluster of readAuroraClusters(emulator.registry))
+          if (!database.members.some(({ arn }) => arn === cluster.arn)) await start(cluster);
+      }),
+    close: async () => {
+      for (const proxy of proxies) await proxy.stop();
+      await database.close();
+    },
+  };
+}
+
+/** The name of a cluster's network namespace. */
+export function auroraHost({ region }: DeclaredCluster): string {
+  return `mysql.${region}`;
+}
+
+/** `keys init` stores the real RDS roots in the logins, and no emulated server can have a certificate from those. */
+export async function trustRehearsalCa({ moto, registry, authority }: EmulatedAccount): Promise<void> {
+  for (const { resource, physicalId: SecretId, stack } of registry.ofType('AWS::SecretsManager::Secret')) {
+    if (tagOf(resource, 'picl-idp:secret') !== 'mysql-role') continue;
+    const call = (operation: string, parameters: object) =>
+      moto.call({ service: 'secretsmanager', region: stack.region, operation, parameters });
+    const { SecretString: text } = (await call('GetSecretValue', { SecretId })) as { SecretString: string };
+    const SecretString = JSON.stringify({ ...JSON.parse(text), authorityPem: authority.certificate });
+    await call('PutSecretValue', { SecretId, SecretString });
+  }
+}
+
+/** HAProxy listens in the cluster's namespace, and connects to the server in this process's namespace. */
+async function startProxy(cluster: DeclaredCluster, port: number): Promise<Haproxy> {
+  const namespace = auroraHost(cluster);
+  const folder = join('/run', namespace);
+  const control = join(folder, 'control.sock');
+  await mkdir(folder, { recursive: true });
+  const config = `global
+  stats socket ${control} mode 600 level admin
+  nbthread 1
+  maxconn 1000
+listen mysql
+  mode tcp
+  timeout connect 5s
+  timeout client 1h
+  timeout server 1h
+  bind 0.0.0.0:${MYSQL_PORT} namespace ${namespace}
+  server mysqld 127.0.0.1:${port}
+`;
+  return startHaproxy(config, { folder, control });
+}
