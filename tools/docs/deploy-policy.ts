@@ -4,7 +4,12 @@
  */
 
 import { type AssembledStack, asArray, asObject, resourcesOf } from '../../cli/assembly.ts';
+import { AURORA_CLUSTER, deployPolicyFile } from '../../cli/topology/stores.ts';
 import { allowed, type PolicyStatement, policy } from '../../lib/machine/policy.ts';
+import { secretArn } from '../../lib/names.ts';
+
+type DeployStatement = Omit<PolicyStatement, 'Resource'> &
+  Partial<Record<'Resource' | 'NotResource', PolicyStatement['Resource']>>;
 
 /** The actions that create, change and delete the resources of one service. */
 interface Service {
@@ -27,6 +32,7 @@ const SERVICES: Readonly<Record<string, Service>> = {
   KMS: { actions: ['kms:*'] },
   Logs: { actions: ['logs:*'] },
   OpenSearchService: { actions: ['es:*'] },
+  RDS: { actions: ['rds:*'] },
   Route53: { actions: ['route53:*'], isGlobal: true },
   S3: { actions: [] },
   SES: { actions: ['ses:*'] },
@@ -87,6 +93,18 @@ const ACCOUNT_WIDE_ACTIONS = [
   'es:Purchase*',
   'ses:PutAccount*',
 ];
+
+/** Denied RDS actions that copy data out of a cluster, delete its backups or make long-term purchases. */
+const RDS_DENIED_ACTIONS = [
+  'rds:DeleteDBClusterAutomatedBackup',
+  'rds:DeleteDBClusterSnapshot',
+  'rds:Download*',
+  'rds:Modify*SnapshotAttribute',
+  'rds:Purchase*',
+  'rds:Restore*',
+  'rds:StartExportTask',
+];
+const READ_SECRET = 'secretsmanager:GetSecretValue';
 
 /**
  * Includes the boundary actions for accounts that require a permissions boundary on every role. The execution role's
@@ -158,14 +176,36 @@ export function deployPolicy(stacks: readonly AssembledStack[]) {
   const actionsOf = (isGlobal: boolean) =>
     services.filter((service) => (service.isGlobal ?? false) === isGlobal).flatMap(({ actions }) => actions);
   const regional = [...actionsOf(false), ...(usesGetStackOutput(stacks) ? [STACK_OUTPUT_ACTION] : [])];
-  return policy([
+  const statements: readonly DeployStatement[] = [
     { Sid: 'BuildInOurRegions', ...allowed(regional.sort(), ['*'], regionCondition) },
     { Sid: 'BuildWhereRegionsAreOne', ...allowed(actionsOf(true), ['*']) },
     { Sid: 'Buckets', ...allowed(BUCKET_ACTIONS, [BUCKETS]) },
     ...roleStatements(stacks),
-    { Sid: 'UseNothing', Effect: 'Deny', Action: DATA_PLANE_ACTIONS, Resource: '*' },
+    ...dataPlaneStatements(stacks),
     { Sid: 'StayWithinTheStacks', Effect: 'Deny', Action: ACCOUNT_WIDE_ACTIONS, Resource: '*' },
-  ]);
+  ];
+  return { ...policy([]), Statement: statements };
+}
+
+/** CloudFormation must read the master password of an Aurora cluster, but no other secret. */
+function dataPlaneStatements(stacks: readonly AssembledStack[]): readonly DeployStatement[] {
+  const deny = { Sid: 'UseNothing', Effect: 'Deny', Action: DATA_PLANE_ACTIONS, Resource: '*' } as const;
+  const masterSecrets = resourcesOf(stacks, AURORA_CLUSTER)
+    .filter(({ resource }) => resource.Properties?.['MasterUserPassword'] !== undefined)
+    .map(({ stack: { environment: name = '', account, region } }) =>
+      secretArn({ name, account }, { name: region }, 'mysql-role/operator'),
+    );
+  if (masterSecrets.length === 0) return [deny];
+  return [
+    { ...deny, Action: [...DATA_PLANE_ACTIONS.filter((action) => action !== READ_SECRET), ...RDS_DENIED_ACTIONS] },
+    { Sid: 'ReadOnlyTheMasterPassword', Effect: 'Deny', Action: READ_SECRET, NotResource: masterSecrets },
+  ];
+}
+
+/** Returns the text of each policy file that some account needs. */
+export function deployPolicyFiles(stacks: readonly AssembledStack[]): Readonly<Record<string, string>> {
+  const stacksByFile = Map.groupBy(stacks, ({ account }) => deployPolicyFile(account, stacks));
+  return Object.fromEntries([...stacksByFile].map(([file, covered]) => [file, deployPolicyText(covered)]));
 }
 
 /** Serializes the policy. @throws RangeError if it exceeds IAM's size limit. */

@@ -7,13 +7,14 @@ import type { ResolvedInstanceGroup } from '../../cli/topology/instances.ts';
 import type { Topology } from '../../cli/topology/model.ts';
 import { internetAccessOf, type Subnet } from '../../cli/topology/network.ts';
 import { type Party, partyOf } from '../../cli/topology/parties.ts';
+import { AURORA_CLUSTER } from '../../cli/topology/stores.ts';
 
 /**
- * The services that the diagram shows, in addition to Cassandra and OpenSearch. Other resources, such as VPC endpoints,
+ * The services that the diagram shows, in addition to the store and OpenSearch. Other resources, such as VPC endpoints,
  * are omitted.
  */
 const SERVICES = ['webhead', 'keysigner', 'dbwriter', 'tokenserver', 'log routers'] as const satisfies readonly Party[];
-const COMPONENTS = [...SERVICES, 'Cassandra', 'OpenSearch'] as const satisfies readonly Party[];
+const COMPONENTS = [...SERVICES, 'Cassandra', 'MySQL', 'OpenSearch'] as const satisfies readonly Party[];
 
 type ComponentName = (typeof COMPONENTS)[number];
 
@@ -57,7 +58,7 @@ export function diagramGraph(topology: Topology): DiagramGraph {
       cidr,
       parts: findComponents(topology, stack.region),
     })),
-    arrows: arrowsOf(topology),
+    arrows: [...arrowsOf(topology), ...auroraReplication(topology)],
   };
 }
 
@@ -91,6 +92,7 @@ function findComponents(topology: Topology, region: string): readonly Component[
             isClosed: isClosed(cassandraNodes.flatMap(({ group }) => group.subnets)),
           },
         ]),
+    ...mysqlComponents(topology, region),
     ...searchDomains.map(() => ({
       name: 'OpenSearch' as const,
       lines: ['with Dashboards, in this region only'],
@@ -98,6 +100,30 @@ function findComponents(topology: Topology, region: string): readonly Component[
       isClosed: isClosed(searchGroup?.subnets ?? []),
     })),
   ];
+}
+
+function mysqlComponents({ stacks, groups }: Topology, region: string): readonly Component[] {
+  const zones = resourcesOf(stacks, 'AWS::RDS::DBInstance')
+    .filter(({ stack }) => stack.region === region)
+    .map(({ resource }) => ({ zone: String(resource.Properties?.['AvailabilityZone']), things: [] }));
+  return groups
+    .filter(({ name, stack }) => partyOf(name) === 'MySQL' && stack.region === region)
+    .map(({ subnets }) => ({
+      name: 'MySQL',
+      lines: [`Aurora cluster, ${zones.length} instances`],
+      zones,
+      isClosed: isClosed(subnets),
+    }));
+}
+
+/** RDS replicates storage outside the VPCs, so no security group shows this connection. */
+function auroraReplication({ stacks }: Topology): readonly Arrow[] {
+  const regions = resourcesOf(stacks, AURORA_CLUSTER).map(({ stack }) => stack.region);
+  return regions.flatMap((fromRegion) =>
+    regions
+      .filter((toRegion) => toRegion !== fromRegion)
+      .map((toRegion): Arrow => ({ fromRegion, from: 'MySQL', toRegion, to: 'MySQL', ports: [] })),
+  );
 }
 
 function serviceComponent(

@@ -62,6 +62,10 @@ const EDGE_LABELS: Readonly<Record<string, string>> = {
   'tokenserver Cassandra': 'read',
   'dbwriter Cassandra': 'read and write',
   'Cassandra Cassandra': 'replication',
+  'webhead MySQL': 'read',
+  'tokenserver MySQL': 'read',
+  'dbwriter MySQL': 'read and write',
+  'MySQL MySQL': "storage replication by RDS, from the writer's region",
   'log routers OpenSearch': 'logs',
 };
 
@@ -95,12 +99,13 @@ export async function layOut({ regions, arrows }: DiagramGraph): Promise<Layout>
 type Engine = InstanceType<typeof elk.default>;
 
 async function layOutRegion(engine: Engine, region: DiagramRegion, arrows: readonly Arrow[]): Promise<PlacedRegion> {
+  const logSender = region.parts.some(({ name }) => name === 'Cassandra') ? 'Cassandra' : 'dbwriter';
   const localArrows = arrows.filter(
     ({ fromRegion, toRegion, from, to }) =>
       fromRegion === region.name &&
       toRegion === region.name &&
       from !== 'internet' &&
-      !(to === 'log routers' && from !== 'Cassandra'),
+      !(to === 'log routers' && from !== logSender),
   );
   const laidOut: ElkNode = await engine.layout({
     id: region.name,
@@ -129,9 +134,10 @@ async function layOutRegions(
 ): Promise<Layout> {
   const regionIndex = (name: string) => orderedRegions.findIndex(({ region }) => region.name === name);
   // Two opposite arrows are drawn as one line, from left to right.
+  // Commands to the other region's dbwriters would cross the components, so a note describes them instead.
   const crossRegionArrows = arrows.filter(
     ({ fromRegion, from, toRegion, to }) =>
-      fromRegion !== toRegion && (from !== to || regionIndex(fromRegion) < regionIndex(toRegion)),
+      fromRegion !== toRegion && to !== 'dbwriter' && (from !== to || regionIndex(fromRegion) < regionIndex(toRegion)),
   );
   const isForward = ({ fromRegion, toRegion }: Arrow) => regionIndex(fromRegion) < regionIndex(toRegion);
   const laidOut: ElkNode = await engine.layout({

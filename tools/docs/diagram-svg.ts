@@ -1,6 +1,7 @@
 /** Renders docs/topology.svg, with light and dark color schemes. */
 
 import type { Topology } from '../../cli/topology/model.ts';
+import { storeInUse } from '../../cli/topology/stores.ts';
 import { diagramGraph } from './diagram-graph.ts';
 import { type Box, type Line, layOut, type PlacedComponent, type PlacedRegion, type Point } from './diagram-layout.ts';
 
@@ -19,11 +20,20 @@ const LEGEND = [
   'connection direction and TCP port',
   'logs: one arrow represents all instances',
 ];
-const NOTES = [
-  'Webheads serve clients. They read from Cassandra but cannot write.',
+const SERVICE_NOTES = [
   'Token servers assign users to storage nodes and sign their tokens.',
   'Dbwriters perform all writes, on behalf of the other services.',
   'Only keysigners hold the signing keys. They have no internet access.',
+];
+const MYSQL_NOTES = [
+  'Webheads serve clients. They read from MySQL but cannot write.',
+  ...SERVICE_NOTES,
+  'One region has the MySQL writer. Only an operator moves it.',
+  "The other region sends its writes to that region's dbwriters (443).",
+];
+const CASSANDRA_NOTES = [
+  'Webheads serve clients. They read from Cassandra but cannot write.',
+  ...SERVICE_NOTES,
   'Each region can run without the other. Cassandra replicates the data.',
   'The witness breaks ties over which account owns an email address.',
 ];
@@ -49,11 +59,13 @@ export async function topologyDiagram(topology: Topology): Promise<string> {
   const { width, height, regions, lines } = await layOut(graph);
   const top = MARGIN + TITLE_HEIGHT + INTERNET_HEIGHT + INTERNET_GAP;
   const canvas = { width: round(width + 2 * MARGIN), height: round(top + height + FOOTER_HEIGHT + MARGIN / 2) };
+  const [database, notes] =
+    storeInUse(topology.stacks) === 'mysql' ? ['MySQL instances', MYSQL_NOTES] : ['Cassandra nodes', CASSANDRA_NOTES];
   const names = graph.regions.map(({ name }) => name).join(', ');
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${canvas.width} ${canvas.height}" width="${canvas.width}" height="${canvas.height}" role="img" aria-labelledby="title description">`,
     `<title id="title">The topology of ${graph.title}</title>`,
-    `<desc id="description">Regions ${names}: services behind load balancers, Cassandra nodes by zone, log routers and OpenSearch, with the ports between them.</desc>`,
+    `<desc id="description">Regions ${names}: services behind load balancers, ${database} by zone, log routers and OpenSearch, with the ports between them.</desc>`,
     `<style>${STYLE}\n</style>`,
     '<defs><marker id="end" viewBox="0 0 8 8" refX="7" refY="4" markerWidth="7" markerHeight="7" orient="auto-start-reverse"><path d="M0 0 8 4 0 8z"/></marker></defs>',
     `<rect class="paper" width="${canvas.width}" height="${canvas.height}"/>`,
@@ -69,7 +81,7 @@ export async function topologyDiagram(topology: Topology): Promise<string> {
     ...regions.flatMap(drawRegion),
     ...regions.flatMap(drawIngress),
     ...lines.flatMap((line) => drawLine(line, 'behind')),
-    ...drawLegend(legendPosition(regions)),
+    ...drawLegend(legendPosition(regions), notes),
     '</g>',
     text({ x: MARGIN, y: top + height + FOOTER_HEIGHT - 6 }, FOOTER, 'soft'),
     '</svg>',
@@ -158,7 +170,7 @@ function legendPosition([first]: readonly PlacedRegion[]): Point {
   return { x: (first?.x ?? 0) + (first?.width ?? 0) + 40, y: first?.y ?? 0 };
 }
 
-function drawLegend({ x, y }: Point): readonly string[] {
+function drawLegend({ x, y }: Point, notes: readonly string[]): readonly string[] {
   const row = (index: number) => round(y + 10 + index * LEGEND_ROW);
   const swatch = (index: number, kind: string) =>
     `<rect class="${kind}" x="${round(x)}" y="${row(index)}" width="30" height="16" rx="4"/>`;
@@ -170,7 +182,7 @@ function drawLegend({ x, y }: Point): readonly string[] {
     arrow(2, 'line'),
     arrow(3, 'line lines'),
     ...LEGEND.map((line, index) => text({ x: x + 42, y: row(index) + 12 }, line, 'small')),
-    ...NOTES.map((line, index) => text({ x, y: row(LEGEND.length) + 26 + index * 21 }, line, '')),
+    ...notes.map((line, index) => text({ x, y: row(LEGEND.length) + 26 + index * 21 }, line, '')),
   ];
 }
 

@@ -1,15 +1,15 @@
 /** Generates the docs that are derived from the templates, keyed by file path. */
 
 import { type AssembledStack, resourcesOf, stacksOf } from '../../cli/assembly.ts';
-import { readCassandraNodes } from '../../cli/topology/cassandra.ts';
 import { readTopology, type Topology } from '../../cli/topology/model.ts';
-import { deployPolicyText } from './deploy-policy.ts';
+import { storeInUse } from '../../cli/topology/stores.ts';
+import { deployPolicyFiles } from './deploy-policy.ts';
 import { topologyDiagram } from './diagram-svg.ts';
 import { flowMatrixPage } from './flow-matrix-page.ts';
 import { permissionsPage } from './permissions-page.ts';
 
 /**
- * The diagram shows the first two-region environment, and is omitted if there is none.
+ * Each diagram shows the first environment that uses its store, and is omitted if there is none.
  * @param stacks all environment and release stacks.
  */
 export async function generateDocuments(stacks: readonly AssembledStack[]): Promise<Readonly<Record<string, string>>> {
@@ -17,12 +17,15 @@ export async function generateDocuments(stacks: readonly AssembledStack[]): Prom
     environmentNames(stacks).map((name) => [name, readTopology(stacksOf(stacks, name))]),
   );
   const releases = readTopology(stacks.filter(({ environment }) => environment === undefined));
-  const pictured = Object.values(environments).find(hasCassandra);
+  const [cassandra, mysql] = ['cassandra', 'mysql'].map((store) =>
+    Object.values(environments).find((topology) => storeInUse(topology.stacks) === store),
+  );
   return {
-    'docs/deploy-policy.json': deployPolicyText(stacks),
+    ...deployPolicyFiles(stacks),
     'docs/flow-matrix.md': flowMatrixPage(environments),
     'docs/permissions.md': permissionsPage({ ...environments, [releasesLabel(environments)]: releases }),
-    ...(pictured === undefined ? {} : { 'docs/topology.svg': await topologyDiagram(pictured) }),
+    ...(cassandra && { 'docs/topology.svg': await topologyDiagram(cassandra) }),
+    ...(mysql && { 'docs/topology-mysql.svg': await topologyDiagram(mysql) }),
   };
 }
 
@@ -32,10 +35,6 @@ function environmentNames(stacks: readonly AssembledStack[]): readonly string[] 
   const keepsData = (name: string) => Number(stacksOf(stacks, name).some((stack) => stack.terminationProtection));
   const size = (name: string) => resourcesOf(stacksOf(stacks, name)).length;
   return names.sort((left, right) => keepsData(right) - keepsData(left) || size(right) - size(left));
-}
-
-function hasCassandra(topology: Topology): boolean {
-  return readCassandraNodes(topology).length > 0;
 }
 
 /** An environment may itself be called `releases`. */

@@ -66,6 +66,7 @@ export function flowMatrixPage(environments: Readonly<Record<string, Topology>>)
     '| dbwriter | the internal service that performs all database writes |',
     '| Cassandra nodes | the fixed network interfaces that carry database traffic |',
     '| Cassandra instances | the primary network interfaces of the same hosts |',
+    '| MySQL instances | the Aurora cluster of a region. RDS replicates it outside the VPCs |',
     '| log router | the service that forwards logs to OpenSearch and S3 |',
     '| mail sink | a test inbox that captures outgoing email |',
     '| box | a single instance that runs all services |',
@@ -100,9 +101,11 @@ function overview({ name, rows }: EnvironmentRows): readonly string[] {
 }
 
 function differences({ name, rows }: EnvironmentRows, reference: EnvironmentRows): readonly string[] {
-  const without = (some: readonly MatrixRow[], others: readonly MatrixRow[]) =>
-    some.filter((row) => !others.some((other) => flowKey(other) === flowKey(row)));
-  const [added, missing] = [without(rows, reference.rows), without(reference.rows, rows)];
+  const crossesRegions = ({ where }: MatrixRow) => / to |between/.test(where);
+  const covers = (other: MatrixRow, row: MatrixRow) =>
+    flowKey(other) === flowKey(row) && (crossesRegions(other) || !crossesRegions(row));
+  const added = rows.filter((row) => !reference.rows.some((other) => covers(other, row)));
+  const missing = reference.rows.filter((row) => !rows.some((other) => flowKey(other) === flowKey(row)));
   return [
     `## ${name}, where it differs from ${reference.name}`,
     '',

@@ -3,7 +3,12 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import { resourcesOf } from '../../../cli/assembly.ts';
-import { DEPLOY_POLICY_CHARACTERS_MAX, deployPolicy, deployPolicyText } from '../../../tools/docs/deploy-policy.ts';
+import {
+  DEPLOY_POLICY_CHARACTERS_MAX,
+  deployPolicy,
+  deployPolicyFiles,
+  deployPolicyText,
+} from '../../../tools/docs/deploy-policy.ts';
 import { projectStacks, sharedStacks } from '../../support/topology/assembly.ts';
 import { changedStacks } from '../../support/topology/changed.ts';
 
@@ -11,8 +16,10 @@ const stacks = sharedStacks();
 const text = readFileSync('docs/deploy-policy.json', 'utf8');
 const { Statement: statements } = deployPolicy(stacks);
 
-test('docs/deploy-policy.json matches regions/: npm run docs updates it', () =>
-  expect(text).toBe(deployPolicyText(projectStacks())));
+test.each(Object.entries(deployPolicyFiles(projectStacks())))(
+  '%s matches regions/: npm run docs updates it',
+  (file, wanted) => expect(readFileSync(file, 'utf8')).toBe(wanted),
+);
 
 test('it fits into a managed policy: if not, use fewer environments or regions in one checkout', () =>
   expect(text.replaceAll(/\s/g, '').length).toBeLessThanOrEqual(DEPLOY_POLICY_CHARACTERS_MAX));
@@ -189,7 +196,7 @@ function isAllowed(action: string): boolean {
 }
 
 function covers(sid: string, arn: string): boolean {
-  return [statement(sid).Resource].flat().some((pattern) => matches(pattern, arn));
+  return [statement(sid).Resource ?? []].flat().some((pattern) => matches(pattern, arn));
 }
 
 function statement(sid: string) {

@@ -1,0 +1,188 @@
+/** Tests the templates of environments with Aurora, and what the guard, the review and the other tools make of them. */
+
+import { readFileSync } from 'node:fs';
+import { describe, expect, test } from '@jest/globals';
+import { type AssembledStack, resourcesOf, stacksOf } from '../../../cli/assembly.ts';
+import { priceEnvironment } from '../../../cli/cost/price-environment.ts';
+import { compareStacks } from '../../../cli/guard/compare.ts';
+import { isBlocking } from '../../../cli/guard/refusal.ts';
+import { readTopology } from '../../../cli/topology/model.ts';
+import { deployPolicy, deployPolicyFiles } from '../../../tools/docs/deploy-policy.ts';
+import { matrixRows } from '../../../tools/docs/flow-matrix-page.ts';
+import { NO_SOURCES, ONE_FILE, reviewText, sectionsOf } from '../../cli/review/support/review-text.ts';
+import { mysqltest } from '../../fixtures/regions/mysqltest.ts';
+import { sharedStacks, stackNamed } from '../../support/topology/assembly.ts';
+import { changedStacks, resourceIn } from '../../support/topology/changed.ts';
+import { stacksAfter } from '../../support/topology/synthesized.ts';
+
+type Stacks = readonly AssembledStack[];
+
+const SHAPE = 'prod.shape.twoRegions';
+const { mysql, witness } = mysqltest.shape.twoRegions;
+const declared = { [`${SHAPE}.mysql`]: mysql };
+const serving = { ...declared, [`${SHAPE}.store`]: 'mysql' };
+const alone = {
+  ...serving,
+  [`${SHAPE}.ring`]: undefined,
+  [`${SHAPE}.witness`]: witness,
+  'prod.regions[2]': undefined,
+  'prod.regions[0].ringNodes': [],
+  'prod.regions[1].ringNodes': [],
+};
+/** Prod at each stage of its move. */
+const CASSANDRA = stacksOf(sharedStacks(), 'prod');
+const [DECLARED, SERVING, MYSQL] = [
+  stacksAfter(declared, 'prod'),
+  stacksAfter(serving, 'prod'),
+  stacksAfter(alone, 'prod'),
+];
+const ONE_REGION = stacksAfter({ mysqltest: { ...mysqltest, regions: [mysqltest.regions[0]] } }, 'mysqltest');
+
+const settingsOf = (stacks: Stacks, wanted: string) =>
+  readTopology(stacks).machines.find(({ role, stack }) => role === wanted && stack.region === 'us-east-1')?.userData
+    .files[wanted] ?? {};
+const blocked = (before: Stacks, after: Stacks) => [
+  ...new Set(
+    compareStacks({ before, after })
+      .refusals.filter(isBlocking)
+      .map(({ what }) => what),
+  ),
+];
+const commands = (...parameters: Parameters<typeof reviewText>) =>
+  (sectionsOf(reviewText(...parameters))['How to deploy it'] ?? []).filter((line) =>
+    /^(npx picl-idp|npx cdk deploy|aws iam)/.test(line),
+  );
+
+describe('the templates', () => {
+  test('encrypt, protect and retain both clusters, and only the first reads the password', () => {
+    const clusters = resourcesOf(MYSQL, 'AWS::RDS::DBCluster').map(({ resource }) => resource);
+    const Properties = {
+      GlobalClusterIdentifier: 'picl-idp-prod',
+      StorageEncrypted: true,
+      DeletionProtection: true,
+      BackupRetentionPeriod: 35,
+    };
+    expect(clusters).toMatchObject([0, 1].map(() => ({ DeletionPolicy: 'Retain', Properties })));
+    expect(clusters.map((cluster) => JSON.stringify(cluster).includes('{{resolve:secretsmanager:'))).toEqual([
+      true,
+      false,
+    ]);
+    expect(stackNamed('prod-us-west-2-mysql', MYSQL).dependencies).toContain('prod-us-east-1-mysql');
+  });
+
+  test('leave no final snapshot of a disposable environment, and delete its database every night', () => {
+    expect(resourcesOf(ONE_REGION, 'AWS::RDS::DBCluster')).toMatchObject([
+      { resource: { DeletionPolicy: 'Delete', Properties: { DeletionProtection: false } } },
+    ]);
+    expect(JSON.stringify(stackNamed('mysqltest-us-east-1-lifetime', ONE_REGION).template)).toContain(
+      'deletes mysqltest-us-east-1-mysql',
+    );
+  });
+
+  test('let commands cross regions, but not SQL', () =>
+    expect(
+      matrixRows(readTopology(MYSQL))
+        .filter(({ from, to }) => /MySQL|Cassandra/.test(from + to) || to === 'dbwriter load balancer')
+        .map(({ from, to, where }) => `${from} -> ${to}: ${where}`)
+        .sort(),
+    ).toEqual([
+      'dbwriter instances -> MySQL instances: us-east-1, us-west-2',
+      'tokenserver instances -> MySQL instances: us-east-1, us-west-2',
+      'tokenserver instances -> dbwriter load balancer: us-east-1, us-west-2; between all regions',
+      'webhead instances -> MySQL instances: us-east-1, us-west-2',
+      'webhead instances -> dbwriter load balancer: us-east-1, us-west-2; between all regions',
+    ]));
+
+  test('make readers wait for both instances, and name the other region only if there is one', () => {
+    expect(settingsOf(MYSQL, 'webhead')).toMatchObject({
+      WEBHEAD_MYSQL_URL: expect.stringContaining('ReadEndpointAddress'),
+      WEBHEAD_MYSQL_REPLICA_URLS: expect.stringMatching(/Instance1.*,.*Instance2/),
+      WEBHEAD_REMOTE_DBWRITER_HOST: 'us-west-2.dbwriter.idp.example.org',
+    });
+    expect(settingsOf(MYSQL, 'dbwriter')['DBWRITER_MYSQL_URL']).toMatch(/AuroraCluster[0-9A-F]+EndpointAddress/);
+    expect(settingsOf(ONE_REGION, 'webhead')).not.toHaveProperty('WEBHEAD_REMOTE_DBWRITER_URL');
+  });
+
+  test("have exactly the alarms of the runbook's MySQL entries", () => {
+    const titles = resourcesOf(MYSQL, 'AWS::CloudWatch::Alarm').map(
+      ({ resource }) => String(resource.Properties?.['AlarmName']).split(' / ')[1] ?? '',
+    );
+    expect(new Set(titles.filter((title) => /^(MySQL|Cassandra)/.test(title)))).toEqual(
+      new Set(readFileSync('docs/runbook.md', 'utf8').match(/(?<=^## )MySQL .*/gm)),
+    );
+  });
+
+  test('have a price for everything', () => expect(priceEnvironment(MYSQL).unknown).toEqual([]));
+});
+
+test('only an account with Aurora gets a deploy policy that reads a secret, and only that one', () => {
+  expect(deployPolicyFiles([...CASSANDRA, ...ONE_REGION])).toEqual({
+    ...deployPolicyFiles(CASSANDRA),
+    'docs/deploy-policy-mysql.json': expect.stringContaining('rds:*'),
+  });
+  expect(
+    deployPolicy(MYSQL).Statement.filter(({ Action }) => Action.includes('secretsmanager:GetSecretValue')),
+  ).toMatchObject([
+    {
+      Effect: 'Deny',
+      NotResource: ['arn:aws:secretsmanager:us-east-1:333333333333:secret:picl-idp/prod/mysql-role/operator-??????'],
+    },
+  ]);
+});
+
+describe('the guard', () => {
+  test.each([
+    [
+      'DBCluster',
+      'GlobalClusterIdentifier',
+      'other',
+      'changes its GlobalClusterIdentifier from picl-idp-prod to other',
+    ],
+    ['DBCluster', 'KmsKeyId', 'other', 'changes its KmsKeyId from another resource to other'],
+    ['GlobalCluster', 'SourceDBClusterIdentifier', 'other', 'changes its SourceDBClusterIdentifier from none to other'],
+    [
+      'DBCluster',
+      'EngineVersion',
+      '8.4.mysql_aurora.8.4.6',
+      'changes its engine from 8.4.mysql_aurora.8.4.7 to 8.4.mysql_aurora.8.4.6',
+    ],
+  ])('refuses a %s with another %s', (type, property, value, what) => {
+    const after = changedStacks(MYSQL, 'prod-us-east-1-mysql', (template) => {
+      resourceIn(template, `AWS::RDS::${type}`, '').Properties[property] = value;
+    });
+    expect(blocked(MYSQL, after)).toContain(what);
+  });
+
+  test('allows a move in three changes, but no shortcut', () => {
+    expect([blocked(CASSANDRA, DECLARED), blocked(DECLARED, SERVING), blocked(SERVING, MYSQL)]).toEqual([[], [], []]);
+    const what = 'changes its store from cassandra to mysql while a store is added or removed';
+    expect([blocked(CASSANDRA, SERVING), blocked(DECLARED, MYSQL)]).toEqual([[what], [what]]);
+  });
+});
+
+describe('the review', () => {
+  test('prepares the policy and the secrets before MySQL is deployed, and initializes it afterwards', () =>
+    expect(commands(CASSANDRA, DECLARED)).toEqual([
+      expect.stringMatching(/^aws iam create-policy-version .*deploy-policy-mysql.json$/),
+      "npx cdk deploy 'prod-*-secrets'",
+      'npx picl-idp keys init prod',
+      "npx cdk deploy 'prod-*'",
+      'npx picl-idp cluster init prod --store mysql',
+    ]));
+
+  test('deploys another store between the copy and its opening', () => {
+    const move = 'npx picl-idp store move --from env:prod/cassandra --to env:prod/mysql --contact 127.0.0.1:9042';
+    expect(commands(DECLARED, SERVING)).toEqual([
+      `${move} --no-open`,
+      'npx cdk deploy prod-us-east-1-services',
+      'npx cdk deploy prod-us-west-2-services',
+      move,
+    ]);
+  });
+
+  test('migrates MySQL before new code runs', () =>
+    expect(commands(ONE_REGION, ONE_REGION, { ...NO_SOURCES, programs: ONE_FILE })).toEqual([
+      'npx picl-idp cluster migrate mysqltest --store mysql',
+      "npx cdk deploy 'mysqltest-*'",
+    ]));
+});
