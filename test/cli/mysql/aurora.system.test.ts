@@ -96,9 +96,8 @@ test('cluster init creates the database and its users once', async () => {
   const login = await readJsonSecret(secret('mysql-role/dbwriter'), mysqlLoginSchema);
   const target = createMysqlTarget(connectAsOperator(member(EAST).server.url, login));
   const { keyring } = await readKeyring(secret('sealing-keyring'));
-  await seed(target, { accounts: seededAccounts('secret'), count: 3, keyring, onProgress: () => undefined }).finally(
-    target.close,
-  );
+  const accounts = seededAccounts('{"x":"abcd"}');
+  await seed(target, { accounts, count: 3, keyring, onProgress: () => undefined }).finally(target.close);
 });
 
 test('a switchover moves the writer, after which destroy asks to switch back', async () => {

@@ -2,7 +2,6 @@
 
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { tagOf } from '../../../cli/assembly.ts';
 import { MYSQL_PORT } from '../../../lib/ports.ts';
 import type { Operations } from '../aws/api-proxy.ts';
 import { AwsApiError } from '../aws/response.ts';
@@ -13,6 +12,7 @@ import { INTER_REGION_DELAY_MS } from '../network/network.ts';
 import type { EmulatedAccount, Network } from '../types.ts';
 import { type DeclaredCluster, readAuroraClusters } from './declared.ts';
 import { GlobalDatabase } from './global-database.ts';
+import { trustRehearsalCa } from './logins.ts';
 import { rdsOperations } from './operations.ts';
 
 export interface RehearsedAurora {
@@ -69,18 +69,6 @@ export async function startAurora(
 /** The name of a cluster's network namespace. */
 export function auroraHost({ region }: DeclaredCluster): string {
   return `mysql.${region}`;
-}
-
-/** `keys init` stores the real RDS roots in the logins, and no emulated server can have a certificate from those. */
-export async function trustRehearsalCa({ moto, registry, authority }: EmulatedAccount): Promise<void> {
-  for (const { resource, physicalId: SecretId, stack } of registry.ofType('AWS::SecretsManager::Secret')) {
-    if (tagOf(resource, 'picl-idp:secret') !== 'mysql-role') continue;
-    const call = (operation: string, parameters: object) =>
-      moto.call({ service: 'secretsmanager', region: stack.region, operation, parameters });
-    const { SecretString: text } = (await call('GetSecretValue', { SecretId })) as { SecretString: string };
-    const SecretString = JSON.stringify({ ...JSON.parse(text), authorityPem: authority.certificate });
-    await call('PutSecretValue', { SecretId, SecretString });
-  }
 }
 
 /** HAProxy listens in the cluster's namespace, and connects to the server in this process's namespace. */

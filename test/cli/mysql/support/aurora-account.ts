@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { delimiter, dirname, resolve } from 'node:path';
 import { startMoto } from '../../../../tools/moto/moto.ts';
-import { trustRehearsalCa } from '../../../../tools/rehearse/aurora/aurora.ts';
+import { trustRehearsalCa } from '../../../../tools/rehearse/aurora/logins.ts';
 import { readAuroraClusters } from '../../../../tools/rehearse/aurora/declared.ts';
 import { GlobalDatabase } from '../../../../tools/rehearse/aurora/global-database.ts';
 import { rdsOperations } from '../../../../tools/rehearse/aurora/operations.ts';
