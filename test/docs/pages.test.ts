@@ -10,7 +10,7 @@ const PAGES = ['.', 'docs', 'docs/decisions']
   .filter((path) => path.endsWith('.md'));
 const FOLDERS = 'app|bin|cli|docs|lib|regions|test|tools';
 /** Adopters add and delete environments, and create the list of accepted changes when they first need it. */
-const OPTIONAL_FILE = /^regions\/((dev|loadtest|staging|prod)\.ts|accepted-changes\.txt)$/;
+const OPTIONAL_FILE = /^regions\/((dev|loadtest|mysqltest|staging|prod)\.ts|accepted-changes\.txt)$/;
 
 const texts = new Map(PAGES.map((path) => [path, readFileSync(path, 'utf8')]));
 const scripts = Object.keys(JSON.parse(readFileSync('package.json', 'utf8')).scripts);

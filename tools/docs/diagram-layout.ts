@@ -65,7 +65,7 @@ const EDGE_LABELS: Readonly<Record<string, string>> = {
   'webhead MySQL': 'read',
   'tokenserver MySQL': 'read',
   'dbwriter MySQL': 'read and write',
-  'MySQL MySQL': "storage replication by RDS, from the writer's region",
+  'MySQL MySQL': 'asynchronous storage replication by RDS, from the region that has the writer',
   'log routers OpenSearch': 'logs',
 };
 

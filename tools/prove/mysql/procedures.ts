@@ -1,6 +1,8 @@
 /** The MySQL procedures in docs/region-failures.md, which the scenarios `switchover` and `promote` follow. */
 
-export const MYSQL_PROCEDURES = `### Switch over
+export const MYSQL_PROCEDURES = `The steps below are for self-managed servers. On Aurora, follow the [runbook](runbook.md#move-the-mysql-writer).
+
+### Switch over
 
 \`\`\`sh
 npx picl-idp region switchover us-west-2 --servers servers.json
