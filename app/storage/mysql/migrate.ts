@@ -54,14 +54,7 @@ export async function migrateMysql(database: Database): Promise<readonly string[
   await assertNoMove(database);
   const pending = await pendingMysqlMigrations(database);
   for (const { name, statements, compatible } of MIGRATIONS.filter((migration) => pending.includes(migration.name))) {
-    for (const statement of statements)
-      await sql
-        .raw(statement)
-        .execute(database)
-        .catch((error: unknown) => {
-          // MySQL has no `add column if not exists`.
-          if (!hasErrno(error, ERRNO.duplicateColumn)) throw error;
-        });
+    await runStatements(database, statements);
     await sql`insert ignore into migrations values (${name}, ${Number(compatible)})`.execute(database);
   }
   return pending;
@@ -69,8 +62,18 @@ export async function migrateMysql(database: Database): Promise<readonly string[
 
 /** Repeats every migration, so that a restore can fill a table that was dropped by mistake. */
 export async function recreateMissingTables(database: Database): Promise<void> {
-  for (const statement of MIGRATIONS.flatMap(({ statements }) => statements))
-    await sql.raw(statement).execute(database);
+  for (const { statements } of MIGRATIONS) await runStatements(database, statements);
+}
+
+async function runStatements(database: Database, statements: readonly string[]): Promise<void> {
+  for (const statement of statements)
+    await sql
+      .raw(statement)
+      .execute(database)
+      .catch((error: unknown) => {
+        // MySQL has no `add column if not exists`.
+        if (!hasErrno(error, ERRNO.duplicateColumn)) throw error;
+      });
 }
 
 /** Also accepts a database that has no tables yet. */

@@ -67,6 +67,7 @@ export async function restore(
   print(`${name}: THE DATABASE WILL BE RESTORED TO ${time}. All regions return 503 while the data is copied.`);
   print('Accounts created since then are lost. All users are signed out.');
   print('Deleted accounts stay deleted. Users who set a password since then must reset it by email.');
+  print('Second factors, recovery keys and operator locks stay as they are now.');
   print(journalSummary);
   if (dryRun) return { to: time, dryRun };
   const reply = await prompt("Type the environment's name to restore it: ");
@@ -78,7 +79,6 @@ export async function restore(
   const target = await openMysqlStore({ ...writer, isLoginShared: false }, cleanup);
   // Read the marker again, now that the lock keeps other moves and restores away.
   const marker = await readOwnMarker();
-  await recreateMissingTables(live);
   const tunnel = await access.reach(writer.region, await createTemporaryCluster(temporary));
   const copyServer = { ...writer, ...tunnel, name: temporary.name };
   const source = await openMysqlStore({ ...copyServer, isLoginShared: false }, cleanup);
@@ -87,6 +87,8 @@ export async function restore(
   try {
     if (!(await hasCopyBegun(source, { target, to }))) {
       print('Pausing writes, and reapplying revocations to the restored data.');
+      // Not earlier: services would take an empty table for the truth while RDS restores.
+      await recreateMissingTables(live);
       const paused: MoveMarker = { id: randomUUID(), state: 'paused', peer: source.name, startedAt: Date.now() };
       // After an unfinished restore to another time, the database may be partly erased and must stay closed.
       if (marker === undefined || marker.state === 'paused') await target.setMarker(paused);

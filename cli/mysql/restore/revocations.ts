@@ -1,8 +1,9 @@
 /** Applies to a restored copy everything that has been revoked since its point in time. Safe to repeat. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import { waitForCondition } from '../../../app/cassandra/admin/wait-for-condition.ts';
 import { explain } from '../../../app/cli/explain.ts';
-import { HOUR_MS } from '../../../app/platform/durations.ts';
+import { HOUR_MS, MINUTE_MS } from '../../../app/platform/durations.ts';
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
 import { type JournalEntry, toJournalEntries } from '../../../app/storage/journal/entries.ts';
 import { openJournal } from '../../../app/storage/journal/journal.ts';
@@ -18,7 +19,8 @@ import { query } from '../../store/sql/export.ts';
 const CREDENTIAL_TABLES = ['sessions', 'oneTimeTokens', 'devices', 'deviceCommands', 'mails'];
 /** Allows for the clocks of the dbwriters. Replaying a change that the copy has already does nothing. */
 const CLOCK_MARGIN_MS = HOUR_MS;
-const PAGE_ROWS = 500;
+/** A page is appended to the journal in one request, which CloudWatch limits to 1 MB. */
+const PAGE_ROWS = 100;
 /** The size of an operator's connection pool. */
 const REPLAY_CONCURRENCY = 4;
 const ENTRIES_PER_REPORT = 1000;
@@ -40,18 +42,24 @@ export async function reapplyRevocations(options: RevocationOptions): Promise<vo
   for (const table of CREDENTIAL_TABLES) await query(copy.database, `truncate ${table}`);
   await copyNodeRevocations(live, copy.database);
   const store = createSqlStore({ connection: copy, region: MYSQL_FEED, accountsHost, now: Date.now });
-  const changed: Record<ReplayOutcome, Set<string>> = { deleted: new Set(), verified: new Set(), mustReset: new Set() };
+  const changed: Partial<Record<ReplayOutcome, Set<string>>> = {};
+  const clock = { now: Date.now, sleep };
+  const retries = { what: 'the journal replay', timeoutMs: MINUTE_MS, clock, onWaiting: () => undefined };
   let [entryCount, highestGeneration] = [0, 0];
   await forEachConcurrent(entriesSince(options), { atOnce: REPLAY_CONCURRENCY }, async (entry) => {
-    const outcome = await replayEntry(entry, { store, accountsHost, now: Date.now });
-    if (outcome !== undefined && 'uid' in entry) changed[outcome].add(entry.uid);
+    // Two entries of one account can conflict.
+    await waitForCondition(retries, async () => {
+      const outcome = await replayEntry(entry, { store, accountsHost, now: Date.now });
+      if (outcome !== undefined && 'uid' in entry) changed[outcome] = (changed[outcome] ?? new Set()).add(entry.uid);
+      return undefined;
+    });
     if ('generation' in entry) highestGeneration = Math.max(highestGeneration, entry.generation);
     entryCount += 1;
     if (entryCount % ENTRIES_PER_REPORT === 0) print(`Replayed ${entryCount} journal entries so far.`);
   });
-  const { deleted, verified, mustReset } = changed;
+  const count = (outcome: ReplayOutcome) => changed[outcome]?.size ?? 0;
   print(
-    `Accounts deleted: ${deleted.size}, verified: ${verified.size}, requiring a password reset: ${mustReset.size}.`,
+    `Accounts deleted: ${count('deleted')}, verified: ${count('verified')}, requiring a password reset: ${count('mustReset')}, with newer security settings: ${count('secured')}.`,
   );
   // A generation is a time, and a later reset must get a higher one than any host with a fast clock has issued.
   const leadMs = Math.min(highestGeneration - Date.now(), CLOCK_MARGIN_MS);

@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
+import { afterAll, afterEach, beforeAll, expect, jest, test } from '@jest/globals';
 import { SYNC_SERVICE } from '../../../app/domain/assignments/services.ts';
 import { seededAccounts } from '../../../app/loadtest/seeded-accounts.ts';
 import { createMysqlTarget } from '../../../app/loadtest/store/mysql-target.ts';
@@ -50,6 +50,9 @@ beforeAll(async () => {
   Object.assign(process.env, account.env, { AWS_REGION: EAST });
   await journalOf(EAST).append([{ kind: 'heartbeat', at: Date.now() }]);
 });
+afterEach(() => {
+  account.state.lostRegion = '';
+});
 afterAll(() => cleanup.disposeAsync());
 
 const member = (region: string) => account.database.members.find((candidate) => candidate.region === region) as Member;
@@ -89,7 +92,7 @@ test('every supported region has an RDS root certificate', async () => {
 test('cluster init creates the database and its users once', async () => {
   expect(await doctorProblems()).toEqual(['it is not initialized']);
   expect(await succeed('cluster init mysqltest')).toBe(
-    'mysqltest: ran 0001-schema; the MySQL writer is in us-east-1\n',
+    'mysqltest: ran 0001-schema, 0002-security; the MySQL writer is in us-east-1\n',
   );
   expect(JSON.parse(await succeed('cluster migrate mysqltest --json'))).toMatchObject({ steps: [] });
   expect(await doctorProblems()).toEqual([]);
@@ -169,6 +172,15 @@ test('a restore resumes after a failure, repairs the damage, and revives nothing
     onlyUnverified: false,
     events: [{ kind: 'delete', uid: deleted.uid, at, details: {} }],
   });
+  // Versions of one security record race during the replay. The last part of a record is its version.
+  const securityEntry = (version: number) =>
+    ({ kind: 'security', uid: kept.uid, at, sealed: `k.totp.${version}` }) as const;
+  await journalOf(WEST).append([1, 2, 3, 5, 4].map(securityEntry));
+  await store.setSecurity(changed, {
+    seen: undefined,
+    sealedSecurity: 'k.lock.1',
+    events: [{ kind: 'security', uid: changed.uid, at, details: { sealed: 'k.lock.1' } }],
+  });
   await store.updateNode(SYNC_SERVICE, { node: NODE, revokedAt: at });
   const replication = await sqlIn(EAST, 'select * from replication');
   await sqlIn(EAST, 'drop table accounts');
@@ -196,6 +208,9 @@ test('a restore resumes after a failure, repairs the damage, and revives nothing
     undefined,
     FORCED_RESET_SALT,
   ]);
+  const securityOf = async ({ uid }: { uid: string }) =>
+    (await store.sealedAccountByUid(uid, { clientAddress: 'test' }))?.sealedSecurity;
+  expect([await securityOf(kept), await securityOf(changed)]).toEqual(['k.totp.5', 'k.lock.1']);
   expect(await sqlIn(EAST, 'select revoked_before as at from node_meta')).toEqual([{ at }]);
   expect(await sqlIn(EAST, 'select * from replication')).toEqual(replication);
   expect(await assignUser(store, 'new', { node: NODE })).toBeGreaterThan(laterUid);
