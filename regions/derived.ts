@@ -42,10 +42,11 @@ export function isWitness(environment: Environment, region: Region): boolean {
 }
 
 /** The stores that a clustered environment deploys: one, or both during a move. */
-export function declaredStores({ shape }: Environment): readonly StoreKind[] {
+export function declaredStores({ shape, regions }: Environment): readonly StoreKind[] {
   if (!('twoRegions' in shape)) return [];
-  const { ring, mysql } = shape.twoRegions;
-  return [...(ring ? (['cassandra'] as const) : []), ...(mysql ? (['mysql'] as const) : [])];
+  const { store, mysql } = shape.twoRegions;
+  const hasCassandra = store !== 'mysql' || regions.some(({ ringNodes }) => ringNodes.length > 0);
+  return [...(hasCassandra ? (['cassandra'] as const) : []), ...(mysql ? (['mysql'] as const) : [])];
 }
 
 export function hasStore(environment: Environment, store: StoreKind): boolean {
@@ -69,7 +70,7 @@ export function hasGenerators({ shape }: Environment): boolean {
 
 /** The instance types and sizes of the serving infrastructure, for reuse in another environment. */
 export function sizesOf({ clusters, logRouters, ring, search }: TwoRegions): ServingSizes {
-  return { clusters, logRouters, search, ...(ring && { ring }) };
+  return { clusters, logRouters, ring, search };
 }
 
 type ServingSizes = Pick<TwoRegions, 'clusters' | 'logRouters' | 'ring' | 'search'>;

@@ -48,6 +48,8 @@ export const mysqltest = {
       logRouters: { instanceType: 't4g.small', machines: 2 },
       store: 'mysql',
       mysql: { instanceType: 'db.r7g.large', engineVersion: '8.4.mysql_aurora.8.4.7' },
+      // Has no effect without `ringNodes`.
+      ring: { instanceType: 'r7g.large', volumeGiB: 50, replicationFactor: 3 },
       witness: { none: 'MySQL has a single writer, so there is no tie to break.' },
       natGateways: 'one',
       endpointZones: 'one',

@@ -164,11 +164,12 @@ const twoRegions = z.strictObject({
   /** The instance type and the number of log routers in each serving region. */
   logRouters: z.strictObject({ instanceType, machines: integerBetween(1, 50) }),
   /**
-   * The store that the services use. An environment declares `ring`, `mysql`, or both during a move (docs/aurora.md).
+   * The store that the services use. An environment has `ringNodes`, `mysql`, or both during a move (docs/aurora.md).
    * @default 'cassandra'
    */
   store: store.optional(),
-  ring: ring.optional(),
+  /** Has no effect if no region has `ringNodes`. */
+  ring,
   mysql: mysql.optional(),
   witness,
   natGateways: z.enum(['one', 'one-a-zone'], { error: 'one or one-a-zone' }),

@@ -16,7 +16,6 @@ export function synthesizeOnMysql(name: string, instanceType: string): readonly 
     ...twoRegionsOf(environment),
     store: 'mysql',
     mysql: { instanceType, engineVersion: '8.4.mysql_aurora.8.4.7' },
-    ring: undefined,
     witness: { none: 'MySQL has a single writer.' },
   };
   const regions = servingRegions(environment).map((region) => ({ ...region, ringNodes: [] }));

@@ -24,7 +24,7 @@ export function refusedStoreChanges(stackSets: BeforeAfter): readonly Refusal[] 
       what: `changes its store from ${change.from} to ${change.to} while a store is added or removed`,
       why: 'The accounts cannot be moved in the same deploy, so the services would use an empty store.',
       way: [
-        'Declare both `ring` and `mysql`, and deploy.',
+        'Declare both `ringNodes` and `mysql`, and deploy.',
         'Change `store` in a second change. `npm run review` then prints the steps of the move.',
         'Remove the old store in a third change.',
       ],

@@ -4,7 +4,7 @@
  */
 
 import { isWitness, twoRegionsOf } from '../../regions/derived.ts';
-import type { Environment, Region, RingNode, TwoRegions, Zone } from '../../regions/schema.ts';
+import type { Environment, Region, RingNode, Zone } from '../../regions/schema.ts';
 import { CQL_PORT } from '../ports.ts';
 
 /** The replication factor in the witness region, which has one node. */
@@ -17,14 +17,8 @@ interface RingNodeSize {
 
 /** The instance type and volume size of a region's Cassandra nodes. */
 export function ringNodeSize(environment: Environment, region: Region): RingNodeSize {
-  const { witness } = twoRegionsOf(environment);
-  return isWitness(environment, region) && 'region' in witness ? witness : ringOf(environment);
-}
-
-function ringOf(environment: Environment): NonNullable<TwoRegions['ring']> {
-  const { ring } = twoRegionsOf(environment);
-  if (ring === undefined) throw new RangeError(`${environment.name} has no Cassandra cluster`);
-  return ring;
+  const { ring, witness } = twoRegionsOf(environment);
+  return isWitness(environment, region) && 'region' in witness ? witness : ring;
 }
 
 /** Returns a node's zone. @throws RangeError if the region has no such zone, which validation rules out. */
@@ -49,7 +43,7 @@ interface DataCentre {
 export function dataCentreOf(environment: Environment, region: Region): DataCentre {
   const { name } = region;
   if (isWitness(environment, region)) return { name, holds: 'claims', replicationFactor: WITNESS_REPLICAS };
-  return { name, holds: 'everything', replicationFactor: ringOf(environment).replicationFactor };
+  return { name, holds: 'everything', replicationFactor: twoRegionsOf(environment).ring.replicationFactor };
 }
 
 /** Describes the whole cluster, with the witness last. @throws RangeError for a single-instance environment. */

@@ -29,8 +29,7 @@ export interface DataStackProps extends RegionStackProps {
 }
 
 export class DataStack extends RegionStack {
-  /** Undefined if the environment has only MySQL. */
-  readonly ring: Ring | undefined;
+  readonly #ring: Ring | undefined;
 
   constructor(scope: Construct, props: DataStackProps) {
     const { environment, region, networkStack, logsStack, images, idpKeys } = props;
@@ -41,7 +40,7 @@ export class DataStack extends RegionStack {
     if (idpKeys !== undefined) new IdpKeyReplicas(this, 'IdpKeys', { environment, keys: idpKeys });
     if (!isWitness(environment, region)) new Journal(this, 'Journal', { environment });
     if (!hasCassandra) return;
-    this.ring = new Ring(this, 'Ring', {
+    this.#ring = new Ring(this, 'Ring', {
       environment,
       region,
       network: networkStack.network,
@@ -52,6 +51,12 @@ export class DataStack extends RegionStack {
     // Keep exporting the volume IDs. A monitoring stack that was deployed by an earlier release imports them, and
     // CloudFormation cannot remove an export that is in use.
     for (const { volumeId } of this.ring.members) this.exportValue(volumeId);
+  }
+
+  /** @throws RangeError if the environment has only MySQL. */
+  get ring(): Ring {
+    if (this.#ring === undefined) throw new RangeError(`${this.stackName} has no Cassandra nodes`);
+    return this.#ring;
   }
 }
 

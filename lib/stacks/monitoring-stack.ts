@@ -1,7 +1,7 @@
 /** The stack with a region's alarms and SNS topic. In the primary region, it also has the dashboard and the budget. */
 
 import type { Construct } from 'constructs';
-import { isPrimary, servingRegions, twoRegionsOf } from '../../regions/derived.ts';
+import { hasStore, isPrimary, servingRegions, twoRegionsOf } from '../../regions/derived.ts';
 import type { ImageSources } from '../image/start-image.ts';
 import { Alarms } from '../monitoring/alarms.ts';
 import { Budget } from '../monitoring/budget.ts';
@@ -49,7 +49,7 @@ export class MonitoringStack extends RegionStack {
     const { name, account, operatorsMailbox: mailbox } = environment;
     const topic = new OperatorsTopic(this, 'Topic', { account, mailbox });
     const alarms = new Alarms(this, 'Alarms', { topicArn: topic.arn, place: `${name} ${region.name}` });
-    if (dataStack.ring !== undefined) {
+    if (hasStore(environment, 'cassandra')) {
       addRingAlarms(alarms, dataStack.ring);
       const { vaultName, members: cassandraNodes } = dataStack.ring;
       const isCopied = servingRegions(environment).length > 1;

@@ -5,7 +5,7 @@
  */
 
 import type { Construct } from 'constructs';
-import { otherServingRegion, primaryRegion, twoRegionsOf } from '../../regions/derived.ts';
+import { hasStore, otherServingRegion, primaryRegion, twoRegionsOf } from '../../regions/derived.ts';
 import { acknowledge } from '../acknowledge.ts';
 import type { Ring } from '../cassandra/ring.ts';
 import { Cluster, type ClusterPlan } from '../cluster/cluster.ts';
@@ -89,7 +89,7 @@ export class ServicesStack extends RegionStack {
       why: 'database write commands',
     });
     // During a move, both stores are reachable, because old and new instances run side by side.
-    if (dataStack.ring !== undefined) this.allowCassandra(dataStack.ring);
+    if (hasStore(environment, 'cassandra')) this.allowCassandra(dataStack.ring);
     if (aurora !== undefined) this.allowMysql(aurora, props);
     // For push notifications.
     this.allowFrom(webhead, 'Internet', {

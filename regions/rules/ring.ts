@@ -169,7 +169,7 @@ export const RING_RULES: readonly Rule[] = [
     id: 'replication-racks',
     rule: 'the replication factor must not exceed the number of zones with Cassandra nodes',
     check: (candidates) =>
-      ringLocations(candidates).flatMap(({ at, label, ring }) =>
+      ringLocations(candidates).flatMap(({ at, label, twoRegions: { ring } }) =>
         servingLocations(candidates)
           .filter((location) => location.label === label)
           .filter(({ region }) => ring.replicationFactor > nodesByZone(region).size)
@@ -186,8 +186,8 @@ export const RING_RULES: readonly Rule[] = [
     check: (candidates) =>
       ringLocations(candidates)
         .filter(({ environment }) => environment.keepsData)
-        .filter(({ ring }) => ring.replicationFactor < REPLICATION_FACTOR_MIN_KEEPING_DATA)
-        .map(({ at, ring }) => ({
+        .filter(({ twoRegions: { ring } }) => ring.replicationFactor < REPLICATION_FACTOR_MIN_KEEPING_DATA)
+        .map(({ at, twoRegions: { ring } }) => ({
           path: `${at}.ring.replicationFactor`,
           got: ring.replicationFactor,
           allowed: `at least ${REPLICATION_FACTOR_MIN_KEEPING_DATA}`,
@@ -215,12 +215,9 @@ export const RING_RULES: readonly Rule[] = [
   },
 ];
 
-/** Every environment that declares Cassandra. */
+/** Every environment that has Cassandra. */
 function ringLocations(candidates: Candidates) {
-  return twoRegionsLocations(candidates).flatMap((location) => {
-    const { ring } = location.twoRegions;
-    return ring === undefined ? [] : [{ ...location, ring }];
-  });
+  return twoRegionsLocations(candidates).filter(({ environment }) => hasStore(environment, 'cassandra'));
 }
 
 interface AddressLocation {

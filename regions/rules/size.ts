@@ -201,7 +201,7 @@ function instanceTypeLocations(candidates: Candidates): readonly InstanceTypeLoc
   const otherTypes = twoRegionsLocations(candidates).flatMap(
     ({ at, twoRegions: { logRouters, ring, witness, generators } }) => [
       instanceTypeLocation(`${at}.logRouters`, logRouters, MEMORY_MIN_GIB),
-      ...(ring ? [instanceTypeLocation(`${at}.ring`, ring, CASSANDRA_MEMORY_MIN_GIB)] : []),
+      instanceTypeLocation(`${at}.ring`, ring, CASSANDRA_MEMORY_MIN_GIB),
       ...('region' in witness ? [instanceTypeLocation(`${at}.witness`, witness, CASSANDRA_MEMORY_MIN_GIB)] : []),
       ...(generators ? [instanceTypeLocation(`${at}.generators`, generators, MEMORY_MIN_GIB)] : []),
     ],

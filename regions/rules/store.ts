@@ -1,8 +1,7 @@
 /** Validation rules for the choice of store, and for MySQL. */
 
 import { INSTANCE_TYPES } from '../aws-facts.ts';
-import { hasStore } from '../derived.ts';
-import { type Rule, regionLocations, twoRegionsLocations } from './rule.ts';
+import { type Rule, twoRegionsLocations } from './rule.ts';
 
 /** `max_connections` of each Aurora instance. */
 export const MYSQL_CONNECTIONS_MAX = 2000;
@@ -17,20 +16,9 @@ export const STORE_RULES: readonly Rule[] = [
     id: 'store-declared',
     rule: 'the store that the services use must be declared',
     check: (candidates) =>
-      twoRegionsLocations(candidates).flatMap(({ at, twoRegions }) => {
-        const field = twoRegions.store === 'mysql' ? 'mysql' : 'ring';
-        const allowed = `store is ${twoRegions.store ?? 'cassandra by default'}`;
-        return twoRegions[field] === undefined ? [{ path: `${at}.${field}`, got: undefined, allowed }] : [];
-      }),
-  },
-  {
-    id: 'ring-nodes-declared',
-    rule: 'an environment without ring must have no Cassandra nodes and no witness region',
-    check: (candidates) =>
-      regionLocations(candidates)
-        .filter(({ environment }) => hasStore(environment, 'mysql') && !hasStore(environment, 'cassandra'))
-        .filter(({ region }) => region.ringNodes.length > 0)
-        .map(({ at, region }) => ({ path: `${at}.ringNodes`, got: region.ringNodes.map(({ name }) => name) })),
+      twoRegionsLocations(candidates)
+        .filter(({ twoRegions: { store, mysql } }) => store === 'mysql' && mysql === undefined)
+        .map(({ at }) => ({ path: `${at}.mysql`, got: undefined, allowed: 'store is mysql' })),
   },
   {
     id: 'mysql-connections',

@@ -381,19 +381,6 @@ const EXAMPLES: readonly Example[] = [
     ],
   },
   {
-    broken: 'ring-nodes-declared',
-    changes: {
-      'prod.shape.twoRegions.store': 'mysql',
-      'prod.shape.twoRegions.mysql': MYSQL,
-      'prod.shape.twoRegions.ring': undefined,
-      'prod.regions[0].ringNodes': [],
-      'prod.regions[1].ringNodes': [],
-    },
-    faults: [
-      'prod.regions[2].ringNodes: got ["ring-7"], an environment without ring must have no Cassandra nodes and no witness region',
-    ],
-  },
-  {
     broken: 'mysql-connections',
     changes: { 'prod.shape.twoRegions.mysql': MYSQL, 'prod.shape.twoRegions.clusters.webhead.machinesMax': 57 },
     faults: [

@@ -23,7 +23,6 @@ const declared = { [`${SHAPE}.mysql`]: mysql };
 const serving = { ...declared, [`${SHAPE}.store`]: 'mysql' };
 const alone = {
   ...serving,
-  [`${SHAPE}.ring`]: undefined,
   [`${SHAPE}.witness`]: witness,
   'prod.regions[2]': undefined,
   'prod.regions[0].ringNodes': [],
