@@ -1,30 +1,24 @@
 /** Boots mysqltest, loses the region with the writer, and follows the runbook. The tests run in order. */
 
-import { rmSync } from 'node:fs';
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
 import { until } from '../../support/until.ts';
-import { documentedCommands, projectWith, usersOf } from './mysql/helpers.ts';
+import { documentedCommands, usersOf } from './mysql/helpers.ts';
 import type { SyncingUser } from './mysql/user.ts';
 import { FIRST_REGION, heartbeatSucceeds, runConsole, SECOND_REGION } from './two-regions/helpers.ts';
 import { inOperatorShell } from './two-regions/operator-shell.ts';
-import { START_TIMEOUT_MS, startRehearsal, type TestRehearsal } from './two-regions/rehearsal.ts';
+import { openRehearsal, START_TIMEOUT_MS, type TestRehearsal } from './two-regions/rehearsal.ts';
 
 jest.setTimeout(2 * START_TIMEOUT_MS);
 
-let root = '';
 let rehearsal: TestRehearsal;
 let clients: ReturnType<typeof usersOf>;
 const users: SyncingUser[] = [];
 
 beforeAll(async () => {
-  root = projectWith('mysqltest');
-  rehearsal = await startRehearsal('mysqltest', [], root);
+  rehearsal = await openRehearsal('mysqltest');
   clients = usersOf(rehearsal, 'mysqltest');
 });
-afterAll(async () => {
-  await rehearsal?.stop();
-  rmSync(root, { recursive: true, force: true });
-});
+afterAll(() => rehearsal?.stop());
 
 /** @param writer the region that gets the writer. */
 const followRunbook = (heading: string, writer: string, options = '') =>

@@ -1,6 +1,6 @@
 /**
- * Starts a rehearsal for tests and wraps its console. With `REHEARSAL_RUNS=1`, tests use (and disrupt) the rehearsal
- * that is already running.
+ * Starts a rehearsal for tests and wraps its console. With `REHEARSAL_RUNS=ENVIRONMENT`, tests use (and disrupt) the
+ * rehearsal that is already running. `1` stands for loadtest.
  */
 
 import { type ChildProcess, type ChildProcessWithoutNullStreams, execFile, spawn } from 'node:child_process';
@@ -45,7 +45,7 @@ export interface TestRehearsal {
 /** @throws Error with the startup output if the rehearsal fails to start. */
 export async function openRehearsal(environment = DEFAULT): Promise<TestRehearsal> {
   // Lets a developer reuse a running rehearsal instead of waiting for a new one.
-  if (process.env['REHEARSAL_RUNS'] === '1' && environment === DEFAULT)
+  if (process.env['REHEARSAL_RUNS']?.replace(/^1$/, DEFAULT) === environment)
     return { ...consoleOf(process.env), assembly: 'cdk.out', stop: async () => undefined };
   return startRehearsal(environment);
 }
