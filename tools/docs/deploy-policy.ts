@@ -47,6 +47,9 @@ const SERVICES: Readonly<Record<string, Service>> = {
 /** `Fn::GetStackOutput` reads a stack in another region with the deploying stack's permissions. */
 const STACK_OUTPUT_ACTION = 'cloudformation:DescribeStacks';
 
+/** Every template reads the CDK's bootstrap version from an SSM parameter, and some read AMI ids. */
+const READ_PARAMETER_ACTIONS = ['ssm:GetParameter', 'ssm:GetParameters'];
+
 /**
  * Denied data-plane actions, which a deploy never needs. This also stops a template from resolving a secret's value.
  */
@@ -176,6 +179,7 @@ export function deployPolicy(stacks: readonly AssembledStack[]) {
   const actionsOf = (isGlobal: boolean) =>
     services.filter((service) => (service.isGlobal ?? false) === isGlobal).flatMap(({ actions }) => actions);
   const regional = [...actionsOf(false), ...(usesGetStackOutput(stacks) ? [STACK_OUTPUT_ACTION] : [])];
+  if (!regional.includes('ssm:*')) regional.push(...READ_PARAMETER_ACTIONS);
   const statements: readonly DeployStatement[] = [
     { Sid: 'BuildInOurRegions', ...allowed(regional.sort(), ['*'], regionCondition) },
     { Sid: 'BuildWhereRegionsAreOne', ...allowed(actionsOf(true), ['*']) },

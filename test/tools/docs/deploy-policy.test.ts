@@ -72,6 +72,9 @@ test('a service that no environment uses is not allowed', () => {
   expect(deployPolicyText(stacks.filter(({ layer }) => layer !== 'lifetime'))).not.toContain('scheduler');
 });
 
+test('stacks without SSM resources can still read the bootstrap version', () =>
+  expect(deployPolicyText(stacks.filter(({ layer }) => layer === 'network'))).toContain('"ssm:GetParameters"'));
+
 test('a policy that is too long for IAM is an error', () => {
   const many = Array.from({ length: 20 }, (_, index) =>
     stacks.map((stack) => ({ ...stack, environment: `e${index}` })),
