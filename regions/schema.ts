@@ -83,6 +83,11 @@ const ring = z.strictObject({
   replicationFactor: integerBetween(1, 5),
 });
 
+const auroraVersion = stringMatching(
+  'an Aurora MySQL 8.4 version, for example 8.4.mysql_aurora.8.4.7',
+  /^8\.4\.mysql_aurora\.8\.4(\.\d+)+$/,
+);
+
 /** An Aurora MySQL global database, with two instances in each serving region. */
 const mysql = z.strictObject({
   /** A global database does not support burstable classes. */
@@ -90,10 +95,12 @@ const mysql = z.strictObject({
     'a memory-optimized Graviton DB instance class, for example db.r7g.large',
     /^db\.r[678]g\.(large|(2|4|8|12|16)?xlarge)$/,
   ),
-  engineVersion: stringMatching(
-    'an Aurora MySQL 8.4 version, for example 8.4.mysql_aurora.8.4.7',
-    /^8\.4\.mysql_aurora\.8\.4(\.\d+)+$/,
-  ),
+  engineVersion: auroraVersion,
+  /**
+   * The version of the first deploy. RDS upgrades each region's cluster, and rejects a new minor version for the global one.
+   * @default engineVersion
+   */
+  initialEngineVersion: auroraVersion.optional(),
 });
 
 const store = z.enum(['cassandra', 'mysql'], { error: 'cassandra or mysql' });

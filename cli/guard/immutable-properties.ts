@@ -76,12 +76,14 @@ function auroraChanges(pair: ResourcePair): readonly Reason[] {
     way: 'Keep the old value. To move the writer or restore data, use the commands in docs/aurora.md.',
   }).map((reason) => ({ ...reason, isBreaking: true as const }));
   const [from = '', to = ''] = [pair.old, pair.now].map(({ EngineVersion: version }) => String(version));
-  if (from.localeCompare(to, 'en', { numeric: true }) <= 0) return replacements;
-  const way = [`Leave engineVersion at ${from} or newer.`];
-  return [
+  const refuse = (why: string, way: string) => [
     ...replacements,
-    { what: `changes its engine from ${from} to ${to}`, why: 'RDS cannot downgrade a cluster.', way },
+    { what: `changes its engine from ${from} to ${to}`, why, way: [way] },
   ];
+  if (from !== to && pair.resource.Type === 'AWS::RDS::GlobalCluster')
+    return refuse("RDS applies a minor upgrade only to each region's cluster.", `Set initialEngineVersion to ${from}.`);
+  if (from.localeCompare(to, 'en', { numeric: true }) <= 0) return replacements;
+  return refuse('RDS cannot downgrade a cluster.', `Leave engineVersion at ${from} or newer.`);
 }
 
 function unsupportedEngineChange({

@@ -2,7 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { resourcesOf } from '../assembly.ts';
-import type { BeforeAfter } from '../guard/before-after.ts';
+import { type BeforeAfter, pairResources } from '../guard/before-after.ts';
 import { storeChange } from '../guard/store-change.ts';
 import { AURORA_CLUSTER, hasAurora, storeInUse } from '../topology/stores.ts';
 import { imagesIn } from './images.ts';
@@ -21,6 +21,12 @@ export function storeStepsBefore(name: string, stackSets: BeforeAfter, bakesImag
       commands: [`npx cdk deploy '${name}-*-secrets'`, `npx picl-idp keys renew ${name} --passwords --store mysql`],
       afterwards: "the MySQL logins now trust the new region's RDS certificates",
     });
+  for (const { old, now, stack } of pairResources(stackSets, AURORA_CLUSTER))
+    if (old['EngineVersion'] !== now['EngineVersion'] && now['MasterUsername'] === undefined)
+      steps.push({
+        commands: [`npx cdk deploy --exclusively ${stack.name}`],
+        afterwards: 'RDS must upgrade the replica first, so this needs the writer in the primary region',
+      });
   const change = storeChange(stackSets);
   if (change === undefined) return steps;
   return [

@@ -33,6 +33,8 @@ export interface AuroraProps {
   readonly network: RegionNetwork;
   readonly instanceType: string;
   readonly engineVersion: string;
+  /** The version with which the global cluster was created. @default engineVersion */
+  readonly initialEngineVersion?: string | undefined;
   /** The secret with the master password. Only the primary region reads it, because RDS replicates the users. */
   readonly operatorSecretArn: string;
 }
@@ -142,7 +144,10 @@ export class Aurora extends Construct {
     if (!isPrimary(environment, region)) return cluster;
     // Both clusters join an empty global cluster, so each stack detaches its own cluster on deletion. With
     // `SourceDBClusterIdentifier`, neither stack could be deleted while the second region has the writer.
-    const globalCluster = new CfnGlobalCluster(this, 'Global', shared);
+    const globalCluster = new CfnGlobalCluster(this, 'Global', {
+      ...shared,
+      engineVersion: props.initialEngineVersion ?? engineVersion,
+    });
     retainWith(environment, globalCluster);
     cluster.addResourceDependency(globalCluster);
     // RDS does not manage the master password of a global database. The template holds only a dynamic reference.

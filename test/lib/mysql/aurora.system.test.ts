@@ -145,6 +145,12 @@ describe('the guard', () => {
       '8.4.mysql_aurora.8.4.6',
       'changes its engine from 8.4.mysql_aurora.8.4.7 to 8.4.mysql_aurora.8.4.6',
     ],
+    [
+      'GlobalCluster',
+      'EngineVersion',
+      '8.4.mysql_aurora.8.4.10',
+      'changes its engine from 8.4.mysql_aurora.8.4.7 to 8.4.mysql_aurora.8.4.10',
+    ],
   ])('refuses a %s with another %s', (type, property, value, what) => {
     const after = changedStacks(MYSQL, 'prod-us-east-1-mysql', (template) => {
       resourceIn(template, `AWS::RDS::${type}`, '').Properties[property] = value;
@@ -176,6 +182,16 @@ describe('the review', () => {
       'npx cdk deploy prod-us-east-1-services',
       'npx cdk deploy prod-us-west-2-services',
       move,
+    ]);
+  });
+
+  test('upgrades the replica first, and leaves the global cluster alone', () => {
+    const newer = { ...mysql, engineVersion: '8.4.mysql_aurora.8.4.10', initialEngineVersion: mysql.engineVersion };
+    const upgraded = stacksAfter({ ...alone, [`${SHAPE}.mysql`]: newer }, 'prod');
+    expect(blocked(MYSQL, upgraded)).toEqual([]);
+    expect(commands(MYSQL, upgraded).slice(0, 2)).toEqual([
+      'npx cdk deploy --exclusively prod-us-west-2-mysql',
+      'npx cdk deploy prod-us-east-1-mysql',
     ]);
   });
 
