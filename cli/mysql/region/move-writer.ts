@@ -57,6 +57,8 @@ export async function switchover(region: string, deps: Deps): Promise<Result> {
   if (source instanceof Error)
     throw new Error(`a switchover needs both regions (if ${from} is lost, use region promote)`, { cause: source });
   if (!isDone) await topology.switchover({ from, to: region });
+  // A failover may have made the region writable, and lost the last uids that the old writer assigned.
+  if (!isDone && target.isWritable) await skipSequences(region, target, deps);
   const epoch = isDone ? target.epoch : await openWrites(region, deps);
   print(`Waiting for ${from} to replicate from ${region}.`);
   const deadline = now() + (topology.followTimeoutMs ?? FOLLOW_TIMEOUT_MS);
@@ -84,13 +86,25 @@ export async function promote(region: string, deps: Deps): Promise<Result> {
   print(
     'Later sign-ups, password changes, sign-outs and deletions may be lost, so revoked credentials may work again.',
   );
-  if (isReachable) print(`${from} is reachable: picl-idp region switchover ${region} would lose nothing.`);
+  if (isReachable && !target.isWritable)
+    print(`${from} is reachable: picl-idp region switchover ${region} would lose nothing.`);
   const answer = await prompt("Type the region's name to promote it: ");
   if (answer !== region) {
     const reason = answer === undefined ? 'there is no terminal to confirm on; pass --yes' : `got "${answer}"`;
     throw new Error(`${region} was not promoted: ${reason}`);
   }
   await topology.failover({ from, to: region, isReachable });
+  const sequences = await skipSequences(region, target, deps);
+  const epoch = await openWrites(region, deps);
+  print(`Keep clients away from ${from} until it has rejoined as a replica: see docs/region-failures.md.`);
+  return { outcome: 'done', region, epoch, replicatedUntil, sequences };
+}
+
+async function skipSequences(
+  region: string,
+  target: ReplicationRow,
+  { topology, print, now }: Deps,
+): Promise<Sequences> {
   const connection = await topology.connection(region);
   const { rows } = await sql<Sequences>`select value as uid,
     (select coalesce(max(\`index\`), 0) from deviceCommands) as messageIndex
@@ -98,9 +112,7 @@ export async function promote(region: string, deps: Deps): Promise<Result> {
   const sequences = sequencesAfterPromotion(rows[0] as Sequences, Math.max(now(), Math.ceil(target.micros / 1000)));
   print(`Raising Sync uids above ${sequences.uid}, and message indexes above ${sequences.messageIndex}.`);
   await raiseSequences(connection, sequences);
-  const epoch = await openWrites(region, deps);
-  print(`Keep clients away from ${from} until it has rejoined as a replica: see docs/region-failures.md.`);
-  return { outcome: 'done', region, epoch, replicatedUntil, sequences };
+  return sequences;
 }
 
 /** Returns values that the old writer cannot have reached. @param now ms since 1970 */

@@ -134,7 +134,13 @@ test('a promotion needs nothing of the lost primary region, which rejoins withou
   await eventually(async () =>
     expect(await sqlIn(EAST, 'select * from counters')).toEqual([{ name: 'uid', value: sequences.uid }]),
   );
+});
+
+test('a switchover that finds the writer already moved skips the uids that a failover may have lost', async () => {
+  const [before] = await sqlIn(WEST, 'select value from counters');
+  await account.database.moveWriter(member(WEST), member(EAST), false);
   await succeed(`region switchover ${EAST} --environment mysqltest`);
+  expect(await sqlIn(EAST, 'select value from counters')).toEqual([{ value: Number(before?.['value']) + 10_000_000 }]);
 });
 
 /** Takes the state that a restore to the returned time will find. */
