@@ -1,6 +1,6 @@
 /**
- * `picl-idp doctor` check for Route 53 health checks that an operator inverted to drain a region and did not reset. Not
- * every region has an alarm for this condition.
+ * `picl-idp doctor` check for Route 53 health checks that an operator inverted or disabled to drain a region and did not
+ * reset. Not every region has an alarm for this condition.
  */
 
 import type { Route53Client } from '@aws-sdk/client-route-53';
@@ -16,12 +16,12 @@ export const healthChecksCheck: Check = {
     const { Route53Client } = (await import('@aws-sdk/client-route-53')).default;
     // Route 53 is a global service.
     return withClient(new Route53Client({ region: 'us-east-1' }), (client) =>
-      checkEach(edgeStacks, { subject: findingSubject, find: (edgeStack) => findInverted(client, edgeStack) }),
+      checkEach(edgeStacks, { subject: findingSubject, find: (edgeStack) => findOverridden(client, edgeStack) }),
     );
   },
 };
 
-async function findInverted(client: Route53Client, edgeStack: AssembledStack): Promise<Finding> {
+async function findOverridden(client: Route53Client, edgeStack: AssembledStack): Promise<Finding> {
   const subject = findingSubject(edgeStack);
   const { CloudFormationClient } = (await import('@aws-sdk/client-cloudformation')).default;
   const { GetHealthCheckCommand } = (await import('@aws-sdk/client-route-53')).default;
@@ -33,15 +33,18 @@ async function findInverted(client: Route53Client, edgeStack: AssembledStack): P
   const responses = await Promise.all(
     healthCheckIds.map((HealthCheckId) => client.send(new GetHealthCheckCommand({ HealthCheckId }), timeoutOptions())),
   );
-  const inverted = responses
+  const overridden = responses
     .map(({ HealthCheck: check }) => check?.HealthCheckConfig)
-    .filter((config) => config?.Inverted === true)
-    .map((config) => config?.FullyQualifiedDomainName);
-  if (inverted.length === 0)
+    .filter((config) => config?.Inverted || config?.Disabled);
+  if (overridden.length === 0)
     return { subject, verdict: 'ok', detail: 'the region receives traffic while it is healthy' };
-  const detail = `traffic is routed away because these health checks are inverted: ${inverted.sort().join(', ')}`;
+  const [problem, options] = overridden.some((config) => config?.Disabled)
+    ? ["routing ignores the region's health because these health checks are disabled", '--no-disabled --no-inverted']
+    : ['traffic is routed away because these health checks are inverted', '--no-inverted'];
+  const names = overridden.map((config) => config?.FullyQualifiedDomainName).sort();
+  const detail = `${problem}: ${names.join(', ')}`;
   // `away` is a shell function from the runbook. It updates the health checks of the region in `$R`.
-  const remedy = `once the region is healthy: R=${edgeStack.region}; away --no-inverted (see docs/runbook.md)`;
+  const remedy = `once the region is healthy: R=${edgeStack.region}; away ${options} (see docs/runbook.md)`;
   return { subject, verdict: 'fault', detail, remedy };
 }
 

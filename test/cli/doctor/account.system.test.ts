@@ -141,7 +141,6 @@ test('reports health checks that were left inverted', async () => {
   expect(await found(healthChecksCheck, [edge])).toMatchObject([{ verdict: 'ok' }]);
   const client = new Route53Client({ region: REGION });
   await client.send(new UpdateHealthCheckCommand({ HealthCheckId, Inverted: true }));
-  client.destroy();
   expect(await found(healthChecksCheck, [edge])).toEqual([
     {
       subject: 'health checks us-west-2',
@@ -149,6 +148,11 @@ test('reports health checks that were left inverted', async () => {
       detail: 'traffic is routed away because these health checks are inverted: tokens.example.org',
       remedy: 'once the region is healthy: R=us-west-2; away --no-inverted (see docs/runbook.md)',
     },
+  ]);
+  await client.send(new UpdateHealthCheckCommand({ HealthCheckId, Inverted: false, Disabled: true }));
+  client.destroy();
+  expect(await found(healthChecksCheck, [edge])).toMatchObject([
+    { verdict: 'fault', remedy: expect.stringContaining('away --no-disabled --no-inverted') },
   ]);
 });
 
