@@ -37,7 +37,11 @@ export async function createOrUpdate(stack: AssembledStack, id: string, scope: S
   const created = await handler.create(context, declared);
   // A handler defines `taken` if its create API silently overwrites a resource, so name collisions must be detected
   // here.
-  const conflicting = handler.taken && registry.byPhysicalId(created.physicalId, stack.region);
+  const conflicting =
+    handler.taken &&
+    registry
+      .ofType(resource.Type)
+      .find((other) => other.physicalId === created.physicalId && other.stack.region === stack.region);
   if (conflicting !== undefined || preexistingIds.includes(created.physicalId)) {
     const owner = conflicting === undefined ? 'a pre-existing resource' : `${conflicting.stack.name}/${conflicting.id}`;
     throw new RangeError(`${created.physicalId} is taken by ${owner}`);
