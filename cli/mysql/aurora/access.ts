@@ -4,6 +4,7 @@
  */
 
 import type { DBCluster } from '@aws-sdk/client-rds';
+import { explain } from '../../../app/cli/explain.ts';
 import type { MysqlFile } from '../../../app/storage/mysql/connection-file.ts';
 import { type MysqlLogin, mysqlLoginSchema } from '../../../app/storage/mysql/login.ts';
 import type { MysqlRole } from '../../../app/storage/mysql/roles.ts';
@@ -113,7 +114,7 @@ async function openTunnel({
   return firstSuccess(candidates, (instance) => openPortSession({ ...instance, region, host, remotePort: MYSQL_PORT }));
 }
 
-/** Tries the candidates in order. @throws the first error if all fail. */
+/** Tries the candidates in order. @throws AggregateError with each distinct reason if all fail. */
 async function firstSuccess<Candidate, Result>(
   candidates: readonly Candidate[],
   attempt: (candidate: Candidate) => Promise<Result>,
@@ -126,5 +127,5 @@ async function firstSuccess<Candidate, Result>(
       errors.push(error);
     }
   }
-  throw errors[0];
+  throw new AggregateError(errors, [...new Set(errors.map(explain))].join('; '));
 }
