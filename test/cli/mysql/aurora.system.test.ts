@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, expect, jest, test } from '@jest/globals';
+import { createNodeCertificate } from '../../../app/cli/keys/certificates.ts';
 import { SYNC_SERVICE } from '../../../app/domain/assignments/services.ts';
 import { seededAccounts } from '../../../app/loadtest/seeded-accounts.ts';
 import { createMysqlTarget } from '../../../app/loadtest/store/mysql-target.ts';
@@ -43,7 +44,7 @@ const journalOf = (region: string) =>
 const cleanup = new AsyncDisposableStack();
 let account: Awaited<ReturnType<typeof startAuroraAccount>>;
 /** The server behind the temporary cluster of a restore. */
-let restored: MysqlServer | undefined;
+let restored: MysqlServer;
 
 beforeAll(async () => {
   account = await startAuroraAccount(cleanup);
@@ -145,18 +146,20 @@ test('a switchover that finds the writer already moved skips the uids that a fai
 
 /** Takes the state that a restore to the returned time will find. */
 async function backUp(): Promise<string> {
-  const tables = await Promise.all(
-    dataTables('accounts').map(async (table) => ({ table, rows: await sqlIn(EAST, `select * from ${table}`) })),
-  );
   const operator = await readJsonSecret(secret('mysql-role/operator'), mysqlLoginSchema);
   const credentials = { ca: account.ca, logins: { ...createCredentials(account.ca).logins, operator } };
+  restored = await startMysqlServer({ parent: memoryTmpdir(), credentials });
+  cleanup.defer(restored.stop);
+  const { database } = restored.operator;
+  for (const table of dataTables('accounts'))
+    for (const values of (await sqlIn(EAST, `select * from ${table}`)).map(Object.values))
+      await query(database, `insert into ${table} values (${values.map(() => '?')})`, values);
+  // The endpoint's name is not known until the cluster exists.
   account.state.restoredPort = async (host) => {
-    if (restored !== undefined) return restored.port;
-    restored = await startMysqlServer({ parent: memoryTmpdir(), credentials, domainNames: [host] });
-    cleanup.defer(restored.stop);
-    for (const { table, rows } of tables)
-      for (const row of rows)
-        await query(restored.operator.database, `insert into ${table} values (?)`, [Object.values(row)]);
+    const issued = await createNodeCertificate(account.ca, { address: '127.0.0.1', domainNames: [host] }, Date.now());
+    writeFileSync(join(restored.folder, 'certificate.pem'), issued.certificatePem);
+    writeFileSync(join(restored.folder, 'key.pem'), issued.privateKeyPem);
+    await query(database, 'alter instance reload tls');
     return restored.port;
   };
   const time = new Date().toISOString();
@@ -226,7 +229,7 @@ test('a restore resumes after a failure, repairs the damage, and revives nothing
 });
 
 test("store move pauses an environment's MySQL, and reopens it on --undo", async () => {
-  const { url, logins, operator } = restored as MysqlServer;
+  const { url, logins, operator } = restored;
   await query(operator.database, 'create database picl2 collate utf8mb4_0900_bin');
   writeFileSync(join(account.root, 'mysql.json'), JSON.stringify({ url: `${url}2`, ...logins.operator }), {
     mode: 0o600,
