@@ -44,6 +44,7 @@ const UPDATE_RULES: Readonly<Record<string, UpdateRule>> = {
     },
   },
   'AWS::CloudWatch::Dashboard': { allowed: ['DashboardBody'] },
+  'AWS::Scheduler::Schedule': { allowed: ['ScheduleExpression'] },
   'AWS::IAM::Role': { allowed: ['Policies', 'ManagedPolicyArns', 'Description', 'AssumeRolePolicyDocument'] },
   // The change applies to the next image that is built.
   'AWS::ImageBuilder::DistributionConfiguration': { allowed: ['Distributions', 'Description'] },
