@@ -160,10 +160,17 @@ export interface AccountStore extends AccountReader, MailStore {
   /**
    * Replaces the security record, if it still equals `seen`. If callers race with the same `seen`, even in different
    * regions, at most one gets `set`. A deleted account gives `conflict` too.
+   * @param options `secondFactorAt` is when the record's second factor was turned on. A credential with a later
+   * `passwordOnlyAt` is read without its account.
    */
   setSecurity(
     account: AccountKey,
-    options: { seen: string | undefined; sealedSecurity: string; events: readonly AccountEvent[] },
+    options: {
+      seen: string | undefined;
+      sealedSecurity: string;
+      secondFactorAt?: number | undefined;
+      events: readonly AccountEvent[];
+    },
   ): Promise<'set' | 'conflict'>;
   /** Whether the store rejects releases that would ignore security records. Until then, none may be created. */
   isSecurityEnabled(): Promise<boolean>;

@@ -88,6 +88,11 @@ export interface SessionRecord {
    * a session that took over a phone's device record after a password change.
    */
   readonly origin?: string | undefined;
+  /**
+   * The time of the sign-in that this credential descends from, if that sign-in gave no code. SQL stores drop it,
+   * because their dbwriters never read a stale account.
+   */
+  readonly passwordOnlyAt?: number | undefined;
   /** When the session was revoked. The row is retained, so that a late write cannot restore the session. */
   readonly deadAt: number | null;
 }

@@ -55,7 +55,8 @@ export type Kind = keyof Records;
 export const FIELDS: Readonly<Record<Kind, readonly string[]>> = {
   nodes: ['service', ...Object.keys(NODE)],
   accounts: Object.keys({ ...columns.ACCOUNT, ...columns.SEALED, ...columns.SECURITY, ...columns.SPELLING }),
-  sessions: [...Object.keys(columns.SESSION), 'deviceId'],
+  // The export leaves behind the sessions that `passwordOnlyAt` invalidates, so the target does not need it.
+  sessions: [...Object.keys(columns.SESSION).filter((field) => field !== 'passwordOnlyAt'), 'deviceId'],
   devices: Object.keys({ ...columns.DEVICE_KEY, ...columns.DEVICE }),
   tokens: Object.keys(columns.TOKEN),
   messages: [...Object.keys(columns.DEVICE_COMMAND), 'givenAt'],

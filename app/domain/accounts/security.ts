@@ -66,3 +66,12 @@ export function usableRecoveryKey({ recoveryKey }: Security, account: SecuredAcc
 export function needsCode({ secondFactor }: Security, token: { readonly storedId: Hex }): boolean {
   return secondFactor !== undefined && !secondFactor.passedBy.includes(token.storedId);
 }
+
+/**
+ * Whether a sign-in gave only the password although the account had a second factor. A region allows that while it
+ * lags behind the region where the second factor was set up.
+ * @param secondFactorAt when the second factor was turned on, or 0 if it is off
+ */
+export function skippedSecondFactor(passwordOnlyAt: number | undefined, secondFactorAt: number): boolean {
+  return secondFactorAt > 0 && passwordOnlyAt !== undefined && passwordOnlyAt > secondFactorAt;
+}

@@ -130,13 +130,18 @@ async function setPassword(
 
 async function setSecurity(
   context: StoreContext,
-  { account, seen, sealedSecurity, deadline }: UpdateOptions<'setSecurity'>,
+  { account, seen, sealedSecurity, secondFactorAt = 0, deadline }: UpdateOptions<'setSecurity'>,
 ): Promise<'set' | 'conflict'> {
+  // Without a record, the column is null, or empty if the row held an earlier account.
   for (const expected of seen === undefined ? [null, ''] : [seen]) {
     const { outcome } = await updateAccountRow(context, account, {
       deadline,
       cql: expected === null ? STATEMENTS.setAccountSecurityOverNull : STATEMENTS.setAccountSecurity,
-      values: { sealed_security: sealedSecurity, seen_sealed_security: expected ?? undefined },
+      values: {
+        sealed_security: sealedSecurity,
+        second_factor_at: secondFactorAt,
+        seen_sealed_security: expected ?? undefined,
+      },
       judge: ({ sealed_security: stored }) => {
         if (stored === sealedSecurity) return 'mine';
         if (stored === expected) return 'as-seen';

@@ -4,9 +4,10 @@
  */
 
 import type { Hex } from '../../domain/accounts/hex.ts';
+import { skippedSecondFactor } from '../../domain/accounts/security.ts';
 import type { Requester } from '../ports.ts';
 import type { CassandraClient, NamedValues, Row } from './client.ts';
-import { isDeletedOrReplaced, isLive, textOf } from './columns.ts';
+import { isDeletedOrReplaced, isLive, numberOf, textOf } from './columns.ts';
 import type { Confirmations } from './confirmation.ts';
 import { STATEMENTS } from './statements.ts';
 
@@ -22,6 +23,7 @@ interface TokenOwner {
   readonly uid: Hex;
   readonly normalizedEmail: string;
   readonly generation: number;
+  readonly passwordOnlyAt?: number | undefined;
 }
 
 /** Reads one row by key. Returns undefined if the row is missing or the key is empty. */
@@ -67,17 +69,20 @@ export async function claimByUid(
 /**
  * Finds the claim of a token's account. The local row may be stale if it is missing, has another uid, or has an older
  * generation (password version) than the token. A cross-region read confirms these cases, unless the row records that
- * this account was deleted.
+ * this account was deleted. A token that skipped the second factor has no account. That is confirmed too, because the
+ * second factor may have been removed.
  */
 export async function claimOfToken(
   context: ReadingContext,
-  { uid, normalizedEmail, generation }: TokenOwner,
+  { uid, normalizedEmail, generation, passwordOnlyAt }: TokenOwner,
   requester: Requester,
 ): Promise<Row | undefined> {
+  const acceptsToken = (row: Row | undefined) =>
+    isLive(row, uid) && !skippedSecondFactor(passwordOnlyAt, numberOf(row, 'second_factor_at'));
   const isFinal = (row: Row | undefined) =>
-    (isLive(row, uid) && Number(row['generation']) >= generation) || isDeletedOrReplaced(row, uid);
+    (acceptsToken(row) && numberOf(row, 'generation') >= generation) || isDeletedOrReplaced(row, uid);
   const row = await findClaim(context, 'readAccount', { normalizedEmail, requester, isFinal });
-  return isLive(row, uid) ? row : undefined;
+  return acceptsToken(row) ? row : undefined;
 }
 
 async function findClaim(

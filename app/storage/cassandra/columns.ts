@@ -22,6 +22,7 @@ import {
   namesOf,
   number,
   numberOrNull,
+  optionalNumber,
   optionalText,
   text,
   textOrNull,
@@ -120,6 +121,7 @@ export const SESSION = {
   scope: textOrNull('scope'),
   lineage: optionalText('lineage'),
   origin: optionalText('origin'),
+  passwordOnlyAt: optionalNumber('password_only_at'),
 };
 export const sessionValues: (session: SessionRecord & { normalizedEmail: string }) => NamedValues =
   createPartialRowWriter(SESSION);

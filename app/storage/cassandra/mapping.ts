@@ -41,6 +41,11 @@ export function optionalText(name: string): Column<string | undefined> {
   return { name, read, write: identity, empty: "''" };
 }
 
+/** Undefined leaves the column unwritten. */
+export function optionalNumber(name: string): Column<number | undefined> {
+  return { name, read: (value) => (typeof value === 'number' ? value : undefined), write: identity, empty: '0' };
+}
+
 /** Null is stored as 0. */
 export function numberOrNull(name: string): Column<number | null> {
   const read = (value: unknown) => (typeof value === 'number' && value !== 0 ? value : null);

@@ -80,8 +80,8 @@ export function createCassandraReader(context: CassandraReaderOptions): AccountR
       const row = await findRow(context, STATEMENTS.readSession, { keys: { stored_id: storedId }, requester, isThere });
       if (!isCreated(row)) return undefined;
       const token = createdSessionRecord(row);
-      const { uid, generation, deadAt } = token;
-      const owner = { uid, generation, deadAt, normalizedEmail: textOf(row, 'normalized_email') };
+      const { uid, generation, deadAt, passwordOnlyAt } = token;
+      const owner = { uid, generation, deadAt, passwordOnlyAt, normalizedEmail: textOf(row, 'normalized_email') };
       return { token, account: await readTokenAccount(context, owner, requester) };
     },
     oneTimeTokenWithAccount: async (kind, storedId, requester, options) => {

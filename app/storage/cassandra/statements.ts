@@ -29,7 +29,7 @@ import {
   unchangedCondition,
 } from './mapping.ts';
 
-const UNENCRYPTED_COLUMNS = `${selectList(ACCOUNT)}, state, ended_uid`;
+const UNENCRYPTED_COLUMNS = `${selectList(ACCOUNT)}, state, ended_uid, second_factor_at`;
 const COLUMNS_WITH_SECRETS = `${UNENCRYPTED_COLUMNS}, ${selectList({ ...SEALED, ...SECURITY, ...SPELLING })}, verified_by, ended_by, previous_generation`;
 /** Every column. Read repair covers only the selected columns, and a deleted account must be repaired completely. */
 const ALL_ACCOUNT_COLUMNS = `${COLUMNS_WITH_SECRETS}, ended_at`;
@@ -42,7 +42,7 @@ const NEW_ACCOUNT = `state = 'live', ${setClause({ uid, generation, ...CLEARED_O
 /** Records the deletion or replacement of an account: its uid, the id of the change, and the time. */
 const SET_DELETION_MARKER = 'ended_uid = :ended_uid, ended_by = :ended_by, ended_at = :ended_at';
 const DELETED_ACCOUNT = `state = 'dead', ${setClause({ uid, generation })}, ${clearClause({ ...CLEARED_ON_DELETE, ...SECURITY, ...SPELLING })}, verified_by = :verified_by,
-  previous_generation = 0, ${SET_DELETION_MARKER}`;
+  previous_generation = 0, second_factor_at = 0, ${SET_DELETION_MARKER}`;
 const IS_LIVE = `state = 'live' AND uid = :uid`;
 /** The same condition, for statements that write another uid. */
 const SEEN_IS_LIVE = `state = 'live' AND uid = :seen_uid`;
@@ -89,9 +89,9 @@ export const STATEMENTS = {
     WHERE normalized_email = :normalized_email IF ${SEEN_IS_LIVE} AND verified = false`,
   setPassword: `UPDATE picl_claims.accounts SET ${setClause(PASSWORD)}, previous_generation = :seen_generation
     WHERE normalized_email = :normalized_email IF ${IS_LIVE} AND generation = :seen_generation`,
-  setAccountSecurity: `UPDATE picl_claims.accounts SET ${setClause(SECURITY)}
+  setAccountSecurity: `UPDATE picl_claims.accounts SET ${setClause(SECURITY)}, second_factor_at = :second_factor_at
     WHERE normalized_email = :normalized_email IF ${IS_LIVE} AND ${unchangedCondition(SECURITY)}`,
-  setAccountSecurityOverNull: `UPDATE picl_claims.accounts SET ${setClause(SECURITY)}
+  setAccountSecurityOverNull: `UPDATE picl_claims.accounts SET ${setClause(SECURITY)}, second_factor_at = :second_factor_at
     WHERE normalized_email = :normalized_email IF ${IS_LIVE} AND ${allNullCondition(SECURITY)}`,
   resealSecrets: `UPDATE picl_claims.accounts SET sealed_secrets = :sealed_secrets
     WHERE normalized_email = :normalized_email IF ${IS_LIVE} AND sealed_secrets = :seen_sealed_secrets`,

@@ -6,6 +6,7 @@
 import * as z from 'zod';
 import { securityRejections } from './security-commands.ts';
 import {
+  codeRequired,
   email,
   hawkProof,
   hexBytes,
@@ -54,7 +55,12 @@ export const passwordCommands = {
       request: requestContext,
     }),
     newer: [...TYPED_EMAIL_FIELDS, 'sessionTokenId'],
-    outcome: z.discriminatedUnion('outcome', [passwordSet, outcomeSchema('invalid-token', {})]),
+    outcome: z.discriminatedUnion('outcome', [
+      passwordSet,
+      outcomeSchema('invalid-token', {}),
+      codeRequired,
+      suspended,
+    ]),
   },
   sendForgotCode: {
     input: z.strictObject({ email, mail: mailContext, request: requestContext }),

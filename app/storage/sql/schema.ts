@@ -32,7 +32,7 @@ export interface AccountRow {
 
 export type SessionRow = Omit<
   { -readonly [Field in keyof SessionRecord]: SessionRecord[Field] },
-  'lineage' | 'origin'
+  'lineage' | 'origin' | 'passwordOnlyAt'
 > & {
   lineage: string | null;
   origin: string | null;

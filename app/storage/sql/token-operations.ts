@@ -24,7 +24,7 @@ export function createTokenOperations(context: SqlStoreContext): TokenOperations
   const insertSession = createBatchedInsert(context, 'sessions');
   const insertToken = createBatchedInsert(context, 'oneTimeTokens');
   return {
-    createSession: (session, { events }) => withStoreErrors(() => insertSession({ row: session, events })),
+    createSession: ({ passwordOnlyAt, ...row }, { events }) => withStoreErrors(() => insertSession({ row, events })),
 
     countSessions: ({ uid }) =>
       withStoreErrors(async () => {

@@ -1,6 +1,7 @@
 /** Reads the records of a Cassandra store. A row counts only if the store's readers would accept it. */
 
 import { hash } from 'node:crypto';
+import { skippedSecondFactor } from '../../../app/domain/accounts/security.ts';
 import { SERVICE_PATTERNS } from '../../../app/domain/assignments/services.ts';
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
 import { ASSIGNMENT, NODE, nodeRecord } from '../../../app/storage/cassandra/assignments/columns.ts';
@@ -80,12 +81,15 @@ export function createCassandraExport(access: CassandraAccess): ExportPort {
 }
 
 type Converters = { readonly [K in Kind]: (row: Row) => Promise<Records[K] | undefined> };
-type Credential = Pick<Records['sessions'], 'uid' | 'normalizedEmail' | 'generation'> & { deadAt: number | null };
+type Credential = Pick<Records['sessions'], 'uid' | 'normalizedEmail' | 'generation' | 'passwordOnlyAt'> & {
+  deadAt: number | null;
+};
 
 function createConverters({ client, scan, regions }: CassandraAccess, lookUp: Lookup): Converters {
   const ifValid = async <Token extends Credential>(token: Token | undefined) => {
     if (token === undefined || token.deadAt !== null) return undefined;
     const account = await lookUp(STATEMENTS.readAccount, { normalized_email: token.normalizedEmail });
+    if (skippedSecondFactor(token.passwordOnlyAt, numberOf(account, 'second_factor_at'))) return undefined;
     return isLive(account, token.uid) && account['generation'] === token.generation ? token : undefined;
   };
   const userExport = lazily(() => openUserExport(client, scan, lookUp));

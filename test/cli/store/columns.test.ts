@@ -13,8 +13,9 @@ import { asDbwriter, cassandraStore, move, sqliteStore } from './stores.ts';
 
 const LEFT_OUT_OF_CASSANDRA = {
   // Deleted and revoked rows are not copied, and neither are the values by which writers resolve a timeout.
-  'picl_claims.accounts': ['previous_generation', 'ended_uid', 'ended_by', 'ended_at'],
-  'picl.sessions': ['dead_at'],
+  // Nor are sessions that skipped the second factor, or the two times that identify them.
+  'picl_claims.accounts': ['previous_generation', 'ended_uid', 'ended_by', 'ended_at', 'second_factor_at'],
+  'picl.sessions': ['dead_at', 'password_only_at'],
   'picl.one_time_tokens': ['spent_by', 'dead_at', 'taken_by'],
   'picl.devices': ['dead_at'],
   'picl.session_devices': ['dead_at'],

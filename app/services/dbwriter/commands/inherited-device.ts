@@ -5,11 +5,9 @@
  * the phone requests.
  */
 
-import { storedTokenId } from '../../../domain/accounts/sealing.ts';
 import { holderOf } from '../../../domain/oauth/holders.ts';
 import { SYNC_SCOPES } from '../../../domain/oauth/scopes.ts';
-import { liveSession } from '../../../storage/live-tokens.ts';
-import type { Requester } from '../../../storage/ports.ts';
+import type { LiveToken } from '../../../storage/live-tokens.ts';
 import type { AccountRecord, DeviceRecord, SessionRecord } from '../../../storage/records.ts';
 import type { CommandContext } from './context.ts';
 import { issueSession } from './new-tokens.ts';
@@ -23,13 +21,10 @@ const PASSWORD_CHANGE = 'password-change';
  * Desktop Firefox inherits nothing, because it registers with its session and registers again after the change.
  */
 export async function findDeviceToInherit(
-  { store, now, sessionIdleMs }: CommandContext,
+  { store }: CommandContext,
   account: AccountRecord,
-  { sessionTokenId, request }: { readonly sessionTokenId?: string | undefined; readonly request: Requester },
+  auth: LiveToken<SessionRecord> | undefined,
 ): Promise<DeviceRecord | undefined> {
-  if (sessionTokenId === undefined) return undefined;
-  const lookup = await store.sessionWithAccount(storedTokenId(sessionTokenId), request);
-  const auth = liveSession(lookup, { now: now(), maxIdleMs: sessionIdleMs });
   if (auth?.account.uid !== account.uid) return undefined;
   // Consider only the client's oldest device, because an attacker who copied the session may have registered a newer
   // device.

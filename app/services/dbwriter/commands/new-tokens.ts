@@ -22,8 +22,8 @@ import type { CommandContext } from './context.ts';
 
 type TokenOwner = Pick<AccountRecord, 'uid' | 'generation' | 'normalizedEmail'>;
 
-/** Identifies the session or authorization code that a credential was issued from. */
-type Provenance = Pick<SessionRecord, 'lineage' | 'origin'>;
+/** Identifies the sign-in, session or authorization code that a credential was issued from. */
+type Provenance = Pick<SessionRecord, 'lineage' | 'origin' | 'passwordOnlyAt'>;
 
 interface NewSessionOptions extends Provenance {
   readonly account: TokenOwner;
@@ -41,7 +41,7 @@ interface NewSessionOptions extends Provenance {
  */
 export async function issueSession(
   context: CommandContext,
-  { account, request, events, keys, createdAt, lineage, origin }: NewSessionOptions,
+  { account, request, events, keys, createdAt, ...provenance }: NewSessionOptions,
 ) {
   const authenticatedAt = createdAt ?? context.now();
   const { token, tokenId, sealedHawkKey } = generateToken(context, 'sessionToken');
@@ -53,8 +53,7 @@ export async function issueSession(
     createdAt: authenticatedAt,
     clientId: null,
     scope: null,
-    lineage,
-    origin,
+    ...provenance,
   };
   await storeCredential(context, account, { holder: credential, request, events });
   return {

@@ -58,6 +58,7 @@ export function createOauth(context: CommandContext): OauthCommands {
         scope,
         request,
         lineage: lineageFrom(issuer),
+        passwordOnlyAt: issuer.passwordOnlyAt,
       });
       if (!(await recheckIssuer(context, { issuer, issued: [issued], request }))) return { outcome: 'invalid-token' };
       await moveInheritedDevice(context, issuer, { storedId: issued.storedId, scope });
@@ -159,9 +160,10 @@ async function issueForCode(
   const count = Number(isOffline) + Number(wantsSession);
   if (count > 0) await makeRoomForGrant(context, account, { issuer, clientId, count });
   const createdAt = 1000 * grant.authAt;
+  const common = { ...shared, passwordOnlyAt: issuer.passwordOnlyAt };
   return {
-    refresh: isOffline ? await issueRefreshToken(context, account, { ...shared, clientId, scope, token }) : undefined,
-    opened: wantsSession ? await issueSession(context, { ...shared, account, events: [], createdAt }) : undefined,
+    refresh: isOffline ? await issueRefreshToken(context, account, { ...common, clientId, scope, token }) : undefined,
+    opened: wantsSession ? await issueSession(context, { ...common, account, events: [], createdAt }) : undefined,
   };
 }
 

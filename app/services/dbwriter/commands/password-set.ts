@@ -2,23 +2,16 @@
 
 import { nextGeneration } from '../../../domain/accounts/generation.ts';
 import { xorBytes } from '../../../domain/accounts/key-bundle.ts';
-import { openSecurity } from '../../../domain/accounts/security.ts';
 import type { AccountWriter, CommandInput, CommandOutcome } from '../../../storage/commands/table.ts';
 import type { AccountRecord, DeviceRecord, OneTimeTokenRecord, SealedAccountRecord } from '../../../storage/records.ts';
 import { passwordEvent, verificationEvents } from './account-events.ts';
-import {
-  type AccountSecrets,
-  decryptSecrets,
-  encryptSecrets,
-  readAccountWithSecrets,
-  rejectWeakVerifier,
-} from './account-secrets.ts';
+import { type AccountSecrets, decryptSecrets, encryptSecrets, rejectWeakVerifier } from './account-secrets.ts';
 import { type CommandContext, CommandRefused, tryQueueEmail } from './context.ts';
 import { findDeviceToInherit, issueSessionWithDevice } from './inherited-device.ts';
 import { issueKeyFetchToken, issuePasswordSetToken } from './new-tokens.ts';
-import { authenticateOneTimeToken } from './proofs.ts';
+import { authenticateOneTimeToken, findSessionById } from './proofs.ts';
 import { authorizeReset, removeKeyAfterReset } from './recovery-key.ts';
-import { authorizePasswordAction } from './security-record.ts';
+import { authorizePasswordAction, findSecurityRejection } from './security-record.ts';
 import { matchingSpelling } from './spellings.ts';
 
 const KEY_BYTES = 32;
@@ -26,7 +19,7 @@ const KEY_BYTES = 32;
 type PasswordSetCommands = Pick<AccountWriter, 'startPasswordChange' | 'finishPasswordChange' | 'resetAccount'>;
 
 export function createPasswordSet(context: CommandContext): PasswordSetCommands {
-  const { limits, keyring } = context;
+  const { limits, store } = context;
   return {
     startPasswordChange: async (input) => {
       const auth = await authorizePasswordAction(context, 'startPasswordChange', input);
@@ -48,14 +41,15 @@ export function createPasswordSet(context: CommandContext): PasswordSetCommands 
         proof: input.proof,
         request: input.request,
       });
-      const account = auth && (await readAccountWithSecrets(context, auth.account, input.request));
+      // The token may predate the second factor, or come from a region that had not received it yet.
+      const account = auth && (await store.confirmedAccount(auth.account, input.request));
       if (auth === undefined || account?.generation !== auth.token.generation) return { outcome: 'invalid-token' };
       const { token } = auth;
-      // A token that predates the second factor was issued for the password alone.
-      if (token.createdAt < (openSecurity(account, keyring).secondFactor?.enabledAt ?? 0))
-        return { outcome: 'invalid-token' };
+      const session = await findSessionById(context, input);
+      const rejection = await findSecurityRejection(context, account, async () => session);
+      if (rejection !== undefined) return rejection;
       const keys = { wrapWrapKb: wrapAgain(input.wrapKb, input.password), keysChangedAt: account.keysChangedAt };
-      const device = await findDeviceToInherit(context, auth.account, input);
+      const device = await findDeviceToInherit(context, account, session);
       const result = await setPassword(context, { token, account }, { kind: 'passwordChange', input, ...keys, device });
       if (result === undefined) return { outcome: 'invalid-token' };
       // Skip unverified accounts: anyone can create one and could flood the mailbox by changing its password.

@@ -112,6 +112,16 @@ export function authenticateSignIn(
   return authenticateHawk(context, command, proof, (storedId) => findSignIn(store, storedId, options));
 }
 
+/** Returns the valid session that a request names in its body. A token id is as secret as a bearer token. */
+export async function findSessionById(
+  { store, now, sessionIdleMs }: CommandContext,
+  { sessionTokenId, request }: { readonly sessionTokenId?: string | undefined; readonly request: Requester },
+): Promise<LiveToken<SessionRecord> | undefined> {
+  if (sessionTokenId === undefined) return undefined;
+  const lookup = await store.sessionWithAccount(storedTokenId(sessionTokenId), request);
+  return liveSession(lookup, { now: now(), maxIdleMs: sessionIdleMs });
+}
+
 function matchesCommandRoute(
   { publicUrl }: CommandContext,
   { command, proof, isRefreshToken }: { command: AuthenticatedCommand; proof: HawkProof; isRefreshToken: boolean },

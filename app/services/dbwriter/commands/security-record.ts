@@ -1,6 +1,12 @@
 /** Updates an account's security record by compare-and-set, and enforces the second factor for other commands. */
 
-import { needsCode, openSecurity, type Security, sealSecurity } from '../../../domain/accounts/security.ts';
+import {
+  needsCode,
+  openSecurity,
+  type Security,
+  sealSecurity,
+  skippedSecondFactor,
+} from '../../../domain/accounts/security.ts';
 import type { NoticeKind } from '../../../mail/mail.ts';
 import { MINUTE_MS } from '../../../platform/durations.ts';
 import type { SecurityRejection } from '../../../storage/commands/security-commands.ts';
@@ -8,7 +14,7 @@ import type { CommandInput, CommandOutcome } from '../../../storage/commands/tab
 import { StoreUnavailable } from '../../../storage/errors.ts';
 import type { LiveToken } from '../../../storage/live-tokens.ts';
 import type { AccountKey, Requester } from '../../../storage/ports.ts';
-import type { AccountRecord, SessionRecord } from '../../../storage/records.ts';
+import type { AccountRecord, SealedAccountRecord, SessionRecord } from '../../../storage/records.ts';
 import { authenticatePassword } from './account-secrets.ts';
 import { type CommandContext, sendNotice } from './context.ts';
 import { type AuthenticatedCommand, authenticateSession, type SignedRequest } from './proofs.ts';
@@ -44,9 +50,11 @@ export async function updateSecurity<const Result>(
     if (change === undefined) return result;
     const { uid, sealedSecurity: seen } = account;
     if (seen === undefined && !(await store.isSecurityEnabled())) return 'not-enabled';
-    const sealed = sealSecurity(account, { ...security, ...change }, context);
+    const updated = { ...security, ...change };
+    const sealed = sealSecurity(account, updated, context);
     const events = [{ kind: 'security', uid, at: now(), details: { sealed } }] as const;
-    if ((await store.setSecurity(account, { seen, sealedSecurity: sealed, events })) === 'conflict') continue;
+    const write = { seen, sealedSecurity: sealed, secondFactorAt: updated.secondFactor?.enabledAt, events };
+    if ((await store.setSecurity(account, write)) === 'conflict') continue;
     if (notice !== undefined) await sendNotice(context, account, { kind: notice });
     return result;
   }
@@ -90,7 +98,29 @@ export async function authorizePasswordAction(
   { proof, ...attempt }: CommandInput<typeof command>,
 ): Promise<Awaited<ReturnType<typeof authenticatePassword>> | { readonly outcome: 'code-required' }> {
   const auth = await authenticatePassword(context, attempt);
-  if (auth.outcome !== 'right' || openSecurity(auth.account, context.keyring).secondFactor === undefined) return auth;
-  const session = proof && (await authenticateSession(context, command, { proof, request: attempt.request }));
-  return session?.account.uid === auth.account.uid ? auth : { outcome: 'code-required' };
+  if (auth.outcome !== 'right') return auth;
+  const { request } = attempt;
+  // A deletion cannot be undone, so it must not rely on a stale row. A password change is checked again at its finish.
+  const account =
+    command === 'destroyAccount' ? await context.store.confirmedAccount(auth.account, request) : auth.account;
+  if (account === undefined) return { outcome: 'unknown-account' };
+  const findSession = async () => proof && authenticateSession(context, command, { proof, request });
+  return (await findSecurityRejection(context, account, findSession)) ?? auth;
+}
+
+/** Rejects a client that knows the password if the account is locked, or has a second factor and the client no session. */
+export async function findSecurityRejection(
+  { keyring }: CommandContext,
+  account: SealedAccountRecord,
+  findSession: () => Promise<LiveToken<SessionRecord> | undefined>,
+): Promise<{ readonly outcome: 'suspended' } | { readonly outcome: 'code-required' } | undefined> {
+  const { suspendedAt, secondFactor } = openSecurity(account, keyring);
+  if (suspendedAt !== undefined) return { outcome: 'suspended' };
+  if (secondFactor === undefined) return undefined;
+  const session = (await findSession())?.token;
+  const isSignedIn =
+    session?.uid === account.uid &&
+    session.generation === account.generation &&
+    !skippedSecondFactor(session.passwordOnlyAt, secondFactor.enabledAt);
+  return isSignedIn ? undefined : { outcome: 'code-required' };
 }

@@ -36,7 +36,13 @@ export function createSessions(context: CommandContext): SessionCommands {
         return { outcome: 'pending-session', session };
       }
       const events = await prepareSignIn(context, account, { service: eventService, request });
-      const { shown, storedId } = await issueSession(context, { account, request, keys, events });
+      const { shown, storedId } = await issueSession(context, {
+        account,
+        request,
+        keys,
+        events,
+        passwordOnlyAt: now(),
+      });
       await tryPutDevice(context, { uid: account.uid, sessionStoredId: storedId, device });
       return { outcome: 'session', verified: account.verified, session: shown };
     },

@@ -92,7 +92,7 @@ function finishChange(service: WebheadService): Route {
     method: 'POST',
     path: '/v1/password/change/finish',
     summary:
-      'Sets the new password and preserves the keys. If a session token id is sent, the response includes a new session.',
+      'Sets the new password and preserves the keys. If a session token id is sent, the response includes a new session. With two-step authentication, that id is required.',
     authentication: 'passwordChangeToken',
     query: z.object({ keys: keysQuery }),
     body: z.object({
@@ -103,7 +103,7 @@ function finishChange(service: WebheadService): Route {
       ...unsupported(...KEY_STRETCHING_V2_FIELDS),
     }),
     response: passwordSetResponse,
-    errors: ['TOO_MANY_REQUESTS'],
+    errors: ['TOO_MANY_REQUESTS', 'SECOND_FACTOR_REQUIRED'],
     handle: async ({ auth: { account }, body, query, proof, context, disconnectSignal }) => {
       const signal = disconnectSignal();
       const { authPW, wrapKb, sessionToken, email: typedEmail } = body;

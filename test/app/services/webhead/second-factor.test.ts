@@ -94,7 +94,7 @@ describe.each(STORES)('on $name', ({ open }) => {
     expect(await errnoOf(user.client.resetAccount(reset))).toBe(138);
     expect(
       (await post('finish', { authPW, wrapKb: authPW }, bearer('passwordChangeToken', passwordChangeToken))).errno,
-    ).toBe(110);
+    ).toBe(138);
   });
 
   test('a reset changes nothing before a code, and leaves the second factor on', async () => {

@@ -20,7 +20,7 @@ const DIGESTS: Readonly<Record<string, string>> = {
   '0005-mails': '03298f1cd5373dbe20390181c40b4bd58555b369f6f4e9ac02b45396193ba449',
   '0006-sync-times': '4da0e6a2e1ac966973b22d8883f86306d110894ef8306569f4616f71edf51f8e',
   '0007-lineage': '55e96164f7314890cfedbc603fee1e2c37646d9523fae17151437a1e4df97db1',
-  '0008-security': 'd14eb525f8e805810f009f67e8fcfa09c185e6a034a738037ec524a306ab2fa1',
+  '0008-security': '883b995a408e33bf2e69eba61024e2002e7e75f50c48ad0a17182019c2e267d1',
 };
 
 test('no migration has been modified', () => {

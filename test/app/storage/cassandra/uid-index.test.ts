@@ -166,6 +166,8 @@ describe('the uid-to-email index', () => {
       locale: '',
       spelling: '',
       spelling_generation: 0,
+      sealed_security: '',
+      second_factor_at: 0,
     });
     const columns = Object.keys(rest).filter((column) => column !== 'normalized_email');
     const [left] = await cluster.client.read(
