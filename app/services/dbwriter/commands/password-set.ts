@@ -12,6 +12,7 @@ import { issueKeyFetchToken, issuePasswordSetToken } from './new-tokens.ts';
 import { authenticateOneTimeToken, findSessionById } from './proofs.ts';
 import { authorizeReset, removeKeyAfterReset } from './recovery-key.ts';
 import { authorizePasswordAction, findSecurityRejection } from './security-record.ts';
+import { notifyOfNewDevice } from './sessions.ts';
 import { matchingSpelling } from './spellings.ts';
 
 const KEY_BYTES = 32;
@@ -27,6 +28,8 @@ export function createPasswordSet(context: CommandContext): PasswordSetCommands 
       const { account, secrets } = auth;
       const retryAfterSeconds = await limits.countPasswordChange(account.email);
       if (retryAfterSeconds > 0) return { outcome: 'too-many-guesses', retryAfterSeconds };
+      // The keys are as valuable as a session, and the client need not finish the change.
+      await notifyOfNewDevice(context, account, input.request);
       const keyFetchToken = await issueKeyFetchToken(context, account, {
         secrets,
         wrapwrapKey: input.password.wrapwrapKey,

@@ -138,7 +138,8 @@ async function prepareSignIn(
   });
 }
 
-async function notifyOfNewDevice(
+/** Emails the user if this combination of browser, operating system and address has not signed in recently. */
+export async function notifyOfNewDevice(
   context: CommandContext,
   account: AccountRecord,
   { clientAddress, userAgent }: RequestContext,

@@ -209,9 +209,12 @@ test('the first sign-in from each device and address sends an email', async () =
     await from('192.0.2.1')('/account/create', { ...credentials, preVerified: true });
     for (const address of ['192.0.2.1', '192.0.2.1', '192.0.2.2'])
       await from(address)('/account/login', credentials, { 'user-agent': 'Mozilla/5.0 (X11) Firefox/140.0' });
+    const change = { email: credentials.email, oldAuthPW: credentials.authPW };
+    await from('192.0.2.3')('/password/change/start', change, { 'user-agent': 'curl/8' });
     expect(fixture.mails).toMatchObject([
       { kind: 'new-sign-in', detail: 'Firefox, Linux, 192.0.2.1' },
       { kind: 'new-sign-in', detail: 'Firefox, Linux, 192.0.2.2' },
+      { kind: 'new-sign-in', detail: 'curl, 192.0.2.3' },
     ]);
   } finally {
     await close();

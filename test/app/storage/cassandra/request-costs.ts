@@ -40,7 +40,7 @@ export const REQUEST_COSTS: Readonly<Record<string, Cost>> = {
   'POST /v1/account/devices/notify': cost(8, 0, 1, 0, 0),
   'POST /v1/account/device/destroy': cost(25, 4, 1, 0, 0),
   'POST /v1/session/destroy': cost(7, 2, 0, 0, 0),
-  'POST /v1/password/change/start': cost(17, 1, 3, 0, 0),
+  'POST /v1/password/change/start': cost(18, 1, 3, 0, 0),
   'POST /v1/password/change/finish': cost(15, 8, 0, 1, 1),
   'POST /v1/password/forgot/send_code': cost(14, 4, 4, 0, 0),
   'POST /v1/password/forgot/resend_code': cost(17, 4, 3, 0, 0),
