@@ -15,6 +15,8 @@ export interface Security {
   readonly recoveryKey?: RecoveryKey | undefined;
   /** When an operator locked the account. Unlike `lockedAt`, no emailed link lifts this lock. */
   readonly suspendedAt?: number | undefined;
+  /** An operator has revoked all lower generations. A restore can take the account's own generation below it. */
+  readonly minGeneration?: number | undefined;
 }
 
 interface RecoveryKey {

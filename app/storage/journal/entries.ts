@@ -13,8 +13,8 @@ const at = z.number();
 const journalEntry = z.discriminatedUnion('kind', [
   z.object({ kind: z.enum(['delete', 'verified']), uid, at }),
   z.object({ kind: z.enum(['reset', 'passwordChange']), uid, at, generation: z.int().positive() }),
-  // The account's whole security record, encrypted.
-  z.object({ kind: z.literal('security'), uid, at, sealed: z.string() }),
+  // The account's whole security record, encrypted, and the one field of it that a restore must read.
+  z.object({ kind: z.literal('security'), uid, at, sealed: z.string(), minGeneration: z.int().optional() }),
   // Distinguishes an idle journal from one whose writer was not running.
   z.object({ kind: z.literal('heartbeat'), at }),
 ]);
@@ -28,11 +28,14 @@ export interface LineLog {
   read(since: number): AsyncIterable<string>;
 }
 
-/** Converts account events to journal entries. Logins and sign-outs are omitted, because a restore revokes all sessions. */
+/**
+ * Converts account events to journal entries. Logins are not journaled. An operator's sign-out is journaled only through
+ * the security record, because replaying a password change would force a reset.
+ */
 export function toJournalEntries(events: readonly AccountEvent[]): readonly JournalEntry[] {
   return events.flatMap(({ kind, uid, at, details }): JournalEntry[] => {
     if (kind === 'login' || details['reason'] === 'sign-out') return [];
-    if (kind === 'security') return [{ kind, uid, at, sealed: String(details['sealed']) }];
+    if (kind === 'security') return [{ ...details, kind, uid, at, sealed: String(details['sealed']) }];
     if (kind === 'delete' || kind === 'verified') return [{ kind, uid, at }];
     return [{ kind, uid, at, generation: Number(details['generation']) }];
   });

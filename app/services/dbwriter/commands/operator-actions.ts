@@ -1,9 +1,11 @@
 /** An operator's actions on an account's security. All are safe to repeat after a failure. */
 
 import { nextGeneration } from '../../../domain/accounts/generation.ts';
+import { openSecurity } from '../../../domain/accounts/security.ts';
 import { likelySpellings } from '../../../domain/accounts/spellings.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';
 import type { AccountKey } from '../../../storage/ports.ts';
+import type { SealedAccountRecord } from '../../../storage/records.ts';
 import { decryptSecrets, encryptSecrets } from './account-secrets.ts';
 import type { CommandContext } from './context.ts';
 import { updateSecurity } from './security-record.ts';
@@ -48,18 +50,46 @@ export function removeSecondFactor(context: CommandContext, account: AccountKey)
  * password and the keys stay the same.
  */
 export async function revokeAccountCredentials(context: CommandContext, key: AccountKey): Promise<void> {
-  const { store, keyring, now } = context;
+  // A restore cannot reapply a generation without the keyring, but it does reapply the security record.
+  await updateSecurity(context, { account: key, request }, (_security, { generation }) => ({
+    change: { minGeneration: nextGeneration(context.now(), generation) },
+    result: 'changed',
+  }));
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
-    const account = await store.confirmedAccount(key, request);
-    if (account === undefined) return;
-    const { uid, keysChangedAt, verifierVersion, authSalt, generation: seenGeneration } = account;
-    const generation = nextGeneration(now(), seenGeneration);
-    const sealedSecrets = encryptSecrets(decryptSecrets(account, keyring), { uid, generation }, context);
-    const [spelling, ...alternatives] = likelySpellings(account);
-    const knownSpelling = alternatives.length === 0 && { spelling, spellingGeneration: generation };
-    const password = { generation, keysChangedAt, verifierVersion, authSalt, sealedSecrets, ...knownSpelling };
-    const events = [{ kind: 'passwordChange', uid, at: now(), details: { generation, reason: 'sign-out' } }] as const;
-    if ((await store.setPassword(account, { seenGeneration, password, events })) !== 'generation-moved') return;
+    const account = await context.store.confirmedAccount(key, request);
+    if (account === undefined || (await raiseGeneration(context, account)) !== undefined) return;
   }
   throw new StoreUnavailable(`the password was changed concurrently ${ATTEMPTS_MAX} times: try again`);
+}
+
+/**
+ * Raises the generation if a restore has undone {@link revokeAccountCredentials}. Token servers would otherwise reject
+ * the credentials of a new sign-in along with the revoked ones.
+ */
+export async function withUnrevokedGeneration(
+  context: CommandContext,
+  account: SealedAccountRecord,
+): Promise<SealedAccountRecord> {
+  const { minGeneration = 0 } = openSecurity(account, context.keyring);
+  const current = account.generation < minGeneration ? await raiseGeneration(context, account) : account;
+  if (current === undefined) throw new StoreUnavailable('the account was changed concurrently: try again');
+  return current;
+}
+
+/** @returns the updated account, or undefined if its generation has changed or it was deleted */
+async function raiseGeneration(
+  context: CommandContext,
+  account: SealedAccountRecord,
+): Promise<SealedAccountRecord | undefined> {
+  const { store, keyring, now } = context;
+  const { uid, keysChangedAt, verifierVersion, authSalt, generation: seenGeneration } = account;
+  const { minGeneration = 0 } = openSecurity(account, keyring);
+  const generation = Math.max(minGeneration, nextGeneration(now(), seenGeneration));
+  const sealedSecrets = encryptSecrets(decryptSecrets(account, keyring), { uid, generation }, context);
+  const [spelling, ...alternatives] = likelySpellings(account);
+  const knownSpelling = alternatives.length === 0 && { spelling, spellingGeneration: generation };
+  const password = { generation, keysChangedAt, verifierVersion, authSalt, sealedSecrets, ...knownSpelling };
+  const events = [{ kind: 'passwordChange', uid, at: now(), details: { generation, reason: 'sign-out' } }] as const;
+  const outcome = await store.setPassword(account, { seenGeneration, password, events });
+  return outcome === 'set' ? { ...account, ...password } : undefined;
 }

@@ -52,7 +52,8 @@ export async function updateSecurity<const Result>(
     if (seen === undefined && !(await store.isSecurityEnabled())) return 'not-enabled';
     const updated = { ...security, ...change };
     const sealed = sealSecurity(account, updated, context);
-    const events = [{ kind: 'security', uid, at: now(), details: { sealed } }] as const;
+    const details = { sealed, ...(updated.minGeneration !== undefined && { minGeneration: updated.minGeneration }) };
+    const events = [{ kind: 'security', uid, at: now(), details }] as const;
     const write = { seen, sealedSecurity: sealed, secondFactorAt: updated.secondFactor?.enabledAt, events };
     if ((await store.setSecurity(account, write)) === 'conflict') continue;
     if (notice !== undefined) await sendNotice(context, account, { kind: notice });

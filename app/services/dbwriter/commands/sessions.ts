@@ -16,6 +16,7 @@ import { type CommandContext, sendNotice } from './context.ts';
 import { makeRoomForSignIn } from './credential-limits.ts';
 import { tryPutDevice } from './devices.ts';
 import { issuePendingSession, issueSession, storeCredential } from './new-tokens.ts';
+import { withUnrevokedGeneration } from './operator-actions.ts';
 import { authenticateOneTimeToken, authenticateSession, authenticateSignIn } from './proofs.ts';
 import { signOutTarget } from './sign-out.ts';
 
@@ -27,10 +28,10 @@ export function createSessions(context: CommandContext): SessionCommands {
     login: async (input) => {
       const auth = await authenticatePassword(context, input);
       if (auth.outcome !== 'right') return auth;
-      const { account, secrets } = auth;
+      const account = await withUnrevokedGeneration(context, auth.account);
       const { wantsKeys, service, reason = 'signin', request, device, password } = input;
       const eventService = reason === 'signin' ? service : undefined;
-      const keys = wantsKeys ? { secrets, wrapwrapKey: password.wrapwrapKey } : undefined;
+      const keys = wantsKeys ? { secrets: auth.secrets, wrapwrapKey: password.wrapwrapKey } : undefined;
       if (openSecurity(account, context.keyring).secondFactor !== undefined) {
         const session = await issuePendingSession(context, { account, keys, service: eventService });
         return { outcome: 'pending-session', session };

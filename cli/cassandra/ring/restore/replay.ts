@@ -8,11 +8,22 @@ import { StoreUnavailable } from '../../../../app/storage/errors.ts';
 import type { JournalEntry } from '../../../../app/storage/journal/entries.ts';
 import type { AccountStore } from '../../../../app/storage/ports.ts';
 import { FORCED_RESET_SALT, type SealedAccountRecord } from '../../../../app/storage/records.ts';
-import { type CredentialOperations, revokeServiceCredentials } from '../../../../app/storage/revoke-credentials.ts';
+import {
+  type CredentialOperations,
+  forWholeAccount,
+  revokeServiceCredentials,
+} from '../../../../app/storage/revoke-credentials.ts';
+
+const OPERATOR = { clientAddress: 'operator' };
+/** Each conflict means that a concurrent replay stored an older version, and fewer than this many run at once. */
+const ATTEMPTS_MAX = 64;
 
 interface ReplayDeps {
   readonly store: CredentialOperations &
-    Pick<AccountStore, 'sealedAccountByUid' | 'deleteAccount' | 'markVerified' | 'setPassword' | 'setSecurity'>;
+    Pick<
+      AccountStore,
+      'sealedAccountByUid' | 'confirmedAccount' | 'deleteAccount' | 'markVerified' | 'setPassword' | 'setSecurity'
+    >;
   readonly accountsHost: string;
   readonly now: () => number;
 }
@@ -31,7 +42,7 @@ export async function replayEntry(
   const details: Record<string, number> = 'generation' in entry ? { generation: entry.generation } : {};
   // Clients may still hold certificates and access tokens that were issued before this event.
   await revokeServiceCredentials(store, { ...entry, details }, accountsHost);
-  const account = await store.sealedAccountByUid(entry.uid, { clientAddress: 'operator' });
+  const account = await store.sealedAccountByUid(entry.uid, OPERATOR);
   if (account === undefined) return undefined;
   const events = [] as const;
   switch (entry.kind) {
@@ -52,7 +63,7 @@ export async function replayEntry(
       if (account.verified) return undefined;
       return (await store.markVerified(account, { unlock: false, events })) === 'verified' ? 'verified' : undefined;
     case 'security':
-      return replaySecurity(store, account, entry.sealed);
+      return replaySecurity(entry, account, { store, accountsHost });
     case 'reset':
     case 'passwordChange': {
       const { generation, keysChangedAt, verifierVersion, sealedSecrets, authSalt } = account;
@@ -70,12 +81,19 @@ export async function replayEntry(
 
 /** Each entry has the whole record, so the highest version wins. */
 async function replaySecurity(
-  store: ReplayDeps['store'],
+  { uid, sealed: sealedSecurity, minGeneration: generation }: Extract<JournalEntry, { kind: 'security' }>,
   account: SealedAccountRecord,
-  sealedSecurity: string,
+  { store, accountsHost }: Omit<ReplayDeps, 'now'>,
 ): Promise<'secured' | undefined> {
-  const { sealedSecurity: seen } = account;
-  if (securityVersion(seen) >= securityVersion(sealedSecurity)) return undefined;
-  if ((await store.setSecurity(account, { seen, sealedSecurity, events: [] })) === 'set') return 'secured';
-  throw new StoreUnavailable('another entry changed the security record concurrently: try again');
+  if (generation !== undefined)
+    await forWholeAccount(store).endOlderCredentials(`${uid}@${accountsHost}`, { generation });
+  let current: SealedAccountRecord | undefined = account;
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
+    if (current === undefined || securityVersion(current.sealedSecurity) >= securityVersion(sealedSecurity))
+      return undefined;
+    const write = { seen: current.sealedSecurity, sealedSecurity, events: [] };
+    if ((await store.setSecurity(account, write)) === 'set') return 'secured';
+    current = await store.confirmedAccount(account, OPERATOR);
+  }
+  throw new StoreUnavailable(`the security record was modified concurrently ${ATTEMPTS_MAX} times: try again`);
 }

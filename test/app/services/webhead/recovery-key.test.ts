@@ -1,6 +1,7 @@
 /** Tests password resets with a recovery key, also after a restore that replays the journal. */
 
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { SYNC_SERVICE } from '../../../../app/domain/assignments/services.ts';
 import { suspendAccount, unsuspendAccount } from '../../../../app/services/dbwriter/commands/operator-actions.ts';
 import { parseJournalEntry, toJournalEntries } from '../../../../app/storage/journal/entries.ts';
 import type { Store } from '../../../../app/storage/open.ts';
@@ -10,7 +11,7 @@ import { type AccountsService, startAccountsService } from '../../../support/acc
 import { bearer } from '../../../support/bearer-fetch.ts';
 import { clientOf, errnoOf, plainUser, secure } from '../../../support/secured-user.ts';
 import { CONTEXT } from '../../../support/store-fixture.ts';
-import { STORES } from '../../../support/stores.ts';
+import { assignUser, findUser, STORES } from '../../../support/stores.ts';
 
 describe.each(STORES)('on $name', ({ open }) => {
   let service: AccountsService;
@@ -96,6 +97,36 @@ describe.each(STORES)('on $name', ({ open }) => {
       } finally {
         await restored.close();
       }
+    }
+  });
+
+  test('after a restore, token servers reject credentials from before a lock, but not those of a new sign-in', async () => {
+    const { store, context, clock } = service.fixture;
+    const { account, credentials, kB } = await plainUser(service);
+    const backup = (await store.confirmedAccount(account, CONTEXT)) as SealedAccountRecord;
+    clock.now += 1000;
+    await suspendAccount(context, account);
+    await unsuspendAccount(context, account);
+    const entries = toJournalEntries(await store.eventsAfter(undefined, 1000)).flatMap(
+      (entry) => parseJournalEntry(JSON.stringify(entry)) ?? [],
+    );
+    const restored = await startAccountsService({ backing: await open() });
+    try {
+      const target = restored.fixture.store as Store;
+      const [syncUser, node] = [`${account.uid}@host`, 'https://storage.example'];
+      await target.createAccount(backup, { replacesUid: undefined, events: [] });
+      await target.addNode(SYNC_SERVICE, { node, capacity: 10 });
+      await assignUser(target, syncUser, { node, keysAt: backup.generation });
+      await Promise.all(
+        entries.map((entry) => replayEntry(entry, { store: target, accountsHost: 'host', now: Date.now })),
+      );
+      const lowestAccepted = Number((await findUser(target, syncUser))?.generation);
+      expect(lowestAccepted).toBeGreaterThan(backup.generation);
+      const client = clientOf(restored);
+      expect((await client.fetchKeys({ keyFetchToken: '', ...(await client.login(credentials)) })).kB).toBe(kB);
+      expect((await target.confirmedAccount(account, CONTEXT))?.generation).toBeGreaterThan(lowestAccepted);
+    } finally {
+      await restored.close();
     }
   });
 });
