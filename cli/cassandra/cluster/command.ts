@@ -61,7 +61,9 @@ export function clusterCommand(): Command {
     operationCommand(
       'enable-account-security',
       async () => (await import('./enable-security.ts')).enableSecurityAndPrint,
-    ).description('Enables two-step authentication, recovery keys and account locks, and excludes older releases.'),
+    )
+      .addOption(storeOption())
+      .description('Enables two-step authentication, recovery keys and account locks, and excludes older releases.'),
   );
   return cluster.addCommand(restoreCommand());
 }

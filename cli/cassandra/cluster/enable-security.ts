@@ -1,14 +1,20 @@
 /** Runs `picl-idp cluster enable-account-security`, with which the operator confirms that no older release runs. */
 
 import { enableSecurity } from '../../../app/storage/cassandra/security-gate.ts';
+import { type StoreOptions, selectMysql } from '../../mysql/aurora/select.ts';
 import { type OperationOptions, runOperation, type Terminal } from '../ring/operation.ts';
 
 /** @throws the errors of `runOperation`; SchemaRefused if the migration has not run. */
-export function enableSecurityAndPrint(
+export async function enableSecurityAndPrint(
   environment: string | undefined,
-  options: OperationOptions,
+  options: OperationOptions & StoreOptions,
   terminal: Terminal,
 ): Promise<void> {
+  if (await selectMysql(environment, options)) {
+    const text = `${environment}: account security is always enabled on MySQL, which older releases cannot use`;
+    const summary = { environment, store: 'mysql', dryRun: options.dryRun };
+    return terminal.output.log(options.json ? JSON.stringify(summary) : text);
+  }
   return runOperation(environment, { ...options, ...terminal }, ({ plan }) => ({
     announcement: [
       `${plan.name}: this enables two-step authentication, recovery keys and account locks.`,

@@ -18,6 +18,7 @@ import { enableSecurity, isSecurityEnabled } from '../../../../app/storage/cassa
 import { ringFileTarget } from '../../../../cli/cassandra/cluster/ring-file.ts';
 import type { TestCluster } from '../../../../tools/prove/cluster/test-cluster.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
+import { eventually } from '../../../support/until.ts';
 
 const TIMEOUT_MS = 120_000;
 const FIRST = MIGRATIONS.length;
@@ -67,8 +68,13 @@ export function migrateCases(getCluster: () => TestCluster): void {
       async () => {
         expect(await isSecurityEnabled(session)).toBe(false);
         await checkSchema(session, MIGRATIONS.slice(0, 6));
-        for (const operator of [session, other]) await enableSecurity(operator);
-        expect(await isSecurityEnabled(session)).toBe(true);
+        const enable = (option: string) =>
+          piclIdp(['cluster', 'enable-account-security', '--ring', getCluster().file, option]);
+        expect((await enable('--dry-run')).code).toBe(0);
+        expect(await isSecurityEnabled(session)).toBe(false);
+        expect((await enable('--yes')).stdout).toContain('account security is enabled');
+        await eventually(async () => expect(await isSecurityEnabled(session)).toBe(true));
+        await enableSecurity(other);
         await expect(checkSchema(session, MIGRATIONS.slice(0, 6))).rejects.toThrow('it has 0008-security');
         await checkSchema(session);
       },
