@@ -5,11 +5,12 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, test } from '@jest/globals';
 import { MIGRATIONS, migrationChecksum, migrationTitle } from '../../app/storage/cassandra/migrations/list.ts';
-import { checkSchema, type SchemaReader } from '../../app/storage/cassandra/schema-version.ts';
+import type { SchemaReader } from '../../app/storage/cassandra/schema-version.ts';
 import { enableSecurity, isSecurityEnabled } from '../../app/storage/cassandra/security-gate.ts';
 import { openSqlite } from '../../app/storage/sql/dialect/sqlite.ts';
 import { migrateToLatest } from '../../app/storage/sql/migrate.ts';
 import { tempDir } from '../support/temp-dir.ts';
+import { releasedSchemaCheck } from './refusal.ts';
 import { fileOf, RELEASES, schemaOf, unpack } from './released.ts';
 
 const folder = tempDir();
@@ -45,7 +46,7 @@ describe.each(RELEASES)('the schema of %s', (release) => {
     const ring: SchemaReader = {
       read: async (cql) => (cql.includes('system_schema') ? [{ table_name: 'schema_migrations' }] : rows),
     };
-    await checkSchema(ring, MIGRATIONS.slice(0, released.ring.length));
+    expect(releasedSchemaCheck(release, rows)).toBe('accepted');
     expect(await isSecurityEnabled(ring)).toBe(false);
     await enableSecurity({
       executeSerial: async (_cql, [value, number]) => {
@@ -54,7 +55,7 @@ describe.each(RELEASES)('the schema of %s', (release) => {
       },
     });
     expect(await isSecurityEnabled(ring)).toBe(true);
-    await expect(checkSchema(ring, MIGRATIONS.slice(0, released.ring.length))).rejects.toThrow('it has 0008-security');
+    expect(releasedSchemaCheck(release, rows)).toMatch(/ahead of this release: it ran 0008-security/);
   });
 
   test('SQLite: an upgraded database has the same schema as a new one', async () => {

@@ -2,21 +2,18 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { findPorts } from '../../app/box/ports.ts';
-import { forkRole } from '../../app/box/role-process.ts';
 import { createAccountsClient } from '../../app/client/client.ts';
 import { query } from '../../cli/store/sql/export.ts';
-import { becomesReady, stopProcess } from '../../tools/service-process.ts';
 import { runStart, type TestBox } from '../support/box.ts';
 import { piclIdp } from '../support/cli/picl-idp.ts';
 import { useMysql } from '../support/mysql.ts';
-import { fileOf, RELEASES, unpack, usersOf } from './released.ts';
+import { probeReleasedServices } from './refusal.ts';
+import { fileOf, RELEASES, usersOf } from './released.ts';
 import { copyData, type DataCopy, startOn } from './released-data.ts';
-import { rolesOf } from './settings.ts';
 import { findAccess, findAssignment, obtainRefreshToken, readUserState, requestOauthToken } from './users.ts';
 
 const STEP_MS = 1_200_000;
@@ -135,39 +132,8 @@ describe.each(RELEASES)('the data of %s', (release) => {
     'leaves a SQLite file that neither release serves',
     async () => {
       expect(await refusedStart()).toContain(`the accounts were moved to ${server().url}`);
-      const program = join(dirname(data.folder), 'release');
-      mkdirSync(program);
-      unpack(fileOf(release, 'services.tar.gz'), program);
-      const ports = await findPorts({
-        webhead: 0,
-        mailHttp: 0,
-        mailSmtp: 0,
-        dbwriter: 0,
-        keysigner: 0,
-        tokenserver: 0,
-        syncstorage: undefined,
-      });
-      const publicPorts = { accounts: ports.webhead, tokens: ports.tokenserver };
-      const roles = rolesOf(release, { ports, publicPorts, dataFolder: data.folder, program });
-      for (const role of roles.filter(({ name }) => ['dbwriter', 'webhead', 'tokenserver'].includes(name))) {
-        const child = forkRole({
-          ...role,
-          program: join(program, `${role.name}.js`),
-          output: (stream) => stream.resume(),
-        });
-        // A webhead's heartbeat would also fail for want of a dbwriter.
-        const url = new URL(
-          role.name === 'webhead' ? `/v1/account/status?uid=${users[0]?.uid}` : '',
-          role.heartbeatUrl,
-        );
-        let response: Response | undefined;
-        const responds = async () => {
-          response = await fetch(url, { headers: { connection: 'close' } }).catch(() => undefined);
-          return response !== undefined;
-        };
-        await becomesReady(child, responds, STEP_MS / 4).finally(() => stopProcess(child, 'SIGTERM'));
-        expect([role.name, response?.status]).toEqual([role.name, 503]);
-      }
+      const statuses = await probeReleasedServices(release, { dataFolder: data.folder });
+      expect(statuses).toEqual({ dbwriter: 503, webhead: 503, tokenserver: 503 });
     },
     STEP_MS,
   );

@@ -7,6 +7,8 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { identityOf, isAlive } from '../../../tools/prove/cluster/process-identity.ts';
 import { waitForLastEmail } from '../../../tools/prove/services/mailbox.ts';
+import { probeReleasedServices } from '../../releases/refusal.ts';
+import { enroll } from '../../support/authenticator.ts';
 import { runStart, startBox, type TestBox } from '../../support/box.ts';
 import { describeRingNode } from '../../support/cassandra/describe-ring.ts';
 import { leakedSecrets } from '../../support/leaked-secrets.ts';
@@ -53,6 +55,43 @@ describeRingNode('a box with --store cassandra', () => {
     expect(await client.emailStatus(sessionToken)).toMatchObject({ email, verified: true });
     await expect(client.login({ email, password: 'another one' })).rejects.toMatchObject({ errno: 103 });
   });
+
+  test(
+    'offers two-step authentication',
+    async () => {
+      const [client, credentials] = [clientOf(box), { email: `totp-${email}`, password: PASSWORD }];
+      await client.createAccount({ ...credentials, preVerified: true });
+      const { backupCodes } = await enroll(client, (await client.login(credentials)).sessionToken);
+      const { sessionToken: pending } = await client.login(credentials);
+      await expect(client.securityStatus(pending)).rejects.toMatchObject({ errno: 138 });
+      expect(await client.verifySessionCode(pending, backupCodes[0])).toBe(true);
+      expect(await client.securityStatus(pending)).toMatchObject({ hasTotp: true, backupCodes: 7 });
+    },
+    FAILURE_TIMEOUT_MS,
+  );
+
+  test(
+    'is refused by the services of 3c2abfa, which would ignore the second factor',
+    async () => {
+      const environments = (await box.processes()).map(({ pid }) =>
+        readFile(`/proc/${pid}/environ`, 'utf8').catch(() => ''),
+      );
+      const current = (await Promise.all(environments)).flatMap((text) => text.split('\0'));
+      const statuses = await probeReleasedServices('3c2abfa', {
+        dataFolder: box.dataFolder,
+        logged: 'it ran 0008-security',
+        settingsOf: ({ name, settings }) => {
+          const storeSetting = new RegExp(`^${name.toUpperCase()}_(STORE=|CASSANDRA_)`);
+          return Object.fromEntries([
+            ...Object.entries(settings).filter(([key]) => !/_(SQLITE_FILE|MIGRATE_AT_START)$/.test(key)),
+            ...current.filter((line) => storeSetting.test(line)).map((line) => line.split('=')),
+          ]);
+        },
+      });
+      expect(statuses).toEqual({ dbwriter: 503, webhead: 503, tokenserver: 503 });
+    },
+    START_TIMEOUT_MS,
+  );
 
   test('logs no secrets', () => expect(leakedSecrets(box.logs(), [PASSWORD, sessionToken])).toEqual([]));
 
