@@ -1,11 +1,9 @@
 /** Boots an environment with one serving region, and tests sign-up and scaling load generators up and down. */
 
-import { mkdirSync, rmSync, symlinkSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { rmSync } from 'node:fs';
 import { setTimeout as wait } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { copyFixtureRegions } from '../../fixtures/copy-regions.ts';
-import { copyProject } from './two-regions/changed-release.ts';
+import { projectWith } from './two-regions/changed-release.ts';
 import { inOperatorShell } from './two-regions/operator-shell.ts';
 import { START_TIMEOUT_MS, startRehearsal, type TestRehearsal } from './two-regions/rehearsal.ts';
 import { signUpTestUser } from './two-regions/traffic.ts';
@@ -23,10 +21,7 @@ console.log(statuses.join());`;
 let root = '';
 let rehearsal: TestRehearsal;
 beforeAll(async () => {
-  root = copyProject();
-  copyFixtureRegions(root, ['single']);
-  mkdirSync('.cache', { recursive: true });
-  symlinkSync(resolve('.cache'), join(root, '.cache'));
+  root = projectWith('single');
   rehearsal = await startRehearsal('single', [], root);
 }, START_TIMEOUT_MS);
 afterAll(async () => {

@@ -1,12 +1,9 @@
 /** Users and documented commands for the rehearsals with MySQL. */
 
-import { mkdirSync, symlinkSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { expect } from '@jest/globals';
 import type { Credentials } from '../../../../tools/rehearse/journey.ts';
-import { copyFixtureRegions } from '../../../fixtures/copy-regions.ts';
 import { eventually } from '../../../support/until.ts';
-import { copyProject } from '../two-regions/changed-release.ts';
 import { runConsole } from '../two-regions/helpers.ts';
 import { shellAfter } from '../two-regions/operator-shell.ts';
 import type { TestRehearsal } from '../two-regions/rehearsal.ts';
@@ -14,15 +11,6 @@ import type { SyncingUser } from './user.ts';
 
 /** A loaded host causes 503s. The pause keeps the retries below the rate limits. */
 const RETRIES = { timeoutMs: 300_000, everyMs: 10_000 };
-
-/** @returns a copy of the project whose only environment is this fixture. */
-export function projectWith(environment: string): string {
-  const root = copyProject();
-  copyFixtureRegions(root, [environment]);
-  mkdirSync('.cache', { recursive: true });
-  symlinkSync(resolve('.cache'), join(root, '.cache'));
-  return root;
-}
 
 /** Returns the `picl-idp` commands of the shell block after the given words. Their progress goes to standard output. */
 export function documentedCommands(words: string, page?: string): readonly string[] {

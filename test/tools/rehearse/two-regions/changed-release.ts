@@ -1,10 +1,11 @@
-/** Synthesizes a new release from a modified copy of the sources. */
+/** Makes modified copies of the project: with other environments, or with a new release. */
 
 import { execFile } from 'node:child_process';
-import { cpSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
+import { copyFixtureRegions } from '../../../fixtures/copy-regions.ts';
 
 const COPIED_PATHS = ['app', 'bin', 'lib', 'cli', 'regions', 'tools', 'cdk.json', 'package.json', 'package-lock.json'];
 const WEBHEAD = 'app/services/webhead/main.ts';
@@ -17,10 +18,19 @@ export interface ChangedRelease {
 }
 
 /** @returns a copy of the sources, which the caller deletes. */
-export function copyProject(): string {
+function copyProject(): string {
   const root = mkdtempSync(join(tmpdir(), 'picl-idp-project-'));
   for (const part of COPIED_PATHS) cpSync(join(process.cwd(), part), join(root, part), { recursive: true });
   symlinkSync(join(process.cwd(), 'node_modules'), join(root, 'node_modules'));
+  return root;
+}
+
+/** @returns a copy of the project whose only environment is this fixture. */
+export function projectWith(environment: string): string {
+  const root = copyProject();
+  copyFixtureRegions(root, [environment]);
+  mkdirSync('.cache', { recursive: true });
+  symlinkSync(resolve('.cache'), join(root, '.cache'));
   return root;
 }
 
