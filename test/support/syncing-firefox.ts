@@ -1,5 +1,6 @@
 /** Helpers that create an account, sign in to it in Firefox, and sync. */
 
+import type { Page } from 'puppeteer-core';
 import { createAccountsClient } from '../../app/client/client.ts';
 import { SYNC_SCOPE } from '../../app/domain/oauth/scopes.ts';
 import { waitForEmails } from '../../tools/prove/services/mailbox.ts';
@@ -25,30 +26,25 @@ export async function signUp({ accountsUrl, mailUrl }: TestBox, { email, passwor
   await client.verifyEmail({ uid, code });
 }
 
-/**
- * Starts Firefox with a new profile and signs in.
- * @param opened `by command` launches it through `npx picl-idp firefox`.
- */
-export async function startSyncingFirefox(
-  { accountsUrl, dataFolder }: TestBox,
-  person: User,
-  opened?: 'by command',
-): Promise<TestFirefox> {
-  const firefox = await startFirefox({ accountsUrl, foundBy: opened && dataFolder });
+/** Starts Firefox with a new profile and signs in. */
+export async function startSyncingFirefox({ accountsUrl }: TestBox, person: User): Promise<TestFirefox> {
+  const firefox = await startFirefox({ accountsUrl });
   await signIn(firefox, person);
   return firefox;
+}
+
+/** Waits until the form with this id is shown, fills its fields by name, and submits it. */
+export async function submitForm(page: Page, id: string, fields: Readonly<Record<string, string>>): Promise<void> {
+  for (const [name, value] of Object.entries(fields))
+    await page.locator(`#${id} [name=${name}]`).setVisibility('visible').fill(value);
+  await page.locator(`#${id} button[type=submit]`).click();
 }
 
 /** Signs in or reauthenticates. */
 export async function signIn(firefox: TestFirefox, { code, ...person }: User): Promise<void> {
   const page = await firefox.openSignIn();
-  for (const [name, value] of Object.entries(person)) await page.locator(`#sign-in [name=${name}]`).fill(value);
-  await page.locator('#sign-in button[type=submit]').click();
-  if (code !== undefined) {
-    await page.waitForSelector('#second-step:not([hidden])');
-    await page.locator('#sign-in-code input').fill(code());
-    await page.locator('#sign-in-code button').click();
-  }
+  await submitForm(page, 'sign-in', person);
+  if (code !== undefined) await submitForm(page, 'sign-in-code', { code: code() });
   await until('signed in', async () => SYNC_SCOPE in ((await firefox.signedInUser())?.scopedKeys ?? {}));
 }
 

@@ -1,23 +1,51 @@
-/** Tests the README's quick start: `npm start`, then two `npx picl-idp firefox` browsers that sync with each other. */
+/**
+ * Follows the README for a closed server without email: an invitation, two-step authentication, two
+ * `npx picl-idp firefox` browsers that sync with each other, and a forgotten password. Each test builds on the last.
+ */
 
+import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import type { Page } from 'puppeteer-core';
 import { createAccountsClient } from '../../../../app/client/client.ts';
-import { waitForLastEmail } from '../../../../tools/prove/services/mailbox.ts';
-import { enroll, totpCode } from '../../../support/authenticator.ts';
+import { totpCode } from '../../../support/authenticator.ts';
 import { startBox, type TestBox } from '../../../support/box.ts';
-import { hasFirefox, type TestFirefox } from '../../../support/firefox.ts';
+import { piclIdp } from '../../../support/cli/picl-idp.ts';
+import { hasFirefox, startFirefox, type TestFirefox } from '../../../support/firefox.ts';
 import { signalProcess } from '../../../support/processes.ts';
-import { signUp, startSyncingFirefox, syncs } from '../../../support/syncing-firefox.ts';
+import { signIn, submitForm, syncs } from '../../../support/syncing-firefox.ts';
+import { eventually } from '../../../support/until.ts';
 import { dataOf, type FirefoxData } from './support/firefox-data.ts';
 
-const STEP_MS = 120_000;
+const STEP_MS = 240_000;
 const ANA = { email: 'ana@example.org', password: 'a long password' };
 const BOOKMARK = { title: 'The tide tables', url: 'https://tides.example/lisbon' };
+const LAST_BOOKMARK = { title: 'The ferry times', url: 'https://ferry.example/lisbon' };
 const BANK = { origin: 'https://bank.example', username: 'ana', password: 'a secret of the bank' };
 const SHOP = { origin: 'https://shop.example', username: 'ana', password: 'a secret of the shop' };
 const PAGE = 'https://news.example/today';
 const OTHER_PAGE = 'https://news.example/yesterday';
 const ADDON = 'notes@example.org';
+
+/** Returns the arguments with which the README runs a command. */
+function readmeArguments(command: string): readonly string[] {
+  const [, found] = new RegExp(`^${command} ([^#\\n]+)`, 'm').exec(readFileSync('README.md', 'utf8')) ?? [];
+  if (found === undefined) throw new Error(`README.md does not run ${command}`);
+  return found.trim().split(' ');
+}
+
+const visible = (page: Page, id: string) => page.locator(`#${id}`).setVisibility('visible');
+const textOf = (page: Page, id: string) =>
+  visible(page, id)
+    .map(({ textContent }) => textContent ?? '')
+    .wait();
+const shows = (page: Page, text: string) =>
+  eventually(async () => expect(await textOf(page, 'status')).toContain(text));
+
+async function openTab(firefox: TestFirefox, url: string): Promise<Page> {
+  const page = await firefox.browser.newPage();
+  await page.goto(url);
+  return page;
+}
 
 (hasFirefox() ? describe : describe.skip)('a user with two Firefox profiles', () => {
   let box: TestBox;
@@ -25,16 +53,49 @@ const ADDON = 'notes@example.org';
   let second: TestFirefox;
   let onFirst: FirefoxData;
   let onSecond: FirefoxData;
+  let totpSecret: string;
+  let backupCodes: string[];
+  let recoveryKey: string;
+  const backupCode = () => backupCodes.pop() ?? '';
+  const openFirefox = () => startFirefox({ accountsUrl: box.accountsUrl, foundBy: box.dataFolder });
+  const operatorLink = async (action: string) => {
+    const args = readmeArguments(`npx picl-idp accounts ${action}`);
+    return (await piclIdp(['accounts', action, ...args, '--data', box.dataFolder])).stdout.trim();
+  };
+
   beforeAll(async () => {
-    box = await startBox();
-    await signUp(box, ANA);
-    first = await startSyncingFirefox(box, ANA, 'by command');
+    box = await startBox({ parameters: readmeArguments('npm start --') });
+    first = await openFirefox();
     onFirst = dataOf(first);
   }, STEP_MS);
   afterAll(async () => {
     await Promise.all([first?.stop(), second?.stop()]);
     await box?.stop();
   }, STEP_MS);
+
+  test(
+    'accepts an invitation, turns on two-step authentication and creates a recovery key',
+    async () => {
+      const { password } = ANA;
+      const invitation = await openTab(first, await operatorLink('invite'));
+      await submitForm(invitation, 'reset', { newPassword: password, again: password });
+      await shows(invitation, 'password is set');
+      await signIn(first, ANA);
+
+      const page = await openTab(first, `${box.accountsUrl}/settings`);
+      await visible(page, 'add-totp').click();
+      await submitForm(page, 'reauthenticate', { password });
+      totpSecret = await textOf(page, 'totp-secret');
+      await submitForm(page, 'confirm-totp', { code: totpCode(totpSecret) });
+      backupCodes = (await textOf(page, 'secret')).split('\n');
+      await visible(page, 'saved').click();
+      await visible(page, 'new-key').click();
+      await submitForm(page, 'reauthenticate', { password, code: backupCode() });
+      recoveryKey = await textOf(page, 'secret');
+      expect(await first.checkSession()).toBe(true);
+    },
+    STEP_MS,
+  );
 
   test(
     'syncs bookmarks, history, passwords and tabs to the second profile',
@@ -44,9 +105,11 @@ const ADDON = 'notes@example.org';
       await onFirst.visit(PAGE, 'Today');
       await onFirst.saveLogin(BANK);
       await onFirst.installAddon(ADDON);
-      await (await first.browser.newPage()).goto(tab);
+      await openTab(first, tab);
       await syncs(first);
-      second = await startSyncingFirefox(box, ANA, 'by command');
+      second = await openFirefox();
+      // The setup may have used the current code.
+      await signIn(second, { ...ANA, code: () => totpCode(totpSecret, Date.now() + 30_000) });
       onSecond = dataOf(second);
       await onSecond.installAddon(ADDON);
       await syncs(second);
@@ -101,13 +164,14 @@ const ADDON = 'notes@example.org';
     async () => {
       const client = createAccountsClient({ url: box.accountsUrl });
       const { sessionToken } = await client.login(ANA);
+      await client.verifySessionCode(sessionToken, backupCode());
       const before = (await client.syncData(sessionToken)).collections['bookmarks'];
       expect(before).toBeGreaterThan(0);
       const devices = (await client.attachedClients(sessionToken)).filter(({ deviceId }) => deviceId !== null);
       const used = expect.objectContaining({ lastSyncTime: expect.any(Number) });
       expect(devices).toEqual([used, used]);
 
-      await client.deleteSyncData(ANA);
+      await client.deleteSyncData({ ...ANA, sessionToken });
       expect((await client.syncData(sessionToken)).collections).toEqual({});
       await syncs(first);
       expect((await client.syncData(sessionToken)).collections['bookmarks']).toBe(before);
@@ -117,35 +181,26 @@ const ADDON = 'notes@example.org';
   );
 
   test(
-    'signs in with a code, and gets the bookmarks into a new profile after a reset with the recovery key',
+    'forgets the password, and loses no bookmark in a reset with the recovery key',
     async () => {
-      const client = createAccountsClient({ url: box.accountsUrl });
-      const { sessionToken, keyFetchToken = '', unwrapBkey } = await client.login({ ...ANA, keys: true });
-      const recoveryKey = await client.createRecoveryKey(
-        sessionToken,
-        await client.fetchKeys({ keyFetchToken, unwrapBkey }),
-      );
-      const { secret, backupCodes } = await enroll(client, sessionToken);
+      // The second profile can then get the last bookmark only from the data that predates the reset.
+      await second.signOut();
+      await first.addBookmark(LAST_BOOKMARK);
       await syncs(first);
 
-      const { email } = ANA;
-      const { passwordForgotToken } = await client.sendForgotCode(email);
-      const { headers } = await waitForLastEmail(box.mailUrl, email, 6);
-      const accountResetToken = await client.verifyForgotCode(passwordForgotToken, headers['x-recovery-code'] ?? '');
-      await client.verifyResetCode(accountResetToken, backupCodes[0]);
       const password = 'the new password';
-      await client.resetAccount({ accountResetToken, email, newPassword: password, recoveryKey });
+      const page = await openTab(second, await operatorLink('reset-link'));
+      await submitForm(page, 'reset', { newPassword: password, again: password });
+      await submitForm(page, 'reset', { code: backupCode(), recoveryKey });
+      await shows(page, 'Your synced data is kept');
+      expect(await first.checkSession()).toBe(false);
+      expect(await second.bookmarks()).not.toContainEqual(LAST_BOOKMARK);
 
-      const third = await startSyncingFirefox(box, {
-        email,
-        password,
-        code: () => totpCode(secret, Date.now() + 30_000),
-      });
-      try {
-        await syncs(third);
-        expect(await third.bookmarks()).toContainEqual(BOOKMARK);
-      } finally {
-        await third.stop();
+      for (const firefox of [second, first]) {
+        await signIn(firefox, { ...ANA, password, code: backupCode });
+        await eventually(async () => expect(await firefox.checkSession()).toBe(true));
+        await syncs(firefox);
+        expect(await firefox.bookmarks()).toEqual(expect.arrayContaining([BOOKMARK, LAST_BOOKMARK]));
       }
     },
     STEP_MS,
