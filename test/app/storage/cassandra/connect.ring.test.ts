@@ -13,6 +13,7 @@ import { findCassandraFailure } from '../../../../app/storage/cassandra/errors.t
 import { StoreUnavailable } from '../../../../app/storage/errors.ts';
 import type { TestCluster } from '../../../../tools/prove/cluster/test-cluster.ts';
 import { CLUSTER_WAIT_TIMEOUT_MS, useTestCluster } from '../../../../tools/prove/cluster/use-cluster.ts';
+import { openOperatorSession } from '../../../../tools/prove/environment/operator.ts';
 import { describeRing } from '../../../support/cassandra/describe-ring.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
@@ -75,6 +76,17 @@ describeRing('connecting to Cassandra', () => {
     return handles.flatMap(({ remoteAddress }) => cluster.nodes.find(({ address }) => address === remoteAddress) ?? []);
   };
   const nodesHere = () => settingsOf('dbwriter').CASSANDRA_CONTACT_POINTS;
+
+  test(
+    'a node knows itself by the IP address in its certificate',
+    async () => {
+      const operator = await openOperatorSession(cluster, HERE);
+      const rows = await operator.execute('SELECT hostname FROM system_views.gossip_info').finally(operator.close);
+      const addresses = cluster.nodes.filter(({ dataCentre }) => dataCentre === HERE).map(({ address }) => address);
+      expect(rows.map(({ hostname }) => hostname)).toEqual(expect.arrayContaining(addresses));
+    },
+    TEST_TIMEOUT_MS,
+  );
 
   test(
     'a write is visible to local and confirmation reads',

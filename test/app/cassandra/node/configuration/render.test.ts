@@ -156,7 +156,7 @@ test('logs no queries, and rejects timestamps that are hours ahead', () => {
 
 test('uses a hosts file instead of DNS', () => {
   const files = renderSettings(SERVER);
-  expect(textOf(files, 'hosts')).toBe(`127.0.0.1 localhost\n${SERVER.address} ${SERVER.name}\n`);
+  expect(textOf(files, 'hosts')).toBe(`${SERVER.address} ${SERVER.address} ${SERVER.name}\n127.0.0.1 localhost\n`);
   expect(textOf(files, 'java-arguments').split('\n')).toContain(
     `-Djdk.net.hosts.file=${SERVER.configurationFolder}/hosts`,
   );
