@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, expect, jest, test } from '@jest/globals';
-import { createNodeCertificate } from '../../../app/cli/keys/certificates.ts';
 import { SYNC_SERVICE } from '../../../app/domain/assignments/services.ts';
 import { seededAccounts } from '../../../app/loadtest/seeded-accounts.ts';
 import { createMysqlTarget } from '../../../app/loadtest/store/mysql-target.ts';
@@ -144,34 +143,32 @@ test('a switchover that finds the writer already moved skips the uids that a fai
   expect(await sqlIn(EAST, 'select value from counters')).toEqual([{ value: Number(before?.['value']) + 10_000_000 }]);
 });
 
-/** Takes the state that a restore to the returned time will find. */
-async function backUp(): Promise<string> {
-  const operator = await readJsonSecret(secret('mysql-role/operator'), mysqlLoginSchema);
-  const credentials = { ca: account.ca, logins: { ...createCredentials(account.ca).logins, operator } };
-  restored = await startMysqlServer({ parent: memoryTmpdir(), credentials });
-  cleanup.defer(restored.stop);
-  const { database } = restored.operator;
-  for (const table of dataTables('accounts'))
-    for (const values of (await sqlIn(EAST, `select * from ${table}`)).map(Object.values))
-      await query(database, `insert into ${table} values (${values.map(() => '?')})`, values);
-  // The endpoint's name is not known until the cluster exists.
-  account.state.restoredPort = async (host) => {
-    const issued = await createNodeCertificate(account.ca, { address: '127.0.0.1', domainNames: [host] }, Date.now());
-    writeFileSync(join(restored.folder, 'certificate.pem'), issued.certificatePem);
-    writeFileSync(join(restored.folder, 'key.pem'), issued.privateKeyPem);
-    await query(database, 'alter instance reload tls');
-    return restored.port;
+/** Takes the state at `time`. `serve` puts it behind the endpoint of a temporary cluster. */
+async function backUp() {
+  const tables = await Promise.all(
+    dataTables('accounts').map(async (table) => ({ table, rows: await sqlIn(EAST, `select * from ${table}`) })),
+  );
+  const serve = async (host: string) => {
+    const operator = await readJsonSecret(secret('mysql-role/operator'), mysqlLoginSchema);
+    const credentials = { ca: account.ca, logins: { ...createCredentials(account.ca).logins, operator } };
+    restored = await startMysqlServer({ parent: memoryTmpdir(), credentials, domainNames: ['mysql.test', host] });
+    cleanup.defer(restored.stop);
+    for (const { table, rows } of tables)
+      for (const values of rows.map(Object.values))
+        await query(restored.operator.database, `insert into ${table} values (${values.map(() => '?')})`, values);
+    account.state.restoredPort = restored.port;
   };
   const time = new Date().toISOString();
   await sleep(1000);
-  return time;
+  return { time, serve };
 }
 
 test('a restore resumes after a failure, repairs the damage, and revives nothing that was revoked', async () => {
   const store = await openDbwriter();
   const [kept, deleted, changed] = [await addAccount(store, 1), await addAccount(store, 2), await addAccount(store, 3)];
   await store.addNode(SYNC_SERVICE, { node: NODE, capacity: 10 });
-  const command = `cluster restore mysqltest --to ${await backUp()}`;
+  const backup = await backUp();
+  const command = `cluster restore mysqltest --to ${backup.time}`;
   const laterUid = await assignUser(store, 'later', { node: NODE });
   const at = Date.now();
   // One change is only in the other region's journal, and one only in the feed.
@@ -199,6 +196,10 @@ test('a restore resumes after a failure, repairs the damage, and revives nothing
   account.state.lostRegion = WEST;
   expect(await fail(`${command} --yes`)).toContain('pass --though-unrecorded');
   account.state.lostRegion = '';
+  const [, endpoint = ''] = /i-online: no route to ([\w.-]+)/.exec(await fail(`${command} --yes`)) ?? [];
+  // Writes are still open, so an empty table would let anyone sign up with a user's address.
+  expect(await sqlIn(EAST, "show tables like 'accounts'")).toEqual([]);
+  await backup.serve(endpoint);
   await sqlIn(EAST, "create trigger failure before insert on events for each row signal sqlstate '45000'");
   expect(await fail(`${command} --yes`)).toContain('1644');
   await expect(addAccount(store, 4)).rejects.toThrow();

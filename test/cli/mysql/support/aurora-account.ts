@@ -30,23 +30,22 @@ export async function startAuroraAccount(cleanup: AsyncDisposableStack) {
   const ca = { certificatePem: authority.certificate, privateKeyPem: authority.privateKey };
   const database = cleanup.adopt(new GlobalDatabase({ ca, folder: memoryTmpdir() }), (opened) => opened.close());
   const { deploy, registry } = createDeployment(moto);
-  /** Tests change these. `restoredPort` returns the port of the server behind a temporary cluster's endpoint. */
-  const state = { lostRegion: '', restoredPort: async (_host: string) => 0 };
+  /** Tests change these. `restoredPort` is the port of the server behind a temporary cluster's endpoint. */
+  const state = { lostRegion: '', restoredPort: 0 };
   const operations: Operations = {
     ...rdsOperations(database, console.error),
     'ec2:DescribeInstances': () => {
       const item = ['i-offline', 'i-online'].map((instanceId) => ({ instanceId, instanceState: { name: 'running' } }));
       return { reservationSet: { item: { instancesSet: { item } } } };
     },
-    'ssm:StartSession': async ({ region, parameters: { Target: instance, Parameters: forward } }) => {
+    'ssm:StartSession': ({ region, parameters: { Target: instance, Parameters: forward } }) => {
       const host = String(Object(forward).host);
       const isInactive = !host.includes('.cluster-ro-') && region !== database.writer?.region;
-      if (instance === 'i-offline' || isInactive) throw new AwsApiError('TargetNotConnected', `no route to ${host}`);
       const member = database.members.find((candidate) => candidate.region === region);
-      return {
-        SessionId: 'session',
-        StreamUrl: String(host.includes('-restore-') ? await state.restoredPort(host) : member?.server.port),
-      };
+      const port = host.includes('-restore-') ? state.restoredPort : member?.server.port;
+      if (instance === 'i-offline' || isInactive || !port)
+        throw new AwsApiError('TargetNotConnected', `no route to ${host}`);
+      return { SessionId: 'session', StreamUrl: String(port) };
     },
     'ssm:TerminateSession': () => ({}),
   };
