@@ -1,9 +1,8 @@
 /** Applies to a restored copy everything that has been revoked since its point in time. Safe to repeat. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { waitForCondition } from '../../../app/cassandra/admin/wait-for-condition.ts';
 import { explain } from '../../../app/cli/explain.ts';
-import { HOUR_MS, MINUTE_MS } from '../../../app/platform/durations.ts';
+import { HOUR_MS } from '../../../app/platform/durations.ts';
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
 import { type JournalEntry, toJournalEntries } from '../../../app/storage/journal/entries.ts';
 import { openJournal } from '../../../app/storage/journal/journal.ts';
@@ -43,16 +42,10 @@ export async function reapplyRevocations(options: RevocationOptions): Promise<vo
   await copyNodeRevocations(live, copy.database);
   const store = createSqlStore({ connection: copy, region: MYSQL_FEED, accountsHost, now: Date.now });
   const changed: Partial<Record<ReplayOutcome, Set<string>>> = {};
-  const clock = { now: Date.now, sleep };
-  const retries = { what: 'the journal replay', timeoutMs: MINUTE_MS, clock, onWaiting: () => undefined };
   let [entryCount, highestGeneration] = [0, 0];
   await forEachConcurrent(entriesSince(options), { atOnce: REPLAY_CONCURRENCY }, async (entry) => {
-    // Two entries of one account can conflict.
-    await waitForCondition(retries, async () => {
-      const outcome = await replayEntry(entry, { store, accountsHost, now: Date.now });
-      if (outcome !== undefined && 'uid' in entry) changed[outcome] = (changed[outcome] ?? new Set()).add(entry.uid);
-      return undefined;
-    });
+    const outcome = await replayEntry(entry, { store, accountsHost, now: Date.now });
+    if (outcome !== undefined && 'uid' in entry) changed[outcome] = (changed[outcome] ?? new Set()).add(entry.uid);
     if ('generation' in entry) highestGeneration = Math.max(highestGeneration, entry.generation);
     entryCount += 1;
     if (entryCount % ENTRIES_PER_REPORT === 0) print(`Replayed ${entryCount} journal entries so far.`);
