@@ -1,7 +1,9 @@
 /** Runs the conformance suites and the model-based test on real MySQL, with three dbwriters. */
 
-import { afterAll, beforeAll, test } from '@jest/globals';
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { startAccountsService } from '../../../support/accounts-service.ts';
 import { emptyDatabase, openMysqlBacking, useMysql } from '../../../support/mysql.ts';
+import { plainUser, secure } from '../../../support/secured-user.ts';
 import { openStoreFixture } from '../../../support/store-fixture.ts';
 import { describeAccountLimits } from '../account-limits-conformance.ts';
 import { describeAssignments } from '../assignment-conformance.ts';
@@ -37,5 +39,22 @@ describeStoreConformance('MySQL', openFixture);
 describeDeviceCommands('MySQL', openFixture);
 describeSignOut('MySQL', open);
 describeAccountLimits('MySQL', open);
+
+test('a user with a second factor resets the password with the recovery key, and signs in with a code', async () => {
+  const service = await startAccountsService({ backing: await open() });
+  try {
+    const { client, email, startReset, backupCodes, recoveryKey, nextCode, kBOf, kB } =
+      await plainUser(service).then(secure);
+    const reset = await startReset();
+    await client.verifyResetCode(reset.accountResetToken, backupCodes[0]);
+    await client.resetAccount({ ...reset, recoveryKey });
+    const session = await client.login({ email, password: 'second', keys: true });
+    expect(await client.verifySessionCode(session.sessionToken, backupCodes[0])).toBe(false);
+    expect(await client.verifySessionCode(session.sessionToken, nextCode())).toBe(true);
+    expect(await kBOf(session)).toBe(kB);
+  } finally {
+    await service.close();
+  }
+});
 
 test('the MySQL store matches the reference model', () => expectMatchesModel(() => backing.store, { runs: 30 }));
