@@ -88,8 +88,8 @@ export function describeAccountOperations(
           const seen = await read(account);
           const results = await racing((index) => orLost(set(account, seen, `a.0${index}.${version}`)));
           if (!results.includes('lost')) expect(results).toContain('set');
-const stored = await read(account);
-expect(results.filter((_, index) => stored !== `a.0${index}.${version}`)).not.toContain('set');
+          const stored = await read(account);
+          expect(results.filter((_, index) => stored !== `a.0${index}.${version}`)).not.toContain('set');
         }
       });
 

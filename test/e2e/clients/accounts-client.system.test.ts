@@ -3,9 +3,9 @@
  * uses real scrypt.
  */
 
-import { promisify } from 'node:util';
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { makeBackedAssertion, makeBrowserIdKeyPair } from '../../../app/client/browserid.ts';
 import { createAccountsClient } from '../../../app/client/client.ts';
@@ -276,14 +276,18 @@ describe('a certificate, checked by the verifier that relying services use,', ()
   );
 });
 
-test('PyFxA sets up, uses and removes two-step authentication', async () => {
-  const [run, folder] = [promisify(execFile), `.cache/pyfxa-${PYFXA_VERSION}`];
-  await run('python3', ['tools/moto/python_environment.py', folder, `pyfxa==${PYFXA_VERSION}`]);
-  const script = ['test/e2e/clients/pyfxa_totp.py', box.accountsUrl, (await signUp()).email, PASSWORD];
-  const secret = (await run(`${folder}/bin/python`, script)).stdout.trim();
-  expect(secret).toMatch(/^[A-Z2-7]{32}$/);
-  secrets.push(secret);
-}, 5 * STEP_MS);
+test(
+  'PyFxA sets up, uses and removes two-step authentication',
+  async () => {
+    const [run, folder] = [promisify(execFile), `.cache/pyfxa-${PYFXA_VERSION}`];
+    await run('python3', ['tools/moto/python_environment.py', folder, `pyfxa==${PYFXA_VERSION}`]);
+    const script = ['test/e2e/clients/pyfxa_totp.py', box.accountsUrl, (await signUp()).email, PASSWORD];
+    const secret = (await run(`${folder}/bin/python`, script)).stdout.trim();
+    expect(secret).toMatch(/^[A-Z2-7]{32}$/);
+    secrets.push(secret);
+  },
+  5 * STEP_MS,
+);
 
 test('no secrets from these tests appear in the logs', () => {
   expect(box.logs()).toContain('/v1/account/login');

@@ -59,9 +59,7 @@ const makeIds = async (): Promise<Readonly<Record<TokenKind, string>>> => {
 };
 
 const kindOf = (authentication: string): TokenKind | undefined =>
-  /session/i.test(authentication)
-    ? 'sessionToken'
-    : TOKEN_KINDS.find((kind) => kind === authentication);
+  /session/i.test(authentication) ? 'sessionToken' : TOKEN_KINDS.find((kind) => kind === authentication);
 /** These routes ignore a token that they cannot use. */
 const IGNORING_PATHS = ['/v1/recovery_email/verify_code', '/v1/password/change/start', '/v1/account/sync_data/destroy'];
 const ROUTES = allRoutes({ redirectDomain: 'firefox.com', development: false } as WebheadService).flatMap(

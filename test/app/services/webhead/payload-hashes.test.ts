@@ -1,10 +1,10 @@
 /** A Hawk payload hash is verified on every route where it comes with a body, and required only where it was before. */
 
-import { clientOf } from '../../../support/secured-user.ts';
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
 import type { TokenKind } from '../../../../app/domain/accounts/tokens.ts';
 import { allRoutes } from '../../../../app/services/webhead/routes/all.ts';
 import { type AccountsService, startAccountsService } from '../../../support/accounts-service.ts';
+import { clientOf } from '../../../support/secured-user.ts';
 import { ANDROID, AUTH_PW, type SignedInClients, signUp } from '../../../support/signed-in-clients.ts';
 import { proofOf } from '../../../support/store-fixture.ts';
 
