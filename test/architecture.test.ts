@@ -71,6 +71,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     ...['box/data-folder.ts', 'box/mysql/open.ts'],
     ...['platform', 'domain/accounts', 'storage', 'loadtest/seeded-accounts.ts', 'cli/operators-file.ts'],
     ...['services/dbwriter/config.ts', 'services/dbwriter/keyring.ts', 'services/dbwriter/commands/account-secrets.ts'],
+    // On MySQL, the lag probe runs beside a token server.
+    'services/tokenserver/config.ts',
   ],
   'host/log-agent': ['platform'],
   'services/log-router': ['platform'],
