@@ -107,6 +107,10 @@ async function layOutRegion(engine: Engine, region: DiagramRegion, arrows: reado
       from !== 'internet' &&
       !(to === 'log routers' && from !== logSender),
   );
+  // An edge that is not drawn puts the log routers below MySQL, so that cross-region arrows pass through neither.
+  const hiddenEdges = region.parts
+    .filter(({ name }) => name === 'MySQL')
+    .map(({ name }) => ({ id: 'hidden', sources: [name], targets: ['log routers'] }));
   const laidOut: ElkNode = await engine.layout({
     id: region.name,
     layoutOptions: {
@@ -117,13 +121,17 @@ async function layOutRegion(engine: Engine, region: DiagramRegion, arrows: reado
       'elk.padding': `[top=${REGION_HEADER_HEIGHT},left=${REGION_PADDING},bottom=${REGION_PADDING},right=${REGION_PADDING}]`,
     },
     children: region.parts.map((part) => ({ id: part.name, ...sizeOf(part) })),
-    edges: localArrows.map((arrow, index) => edge(String(index), { from: arrow.from, to: arrow.to }, labelOf(arrow))),
+    edges: localArrows
+      .map((arrow, index) => edge(String(index), { from: arrow.from, to: arrow.to }, labelOf(arrow)))
+      .concat(hiddenEdges),
   });
   return {
     region,
     ...boxOf(laidOut),
     parts: (laidOut.children ?? []).map((child, index) => ({ part: part(region, index), ...boxOf(child) })),
-    lines: (laidOut.edges ?? []).map((elkEdge, index) => lineOf(elkEdge, localArrows[index], false)),
+    lines: (laidOut.edges ?? [])
+      .slice(0, localArrows.length)
+      .map((elkEdge, index) => lineOf(elkEdge, localArrows[index], false)),
   };
 }
 

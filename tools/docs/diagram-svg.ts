@@ -14,6 +14,8 @@ const FOOTER_HEIGHT = 30;
 const LEGEND_ROW = 26;
 const CORNER_RADIUS = 8;
 
+/** Arrows from the internet pass to the right of a region's name and CIDR range. */
+const REGION_TITLE_WIDTH = 185;
 const LEGEND = [
   'a service: instances across zones, behind a load balancer',
   'no route to the internet: AWS is reached through VPC endpoints',
@@ -155,7 +157,7 @@ function drawIngress({ parts, x, y }: PlacedRegion): readonly string[] {
   return parts
     .filter(({ part }) => PUBLIC_SERVICES.includes(part.name))
     .flatMap((service) => {
-      const middle = x + service.x + service.width / 2;
+      const middle = x + Math.max(service.x + service.width / 2, REGION_TITLE_WIDTH);
       const from = -INTERNET_GAP;
       const to = y + service.y;
       return [
