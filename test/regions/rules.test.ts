@@ -382,9 +382,9 @@ const EXAMPLES: readonly Example[] = [
   },
   {
     broken: 'mysql-connections',
-    changes: { 'prod.shape.twoRegions.mysql': MYSQL, 'prod.shape.twoRegions.clusters.webhead.machinesMax': 57 },
+    changes: { 'prod.shape.twoRegions.mysql': MYSQL, 'prod.shape.twoRegions.clusters.webhead.machinesMax': 58 },
     faults: [
-      'prod.shape.twoRegions.clusters: got 132, at most 130 processes in a region may connect to MySQL: one for each webhead vCPU, dbwriter and token server at machinesMax',
+      'prod.shape.twoRegions.clusters: got 131, at most 130 processes in a region may connect to MySQL: one for each webhead vCPU, dbwriter and token server at machinesMax',
     ],
   },
   {

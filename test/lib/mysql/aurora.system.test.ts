@@ -189,9 +189,9 @@ describe('the review', () => {
     const newer = { ...mysql, engineVersion: '8.4.mysql_aurora.8.4.10', initialEngineVersion: mysql.engineVersion };
     const upgraded = stacksAfter({ ...alone, [`${SHAPE}.mysql`]: newer }, 'prod');
     expect(blocked(MYSQL, upgraded)).toEqual([]);
-    expect(commands(MYSQL, upgraded).slice(0, 2)).toEqual([
+    expect(commands(MYSQL, upgraded)).toEqual([
       'npx cdk deploy --exclusively prod-us-west-2-mysql',
-      'npx cdk deploy prod-us-east-1-mysql',
+      "npx cdk deploy 'prod-*-mysql'",
     ]);
   });
 
