@@ -1,6 +1,6 @@
 /**
  * Builds the Dockerfile with buildah on a local Debian base, and runs the image in new namespaces. Needs root, but no
- * Docker engine or image registry. Caddy only validates its configuration.
+ * Docker engine or image registry. The host's Caddy runs beside it with the real Caddyfile.
  */
 
 import { execFile } from 'node:child_process';
@@ -8,23 +8,29 @@ import { cpSync, mkdirSync, readFileSync, realpathSync, symlinkSync, writeFileSy
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, jest, test } from '@jest/globals';
-import { openCertificate } from '../../../app/box/certificate.ts';
 import { readHostSettings } from '../../../tools/rehearse/images/host-settings.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
 jest.setTimeout(3_600_000);
 
 const folder = tempDir();
-const DOMAIN = '127.0.0.1:8443';
+/** Caddy's own CA signs the certificate for this name. */
+const DOMAIN = 'sync.localhost';
 /** Mounts what compose.yaml declares. Arguments: the root, the volume, the journey's folder and the user. */
 const RUN_CONTAINER = `ip link set lo up
+sysctl -q net.ipv4.ip_unprivileged_port_start=0
+echo 127.0.0.1 localhost picl-idp ${DOMAIN} >"$1/etc/hosts"
 mount --bind -o ro "$1" "$1"
 mount -t proc proc "$1/proc"
 mount -t tmpfs -o noexec tmpfs "$1/tmp"
 mount --bind /dev "$1/dev"
 mount --bind "$2" "$1/data"
 mount --bind -o ro "$3" "$1/mnt"
-exec chroot --userspec="$4" --groups= "$1" env -i PATH=/usr/local/bin:/usr/bin NODE_EXTRA_CA_CERTS=/mnt/ca.pem node /mnt/journey.mjs`;
+exec chroot --userspec="$4" --groups= "$1" env -i PATH=/usr/local/bin:/usr/bin sh /mnt/start.sh`;
+/** Node reads extra CAs at its start, so Caddy goes first. */
+const START = `DOMAIN=${DOMAIN} HOME=/tmp XDG_DATA_HOME=/tmp /mnt/caddy run --config /mnt/Caddyfile 2>/tmp/caddy.log &
+export NODE_EXTRA_CA_CERTS=/tmp/caddy/pki/authorities/local/root.crt
+timeout 120 sh -c 'until [ -s $NODE_EXTRA_CA_CERTS ]; do sleep 0.2; done' && node /mnt/journey.mjs || { cat /tmp/caddy.log >&2; exit 1; }`;
 
 async function run(program: string, args: readonly string[], env: Record<string, string> = {}): Promise<string> {
   return (
@@ -67,14 +73,10 @@ async function createBaseImage(): Promise<void> {
 async function writeJourney(plan: object): Promise<string> {
   const mount = join(folder, 'mnt');
   mkdirSync(mount);
-  const { certificateFile, keyFile, authorityFile } = await openCertificate(
-    join(folder, 'https'),
-    Date.now(),
-    '127.0.0.1',
-  );
-  const tls = { cert: readFileSync(certificateFile, 'utf8'), key: readFileSync(keyFile, 'utf8') };
-  writeFileSync(join(mount, 'plan.json'), JSON.stringify({ ...plan, tls }));
-  writeFileSync(join(mount, 'ca.pem'), readFileSync(authorityFile));
+  writeFileSync(join(mount, 'plan.json'), JSON.stringify(plan));
+  writeFileSync(join(mount, 'start.sh'), START);
+  cpSync(realpathSync(await run('which', ['caddy'])), join(mount, 'caddy'));
+  cpSync('Caddyfile', join(mount, 'Caddyfile'));
   await run('node_modules/.bin/esbuild', [
     ...['test/e2e/container/journey.ts', '--bundle', '--platform=node', '--format=esm'],
     '--banner:js=const require = process.getBuiltinModule("module").createRequire(import.meta.url);',
@@ -104,7 +106,7 @@ test('the Caddyfile is valid, and routes like the one in the self-hosting guide'
 test('an invited user syncs in the image, which runs as non-root on a read-only root', async () => {
   await createBaseImage();
   const build = ['--pull-never', '--isolation=chroot', '--format=docker', '--build-arg=BASE_IMAGE=localhost/base'];
-  await buildah('build', ...build, '--tag=localhost/picl-idp', '.');
+  await buildah('build', ...build, '--network=host', '--tag=localhost/picl-idp', '.');
   const { config } = JSON.parse(await buildah('inspect', '--type=image', 'localhost/picl-idp')).Docker;
   expect([config.Volumes, config.WorkingDir]).toEqual([{ '/data': {} }, '/']);
   const root = await buildah('mount', await buildah('from', '--pull-never', 'localhost/picl-idp'));
@@ -131,8 +133,12 @@ test('an invited user syncs in the image, which runs as non-root on a read-only 
     uid: 1000,
     root: 'ro',
     healthy: '{}',
+    strangerErrno: 1100,
     payload: 'a bookmark',
+    log: expect.stringContaining('operatorInvite'),
     exitCode: 0,
-    stoppedHealth: 1,
+    stopped: { health: 1, page: 502, upload: 503 },
+    isLinkInProxyLog: false,
+    restored: expect.stringMatching(/^ana@example.org +active .* 1 KiB$/m),
   });
 });
