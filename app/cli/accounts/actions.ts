@@ -32,7 +32,10 @@ const SUCCESSES: Partial<Record<Action['name'], Readonly<Record<string, string>>
   verify: { changed: 'verified', unchanged: 'already verified' },
   'sign-out': { changed: 'signed out everywhere' },
   lock: { changed: 'locked and signed out everywhere', unchanged: 'already locked' },
-  unlock: { changed: 'unlocked', unchanged: 'was not locked' },
+  unlock: {
+    changed: 'unlocked',
+    unchanged: 'was not locked. A client that sent three wrong passwords must still wait 15 minutes',
+  },
   'remove-second-factor': { changed: 'two-step authentication is off', unchanged: 'has no second factor' },
   delete: { changed: 'deleted. If its Sync data is on an external storage node, `picl-idp purge` removes it' },
 };

@@ -146,6 +146,23 @@ export function describeOperatorCommands(name: string, open: () => Promise<Store
       expect(await login('one')).toBe('session');
     });
 
+    test('unlock lifts the block that replaces a second lockout', async () => {
+      await signUp();
+      await operator.operatorUnlock(ANA);
+      for (let host = 100; host <= 120; host += 1)
+        await fixture.context.limits.recordFailure({ email, clientAddress: `198.51.100.${host}` });
+      expect(await login('one')).toBe('too-many-guesses');
+      await operator.operatorUnlock(ANA);
+      expect(await login('one')).toBe('session');
+    });
+
+    test('sign-out revokes an invitation, which can then be repeated', async () => {
+      const link = await operator.operatorInvite({ email });
+      await operator.operatorSignOut(ANA);
+      expect(await follow(link)).toBe('invalid-token');
+      expect(await follow(await operator.operatorInvite({ email }))).toBe('password-set');
+    });
+
     test('the pages of a list hold each live account once', async () => {
       for (const user of 'abcdéf') await operator.operatorInvite({ email: `${user}@example.org` });
       await operator.operatorDelete({ account: 'c@example.org' });

@@ -81,9 +81,9 @@ export function createOperatorCommands(
 
     operatorUnlock: withAccount(async (account) => {
       const outcome = await unsuspendAccount(context, account);
-      if (account.lockedAt === null) return { outcome };
-      // Clear the count of wrong passwords, or the next one would lock the account again.
+      // Always clear the count of wrong passwords: soon after an unlock, it blocks sign-in without locking the account.
       await limits.recordRecovery({ ...OPERATOR, email: account.email });
+      if (account.lockedAt === null) return { outcome };
       await store.unlockAccount(account);
       return { outcome: 'changed' };
     }),
