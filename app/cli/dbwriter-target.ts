@@ -8,6 +8,7 @@ import { readJsonSecret, readPairSecrets } from '../platform/secrets.ts';
 import { createServiceCaller } from '../platform/service-call/caller.ts';
 import { NODE_COMMANDS, type NodeWriter, OPERATOR_COMMANDS, type OperatorWriter } from '../storage/commands/table.ts';
 import { createRemoteWriter } from '../storage/remote/writer.ts';
+import { explain } from './explain.ts';
 import { OPERATORS_FILE, type OperatorsFile, operatorsFileSchema } from './operators-file.ts';
 import type { Endpoint } from './options.ts';
 
@@ -62,6 +63,9 @@ export async function withDbwriters<Result>(
   });
   try {
     return await run(createRemoteWriter({ ...NODE_COMMANDS, ...OPERATOR_COMMANDS }, { caller }), signingSecret);
+  } catch (cause) {
+    if (options.dbwriter !== undefined || !explain(cause).includes(`ECONNREFUSED ${new URL(url).host}`)) throw cause;
+    throw new Error(`the box on ${resolve(options.data)} is not running; start it first`, { cause });
   } finally {
     await caller.close();
   }

@@ -23,7 +23,7 @@ const DESCRIPTIONS = {
 export function accountsCommand(): Command {
   const accounts = new Command('accounts').description('Lists, invites, locks and deletes user accounts.');
   const add = (name: string, description: string) => {
-    const command = dbwriterCommand(name, description).addOption(jsonOption());
+    const command = dbwriterCommand(name, description).addOption(jsonOption()).hook('preAction', checkTarget);
     accounts.addCommand(command);
     return command;
   };
@@ -41,6 +41,13 @@ export function accountsCommand(): Command {
     if (name === 'delete') command.option('--yes', 'do not ask', false);
   }
   return accounts;
+}
+
+/** Without this check, a command that was meant for AWS would change the accounts of a local box. */
+function checkTarget(command: Command): void {
+  const { dbwriter, contact, operatorSecret } = command.opts();
+  if (dbwriter === undefined && (contact ?? operatorSecret) !== undefined)
+    throw new Error('--contact and --operator-secret need --dbwriter; omit them to manage a box on this host');
 }
 
 function action(name: keyof typeof DESCRIPTIONS | 'invite') {

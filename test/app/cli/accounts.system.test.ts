@@ -8,6 +8,7 @@ import { createAccountsClient } from '../../../app/client/client.ts';
 import { readPairSecrets } from '../../../app/platform/secrets.ts';
 import { createServiceCaller } from '../../../app/platform/service-call/caller.ts';
 import { OPERATOR_COMMANDS } from '../../../app/storage/commands/table.ts';
+import { enroll } from '../../support/authenticator.ts';
 import { startBox, type TestBox } from '../../support/box.ts';
 import { piclIdp, runInProcess } from '../../support/cli/picl-idp.ts';
 import { acceptInvitation } from '../../support/invited-user.ts';
@@ -69,6 +70,31 @@ test('an invited user syncs, a deletion removes the data, and both actions are l
     expect(box.logs()).not.toContain(new URL(link).searchParams.get(secret));
 });
 
+test('a second factor is removed, and its use is logged in UTC without its secrets', async () => {
+  const user = { email: 'flo@example.com', password: 'a password' };
+  const { uid, sessionToken } = await client().createAccount({ ...user, preVerified: true });
+  const { secret, backupCodes } = await enroll(client(), sessionToken);
+  await client().verifySessionCode((await client().login(user)).sessionToken, backupCodes[0]);
+  expect((await accounts('remove-second-factor', uid)).stdout).toBe(`${uid}: two-step authentication is off\n`);
+  expect((await client().login(user)).verified).toBe(true);
+  await eventually(() => expect(box.logs()).toMatch(/"time":"[\d-]+T[\d:.]+Z".*"operatorRemoveSecondFactor"/));
+  for (const hidden of [secret, ...backupCodes]) expect(box.logs()).not.toContain(hidden);
+});
+
+test('a password change needs the old password, even with a session', async () => {
+  const email = 'gil@example.com';
+  const { sessionToken } = await client().createAccount({ email, password: 'a password', preVerified: true });
+  const change = { email, sessionToken, oldPassword: 'a guess', newPassword: 'another' };
+  await expect(client().changePassword(change)).rejects.toMatchObject({ errno: 103 });
+});
+
+test('an option for a remote server is not applied to the local one', async () => {
+  expect(await accounts('delete', 'bo@example.com', '--yes', '--operator-secret', 'file:/prod.json')).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('need --dbwriter'),
+  });
+});
+
 test('a list continues at its cursor', async () => {
   for (const user of ['di', 'ed']) await accounts('invite', `${user}@example.org`);
   const first = await json('list', '--limit', '1');
@@ -96,5 +122,13 @@ test('the metrics add up all processes, and contain no client input', async () =
     expect(text).toContain(`picl_idp_http_request_duration_seconds_bucket{${labels},le="+Inf"} 6\n`);
     expect(text).toMatch(/^picl_idp_database_bytes\{database="records"\} [1-9]\d*$/m);
     expect(text).not.toContain('no-such-path');
+  });
+});
+
+test('a stopped box is named as the cause', async () => {
+  await box.stop({ keepData: true });
+  expect(await accounts('list')).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('is not running; start it'),
   });
 });
