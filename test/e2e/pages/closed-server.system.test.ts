@@ -1,10 +1,12 @@
 /** Tests the pages of a closed server without email, in a real browser. */
 
 import { describe, expect, test } from '@jest/globals';
+import axe from 'axe-core';
 import { accountsCommand } from '../../../app/cli/accounts/command.ts';
 import { hasBrowser } from '../../support/browser.ts';
 import { runInProcess } from '../../support/cli/picl-idp.ts';
 import { tempDir } from '../../support/temp-dir.ts';
+import { findViolations } from './accessibility-cases.ts';
 import { openPages, PASSWORD, STEP_MS } from './opened-pages.ts';
 
 (hasBrowser() ? describe : describe.skip)('a closed server without email', () => {
@@ -25,9 +27,12 @@ import { openPages, PASSWORD, STEP_MS } from './opened-pages.ts';
       const email = 'ana@example.org';
       await submit(`${on.accountsUrl}/signup?action=signup`, { email, ...newPassword });
       await on.status('Ask its operator for an invitation');
+      await on.context.addInitScript({ content: axe.source });
       await submit(await accounts('invite', email), newPassword);
       await on.status('password is set');
-      await submit(`${on.accountsUrl}/settings`, { email, password: PASSWORD });
+      expect(await findViolations(on)).toEqual([]);
+      const next = await on.page.getByRole('link', { name: 'Your account' }).getAttribute('href');
+      await submit(on.accountsUrl + next, { email, password: PASSWORD });
       await on.page.getByText('Signed in on').waitFor();
     },
     STEP_MS,

@@ -337,6 +337,7 @@ const PRESS_MS_MAX = 5000;
       await signIn(asked);
       await shown().getByText('Notes (notes.example)').waitFor();
       await shown().getByText('Your profile, such as your email address').waitFor();
+      await shown().getByText('until you sign this app out').waitFor();
       expect(await findViolations(pages)).toEqual([]);
       await page.getByRole('button', { name: 'Deny' }).click();
       await page.waitForURL('https://notes.example/signed-in?error=access_denied&state=of+the+notes');

@@ -68,6 +68,25 @@ export function securityCases(on: OpenedPages): void {
     );
 
     test(
+      'sees on a phone that a setup has expired',
+      async () => {
+        const { client, email, sessionToken } = await newUser();
+        await on.page.setViewportSize({ width: 320, height: 500 });
+        await signIn(email);
+        await press('Turn on two-step authentication');
+        await submit({ Password: PASSWORD });
+        await submit({ 'Code from the app': 'a typo' });
+        await on.status('The code is incorrect');
+        const { y = 500, height = 500 } = (await on.page.getByRole('status').boundingBox()) ?? {};
+        expect(y + height).toBeLessThan(501);
+        await client.createTotp(sessionToken);
+        await submit({ 'Code from the app': '123456' });
+        await on.status('This setup has expired');
+      },
+      STEP_MS,
+    );
+
+    test(
       'signs in with a code, is warned about missing backup codes, and deletes the account',
       async () => {
         const { client, email, sessionToken } = await newUser();
@@ -75,6 +94,9 @@ export function securityCases(on: OpenedPages): void {
         const used = totpCode(secret);
         await client.verifySessionCode(sessionToken, used);
         await signIn(email);
+        await press('Use another account');
+        expect(await on.shown().getByLabel('Password').inputValue()).toBe('');
+        await submit({ 'E-mail': email, Password: PASSWORD });
         await submit({ Code: used });
         await sees('The code is incorrect or was already used');
         await submit({ Code: totpCode(secret, Date.now() + 30_000) });
@@ -116,13 +138,30 @@ export function securityCases(on: OpenedPages): void {
     );
 
     test(
-      'cannot choose a common password, and loads the list only then',
+      'resets the password without the recovery key after accepting the loss',
+      async () => {
+        const { client, email, ...session } = await newUser();
+        await client.createRecoveryKey(session.sessionToken, await client.fetchKeys(session));
+        await client.sendForgotCode(email);
+        await on.page.goto((await waitForLastEmail(on.mailUrl, email, 2)).headers['x-link'] ?? '');
+        await submit({ 'New password': 'the new password', 'New password again': 'the new password' });
+        await on.page.getByLabel('accept losing the data').check();
+        await submit({});
+        await on.status('Your new password is set');
+      },
+      STEP_MS,
+    );
+
+    test(
+      'cannot choose a short or common password, and loads the list only then',
       async () => {
         const loaded: string[] = [];
         on.page.on('request', (request) => loaded.push(request.url()));
         await on.page.goto(`${on.accountsUrl}/?action=signup`);
         expect(loaded.join()).not.toContain('common-passwords');
         const email = newAddress();
+        await submit({ 'E-mail': email, 'New password': 'k7#qzpw', 'New password again': 'k7#qzpw' });
+        expect(await on.shown().locator('[type=password]:invalid').count()).toBe(2);
         for (const password of ['Password123', '12345678', 'abababab', email]) {
           await submit({ 'E-mail': email, 'New password': password, 'New password again': password });
           await on.status('too easy to guess');

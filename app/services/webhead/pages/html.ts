@@ -68,7 +68,7 @@ const PAGE_RENDERERS: Readonly<Record<PageName, (texts: PageTexts, base: string)
 <form id="forgot">${emailField(texts)}<button type="submit">${texts.sendLink}</button></form>
 <p id="unsent" role="alert" hidden>${texts.forgotUnsent}</p>`,
     }),
-    reset: (texts) => ({
+    reset: (texts, base) => ({
       title: texts.resetTitle,
       main: `<div id="reset-intro"><h1>${texts.resetTitle}</h1>
 <p>${texts.resetIntro}</p>
@@ -79,7 +79,8 @@ const PAGE_RENDERERS: Readonly<Record<PageName, (texts: PageTexts, base: string)
 ${newPasswordFields(texts)}<div id="reset-code" hidden>${codeField(texts, 'disabled')}</div>
 <div id="reset-key" hidden><label>${texts.recoveryKey}<input name="recoveryKey" autocomplete="off" spellcheck="false"></label>
 <label class="choice"><input type="checkbox" name="withoutKey"> ${texts.withoutKey}</label></div>
-<button type="submit">${texts.reset}</button></form>`,
+<button type="submit">${texts.reset}</button></form>
+<p id="reset-done" hidden><a href="${base}/">${texts.accountTitle}</a></p>`,
     }),
     verify: (texts, base) => ({
       title: texts.verifyTitle,
@@ -172,6 +173,7 @@ function signInSteps(texts: PageTexts): string {
 <h1 tabindex="-1">${texts.consentTitle}</h1>
 <p><strong id="consent-client"></strong> ${texts.consentIntro}</p>
 <ul id="consent-scopes"></ul>
+<p>${texts.consentDuration}</p>
 <p class="buttons"><button type="button" id="allow">${texts.allow}</button>${secondaryButton('deny', texts.deny)}</p>
 </section>`;
 }

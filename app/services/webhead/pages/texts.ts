@@ -63,7 +63,7 @@ const ENGLISH = {
   resetIntro: 'Your devices will ask you to sign in again.',
   reset: 'Set password',
   resetLoss:
-    'Without a recovery key, the bookmarks, passwords and other synced data on the server are lost for good. Only what is still on your devices is uploaded again. If you have a key, keep it ready for the next step.',
+    'Without a recovery key, the bookmarks, passwords and other synced data on the server are lost for good. Only what is still on your devices is uploaded again. If you have created a key since your last reset, keep it ready for the next step.',
   withoutKey: 'I do not have the key, and accept losing the data on the server',
   invitedTitle: 'Choose your password',
   invitedIntro: 'You were invited to this server.',
@@ -98,6 +98,7 @@ const ENGLISH = {
   saved: 'I have saved it',
   consentTitle: 'Allow access?',
   consentIntro: 'asks for access to:',
+  consentDuration: 'The access can last until you sign this app out on your account page.',
   allow: 'Allow',
   deny: 'Deny',
   verifyTitle: 'Activate your account',
@@ -164,7 +165,7 @@ const BRAZILIAN_PORTUGUESE: PageTexts = {
   resetIntro: 'Seus dispositivos vão pedir que você entre de novo.',
   reset: 'Definir senha',
   resetLoss:
-    'Sem uma chave de recuperação, os favoritos, as senhas e os outros dados sincronizados no servidor se perdem para sempre. Só o que ainda está nos seus dispositivos é enviado de novo. Se você tem uma chave, tenha-a à mão para a próxima etapa.',
+    'Sem uma chave de recuperação, os favoritos, as senhas e os outros dados sincronizados no servidor se perdem para sempre. Só o que ainda está nos seus dispositivos é enviado de novo. Se você criou uma chave desde a última redefinição, tenha-a à mão para a próxima etapa.',
   withoutKey: 'Não tenho a chave e aceito perder os dados do servidor',
   invitedTitle: 'Escolha sua senha',
   invitedIntro: 'Você recebeu um convite para este servidor.',
@@ -199,6 +200,7 @@ const BRAZILIAN_PORTUGUESE: PageTexts = {
   saved: 'Já guardei',
   consentTitle: 'Permitir o acesso?',
   consentIntro: 'pede acesso a:',
+  consentDuration: 'O acesso pode durar até você desconectar este aplicativo na página da sua conta.',
   allow: 'Permitir',
   deny: 'Negar',
   verifyTitle: 'Ative sua conta',

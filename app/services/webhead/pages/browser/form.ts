@@ -34,6 +34,8 @@ export async function runAction(buttons: readonly HTMLButtonElement[], action: (
   } finally {
     for (const button of buttons) button.disabled = false;
     restoreFocus(focused);
+    // On a phone, the status line is often below the screen.
+    document.querySelector('#status.refused')?.scrollIntoView({ block: 'nearest' });
   }
 }
 

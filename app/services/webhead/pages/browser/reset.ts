@@ -34,6 +34,7 @@ export function runResetPage(client: AccountsClient, { query, linkParameter, fin
     showFields('reset-code', false);
     await client.resetAccount({ accountResetToken, email: linkParameter('email'), newPassword: password, recoveryKey });
     element('reset-loss').hidden = true;
+    element('reset-done').hidden = false;
     finish('reset');
     return recoveryKey === undefined ? message('passwordSet') : `${message('passwordSet')} ${message('keyUsed')}`;
   });

@@ -4,6 +4,7 @@
  */
 
 import type { AccountsClient, SecurityStatus, Session } from '../../../../client/client.ts';
+import { AccountsError } from '../../../../client/errors.ts';
 import { element, field, onPress, onSubmit, requireCorrectCode, showFields, UserFacingError } from './form.ts';
 import { withUnlockEmail } from './locked.ts';
 import { message } from './messages.ts';
@@ -107,7 +108,13 @@ export function runSecuritySettings(client: AccountsClient, { withSession, showA
 
   onSubmit('confirm-totp', (fields) =>
     withSession(async () => {
-      await requireCorrectCode(client.verifySessionCode(temporaryToken, field(fields, 'code')));
+      try {
+        await requireCorrectCode(client.verifySessionCode(temporaryToken, field(fields, 'code')));
+      } catch (error) {
+        if (!(error instanceof AccountsError && (error.is('INVALID_TOKEN') || error.is('TOTP_NOT_FOUND')))) throw error;
+        await returnToAccount();
+        throw new UserFacingError(message('setupExpired'));
+      }
       // After a slow setup, the sign-in is too old for this. The account page then warns that there are no codes.
       const codes = await client.replaceBackupCodes(temporaryToken).catch(() => undefined);
       await (codes === undefined ? returnToAccount() : offerToSave('backup-codes', codes));

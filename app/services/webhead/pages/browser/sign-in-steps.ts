@@ -44,6 +44,7 @@ export function createSignInSteps(client: AccountsClient, restart: () => void): 
   });
   onPress('leave-code', async () => {
     void revoke();
+    element<HTMLFormElement>('sign-in').reset();
     restart();
     return '';
   });
