@@ -269,6 +269,12 @@ export function describeStoreConformance(
       expect(outcomes(all).filter((outcome) => outcome === 'verified')).toHaveLength(1);
     });
 
+    it('a reset code works only with the token of its own request', async () => {
+      await create();
+      const [first, second] = [await forgot(), await forgot()];
+      expect((await verifyForgot(first.token, second.code)).outcome).toBe('wrong-code');
+    });
+
     it('a new forgot token leaves the older one valid', async () => {
       await create();
       const first = await forgot();

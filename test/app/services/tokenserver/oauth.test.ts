@@ -3,7 +3,7 @@
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, jest, test } from '@jest/globals';
-import { exportJWK, generateKeyPair, type JWTPayload, SignJWT } from 'jose';
+import { exportJWK, exportSPKI, generateKeyPair, type JWTPayload, SignJWT } from 'jose';
 import { Agent } from 'undici';
 import { SYNC_SCOPE, THUNDERBIRD_SYNC_SCOPE } from '../../../../app/domain/oauth/scopes.ts';
 import { createAssignmentCommands } from '../../../../app/services/dbwriter/assignments/assign-user.ts';
@@ -115,6 +115,17 @@ describe('a bearer token', () => {
       word: 'invalid-credentials',
     }),
   );
+
+  test('that is unsigned, or uses the public key as an HMAC key, is rejected', async () => {
+    const header = { typ: 'at+jwt', kid: 'k1' };
+    const hmac = await new SignJWT(CLAIMS)
+      .setProtectedHeader({ ...header, alg: 'HS256' })
+      .setIssuedAt()
+      .setExpirationTime('1h')
+      .sign(Buffer.from(await exportSPKI(keys.publicKey)));
+    const none = Buffer.from(JSON.stringify({ ...header, alg: 'none' })).toString('base64url');
+    for (const token of [hmac, `${none}.${hmac.split('.')[1]}.`]) expect((await requestToken(token)).status).toBe(401);
+  });
 
   test('signed by another key is rejected regardless of its kid', async () => {
     for (const kid of ['k1', 'k2'])

@@ -133,6 +133,7 @@ test('any invalid authorization parameter is rejected', async () => {
     [{ client_id: '0'.repeat(16) }, 162],
     [{ scope: 'https://identity.mozilla.com/apps/vpn' }, 163],
     [{ redirect_uri: 'https://example.org/' }, 167],
+    [{ redirect_uri: 'urn:ietf:wg:oauth:2.0:oob:oauth-redirect-webchannel/more' }, 167],
     [{ response_type: 'token' }, 168],
     [{ code_challenge: undefined }, 169],
     [{ code_challenge_method: 'plain' }, 169],
@@ -150,12 +151,12 @@ test('exactly one of ten concurrent redemptions succeeds', async () => {
 });
 
 test('a code expires after ten minutes or with its session', async () => {
-  const [late, orphaned] = [await codeOf(), await codeOf()];
+  const orphaned = await codeOf();
   const { sessionToken: other } = await client.login({ email, password: PASSWORD });
   await client.destroySession(sessionToken);
   expect(await post('/v1/oauth/token', redemption(orphaned))).toMatchObject({ errno: 172 });
   sessionToken = other;
-  const good = await codeOf();
+  const [good, late] = [await codeOf(), await codeOf()];
   accounts.fixture.clock.now += 9 * 60_000;
   expect(await post('/v1/oauth/token', redemption(good))).toMatchObject({ status: 200 });
   accounts.fixture.clock.now += 2 * 60_000;

@@ -1,6 +1,6 @@
 /** Tests behavior common to all routes: headers, errors and Hawk authentication. */
 
-import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { type AccountsService, startAccountsService } from '../../../support/accounts-service.ts';
 import { address, authPW, bySession, signedClient } from '../../../support/signed-client.ts';
 
@@ -34,6 +34,16 @@ describe('the API', () => {
       });
       expect(headers).not.toHaveProperty('www-authenticate');
     }
+  });
+
+  test('reveals nothing about an unexpected error', async () => {
+    const { limiter } = accounts.service;
+    const check = jest.spyOn(limiter, 'check').mockRejectedValue(new Error('a secret detail'));
+    const payload = { email: address(), authPW };
+    const { statusCode, body } = await accounts.app.inject({ method: 'POST', url: '/v1/account/login', payload });
+    check.mockRestore();
+    expect(statusCode).toBe(500);
+    expect(body).not.toContain('secret');
   });
 
   test('returns an empty preflight response with CORS headers', async () => {
