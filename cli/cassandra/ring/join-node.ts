@@ -26,7 +26,13 @@ export async function joinNode(
 ): Promise<void> {
   const { hosts, clock } = context;
   const { name } = node;
+  // Peers gossip to a replacement only if it is one of their seeds. One peer is enough, so errors are ignored: some may
+  // be down, or run a release without this command.
+  const peers = mode === 'replace' && !node.seed ? members.filter((member) => member.name !== name) : [];
+  const setExtraSeed = (seed: { address?: string }) =>
+    Promise.allSettled(peers.map((peer) => hosts.runCommand(peer, 'extra-seed', seed)));
   await runStep(STEPS.start(name), context, async (onWaiting) => {
+    await setExtraSeed({ address: node.address });
     await hosts.startInstance(node);
     await waitForCondition(
       { what: `${name} with an empty volume`, timeoutMs: INSTANCE_TIMEOUT_MS, clock, onWaiting },
@@ -55,4 +61,5 @@ export async function joinNode(
       return describeUnhealthy(hosts, members);
     }),
   );
+  await setExtraSeed({});
 }

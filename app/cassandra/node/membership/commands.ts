@@ -7,6 +7,7 @@ import * as z from 'zod';
 import { NO_PARAMETERS, nodeCommand } from '../commands/node-command.ts';
 import { markJoined } from '../configuration/joining.ts';
 import { jmxExec, jmxRead, ManagementError } from '../management/client.ts';
+import { extraSeed } from './extra-seed.ts';
 
 const SERVICE = 'org.apache.cassandra.db:type=StorageService';
 const COMPACTIONS = 'org.apache.cassandra.db:type=CompactionManager';
@@ -32,6 +33,7 @@ export const MEMBERSHIP_COMMANDS = {
     operation: 'upgradeSSTables(java.lang.String,boolean,[Ljava.lang.String;)',
     parameters: [true, []],
   }),
+  'extra-seed': extraSeed,
   join: nodeCommand({
     description: 'Joins the cluster after a start with join_ring=false, and accepts CQL clients.',
     parameters: NO_PARAMETERS,

@@ -17,10 +17,11 @@ interface Lost {
   left?: string;
   /** Names of peers that are down. */
   away?: readonly string[];
+  seed?: boolean;
 }
 
 /** @returns the actions in order, the outcome and the recorded states. */
-async function replace({ volume, newVolume = false, left, away = [] }: Lost) {
+async function replace({ volume, newVolume = false, left, away = [], seed = true }: Lost) {
   if (NODE === undefined) throw new RangeError('the plan has no second node');
   const ring = simulateCluster();
   for (const name of away) ring.stateOf({ name }).awayUntil = Number.POSITIVE_INFINITY;
@@ -52,6 +53,11 @@ async function replace({ volume, newVolume = false, left, away = [] }: Lost) {
         },
         'repair-look': async () => ({ state: 'done' }),
         'repair-note': async () => ({}),
+        'extra-seed': async ({ name }, { address = 'none' }) => {
+          if (name !== 'ring-1') throw new Error('unknown command');
+          did.push(`extra seed ${address}`);
+          return { seeds: [] };
+        },
       },
       { admit, newVolume: giveVolume, describeInstance: ring.hosts.describeInstance },
     ),
@@ -63,7 +69,7 @@ async function replace({ volume, newVolume = false, left, away = [] }: Lost) {
     release: async () => undefined,
   };
   const context: ReplaceContext = {
-    ...{ plan: PLAN, node: NODE, newVolume, hosts, lock, clock: ring.clock },
+    ...{ plan: PLAN, node: { ...NODE, seed }, newVolume, hosts, lock, clock: ring.clock },
     ...{ session: { read: async () => [] }, onProgress: () => undefined },
   };
   const ended = await replaceNode(context).then(
@@ -134,4 +140,14 @@ test('does nothing while another node is down', async () => {
   expect(ended).toMatch(
     /^the other nodes must supply the data of ring-2, but some are unhealthy: .*ring-3: Cassandra does not/,
   );
+});
+
+test('peers treat a non-seed as a seed while it joins, even if some run an older release', async () => {
+  const { did, ended } = await replace({ volume: 'empty', seed: false });
+  expect(did.filter((action) => !action.startsWith('repair'))).toEqual([
+    `extra seed ${NODE?.address}`,
+    'admit as replace',
+    'extra seed none',
+  ]);
+  expect(ended).toBe('done');
 });

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import cassandra from 'cassandra-driver';
+import { runNodeCommand } from '../../../../../app/cassandra/node/commands/table.ts';
 import {
   applyRuntimeSettings,
   diffRuntimeSettings,
@@ -77,6 +78,20 @@ describeRing('a Cassandra node', () => {
       await client.shutdown();
     }
   }
+
+  test(
+    'takes an extra seed and drops it again, without a lasting change to its configuration',
+    async () => {
+      const folders = { data: join(ring.folderOf(node), 'data'), configuration: join(ring.folderOf(node), 'conf') };
+      const target = { name: node.name, url: node.managementUrl, folders };
+      const before = await configuration('cassandra.yaml');
+      const added = await runNodeCommand('extra-seed', { address: '127.0.0.9' }, target);
+      expect(await configuration('cassandra.yaml')).toBe(before);
+      const { seeds } = await runNodeCommand('extra-seed', {}, target);
+      expect(added.seeds).toEqual(['/127.0.0.9:7000', ...seeds]);
+    },
+    ANSWER_MS_MAX,
+  );
 
   test(
     'accepts a client with the right CA and password',
