@@ -18,6 +18,7 @@ import type { AccountRecord, SealedAccountRecord, SessionRecord } from '../../..
 import { authenticatePassword } from './account-secrets.ts';
 import { type CommandContext, sendNotice } from './context.ts';
 import { type AuthenticatedCommand, authenticateSession, type SignedRequest } from './proofs.ts';
+import { revokeBeforeFactorRemoval } from './sign-out.ts';
 
 /** Enough to outlast a burst of wrong codes, which stop being written once they are blocked. */
 const ATTEMPTS_MAX = 12;
@@ -51,6 +52,7 @@ export async function updateSecurity<const Result>(
     const { uid, sealedSecurity: seen } = account;
     if (seen === undefined && !(await store.isSecurityEnabled())) return 'not-enabled';
     const updated = { ...security, ...change };
+    await revokeBeforeFactorRemoval(context, account, { from: security, to: updated });
     const sealed = sealSecurity(account, updated, context);
     const details = { sealed, ...(updated.minGeneration !== undefined && { minGeneration: updated.minGeneration }) };
     const events = [{ kind: 'security', uid, at: now(), details }] as const;

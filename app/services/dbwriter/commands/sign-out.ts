@@ -7,6 +7,7 @@
  * therefore sees the other's write.
  */
 
+import { type Security, skippedSecondFactor } from '../../../domain/accounts/security.ts';
 import { groupAttachedClients, holderChain, holderOf } from '../../../domain/oauth/holders.ts';
 import { forEachConcurrent } from '../../../platform/for-each-concurrent.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';
@@ -114,6 +115,22 @@ export function revokeIssuedForCode(
     credentials.filter(
       (credential) => credential.origin === codeStoredId || holderChain(credential).includes(codeStoredId),
     ),
+  );
+}
+
+/**
+ * If a change removes the second factor, revokes the credentials of sign-ins that skipped it. The store rejects them
+ * only while that second factor exists.
+ */
+export async function revokeBeforeFactorRemoval(
+  context: RevokeDeps,
+  account: AccountKey,
+  { from, to }: Record<'from' | 'to', Security>,
+): Promise<void> {
+  if (from.secondFactor === undefined || to.secondFactor !== undefined) return;
+  const { enabledAt } = from.secondFactor;
+  await revokeUntilNoneMatch(context, account, (credentials) =>
+    credentials.filter(({ passwordOnlyAt }) => skippedSecondFactor(passwordOnlyAt, enabledAt)),
   );
 }
 

@@ -2,6 +2,7 @@
 
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { SESSION_SCOPE } from '../../../../app/domain/oauth/scopes.ts';
+import { removeSecondFactor } from '../../../../app/services/dbwriter/commands/operator-actions.ts';
 import type { CassandraClient, Row } from '../../../../app/storage/cassandra/client.ts';
 import { STATEMENTS } from '../../../../app/storage/cassandra/statements.ts';
 import { asDbwriter, cassandraStore, move, sqliteStore } from '../../../cli/store/stores.ts';
@@ -63,6 +64,18 @@ test('such a sign-in can neither change the password or second factor nor delete
   }
   expect(await errnoOf('/v1/totp/destroy', {}, bySession(skipped))).toBe(138);
 });
+
+test.each(['user', 'operator'])(
+  'such a sign-in stays invalid after the %s removes the second factor',
+  async (actor) => {
+    const { uid, email, owner, earlier, skipped, valid, refreshTokenFor } = await signInAroundSetup();
+    const refreshToken = await refreshTokenFor(skipped);
+    staleRows = undefined;
+    if (actor === 'user') await clientOf(service).destroyTotp(owner);
+    else await removeSecondFactor(service.fixture.context, { uid, normalizedEmail: email });
+    expect(await valid(owner, earlier, skipped, refreshToken)).toEqual([true, true, false, false]);
+  },
+);
 
 test('a region that has not received the removal accepts a later sign-in', async () => {
   const { email, owner, login, valid } = await signInAroundSetup();

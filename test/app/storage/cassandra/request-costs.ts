@@ -85,7 +85,7 @@ export const REQUEST_COSTS: Readonly<Record<string, Cost>> = {
   'POST /v1/session/verify/recoveryCode': cost(13, 12, 4, 1, 1),
   'POST /v1/session/verify/totp': cost(8, 6, 0, 1, 1),
   'POST /v1/totp/create': cost(8, 2, 1, 1, 1),
-  'POST /v1/totp/destroy': cost(9, 6, 1, 1, 1),
+  'POST /v1/totp/destroy': cost(12, 6, 1, 1, 1),
   'GET /v1/totp/exists': cost(6, 0, 0, 0, 0),
   'POST /v1/totp/verify': cost(7, 2, 0, 1, 1),
   'POST /v1/totp/verify/recoveryCode': cost(8, 6, 0, 1, 1),
