@@ -68,6 +68,22 @@ export function securityCases(on: OpenedPages): void {
     );
 
     test(
+      'needs no further code to replace the backup codes or turn off two-step authentication after signing in',
+      async () => {
+        const { client, email, sessionToken } = await newUser();
+        const { backupCodes } = await enroll(client, sessionToken);
+        await signIn(email);
+        await submit({ Code: backupCodes[0] });
+        await on.page.locator('#new-codes').click();
+        await press('I have saved it');
+        await on.page.getByText('Backup codes left: 8').waitFor();
+        await press('Turn off two-step authentication');
+        await on.status('Two-step authentication is off');
+      },
+      STEP_MS,
+    );
+
+    test(
       'sees on a phone that a setup has expired',
       async () => {
         const { client, email, sessionToken } = await newUser();

@@ -1,5 +1,5 @@
 /**
- * The account page's settings for two-step authentication and the recovery key. Each change signs in again with a
+ * The account page's settings for two-step authentication and the recovery key. Most changes sign in again with a
  * temporary session, because the server requires a recent password, and the page's own session may belong to Firefox.
  */
 
@@ -8,10 +8,11 @@ import { AccountsError } from '../../../../client/errors.ts';
 import { element, field, onPress, onSubmit, requireCorrectCode, showFields, UserFacingError } from './form.ts';
 import { withUnlockEmail } from './locked.ts';
 import { message } from './messages.ts';
+import type { SignedInUser } from './sign-in.ts';
 import { show } from './views.ts';
 
 interface AccountPage {
-  readonly withSession: (action: (user: { readonly email: string }) => Promise<string>) => Promise<string>;
+  readonly withSession: (action: (user: SignedInUser) => Promise<string>) => Promise<string>;
   readonly showAccount: () => Promise<void>;
 }
 
@@ -64,9 +65,10 @@ export function runSecuritySettings(client: AccountsClient, { withSession, showA
       show('totp-setup');
       return '';
     },
-    'remove-totp': ({ sessionToken }) =>
+    'remove-totp': ({ sessionToken }: Pick<Session, 'sessionToken'>) =>
       client.destroyTotp(sessionToken).then(() => returnToAccount(message('totpRemoved'))),
-    'new-codes': async ({ sessionToken }) => offerToSave('backup-codes', await client.replaceBackupCodes(sessionToken)),
+    'new-codes': async ({ sessionToken }: Pick<Session, 'sessionToken'>) =>
+      offerToSave('backup-codes', await client.replaceBackupCodes(sessionToken)),
     'new-key': async ({ sessionToken, keyFetchToken = '', unwrapBkey }) => {
       const keys = await client.fetchKeys({ keyFetchToken, unwrapBkey });
       return offerToSave('recovery-key', [await client.createRecoveryKey(sessionToken, keys)]);
@@ -77,12 +79,20 @@ export function runSecuritySettings(client: AccountsClient, { withSession, showA
 
   let chosen: keyof typeof changes;
   for (const id of Object.keys(changes) as (typeof chosen)[])
-    onPress(id, async () => {
-      chosen = id;
-      element('change-title').textContent = element(id).textContent;
-      show('reauthenticating');
-      return '';
-    });
+    onPress(id, () =>
+      withSession(async (user) => {
+        try {
+          // Try the page's own session first: a user who signed in with the last backup code cannot sign in again.
+          if (id === 'remove-totp' || id === 'new-codes') return await changes[id](user);
+        } catch (error) {
+          if (!needsNewSignIn(error)) throw error;
+        }
+        chosen = id;
+        element('change-title').textContent = element(id).textContent;
+        show('reauthenticating');
+        return '';
+      }),
+    );
 
   const passSecondFactor = async ({ sessionToken }: Session, code: string): Promise<void> => {
     // Another device may have turned it on since the page was loaded.
@@ -131,6 +141,10 @@ export function clearSecrets(): void {
   for (const id of ['secret', 'totp-secret']) element(id).textContent = '';
   element('qr-code').removeAttribute('src');
   URL.revokeObjectURL(element<HTMLAnchorElement>('download').href);
+}
+
+function needsNewSignIn(error: unknown): boolean {
+  return error instanceof AccountsError && (error.is('STALE_SIGN_IN') || error.is('SECOND_FACTOR_REQUIRED'));
 }
 
 function inGroups(text: string): string {
