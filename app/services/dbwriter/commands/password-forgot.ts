@@ -15,7 +15,7 @@ import {
 } from '../../../storage/records.ts';
 import { auditAccount } from '../command-audit.ts';
 import { verificationEvents } from './account-events.ts';
-import { readAccountWithSecrets, sameCode } from './account-secrets.ts';
+import { sameCode } from './account-secrets.ts';
 import { type CommandContext, tryQueueEmail } from './context.ts';
 import { decryptForgotPayload, issueForgotToken, issuePasswordSetToken } from './new-tokens.ts';
 import { authenticateOneTimeToken } from './proofs.ts';
@@ -59,8 +59,9 @@ export function createPasswordForgot(context: CommandContext): ForgotCommands {
     { token, account: owner }: LiveToken<OneTimeTokenRecord>,
     { typedEmail, request }: Pick<MailRequest, 'request'> & { typedEmail: string | null },
   ): Promise<CommandOutcome<'verifyForgotCode'>> => {
-    const account = await readAccountWithSecrets(context, owner, request);
-    if (account === undefined) return { outcome: 'invalid-token' };
+    // A stale row could lack the recovery key, and the page would then replace kB without asking for it.
+    const account = await store.confirmedAccount(owner, request);
+    if (account?.generation !== owner.generation) return { outcome: 'invalid-token' };
     const security = openSecurity(account, keyring);
     if (security.suspendedAt !== undefined) return { outcome: 'suspended' };
     // With a second factor, the account must not change before the reset token has passed it.

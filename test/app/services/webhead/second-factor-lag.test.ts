@@ -9,7 +9,7 @@ import { asDbwriter, cassandraStore, move, sqliteStore } from '../../../cli/stor
 import { type AccountsService, startAccountsService } from '../../../support/accounts-service.ts';
 import { enroll } from '../../../support/authenticator.ts';
 import { bearer, tokenIdOf } from '../../../support/bearer-fetch.ts';
-import { clientOf } from '../../../support/secured-user.ts';
+import { clientOf, plainUser, secure } from '../../../support/secured-user.ts';
 import { AUTH_PW, bySession, signUp, storedIdOf } from '../../../support/signed-in-clients.ts';
 import { backingOver } from '../../storage/cassandra/test-store.ts';
 
@@ -84,6 +84,14 @@ test('a region that has not received the removal accepts a later sign-in', async
   const session = await login();
   staleRows = withSecondFactor;
   expect(await valid(session)).toEqual([true]);
+});
+
+test('a reset asks for a second factor and a recovery key that the region has not received', async () => {
+  staleRows = undefined;
+  const user = await plainUser(service);
+  staleRows = await readAccount(user.email);
+  await secure(user);
+  expect(await user.startReset()).toMatchObject({ hasTotp: true, hasRecoveryKey: true });
 });
 
 test('a store move leaves a sign-in without a code behind', async () => {

@@ -46,7 +46,7 @@ export const REQUEST_COSTS: Readonly<Record<string, Cost>> = {
   'POST /v1/password/forgot/resend_code': cost(17, 4, 3, 0, 0),
   'GET /v1/password/forgot/status': cost(3, 0, 0, 0, 0),
   'POST /v1/password/forgot/verify_code, with a wrong code': cost(6, 0, 1, 0, 0),
-  'POST /v1/password/forgot/verify_code': cost(10, 5, 2, 0, 1),
+  'POST /v1/password/forgot/verify_code': cost(8, 5, 2, 1, 1),
   'POST /v1/account/reset': cost(15, 2, 3, 1, 1),
   'POST /v1/account/lock, in development': cost(10, 0, 0, 0, 1),
   'POST /v1/account/unlock/resend_code': cost(15, 4, 3, 0, 0),
