@@ -45,7 +45,7 @@ const FAILURES: Readonly<Record<string, string>> = {
   'email-taken': 'already has an account; for a new password, use `picl-idp accounts reset-link`',
   locked: 'the account is locked; run `picl-idp accounts unlock` first',
   contested: "signed up more than once, so the password may be an attacker's; use `picl-idp accounts invite` instead",
-  'not-enabled': 'older releases would ignore a lock; run `picl-idp cluster enable-account-security ENV` first',
+  'not-enabled': 'older releases do not support this; run `picl-idp cluster enable-account-security ENV` first',
   cancelled: 'not deleted',
 };
 

@@ -49,15 +49,16 @@ export function removeSecondFactor(context: CommandContext, account: AccountKey)
  * Revokes every session, token, certificate and reset link, by raising the generation as a password change does. The
  * password and the keys stay the same.
  */
-export async function revokeAccountCredentials(context: CommandContext, key: AccountKey): Promise<void> {
+export async function revokeAccountCredentials(context: CommandContext, key: AccountKey): Promise<ActionOutcome> {
   // A restore cannot reapply a generation without the keyring, but it does reapply the security record.
-  await updateSecurity(context, { account: key, request }, (_security, { generation }) => ({
+  const outcome = await updateSecurity(context, { account: key, request }, (_security, { generation }) => ({
     change: { minGeneration: nextGeneration(context.now(), generation) },
     result: 'changed',
   }));
+  if (outcome !== 'changed') return outcome;
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
     const account = await context.store.confirmedAccount(key, request);
-    if (account === undefined || (await raiseGeneration(context, account)) !== undefined) return;
+    if (account === undefined || (await raiseGeneration(context, account)) !== undefined) return outcome;
   }
   throw new StoreUnavailable(`the password was changed concurrently ${ATTEMPTS_MAX} times: try again`);
 }

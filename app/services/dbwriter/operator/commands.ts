@@ -72,10 +72,7 @@ export function createOperatorCommands(
       return { outcome: VERIFY_OUTCOMES[await store.markVerified(account, { unlock: false, events })] };
     }),
 
-    operatorSignOut: withAccount(async (account) => {
-      await revokeAccountCredentials(context, account);
-      return { outcome: 'changed' };
-    }),
+    operatorSignOut: withAccount(async (account) => ({ outcome: await revokeAccountCredentials(context, account) })),
 
     operatorLock: withAccount(async (account) => ({ outcome: await suspendAccount(context, account) })),
 

@@ -71,3 +71,18 @@ test('a sign-out whose write to Cassandra is lost is repeated', async () => {
     await service.close();
   }
 });
+
+test('a lock or sign-out changes nothing until account security is enabled', async () => {
+  const { store, ...backing } = backingOver(memoryCluster());
+  const service = await startAccountsService({
+    backing: { ...backing, store: { ...store, isSecurityEnabled: async () => false } },
+  });
+  try {
+    const { client, account, owner } = await plainUser(service);
+    for (const action of [suspendAccount, revokeAccountCredentials])
+      expect(await action(service.fixture.context, account)).toBe('not-enabled');
+    expect(await errnoOf(client.sessionStatus(owner))).toBe('ok');
+  } finally {
+    await service.close();
+  }
+});
