@@ -36,10 +36,15 @@ export function createSecondFactor(context: CommandContext): SecondFactorCommand
   const verify = (
     { account, token: { storedId } }: LiveToken<{ storedId: string }>,
     { kind, code, request }: CommandInput<'verifySessionCode'>,
+    { isOneTimeToken }: { readonly isOneTimeToken: boolean },
   ) =>
-    updateOwnSecurity<CodeOutcome>(context, { account, request }, (security) =>
-      checkCode(security, { kind, code, storedId, now: now() }),
-    );
+    updateOwnSecurity<CodeOutcome>(context, { account, request }, (security) => {
+      const { secondFactor } = security;
+      // The request is a retry: an earlier one used up a correct code, and then failed or lost its response.
+      if (isOneTimeToken && secondFactor?.passedBy.includes(storedId))
+        return { result: { outcome: 'done', backupCodes: secondFactor.backupHashes.length } };
+      return checkCode(security, { kind, code, storedId, now: now() });
+    });
 
   return {
     securityStatus: async (signed) => {
@@ -68,7 +73,7 @@ export function createSecondFactor(context: CommandContext): SecondFactorCommand
       const auth = await authenticateSignIn(context, 'verifySessionCode', input);
       if (auth === undefined) return { outcome: 'invalid-token' };
       const { account, token } = auth;
-      const result = await verify(auth, input);
+      const result = await verify(auth, input, { isOneTimeToken: isPending(token) });
       if (result.outcome !== 'done' || !isPending(token)) return result;
       return (await completePendingSession(context, { account, token }, input.request))
         ? result
@@ -77,7 +82,7 @@ export function createSecondFactor(context: CommandContext): SecondFactorCommand
 
     verifyResetCode: async (input) => {
       const auth = await authenticateOneTimeToken(context, 'verifyResetCode', { ...input, kind: 'accountResetToken' });
-      return auth === undefined ? { outcome: 'invalid-token' } : verify(auth, input);
+      return auth === undefined ? { outcome: 'invalid-token' } : verify(auth, input, { isOneTimeToken: true });
     },
 
     destroyTotp: (signed) =>

@@ -113,8 +113,9 @@ export async function completePendingSession(
   request: RequestContext,
 ): Promise<boolean> {
   const { kind, storedId, sealedHawkKey, createdAt, payload } = token;
-  if (!(await context.store.takeOneTimeToken(kind, storedId, { deadAt: context.now() }))) return false;
   const events = await prepareSignIn(context, account, { service: payload ?? undefined, request });
+  // Take the token as late as possible, because the client needs it to retry after a failure.
+  if (!(await context.store.takeOneTimeToken(kind, storedId, { deadAt: context.now() }))) return false;
   const holder = { storedId, sealedHawkKey, createdAt, clientId: null, scope: null };
   await storeCredential(context, account, { holder, request, events });
   return true;

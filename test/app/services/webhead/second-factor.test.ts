@@ -1,8 +1,9 @@
 /** Tests two-step authentication and the security emails through the API. */
 
 import { hash } from 'node:crypto';
-import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { allRoutes } from '../../../../app/services/webhead/routes/all.ts';
+import { StoreUnavailable } from '../../../../app/storage/errors.ts';
 import { startLimitedService } from '../../../support/account-requests.ts';
 import { type AccountsService, startAccountsService } from '../../../support/accounts-service.ts';
 import { totpCode } from '../../../support/authenticator.ts';
@@ -124,6 +125,14 @@ describe.each(STORES)('on $name', ({ open }) => {
     expect(await client.verifySessionCode(await login(), backupCodes[1])).toBe(false);
   });
 
+  test('only the reset that used a backup code can repeat it', async () => {
+    const { client, startReset, backupCodes } = await securedUser();
+    const { accountResetToken } = await startReset();
+    expect(await client.verifyResetCode(accountResetToken, backupCodes[0])).toBe(true);
+    expect(await client.verifyResetCode(accountResetToken, backupCodes[0])).toBe(true);
+    expect(await client.verifyResetCode((await startReset()).accountResetToken, backupCodes[0])).toBe(false);
+  });
+
   test('five wrong codes block all sessions and resets, but not the backup codes', async () => {
     const { client, login, startReset, nextCode, secret, backupCodes, mailKinds } = await securedUser();
     const guesses = Array.from({ length: 8 }, async () =>
@@ -184,6 +193,21 @@ test('a lagging region whose writes time out completes a sign-in, and uses up it
     expect(await user.client.verifySessionCode(await user.login(), code)).toBe(false);
   } finally {
     await Promise.all([east.close(), west.close()]);
+  }
+});
+
+test('a sign-in that fails after a correct backup code can be retried with that code', async () => {
+  const service = await startAccountsService({ backing: backingOver(memoryCluster()) });
+  try {
+    const { client, credentials, backupCodes } = await secure(await plainUser(service));
+    const { sessionToken } = await client.login({ ...credentials, service: 'sync' });
+    jest.spyOn(service.fixture.context.store, 'devicesOf').mockRejectedValueOnce(new StoreUnavailable('down'));
+    expect(await errnoOf(client.verifySessionCode(sessionToken, backupCodes[0]))).toBe(201);
+    expect(await client.verifySessionCode(sessionToken, backupCodes[0])).toBe(true);
+    expect((await client.sessionStatus(sessionToken)).state).toBe('verified');
+    expect((await client.securityStatus(sessionToken)).backupCodes).toBe(7);
+  } finally {
+    await service.close();
   }
 });
 

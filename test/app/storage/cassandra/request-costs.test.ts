@@ -230,10 +230,13 @@ describe('request costs on Cassandra', () => {
     await client.securityStatus(sessionToken);
     await client.verifySessionCode((await client.login(credentials)).sessionToken, backupCodes[0]);
     await client.createRecoveryKey(sessionToken, { kB: '00'.repeat(32) });
-    const { passwordForgotToken } = await client.sendForgotCode(email);
-    const code = mails.findLast((mail) => mail.kind === 'reset-password')?.code ?? '';
-    const accountResetToken = await client.verifyForgotCode(passwordForgotToken, code);
-    await client.verifyResetCode(accountResetToken, totpCode(secret, clock.now + 30_000));
+    const startReset = async () => {
+      const { passwordForgotToken } = await client.sendForgotCode(email);
+      const code = mails.findLast((mail) => mail.kind === 'reset-password')?.code ?? '';
+      return client.verifyForgotCode(passwordForgotToken, code);
+    };
+    await client.verifyResetCode(await startReset(), totpCode(secret, clock.now + 30_000));
+    const accountResetToken = await startReset();
     await client.verifyResetCode(accountResetToken, backupCodes[1]);
     await client
       .resetAccount({ accountResetToken, email, newPassword: '', recoveryKey: 'wrong' })
