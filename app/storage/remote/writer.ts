@@ -23,13 +23,16 @@ export function createRemoteWriter<const Table extends CommandTable>(
       throw new StoreUnavailable(`no dbwriter responded to ${name}`, { cause, outcomeUnknown: true });
     });
   const send = async (name: string, input: object) => {
-    const response = await call(name, input);
-    const { newer: newerFields = [] } = table[name] ?? {};
-    if (!isUnknownFieldError(response) || !newerFields.some((field) => field in input))
-      return parseOutcome(table, name, response);
-    // The dbwriter runs an older release, so retry without the fields that it does not know.
-    const compatibleFields = Object.entries(input).filter(([field]) => !newerFields.includes(field));
-    return parseOutcome(table, name, await call(name, Object.fromEntries(compatibleFields)));
+    let fields = Object.entries(input);
+    let response = await call(name, input);
+    // An older dbwriter does not say which field it rejects, so drop one at a time, newest first.
+    for (const newest of table[name]?.newer?.toReversed() ?? []) {
+      if (!isUnknownFieldError(response)) break;
+      if (!fields.some(([field, value]) => field === newest && value !== undefined)) continue;
+      fields = fields.filter(([field]) => field !== newest);
+      response = await call(name, Object.fromEntries(fields));
+    }
+    return parseOutcome(table, name, response);
   };
   return Object.fromEntries(
     Object.keys(table).map((name) => [name, (input: object) => send(name, input)]),

@@ -61,6 +61,27 @@ test('retries without the newer fields if an older dbwriter rejects them', async
   expect(inputs).toEqual([{ ...known, typedEmail: 'Me@example.org' }, known]);
 });
 
+test.each([
+  { release: '3c2abfa', unknown: ['proof'], kept: { typedEmail: 'Me@example.org' } },
+  { release: 'a014994', unknown: ['proof', 'typedEmail'], kept: {} },
+])('keeps the fields that a dbwriter of $release knows', async ({ unknown, kept }) => {
+  const accepted: unknown[] = [];
+  const call = async (_path: string, input: unknown): Promise<ServiceResponse> => {
+    if (unknown.some((field) => Object.hasOwn(input as object, field)))
+      return { statusCode: 400, body: { error: 'wrong input', faults: ['body: unrecognized_keys'] } };
+    accepted.push(input);
+    return { statusCode: 200, body: { outcome: 'destroyed' } };
+  };
+  const known = { uid: VERIFY.uid, email: 'me@example.org', password: await stretched('one'), request: CONTEXT };
+  const proof = { authorization: 'Hawk', method: 'POST', path: '/v1/account/destroy' } as const;
+  await createRemoteWriter(COMMANDS, { caller: { call } }).destroyAccount({
+    ...known,
+    typedEmail: 'Me@example.org',
+    proof,
+  });
+  expect(accepted).toEqual([{ ...known, ...kept }]);
+});
+
 test('throws StoreUnavailable if the dbwriter hangs or resets the connection', async () => {
   const silent = createServer((socket) => socket.resume());
   await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve));
