@@ -41,7 +41,7 @@ export async function handleBounceMessage(body: string, deps: Parameters<typeof 
   for (const notice of notices ?? []) await handleBounce(notice, deps);
 }
 
-/** Deletes an unverified account after a hard bounce or complaint. For a verified account, only logs the event. */
+/** Deletes an unverified account after a hard bounce or complaint. Only logs it for a verified or locked account. */
 export async function handleBounce(
   { kind, email }: BounceNotice,
   { store, now, log }: { store: AccountStore; now: () => number; log: Log },
@@ -49,6 +49,11 @@ export async function handleBounce(
   const account = await findAccountByAddress(store, email, REQUESTER);
   if (account === undefined) {
     log.info({ bounce: kind, outcome: 'unknown-account' }, 'email bounce or complaint received');
+    return;
+  }
+  // The security record may hold an operator's lock, which a deletion would lift.
+  if (!account.verified && (await store.confirmedAccount(account, REQUESTER))?.sealedSecurity !== undefined) {
+    log.info({ bounce: kind, uid: account.uid, outcome: 'has-security-record' }, 'email bounce or complaint received');
     return;
   }
   const at = now();

@@ -82,6 +82,8 @@ async function deleteIfExpired(store: Pick<AccountStore, 'deleteAccount'>, row: 
     sealedEmailCode: textOf(row, 'sealed_email_code'),
   };
   if (!isLive(row) || !isExpiredSignUp(signUp, now)) return false;
+  // The encrypted security record may hold an operator's lock, which a deletion would lift.
+  if (textOf(row, 'sealed_security') !== '') return false;
   const account = { uid: textOf(row, 'uid'), normalizedEmail: textOf(row, 'normalized_email') };
   const deletion = { deadAt: now, onlyUnverified: true, events: [] };
   return skipIfUnavailable(async () => (await store.deleteAccount(account, deletion)) === 'deleted');

@@ -147,6 +147,8 @@ async function deleteExpiredSignUps(database: Database, { connection, options, r
     // Unverified accounts from older releases do not expire. Newer accounts are recognized by a suffix (the sign-up
     // mark) on their stored verification code.
     .where('sealedEmailCode', 'like', MARKED_CODE_PATTERN)
+    // The encrypted security record may hold an operator's lock, which a deletion would lift.
+    .where('sealedSecurity', 'is', null)
     .limit(rows)
     .execute();
   if (expired.length === 0) return 0;

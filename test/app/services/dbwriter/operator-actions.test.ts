@@ -1,6 +1,8 @@
 /** Tests an operator's lock, sign-out and removal of the second factor. */
 
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { DAY_MS } from '../../../../app/platform/durations.ts';
+import { handleBounce } from '../../../../app/services/dbwriter/bounces.ts';
 import {
   removeSecondFactor,
   revokeAccountCredentials,
@@ -44,6 +46,22 @@ describe.each(STORES)('on $name', ({ open }) => {
     const { uid } = await clientOf(service).createAccount(credentials);
     await suspendAccount(service.fixture.context, { uid, normalizedEmail: credentials.email });
     expect(await errnoOf(clientOf(service).createAccount(credentials))).toBe(101);
+  });
+
+  test.each(['bounce', 'expiry'])('a locked, unverified account survives its %s', async (cause) => {
+    const { context, clock } = service.fixture;
+    const [locked, other] = [`locked-${cause}@example.org`, `other-${cause}@example.org`];
+    const { uid } = await clientOf(service).createAccount({ email: locked, password: 'first' });
+    await clientOf(service).createAccount({ email: other, password: 'first' });
+    await suspendAccount(context, { uid, normalizedEmail: locked });
+    const retention = { sessionIdleMs: DAY_MS, deadRowsRetentionMs: DAY_MS, eventsRetentionMs: DAY_MS };
+    if (cause === 'bounce') for (const email of [locked, other]) await handleBounce({ kind: 'bounce', email }, context);
+    // On Cassandra, the first scan starts at a random row.
+    else
+      for (let scan = 0; scan < 2; scan += 1)
+        await context.store.prune({ ...retention, now: clock.now + 31 * DAY_MS, rowsMax: 1000 });
+    expect(await context.store.accountByEmail(locked, 'unconfirmed')).toMatchObject({ uid });
+    expect(await context.store.accountByEmail(other, 'unconfirmed')).toBeUndefined();
   });
 
   test('removing the second factor keeps the recovery key, and completes no pending sign-in', async () => {
