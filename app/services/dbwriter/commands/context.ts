@@ -6,6 +6,7 @@
 import type { RandomBytes, SealingKeyring } from '../../../domain/accounts/sealing.ts';
 import type { Mail, NoticeKind } from '../../../mail/mail.ts';
 import type { Log } from '../../../platform/log.ts';
+import type { RequestContext } from '../../../storage/commands/values.ts';
 import type { AccountStore } from '../../../storage/ports.ts';
 import type { AccountRecord } from '../../../storage/records.ts';
 import type { SyncData } from '../assignments/sync-data.ts';
@@ -56,4 +57,15 @@ export async function sendNotice(
 ): Promise<void> {
   const mail = { kind, detail, to: account.email, context: { acceptLanguage: account.locale ?? undefined } };
   if (account.verified) await tryQueueEmail(context, mail, { account });
+}
+
+/** Emails the user about a new password, in the language of the request. */
+export async function notifyOwner(
+  context: CommandContext,
+  kind: 'password-changed' | 'password-reset',
+  account: AccountRecord,
+  { request }: { readonly request: RequestContext },
+): Promise<void> {
+  const acceptLanguage = request.acceptLanguage ?? account.locale ?? undefined;
+  await tryQueueEmail(context, { kind, to: account.email, context: { acceptLanguage } }, { account });
 }

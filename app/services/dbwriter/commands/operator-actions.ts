@@ -3,6 +3,7 @@
 import { nextGeneration } from '../../../domain/accounts/generation.ts';
 import { openSecurity } from '../../../domain/accounts/security.ts';
 import { likelySpellings } from '../../../domain/accounts/spellings.ts';
+import { OPERATOR } from '../../../storage/commands/values.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';
 import type { AccountKey } from '../../../storage/ports.ts';
 import type { SealedAccountRecord } from '../../../storage/records.ts';
@@ -10,7 +11,6 @@ import { decryptSecrets, encryptSecrets } from './account-secrets.ts';
 import type { CommandContext } from './context.ts';
 import { updateSecurity } from './security-record.ts';
 
-const request = { clientAddress: 'operator' };
 /** Attempts when the password changes concurrently. */
 const ATTEMPTS_MAX = 5;
 
@@ -19,7 +19,7 @@ type ActionOutcome = 'changed' | 'unchanged' | 'unknown-account' | 'not-enabled'
 
 /** Blocks sign-in and password reset, revokes all credentials, and emails the user. */
 export async function suspendAccount(context: CommandContext, account: AccountKey): Promise<ActionOutcome> {
-  const outcome = await updateSecurity(context, { account, request }, ({ suspendedAt }) =>
+  const outcome = await updateSecurity(context, { account, request: OPERATOR }, ({ suspendedAt }) =>
     suspendedAt === undefined
       ? { change: { suspendedAt: context.now() }, notice: 'account-suspended', result: 'changed' }
       : { result: 'unchanged' },
@@ -31,14 +31,14 @@ export async function suspendAccount(context: CommandContext, account: AccountKe
 
 /** Lifts the lock of {@link suspendAccount}. */
 export function unsuspendAccount(context: CommandContext, account: AccountKey): Promise<ActionOutcome> {
-  return updateSecurity(context, { account, request }, ({ suspendedAt }) =>
+  return updateSecurity(context, { account, request: OPERATOR }, ({ suspendedAt }) =>
     suspendedAt === undefined ? { result: 'unchanged' } : { change: { suspendedAt: undefined }, result: 'changed' },
   );
 }
 
 /** Turns two-step authentication off, and emails the user. */
 export function removeSecondFactor(context: CommandContext, account: AccountKey): Promise<ActionOutcome> {
-  return updateSecurity(context, { account, request }, ({ secondFactor }) =>
+  return updateSecurity(context, { account, request: OPERATOR }, ({ secondFactor }) =>
     secondFactor === undefined
       ? { result: 'unchanged' }
       : { change: { secondFactor: undefined }, notice: 'totp-removed', result: 'changed' },
@@ -51,13 +51,13 @@ export function removeSecondFactor(context: CommandContext, account: AccountKey)
  */
 export async function revokeAccountCredentials(context: CommandContext, key: AccountKey): Promise<ActionOutcome> {
   // A restore cannot reapply a generation without the keyring, but it does reapply the security record.
-  const outcome = await updateSecurity(context, { account: key, request }, (_security, { generation }) => ({
+  const outcome = await updateSecurity(context, { account: key, request: OPERATOR }, (_security, { generation }) => ({
     change: { minGeneration: nextGeneration(context.now(), generation) },
     result: 'changed',
   }));
   if (outcome !== 'changed') return outcome;
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
-    const account = await context.store.confirmedAccount(key, request);
+    const account = await context.store.confirmedAccount(key, OPERATOR);
     if (account === undefined || (await raiseGeneration(context, account)) !== undefined) return outcome;
   }
   throw new StoreUnavailable(`the password was changed concurrently ${ATTEMPTS_MAX} times: try again`);

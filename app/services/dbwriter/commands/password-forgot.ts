@@ -16,7 +16,7 @@ import {
 import { auditAccount } from '../command-audit.ts';
 import { verificationEvents } from './account-events.ts';
 import { sameCode } from './account-secrets.ts';
-import { type CommandContext, tryQueueEmail } from './context.ts';
+import { type CommandContext, notifyOwner, tryQueueEmail } from './context.ts';
 import { decryptForgotPayload, issueForgotToken, issuePasswordSetToken } from './new-tokens.ts';
 import { authenticateOneTimeToken } from './proofs.ts';
 
@@ -71,9 +71,7 @@ export function createPasswordForgot(context: CommandContext): ForgotCommands {
     if (!hasTotp && !(await verifyAndUnlock(account))) return { outcome: 'invalid-token' };
     if (!(await store.takeOneTimeToken(KIND, token.storedId, { deadAt: now() }))) return { outcome: 'invalid-token' };
     const accountResetToken = await issuePasswordSetToken(context, owner, { kind: 'accountResetToken', typedEmail });
-    const acceptLanguage = request.acceptLanguage ?? account.locale ?? undefined;
-    const mail = { kind: 'password-reset', to: account.email, context: { acceptLanguage } } as const;
-    if (!hasTotp && !isInvited(account)) await tryQueueEmail(context, mail, { account });
+    if (!hasTotp && !isInvited(account)) await notifyOwner(context, 'password-reset', account, { request });
     const hasRecoveryKey = usableRecoveryKey(security, account) !== undefined;
     return {
       outcome: 'verified',

@@ -6,7 +6,7 @@ import type { AccountWriter, CommandInput, CommandOutcome } from '../../../stora
 import type { AccountRecord, DeviceRecord, OneTimeTokenRecord, SealedAccountRecord } from '../../../storage/records.ts';
 import { passwordEvent, verificationEvents } from './account-events.ts';
 import { type AccountSecrets, decryptSecrets, encryptSecrets, rejectWeakVerifier } from './account-secrets.ts';
-import { type CommandContext, CommandRefused, tryQueueEmail } from './context.ts';
+import { type CommandContext, CommandRefused, notifyOwner } from './context.ts';
 import { findDeviceToInherit, issueSessionWithDevice } from './inherited-device.ts';
 import { issueKeyFetchToken, issuePasswordSetToken } from './new-tokens.ts';
 import { authenticateOneTimeToken, findSessionById } from './proofs.ts';
@@ -189,14 +189,4 @@ async function completePasswordSet(
     keys: input.wantsKeys ? { secrets, wrapwrapKey: input.password.wrapwrapKey } : undefined,
   });
   return { outcome: 'password-set', uid, verified, session: shown } as const;
-}
-
-async function notifyOwner(
-  context: CommandContext,
-  kind: 'password-changed' | 'password-reset',
-  account: AccountRecord,
-  { request }: PasswordSetInput,
-): Promise<void> {
-  const acceptLanguage = request.acceptLanguage ?? account.locale ?? undefined;
-  await tryQueueEmail(context, { kind, to: account.email, context: { acceptLanguage } }, { account });
 }

@@ -4,6 +4,7 @@ import { openSecurity } from '../../../domain/accounts/security.ts';
 import { isContested } from '../../../domain/accounts/sign-up-marks.ts';
 import { findAccountByAddress } from '../../../storage/account-lookup.ts';
 import type { OperatorWriter } from '../../../storage/commands/table.ts';
+import { OPERATOR } from '../../../storage/commands/values.ts';
 import { isInvited, type SealedAccountRecord } from '../../../storage/records.ts';
 import { auditAccount } from '../command-audit.ts';
 import { deleteEvent, verificationEvents } from '../commands/account-events.ts';
@@ -15,7 +16,7 @@ import {
   unsuspendAccount,
 } from '../commands/operator-actions.ts';
 import { createInvitedAccount, issueLink } from './links.ts';
-import { OPERATOR, summarize, summarizeAll } from './summary.ts';
+import { summarize, summarizeAll } from './summary.ts';
 
 interface OperatorOptions {
   /** The base URL of the pages. */

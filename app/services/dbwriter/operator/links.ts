@@ -3,12 +3,12 @@
 import { TOKEN_LIFETIME_MS } from '../../../domain/accounts/lifetimes.ts';
 import { resetLink } from '../../../mail/render.ts';
 import { DAY_MS } from '../../../platform/durations.ts';
+import { OPERATOR } from '../../../storage/commands/values.ts';
 import { type AccountRecord, INVITED_PASSWORD, isInvited } from '../../../storage/records.ts';
 import { verifiedEvent } from '../commands/account-events.ts';
 import { newAccount } from '../commands/account-lifecycle.ts';
 import type { CommandContext } from '../commands/context.ts';
 import { issueForgotToken } from '../commands/new-tokens.ts';
-import { OPERATOR } from './summary.ts';
 
 /** It must stay below the two days for which Cassandra retains a forgot token's row. */
 const INVITATION_LIFETIME_MS = DAY_MS;

@@ -3,7 +3,7 @@
 import { openSecurity, type Security, usableRecoveryKey } from '../../../domain/accounts/security.ts';
 import { forEachConcurrent } from '../../../platform/for-each-concurrent.ts';
 import type { AccountSummary } from '../../../storage/commands/operator-commands.ts';
-import type { RequestContext } from '../../../storage/commands/values.ts';
+import { OPERATOR } from '../../../storage/commands/values.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';
 import {
   type AccountRecord,
@@ -13,7 +13,6 @@ import {
 } from '../../../storage/records.ts';
 import type { CommandContext } from '../commands/context.ts';
 
-export const OPERATOR: RequestContext = { clientAddress: 'operator', userAgent: null, acceptLanguage: null };
 const READ_CONCURRENCY = 8;
 
 /** Describes the accounts with these keys, in order, and skips deleted ones. */

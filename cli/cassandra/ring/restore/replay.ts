@@ -4,6 +4,7 @@
  */
 
 import { securityVersion } from '../../../../app/domain/accounts/security.ts';
+import { OPERATOR } from '../../../../app/storage/commands/values.ts';
 import { StoreUnavailable } from '../../../../app/storage/errors.ts';
 import type { JournalEntry } from '../../../../app/storage/journal/entries.ts';
 import type { AccountStore } from '../../../../app/storage/ports.ts';
@@ -14,7 +15,6 @@ import {
   revokeServiceCredentials,
 } from '../../../../app/storage/revoke-credentials.ts';
 
-const OPERATOR = { clientAddress: 'operator' };
 /** Each conflict means that a concurrent replay stored an older version, and fewer than this many run at once. */
 const ATTEMPTS_MAX = 64;
 
