@@ -86,6 +86,7 @@ export async function promote(region: string, deps: Deps): Promise<Result> {
   print(
     'Later sign-ups, password changes, sign-outs and deletions may be lost, so revoked credentials may work again.',
   );
+  print('Second factors, used codes, recovery keys and operator locks can go back to that time.');
   if (isReachable && !target.isWritable)
     print(`${from} is reachable: picl-idp region switchover ${region} would lose nothing.`);
   const answer = await prompt("Type the region's name to promote it: ");

@@ -67,7 +67,11 @@ export async function restore(
   print(`${name}: THE DATABASE WILL BE RESTORED TO ${time}. All regions return 503 while the data is copied.`);
   print('Accounts created since then are lost. All users are signed out.');
   print('Deleted accounts stay deleted. Users who set a password since then must reset it by email.');
-  print('Second factors, recovery keys and operator locks stay as they are now.');
+  print(
+    options.thoughUnrecorded
+      ? 'Second factors, used codes, recovery keys and operator locks can go back to that time if a journal is incomplete.'
+      : 'Second factors, recovery keys and operator locks stay as they are now.',
+  );
   print(journalSummary);
   if (dryRun) return { to: time, dryRun };
   const reply = await prompt("Type the environment's name to restore it: ");
@@ -142,7 +146,7 @@ async function describeJournals(
   );
   if (typeof summary === 'object')
     return `Journaled since then: deletions ${summary.deletions}, new passwords ${summary.passwords}.`;
-  const problem = `the journals ${summary ?? 'do not reach back to that time'}, so deleted accounts and replaced passwords may come back`;
+  const problem = `the journals ${summary ?? 'do not reach back to that time'}, so newer second factors, recovery keys and locks may be lost, and used codes, deleted accounts and replaced passwords may come back`;
   if (thoughUnrecorded) return `WARNING: ${problem}.`;
   throw new Error(`${problem}: pass --though-unrecorded to restore anyway`);
 }

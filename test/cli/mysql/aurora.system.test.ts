@@ -195,6 +195,9 @@ test('a restore resumes after a failure, repairs the damage, and revives nothing
   expect(await fail(command)).toContain('pass --yes');
   account.state.lostRegion = WEST;
   expect(await fail(`${command} --yes`)).toContain('pass --though-unrecorded');
+  expect(await succeed(`${command} --though-unrecorded --dry-run`)).toMatch(
+    /operator locks can go back.*WARNING: .*second factors, recovery keys and locks may be lost/s,
+  );
   account.state.lostRegion = '';
   const [, endpoint = ''] = /i-online: no route to ([\w.-]+)/.exec(await fail(`${command} --yes`)) ?? [];
   // Writes are still open, so an empty table would let anyone sign up with a user's address.

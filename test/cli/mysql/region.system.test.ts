@@ -93,7 +93,9 @@ test('a standby is healthy without a writer endpoint, but not with a wrong datab
 test('an unknown region and an unconfirmed promotion change nothing', async () => {
   await expect(switchover('eu-west-1', deps())).rejects.toThrow('got eu-west-1, allowed: us-east-1, us-west-2');
   await expect(promote(WEST, deps())).rejects.toThrow('pass --yes');
-  await expect(promote(WEST, deps('no'))).rejects.toThrow('got "no"');
+  const print = jest.fn();
+  await expect(promote(WEST, { ...deps('no'), print })).rejects.toThrow('got "no"');
+  expect(print).toHaveBeenCalledWith(expect.stringContaining('recovery keys and operator locks can go back'));
   await east.read();
 });
 

@@ -23,7 +23,8 @@ replica does not catch up within 20 s, the old writer keeps its role.
 5. Send clients back once the region's \`/__heartbeat__\` passes. Its services need no restart.
 
 A promotion loses the writes that had not replicated, and everything that the old region accepted afterwards. That includes sign-ups, password changes,
-sign-outs and deletions, so revoked credentials can work again. Writes that the promoted region acknowledged are never lost. The \`promote\` row of
+sign-outs and deletions, so revoked credentials can work again. Second factors, used codes, recovery keys and operator locks can go back too.
+Writes that the promoted region acknowledged are never lost. The \`promote\` row of
 \`npm run prove\` counts both kinds of loss.
 
 A webhead or token server that has seen the new epoch never writes to the old writer, and does not read from it. Until step 3, the old region's dbwriters still
