@@ -9,6 +9,7 @@ import { connectAsOperator } from '../../../app/cassandra/admin/cql-session.ts';
 import { CASSANDRA_ROLES } from '../../../app/cassandra/admin/logins.ts';
 import { managementUrl } from '../../../app/cassandra/node/management/client.ts';
 import { checkSchema } from '../../../app/storage/cassandra/schema-version.ts';
+import { isSecurityEnabled } from '../../../app/storage/cassandra/security-gate.ts';
 import { openStore } from '../../../app/storage/open.ts';
 import { ringFileTarget } from '../../../cli/cassandra/cluster/ring-file.ts';
 import type { ClusterTarget } from '../../../cli/cassandra/cluster/target.ts';
@@ -17,6 +18,7 @@ import { lazySession } from '../../../cli/cassandra/ring/session.ts';
 import { createScan } from '../../../cli/store/cassandra/scan.ts';
 import { openClusterStore } from '../../../cli/store/cassandra/store.ts';
 import { REQUESTER } from '../../app/storage/records.ts';
+import { disableSecurity } from '../../support/disable-security.ts';
 import { memoryTmpdir } from '../../support/memory-tmpdir.ts';
 import { SESSION_IDLE_MS, SILENT } from '../../support/store-fixture.ts';
 import { addAccount } from '../../support/stores.ts';
@@ -92,7 +94,12 @@ test('every kind of record makes the round trip, and Cassandra enforces the paus
   const cassandra: TestStore = { open: async () => opened, dbwriter: () => dbwriter };
   const sqlite = sqliteStore();
   const before = await asDbwriter(sqlite, (store) => fill(store).then(() => observe(store)));
+  const session = cleanup.adopt(lazySession(target), ({ close }) => close());
+  // Unlike a cluster on AWS, a box starts with account security enabled.
+  await disableSecurity(target);
+  expect(await isSecurityEnabled(session)).toBe(false);
   await move(sqlite, cassandra);
+  expect(await isSecurityEnabled(session)).toBe(true);
   // Cassandra caches permissions.
   expect(await eventually(() => observe(dbwriter), WAIT)).toEqual(before);
   expect(await scanDevicesWithFailure(target)).toEqual(before.devices[0]?.map(({ device }) => device.id));
@@ -108,6 +115,5 @@ test('every kind of record makes the round trip, and Cassandra enforces the paus
   await move(cassandra, sqlite);
   expect(await asDbwriter(sqlite, observe)).toEqual(unlocked);
   await eventually(() => expect(dbwriter.accountByUid(OWNER.uid, REQUESTER)).rejects.toThrow(), WAIT);
-  const session = cleanup.adopt(lazySession(target), ({ close }) => close());
   await expect(checkSchema(session)).rejects.toThrow(`the accounts were moved to ${sqlite.file}`);
 }, 1_800_000);

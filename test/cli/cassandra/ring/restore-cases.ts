@@ -11,6 +11,7 @@ import type { TestCluster } from '../../../../tools/prove/cluster/test-cluster.t
 import { withRetries } from '../../../../tools/prove/workload/with-retries.ts';
 import { accountOf, sessionOf } from '../../../app/storage/records.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
+import { disableSecurity } from '../../../support/disable-security.ts';
 
 const MS_MAX = 900_000;
 const ASKER = { clientAddress: 'test' };
@@ -24,13 +25,15 @@ export function restoreCases(theRing: () => TestCluster): void {
   test(
     'a restore recovers lost data, but not sessions or an account deleted just before it',
     async () => {
-      const [lost, deleted] = [accountOf(1), accountOf(2)];
+      const [lost, deleted, secured] = [accountOf(1), accountOf(2), accountOf(3)];
       const session = sessionOf(1, lost);
       await inStore(async (store) => {
-        for (const account of [lost, deleted])
+        for (const account of [lost, deleted, secured])
           await store.createAccount(account, { replacesUid: undefined, events: [] });
         await store.createSession(session, { normalizedEmail: lost.normalizedEmail, events: [] });
       });
+      // An earlier test has enabled it on this cluster.
+      await disableSecurity(ringFileTarget(theRing().file, { contact: undefined }));
       const restore = ['restore', '--all', '--backup', await backUp(theRing())];
       // No dbwriter runs here.
       expect(await ring(...restore)).toMatchObject({ code: 1, stderr: expect.stringContaining('does not reach back') });
@@ -41,6 +44,12 @@ export function restoreCases(theRing: () => TestCluster): void {
           ...end,
           events: [{ kind: 'delete', uid: deleted.uid, at: end.deadAt, details: {} }],
         });
+        await store.setSecurity(secured, {
+          seen: undefined,
+          sealedSecurity: 'k.00.1',
+          events: [{ kind: 'security', uid: secured.uid, at: end.deadAt, details: { sealed: 'k.00.1' } }],
+        });
+        expect(await store.isSecurityEnabled()).toBe(false);
       });
       const { code, stdout, stderr } = await ring(...restore, '--though-unrecorded');
       expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
@@ -50,6 +59,8 @@ export function restoreCases(theRing: () => TestCluster): void {
         expect(await store.sealedAccountByUid(lost.uid, ASKER)).toEqual(lost);
         expect(await store.sealedAccountByEmail(deleted.normalizedEmail, ASKER)).toBeUndefined();
         expect(await store.sessionWithAccount(session.storedId, ASKER)).toBeUndefined();
+        expect(await store.sealedAccountByUid(secured.uid, ASKER)).toMatchObject({ sealedSecurity: 'k.00.1' });
+        expect(await store.isSecurityEnabled()).toBe(true);
       });
     },
     MS_MAX,
