@@ -1,6 +1,6 @@
 /** Defines `picl-idp cost`, which estimates an environment's monthly cost. */
 
-import { Command, InvalidArgumentError, Option } from 'commander';
+import { Command, InvalidArgumentError } from 'commander';
 import { jsonOption } from '../../app/cli/options.ts';
 import { assemblyOption } from '../options.ts';
 import type { CostOptions } from './print-cost.ts';
@@ -16,23 +16,13 @@ export function costCommand(): Command {
       'override the assumed average request rate, across all regions',
       parseRate,
     )
-    .addOption(
-      new Option(
-        '--on-mysql <class>',
-        'price it with Aurora in place of its store, for example db.r7g.large',
-      ).conflicts('assembly'),
-    )
     .addOption(assemblyOption())
     .addOption(jsonOption())
     .addHelpText('after', '\nExits with code 1 if the templates contain a resource type with no known price.')
-    .action(async (environment: string, { onMysql, ...options }: CostOptions & { readonly onMysql?: string }) => {
+    .action(async (environment: string, options: CostOptions) => {
       // Imported lazily to keep `--help` fast.
       const { printCost } = await import('./print-cost.ts');
-      const variant =
-        onMysql === undefined
-          ? {}
-          : { stacks: (await import('./on-mysql.ts')).synthesizeOnMysql(environment, onMysql) };
-      process.exitCode = printCost(environment, { ...options, ...variant }, console);
+      process.exitCode = printCost(environment, options, console);
     });
 }
 

@@ -1,7 +1,7 @@
 /** Prints the result of `picl-idp cost` as text or JSON. */
 
 import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/cli/options.ts';
-import { type AssembledStack, readAssembly, stacksOf } from '../assembly.ts';
+import { readAssembly, stacksOf } from '../assembly.ts';
 import type { TemplatesOptions } from '../options.ts';
 import { type CostLine, groupTitle, monthlyCost } from './lines.ts';
 import { type EnvironmentCost, priceEnvironment } from './price-environment.ts';
@@ -9,8 +9,6 @@ import { PRICES_REGION } from './prices.ts';
 
 export interface CostOptions extends TemplatesOptions {
   readonly requestsPerSecond?: number;
-  /** @default the stacks in `assembly` */
-  readonly stacks?: readonly AssembledStack[];
 }
 
 const LABEL_WIDTH = 56;
@@ -18,7 +16,7 @@ const DOLLARS_WIDTH = 12;
 
 /** @returns the exit code: 1 if a resource type has no known price. */
 export function printCost(environment: string, options: CostOptions, output: Output): number {
-  const stacks = stacksOf(options.stacks ?? readAssembly(options.assembly), environment);
+  const stacks = stacksOf(readAssembly(options.assembly), environment);
   const cost = priceEnvironment(stacks, options);
   if (options.json) output.log(JSON.stringify({ environment, ...toJson(cost) }));
   else for (const line of textLines(environment, cost)) output.log(line);

@@ -73,7 +73,7 @@ export async function priceProduction(mysqlClass?: string): Promise<Evidence['co
     const stacks =
       mysqlClass === undefined || servingStore(loadEnvironment(environment)) === 'mysql'
         ? await promisify(execFile)(process.execPath, synthArgs).then(() => readAssembly(assembly))
-        : (await import('../../cli/cost/on-mysql.ts')).synthesizeOnMysql(environment, mysqlClass);
+        : (await import('./on-mysql.ts')).synthesizeOnMysql(environment, mysqlClass);
     const price = priceEnvironment(stacksOf(stacks, environment), { requestsPerSecond });
     if (price.unknown.length > 0) return `no price is known for ${price.unknown.map(({ type }) => type).join(', ')}`;
     const groups = price.groups.map(({ group, dollarsAMonth }) => ({ group, dollarsAMonth }));

@@ -3,10 +3,10 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { type AssembledStack, readAssembly } from '../../cli/assembly.ts';
+import { synthesizeUnchecked } from '../../cli/topology/synthesize-unchecked.ts';
 import { servingRegions, twoRegionsOf } from '../../regions/derived.ts';
 import { loadEnvironment, readEnvironments } from '../../regions/environments.ts';
-import { type AssembledStack, readAssembly } from '../assembly.ts';
-import { synthesizeUnchecked } from '../topology/synthesize-unchecked.ts';
 
 /** @throws EnvironmentsWrong for an invalid instance class. */
 export function synthesizeOnMysql(name: string, instanceType: string): readonly AssembledStack[] {
