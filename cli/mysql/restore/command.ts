@@ -1,7 +1,6 @@
 /** Defines `picl-idp cluster restore`, the point-in-time restore of an environment's Aurora database. */
 
 import { Command, InvalidArgumentError } from 'commander';
-import * as z from 'zod';
 import { jsonOption } from '../../../app/cli/options.ts';
 import type { RestoreOptions } from './restore.ts';
 
@@ -33,6 +32,9 @@ export function restoreCommand(): Command {
 /** @returns ms since 1970, in whole seconds. A time without a zone would be ambiguous. */
 function parseTime(text: string): number {
   const time = text.trim().toUpperCase().replace(' ', 'T');
-  if (z.iso.datetime({ offset: true }).safeParse(time).success) return Math.floor(Date.parse(time) / 1000) * 1000;
+  const [, day] = /^(\d{4}-\d\d-\d\d)T\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/.exec(time) ?? [];
+  const ms = Date.parse(time);
+  // `Date` turns 30 February into a day in March.
+  if (day !== undefined && !Number.isNaN(ms) && new Date(day).toISOString().startsWith(day)) return ms - (ms % 1000);
   throw new InvalidArgumentError('allowed: a time with seconds and a zone, for example 2026-12-22T10:15:00Z.');
 }
