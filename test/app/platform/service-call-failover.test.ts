@@ -99,6 +99,7 @@ test('only commands that are safe to repeat are sent again after a gateway error
   expect(repeated.map((path) => path.replace('/v1/commands/', '')).sort()).toEqual([
     'applyAccountEvent',
     'measureSyncData',
+    'securityStatus',
     'settleUser',
     'touchSession',
   ]);

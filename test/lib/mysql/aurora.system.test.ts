@@ -9,6 +9,7 @@ import { isBlocking } from '../../../cli/guard/refusal.ts';
 import { readTopology } from '../../../cli/topology/model.ts';
 import { deployPolicy, deployPolicyFiles } from '../../../tools/docs/deploy-policy.ts';
 import { matrixRows } from '../../../tools/docs/flow-matrix-page.ts';
+import { RDS_HANDLERS } from '../../../tools/trial/handlers/rds.ts';
 import { NO_SOURCES, ONE_FILE, reviewText, sectionsOf } from '../../cli/review/support/review-text.ts';
 import { mysqltest } from '../../fixtures/regions/mysqltest.ts';
 import { sharedStacks, stackNamed } from '../../support/topology/assembly.ts';
@@ -200,4 +201,9 @@ describe('the review', () => {
       'npx picl-idp cluster migrate mysqltest --store mysql',
       "npx cdk deploy 'mysqltest-*'",
     ]));
+});
+
+test('every RDS resource type has a handler in the trial, and every handler is used', () => {
+  const types = resourcesOf(MYSQL).map(({ resource }) => resource.Type);
+  expect(new Set(types.filter((type) => type.startsWith('AWS::RDS::')))).toEqual(new Set(Object.keys(RDS_HANDLERS)));
 });

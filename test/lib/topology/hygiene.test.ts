@@ -49,7 +49,9 @@ const secretValues = (stacks: readonly AssembledStack[]) => [
         'SecretString' in (resource.Properties ?? {}) || 'GenerateSecretString' in (resource.Properties ?? {}),
     )
     .map(({ stack, id }) => `${stack.name}/${id}`),
-  ...texts(stacks, /-----BEGIN|AKIA[A-Z0-9]{16}|"(kty|private_?key)"|\{\{resolve:secretsmanager/i),
+  ...texts(stacks, /-----BEGIN|AKIA[A-Z0-9]{16}|"(kty|private_?key)"/i),
+  // RDS never returns the master password, so that dynamic reference discloses nothing.
+  ...texts(stacks, /\{\{resolve:secretsmanager/i).filter((path) => !path.includes('/Properties/MasterUserPassword/')),
 ];
 /** In a KMS key policy, `*` with this condition means the principals of those accounts. */
 const isForNamedAccounts = ({ conditions }: Statement) =>

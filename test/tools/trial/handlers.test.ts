@@ -7,5 +7,7 @@ import { sharedStacks } from '../../support/topology/assembly.ts';
 
 test('every resource type has a handler, and every handler is used', () => {
   const types = new Set(resourcesOf(sharedStacks()).map(({ resource }) => resource.Type));
-  expect(Object.keys(HANDLERS).sort()).toEqual([...types].sort());
+  // test/lib/mysql/aurora.system.test.ts checks the RDS handlers.
+  const handled = Object.keys(HANDLERS).filter((type) => !type.startsWith('AWS::RDS::'));
+  expect(handled.sort()).toEqual([...types].sort());
 });

@@ -68,8 +68,9 @@ async function replace({ volume, newVolume = false, left, away = [], seed = true
     record: async (work: string) => void recorded.push(work),
     release: async () => undefined,
   };
+  const node = { ...NODE, seed };
   const context: ReplaceContext = {
-    ...{ plan: PLAN, node: { ...NODE, seed }, newVolume, hosts, lock, clock: ring.clock },
+    ...{ plan: { ...PLAN, nodes: PLAN.nodes.with(1, node) }, node, newVolume, hosts, lock, clock: ring.clock },
     ...{ session: { read: async () => [] }, onProgress: () => undefined },
   };
   const ended = await replaceNode(context).then(
