@@ -41,6 +41,8 @@ function startWorker<Request extends object, Report>(
     fork(join(import.meta.dirname, program), {
       env: { ...process.env, ...COMPILE_CACHE, ...(threads && { UV_THREADPOOL_SIZE: String(threads) }) },
       stdio: ['ignore', output, output, 'ipc'],
+      // JSON would drop the statement parameters that are undefined.
+      serialization: 'advanced',
       execArgv: [...nodeFlags, '--disable-warning=ExperimentalWarning'],
     }),
   );
