@@ -5,7 +5,7 @@
 
 import { rmSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
-import { constants, setPriority } from 'node:os';
+import { constants, getPriority, setPriority } from 'node:os';
 import { dirname } from 'node:path';
 import * as z from 'zod';
 import { stretchPassword } from '../../../domain/accounts/verifier.ts';
@@ -35,7 +35,8 @@ await runService({
   logLevel: 'info',
   start: async ({ environment, log }) => {
     const config = readConfig('STRETCHER_', STRETCHER_SETTINGS, environment);
-    setPriority(process.pid, constants.priority.PRIORITY_BELOW_NORMAL);
+    // Only root may raise a priority that is lower already.
+    setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
     const queue = createWorkQueue({
       runningMax: config.STRETCHER_THREADS,
       waitingMax: config.STRETCHER_WAITING_MAX,

@@ -3,6 +3,7 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
+import { getPriority } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { pino } from 'pino';
@@ -144,6 +145,30 @@ test(
     child.disconnect();
     await ended;
     expect(existsSync(folder)).toBe(false);
+  },
+  START_MS,
+);
+
+test(
+  'the process keeps a lower priority that it was started with',
+  async () => {
+    const env = {
+      ...process.env,
+      STRETCHER_SOCKET: join(tempDir(), 'socket'),
+      STRETCHER_THREADS: '1',
+      STRETCHER_WAITING_MAX: '1',
+      STRETCHER_WAIT_MS_MAX: '1000',
+    };
+    const execArgv = [
+      '--import',
+      'data:text/javascript,import os from "node:os"; os.setPriority(Math.max(11, os.getPriority()))',
+    ];
+    const child = fork(PROGRAM, { env, execArgv, stdio: ['ignore', 'ignore', 'ignore', 'ipc'] });
+    await once(child, 'message');
+    const priority = getPriority(child.pid);
+    child.disconnect();
+    await once(child, 'exit');
+    expect(priority).toBeGreaterThanOrEqual(11);
   },
   START_MS,
 );
