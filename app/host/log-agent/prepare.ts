@@ -19,10 +19,16 @@ import {
 } from './rsyslog.ts';
 
 /**
- * The number of lines to resend after a restart. When the agent exits, it may have recorded this many lines as sent
- * without an acknowledgment: a full window of RELP (rsyslog's transport protocol) plus one line.
+ * The number of consecutive reconnects without an acknowledgment that the rewind covers. A router with a full queue
+ * disconnects after 10 s, so this is over 30 minutes, within which the log cleaner restarts the stalled agent.
  */
-const MAX_UNACKNOWLEDGED_LINES = WINDOW_LINES + 1;
+const MAX_RECONNECTS = 200;
+/**
+ * The number of lines to resend after a restart. When the agent exits, it may have recorded this many lines as sent
+ * without an acknowledgment: a full window of RELP (rsyslog's transport protocol) plus one line, and one more for each
+ * reconnect, after which rsyslogd sends a new line even if its window is full.
+ */
+const MAX_UNACKNOWLEDGED_LINES = WINDOW_LINES + 1 + MAX_RECONNECTS;
 
 interface PrepareOptions {
   readonly config: LogAgentConfig;

@@ -4,8 +4,8 @@ import type { LogAgentConfig } from './config.ts';
 import type { LogFolders } from './folders.ts';
 
 /**
- * The window size of RELP (rsyslog's transport protocol), which is the maximum number of unacknowledged lines. If the
- * agent is killed, these lines may not have arrived.
+ * The window size of RELP (rsyslog's transport protocol), the number of unacknowledged lines at which the agent waits.
+ * If the agent is killed, these lines may not have arrived.
  */
 export const WINDOW_LINES = 128;
 /** Longer lines are truncated. */

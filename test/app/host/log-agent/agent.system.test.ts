@@ -8,6 +8,7 @@ import { cleanLogs } from '../../../../app/host/log-agent/cleaner.ts';
 import { waitUntilSent } from '../../../../app/host/log-agent/flush.ts';
 import type { LogFolders } from '../../../../app/host/log-agent/folders.ts';
 import { readPositions } from '../../../../app/host/log-agent/positions.ts';
+import { WINDOW_LINES } from '../../../../app/host/log-agent/rsyslog.ts';
 import { restartStalledAgent } from '../../../../app/host/log-agent/stalled-agent.ts';
 import { DAY_MS, MINUTE_MS } from '../../../../app/platform/durations.ts';
 import type { Log } from '../../../../app/platform/log.ts';
@@ -177,6 +178,31 @@ test.each(['SIGTERM', 'SIGKILL'] as const)(
     const second = await serve(first.port);
     await launchAgent(first.port);
     await untilArrived(second, [...dead, ...waiting, ...later]);
+  },
+  TEST_TIMEOUT_MS,
+);
+
+test(
+  'no line is lost if the agent is killed after reconnecting to routers that acknowledge nothing',
+  async () => {
+    const lines = write('webhead/1.log', WINDOW_LINES + 3);
+    let server = await serve();
+    server.stopAcknowledging();
+    const agent = await launchAgent(server.port);
+    // Each new connection carries one more line than the last.
+    for (let count = WINDOW_LINES; count < lines.length; count++) {
+      await untilArrived(server, lines.slice(0, count));
+      await server.close();
+      server = await serve(server.port);
+      server.stopAcknowledging();
+    }
+    expect(await waitUntilSent(folders, { timeoutMs: 120_000 })).toBe(true);
+    await agent.end('SIGKILL');
+
+    const healthy = await serve();
+    await launchAgent(healthy.port);
+    const arrived = await untilArrived(healthy, lines.slice(-1));
+    expect(lines.filter((line) => !arrived.has(line))).toEqual([]);
   },
   TEST_TIMEOUT_MS,
 );

@@ -11,6 +11,8 @@ export interface RelpServer {
   readonly refusals: readonly string[];
   /** The number of connections opened, including those that sent nothing. */
   readonly connections: () => number;
+  /** Leaves further lines unacknowledged, like a router with a full queue. */
+  stopAcknowledging(): void;
   /** Closes all connections and stops listening. */
   close(): Promise<void>;
 }
@@ -49,6 +51,7 @@ export async function startRelpServer(identity: ServerIdentity, port = 0): Promi
   const refusals: string[] = [];
   const sockets = new Set<Socket>();
   let connections = 0;
+  let isAcknowledging = true;
   const server = createServer(
     {
       ca: identity.authorityPem,
@@ -57,7 +60,12 @@ export async function startRelpServer(identity: ServerIdentity, port = 0): Promi
       requestCert: true,
       rejectUnauthorized: true,
     },
-    (socket) => takeFrames(socket, (text) => frames.push(text)),
+    (socket) =>
+      takeFrames(
+        socket,
+        (text) => frames.push(text),
+        () => isAcknowledging,
+      ),
   );
   server.on('tlsClientError', ({ message }) => refusals.push(message));
   server.on('connection', (socket) => {
@@ -74,6 +82,9 @@ export async function startRelpServer(identity: ServerIdentity, port = 0): Promi
     frames,
     refusals,
     connections: () => connections,
+    stopAcknowledging: () => {
+      isAcknowledging = false;
+    },
     close: () =>
       new Promise((resolve) => {
         server.close(() => resolve());
@@ -83,7 +94,7 @@ export async function startRelpServer(identity: ServerIdentity, port = 0): Promi
 }
 
 /** Records each frame and then acknowledges it, as a router does. */
-function takeFrames(socket: TLSSocket, keep: (text: string) => void): void {
+function takeFrames(socket: TLSSocket, keep: (text: string) => void, isAcknowledging: () => boolean): void {
   let waiting = Buffer.alloc(0);
   // The agent may be killed at any time.
   socket.on('error', () => {});
@@ -91,7 +102,10 @@ function takeFrames(socket: TLSSocket, keep: (text: string) => void): void {
     waiting = Buffer.concat([waiting, chunk]);
     for (let frame = firstFrame(waiting); frame !== undefined; frame = firstFrame(waiting)) {
       waiting = waiting.subarray(frame.length);
-      if (frame.command === 'syslog') keep(frame.data);
+      if (frame.command === 'syslog') {
+        keep(frame.data);
+        if (!isAcknowledging()) continue;
+      }
       const response = frame.command === 'open' ? WELCOME : '200 OK';
       socket.write(`${frame.transaction} rsp ${response.length} ${response}\n`);
       if (frame.command === 'close') socket.end('0 serverclose 0\n');
