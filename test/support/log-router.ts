@@ -2,7 +2,10 @@
 
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { forkService, reportedPort, stopProcess } from '../../tools/service-process.ts';
+
+const LAST_LINES_MAX = 10;
 
 interface LogRouterOptions {
   /** The secret reference for the router's certificate. */
@@ -15,6 +18,8 @@ interface LogRouterOptions {
 
 export interface LogRouterProcess {
   readonly port: number;
+  /** The router's most recent log lines. */
+  readonly lastLines: readonly string[];
   /** @returns exit code and signal */
   end(signal: 'SIGTERM' | 'SIGKILL'): Promise<readonly unknown[]>;
 }
@@ -35,11 +40,15 @@ export function logRouterSettings({ certificate, queueFolder, queueBytesMax = 1e
 }
 
 export async function startLogRouter(options: LogRouterOptions): Promise<LogRouterProcess> {
-  const child = forkService('app/services/log-router/main.ts', {
-    NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
-    ...logRouterSettings(options),
-  });
+  const env = { NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'], ...logRouterSettings(options) };
+  const child = forkService('app/services/log-router/main.ts', env, { stdout: 'pipe' });
+  const lastLines: string[] = [];
+  if (child.stdout !== null)
+    createInterface(child.stdout).on('line', (line) => {
+      if (lastLines.push(line) > LAST_LINES_MAX) lastLines.shift();
+    });
   return {
+    lastLines,
     port: await reportedPort(child, 'relp'),
     end: async (signal) => [await stopProcess(child, signal), child.signalCode],
   };

@@ -2,7 +2,7 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { appendFileSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { readSegments } from '../../../app/host/log-agent/segments.ts';
 import { restartStalledAgent } from '../../../app/host/log-agent/stalled-agent.ts';
@@ -30,7 +30,9 @@ export interface LogMachine {
   forgetPositions(): void;
   /** Runs a process that writes lines to a new segment file. Resolves when the process exits. */
   writeLines(lines: number, characters: number): Promise<void>;
-  /** Ids of all lines that were written. */
+  /** Writes one line as another service, like the metrics that active services log every minute. */
+  writePeriodicLine(): void;
+  /** Ids of all lines that `writeLines` wrote. */
   writtenIds(): readonly string[];
   unsentBytes(): Promise<number>;
 }
@@ -40,6 +42,12 @@ export async function makeLogMachine({ name, folder, authority, port }: LogMachi
   const secret = await authority.writeAgentSecret(folder);
   const service = join(folders.segments, 'webhead');
   mkdirSync(service);
+  const otherService = join(folders.segments, 'tokenserver');
+  mkdirSync(otherService);
+  const otherLog = createLogger({
+    service: 'tokenserver',
+    write: (line) => appendFileSync(join(otherService, '1.log'), line),
+  });
   let running: Promise<Agent> | undefined;
   const keepRunning = async (): Promise<void> => {
     const started = startAgent({ folders, secret, port, machine: name });
@@ -78,6 +86,7 @@ export async function makeLogMachine({ name, folder, authority, port }: LogMachi
       const [code] = await once(writer, 'exit');
       if (code !== 0) throw new Error(`the line writer exited with code ${code}`);
     },
+    writePeriodicLine: () => otherLog.info('a periodic line'),
     writtenIds: () =>
       readdirSync(service).flatMap((file) =>
         readFileSync(join(service, file), 'utf8')

@@ -1,7 +1,7 @@
 /** Tests log delivery from service processes to OpenSearch while each component is killed. */
 
 import '../../fixtures/mock-regions.ts';
-import { mkdirSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { environmentLogsCommand } from '../../../cli/logs/command.ts';
@@ -108,14 +108,48 @@ async function idsInSearch(): Promise<readonly string[] | undefined> {
   }
 }
 
+/** Describes which lines are missing, and the state of each stage that could hold them. */
+async function describePipeline(indexed: ReadonlySet<string>): Promise<string> {
+  const instances = machines.map(async (machine) => {
+    const written = machine.writtenIds();
+    const missing = written.flatMap((id, index) => (indexed.has(id) ? [] : [index + 1]));
+    return {
+      written: written.length,
+      missing: missing.length,
+      firstMissing: missing[0],
+      lastMissing: missing.at(-1),
+      unsentBytes: await machine.unsentBytes(),
+    };
+  });
+  const routerStates = routers.map((router, index) => {
+    const deadLetters = join(queueOf(index), 'refused-lines.json');
+    return {
+      queue: queueProgress(queueOf(index)),
+      retryQueue: queueProgress(join(queueOf(index), 'postponed')),
+      firstDeadLetter: existsSync(deadLetters) ? readFileSync(deadLetters, 'utf8').slice(0, 500) : null,
+      lastLines: router?.lastLines,
+    };
+  });
+  const health = await fetch(`${search?.url}/_cluster/health?level=indices`, { signal: AbortSignal.timeout(30_000) })
+    .then((response) => response.json())
+    .catch(String);
+  return JSON.stringify({ instances: await Promise.all(instances), routers: routerStates, health }, null, 2);
+}
+
 const expectAllOnce = async () => {
   const written = machines.flatMap((machine) => machine.writtenIds());
   let found: readonly string[] = [];
   const allIndexed = async () => {
+    // rsyslogd notices a closed connection, and resends its unacknowledged lines, only when it has a new line to send.
+    for (const machine of machines) machine.writePeriodicLine();
     found = (await idsInSearch()) ?? [];
     return found.length >= written.length;
   };
-  await until('all lines to be indexed', allIndexed, { ...POLL_OPTIONS, everyMs: 1000 });
+  await until('all lines to be indexed', allIndexed, { ...POLL_OPTIONS, everyMs: 1000 }).catch(
+    async (cause: unknown) => {
+      throw new Error(`${cause}\n${await describePipeline(new Set(found))}`, { cause });
+    },
+  );
   expect(found.toSorted()).toEqual(written.toSorted());
   return written.length;
 };
