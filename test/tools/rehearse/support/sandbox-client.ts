@@ -1,6 +1,6 @@
 /** Starts `small-sandbox.ts` in a sandbox and returns an RPC client for it. */
 
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { readAssembly, stacksOf } from '../../../../cli/assembly.ts';
 import { prepareImages } from '../../../../tools/rehearse/images/images.ts';
@@ -8,10 +8,11 @@ import type { SmallSandbox } from './small-sandbox.ts';
 
 /** The `beforeAll` timeout for building the image. The first build downloads packages. */
 export const IMAGE_TIMEOUT_MS = 900_000;
-const ASSEMBLY = 'cdk.out';
+const ASSEMBLY = '.build/cdk.small-sandbox.out';
 
-/** Returns the read-only root file system of the service image, building it if necessary. Requires `npm run synth`. */
+/** Returns the read-only root file system of the service image, building it if necessary. */
 export async function serviceImage(): Promise<string> {
+  execFileSync(process.execPath, ['--disable-warning=ExperimentalWarning', 'cli/synth.ts', '--output', ASSEMBLY]);
   const images = await prepareImages(stacksOf(readAssembly(ASSEMBLY), 'loadtest'), {
     assembly: ASSEMBLY,
     folder: '.cache/rehearsal/images',
