@@ -1,6 +1,7 @@
 /** Writes configuration files atomically, readable only by the directory's owner and group. */
 
 import { randomBytes } from 'node:crypto';
+import { constants } from 'node:fs';
 import { open, readFile, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
@@ -46,6 +47,14 @@ async function writeAtomically(path: string, text: string, { uid, gid }: { uid: 
     await rm(temporary, { force: true });
     throw error;
   }
+}
+
+/**
+ * Reads a file without following a symlink. Callers run as root in a directory that Cassandra can write to, so a
+ * symlink could expose any file to Cassandra.
+ */
+export function readConfiguration(folder: string, name: string): Promise<string> {
+  return readFile(join(folder, name), { encoding: 'utf8', flag: constants.O_RDONLY | constants.O_NOFOLLOW });
 }
 
 /** Reads a text file. @returns undefined if it does not exist. */

@@ -5,10 +5,9 @@
  * window and read from it.
  */
 
-import { constants } from 'node:fs';
-import { readFile, rm } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type RenderedFile, readFileIfExists, writeConfiguration } from './files.ts';
+import { type RenderedFile, readConfiguration, readFileIfExists, writeConfiguration } from './files.ts';
 import type { JoinMode } from './joining.ts';
 import { parsePemCertificates } from './node-secret.ts';
 import { PEM_FILES } from './settings.ts';
@@ -46,12 +45,7 @@ export async function isIsolated(folder: string): Promise<boolean> {
  */
 export async function endIsolation(folder: string, reload: () => Promise<void>): Promise<void> {
   if (!(await isIsolated(folder))) return;
-  // This runs as root in a directory that Cassandra can write to. Following a symlink could expose any file to
-  // Cassandra.
-  const text = await readFile(join(folder, SAVED_TRUSTSTORE_FILE), {
-    encoding: 'utf8',
-    flag: constants.O_RDONLY | constants.O_NOFOLLOW,
-  });
+  const text = await readConfiguration(folder, SAVED_TRUSTSTORE_FILE);
   await writeConfiguration(folder, [{ name: PEM_FILES.internodeAuthorities, text }]);
   await reload();
   await rm(join(folder, SAVED_TRUSTSTORE_FILE), { force: true });

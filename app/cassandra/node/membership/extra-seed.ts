@@ -6,12 +6,9 @@
  * to contact any seeds" (CASSANDRA-19580).
  */
 
-import { constants } from 'node:fs';
-import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import * as z from 'zod';
 import { nodeCommand, requireFolders } from '../commands/node-command.ts';
-import { writeConfiguration } from '../configuration/files.ts';
+import { readConfiguration, writeConfiguration } from '../configuration/files.ts';
 import { jmxExec } from '../management/client.ts';
 
 const SETTINGS_FILE = 'cassandra.yaml';
@@ -28,9 +25,7 @@ export const extraSeed = nodeCommand({
   resultSchema: z.object({ seeds: seedsSchema }),
   run: async (node, { address }) => {
     const folder = requireFolders(node).configuration;
-    // This runs as root in a directory that Cassandra can write to, so it must not follow a symlink.
-    const flag = constants.O_RDONLY | constants.O_NOFOLLOW;
-    const settings = await readFile(join(folder, SETTINGS_FILE), { encoding: 'utf8', flag });
+    const settings = await readConfiguration(folder, SETTINGS_FILE);
     const write = (text: string) => writeConfiguration(folder, [{ name: SETTINGS_FILE, text }]);
     // Cassandra takes seeds only from this file.
     if (address !== undefined) await write(settings.replace('- seeds: "', `$&${address},`));
