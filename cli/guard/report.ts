@@ -1,19 +1,13 @@
 /** Formats the result of `npm run guard` as text. */
 
 import { ACCEPTED_FILE } from './accepted.ts';
-import { type Changes, type Loss, RETAINED_TEXT, type StackSummary } from './changes.ts';
+import { type Loss, RETAINED_TEXT, type StackSummary } from './changes.ts';
 import type { Refusal } from './refusal.ts';
+import type { Verdict } from './verdict.ts';
 
-interface GuardResult extends Changes {
+interface GuardResult extends Verdict {
   /** The base commit. */
   readonly base: string;
-  /** Losses of stateful resources that were not accepted. */
-  readonly refused: readonly Loss[];
-  /** Rejected or breaking changes that were not accepted. */
-  readonly refusedByAws: readonly Refusal[];
-  readonly acceptedRefusals: readonly Refusal[];
-  /** Environments that were not compared, because the change declares them never deployed. */
-  readonly neverDeployed: readonly string[];
 }
 
 const HOW_TO_ACCEPT = `To accept a change in CI, add a line to ${ACCEPTED_FILE}: "accept NAME", or "never-deployed ENVIRONMENT" before its first deploy (docs/review.md).`;
@@ -23,6 +17,23 @@ export function reportLines(verdict: GuardResult): readonly string[] {
   const { base, losses, stacks, refused, refusedByAws, acceptedRefusals, neverDeployed } = verdict;
   const acceptedLosses = losses.filter((loss) => loss.lost !== undefined && !refused.includes(loss));
   const statelessLosses = losses.filter(({ lost }) => lost === undefined);
+  return [
+    ...findingLines(verdict),
+    ...section('Accepted losses of stateful resources', acceptedLosses.flatMap(statefulLines)),
+    ...section(
+      'Accepted changes',
+      acceptedRefusals.map(({ resource, what }) => `${resource} ${what}`),
+    ),
+    ...section(`Not compared, since ${ACCEPTED_FILE} says that they were never deployed`, neverDeployed),
+    ...section('Other resources that are replaced or removed', statelessLosses.map(lossLine)),
+    ...section(`Stacks that differ from ${base.slice(0, 12)}`, stacks.map(summaryLine)),
+    ...(stacks.length === 0 ? [`No template differs from ${base.slice(0, 12)}.`] : []),
+    ...(refused.length + refusedByAws.length === 0 ? [] : [HOW_TO_ACCEPT]),
+  ];
+}
+
+/** Describes the findings that were not accepted. Empty if the guard passes. */
+export function findingLines({ refused, refusedByAws }: Verdict): readonly string[] {
   const destroyed = refused.filter(({ isRetained }) => isRetained !== true);
   const orphaned = refused.filter(({ isRetained }) => isRetained === true);
   return [
@@ -36,16 +47,6 @@ export function reportLines(verdict: GuardResult): readonly string[] {
       'Breaking changes that AWS would apply',
       refusedByAws.filter(({ isBreaking }) => isBreaking === true).flatMap(refusalLines),
     ),
-    ...section('Accepted losses of stateful resources', acceptedLosses.flatMap(statefulLines)),
-    ...section(
-      'Accepted changes',
-      acceptedRefusals.map(({ resource, what }) => `${resource} ${what}`),
-    ),
-    ...section(`Not compared, since ${ACCEPTED_FILE} says that they were never deployed`, neverDeployed),
-    ...section('Other resources that are replaced or removed', statelessLosses.map(lossLine)),
-    ...section(`Stacks that differ from ${base.slice(0, 12)}`, stacks.map(summaryLine)),
-    ...(stacks.length === 0 ? [`No template differs from ${base.slice(0, 12)}.`] : []),
-    ...(refused.length + refusedByAws.length === 0 ? [] : [HOW_TO_ACCEPT]),
   ];
 }
 
