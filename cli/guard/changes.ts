@@ -17,7 +17,13 @@ export interface Loss {
   readonly resource: string;
   readonly type: string;
   /** The effect on the resource. `is left behind`: it is orphaned. `is retained no more`: it loses a Retain policy. */
-  readonly fate: 'is replaced' | 'may be replaced' | 'is deleted' | 'is left behind' | 'is retained no more';
+  readonly fate:
+    | 'is replaced'
+    | 'may be replaced'
+    | 'is deleted'
+    | 'is left behind'
+    | 'is retained no more'
+    | 'has its retention reduced';
   /** The changed properties that force a replacement, and any Retain policies that were dropped. */
   readonly because: readonly string[];
   /** If the resource appears to have been renamed, its new logical id. */

@@ -19,13 +19,19 @@ import { type Changes, compareTemplates, type StackSummary, type Templates } fro
 import { findExportRefusals } from './exports-in-use.ts';
 import { findPropertyRefusals } from './immutable-properties.ts';
 import { findNameRefusals } from './name-conflicts.ts';
+import type { OperatorSettingsChange } from './operator-settings.ts';
 import type { Refusal } from './refusal.ts';
 import { asSnapshot, type Snapshots } from './snapshot.ts';
 import { requireFreshSnapshots } from './stale-base.ts';
 import { dataLostWith } from './stateful.ts';
 import { refusedStoreChanges } from './store-change.ts';
 
-export interface Comparison extends BeforeAfter {
+export interface ComparisonInput extends BeforeAfter {
+  /** Without these, a shorter OpenSearch retention goes unnoticed. */
+  readonly operatorSettings?: OperatorSettingsChange | undefined;
+}
+
+export interface Comparison extends ComparisonInput {
   readonly changes: Changes;
   /** Changes that AWS would reject, or that would break the running system. */
   readonly refusals: readonly Refusal[];
@@ -81,7 +87,7 @@ export function compareWithCommit(baseRevision: string | undefined, folder: stri
 }
 
 export function compareStacks(
-  { before, after }: BeforeAfter,
+  { before, after, operatorSettings }: ComparisonInput,
   accepted: AcceptedChanges = NOTHING_ACCEPTED,
 ): Comparison {
   const deployed = before.filter((stack) => !accepted.neverDeployed.includes(environmentOf(stack)));
@@ -89,7 +95,7 @@ export function compareStacks(
   const abandoned = deployed.filter(
     (stack) => (accountByEnvironment.get(environmentOf(stack)) ?? stack.account) !== stack.account,
   );
-  const stackSets = { before: deployed.filter((stack) => !abandoned.includes(stack)), after };
+  const stackSets = { before: deployed.filter((stack) => !abandoned.includes(stack)), after, operatorSettings };
   const { losses, stacks } = compareTemplates(templatesOf(stackSets.before), templatesOf(after));
   const changes = { losses, stacks: [...stacks, ...findNonResourceChanges(stackSets, stacks)] };
   const refusals = [

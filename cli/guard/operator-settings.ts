@@ -11,6 +11,12 @@ import type { Environment } from '../../regions/schema.ts';
  */
 export type OperatorSettings = Readonly<Record<string, Readonly<Record<string, number>>>>;
 
+export interface OperatorSettingsChange {
+  /** Undefined if the deployed settings were not recorded. */
+  readonly before: OperatorSettings | undefined;
+  readonly after: OperatorSettings;
+}
+
 /** Relative to the snapshots directory. */
 export const OPERATOR_SETTINGS_FILE = 'operator-settings.json';
 

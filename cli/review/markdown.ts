@@ -5,6 +5,7 @@ import { RETAINED_TEXT } from '../guard/changes.ts';
 import { isBlocking } from '../guard/refusal.ts';
 import type { CostChange } from './costs.ts';
 import type { InstanceChange } from './instances.ts';
+import type { Interruption } from './interruptions.ts';
 import type { LossLine } from './losses.ts';
 import type { PermissionChange } from './permissions.ts';
 import type { DeployStep } from './recorded-images.ts';
@@ -38,6 +39,7 @@ export function reviewMarkdown(review: Review): string {
     ['Breaking changes', review.refused.filter(isBreaking).flatMap(refusedTexts)],
     ['May fail', conditions.map(({ what, where }) => `- ${where}: ${what}`)],
     ['Lost or replaced', review.losses.map(lossText)],
+    ['Service interruptions', review.interruptions.map(interruptionText)],
     ['Instances', [...codeChangeTexts(review.programs), ...review.machines.map(instanceText)]],
     ['Instance settings', collapseOverflow(settings.map(settingText))],
     ['Network access', diffBlock(review.connections.map(connectionText))],
@@ -71,16 +73,23 @@ function summaryLine({
   base,
   refused,
   losses,
+  interruptions,
   deploy,
   programs: codeChange,
 }: Review): string {
-  const compared = `Compared with \`${base.slice(0, 12)}\`.`;
-  if (!hasTemplateChanges && codeChange !== undefined)
-    return `The application code changes, but no template does. ${compared}`;
-  if (!hasTemplateChanges)
-    return `No template changes${deploy.length === 0 ? '' : ', but an operator command is needed'}. ${compared}`;
-  const blockedEnvironments = deploy.filter(({ isRefused }) => isRefused).map(({ environment }) => environment);
   const isLossless = losses.every(({ lost }) => lost === undefined);
+  const onlyExpires = losses.every(({ lost, fate }) => lost === undefined || fate === 'has its retention reduced');
+  const interrupted = [...new Set(interruptions.map(({ environment }) => environment))];
+  const ending = [
+    ...(isLossless ? [] : [`**${onlyExpires ? 'Data or backups' : 'Stateful resources'} are permanently lost.**`]),
+    ...(interrupted.length === 0 ? [] : [`**Service is interrupted in ${interrupted.join(' and ')}.**`]),
+    `Compared with \`${base.slice(0, 12)}\`.`,
+  ].join(' ');
+  if (!hasTemplateChanges && codeChange !== undefined)
+    return `The application code changes, but no template does. ${ending}`;
+  if (!hasTemplateChanges)
+    return `No template changes${deploy.length === 0 ? '' : ', but an operator command is needed'}. ${ending}`;
+  const blockedEnvironments = deploy.filter(({ isRefused }) => isRefused).map(({ environment }) => environment);
   const onlyBreaks = refused.filter(isBlocking).every(isBreaking);
   const where = `be deployed to ${blockedEnvironments.join(' and ')}`;
   const blockedText = onlyBreaks
@@ -93,8 +102,8 @@ function summaryLine({
     ...(refused.some(({ isAccepted }) => isAccepted)
       ? [`**\`${ACCEPTED_FILE}\` accepts changes that the guard would reject.**`]
       : []),
-    isLossless ? 'Nothing is permanently lost.' : '**Stateful resources are permanently lost.**',
-    compared,
+    ...(isLossless ? ['Nothing is permanently lost.'] : []),
+    ending,
   ].join(' ');
 }
 
@@ -127,6 +136,10 @@ function lossText({ what, where, fate: sentence, because, lost, isRetained }: Lo
   if (isRetained === true) return `- **${what}** (${where}): ${fate}${reason}. ${RETAINED_TEXT}`;
   if (lost === undefined) return `- ${what} (${where}): ${fate}${reason}. Nothing is lost.`;
   return `- **${what}** (${where}): ${fate}${reason}. Lost: ${lost}.`;
+}
+
+function interruptionText({ environment, what, effect }: Interruption): string {
+  return `- ${environment}: **${what}** ${effect}`;
 }
 
 function codeChangeTexts(codeChange: CodeRollout | undefined): readonly string[] {

@@ -27,6 +27,7 @@ import { differences } from './differences.ts';
 import { type ReviewedEnvironment, reviewedEnvironments } from './environments.ts';
 import { hasPlaceholderAmi, imagesIn } from './images.ts';
 import { type InstanceChange, instanceChanges } from './instances.ts';
+import { findInterruptions, type Interruption } from './interruptions.ts';
 import { type LossLine, lossLines } from './losses.ts';
 import { hasOpenSearchSetupChange } from './operator-steps.ts';
 import { type OtherChange, otherChanges } from './others.ts';
@@ -70,8 +71,10 @@ export interface Review {
   readonly refused: readonly RefusedLine[];
   /** Changes that may fail, depending on timing or account state. */
   readonly conditions: readonly DeployRisk[];
-  /** Deployed resources that the change deletes, replaces, orphans or stops retaining. */
+  /** Deployed resources that the change deletes, replaces, orphans or stops retaining, and shortened retention. */
   readonly losses: readonly LossLine[];
+  /** Changes that interrupt service while they are deployed. */
+  readonly interruptions: readonly Interruption[];
   /** Changes to EC2 instances. */
   readonly machines: readonly InstanceChange[];
   /** Undefined if neither the application code nor the image build steps changed. */
@@ -141,6 +144,10 @@ export function reviewChange(base: string, comparison: Comparison, sources: Sour
       : [...deploySteps(name, context), ...cassandraAmiReminderSteps(sources.recorded.get(name))];
     return { environment: name, isRefused, steps: canPlanSteps ? steps : [] };
   });
+  const interruptions = environmentNames(deployable).flatMap((name) => {
+    const hasNewImages = environmentsBakingOnDeploy.includes(name) || environmentsWithOutdatedAmis.includes(name);
+    return findInterruptions(filterByEnvironment(deployable, name), { hasNewImages });
+  });
   return {
     isOfTemplates: changedStackNames.length > 0,
     base,
@@ -148,6 +155,7 @@ export function reviewChange(base: string, comparison: Comparison, sources: Sour
     refused: refusedLines(comparison),
     conditions: findDeployRisks(deployable, environments),
     losses: lossLines(deployable),
+    interruptions,
     machines,
     programs: codeRollout,
     settings: settingChanges(environments, allStacks),
@@ -223,7 +231,7 @@ function describeCodeChange(
  * @returns undefined if a refusal cannot be removed that way, for example because it concerns an entire stack.
  */
 function revertBlockedChanges(comparison: Comparison): Comparison | undefined {
-  const { before, after, refusals, abandoned, accepted } = comparison;
+  const { before, after, refusals, abandoned, accepted, operatorSettings } = comparison;
   const blockedResourceKeys = new Set(refusals.filter(isBlocking).map(({ resource }) => resource));
   if (blockedResourceKeys.size === 0) return comparison;
   const resourcesToRevert = pairResources(comparison).filter((pair) => blockedResourceKeys.has(keyOf(pair)));
@@ -238,5 +246,5 @@ function revertBlockedChanges(comparison: Comparison): Comparison | undefined {
   });
   // `abandoned` holds the stacks left behind when an environment moves to another AWS account. The first comparison
   // removed them from `before`, so they are added back.
-  return compareStacks({ before: [...before, ...abandoned], after: revertedStacks }, accepted);
+  return compareStacks({ before: [...before, ...abandoned], after: revertedStacks, operatorSettings }, accepted);
 }
