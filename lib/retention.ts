@@ -3,9 +3,12 @@
 import { CfnDeletionPolicy, type CfnResource } from 'aws-cdk-lib';
 import type { Environment } from '../regions/schema.ts';
 
-/** Retains a stateful resource on stack deletion if the environment has `keepsData`. */
+/**
+ * Retains a stateful resource on stack deletion if the environment has `keepsData`. A rollback of the deploy that
+ * creates the resource still deletes it, because its name or lookup tag would conflict with the next attempt.
+ */
 export function retainWith({ keepsData }: Environment, resource: CfnResource): void {
-  resource.cfnOptions.deletionPolicy = keepsData ? CfnDeletionPolicy.RETAIN : CfnDeletionPolicy.DELETE;
+  resource.cfnOptions.deletionPolicy = keepsData ? CfnDeletionPolicy.RETAIN_EXCEPT_ON_CREATE : CfnDeletionPolicy.DELETE;
   // Always retain on replacement, so that an update never destroys data.
   resource.cfnOptions.updateReplacePolicy = CfnDeletionPolicy.RETAIN;
 }

@@ -5,13 +5,17 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { fullDiff, type ResourceDifference, ResourceImpact } from '@aws-cdk/cloudformation-diff';
-import type { Resource, Template } from '../assembly.ts';
+import type { AssembledStack, Resource, Template } from '../assembly.ts';
 import { dataLostWith, immutableProperties } from './stateful.ts';
 
 /** Templates by stack name. */
 export type Templates = ReadonlyMap<string, Template>;
 
-/** A deployed resource that the change deletes, replaces, orphans or stops protecting. */
+export function templatesOf(stacks: readonly AssembledStack[]): Templates {
+  return new Map(stacks.map(({ name, template }) => [name, template]));
+}
+
+/** A deployed resource that the change deletes, replaces, orphans or stops protecting, or whose data expires sooner. */
 export interface Loss {
   /** Stack and logical id, as in `prod-us-east-1-data/RingRing1NodeVolume`. */
   readonly resource: string;
@@ -178,8 +182,10 @@ function replacingProperties(type: string, { isUpdate, propertyUpdates }: Resour
 /** Lists the Retain policies that the change drops, which exposes the resource to a later deletion or replacement. */
 function droppedRetainPolicies({ isUpdate, oldValue, newValue }: ResourceDifference): readonly string[] {
   if (!isUpdate) return [];
+  // The two policies differ only while the resource is being created.
+  const retains = (policy: unknown) => policy === 'Retain' || policy === 'RetainExceptOnCreate';
   return (['DeletionPolicy', 'UpdateReplacePolicy'] as const).filter(
-    (policy) => oldValue?.[policy] === 'Retain' && newValue?.[policy] !== 'Retain',
+    (policy) => retains(oldValue?.[policy]) && !retains(newValue?.[policy]),
   );
 }
 

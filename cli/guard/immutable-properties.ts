@@ -4,7 +4,7 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import { asObject, keyOf, type Properties, type TemplateValue } from '../assembly.ts';
+import { asObject, isRetained, keyOf, type Properties, type TemplateValue } from '../assembly.ts';
 import { type BeforeAfter, pairResources, type ResourcePair } from './before-after.ts';
 import type { Refusal } from './refusal.ts';
 import { immutableProperties } from './stateful.ts';
@@ -43,14 +43,13 @@ function shrinkingVolume({ former, old: oldProperties, now: newProperties, stack
   const [from, to] = [oldProperties, newProperties].map(({ Size: size }) => Number(size));
   if (from === undefined || to === undefined || !(to < from)) return [];
   // Recreating the environment is an option only if the volume is not retained.
-  const isRetained = former.DeletionPolicy === 'Retain';
   return [
     {
       what: `shrinks from ${from} to ${to} GiB`,
       why: 'An EBS volume can only grow.',
       way: [
         `Leave its size at ${from} GiB or more.`,
-        ...(isRetained || stack.environment === undefined
+        ...(isRetained(former) || stack.environment === undefined
           ? []
           : [`Or delete and redeploy the environment: \`npm run destroy -- ${stack.environment}\`.`]),
       ],

@@ -41,7 +41,7 @@ export class SharedImageKey extends Construct {
       enableKeyRotation: true,
       keyPolicy: policy(keyPolicy(account, region, sharedWith)),
     });
-    key.applyRemovalPolicy(RemovalPolicy.RETAIN);
+    key.applyRemovalPolicy(RemovalPolicy.RETAIN_ON_UPDATE_OR_DELETE);
     new CfnAlias(this, 'Alias', { aliasName: SHARED_IMAGE_KEY_ALIAS, targetKeyId: key.attrKeyId });
     this.keyArn = key.attrArn;
   }

@@ -1,5 +1,6 @@
 /** The only stack of a single-instance environment (a box). It also builds (bakes) the instance's AMI. */
 
+import { CfnAutoScalingGroup } from 'aws-cdk-lib/aws-autoscaling';
 import type { Construct } from 'constructs';
 import type { OneMachine } from '../../regions/schema.ts';
 import { Box } from '../box/box.ts';
@@ -35,7 +36,7 @@ export class BoxStack extends RegionStack {
       securityGroupId: access.securityGroupId,
       after: [access, network],
     });
-    new Box(this, 'Box', {
+    const box = new Box(this, 'Box', {
       environment,
       region,
       zone,
@@ -49,5 +50,8 @@ export class BoxStack extends RegionStack {
       dollarsAMonth: environment.budgetDollarsAMonth,
       mailbox: environment.operatorsMailbox,
     });
+    // A failed creation deletes the volume, so the instance must not accept users while another resource can fail.
+    const group = box.node.findAll().find((construct) => construct instanceof CfnAutoScalingGroup);
+    group?.node.addDependency(...this.node.children.filter((child) => child !== box && child !== network));
   }
 }

@@ -53,5 +53,7 @@ export class LogsStack extends RegionStack {
       this.searchCertificateArn = undefined;
       new RemoteSearch(this, 'Search', { environment, network, routers, endpoint: this.searchEndpoint });
     }
+    // The bucket is created last, because a rollback cannot delete it once a router has written to it.
+    archive?.node.addDependency(this.routers, this.node.findChild('Search'));
   }
 }

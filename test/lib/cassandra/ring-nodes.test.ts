@@ -238,7 +238,7 @@ describe('retention', () => {
     );
 
   test('prod retains 7 volumes, 7 interfaces, 3 keys and 2 vaults on stack deletion', () => {
-    expect(policies(PROD)).toEqual(Array(19).fill('Retain'));
+    expect(policies(PROD)).toEqual(Array(19).fill('RetainExceptOnCreate'));
   });
 
   test('loadtest deletes its 6 volumes, 6 interfaces and 2 keys with their stacks', () => {

@@ -113,7 +113,7 @@ describe('an image that the deploy bakes', () => {
     });
     const keeping = { ...LOADTEST, keepsData: true };
     bakedTemplate(imagesOf(release()).service, keeping).hasResource('AWS::ImageBuilder::Image', {
-      DeletionPolicy: 'Retain',
+      DeletionPolicy: 'RetainExceptOnCreate',
       UpdateReplacePolicy: 'Retain',
       Properties: { DeletionSettings: Match.absent() },
     });

@@ -42,7 +42,7 @@ test("only prod's account bakes", () =>
 
 test('both images are encrypted with a retained key and may be launched by staging', () => {
   const key = onlyIn(first, 'AWS::KMS::Key');
-  expect(key.DeletionPolicy).toBe('Retain');
+  expect(key.DeletionPolicy).toBe('RetainExceptOnCreate');
   const keys = resourcesIn(first, 'AWS::ImageBuilder::ImageRecipe').map(
     ({ Properties }) => Properties.BlockDeviceMappings[0].Ebs.KmsKeyId,
   );

@@ -33,8 +33,8 @@ describe('a router', () => {
       ['us-west-2b', true],
     ]);
     expect(volumes.map(({ DeletionPolicy, UpdateReplacePolicy }) => [DeletionPolicy, UpdateReplacePolicy])).toEqual([
-      ['Retain', 'Retain'],
-      ['Retain', 'Retain'],
+      ['RetainExceptOnCreate', 'Retain'],
+      ['RetainExceptOnCreate', 'Retain'],
     ]);
   });
 
@@ -210,7 +210,7 @@ describe('the OpenSearch domain', () => {
   });
 
   test('is retained with keepsData, and otherwise deleted with its stack', () => {
-    expect(domain).toMatchObject({ DeletionPolicy: 'Retain', UpdateReplacePolicy: 'Retain' });
+    expect(domain).toMatchObject({ DeletionPolicy: 'RetainExceptOnCreate', UpdateReplacePolicy: 'Retain' });
     expect(onlyIn(loadtestEast, DOMAIN).DeletionPolicy).toBe('Delete');
   });
 
@@ -268,7 +268,7 @@ describe('the archive', () => {
       'picl-idp-prod-logs-333333333333-us-west-2',
     ]);
     for (const bucket of buckets) {
-      expect(bucket).toMatchObject({ DeletionPolicy: 'Retain', UpdateReplacePolicy: 'Retain' });
+      expect(bucket).toMatchObject({ DeletionPolicy: 'RetainExceptOnCreate', UpdateReplacePolicy: 'Retain' });
     }
   });
 

@@ -2,12 +2,12 @@
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
+import { deployPolicy, deployPolicyFiles } from '../../../cli/account-setup/deploy-policy.ts';
 import { type AssembledStack, resourcesOf, stacksOf } from '../../../cli/assembly.ts';
 import { priceEnvironment } from '../../../cli/cost/price-environment.ts';
 import { compareStacks } from '../../../cli/guard/compare.ts';
 import { isBlocking } from '../../../cli/guard/refusal.ts';
 import { readTopology } from '../../../cli/topology/model.ts';
-import { deployPolicy, deployPolicyFiles } from '../../../tools/docs/deploy-policy.ts';
 import { matrixRows } from '../../../tools/docs/flow-matrix-page.ts';
 import { RDS_HANDLERS } from '../../../tools/trial/handlers/rds.ts';
 import { NO_SOURCES, ONE_FILE, reviewText, sectionsOf } from '../../cli/review/support/review-text.ts';
@@ -62,7 +62,7 @@ describe('the templates', () => {
       DeletionProtection: true,
       BackupRetentionPeriod: 35,
     };
-    expect(clusters).toMatchObject([0, 1].map(() => ({ DeletionPolicy: 'Retain', Properties })));
+    expect(clusters).toMatchObject([0, 1].map(() => ({ DeletionPolicy: 'RetainExceptOnCreate', Properties })));
     expect(clusters.map((cluster) => JSON.stringify(cluster).includes('{{resolve:secretsmanager:'))).toEqual([
       true,
       false,

@@ -86,7 +86,7 @@ const readersOf = (stacks: readonly AssembledStack[], secret: string) =>
 
 describe('with the key in KMS', () => {
   test('each key is created in the primary region and replicated to the other, and both are retained', () => {
-    const kept = { DeletionPolicy: 'Retain', UpdateReplacePolicy: 'Retain' };
+    const kept = { DeletionPolicy: 'RetainExceptOnCreate', UpdateReplacePolicy: 'Retain' };
     const origin = { KeySpec: 'RSA_2048', KeyUsage: 'SIGN_VERIFY', MultiRegion: true };
     const found = signingKeys(prod).map(({ stack, resource }) => ({ stack: stack.name, ...resource }));
     expect(found).toMatchObject([

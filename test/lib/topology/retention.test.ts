@@ -29,7 +29,7 @@ const stateful = (stacks: readonly AssembledStack[]) =>
   resourcesOf(stacks, ...STATEFUL).filter(({ id }) => !SHORT_LIVED_KEYS.test(id));
 const names = (resources: readonly StackResource[]) => resources.map(({ stack, id }) => `${stack.name}/${id}`).sort();
 const lostWithStack = (stacks: readonly AssembledStack[]) =>
-  names(stateful(stacks).filter(({ resource }) => resource.DeletionPolicy !== 'Retain'));
+  names(stateful(stacks).filter(({ resource }) => resource.DeletionPolicy !== 'RetainExceptOnCreate'));
 const lostWhenReplaced = (stacks: readonly AssembledStack[]) =>
   names(stateful(stacks).filter(({ resource }) => resource.UpdateReplacePolicy !== 'Retain'));
 const countsByType = (stacks: readonly AssembledStack[]) =>
