@@ -14,7 +14,16 @@ import type { Loss } from './changes.ts';
 import { deletionCommands } from './deploy-order.ts';
 import { isMonitoringOnly } from './monitoring-stacks.ts';
 import type { Refusal } from './refusal.ts';
+import { immutableProperties } from './stateful.ts';
 import { isInUniqueKey, NAMED_TYPES, type TakenName, takenNames } from './unique-names.ts';
+
+/** Properties that CloudFormation's schema says may cause a replacement, but that RDS changes in place. */
+const IN_PLACE_PROPERTIES = [
+  'AutoMinorVersionUpgrade',
+  'BackupRetentionPeriod',
+  'DBParameterGroupName',
+  'PreferredMaintenanceWindow',
+];
 
 /**
  * Returns a refusal (a finding) for each conflict, with the change (`what`), the reason (`why`) and a workaround
@@ -22,7 +31,9 @@ import { isInUniqueKey, NAMED_TYPES, type TakenName, takenNames } from './unique
  * @param losses identifies the replaced resources and the properties that force each replacement.
  */
 export function findNameRefusals({ before, after }: BeforeAfter, losses: readonly Loss[]): readonly Refusal[] {
-  const replaced = new Map(losses.filter(({ fate }) => fate === 'is replaced').map((loss) => [loss.resource, loss]));
+  const newResources = resourcesByKey(after);
+  const replacements = losses.filter((loss) => isReplacement(loss, newResources.get(loss.resource)));
+  const replaced = new Map(replacements.map((loss) => [loss.resource, loss]));
   const oldResources = resourcesByKey(before);
   const created = resourcesOf(after, ...NAMED_TYPES).filter((entry) => {
     const loss = replaced.get(keyOf(entry));
@@ -47,6 +58,13 @@ export function findNameRefusals({ before, after }: BeforeAfter, losses: readonl
     });
     return conflicts.slice(0, 1);
   });
+}
+
+/** A conditional replacement counts unless it is known to be an update in place, or has a rule of its own. */
+function isReplacement({ fate, type, because }: Loss, entry: StackResource | undefined): boolean {
+  if (fate !== 'may be replaced') return fate === 'is replaced';
+  if (type === 'AWS::SSM::Document') return entry?.resource.Properties?.['UpdateMethod'] !== 'NewVersion';
+  return because.some((name) => !IN_PLACE_PROPERTIES.includes(name) && !immutableProperties(type).includes(name));
 }
 
 /**

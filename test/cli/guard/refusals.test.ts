@@ -28,6 +28,16 @@ function refusedChange(type: string, before: Properties, after: Properties, more
   return refusalsOf(stack(before), stack(after)).map(({ resource, what }) => `${resource} ${what}`);
 }
 
+test.each<[string, Properties, string, number]>([
+  ['AWS::RDS::DBInstance', { DBInstanceIdentifier: 'one' }, 'AvailabilityZone', 1],
+  ['AWS::RDS::DBInstance', { DBInstanceIdentifier: 'one' }, 'PreferredMaintenanceWindow', 0],
+  ['AWS::RDS::DBInstance', {}, 'AvailabilityZone', 0],
+  ['AWS::SSM::Document', { Name: 'one' }, 'Content', 1],
+  ['AWS::SSM::Document', { Name: 'one', UpdateMethod: 'NewVersion' }, 'Content', 0],
+])('a conditional replacement of %s %j by its %s has %i name conflicts', (type, fixed, property, count) => {
+  expect(refusedChange(type, { ...fixed, [property]: 'a' }, { ...fixed, [property]: 'b' })).toHaveLength(count);
+});
+
 describe('a property with update restrictions', () => {
   test.each([
     ['AWS::EC2::Volume', { Size: 200 }, { Size: 100 }, 'shrinks from 200 to 100 GiB'],
