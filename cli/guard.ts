@@ -5,9 +5,10 @@
 
 import { Command } from 'commander';
 import { ACCEPTED_FILE } from './guard/accepted.ts';
-import { BaseRefused } from './guard/base.ts';
-import { compareWithCommit } from './guard/compare.ts';
+import { BaseRefused, findEarlierBases, readBaseSnapshots, requireUpToDate } from './guard/base.ts';
+import { compareWithCommit, compareWithSnapshots } from './guard/compare.ts';
 import { reportLines } from './guard/report.ts';
+import { flaggedNames, isPassing, judge } from './guard/verdict.ts';
 import { SynthesisFailed } from './report-errors.ts';
 
 const EXIT_REFUSED = 1;
@@ -23,7 +24,10 @@ new Command('npm run guard --')
   .description(
     "Compares the working tree's templates with the snapshots of a base commit. Exit codes: 0 safe to deploy, 1 data would be lost or the change is rejected, 2 the comparison could not run. `npm run review` gives the full report.",
   )
-  .option('--base <commit>', 'the commit to compare with (default: the merge base with main)')
+  .option(
+    '--base <commit>',
+    'the commit to compare with (default: the merge base with main, and unpushed commits of main)',
+  )
   .option(
     '--accept <resources...>',
     `findings to accept because the loss is intended or you deploy in the required order: STACK/LOGICAL-ID or STACK. For CI, use ${ACCEPTED_FILE}`,
@@ -43,10 +47,15 @@ new Command('npm run guard --')
   .parse();
 
 function guard({ base: baseRef, accept, json }: Options): number {
-  const { base, comparison } = compareWithCommit(baseRef, process.cwd());
-  const { changes, refusals, accepted } = comparison;
-  const dataLosses = changes.losses.filter(({ lost }) => lost !== undefined);
-  const flaggedResources = new Set([...dataLosses, ...refusals].map(({ resource }) => resource));
+  const folder = process.cwd();
+  const newest = compareWithCommit(baseRef, folder);
+  const { after, accepted } = newest.comparison;
+  const earlierBases = baseRef === undefined ? findEarlierBases(newest.base, folder) : [];
+  const earlier = earlierBases.map((base) =>
+    compareWithSnapshots({ base, snapshots: readBaseSnapshots(base, folder) }, after, folder),
+  );
+  const compared = [newest, ...earlier];
+  const flaggedResources = new Set(compared.flatMap(({ comparison }) => flaggedNames(comparison)));
   const unmatchedAccepts = accept.filter((resource) => !flaggedResources.has(resource));
   if (unmatchedAccepts.length > 0) {
     console.error(
@@ -56,16 +65,14 @@ function guard({ base: baseRef, accept, json }: Options): number {
   }
   for (const name of accepted.resources.filter((resource) => !flaggedResources.has(resource)))
     console.error(`guard: warning: ${ACCEPTED_FILE} accepts ${name}, which the guard does not reject`);
-  const isNotAccepted = ({ resource }: { readonly resource: string }) =>
-    ![...accept, ...accepted.resources].includes(resource);
-  const verdict = {
-    base,
-    ...changes,
-    refused: dataLosses.filter(isNotAccepted),
-    refusedByAws: refusals.filter(isNotAccepted),
-    acceptedRefusals: refusals.filter((refusal) => !isNotAccepted(refusal)),
-    neverDeployed: accepted.neverDeployed,
-  };
+  const failing = compared.find(({ comparison }) => !isPassing(judge(comparison, accept)));
+  if (failing === undefined && baseRef === undefined) requireUpToDate(folder);
+  const { base, comparison } = failing ?? newest;
+  if (base !== newest.base)
+    console.error(
+      `guard: ${base.slice(0, 12)} may still be deployed, since later commits are not on origin/main. If it is not, pass the deployed commit with --base.`,
+    );
+  const verdict = { base, ...judge(comparison, accept) };
   console.log(json ? JSON.stringify(verdict, null, 1) : reportLines(verdict).join('\n'));
-  return verdict.refused.length + verdict.refusedByAws.length === 0 ? 0 : EXIT_REFUSED;
+  return isPassing(verdict) ? 0 : EXIT_REFUSED;
 }

@@ -3,11 +3,13 @@
  * snapshots.
  */
 
-import { readFilesAt, tryGit } from '../git.ts';
+import { git, readFilesAt, tryGit } from '../git.ts';
 import { parseSnapshots, SNAPSHOTS, type Snapshots } from './snapshot.ts';
 
-/** Candidates for the main branch, in order of preference. */
+/** Either may be ahead of the other, and either may have been deployed. */
 const MAIN_BRANCHES = ['origin/main', 'main'];
+/** Each comparison takes up to a few seconds. */
+const UNPUSHED_BASES_MAX = 20;
 const UNSHALLOW_HINT = 'Run `git fetch --unshallow`; in GitHub Actions, give actions/checkout `fetch-depth: 0`.';
 
 /** There is no usable base commit. The message explains the fix. */
@@ -17,8 +19,8 @@ export class BaseRefused extends Error {
 
 /**
  * Resolves the base commit.
- * @param revision any git revision. Defaults to the merge base with main. On main itself, the default is HEAD if there
- * are uncommitted changes, and otherwise its parent.
+ * @param revision any git revision. Defaults to the newest commit shared with main or origin/main. On main itself, the
+ * default is HEAD if there are uncommitted changes, and otherwise its parent.
  * @returns the commit hash.
  * @throws BaseRefused if the base cannot be determined.
  */
@@ -32,7 +34,7 @@ export function findBase(revision: string | undefined, folder: string): string {
     throw new BaseRefused(`--base: got ${revision}, allowed: a commit of this repository${hint}`);
   }
   if (isShallow) throw new BaseRefused(`this clone is shallow, so the base commit is unknown. ${UNSHALLOW_HINT}`);
-  const mergeBase = MAIN_BRANCHES.map((branch) => tryGit(folder, 'merge-base', 'HEAD', branch)).find(Boolean);
+  const mergeBase = newestMergeBase(folder);
   if (mergeBase === undefined) {
     throw new BaseRefused(
       `HEAD shares no history with ${MAIN_BRANCHES.join(' or ')}. Run \`git fetch origin main:refs/remotes/origin/main\`. If the main branch has another name, pass the base commit: \`git merge-base HEAD origin/BRANCH\` prints it.`,
@@ -44,6 +46,47 @@ export function findBase(revision: string | undefined, folder: string): string {
   throw new BaseRefused(
     'HEAD is the first commit and nothing has changed since, so there is no base. Commit a change.',
   );
+}
+
+function newestMergeBase(folder: string): string | undefined {
+  const tips = MAIN_BRANCHES.flatMap((branch) => resolveCommit(branch, folder) ?? []);
+  return tryGit(folder, 'merge-base', 'HEAD', ...tips);
+}
+
+/**
+ * Lists the commits before the default base that may be the deployed one, newest first: the unpushed commits of main
+ * that changed the snapshots, and the last pushed commit. Commits with the same snapshots as a newer one are omitted.
+ */
+export function findEarlierBases(base: string, folder: string): readonly string[] {
+  const newest = newestMergeBase(folder) ?? base;
+  const pushed = tryGit(folder, 'merge-base', 'HEAD', 'origin/main') ?? newest;
+  const unpushed = git(
+    folder,
+    'rev-list',
+    '--first-parent',
+    `-${UNPUSHED_BASES_MAX}`,
+    `${pushed}..${newest}`,
+    '--',
+    SNAPSHOTS,
+  );
+  const commits = [base, ...unpushed.split('\n').filter(Boolean), pushed];
+  const trees = commits.map((commit) => snapshotTree(commit, folder));
+  return commits.filter((_, index) => index > 0 && trees[index] !== undefined && trees.indexOf(trees[index]) === index);
+}
+
+/** @throws BaseRefused if main has infrastructure changes that HEAD lacks, which a deploy of HEAD would revert. */
+export function requireUpToDate(folder: string): void {
+  for (const branch of MAIN_BRANCHES) {
+    const mergeBase = tryGit(folder, 'merge-base', 'HEAD', branch);
+    if (mergeBase === undefined || snapshotTree(mergeBase, folder) === snapshotTree(branch, folder)) continue;
+    throw new BaseRefused(
+      `the base is outdated: ${branch} has template changes that HEAD lacks. Run \`git merge ${branch}\`, or pass the deployed commit with --base.`,
+    );
+  }
+}
+
+function snapshotTree(revision: string, folder: string): string | undefined {
+  return tryGit(folder, 'rev-parse', '--verify', '--quiet', `${revision}:./${SNAPSHOTS}`);
 }
 
 function requireHead(folder: string): string {

@@ -3,6 +3,7 @@
  * `npm run review`. The base stacks are read from snapshots, which are CloudFormation templates committed to git.
  */
 
+import { loadEnvironments } from '../../regions/environments.ts';
 import { type AssembledStack, resourcesOf } from '../assembly.ts';
 import { synthesizeWorkingTree } from '../topology/synthesize-now.ts';
 import { type AcceptedChanges, findNeverDeployedCommit, NOTHING_ACCEPTED, readAccepted } from './accepted.ts';
@@ -15,19 +16,20 @@ import {
   reconstructBaseStacks,
 } from './before-after.ts';
 import { refusedCassandraChanges } from './cassandra-nodes.ts';
-import { type Changes, compareTemplates, type StackSummary, type Templates } from './changes.ts';
+import { type Changes, compareTemplates, type StackSummary, templatesOf } from './changes.ts';
 import { findExportRefusals } from './exports-in-use.ts';
 import { findPropertyRefusals } from './immutable-properties.ts';
 import { findNameRefusals } from './name-conflicts.ts';
-import type { OperatorSettingsChange } from './operator-settings.ts';
+import { type OperatorSettingsChange, operatorSettingsOf } from './operator-settings.ts';
 import type { Refusal } from './refusal.ts';
+import { findRetentionLosses } from './retention.ts';
 import { asSnapshot, type Snapshots } from './snapshot.ts';
 import { requireFreshSnapshots } from './stale-base.ts';
 import { dataLostWith } from './stateful.ts';
 import { refusedStoreChanges } from './store-change.ts';
 
 export interface ComparisonInput extends BeforeAfter {
-  /** Without these, a shorter OpenSearch retention goes unnoticed. */
+  /** @default - OpenSearch's retention is read from the log routers' settings */
   readonly operatorSettings?: OperatorSettingsChange | undefined;
 }
 
@@ -59,31 +61,30 @@ export interface CommitComparison {
  * @throws SynthesisFailed if the working tree does not synthesize.
  */
 export function compareWithCommit(baseRevision: string | undefined, folder: string): CommitComparison {
-  const base = findBase(baseRevision, folder);
+  const branchBase = findBase(baseRevision, folder);
+  // Declaring an environment `never-deployed` turns off its checks, but the operator may deploy it from the declaring
+  // commit before merging. Later changes are therefore compared with that commit.
+  const declaringCommit = baseRevision === undefined ? findNeverDeployedCommit(branchBase, folder) : undefined;
+  const base = declaringCommit ?? branchBase;
   const snapshots = readBaseSnapshots(base, folder);
-  const accepted = readAccepted(base, folder);
   const after = synthesizeWorkingTree().map(asSnapshot);
+  return compareWithSnapshots({ base, snapshots }, after, folder);
+}
+
+/** @param after the working tree's stacks, as snapshots. @throws BaseRefused if the base's snapshots are stale. */
+export function compareWithSnapshots(
+  { base, snapshots }: Omit<CommitComparison, 'comparison'>,
+  after: readonly AssembledStack[],
+  folder: string,
+): CommitComparison {
+  const accepted = readAccepted(base, folder);
   requireFreshSnapshots(base, snapshots, folder);
   const before = reconstructBaseStacks(snapshots.templates, after, snapshots.stackSettings);
-  // Declaring an environment `never-deployed` turns off its checks. The declaration stays in effect until the default
-  // base includes the declaring commit, but the operator may deploy the environment before pushing that commit. Such an
-  // environment is therefore compared with the declaring commit, so that later changes are still checked.
-  const declaringCommit = baseRevision === undefined ? findNeverDeployedCommit(base, folder) : undefined;
-  if (declaringCommit === undefined) return { base, snapshots, comparison: compareStacks({ before, after }, accepted) };
-  const declaringSnapshots = readBaseSnapshots(declaringCommit, folder);
-  requireFreshSnapshots(declaringCommit, declaringSnapshots, folder);
-  const isDeclaredNeverDeployed = (stack: AssembledStack) => accepted.neverDeployed.includes(environmentOf(stack));
-  const effectiveBase = [
-    ...before.filter((stack) => !isDeclaredNeverDeployed(stack)),
-    ...reconstructBaseStacks(declaringSnapshots.templates, after, declaringSnapshots.stackSettings).filter(
-      isDeclaredNeverDeployed,
-    ),
-  ];
-  return {
-    base,
-    snapshots,
-    comparison: compareStacks({ before: effectiveBase, after }, { ...accepted, neverDeployed: [] }),
+  const operatorSettings = {
+    before: snapshots.operatorSettings,
+    after: operatorSettingsOf(loadEnvironments().environments),
   };
+  return { base, snapshots, comparison: compareStacks({ before, after, operatorSettings }, accepted) };
 }
 
 export function compareStacks(
@@ -97,7 +98,11 @@ export function compareStacks(
   );
   const stackSets = { before: deployed.filter((stack) => !abandoned.includes(stack)), after, operatorSettings };
   const { losses, stacks } = compareTemplates(templatesOf(stackSets.before), templatesOf(after));
-  const changes = { losses, stacks: [...stacks, ...findNonResourceChanges(stackSets, stacks)] };
+  const retentionLosses = findRetentionLosses(stackSets, operatorSettings);
+  const changes = {
+    losses: [...retentionLosses, ...losses],
+    stacks: [...stacks, ...findNonResourceChanges(stackSets, stacks)],
+  };
   const refusals = [
     ...abandoned.flatMap((stack) => accountMoveRefusals(stack, accountByEnvironment.get(environmentOf(stack)) ?? '')),
     ...(stacks.length === 0 ? [] : findRefusals(stackSets, changes)),
@@ -148,8 +153,4 @@ function findNonResourceChanges(
         !isSameStack(oldStacks.get(stack.name), stack),
     )
     .map(({ name }) => ({ stack: name, state: 'changed', added: 0, changed: 0, replaced: 0, removed: 0 }));
-}
-
-function templatesOf(stacks: readonly AssembledStack[]): Templates {
-  return new Map(stacks.map(({ name, template }) => [name, template]));
 }

@@ -3,7 +3,7 @@
 import { ACCEPTED_FILE } from './accepted.ts';
 import { type Loss, RETAINED_TEXT, type StackSummary } from './changes.ts';
 import type { Refusal } from './refusal.ts';
-import type { Verdict } from './verdict.ts';
+import { isPassing, type Verdict } from './verdict.ts';
 
 interface GuardResult extends Verdict {
   /** The base commit. */
@@ -12,32 +12,43 @@ interface GuardResult extends Verdict {
 
 const HOW_TO_ACCEPT = `To accept a change in CI, add a line to ${ACCEPTED_FILE}: "accept NAME", or "never-deployed ENVIRONMENT" before its first deploy (docs/review.md).`;
 
-/** Returns the report's lines, most severe findings first. */
+/** Returns the report's lines, most severe findings first and the verdict last. */
 export function reportLines(verdict: GuardResult): readonly string[] {
   const { base, losses, stacks, refused, refusedByAws, acceptedRefusals, neverDeployed } = verdict;
   const acceptedLosses = losses.filter((loss) => loss.lost !== undefined && !refused.includes(loss));
   const statelessLosses = losses.filter(({ lost }) => lost === undefined);
-  return [
-    ...findingLines(verdict),
-    ...section('Accepted losses of stateful resources', acceptedLosses.flatMap(statefulLines)),
+  const acceptedLines = [
+    ...section('Accepted losses of stateful resources', acceptedLosses.map(lossLine)),
     ...section(
       'Accepted changes',
       acceptedRefusals.map(({ resource, what }) => `${resource} ${what}`),
     ),
     ...section(`Not compared, since ${ACCEPTED_FILE} says that they were never deployed`, neverDeployed),
+  ];
+  const compared = `compared with ${base.slice(0, 12)}`;
+  if (isPassing(verdict))
+    return [
+      ...acceptedLines,
+      `Guard passed: ${countText(stacks.length, 'changed stack')} and no unaccepted finding, ${compared}.`,
+    ];
+  return [
+    ...findingLines(verdict),
+    ...acceptedLines,
     ...section('Other resources that are replaced or removed', statelessLosses.map(lossLine)),
     ...section(`Stacks that differ from ${base.slice(0, 12)}`, stacks.map(summaryLine)),
-    ...(stacks.length === 0 ? [`No template differs from ${base.slice(0, 12)}.`] : []),
-    ...(refused.length + refusedByAws.length === 0 ? [] : [HOW_TO_ACCEPT]),
+    HOW_TO_ACCEPT,
+    `Guard failed: ${countText(refused.length + refusedByAws.length, 'unaccepted finding')}, ${compared}.`,
   ];
 }
 
 /** Describes the findings that were not accepted. Empty if the guard passes. */
 export function findingLines({ refused, refusedByAws }: Verdict): readonly string[] {
-  const destroyed = refused.filter(({ isRetained }) => isRetained !== true);
+  const expiring = refused.filter(({ fate }) => fate === 'has its retention reduced');
+  const destroyed = refused.filter((loss) => loss.isRetained !== true && !expiring.includes(loss));
   const orphaned = refused.filter(({ isRetained }) => isRetained === true);
   return [
     ...section('Stateful resources that would be lost', destroyed.flatMap(statefulLines)),
+    ...section('Data or backups that would be kept for less time', expiring.flatMap(statefulLines)),
     ...section('Stateful resources that would be orphaned', orphaned.flatMap(statefulLines)),
     ...section(
       'Changes that AWS would reject',
@@ -48,6 +59,10 @@ export function findingLines({ refused, refusedByAws }: Verdict): readonly strin
       refusedByAws.filter(({ isBreaking }) => isBreaking === true).flatMap(refusalLines),
     ),
   ];
+}
+
+function countText(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }
 
 function section(title: string, lines: readonly string[]): readonly string[] {

@@ -112,7 +112,11 @@ export function nameOfResource(id: string, resource: Resource, { environment, re
 
 function nameProperty({ Type: type, Properties: properties = {} }: Resource): string | undefined {
   const kind = type.split('::').at(-1) ?? '';
-  return [...['Name', `${kind}Name`, 'DomainName', 'EmailIdentity'].map((property) => properties[property])]
+  return [
+    ...['Name', `${kind}Name`, `${kind}Identifier`, 'DomainName', 'EmailIdentity'].map(
+      (property) => properties[property],
+    ),
+  ]
     .concat(asObject(properties[kind])[`${kind}Name`] ?? [])
     .find((value) => typeof value === 'string');
 }

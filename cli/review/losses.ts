@@ -29,13 +29,16 @@ export function lossLines(comparison: Comparison): readonly LossLine[] {
   const oldResources = resourcesByKey(before);
   const stillExists = (name: string) => after.some((stack) => stack.name === name);
   const namedLosses = changes.losses.flatMap((loss) => {
+    const wholeStack = before.find(({ name }) => name === loss.resource);
+    if (wholeStack !== undefined) return [{ ...loss, stack: wholeStack, name: wholeStack.layer ?? wholeStack.name }];
     const entry = oldResources.get(loss.resource);
-    if (entry === undefined || !stillExists(entry.stack.name)) return [];
+    // A removed stack gets one line, but what it leaves behind is listed by name.
+    if (entry === undefined || !(stillExists(entry.stack.name) || loss.isRetained === true)) return [];
     const { id, resource, stack } = entry;
     return [{ ...loss, stack, name: nameOfResource(id, resource, stack) }];
   });
   const similar = Map.groupBy(namedLosses, ({ type, fate, because, lost, isRetained }) =>
-    JSON.stringify(lost === undefined ? [fate] : [fate, type, because, isRetained]),
+    JSON.stringify(lost === undefined ? [fate] : [fate, type, because, lost, isRetained]),
   );
   const lines = [...similar.values()].flatMap((group): readonly LossLine[] => {
     const [first] = group;

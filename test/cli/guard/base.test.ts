@@ -5,7 +5,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, describe, expect, test } from '@jest/globals';
 import { parseAccepted } from '../../../cli/guard/accepted.ts';
-import { findBase, readBaseSnapshots } from '../../../cli/guard/base.ts';
+import { findBase, findEarlierBases, readBaseSnapshots, requireUpToDate } from '../../../cli/guard/base.ts';
 import { SNAPSHOTS } from '../../../cli/guard/snapshot.ts';
 import { runIn, temporaryFolder } from '../../support/stacks/checkout.ts';
 
@@ -73,6 +73,36 @@ describe('the base commit', () => {
     const { code, stderr } = runIn('.', ['cli/guard.ts'], { environment: { PATH: folder.path } });
     expect(stderr).toBe('guard: git is needed to read the base commit, and is not on the PATH. Install it.\n');
     expect(code).toBe(2);
+  });
+});
+
+describe('when main and origin/main differ', () => {
+  const snapshot = `${SNAPSHOTS}/qa/eu-west-1-data.json`;
+
+  test('the base is the newest commit, and earlier unpushed templates are compared too', () => {
+    const root = repository('ahead');
+    const [pushed, first, second] = ['200', '400', '300'].map((text) => commit(root, { [snapshot]: text }));
+    git(root, 'update-ref', 'refs/remotes/origin/main', 'HEAD~2');
+    const last = commit(root);
+    expect(findBase(undefined, root)).toBe(second);
+    writeFileSync(join(root, snapshot), '500');
+    expect(findBase(undefined, root)).toBe(last);
+    git(root, 'switch', '--create', 'work');
+    commit(root);
+    expect(findBase(undefined, root)).toBe(last);
+    expect(findEarlierBases(last, root)).toEqual([first, pushed]);
+    expect(() => requireUpToDate(root)).not.toThrow();
+  });
+
+  test('the base is outdated only if HEAD lacks template changes', () => {
+    const root = repository('behind');
+    const first = commit(root, { [snapshot]: '200' });
+    const [unrelated, larger] = [commit(root), commit(root, { [snapshot]: '400' })];
+    git(root, 'reset', '--hard', first);
+    git(root, 'update-ref', 'refs/remotes/origin/main', unrelated);
+    expect(() => requireUpToDate(root)).not.toThrow();
+    git(root, 'update-ref', 'refs/remotes/origin/main', larger);
+    expect(() => requireUpToDate(root)).toThrow('Run `git merge origin/main`');
   });
 });
 

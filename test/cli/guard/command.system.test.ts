@@ -221,6 +221,7 @@ describe('guard, after the account has changed', () => {
       writeFileSync(file, readFileSync(file, 'utf8').replace('volumeGiB: 200', 'volumeGiB: 100'));
       const { code, stdout } = run('guard');
       expect(stdout).toContain('shrinks from 200 to 100 GiB');
+      expect(stdout).toContain(`compared with ${git('rev-parse', 'HEAD').slice(0, 12)}.`);
       expect(code).toBe(1);
     },
     TEST_TIMEOUT_MS,

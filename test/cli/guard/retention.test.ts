@@ -1,0 +1,99 @@
+/** Whatever shortens how long data is kept needs acceptance. */
+
+import { expect, test } from '@jest/globals';
+import { compareStacks } from '../../../cli/guard/compare.ts';
+import { reportLines } from '../../../cli/guard/report.ts';
+import { isPassing, judge } from '../../../cli/guard/verdict.ts';
+import { editedStack, environmentStacks } from '../review/support/edited-stacks.ts';
+import { reviewText } from '../review/support/review-text.ts';
+
+test.each([
+  [
+    'prod-us-east-1-data',
+    '"DeleteAfterDays":35}}',
+    '"DeleteAfterDays":8}}',
+    'backup copies older than 8 days (previously kept for 35 days)',
+  ],
+  ['prod-us-east-1-data', '"DeleteAfterDays":35},', '"DeleteAfterDays":8},', 'backups older than 8 days'],
+  ['prod-us-east-1-data', '"ConditionValue":"prod/ring"', '"ConditionValue":"other"', 'future backups'],
+  ['prod-us-east-1-data', '"RetentionInDays":90', '"RetentionInDays":30', 'log events older than 30 days'],
+  ['prod-us-east-1-data', '"PendingWindowInDays":30', '"PendingWindowInDays":7', 'deleted keys older than 7 days'],
+  ['prod-us-east-1-data', '"MinRetentionDays":7', '"MinRetentionDays":1', 'deletion locks on backups'],
+  ['prod-us-east-1-logs', '"ExpirationInDays":400', '"ExpirationInDays":40', 'objects older than 40 days'],
+  ['prod-us-east-1-logs', '{"Status":"Enabled"}', '{"Status":"Suspended"}', 'future overwritten versions'],
+  ['prod-us-east-1-logs', /DAYS_KEPT=\d+/g, 'DAYS_KEPT=2', 'searchable logs older than 2 days'],
+  ['prod-us-east-1-edge', '1209600', '86400', 'unread messages older than 1 day '],
+  ['dev-us-east-1-box', '"RetentionInDays":30', '"RetentionInDays":7', 'log events older than 7 days'],
+])('in %s, %s -> %s is a loss, and the reverse is none', (name, from, to, lost) => {
+  const { before, after } = editedStack(name, from, to);
+  const comparison = compareStacks({ before, after });
+  const { refused } = judge(comparison, []);
+  expect(refused[0]?.lost).toContain(lost);
+  expect(
+    isPassing(
+      judge(
+        comparison,
+        refused.map(({ resource }) => resource),
+      ),
+    ),
+  ).toBe(true);
+  expect(judge(compareStacks({ before: after, after: before }), []).refused).toEqual([]);
+});
+
+test('the review and the guard both report fewer days of Aurora backups', () => {
+  const longer = editedStack('mysqltest-us-east-1-mysql', '"BackupRetentionPeriod":1', '"BackupRetentionPeriod":35');
+  expect(reviewText(longer.after, longer.before)).toContain('**Data or backups are permanently lost.**');
+  const lines = reportLines({
+    base: 'abc',
+    ...judge(compareStacks({ before: longer.after, after: longer.before }), []),
+  });
+  expect(lines[2]).toContain('restore points older than 1 day (previously kept for 35 days)');
+  expect(lines.at(-1)).toBe('Guard failed: 1 unaccepted finding, compared with abc.');
+});
+
+test.each([
+  ['cron(30 4 * * ? *)', true],
+  ['cron(0 9 ? * 1 *)', false],
+])('backups at %s pass: %s', (schedule, passes) => {
+  const comparison = compareStacks(editedStack('prod-us-east-1-data', 'cron(0 9 * * ? *)', schedule));
+  expect(isPassing(judge(comparison, []))).toBe(passes);
+});
+
+test('a lower daysKept is a loss even if no template changes', () => {
+  const stacks = environmentStacks('prod');
+  const operatorSettings = { before: { prod: { 'search.daysKept': 30 } }, after: { prod: { 'search.daysKept': 3 } } };
+  const { losses } = compareStacks({ before: stacks, after: stacks, operatorSettings }).changes;
+  expect(losses).toMatchObject([{ lost: 'searchable logs older than 3 days (previously kept for 30 days)' }]);
+});
+
+test('a new nightly deletion is a loss, unless the environment is new too', () => {
+  const after = environmentStacks('loadtest');
+  expect(
+    reviewText(
+      after.filter(({ layer }) => layer !== 'lifetime'),
+      after,
+    ),
+  ).toContain('Lost: all data, at the next nightly deletion.');
+  expect(compareStacks({ before: [], after }).changes.losses).toEqual([]);
+});
+
+test('Retain and RetainExceptOnCreate are interchangeable, and a passing guard prints one line', () => {
+  const { before, after } = editedStack('prod-us-east-1-data', 'RetainExceptOnCreate', 'Retain');
+  for (const stackSets of [
+    { before, after },
+    { before: after, after: before },
+  ])
+    expect(reportLines({ base: 'abc', ...judge(compareStacks(stackSets), []) })).toEqual([
+      'Guard passed: 1 changed stack and no unaccepted finding, compared with abc.',
+    ]);
+});
+
+test('the review names the Aurora cluster that a removed stack leaves behind', () => {
+  const name = 'mysqltest-us-west-2-mysql';
+  const { after: retained } = editedStack(name, '"Delete"', '"RetainExceptOnCreate"');
+  const text = reviewText(
+    retained,
+    retained.filter(({ region }) => region !== 'us-west-2'),
+  );
+  expect(text).toMatch(/\*\*RDS DBCluster \S*mysqltest\S*\*\* \(mysqltest, us-west-2\): left behind/);
+});
