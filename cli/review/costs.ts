@@ -105,6 +105,8 @@ function costItems(before: EnvironmentCost | undefined, after: EnvironmentCost |
 
 function amountText({ what, quantity, price: { per } }: CostLine): string {
   const formatted = quantity.toLocaleString('en-US', { maximumFractionDigits: quantity < 10 ? 2 : 0 });
+  if (per === 'IOPS-month') return `${formatted} extra IOPS for volumes`;
+  if (per === 'MBps-month') return `${formatted} MB/s of extra throughput for volumes`;
   if (per === 'million') return `${formatted} million ${what}`;
   return per.startsWith('GB') ? `${formatted} GB of ${what}` : `${formatted} ${what}`;
 }
