@@ -1,9 +1,9 @@
 /** Generates the docs that are derived from the templates, keyed by file path. */
 
+import { deployPolicyFiles } from '../../cli/account-setup/deploy-policy.ts';
 import { type AssembledStack, resourcesOf, stacksOf } from '../../cli/assembly.ts';
 import { readTopology, type Topology } from '../../cli/topology/model.ts';
 import { storeInUse } from '../../cli/topology/stores.ts';
-import { deployPolicyFiles } from './deploy-policy.ts';
 import { topologyDiagram } from './diagram-svg.ts';
 import { flowMatrixPage } from './flow-matrix-page.ts';
 import { permissionsPage } from './permissions-page.ts';

@@ -1,12 +1,12 @@
 /**
  * Generates docs/deploy-policy.json, the IAM policy that CloudFormation deploys with, from the resource types in the
- * templates. Operators pass the policy to `cdk bootstrap`.
+ * templates. `picl-idp deploy` merges it into an account's policy by `Sid`, so a released `Sid` must not change.
  */
 
-import { type AssembledStack, asArray, asObject, resourcesOf } from '../../cli/assembly.ts';
-import { AURORA_CLUSTER, deployPolicyFile } from '../../cli/topology/stores.ts';
 import { allowed, type PolicyStatement, policy } from '../../lib/machine/policy.ts';
 import { secretArn } from '../../lib/names.ts';
+import { type AssembledStack, asArray, asObject, resourcesOf } from '../assembly.ts';
+import { AURORA_CLUSTER, deployPolicyFile } from '../topology/stores.ts';
 
 type DeployStatement = Omit<PolicyStatement, 'Resource'> &
   Partial<Record<'Resource' | 'NotResource', PolicyStatement['Resource']>>;
@@ -107,7 +107,7 @@ const RDS_DENIED_ACTIONS = [
   'rds:Restore*',
   'rds:StartExportTask',
 ];
-const READ_SECRET = 'secretsmanager:GetSecretValue';
+export const READ_SECRET = 'secretsmanager:GetSecretValue';
 
 /**
  * Includes the boundary actions for accounts that require a permissions boundary on every role. The execution role's
@@ -188,7 +188,8 @@ export function deployPolicy(stacks: readonly AssembledStack[]) {
     ...dataPlaneStatements(stacks),
     { Sid: 'StayWithinTheStacks', Effect: 'Deny', Action: ACCOUNT_WIDE_ACTIONS, Resource: '*' },
   ];
-  return { ...policy([]), Statement: statements };
+  // IAM rejects a statement without actions, and the release stacks use no global service.
+  return { ...policy([]), Statement: statements.filter(({ Action }) => Action.length > 0) };
 }
 
 /** CloudFormation must read the master password of an Aurora cluster, but no other secret. */

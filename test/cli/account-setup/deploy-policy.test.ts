@@ -2,13 +2,13 @@
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
-import { resourcesOf } from '../../../cli/assembly.ts';
 import {
   DEPLOY_POLICY_CHARACTERS_MAX,
   deployPolicy,
   deployPolicyFiles,
   deployPolicyText,
-} from '../../../tools/docs/deploy-policy.ts';
+} from '../../../cli/account-setup/deploy-policy.ts';
+import { resourcesOf } from '../../../cli/assembly.ts';
 import { projectStacks, sharedStacks } from '../../support/topology/assembly.ts';
 import { changedStacks } from '../../support/topology/changed.ts';
 
