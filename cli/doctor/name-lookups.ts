@@ -24,6 +24,7 @@ interface NameLookup {
  * with latency routing).
  */
 const RECORD_SETS_MAX = 100;
+const LOGS_REMEDY = 'import it into the stack if you need its logs; otherwise delete it';
 
 /**
  * The lookup for each CloudFormation resource type. Some named resources are checked in other files instead: log groups
@@ -48,6 +49,41 @@ export const NAME_LOOKUPS: Readonly<Partial<Record<string, NameLookup>>> = {
     property: 'DBClusterIdentifier',
     remedy: 'if an earlier deploy of this environment left it, import it into the stack: it may still hold accounts',
     exists: async ({ region, name }) => (await readCluster(region, name)) !== undefined,
+  },
+  'AWS::RDS::GlobalCluster': {
+    kind: 'Aurora global cluster',
+    property: 'GlobalClusterIdentifier',
+    remedy: 'import it into the stack if it has clusters; otherwise turn off its deletion protection and delete it',
+    async exists({ region, name }) {
+      const { RDS } = (await import('@aws-sdk/client-rds')).default;
+      return withClient(new RDS({ region }), async (client) => {
+        // One page holds 100 global clusters.
+        const { GlobalClusters: clusters = [] } = await client.describeGlobalClusters({}, timeoutOptions());
+        return clusters.some(({ GlobalClusterIdentifier }) => GlobalClusterIdentifier === name);
+      });
+    },
+  },
+  'AWS::S3::Bucket': {
+    kind: 'S3 bucket',
+    property: 'BucketName',
+    remedy: LOGS_REMEDY,
+    async exists({ region, name }) {
+      const { S3 } = (await import('@aws-sdk/client-s3')).default;
+      return withClient(new S3({ region }), (client) =>
+        isFound(client.headBucket({ Bucket: name }, timeoutOptions()), 'NotFound', 'NoSuchBucket'),
+      );
+    },
+  },
+  'AWS::OpenSearchService::Domain': {
+    kind: 'OpenSearch domain',
+    property: 'DomainName',
+    remedy: LOGS_REMEDY,
+    async exists({ region, name }) {
+      const { OpenSearch } = (await import('@aws-sdk/client-opensearch')).default;
+      return withClient(new OpenSearch({ region }), (client) =>
+        isFound(client.describeDomain({ DomainName: name }, timeoutOptions()), 'ResourceNotFoundException'),
+      );
+    },
   },
   'AWS::SES::ConfigurationSet': {
     kind: 'SES configuration set',
@@ -157,12 +193,12 @@ async function hasConflictingRecord({ region, name, properties }: NamedResource)
   );
 }
 
-async function isFound(response: Promise<unknown>, notFoundError: string): Promise<boolean> {
+async function isFound(response: Promise<unknown>, ...notFoundErrors: readonly string[]): Promise<boolean> {
   try {
     await response;
     return true;
   } catch (error) {
-    if (isAwsError(error, notFoundError)) return false;
+    if (isAwsError(error, ...notFoundErrors)) return false;
     throw error;
   }
 }

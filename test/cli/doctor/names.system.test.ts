@@ -62,6 +62,24 @@ describe('name conflicts', () => {
     ['AWS::SQS::Queue', 'QueueName', 'perf-bounces', (QueueName) => call('sqs:CreateQueue', { QueueName })],
     ['AWS::SNS::Topic', 'TopicName', 'perf-events', (Name) => call('sns:CreateTopic', { Name })],
     ['AWS::SecretsManager::Secret', 'Name', 'perf/key', (Name) => call('secretsmanager:CreateSecret', { Name })],
+    [
+      'AWS::S3::Bucket',
+      'BucketName',
+      'perf-logs',
+      (Bucket) => call('s3:CreateBucket', { Bucket, CreateBucketConfiguration: { LocationConstraint: REGION } }),
+    ],
+    [
+      'AWS::OpenSearchService::Domain',
+      'DomainName',
+      'perf-logs',
+      (DomainName) => call('opensearch:CreateDomain', { DomainName }),
+    ],
+    [
+      'AWS::RDS::GlobalCluster',
+      'GlobalClusterIdentifier',
+      'perf',
+      (GlobalClusterIdentifier) => call('rds:CreateGlobalCluster', { GlobalClusterIdentifier, Engine: 'aurora-mysql' }),
+    ],
     ['AWS::KMS::Alias', 'AliasName', 'alias/perf', createAlias],
     [
       'AWS::SSM::Document',
