@@ -22,8 +22,10 @@ const START_TIMEOUT_MS = 30_000;
 /** OpenSearch domains and images are the slowest to delete, at about 30 minutes. */
 const DELETE_TIMEOUT_MS = 3_600_000;
 
+type DeletableStack = Pick<AssembledStack, 'name' | 'region' | 'template' | 'dependencies'>;
+
 interface DeleteOptions {
-  readonly stacks: readonly AssembledStack[];
+  readonly stacks: readonly DeletableStack[];
   readonly log: (line: string) => void;
   readonly sleep: (ms: number) => Promise<void>;
   /** Returns the current time in ms. */
@@ -31,7 +33,7 @@ interface DeleteOptions {
 }
 
 interface StackDeletion {
-  readonly stack: AssembledStack;
+  readonly stack: DeletableStack;
   // `going`: the deletion is in progress. `gone`: the stack is deleted. `left`: the deletion failed and is not
   // retried.
   state: 'waiting' | 'going' | 'gone' | 'left';
@@ -152,10 +154,11 @@ interface StackStatus {
   readonly arn: string;
   readonly status: string;
   readonly reason: string;
+  readonly isProtected: boolean;
 }
 
 /** @returns undefined when there is no such stack. */
-async function describeStack(client: CloudFormationClient, name: string): Promise<StackStatus | undefined> {
+export async function describeStack(client: CloudFormationClient, name: string): Promise<StackStatus | undefined> {
   try {
     const { Stacks: [stack] = [] } = await client.send(
       new DescribeStacksCommand({ StackName: name }),
@@ -166,6 +169,7 @@ async function describeStack(client: CloudFormationClient, name: string): Promis
       arn: stack.StackId ?? name,
       status: stack.StackStatus ?? '',
       reason: stack.StackStatusReason ?? '',
+      isProtected: stack.EnableTerminationProtection === true,
     };
   } catch (error) {
     if (isStackNotFound(error)) return undefined;

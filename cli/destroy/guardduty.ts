@@ -3,7 +3,7 @@
 import type { CloudFormationClient } from '@aws-sdk/client-cloudformation';
 import { DeleteSecurityGroupCommand, DeleteVpcEndpointsCommand, EC2Client } from '@aws-sdk/client-ec2';
 import { awsErrorText, timeoutOptions, withClient } from '../../app/cli/aws.ts';
-import { type AssembledStack, resourcesOf } from '../assembly.ts';
+import type { AssembledStack } from '../assembly.ts';
 import { physicalIds } from '../deployed-stack.ts';
 import { findGuardDutyResources } from '../guardduty.ts';
 
@@ -24,15 +24,15 @@ interface CleanupDeps {
  * the stack deletion that follows reports any resource that blocks it.
  */
 export async function removeGuardDutyResources(
-  stack: AssembledStack,
+  stack: Pick<AssembledStack, 'name' | 'region' | 'template'>,
   { cloudFormation, log, sleep }: CleanupDeps,
 ): Promise<void> {
-  const vpcs = resourcesOf([stack], 'AWS::EC2::VPC');
+  const vpcs = Object.entries(stack.template.Resources).filter(([, { Type }]) => Type === 'AWS::EC2::VPC');
   if (vpcs.length === 0) return;
   try {
     const ids = await physicalIds(cloudFormation, stack.name);
     await withClient(new EC2Client({ region: stack.region }), async (client) => {
-      for (const { id } of vpcs) {
+      for (const [id] of vpcs) {
         const vpcId = ids.get(id);
         if (vpcId !== undefined)
           await removeFromVpc(client, vpcId, { log: (line) => log(`${stack.name}: ${line}`), sleep });
