@@ -5,13 +5,10 @@
 
 import type { CloudFormationClient } from '@aws-sdk/client-cloudformation';
 import { timeoutOptions, withClient } from '../../app/cli/aws.ts';
+import { readAttachedPolicies, readPolicy } from '../account-setup/iam.ts';
+import { matches, type Statement } from '../account-setup/policy-document.ts';
 import { resourcesOf } from '../assembly.ts';
 import { type Check, checkEach, type Finding } from './finding.ts';
-
-interface Statement {
-  readonly Effect: string;
-  readonly Action?: string | readonly string[];
-}
 
 const SUBJECT = 'rights of CloudFormation';
 
@@ -20,7 +17,7 @@ export const deployPermissionsCheck: Check = {
   async run({ stacks }) {
     const [firstStack] = stacks.filter(({ executionRoleArn }) => executionRoleArn !== undefined);
     if (firstStack?.executionRoleArn === undefined) return [];
-    const role = firstStack.executionRoleArn.slice(firstStack.executionRoleArn.lastIndexOf('/') + 1);
+    const role = firstStack.executionRoleArn;
     const types = [...new Set(resourcesOf(stacks).map(({ resource }) => resource.Type))].sort();
     return checkEach([role], {
       subject: () => SUBJECT,
@@ -34,7 +31,8 @@ async function checkPermissions(
   role: string,
   { region, types }: { readonly region: string; readonly types: readonly string[] },
 ): Promise<Finding> {
-  const statements = await readStatements(role);
+  const policies = await Promise.all((await readAttachedPolicies(role)).map(readPolicy));
+  const statements = policies.flatMap((policy) => policy ?? []);
   const { CloudFormationClient } = (await import('@aws-sdk/client-cloudformation')).default;
   return withClient(new CloudFormationClient({ region }), async (client): Promise<Finding> => {
     const denied: string[] = [];
@@ -47,26 +45,6 @@ async function checkPermissions(
       return { subject: SUBJECT, verdict: 'ok', detail: `sufficient for ${types.length} resource types` };
     const detail = `the execution role lacks permissions that may be needed for ${denied.join(', ')}`;
     return { subject: SUBJECT, verdict: 'cannot-tell', detail };
-  });
-}
-
-/** Reads the statements of all policies attached to a role. */
-async function readStatements(RoleName: string): Promise<readonly Statement[]> {
-  const { GetPolicyCommand, GetPolicyVersionCommand, IAMClient, ListAttachedRolePoliciesCommand } = (
-    await import('@aws-sdk/client-iam')
-  ).default;
-  return withClient(new IAMClient({ region: 'us-east-1' }), async (client) => {
-    const list = new ListAttachedRolePoliciesCommand({ RoleName });
-    const { AttachedPolicies: attached = [] } = await client.send(list, timeoutOptions());
-    const documents = await Promise.all(
-      attached.map(async ({ PolicyArn }) => {
-        const { Policy: policy } = await client.send(new GetPolicyCommand({ PolicyArn }), timeoutOptions());
-        const get = new GetPolicyVersionCommand({ PolicyArn, VersionId: policy?.DefaultVersionId });
-        const { PolicyVersion: version } = await client.send(get, timeoutOptions());
-        return JSON.parse(decodeURIComponent(version?.Document ?? '{}')) as { Statement?: Statement | Statement[] };
-      }),
-    );
-    return documents.flatMap(({ Statement: statements = [] }) => statements);
   });
 }
 
@@ -83,14 +61,6 @@ async function readHandlerActions(client: CloudFormationClient, TypeName: string
 
 /** Whether the statements allow the action. Their resources and conditions are ignored. */
 function isAllowed(statements: readonly Statement[], action: string): boolean {
-  const effects = statements
-    .filter(({ Action: patterns = [] }) => [patterns].flat().some((pattern) => matches(pattern, action)))
-    .map(({ Effect: effect }) => effect);
+  const effects = statements.filter(({ Action }) => matches(Action, action)).map(({ Effect: effect }) => effect);
   return effects.includes('Allow') && !effects.includes('Deny');
-}
-
-/** Matches an IAM wildcard pattern, case-insensitively. */
-function matches(pattern: string, action: string): boolean {
-  const escapedLiterals = pattern.split('*').map((part) => part.replaceAll(/[.+?^${}()|[\]\\]/g, '\\$&'));
-  return new RegExp(`^${escapedLiterals.join('.*')}$`, 'i').test(action);
 }

@@ -1,0 +1,113 @@
+/** Reads the state of a region's CDK bootstrap, and builds the `cdk bootstrap` arguments that create or update it. */
+
+import type { Stack } from '@aws-sdk/client-cloudformation';
+import { isAwsError, timeoutOptions, withClient } from '../../app/cli/aws.ts';
+import type { AssembledStack } from '../assembly.ts';
+import { isStackNotFound } from '../deployed-stack.ts';
+import { deployPolicyArn, nameInArn, readAttachedPolicies } from './iam.ts';
+
+const ADMIN_POLICY = 'AdministratorAccess';
+/** As `toolkitStackName` in cdk.json. */
+export const TOOLKIT_STACK = 'picl-idp-bootstrap';
+/** The CDK's default bootstrap stack, which earlier releases used. */
+export const DEFAULT_TOOLKIT_STACK = 'CDKToolkit';
+/** The states of a stack whose creation has succeeded. */
+const CREATED = /^(CREATE_COMPLETE|IMPORT_COMPLETE|UPDATE_)/;
+
+export interface BootstrapState {
+  readonly account: string;
+  readonly region: string;
+  readonly stack?: Stack | undefined;
+  readonly version?: number;
+  /** The ARNs of the CloudFormation execution role's policies. */
+  readonly policies?: readonly string[];
+  /** Why `cdk bootstrap` must run, if it must. */
+  readonly problem?: string;
+}
+
+/** @param stacks the stacks of one region. @returns undefined if they need no bootstrap. */
+export async function readBootstrap(stacks: readonly AssembledStack[]): Promise<BootstrapState | undefined> {
+  const [first] = stacks;
+  if (first?.bootstrap === undefined || first.executionRoleArn === undefined) return undefined;
+  const { account, region, bootstrap } = first;
+  const version = await readVersion(region, bootstrap.versionParameter);
+  const stack = await findStack(region, bootstrap.versionParameter);
+  const state = { account, region, stack };
+  if (version === undefined) return { ...state, problem: 'the region is not bootstrapped' };
+  if (stack !== undefined && !CREATED.test(stack.StackStatus ?? ''))
+    return { ...state, problem: `the stack ${stack.StackName} is ${stack.StackStatus}` };
+  const versionMin = Math.max(...stacks.map((other) => other.bootstrap?.versionMin ?? 0));
+  if (version < versionMin)
+    return { ...state, problem: `has version ${version}, the templates need ${versionMin} or later` };
+  const policies = await readAttachedPolicies(first.executionRoleArn);
+  if (isRestricted(policies)) return { ...state, version, policies };
+  const actualPolicy = policies.length === 0 ? 'no policy' : ADMIN_POLICY;
+  return { ...state, problem: `the CloudFormation execution role has ${actualPolicy}, expected a custom policy` };
+}
+
+/**
+ * The CDK CLI keeps trusted accounts, and never downgrades without `--force`. Execution policies, the permissions
+ * boundary and tags are repeated here, because it would replace them.
+ */
+export function bootstrapArguments(state: BootstrapState): readonly string[] {
+  const { account, region, stack } = state;
+  const boundary = parameterOf(stack, 'InputPermissionsBoundary');
+  return [
+    'bootstrap',
+    `aws://${account}/${region}`,
+    '--termination-protection',
+    ...executionPolicies(state).flatMap((arn) => ['--cloudformation-execution-policies', arn]),
+    ...(boundary === '' ? [] : ['--custom-permissions-boundary', boundary]),
+    ...(stack?.Tags ?? []).flatMap(({ Key, Value }) => ['--tags', `${Key}=${Value}`]),
+    ...(stack?.StackName === DEFAULT_TOOLKIT_STACK ? ['--toolkit-stack-name', DEFAULT_TOOLKIT_STACK] : []),
+  ];
+}
+
+/** The execution role's policies once the region is bootstrapped. The deploy policy replaces `AdministratorAccess`. */
+export function executionPolicies({ account, stack, policies }: BootstrapState): readonly string[] {
+  const current = policies ?? parameterOf(stack, 'CloudFormationExecutionPolicies').split(',').filter(Boolean);
+  if (isRestricted(current)) return current;
+  return [...new Set([deployPolicyArn(account), ...current.filter((arn) => nameInArn(arn) !== ADMIN_POLICY)])];
+}
+
+function isRestricted(policies: readonly string[]): boolean {
+  return policies.length > 0 && !policies.map(nameInArn).includes(ADMIN_POLICY);
+}
+
+/**
+ * The qualifier is part of the names of a bootstrap stack's resources, so two stacks cannot share it. `CDKToolkit` is
+ * this app's stack if it has this app's qualifier, and otherwise belongs to other CDK apps.
+ */
+async function findStack(region: string, versionParameter: string): Promise<Stack | undefined> {
+  const defaultStack = await describeStack(region, DEFAULT_TOOLKIT_STACK);
+  const isOurs = versionParameter === `/cdk-bootstrap/${parameterOf(defaultStack, 'Qualifier')}/version`;
+  return isOurs ? defaultStack : describeStack(region, TOOLKIT_STACK);
+}
+
+function parameterOf(stack: Stack | undefined, key: string): string {
+  return stack?.Parameters?.find(({ ParameterKey }) => ParameterKey === key)?.ParameterValue ?? '';
+}
+
+async function describeStack(region: string, StackName: string): Promise<Stack | undefined> {
+  const { CloudFormation } = (await import('@aws-sdk/client-cloudformation')).default;
+  return withClient(new CloudFormation({ region }), async (client) => {
+    try {
+      return (await client.describeStacks({ StackName }, timeoutOptions())).Stacks?.[0];
+    } catch (error) {
+      if (isStackNotFound(error)) return undefined;
+      throw error;
+    }
+  });
+}
+
+async function readVersion(region: string, Name: string): Promise<number | undefined> {
+  const { SSM } = (await import('@aws-sdk/client-ssm')).default;
+  return withClient(new SSM({ region }), async (client) => {
+    try {
+      return Number((await client.getParameter({ Name }, timeoutOptions())).Parameter?.Value);
+    } catch (error) {
+      if (isAwsError(error, 'ParameterNotFound')) return undefined;
+      throw error;
+    }
+  });
+}
