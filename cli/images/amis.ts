@@ -3,6 +3,7 @@
  */
 
 import { DescribeImagesCommand, type EC2Client, type Image } from '@aws-sdk/client-ec2';
+import { timeoutOptions } from '../../app/cli/aws.ts';
 import { imageTags, RELEASE_OWNER } from '../../lib/image/image-names.ts';
 import type { ImageKind } from '../../regions/derived.ts';
 
@@ -22,6 +23,7 @@ export async function findBakedAmi(ec2: EC2Client, content: ImageContent): Promi
         ...tags.map(([key, value]) => ({ Name: `tag:${key}`, Values: [value] })),
       ],
     }),
+    timeoutOptions(),
   );
   const [newest] = images.toSorted((left, right) => (right.CreationDate ?? '').localeCompare(left.CreationDate ?? ''));
   return newest?.ImageId;

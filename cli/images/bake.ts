@@ -1,6 +1,6 @@
 /**
  * `npm run release -- bake`: builds AMIs by running the release stacks' Image Builder pipelines. A rerun builds only
- * the missing AMIs.
+ * the missing AMIs, and joins builds that are still running.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -9,22 +9,25 @@ import {
   GetImageCommand,
   GetImagePipelineCommand,
   type ImagebuilderClient,
+  paginateListImagePipelineImages,
   StartImagePipelineExecutionCommand,
 } from '@aws-sdk/client-imagebuilder';
+import { isAwsError, timeoutOptions } from '../../app/cli/aws.ts';
 import { CONTENT_HASH_TAG, releasePipelineArn } from '../../lib/image/image-names.ts';
 import type { BakeLocation, ImageKind } from '../../regions/derived.ts';
 import { findBakedAmi, type ImageContent } from './amis.ts';
 
 /** The time limit for one image. Building, testing and distributing it normally take about 30 minutes in total. */
 const BAKE_TIMEOUT_MS = 2 * 3_600_000;
+/** The interval between status checks doubles from the first value to the second. */
+const POLL_MIN_MS = 250;
+const POLL_MAX_MS = 30_000;
 /** Terminal image states. */
 const TERMINAL_STATES = ['AVAILABLE', 'FAILED', 'CANCELLED', 'DEPRECATED', 'DELETED', 'DISABLED'];
 
 export interface BakeDeps {
   readonly ec2Of: (region: string) => EC2Client;
   readonly imageBuilderOf: (region: string) => ImagebuilderClient;
-  /** The interval between status checks. */
-  readonly pollMs: number;
   readonly log: (line: string) => void;
 }
 
@@ -85,9 +88,17 @@ async function bakeImage(deps: BakeDeps, job: BakeJob): Promise<void> {
     log(`${region} ${kind}: ${existing} already exists`);
     return;
   }
+  const running = await findRunningBuild(deps, job);
+  if (running !== undefined) {
+    log(`${region} ${kind}: joining the running build ${running}`);
+    return waitForImage(deps, { ...job, imageBuildVersionArn: running });
+  }
   const imageBuilder = imageBuilderOf(region);
   const imagePipelineArn = releasePipelineArn(job);
-  const { imagePipeline } = await imageBuilder.send(new GetImagePipelineCommand({ imagePipelineArn }));
+  const { imagePipeline } = await imageBuilder.send(
+    new GetImagePipelineCommand({ imagePipelineArn }),
+    timeoutOptions(),
+  );
   const pipelineContentHash = imagePipeline?.tags?.[CONTENT_HASH_TAG] ?? 'none';
   if (pipelineContentHash !== contentHash) {
     const remedy = "deploy it first: npm run cdk:release -- deploy 'release-*'";
@@ -95,20 +106,45 @@ async function bakeImage(deps: BakeDeps, job: BakeJob): Promise<void> {
   }
   const { imageBuildVersionArn } = await imageBuilder.send(
     new StartImagePipelineExecutionCommand({ imagePipelineArn }),
+    timeoutOptions(),
   );
   if (imageBuildVersionArn === undefined) throw new Error('Image Builder did not start a build');
   await waitForImage(deps, { ...job, imageBuildVersionArn });
 }
 
+/** @returns the ARN of an unfinished build of the same content. A build has the `imageTags` of its pipeline. */
+async function findRunningBuild({ imageBuilderOf, log }: BakeDeps, job: BakeJob): Promise<string | undefined> {
+  const client = imageBuilderOf(job.region);
+  const pages = paginateListImagePipelineImages(
+    { client },
+    { imagePipelineArn: releasePipelineArn(job) },
+    timeoutOptions(),
+  );
+  try {
+    for await (const { imageSummaryList = [] } of pages) {
+      const build = imageSummaryList.find(
+        ({ tags, state }) =>
+          tags?.[CONTENT_HASH_TAG] === job.contentHash && !TERMINAL_STATES.includes(state?.status ?? ''),
+      );
+      if (build !== undefined) return build.arn;
+    }
+  } catch (error) {
+    // Earlier releases baked without this permission.
+    if (!isAwsError(error, 'AccessDeniedException', 'ForbiddenException')) throw error;
+    log(`${job.region} ${job.kind}: cannot look for a running build without imagebuilder:ListImagePipelineImages`);
+  }
+  return undefined;
+}
+
 async function waitForImage(
-  { imageBuilderOf, pollMs, log }: BakeDeps,
+  { imageBuilderOf, log }: BakeDeps,
   { region, kind, imageBuildVersionArn }: BakeJob & { readonly imageBuildVersionArn: string },
 ): Promise<void> {
   const imageBuilder = imageBuilderOf(region);
   const deadline = Date.now() + BAKE_TIMEOUT_MS;
   let lastState = '';
-  for (;;) {
-    const { image } = await imageBuilder.send(new GetImageCommand({ imageBuildVersionArn }));
+  for (let pollMs = POLL_MIN_MS; ; pollMs = Math.min(2 * pollMs, POLL_MAX_MS)) {
+    const { image } = await imageBuilder.send(new GetImageCommand({ imageBuildVersionArn }), timeoutOptions());
     const { status = 'unknown', reason } = image?.state ?? {};
     if (status !== lastState) log(`${region} ${kind}: ${status.toLowerCase()}`);
     lastState = status;

@@ -5,26 +5,18 @@
  */
 
 import { EC2Client } from '@aws-sdk/client-ec2';
-import { ImagebuilderClient } from '@aws-sdk/client-imagebuilder';
-import { GetCallerIdentityCommand, STSClient } from '@aws-sdk/client-sts';
-import { type Command, InvalidArgumentError } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { BAKE_COMMAND, isPlaceholderImage, missingImages } from '../../regions/baked-images.ts';
-import {
-  accountsSharingImages,
-  type BakeLocation,
-  bakeLocations,
-  IMAGE_KINDS,
-  type ImageKind,
-} from '../../regions/derived.ts';
-import { loadEnvironmentsWithoutImages } from '../../regions/environments.ts';
+import { accountsSharingImages, bakeLocations, IMAGE_KINDS, type ImageKind } from '../../regions/derived.ts';
+import { loadEnvironment, loadEnvironmentsWithoutImages } from '../../regions/environments.ts';
 import type { RecordedImages } from '../../regions/schema.ts';
 import { describeAmi, findAmiErrors } from './amis.ts';
-import { type BakeDeps, bakeImages, findBakedAmis } from './bake.ts';
+import { bakeImages, findBakedAmis } from './bake.ts';
+import { bakeAndRecord, bakeDeps, checkAccount } from './bake-and-record.ts';
 import { currentContentHashes } from './current-images.ts';
+import { neededBakes } from './needed.ts';
 import { type AmisByRegion, recordImages } from './record.ts';
 import { readRecordedImages } from './recorded-file.ts';
-
-const POLL_MS = 30_000;
 
 /** @param root the project root, which must be the working directory. */
 export function addImageCommands(program: Command, root: string): void {
@@ -32,7 +24,10 @@ export function addImageCommands(program: Command, root: string): void {
     .command('bake')
     .description('Bakes the AMIs in every release region, and records them once they exist in all regions.')
     .option('--region <region...>', 'bake in these regions only')
-    .action(({ region }: { region?: readonly string[] }) => exitOnError(program, bake(root, region)));
+    .addOption(new Option('--environment <name>', 'bake only the AMIs that this environment needs').conflicts('region'))
+    .action(({ region, environment }: { region?: readonly string[]; environment?: string }) =>
+      exitOnError(program, environment === undefined ? bake(root, region) : bakeEnvironment(root, environment)),
+    );
   program
     .command('verify')
     .description('Checks the owner, state and tags of each recorded AMI.')
@@ -52,6 +47,12 @@ async function exitOnError(program: Command, action: Promise<void>): Promise<voi
   await action.catch((error: unknown) => program.error(`error: ${error instanceof Error ? error.message : error}`));
 }
 
+async function bakeEnvironment(root: string, name: string): Promise<void> {
+  const locations = neededBakes(root, loadEnvironment(name));
+  if (locations.length === 0) printLine(`${name}: nothing to bake`);
+  await bakeAndRecord(root, locations, printLine);
+}
+
 async function bake(root: string, regions: readonly string[] | undefined): Promise<void> {
   const environments = loadEnvironmentsWithoutImages();
   const locations = bakeLocations(environments);
@@ -63,12 +64,7 @@ async function bake(root: string, regions: readonly string[] | undefined): Promi
     );
   await checkAccount(locations);
   const contentHashes = currentContentHashes(root, accountsSharingImages(environments));
-  const deps: BakeDeps = {
-    ec2Of: (region) => new EC2Client({ region }),
-    imageBuilderOf: (region) => new ImagebuilderClient({ region }),
-    pollMs: POLL_MS,
-    log: printLine,
-  };
+  const deps = bakeDeps(printLine);
   const selectedLocations = locations.filter(({ region }) => regions?.includes(region) ?? true);
   const errors = await bakeImages(deps, { locations: selectedLocations, contentHashes });
   for (const message of errors) printLine(message);
@@ -84,20 +80,8 @@ async function bake(root: string, regions: readonly string[] | undefined): Promi
       missing.length === 0 ? 'recorded' : `not recorded, since it is not baked in ${missing.join(', ')} yet`;
     outcomes.push(`${kind}: ${outcome}`);
   }
-  recordImages(root, environments, amisToRecord);
+  recordImages(root, environments, amisToRecord, { bakedHashes: contentHashes });
   for (const outcome of outcomes) printLine(outcome);
-}
-
-/**
- * Checks that the credentials are for the baking account. An AMI belongs to the account that bakes it, so the
- * environments could not launch an AMI from a different account.
- */
-async function checkAccount(locations: readonly BakeLocation[]): Promise<void> {
-  const account = locations[0]?.account;
-  const sts = new STSClient({ region: locations[0]?.region ?? 'us-east-1' });
-  const { Account: actualAccount } = await sts.send(new GetCallerIdentityCommand({}));
-  if (actualAccount !== account)
-    throw new Error(`credentials must be for the baking account ${account}, got ${actualAccount}`);
 }
 
 async function verify(root: string): Promise<void> {

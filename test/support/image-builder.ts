@@ -1,9 +1,16 @@
-/** A minimal fake of Image Builder, which moto lacks. It implements the three calls that start and monitor a bake. */
+/** A minimal fake of Image Builder, which moto lacks. It implements the calls that find, start and monitor a bake. */
 
 import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { ImageKind } from '../../regions/derived.ts';
+
+const RUNNING = '/running';
+
+interface RequestBody {
+  readonly imagePipelineArn: string;
+  readonly nextToken?: string;
+}
 
 interface BakeResult {
   readonly status: 'AVAILABLE' | 'FAILED';
@@ -13,6 +20,8 @@ interface BakeResult {
 interface BakeBehavior {
   /** Returns the content hash tag of the deployed pipeline. */
   readonly contentHashOf: (kind: ImageKind) => string;
+  /** The content hash of a build that each pipeline is already running. It ends at its second status check. */
+  readonly runningContentHash?: string;
   readonly bake: (region: string, kind: ImageKind) => Promise<BakeResult>;
 }
 
@@ -27,8 +36,26 @@ export interface ImageBuilder {
 export async function startImageBuilder(): Promise<ImageBuilder> {
   const started: string[] = [];
   const results = new Map<string, BakeResult>();
+  const polled = new Set<string>();
   let behavior: BakeBehavior | undefined;
 
+  const stateOf = async (arn: string) => {
+    if (!arn.endsWith(RUNNING)) return results.get(arn);
+    const { region, kind } = parsePipelineArn(arn.replace(RUNNING, ''));
+    if (polled.delete(arn)) return behavior?.bake(region, kind);
+    polled.add(arn);
+    return { status: 'TESTING' };
+  };
+  /** A failed build of the current content comes first, and the running build is on the second page. */
+  const listBuilds = ({ imagePipelineArn, nextToken }: RequestBody) => {
+    const build = (suffix: string, status: string, hash: string | undefined) =>
+      hash === undefined
+        ? []
+        : [{ arn: imagePipelineArn + suffix, state: { status }, tags: { 'picl-idp:content-hash': hash } }];
+    if (nextToken) return { imageSummaryList: build(RUNNING, 'BUILDING', behavior?.runningContentHash) };
+    const hash = behavior?.contentHashOf(parsePipelineArn(imagePipelineArn).kind);
+    return { imageSummaryList: build('/failed', 'FAILED', hash), nextToken: 'next' };
+  };
   const handle = async (request: IncomingMessage): Promise<unknown> => {
     const { pathname, searchParams } = new URL(request.url ?? '', 'http://localhost');
     switch (`${request.method} ${pathname}`) {
@@ -46,7 +73,9 @@ export async function startImageBuilder(): Promise<ImageBuilder> {
         return { imageBuildVersionArn };
       }
       case 'GET /GetImage':
-        return { image: { state: results.get(searchParams.get('imageBuildVersionArn') ?? '') } };
+        return { image: { state: await stateOf(searchParams.get('imageBuildVersionArn') ?? '') } };
+      case 'POST /ListImagePipelineImages':
+        return listBuilds(await bodyOf(request));
       default:
         throw new Error(`the fake Image Builder does not implement ${request.method} ${pathname}`);
     }
@@ -83,7 +112,7 @@ function parsePipelineArn(arn: string): { region: string; kind: ImageKind } {
   return { region: parts[1] ?? '', kind: parts[2] as ImageKind };
 }
 
-async function bodyOf(request: IncomingMessage): Promise<{ imagePipelineArn: string }> {
+async function bodyOf(request: IncomingMessage): Promise<RequestBody> {
   const chunks: Buffer[] = [];
   for await (const chunk of request) chunks.push(chunk);
   return JSON.parse(Buffer.concat(chunks).toString('utf8'));

@@ -4,7 +4,7 @@
  */
 
 import { execFile } from 'node:child_process';
-import { cpSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CreateTagsCommand, EC2Client, RegisterImageCommand } from '@aws-sdk/client-ec2';
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
@@ -83,9 +83,13 @@ async function registerAmi(region: string, tags: Readonly<Record<string, string>
   return ImageId;
 }
 
-/** Simulates deployed release pipelines. */
-function deployPipelines(hashes: Readonly<Record<'service' | 'ring', string>>): void {
+/** Simulates deployed release pipelines, which by default are busy with other sources. */
+function deployPipelines(
+  hashes: Readonly<Record<'service' | 'ring', string>>,
+  runningContentHash = 'd'.repeat(64),
+): void {
   imageBuilder.begin({
+    runningContentHash,
     contentHashOf: (kind) => hashes[kind],
     bake: async (region, kind) => {
       await registerAmi(region, { 'picl-idp:image': `release-${kind}`, 'picl-idp:content-hash': hashes[kind] });
@@ -254,6 +258,70 @@ test('recording the same sources again does not replace the image that a Cassand
   expect({ code, ring: recorded().ring }).toEqual({ code: 1, ring });
 });
 
+const changeSources = () => appendFileSync(join(root, 'app/services/webhead/main.ts'), '\n');
+const bakeProd = () => release('bake', '--environment', 'prod');
+
+test('a release bakes only service images, which a checkout without the record then finds', async () => {
+  changeSources();
+  deployPipelines(contentHashes());
+  expect(await bakeProd()).toMatchObject({ code: 0, stderr: '' });
+  const first = recorded();
+  expect(first).toMatchObject({ service: [{ contentHash: contentHashes().service }, {}], ring: EXISTING.ring });
+  expect((await bakeProd()).stdout).toBe('prod: nothing to bake\n');
+  writeFileSync(join(root, FILE), existingJson);
+  await bakeProd();
+  expect(recorded()).toEqual(first);
+  expect(imageBuilder.started.toSorted()).toEqual(['us-east-1 service', 'us-west-2 service']);
+});
+
+test('a running build of the same content is joined', async () => {
+  changeSources();
+  deployPipelines(contentHashes(), contentHashes().service);
+  expect((await bakeProd()).stdout).toContain('us-east-1 service: joining the running build');
+  expect(imageBuilder.started).toEqual([]);
+  expect(recorded().service[0]?.contentHash).toBe(contentHashes().service);
+});
+
+test('an added region gets its images, and the other regions keep theirs', async () => {
+  changeSources();
+  deployPipelines(contentHashes());
+  const service = [
+    { ...EXISTING.service[0], contentHash: contentHashes().service, amis: { 'us-east-1': 'ami-0a000001' } },
+  ];
+  const ring = [{ ...EXISTING.ring[0], amis: { 'us-east-1': 'ami-0b000001', 'us-east-2': 'ami-0b000002' } }];
+  writeFileSync(join(root, FILE), JSON.stringify({ service, ring }));
+  await bakeProd();
+  const added = { 'us-west-2': expect.stringMatching(/^ami-/) };
+  expect(recorded().service.map(({ amis }) => amis)).toEqual([{ 'us-east-1': 'ami-0a000001', ...added }]);
+  expect(recorded().ring.map(({ amis }) => amis)).toEqual([added, ring[0]?.amis]);
+});
+
+test('nothing is recorded if the sources change during the bake', async () => {
+  changeSources();
+  const hashes = contentHashes();
+  imageBuilder.begin({
+    contentHashOf: (kind) => hashes[kind],
+    bake: async (region) => {
+      changeSources();
+      await registerAmi(region, { 'picl-idp:image': 'release-service', 'picl-idp:content-hash': hashes.service });
+      return { status: 'AVAILABLE' };
+    },
+  });
+  expect((await bakeProd()).stderr).toContain('the sources changed during the bake');
+  expect(recorded()).toEqual(EXISTING);
+});
+
+test('a newer Ubuntu image needs a bake', async () => {
+  deployPipelines(contentHashes());
+  await release('record', '--service', 'us-east-1=ami-0a000001', 'us-west-2=ami-0a000002');
+  const pins = join(root, 'lib/image/pins.ts');
+  const text = readFileSync(pins, 'utf8');
+  writeFileSync(pins, text.replace(/UBUNTU_DATE = '.*'/, "UBUNTU_DATE = '20990101'"));
+  const { stderr } = await bakeProd();
+  writeFileSync(pins, text);
+  expect(stderr).toContain('us-east-1 service: the pipeline must bake content');
+});
+
 test('the placeholders of a released record are dropped by the first real images', async () => {
   cpSync('test/fixtures/released-regions/recorded-images.json', join(root, FILE));
   expect((await release('record', '--service', 'us-east-1=ami-0a000001', 'us-west-2=ami-0a000002')).code).toBe(0);
@@ -271,6 +339,7 @@ test.each([
     ['record', '--service', 'us-east-1=ami-00000000'],
     'error: --service must be given once for each of us-east-1, us-west-2; got us-east-1',
   ],
+  [['bake', '--environment', 'moon'], 'error: environment: got "moon", allowed: dev'],
   [['bake', '--region', 'moon'], 'error: --region must be among us-east-1, us-west-2, us-east-2; got moon'],
 ])(
   '%p is rejected and leaves the record unchanged',
