@@ -3,24 +3,34 @@
  * they are up to date.
  */
 
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { reportConfigErrors } from '../cli/report-errors.ts';
+import { DEPLOY_POLICY_FILES } from '../cli/topology/stores.ts';
 import { synthesizeWorkingTree } from '../cli/topology/synthesize-now.ts';
 import { generateDocuments } from './docs/documents.ts';
 import { renderRegionFailuresPage } from './prove/cases-page.ts';
 
 await reportConfigErrors(async () => {
-  const documents = {
+  const documents: Readonly<Record<string, string>> = {
     ...(await generateDocuments(synthesizeWorkingTree())),
     'docs/region-failures.md': renderRegionFailuresPage(),
   };
-  for (const [file, text] of Object.entries(documents)) {
-    if (!process.argv.includes('--check')) {
-      writeFileSync(file, text);
-      console.log(`wrote ${file}`);
-    } else if (readFileSync(file, 'utf8') !== text) {
-      console.log(`${file} is out of date: run npm run docs`);
-      process.exitCode = 1;
-    }
+  // A policy that no account needs is removed, because it would still name the regions of earlier environments.
+  const policyFiles = Object.values(DEPLOY_POLICY_FILES).filter((file) => existsSync(file));
+  for (const file of new Set([...Object.keys(documents), ...policyFiles])) {
+    if (process.argv.includes('--check')) check(file, documents[file]);
+    else update(file, documents[file]);
   }
 });
+
+function check(file: string, text: string | undefined): void {
+  if (existsSync(file) && readFileSync(file, 'utf8') === text) return;
+  console.log(`${file} is out of date: run npm run docs`);
+  process.exitCode = 1;
+}
+
+function update(file: string, text: string | undefined): void {
+  if (text === undefined) rmSync(file);
+  else writeFileSync(file, text);
+  console.log(`${text === undefined ? 'removed' : 'wrote'} ${file}`);
+}

@@ -3,6 +3,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from '@jest/globals';
+import { DEPLOY_POLICY_FILES } from '../../cli/topology/stores.ts';
 import { anchorOf } from '../../lib/monitoring/runbook.ts';
 
 const PAGES = ['.', 'docs', 'docs/decisions']
@@ -11,6 +12,9 @@ const PAGES = ['.', 'docs', 'docs/decisions']
 const FOLDERS = 'app|bin|cli|docs|lib|regions|test|tools';
 /** Adopters add and delete environments, and create the list of accepted changes when they first need it. */
 const OPTIONAL_FILE = /^regions\/((dev|loadtest|mysqltest|staging|prod)\.ts|accepted-changes\.txt)$/;
+/** `npm run docs` keeps only the policies that the environments need. */
+const POLICY_FILES: readonly string[] = Object.values(DEPLOY_POLICY_FILES);
+const exists = (path: string) => existsSync(path) || OPTIONAL_FILE.test(path) || POLICY_FILES.includes(path);
 
 const texts = new Map(PAGES.map((path) => [path, readFileSync(path, 'utf8')]));
 const scripts = Object.keys(JSON.parse(readFileSync('package.json', 'utf8')).scripts);
@@ -21,7 +25,7 @@ test.each(PAGES)('%s: every link points to an existing file and heading', (page)
     if (/^https?:/.test(link)) return false;
     const [file = '', anchor] = link.split('#');
     const target = file === '' ? page : join(dirname(page), file);
-    return !existsSync(target) || (anchor !== undefined && !anchorsOf(target).includes(anchor));
+    return !exists(target) || (anchor !== undefined && !anchorsOf(target).includes(anchor));
   });
   expect(broken).toEqual([]);
 });
@@ -29,7 +33,7 @@ test.each(PAGES)('%s: every link points to an existing file and heading', (page)
 test.each(PAGES)('%s: every referenced path and npm script exists', (page) => {
   const text = textOf(page);
   const paths = [...text.matchAll(new RegExp(`\`((?:${FOLDERS})/[a-z0-9./-]+)\``, 'g'))].map(([, path = '']) => path);
-  expect(paths.filter((path) => !existsSync(path) && !OPTIONAL_FILE.test(path))).toEqual([]);
+  expect(paths.filter((path) => !exists(path))).toEqual([]);
   const named = [...text.matchAll(/npm run ([a-z][a-z:]*)/g)].map(([, script = '']) => script);
   expect(named.filter((script) => !scripts.includes(script))).toEqual([]);
 });

@@ -1,6 +1,6 @@
 /** Tests that the CloudFormation execution policy allows what the templates need and nothing else. */
 
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import {
   DEPLOY_POLICY_CHARACTERS_MAX,
@@ -9,20 +9,25 @@ import {
   deployPolicyText,
 } from '../../../cli/account-setup/deploy-policy.ts';
 import { resourcesOf } from '../../../cli/assembly.ts';
+import { DEPLOY_POLICY_FILES } from '../../../cli/topology/stores.ts';
 import { projectStacks, sharedStacks } from '../../support/topology/assembly.ts';
 import { changedStacks } from '../../support/topology/changed.ts';
 
 const stacks = sharedStacks();
-const text = readFileSync('docs/deploy-policy.json', 'utf8');
+const files = deployPolicyFiles(projectStacks());
 const { Statement: statements } = deployPolicy(stacks);
 
-test.each(Object.entries(deployPolicyFiles(projectStacks())))(
-  '%s matches regions/: npm run docs updates it',
-  (file, wanted) => expect(readFileSync(file, 'utf8')).toBe(wanted),
+test.each(Object.entries(files))('%s matches regions/: npm run docs updates it', (file, wanted) =>
+  expect(readFileSync(file, 'utf8')).toBe(wanted),
 );
 
-test('it fits into a managed policy: if not, use fewer environments or regions in one checkout', () =>
-  expect(text.replaceAll(/\s/g, '').length).toBeLessThanOrEqual(DEPLOY_POLICY_CHARACTERS_MAX));
+test('there is no policy file that no account needs: npm run docs removes it', () =>
+  expect(Object.values(DEPLOY_POLICY_FILES).filter((file) => existsSync(file) && !(file in files))).toEqual([]));
+
+test.each(Object.entries(files))(
+  '%s fits into a managed policy: if not, use fewer environments or regions in one checkout',
+  (_, text) => expect(text.replaceAll(/\s/g, '').length).toBeLessThanOrEqual(DEPLOY_POLICY_CHARACTERS_MAX),
+);
 
 test('allows exactly the services that the templates use', () => {
   const allowedServices = new Set(
