@@ -30,7 +30,7 @@ interface InstanceFilter {
   readonly region: string;
 }
 
-export async function listInstances({ environment, role, region }: InstanceFilter): Promise<readonly Instance[]> {
+async function listInstances({ environment, role, region }: InstanceFilter): Promise<readonly Instance[]> {
   const { default: sdk } = await import('@aws-sdk/client-ec2');
   return withClient(new sdk.EC2Client({ region }), async (client) => {
     const Filters = [

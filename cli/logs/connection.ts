@@ -12,9 +12,11 @@ import {
   type SignRequest,
 } from '../../app/services/log-router/aws-requests.ts';
 import { internalName } from '../../lib/names.ts';
+import { HTTPS_PORT } from '../../lib/ports.ts';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
-import { openSearchSession } from './session.ts';
+import { requireAccount } from '../account.ts';
+import { openTunnel } from '../tunnel.ts';
 
 const REQUEST_TIMEOUT_MS = 60_000;
 /** The response size limit (256 MiB), which is far more than an operator can read. */
@@ -57,9 +59,16 @@ export function connectTo(url: string): SearchConnection {
 /** @throws if the SSM session cannot be opened */
 export async function connectToEnvironment(environment: Environment): Promise<SearchConnection> {
   const url = new URL(`https://${internalName(environment, 'search')}`);
-  const session = await openSearchSession(environment);
+  const { name: region } = primaryRegion(environment);
+  await requireAccount({ account: environment.account, region });
+  const session = await openTunnel({
+    environment: environment.name,
+    region,
+    via: ['log router'],
+    host: url.hostname,
+    remotePort: HTTPS_PORT,
+  });
   try {
-    const { name: region } = primaryRegion(environment);
     const credentials = await findCredentials();
     const sign = await createRequestSigner({ service: 'es', region, credentials, now: Date.now });
     const connect = buildConnector({ servername: url.hostname });

@@ -4,7 +4,6 @@
  */
 
 import type { DBCluster } from '@aws-sdk/client-rds';
-import { explain } from '../../../app/cli/explain.ts';
 import type { MysqlFile } from '../../../app/storage/mysql/connection-file.ts';
 import { type MysqlLogin, mysqlLoginSchema } from '../../../app/storage/mysql/login.ts';
 import type { MysqlRole } from '../../../app/storage/mysql/roles.ts';
@@ -14,14 +13,12 @@ import { hasStore, servingRegions } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import { requireAccount } from '../../account.ts';
 import { declaredSecrets } from '../../keys/declared-secrets.ts';
-import { listInstances } from '../../keys/older-instances.ts';
 import { openSecretStore } from '../../keys/secret-store.ts';
-import { openPortSession, type PortSession } from '../../port-session.ts';
+import { firstSuccess, openTunnel } from '../../tunnel.ts';
 import { type GlobalDatabase, readCluster, readGlobalDatabase } from './rds.ts';
 
 /** Webheads are the fallback for a region that has lost its dbwriters. */
-const TUNNEL_ROLES = ['dbwriter', 'webhead'];
-const TUNNEL_ATTEMPTS_PER_ROLE = 2;
+const TUNNEL_ROLES = ['dbwriter', 'webhead'] as const;
 
 export interface AuroraAccess {
   readonly environment: Environment;
@@ -48,7 +45,7 @@ export async function openAurora(
     await requireAccount({ account, region });
     return { apiRegion: region, database: await readGlobalDatabase(environment, region) };
   });
-  const notDeployed = (what: string) => new Error(`${what} does not exist: run npx cdk deploy '${name}-*'`);
+  const notDeployed = (what: string) => new Error(`${what} does not exist: run npx picl-idp deploy ${name}`);
   if (database === undefined) throw notDeployed(`the global database ${globalDatabaseName(environment)}`);
   const secrets = cleanup.adopt(await openSecretStore(), (store) => store.close());
   const login: AuroraAccess['login'] = (role) => {
@@ -69,8 +66,14 @@ export async function openAurora(
     },
     reach: async (region, host) => {
       if (host === undefined) throw new Error(`the Aurora cluster in ${region} has no endpoint yet`);
-      const { port, close } = await openTunnel({ environment: name, region, host });
-      // The command may have failed elsewhere meanwhile. An open tunnel would keep it from exiting.
+      const { port, close } = await openTunnel({
+        environment: name,
+        region,
+        via: TUNNEL_ROLES,
+        host,
+        remotePort: MYSQL_PORT,
+      });
+      // The command may have failed elsewhere meanwhile.
       if (cleanup.disposed) await close();
       cleanup.defer(close);
       return { url: `mysql://127.0.0.1:${port}/${MYSQL_DATABASE}`, login: { ...operator, serverName: host } };
@@ -92,40 +95,4 @@ export async function reachWriter(access: AuroraAccess): Promise<AuroraWriter> {
     throw new Error(`${name} has no settled writer (status: ${status}): wait for the deploy, switchover or failover`);
   const cluster = await access.cluster(region);
   return { name, region, cluster, ...(await access.reach(region, cluster.Endpoint)) };
-}
-
-async function openTunnel({
-  environment,
-  region,
-  host,
-}: Record<'environment' | 'region' | 'host', string>): Promise<PortSession> {
-  const candidates: { via: string; instanceId: string }[] = [];
-  for (const role of TUNNEL_ROLES) {
-    const running = (await listInstances({ environment, role, region })).filter(
-      ({ State }) => State?.Name === 'running',
-    );
-    for (const { InstanceId: instanceId = '' } of running.slice(0, TUNNEL_ATTEMPTS_PER_ROLE))
-      candidates.push({ via: role, instanceId });
-  }
-  if (candidates.length === 0)
-    throw new Error(
-      `no dbwriter or webhead of ${environment} is running in ${region}, and MySQL is reachable only through one`,
-    );
-  return firstSuccess(candidates, (instance) => openPortSession({ ...instance, region, host, remotePort: MYSQL_PORT }));
-}
-
-/** Tries the candidates in order. @throws AggregateError with each distinct reason if all fail. */
-async function firstSuccess<Candidate, Result>(
-  candidates: readonly Candidate[],
-  attempt: (candidate: Candidate) => Promise<Result>,
-): Promise<Result> {
-  const errors: unknown[] = [];
-  for (const candidate of candidates) {
-    try {
-      return await attempt(candidate);
-    } catch (error) {
-      errors.push(error);
-    }
-  }
-  throw new AggregateError(errors, [...new Set(errors.map(explain))].join('; '));
 }
