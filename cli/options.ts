@@ -30,6 +30,6 @@ export function ringOption(): Option {
 export function contactOption(): Option {
   return new Option(
     '--contact <host:port>',
-    'the CQL contact point: a Cassandra node, the load balancer or a locally forwarded port',
+    'connect to this Cassandra node, load balancer or forwarded port, instead of opening a tunnel',
   ).argParser(readEndpoint);
 }

@@ -50,7 +50,13 @@ export const cassandraCheck: Check = {
   async run({ environment, contact }) {
     const { createClusterTarget } = await import('../cassandra/cluster/environment-target.ts');
     const target = createClusterTarget(environment, { contact });
-    return target === undefined ? [] : checkCassandra(target);
+    if (target === undefined) return [];
+    const findings = await checkCassandra(target);
+    const [otherRegion] = target.otherContacts;
+    // A single finding means that the connection failed.
+    if (findings.length > 1 || otherRegion === undefined) return findings;
+    const otherFindings = await checkCassandra({ ...target, contact: otherRegion });
+    return otherFindings.length > 1 ? [...findings, ...otherFindings] : findings;
   },
 };
 
@@ -71,7 +77,7 @@ export async function checkCassandra(target: ClusterTarget): Promise<readonly Fi
 
 /**
  * Reports a failed connection. An unreachable cluster is inconclusive rather than a failure, because the cluster does
- * not exist before the first deploy, and most hosts have no route to it.
+ * not exist before the first deploy, and neither does an instance to tunnel through.
  */
 function connectionFailure(error: unknown, target: ClusterTarget): Finding {
   const { contact } = target;

@@ -34,8 +34,8 @@ export interface CheckContext {
   readonly resolveNs: (name: string) => Promise<readonly string[]>;
   /** @default - the system's resolver */
   readonly resolveCaa?: ResolveCaa | undefined;
-  /** The CQL contact point. @default - the DNS name of the Cassandra load balancer */
-  readonly contact: Endpoint | undefined;
+  /** The CQL contact point. @default - a tunnel to the Cassandra load balancer */
+  readonly contact?: Endpoint | undefined;
 }
 
 /** One check of `picl-idp doctor`. An error that it throws becomes a finding with the verdict `cannot-tell`. */

@@ -8,6 +8,10 @@ export interface CqlContact {
   readonly certificateName: string | undefined;
   /** Awaited before each connection, for example while a port forward is reopened. */
   readonly beforeConnect?: () => Promise<void>;
+  /** Returns the endpoint to connect to instead of `host` and `port`, such as a tunnel. @throws StoreUnavailable */
+  readonly route?: () => Promise<{ readonly host: string; readonly port: number }>;
+  /** The data center to which `route` leads. */
+  readonly dataCentre?: string;
 }
 
 export interface PlannedNode {

@@ -138,10 +138,12 @@ async function connectWithFallback(
 /** Tries each resolved address, because one of the load balancer's zones may be down. */
 async function connect(driver: typeof cassandra, contact: CqlContact, login: CassandraLogin): Promise<ClosableClient> {
   await contact.beforeConnect?.();
-  const addresses = await resolveAddresses(contact);
+  const { host, port } = (await contact.route?.()) ?? contact;
+  const routed = { ...contact, host, port };
+  const addresses = await resolveAddresses(routed);
   let lastError: unknown;
   for (const address of addresses) {
-    const closable = closableClient(driver, clientOptions(driver, { contact, login, address }));
+    const closable = closableClient(driver, clientOptions(driver, { contact: routed, login, address }));
     try {
       await closable.connect();
       return closable;

@@ -11,6 +11,7 @@ import type { ClusterPlan, CqlContact } from './cluster-plan.ts';
 import type { OpenCqlSession } from './cql-session.ts';
 import type { CassandraLogins } from './logins.ts';
 import { createSessions } from './sessions.ts';
+import { accountSecurityStep, isNewCluster } from './steps/account-security.ts';
 import {
   defaultSuperuserStep,
   findUnplannedRoles,
@@ -49,6 +50,8 @@ export interface InitializeOptions {
   readonly clock: Clock;
   /** Runs after the migrations and before services are granted permissions. @default - none */
   readonly beforePermissions?: () => Promise<void>;
+  /** Called for a cluster that has never served. If true, it starts with account security on. @default - off */
+  readonly supportsSecurity?: (() => Promise<boolean>) | undefined;
   readonly onProgress: (progress: StepProgress) => void;
 }
 
@@ -70,6 +73,7 @@ export async function initializeCluster({
   atOnce,
   onProgress,
   beforePermissions,
+  supportsSecurity,
   ...deps
 }: InitializeOptions): Promise<readonly string[]> {
   const sessions = createSessions({ contact, logins, open });
@@ -83,6 +87,8 @@ export async function initializeCluster({
       // Granting the missing permissions would end the pause of a move.
       const marker = cassandraMarker(await (await sessions.asOperator()).read(READ_CASSANDRA_MARKER));
       if (marker !== undefined) throw new ClosedForMove(describeMarker(marker));
+      if (supportsSecurity && (await isNewCluster(stepDeps)) && (await supportsSecurity()))
+        await execute(accountSecurityStep(stepDeps));
       await permissions.run(onWaiting);
     };
     await execute({ ...permissions, run });

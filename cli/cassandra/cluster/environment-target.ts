@@ -25,9 +25,10 @@ import { readBackups } from './aws-backups.ts';
 import { openAwsHosts } from './aws-hosts.ts';
 import { watchPortForward } from './port-forward.ts';
 import type { ClusterTarget } from './target.ts';
+import { tunnelRoute } from './tunnel-route.ts';
 
 interface EnvironmentTargetOptions {
-  readonly contact: Endpoint | undefined;
+  readonly contact?: Endpoint | undefined;
   /** A lost region, in which no AWS service is called. */
   readonly awayFrom?: string;
 }
@@ -62,11 +63,20 @@ export function createClusterTarget(
   // Every node's certificate includes the load balancer's name, so it validates on any node and through a port forward.
   const certificateName = internalName(environment, 'ring');
   const plan = ringPlan(environment);
+  const balancer = { host: certificateName, port: CQL_PORT, certificateName };
+  const regions = servingRegions(environment).filter(({ name }) => name !== awayFrom);
+  const tunnels = regions.map(({ name }) => ({
+    ...balancer,
+    dataCentre: name,
+    route: tunnelRoute(environment, name, regions),
+  }));
+  const [preferred = balancer, ...otherContacts] = contact === undefined ? tunnels : [{ ...contact, certificateName }];
   return {
     cliArguments: environment.name,
     plan,
-    contact: { ...(contact ?? { host: certificateName, port: CQL_PORT }), certificateName },
-    otherContacts: [],
+    contact: preferred,
+    otherContacts,
+    supportsSecurity: async () => (await import('./deployed-images.ts')).imagesSupportSecurity(environment),
     login: (role, at) => readLogin(environment, { role, awayFrom, at }),
     openHosts: () => openAwsHosts(environment),
     readBackups: () => readBackups(environment, plan),

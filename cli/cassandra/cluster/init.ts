@@ -10,12 +10,16 @@ import { openCqlSession } from '../../../app/cassandra/admin/cql-session.ts';
 import { initializeCluster, type StepProgress } from '../../../app/cassandra/admin/initialize-cluster.ts';
 import { replicationText } from '../../../app/cassandra/admin/replication.ts';
 import { unplannedRoleFix } from '../../../app/cassandra/admin/steps/roles.ts';
+import { waitForCondition } from '../../../app/cassandra/admin/wait-for-condition.ts';
 import type { Endpoint, Output } from '../../../app/cli/options.ts';
 import { MIGRATIONS, migrationTitle } from '../../../app/storage/cassandra/migrations/list.ts';
 import { processLabel, systemClock } from '../../this-process.ts';
 import { assertNoUnfinishedRestore } from '../ring/restore/volumes.ts';
 import { openTarget } from './open-target.ts';
-import { readAllLogins } from './target.ts';
+import { type ClusterTarget, readAllLogins } from './target.ts';
+
+/** Right after a first deploy, dbwriter instances may still be booting. */
+const TUNNEL_TIMEOUT_MS = 600_000;
 
 export interface InitOptions {
   readonly json: boolean;
@@ -31,6 +35,9 @@ export async function initializeAndPrint(
   output: Output,
 ): Promise<void> {
   const target = await openTarget({ environment, ring, contact });
+  const logins = await readAllLogins(target);
+  const onProgress = printSteps({ json, output });
+  await waitForTunnel(target, onProgress);
   const hosts = target.openHosts();
   let unplannedRoles: readonly string[];
   try {
@@ -38,20 +45,40 @@ export async function initializeAndPrint(
     unplannedRoles = await initializeCluster({
       plan: target.plan,
       contact: target.contact,
-      logins: await readAllLogins(target),
+      logins,
       hosts,
       atOnce,
       beforePermissions,
+      supportsSecurity: () => supportsSecurity(target, output),
       ownerName: processLabel(),
       open: openCqlSession,
       clock: systemClock,
-      onProgress: printSteps({ json, output }),
+      onProgress,
     });
   } finally {
     await hosts.close();
   }
   if (json) output.log(JSON.stringify({ ...toJsonSummary(target.plan), otherRoles: unplannedRoles }));
   else for (const line of summaryLines(target.plan, unplannedRoles)) output.log(line);
+}
+
+/** Without a tunnel, an existing cluster would look like one that has not started, and escape the first check. */
+function waitForTunnel({ contact }: ClusterTarget, onProgress: (progress: StepProgress) => void): Promise<void> {
+  const title = 'open a tunnel';
+  const onWaiting = (detail: string) => onProgress({ step: 'tunnel', title, state: 'waiting', detail });
+  return waitForCondition({ what: title, timeoutMs: TUNNEL_TIMEOUT_MS, clock: systemClock, onWaiting }, async () => {
+    await contact.route?.();
+    return undefined;
+  });
+}
+
+async function supportsSecurity(target: ClusterTarget, output: Output): Promise<boolean> {
+  const isSupported = await target.supportsSecurity?.();
+  if (isSupported === false)
+    output.error(
+      'account security was not enabled: the deployed images are too old, or cannot be identified (see docs/account-security.md)',
+    );
+  return isSupported === true;
 }
 
 function toJsonSummary(plan: ClusterPlan) {

@@ -7,8 +7,8 @@ import type { ClusterTarget } from './target.ts';
 export interface TargetOptions {
   readonly environment: string | undefined;
   /** Path of a JSON file that describes the cluster. */
-  readonly ring: string | undefined;
-  readonly contact: Endpoint | undefined;
+  readonly ring?: string | undefined;
+  readonly contact?: Endpoint | undefined;
   /** A lost region, in which no AWS service is called. @default - none */
   readonly awayFrom?: string;
 }
@@ -19,7 +19,7 @@ export async function openTarget(options: TargetOptions): Promise<ClusterTarget>
   requireSingleTarget(options);
   if (ring !== undefined) {
     const { ringFileTarget } = await import('./ring-file.ts');
-    return ringFileTarget(ring, connectionOptions);
+    return ringFileTarget(ring, { contact: undefined, ...connectionOptions });
   }
   const [{ environmentTarget }, { loadEnvironment }] = await Promise.all([
     import('./environment-target.ts'),

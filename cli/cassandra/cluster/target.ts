@@ -23,7 +23,7 @@ export interface ClusterTarget {
   readonly plan: ClusterPlan;
   /** The preferred CQL endpoint. */
   readonly contact: CqlContact;
-  /** Fallback endpoints, for example during a rolling restart. Empty if `contact` is a load balancer. */
+  /** Fallback endpoints: other nodes, or the other region's load balancer. */
   readonly otherContacts: readonly CqlContact[];
   /**
    * Reads a role's credentials.
@@ -31,6 +31,8 @@ export interface ClusterTarget {
    * fallback, if the secret's version history has them.
    */
   login(role: CassandraRole, at?: number): Promise<CassandraLogin>;
+  /** Whether the deployed services support account security. Absent if the target does not know its services. */
+  readonly supportsSecurity?: () => Promise<boolean>;
   openHosts(): ClusterHosts;
   readBackups(): Promise<Backups>;
   /**

@@ -5,18 +5,22 @@ import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { startBoxCassandra } from '../../../app/box/cassandra/cluster.ts';
 import { findPorts } from '../../../app/box/ports.ts';
-import { connectAsOperator } from '../../../app/cassandra/admin/cql-session.ts';
+import { connectAsOperator, openCqlSession } from '../../../app/cassandra/admin/cql-session.ts';
+import { initializeCluster } from '../../../app/cassandra/admin/initialize-cluster.ts';
 import { CASSANDRA_ROLES } from '../../../app/cassandra/admin/logins.ts';
+import { revokePermissions } from '../../../app/cassandra/admin/steps/roles.ts';
 import { managementUrl } from '../../../app/cassandra/node/management/client.ts';
 import { checkSchema } from '../../../app/storage/cassandra/schema-version.ts';
 import { isSecurityEnabled } from '../../../app/storage/cassandra/security-gate.ts';
 import { openStore } from '../../../app/storage/open.ts';
 import { ringFileTarget } from '../../../cli/cassandra/cluster/ring-file.ts';
 import type { ClusterTarget } from '../../../cli/cassandra/cluster/target.ts';
+import { readAllLogins } from '../../../cli/cassandra/cluster/target.ts';
 import { fetchCassandra } from '../../../cli/cassandra/jars.ts';
 import { lazySession } from '../../../cli/cassandra/ring/session.ts';
 import { createScan } from '../../../cli/store/cassandra/scan.ts';
 import { openClusterStore } from '../../../cli/store/cassandra/store.ts';
+import { systemClock } from '../../../cli/this-process.ts';
 import { REQUESTER } from '../../app/storage/records.ts';
 import { disableSecurity } from '../../support/disable-security.ts';
 import { memoryTmpdir } from '../../support/memory-tmpdir.ts';
@@ -116,4 +120,35 @@ test('every kind of record makes the round trip, and Cassandra enforces the paus
   expect(await asDbwriter(sqlite, observe)).toEqual(unlocked);
   await eventually(() => expect(dbwriter.accountByUid(OWNER.uid, REQUESTER)).rejects.toThrow(), WAIT);
   await expect(checkSchema(session)).rejects.toThrow(`the accounts were moved to ${sqlite.file}`);
+}, 1_800_000);
+
+test('init enables account security only on a new cluster with images that support it', async () => {
+  await using cleanup = new AsyncDisposableStack();
+  const { target } = await startCluster(cleanup);
+  const { plan, contact } = target;
+  const logins = await readAllLogins(target);
+  const session = cleanup.adopt(lazySession(target), ({ close }) => close());
+  const hosts = cleanup.adopt(target.openHosts(), (opened) => opened.close());
+  // Only the route leads to the node, as with a tunnel.
+  const routed = { ...contact, port: 0, route: async () => contact };
+  const init = async (supportsSecurity: () => Promise<boolean>) => {
+    await initializeCluster({
+      ...{ plan, contact: routed, logins, hosts, supportsSecurity, atOnce: 1, ownerName: 'test' },
+      ...{ open: openCqlSession, clock: systemClock, onProgress: () => undefined },
+    });
+    return isSecurityEnabled(session);
+  };
+  await disableSecurity(target);
+  expect(await init(async () => true)).toBe(false);
+  // Without permissions and accounts, the cluster is as it was before its first init finished.
+  await revokePermissions(session, logins);
+  expect(await init(async () => false)).toBe(false);
+  await revokePermissions(session, logins);
+  await expect(init(() => Promise.reject(new Error('interrupted')))).rejects.toThrow('interrupted');
+  expect(await init(async () => true)).toBe(true);
+  // A restore also revokes the permissions.
+  await disableSecurity(target);
+  await session.write('INSERT INTO picl_claims.accounts (normalized_email) VALUES (?)', ['ana@example.org']);
+  await revokePermissions(session, logins);
+  expect(await init(async () => true)).toBe(false);
 }, 1_800_000);

@@ -4,6 +4,7 @@ import { createInterface, type Interface } from 'node:readline';
 import { connectAsOperator } from '../../../../app/cassandra/admin/cql-session.ts';
 import { type Endpoint, EXIT_FAILURE, EXIT_OK, type Output } from '../../../../app/cli/options.ts';
 import { openTarget } from '../../cluster/open-target.ts';
+import { connectToAny } from '../session.ts';
 import { type CqlRunner, createRunner } from './run.ts';
 import { splitStatements } from './statements.ts';
 
@@ -33,7 +34,8 @@ export async function runCql(
   { input, output }: CqlStreams,
 ): Promise<number> {
   const target = await openTarget({ environment, ring, contact });
-  const { driver, client, close } = await connectAsOperator(target.contact, await target.login('operator'));
+  const login = await target.login('operator');
+  const { driver, client, close } = await connectToAny(target, (candidate) => connectAsOperator(candidate, login));
   const runner = createRunner({ driver, client, json, output });
   try {
     // The final semicolon is optional with `--execute`.

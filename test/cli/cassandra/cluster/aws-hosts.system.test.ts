@@ -128,7 +128,7 @@ async function desiredCapacities(): Promise<Readonly<Record<string, number | und
 describe('the cluster target', () => {
   test('defaults to the load balancer, and requires its certificate name from any contact', async () => {
     const certificateName = 'ring.internal.idp.example.org';
-    expect(target.contact).toEqual({ host: certificateName, port: 9042, certificateName });
+    expect(target.contact).toMatchObject({ host: certificateName, port: 9042, certificateName, dataCentre: REGION });
     const contact = { host: '127.0.0.1', port: Number(new URL(moto.url).port) };
     const forwarded = await environmentTarget(TEST, { contact });
     expect(forwarded.contact).toEqual({ ...contact, certificateName, beforeConnect: expect.any(Function) });
