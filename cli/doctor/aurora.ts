@@ -15,7 +15,7 @@ import { openAurora, reachWriter } from '../mysql/aurora/access.ts';
 import { callRds, type GlobalDatabase, readGlobalDatabase, readInstance } from '../mysql/aurora/rds.ts';
 import { logInToWriter, NotInitialized } from '../mysql/aurora/setup.ts';
 import { temporaryPrefix } from '../mysql/restore/temporary-cluster.ts';
-import type { Check, Finding } from './finding.ts';
+import { type Check, checkEach, type Finding } from './finding.ts';
 
 type Result = Omit<Finding, 'subject'>;
 
@@ -24,6 +24,21 @@ const SERVING_STATES = ['available', 'backing-up', 'storage-optimization'];
 
 const ok = (detail: string): Result => ({ verdict: 'ok', detail });
 const fault = (detail: string, remedy: string): Result => ({ verdict: 'fault', detail, remedy });
+
+const offeringSubject = ({ region }: { readonly region: string }) => `MySQL version and class ${region}`;
+
+/** The part of `auroraCheck` that needs no database. */
+export const auroraOfferingsCheck: Check = {
+  name: 'MySQL',
+  run: ({ environment, stacks }) =>
+    checkEach(
+      stacks.filter(({ layer }) => layer === 'mysql'),
+      {
+        subject: offeringSubject,
+        find: async (stack) => ({ subject: offeringSubject(stack), ...(await checkOffering(environment, stack)) }),
+      },
+    ),
+};
 
 export const auroraCheck: Check = {
   name: 'MySQL',
@@ -36,7 +51,7 @@ export const auroraCheck: Check = {
       findings.push({ subject, ...(await result.catch(unknown)) });
     };
     for (const stack of stacks.filter(({ layer }) => layer === 'mysql')) {
-      await add(`MySQL version and class ${stack.region}`, checkOffering(environment, stack));
+      await add(offeringSubject(stack), checkOffering(environment, stack));
       if (database !== undefined)
         await add(`MySQL cluster ${stack.region}`, checkCluster(environment, stack, database));
     }

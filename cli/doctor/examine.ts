@@ -8,7 +8,7 @@ import { readAssembly, stacksOf } from '../assembly.ts';
 import { openTarget } from '../cassandra/cluster/open-target.ts';
 import type { TemplatesOptions } from '../options.ts';
 import { alarmsCheck } from './alarms.ts';
-import { auroraCheck } from './aurora.ts';
+import { auroraCheck, auroraOfferingsCheck } from './aurora.ts';
 import { backupsCheck } from './backups.ts';
 import { bootstrapCheck } from './bootstrap.ts';
 import { cassandraCheck, checkCassandra } from './cassandra.ts';
@@ -53,6 +53,28 @@ const CHECKS: readonly Check[] = [
   auroraCheck,
 ];
 
+/** Leaves out GuardDuty's resources in a VPC, which only block its deletion. */
+const orphanedNamesCheck: Check = {
+  name: orphanedResourcesCheck.name,
+  run: async (context) =>
+    (await orphanedResourcesCheck.run(context)).filter(({ detail }) => !detail.includes('GuardDuty')),
+};
+
+/** The checks that predict whether a deploy can succeed. An unhealthy service or the SES sandbox fails none of them. */
+export const PREREQUISITE_CHECKS: readonly Check[] = [
+  bootstrapCheck,
+  deployPermissionsCheck,
+  linkedRolesCheck,
+  sharedImagesCheck,
+  delegationCheck,
+  mailIdentityCheck,
+  quotasCheck,
+  regionFactsCheck,
+  orphanedNamesCheck,
+  nameConflictsCheck,
+  auroraOfferingsCheck,
+];
+
 const VERDICT_TEXTS: Readonly<Record<Verdict, string>> = { ok: 'ok', fault: 'FAULT', 'cannot-tell': 'unknown' };
 const VERDICT_WIDTH = 13;
 
@@ -89,13 +111,14 @@ function printFindings(
   return failureCount === 0 ? EXIT_OK : EXIT_FAILURE;
 }
 
-async function runChecks(context: CheckContext): Promise<readonly Finding[]> {
+/** Checks the credentials, and then runs the given checks. */
+export async function runChecks(context: CheckContext, checks = CHECKS): Promise<readonly Finding[]> {
   const credentials = await checkCredentials(context);
   // Results from the wrong account would be meaningless, and `--fix` must not change that account.
   if (credentials.verdict !== 'ok') return [credentials];
   const findings: Finding[] = [];
   // Sequential, to avoid API throttling.
-  for (const check of CHECKS) {
+  for (const check of checks) {
     findings.push(...(await check.run(context).catch((error: unknown) => [inconclusive(check.name, error)])));
   }
   return [credentials, ...findings];
@@ -115,11 +138,16 @@ async function checkCredentials({ environment }: CheckContext): Promise<Finding>
   }
 }
 
+/** Formats each finding as one line, and its fix as another. */
+export function formatFindings(findings: readonly Finding[]): readonly string[] {
+  return findings.flatMap(({ subject, verdict, detail, remedy }) => {
+    const line = `${VERDICT_TEXTS[verdict].padEnd(VERDICT_WIDTH)}${titleOf(subject)}: ${detail}`;
+    return remedy === undefined ? [line] : [line, `${' '.repeat(VERDICT_WIDTH)}-> ${remedy}`];
+  });
+}
+
 function* textLines(environment: string, findings: readonly Finding[]) {
-  for (const { subject, verdict, detail, remedy } of findings) {
-    yield `${VERDICT_TEXTS[verdict].padEnd(VERDICT_WIDTH)}${titleOf(subject)}: ${detail}`;
-    if (remedy !== undefined) yield `${' '.repeat(VERDICT_WIDTH)}-> ${remedy}`;
-  }
+  yield* formatFindings(findings);
   const count = (verdict: Verdict) => findings.filter((finding) => finding.verdict === verdict).length;
   yield `${environment}: ${count('ok')} ok, ${count('fault')} failed, ${count('cannot-tell')} unknown`;
 }
