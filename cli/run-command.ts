@@ -6,7 +6,8 @@ import { awsErrorText, isAwsError, timeoutOptions, withClient, wrapAwsError } fr
 
 const COMMAND_TIMEOUT_SECONDS = 30;
 const POLL_MS = 500;
-const POLLS_MAX = 80;
+/** How long to keep polling after the script's timeout. */
+const RESULT_GRACE_MS = 10_000;
 const ERROR_CHARACTERS_MAX = 300;
 /** The SSM statuses of an unfinished command. */
 const UNFINISHED_STATUSES: readonly (string | undefined)[] = ['Pending', 'InProgress', 'Delayed'];
@@ -26,7 +27,7 @@ export class CommandFailed extends Error {
 }
 
 /**
- * Runs a shell script on an instance as root, for at most 30 s.
+ * Runs a shell script on an instance as root.
  * @returns the script's stdout, which SSM truncates to 24,000 characters.
  * @throws CommandFailed if the script fails.
  * @throws Error if SSM does not run the script or its result cannot be read.
@@ -34,6 +35,7 @@ export class CommandFailed extends Error {
 export async function runCommand(
   { region, instanceId, clock }: { readonly region: string; readonly instanceId: string; readonly clock: Clock },
   script: string,
+  timeoutSeconds = COMMAND_TIMEOUT_SECONDS,
 ): Promise<string> {
   const { GetCommandInvocationCommand, SendCommandCommand, SSMClient } = (await import('@aws-sdk/client-ssm')).default;
   return withClient(new SSMClient({ region }), async (client) => {
@@ -41,7 +43,7 @@ export async function runCommand(
       DocumentName: 'AWS-RunShellScript',
       InstanceIds: [instanceId],
       TimeoutSeconds: COMMAND_TIMEOUT_SECONDS,
-      Parameters: { commands: [script], executionTimeout: [String(COMMAND_TIMEOUT_SECONDS)] },
+      Parameters: { commands: [script], executionTimeout: [String(timeoutSeconds)] },
     });
     const { Command: command } = await client.send(send, timeoutOptions()).catch((cause: unknown) => {
       if (isAwsError(cause, 'InvalidInstanceId'))
@@ -50,7 +52,7 @@ export async function runCommand(
     });
     const get = new GetCommandInvocationCommand({ CommandId: command?.CommandId, InstanceId: instanceId });
     let readError: unknown;
-    for (let poll = 0; poll < POLLS_MAX; poll += 1) {
+    for (let waitedMs = 0; waitedMs < timeoutSeconds * 1000 + RESULT_GRACE_MS; waitedMs += POLL_MS) {
       await clock.sleep(POLL_MS);
       readError = undefined;
       const invocation = await client.send(get, timeoutOptions()).catch((error: unknown) => {

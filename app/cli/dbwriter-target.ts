@@ -4,7 +4,7 @@
  */
 
 import { join, resolve } from 'node:path';
-import { readJsonSecret, readPairSecrets } from '../platform/secrets.ts';
+import { type PairSecrets, readJsonSecret, readPairSecrets } from '../platform/secrets.ts';
 import { createServiceCaller } from '../platform/service-call/caller.ts';
 import { NODE_COMMANDS, type NodeWriter, OPERATOR_COMMANDS, type OperatorWriter } from '../storage/commands/table.ts';
 import { createRemoteWriter } from '../storage/remote/writer.ts';
@@ -15,7 +15,8 @@ import type { Endpoint } from './options.ts';
 export interface TargetOptions {
   readonly data: string;
   readonly dbwriter?: string;
-  readonly operatorSecret?: string;
+  /** A reference to the secret, or its value. */
+  readonly operatorSecret?: string | PairSecrets;
   readonly signingSecret?: string;
   /** The host and port to connect to instead of the dbwriter URL, for example a tunnel endpoint. */
   readonly contact?: Endpoint;
@@ -23,7 +24,8 @@ export interface TargetOptions {
 
 const CALL_TIMEOUT_MS = 20_000;
 
-interface Target extends Pick<OperatorsFile, 'dbwriterUrl' | 'operatorSecret' | 'signingSecret'> {
+interface Target extends Pick<OperatorsFile, 'dbwriterUrl' | 'signingSecret'> {
+  readonly operatorSecret: string | PairSecrets;
   readonly contact?: Endpoint | undefined;
 }
 
@@ -37,9 +39,12 @@ async function findTarget(options: TargetOptions): Promise<Target> {
   const path = join(resolve(data), OPERATORS_FILE);
   const localTarget = await readJsonSecret(`file:${path}`, operatorsFileSchema).catch((cause: Error) => {
     if ((cause.cause as NodeJS.ErrnoException | undefined)?.code !== 'ENOENT') throw cause;
-    throw new Error(`no box has run on ${resolve(data)}: start one, or pass --dbwriter`, {
-      cause: cause.cause,
-    });
+    throw new Error(
+      `no box has run on ${resolve(data)}: start one, or pass --dbwriter, or --environment in a checkout`,
+      {
+        cause: cause.cause,
+      },
+    );
   });
   return { ...localTarget, ...(signingSecret === undefined ? {} : { signingSecret }) };
 }
@@ -55,7 +60,7 @@ export async function withDbwriters<Result>(
   const { dbwriterUrl: url, operatorSecret, signingSecret, contact } = await findTarget(options);
   const caller = createServiceCaller({
     url,
-    secrets: await readPairSecrets(operatorSecret),
+    secrets: typeof operatorSecret === 'string' ? await readPairSecrets(operatorSecret) : operatorSecret,
     connectionsMax: 4,
     callsMax: 16,
     timeoutMs: CALL_TIMEOUT_MS,

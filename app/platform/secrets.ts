@@ -140,7 +140,7 @@ const pairSecret = z.strictObject({
   key: z.string().regex(/^[0-9a-f]{64}$/),
 });
 
-const pairSecrets = z
+export const pairSecrets = z
   .strictObject({ current: pairSecret, previous: pairSecret.optional() })
   // The ids must differ, because the verifier looks up the key by id.
   .refine(({ current, previous }) => current.id !== previous?.id, { path: ['previous', 'id'] });

@@ -1,0 +1,63 @@
+/** Runs `picl-idp` on the instance of a single-instance environment, through SSM Run Command. */
+
+import { createDecipheriv, createECDH, hash } from 'node:crypto';
+import { gunzipSync } from 'node:zlib';
+import { primaryRegion } from '../../regions/derived.ts';
+import type { Environment } from '../../regions/schema.ts';
+import { requireAccount } from '../account.ts';
+import { runCommand } from '../run-command.ts';
+import { systemClock } from '../this-process.ts';
+import { runningInstances } from '../tunnel.ts';
+
+/** Allows for `nodes drain` and `purge`, which resume if they are run again. */
+const TIMEOUT_SECONDS = 900;
+const CURVE = 'prime256v1';
+const CIPHER = 'aes-256-gcm';
+
+/**
+ * Runs the CLI as the owner of the data folder. Output can hold invitation links and node secrets, and SSM keeps it in
+ * the command history, so it is encrypted for the caller. Each key is used once, which makes the fixed IV safe.
+ */
+const PROGRAM = `
+const { args, publicKey } = JSON.parse(Buffer.from(process.argv[1], "base64"));
+const { createCipheriv, createECDH, hash } = require("node:crypto");
+const data = "/var/lib/picl-idp/box";
+const { uid, gid } = require("node:fs").statSync(data);
+args.splice(args.includes("--") ? args.indexOf("--") : args.length, 0, "--data", data);
+const { status, stdout, stderr, error } = require("node:child_process").spawnSync(process.execPath,
+  ["--disable-warning=ExperimentalWarning", "/opt/picl-idp/release/picl-idp.js", ...args], { uid, gid, cwd: "/", encoding: "utf8" });
+const result = JSON.stringify({ status: status ?? 1, stdout: stdout ?? "", stderr: error?.message ?? stderr });
+const ecdh = createECDH("${CURVE}");
+const ownKey = ecdh.generateKeys();
+const cipher = createCipheriv("${CIPHER}", hash("sha256", ecdh.computeSecret(publicKey, "base64"), "buffer"), Buffer.alloc(12));
+const body = Buffer.concat([cipher.update(require("node:zlib").gzipSync(result)), cipher.final()]);
+console.log([ownKey, body, cipher.getAuthTag()].map((part) => part.toString("base64")).join(" "));`;
+
+export interface BoxResult {
+  readonly status: number;
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+/** @throws Error if the command cannot be sent, or its result cannot be read. */
+export async function runOnBox(
+  environment: Environment,
+  args: readonly string[],
+  timeoutSeconds = TIMEOUT_SECONDS,
+): Promise<BoxResult> {
+  const { name, account } = environment;
+  const region = primaryRegion(environment).name;
+  await requireAccount({ account, region });
+  const [instanceId] = await runningInstances({ environment: name, region }, 'box');
+  if (instanceId === undefined) throw new Error(`no instance of ${name} is running in ${region}`);
+  const ecdh = createECDH(CURVE);
+  const input = Buffer.from(JSON.stringify({ args, publicKey: ecdh.generateKeys('base64') })).toString('base64');
+  const script = `/opt/picl-idp/node/bin/node -e '${PROGRAM}' ${input}`;
+  const output = await runCommand({ region, instanceId, clock: systemClock }, script, timeoutSeconds);
+  const [, boxKey = '', body = '', tag] = /^(\S+) (\S+) (\S+==)$/m.exec(output) ?? [];
+  if (tag === undefined)
+    throw new Error('the command ran, but SSM truncated its output: ask for less, for example with --limit');
+  const key = hash('sha256', ecdh.computeSecret(boxKey, 'base64'), 'buffer');
+  const decipher = createDecipheriv(CIPHER, key, Buffer.alloc(12)).setAuthTag(Buffer.from(tag, 'base64'));
+  return JSON.parse(gunzipSync(Buffer.concat([decipher.update(body, 'base64'), decipher.final()])).toString());
+}

@@ -1,0 +1,40 @@
+/** Opens a tunnel to the dbwriters of a clustered environment, and reads the secret that signs operator requests. */
+
+import type { TargetOptions } from '../../app/cli/dbwriter-target.ts';
+import { pairSecrets } from '../../app/platform/secrets.ts';
+import { internalName, secretReference } from '../../lib/names.ts';
+import { HTTPS_PORT } from '../../lib/ports.ts';
+import { servingRegions, servingStore } from '../../regions/derived.ts';
+import type { Environment } from '../../regions/schema.ts';
+import { requireAccount } from '../account.ts';
+import { declaredSecrets } from '../keys/declared-secrets.ts';
+import { openSecretStore } from '../keys/secret-store.ts';
+import { readGlobalDatabase } from '../mysql/aurora/rds.ts';
+import { firstSuccess, openTunnel } from '../tunnel.ts';
+
+/** @param regions tried in order. On MySQL they only locate the writer, because other dbwriters are on standby. */
+export function reachDbwriters(
+  environment: Environment,
+  regions: readonly string[] = servingRegions(environment).map(({ name }) => name),
+): Promise<{ readonly target: TargetOptions; close(): Promise<void> }> {
+  const { name, account } = environment;
+  const secret = declaredSecrets(environment).find(({ shortName }) => shortName === 'operator-dbwriter');
+  if (secret === undefined) throw new RangeError(`${name} declares no operator secret`);
+  const host = internalName(environment, 'dbwriter');
+  return firstSuccess(regions, async (region) => {
+    await requireAccount({ account, region });
+    const database = servingStore(environment) === 'mysql' ? await readGlobalDatabase(environment, region) : undefined;
+    const secrets = await openSecretStore();
+    const operatorSecret = await secrets.read({ ...secret, region }, pairSecrets).finally(() => secrets.close());
+    const contact = await openTunnel({
+      environment: name,
+      region: database?.writerRegion ?? region,
+      via: ['tokenserver', 'webhead'],
+      host,
+      remotePort: HTTPS_PORT,
+    });
+    const signingSecret = secretReference(environment, 'token-signing');
+    const target = { data: '', dbwriter: `https://${host}`, contact, operatorSecret, signingSecret };
+    return { target, close: contact.close };
+  });
+}
