@@ -7,9 +7,12 @@ import { clusterCommand } from './cassandra/cluster/command.ts';
 import { regionCommand } from './cassandra/region/command.ts';
 import { ringCommand } from './cassandra/ring/command.ts';
 import { costCommand } from './cost/command.ts';
+import { deployCommand } from './deploy/command.ts';
 import { doctorCommand } from './doctor/command.ts';
 import { environmentKeysCommand } from './keys/command.ts';
 import { environmentLogsCommand } from './logs/command.ts';
+import { withEnvironmentOption } from './remote/environment-option.ts';
+import { smokeTestCommand } from './smoke-test/command.ts';
 import { storeCommand } from './store/command.ts';
 
 await runCommandLine(
@@ -22,7 +25,7 @@ await runCommandLine(
       regionCommand(),
       storeCommand(),
       environmentLogsCommand(),
-    ),
-    ...[costCommand(), doctorCommand()],
+    ).map(withEnvironmentOption),
+    ...[costCommand(), doctorCommand(), deployCommand(), smokeTestCommand()],
   ],
 );

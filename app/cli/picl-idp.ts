@@ -11,7 +11,7 @@ import { keysCommand } from './keys/command.ts';
 import { logsCommand } from './log-search/command.ts';
 
 /** Commands that read `regions/` or templates, which a release does not have. */
-const CHECKOUT_ONLY_COMMANDS = ['cluster', 'ring', 'region', 'store', 'doctor', 'cost'];
+const CHECKOUT_ONLY_COMMANDS = ['cluster', 'ring', 'region', 'store', 'doctor', 'cost', 'deploy', 'smoke-test'];
 
 function unavailableCommand(name: string): Command {
   return new Command(name)

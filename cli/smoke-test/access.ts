@@ -1,0 +1,102 @@
+/** The smoke test's connections to a region, as a user and as an operator. Their errors say which side is at fault. */
+
+import { Agent, buildConnector, type Dispatcher, fetch } from 'undici';
+import { withDbwriters } from '../../app/cli/dbwriter-target.ts';
+import { explain } from '../../app/cli/explain.ts';
+import type { NodeWriter, OperatorWriter } from '../../app/storage/commands/table.ts';
+import { regionalName } from '../../lib/names.ts';
+import type { Environment } from '../../regions/schema.ts';
+import { runOnBox } from '../remote/box.ts';
+import { reachDbwriters } from '../remote/dbwriters.ts';
+
+const REQUEST_TIMEOUT_MS = 30_000;
+const BOX_TIMEOUT_SECONDS = 60;
+const RESPONSE_BYTES_MAX = 1_048_576;
+const DETAIL_CHARACTERS_MAX = 200;
+/** The operator's resolver or network is at fault, or the public zone is not delegated yet. */
+const LOCAL_NETWORK_ERROR = /ENOTFOUND|EAI_AGAIN|ENETUNREACH|ENETDOWN/;
+
+export class CheckError extends Error {
+  readonly verdict: 'failed' | 'skipped' | 'inconclusive';
+  constructor(verdict: CheckError['verdict'], detail: string) {
+    super(detail);
+    this.verdict = verdict;
+  }
+}
+
+/** Connects to a region's load balancers. Requests keep the shared host name, which Hawk signatures cover. */
+export function regionalDispatcher({ shape, regions }: Environment, regionName: string): Dispatcher {
+  const region = 'oneMachine' in shape ? undefined : regions.find(({ name }) => name === regionName);
+  const connect = buildConnector({ timeout: REQUEST_TIMEOUT_MS });
+  return new Agent({
+    maxResponseSize: RESPONSE_BYTES_MAX,
+    connect: (options, callback) =>
+      connect({ ...options, hostname: region ? regionalName(options.hostname, region) : options.hostname }, callback),
+  });
+}
+
+/** Returns a `fetch` that throws a CheckError with the route, unless the request succeeds. */
+export function checkedFetch(dispatcher: Dispatcher): typeof globalThis.fetch {
+  return async (url, init) => {
+    const route = `${init?.method ?? 'GET'} ${new URL(String(url)).pathname}`;
+    const noResponse = (error: unknown): never => {
+      const reason = explain(error);
+      throw new CheckError(LOCAL_NETWORK_ERROR.test(reason) ? 'inconclusive' : 'failed', `${route}: ${reason}`);
+    };
+    const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
+    const response = await fetch(String(url), { ...(init as object), dispatcher, signal }).catch(noResponse);
+    const body = await response.text().catch(noResponse);
+    const { status } = response;
+    // The client corrects the operator's clock with `serverTime`, and retries.
+    if (status === 200 || (status === 401 && body.includes('"serverTime"'))) return new Response(body, { status });
+    const excerpt = body.replace(/[^!-~]+/g, ' ').slice(0, DETAIL_CHARACTERS_MAX);
+    throw new CheckError(status === 429 ? 'inconclusive' : 'failed', `${route} returned ${status} ${excerpt}`.trim());
+  };
+}
+
+export type Operator = Pick<OperatorWriter & NodeWriter, 'operatorInvite' | 'operatorDelete' | 'listNodes'>;
+
+/** Connects on first use. @param cleanup closes the tunnel. */
+export function createOperator(environment: Environment, region: string, cleanup: AsyncDisposableStack): Operator {
+  if ('oneMachine' in environment.shape) return boxOperator(environment);
+  let dbwriters: Awaited<ReturnType<typeof reachDbwriters>> | undefined;
+  cleanup.defer(() => dbwriters?.close());
+  const call = async <Result>(send: (writer: Operator) => Promise<Result>) => {
+    dbwriters ??= await reachDbwriters(environment, [region]).catch(inconclusive);
+    return withDbwriters(dbwriters.target, send).catch((error: unknown) => {
+      // A load balancer responds even if its dbwriters are down, so silence points to the tunnel.
+      throw /did not respond/.test(explain(error)) ? inconclusive(error) : commandError(explain(error));
+    });
+  };
+  return {
+    operatorInvite: (input) => call((writer) => writer.operatorInvite(input)),
+    operatorDelete: (input) => call((writer) => writer.operatorDelete(input)),
+    listNodes: (input) => call((writer) => writer.listNodes(input)),
+  };
+}
+
+function boxOperator(environment: Environment): Operator {
+  const run = async (...args: readonly string[]) => {
+    const { stdout, stderr } = await runOnBox(environment, [...args, '--json'], BOX_TIMEOUT_SECONDS).catch(
+      inconclusive,
+    );
+    if (stdout === '') throw commandError(stderr.trim());
+    return JSON.parse(stdout);
+  };
+  return {
+    operatorInvite: ({ email }) => run('accounts', 'invite', email),
+    operatorDelete: ({ account }) => run('accounts', 'delete', account, '--yes'),
+    listNodes: async () => ({ outcome: 'listed', nodes: await run('nodes', 'list') }),
+  };
+}
+
+function commandError(message: string): CheckError {
+  if (/operatorInvite with 404|unknown command 'accounts'|Cannot find module '\S+picl-idp\.js'/.test(message))
+    return new CheckError('skipped', 'the deployed release is too old for invitations');
+  // A 401 means that the operator's clock or secret is wrong.
+  return new CheckError(/ with (401|429)/.test(message) ? 'inconclusive' : 'failed', message);
+}
+
+function inconclusive(error: unknown): never {
+  throw new CheckError('inconclusive', explain(error));
+}

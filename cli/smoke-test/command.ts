@@ -1,0 +1,31 @@
+/** Defines `picl-idp smoke-test`, which uses a deployed environment as a new user would. */
+
+import { Command } from 'commander';
+import { EXIT_FAILURE, jsonOption } from '../../app/cli/options.ts';
+import { servingRegions } from '../../regions/derived.ts';
+
+export function smokeTestCommand(): Command {
+  return new Command('smoke-test')
+    .description('Signs in with a temporary account, and requests keys, a certificate and tokens.')
+    .argument('<environment>', 'for example prod')
+    .option('--region <region>', 'test only this region, instead of every serving region')
+    .addOption(jsonOption())
+    .addHelpText('after', '\nExits with code 1 if a check fails or is inconclusive.')
+    .action(async (name: string, options: { readonly region?: string; readonly json: boolean }) => {
+      const environment = (await import('../../regions/environments.ts')).loadEnvironment(name);
+      const { runSmokeTest } = await import('./smoke-test.ts');
+      const serving = servingRegions(environment).map((region) => region.name);
+      if (options.region !== undefined && !serving.includes(options.region))
+        throw new Error(`--region: got "${options.region}", allowed: ${serving.join(', ')}`);
+      for (const region of options.region === undefined ? serving : [options.region]) {
+        const { release, checks } = await runSmokeTest(environment, region);
+        const lines = checks.map(
+          ({ name, verdict, detail }) => `  ${verdict.padEnd(13)}${name}${detail ? `: ${detail}` : ''}`,
+        );
+        if (options.json) console.log(JSON.stringify({ environment: name, region, release, checks }));
+        else console.log([`${name} in ${region}, release ${release ?? 'unknown'}`, ...lines].join('\n'));
+        if (checks.some(({ verdict }) => verdict === 'failed' || verdict === 'inconclusive'))
+          process.exitCode = EXIT_FAILURE;
+      }
+    });
+}

@@ -1,0 +1,162 @@
+/** Tests one region of a deployed environment with a temporary account. */
+
+import { createPublicKey, randomBytes, verify } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { decodeJwt } from 'jose';
+import { explain } from '../../app/cli/explain.ts';
+import { makeBrowserIdKeyPair } from '../../app/client/browserid.ts';
+import { type AccountsClient, createAccountsClient, type Session } from '../../app/client/client.ts';
+import { deriveSyncKey } from '../../app/client/scoped-keys.ts';
+import { SYNC_SERVICE } from '../../app/domain/assignments/services.ts';
+import type { PublishedKey } from '../../app/domain/browserid/support-document.ts';
+import { SYNC_SCOPE } from '../../app/domain/oauth/scopes.ts';
+import { MINUTE_MS } from '../../app/platform/durations.ts';
+import { accountsUrl, tokensUrl } from '../../lib/names.ts';
+import type { Environment } from '../../regions/schema.ts';
+import { CheckError, checkedFetch, createOperator, type Operator, regionalDispatcher } from './access.ts';
+
+export const SMOKE_CHECKS = [
+  'accounts heartbeat',
+  'token server heartbeat',
+  'create account',
+  'sign in',
+  'keys',
+  'certificate',
+  'OAuth token',
+  'Sync token',
+  'delete account',
+] as const;
+
+export interface SmokeCheck {
+  readonly name: (typeof SMOKE_CHECKS)[number];
+  /** `failed`: the service is at fault. `inconclusive`: the operator's side is. `skipped`: a precondition is missing. */
+  readonly verdict: 'passed' | CheckError['verdict'];
+  readonly detail?: string;
+}
+
+export interface SmokeResult {
+  /** The release of the one webhead that responded. */
+  readonly release: string | undefined;
+  /** In the order of `SMOKE_CHECKS`. */
+  readonly checks: readonly SmokeCheck[];
+}
+
+export interface SmokeTarget {
+  readonly accountsUrl: string;
+  readonly tokensUrl: string;
+  readonly email: string;
+  readonly fetch: typeof globalThis.fetch;
+  readonly operator: Operator;
+}
+
+const FIREFOX_SYNC = { clientId: '5882386c6d801776', scope: SYNC_SCOPE };
+/** A user's first Sync token needs several global LWTs, and a new run would start over with a new user. */
+const SYNC_TOKEN_ATTEMPTS = 3;
+const SYNC_TOKEN_RETRY_MS = 3000;
+
+/** Makes one attempt, in which every request has a timeout. Never throws. */
+export async function runSmokeTest(environment: Environment, region: string): Promise<SmokeResult> {
+  await using cleanup = new AsyncDisposableStack();
+  const dispatcher = cleanup.adopt(regionalDispatcher(environment, region), (agent) => agent.destroy());
+  return await runSmokeChecks({
+    accountsUrl: accountsUrl(environment),
+    tokensUrl: tokensUrl(environment),
+    // The SES mailbox simulator never bounces this address. It is fixed, so a run replaces what a killed run left.
+    email: `success+picl-idp-smoke-${region}@simulator.amazonses.com`,
+    fetch: checkedFetch(dispatcher),
+    operator: createOperator(environment, region, cleanup),
+  });
+}
+
+export async function runSmokeChecks(target: SmokeTarget): Promise<SmokeResult> {
+  const { email, fetch, operator } = target;
+  const client = createAccountsClient({ url: target.accountsUrl, fetch, retriesMax: 0 });
+  const checks: SmokeCheck[] = [];
+  /** @returns a getter of the result. If this check did not pass, the getter skips the check that calls it. */
+  const check = async <Result>(name: SmokeCheck['name'], run: () => Promise<Result>): Promise<() => Result> => {
+    try {
+      const result = await run();
+      checks.push({ name, verdict: 'passed' });
+      return () => result;
+    } catch (thrown) {
+      // The client wraps the errors of `fetch`.
+      const error = thrown instanceof Error && thrown.cause instanceof CheckError ? thrown.cause : thrown;
+      checks.push({ name, verdict: error instanceof CheckError ? error.verdict : 'failed', detail: explain(error) });
+      return () => {
+        throw new CheckError('skipped', `needs the check "${name}"`);
+      };
+    }
+  };
+  const release = fetch(`${target.accountsUrl}/__version__`)
+    .then(async (response) => ((await response.json()) as Partial<SmokeResult>).release)
+    .catch(() => undefined);
+  await check('accounts heartbeat', () => fetch(`${target.accountsUrl}/__heartbeat__`));
+  await check('token server heartbeat', () => fetch(`${target.tokensUrl}/__heartbeat__`));
+  let leftoverUid: string | undefined;
+  const user = await check('create account', async () => {
+    const { uid, link } = await invite(target);
+    leftoverUid = uid;
+    const { token = '', code = '' } = Object.fromEntries(new URL(link).searchParams);
+    const password = randomBytes(24).toString('base64url');
+    const accountResetToken = await client.verifyForgotCode(token, code);
+    await client.resetAccount({ accountResetToken, email, newPassword: password });
+    return { email, password };
+  });
+  const session = await check('sign in', () => client.login({ ...user(), keys: true }));
+  const keys = await check('keys', () => client.fetchKeys({ keyFetchToken: '', ...session() }));
+  await check('certificate', () => checkCertificate(client, session()));
+  const oauth = await check('OAuth token', () => client.accessToken(session().sessionToken, FIREFOX_SYNC));
+  await check('Sync token', async () => {
+    const authorization = `Bearer ${oauth().access_token}`;
+    const { kB } = keys();
+    const keyData = await client.scopedKeyData(session().sessionToken, FIREFOX_SYNC);
+    const { kid } = deriveSyncKey({ kB, keysChangedAt: keyData[SYNC_SCOPE]?.keyRotationTimestamp ?? 0 });
+    await checkSyncToken(target, { authorization, 'x-keyid': kid });
+  });
+  await check('delete account', async () => {
+    await client.destroyAccount(user());
+    leftoverUid = undefined;
+  });
+  // If this fails too, the next run deletes the account.
+  if (leftoverUid !== undefined) await operator.operatorDelete({ account: leftoverUid }).catch(() => undefined);
+  return { release: await release, checks };
+}
+
+async function invite({ operator, email }: SmokeTarget): Promise<{ readonly uid: string; readonly link: string }> {
+  const first = await operator.operatorInvite({ email });
+  if (first.outcome === 'link') return first;
+  await operator.operatorDelete({ account: email });
+  const second = await operator.operatorInvite({ email });
+  if (second.outcome === 'link') return second;
+  throw new CheckError('inconclusive', `cannot invite ${email} (${second.outcome}): another smoke test may be running`);
+}
+
+async function checkCertificate(client: AccountsClient, { sessionToken, uid }: Session): Promise<void> {
+  const { publicKey } = await makeBrowserIdKeyPair();
+  const certificate = await client.signCertificate(sessionToken, { publicKey, durationMs: MINUTE_MS });
+  const publishedKeys = (await client.supportDocument())['keys'] as readonly PublishedKey[];
+  const [header, payload, signature = ''] = certificate.split('.');
+  const isSigned = publishedKeys.some(({ n, e }) => {
+    const key = createPublicKey({ key: { kty: 'RSA', n, e }, format: 'jwk' });
+    return verify('sha256', Buffer.from(`${header}.${payload}`), key, Buffer.from(signature, 'base64url'));
+  });
+  const subject = 'POST /v1/certificate/sign returned 200, but the certificate';
+  if (!isSigned) throw new Error(`${subject} is not signed by a key in /.well-known/browserid`);
+  const { principal } = decodeJwt<{ principal?: { email?: string } }>(certificate);
+  if (!principal?.email?.startsWith(`${uid}@`)) throw new Error(`${subject} is for another user`);
+}
+
+async function checkSyncToken(target: SmokeTarget, headers: Readonly<Record<string, string>>): Promise<void> {
+  const { nodes } = await target.operator.listNodes({ service: SYNC_SERVICE });
+  if (!nodes.some(({ closed, down, load, capacity }) => !closed && !down && load < capacity))
+    throw new CheckError('skipped', 'no storage node accepts new users');
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      await target.fetch(`${target.tokensUrl}/1.0/sync/1.5`, { headers });
+      return;
+    } catch (error) {
+      if (attempt === SYNC_TOKEN_ATTEMPTS || !explain(error).includes('returned 503')) throw error;
+      await sleep(SYNC_TOKEN_RETRY_MS);
+    }
+  }
+}

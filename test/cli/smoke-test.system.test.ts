@@ -1,0 +1,132 @@
+/** Runs the smoke test and `--environment dev` against a real production box with closed sign-up, behind a TLS proxy. */
+
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { request } from 'node:http';
+import { createServer } from 'node:https';
+import { join } from 'node:path';
+import tls from 'node:tls';
+import { afterAll, beforeAll, beforeEach, expect, jest, test } from '@jest/globals';
+import { getGlobalDispatcher } from 'undici';
+import { findPorts } from '../../app/box/ports.ts';
+import { withDbwriters } from '../../app/cli/dbwriter-target.ts';
+import { createCa, createNodeCertificate } from '../../app/cli/keys/certificates.ts';
+import { checkedFetch, type Operator } from '../../cli/smoke-test/access.ts';
+import { runSmokeChecks, runSmokeTest, SMOKE_CHECKS, type SmokeResult } from '../../cli/smoke-test/smoke-test.ts';
+import { type Environment, environmentSchema } from '../../regions/schema.ts';
+import { dev } from '../fixtures/regions/dev.ts';
+import { startBox } from '../support/box.ts';
+import { piclIdp } from '../support/cli/picl-idp.ts';
+import { startSsmAccount } from '../support/cli/ssm-account.ts';
+import { tempDir } from '../support/temp-dir.ts';
+
+jest.setTimeout(300_000);
+const cleanup = new AsyncDisposableStack();
+let aws: Awaited<ReturnType<typeof startSsmAccount>>;
+let environment: Environment;
+let url: string;
+/** The proxy's own responses, by path. */
+let faults: Record<string, readonly [number, string]> = {};
+
+beforeAll(async () => {
+  const ports = await findPorts({ proxy: 0, accounts: 0, tokens: 0, storage: 0 });
+  const host = `127.0.0.1:${ports.proxy}`;
+  url = `https://${host}`;
+  environment = { ...environmentSchema.parse(dev), accountsName: host, tokensName: host };
+  aws = await startSsmAccount(dev.account, cleanup);
+  const ca = await createCa('test', Date.now());
+  process.env['NODE_EXTRA_CA_CERTS'] = join(tempDir(), 'ca.pem');
+  writeFileSync(process.env['NODE_EXTRA_CA_CERTS'], ca.certificatePem);
+  cleanup.adopt(tls.getCACertificates(), tls.setDefaultCACertificates);
+  tls.setDefaultCACertificates([ca.certificatePem]);
+  const issued = await createNodeCertificate(ca, { address: '127.0.0.1', domainNames: ['localhost'] }, Date.now());
+  const proxy = createServer({ cert: issued.certificatePem, key: issued.privateKeyPem }, (incoming, reply) => {
+    const { method, url: path = '' } = incoming;
+    const fault = faults[new URL(path, url).pathname];
+    if (fault !== undefined) return void reply.writeHead(fault[0]).end(fault[1]);
+    const port = path.startsWith('/1.0/') ? ports.tokens : ports.accounts;
+    const headers = { ...incoming.headers, 'x-forwarded-for': '192.0.2.1' };
+    const outgoing = request({ host: '127.0.0.1', port, method, path, headers }, (response) =>
+      response.pipe(reply.writeHead(response.statusCode ?? 502, response.headers)),
+    );
+    incoming.pipe(outgoing).on('error', () => reply.destroy());
+  });
+  await once(proxy.listen(ports.proxy, '127.0.0.1'), 'listening');
+  cleanup.defer(() => proxy.close().closeAllConnections());
+  const options = `--production --no-mail --sign-up closed --processes 1 --url ${url} --port ${ports.accounts} --token-port ${ports.tokens} --storage-port ${ports.storage}`;
+  const box = await startBox({ isInMemory: true, parameters: options.split(' ') });
+  cleanup.defer(async () => void (await box.stop()));
+  aws.dataFolder = box.dataFolder;
+});
+beforeEach(() => {
+  faults = {};
+  aws.instances = ['i-online'];
+});
+afterAll(() => cleanup.disposeAsync());
+
+/** Calls the dbwriter directly, which is faster than Run Command. */
+const run = (overrides: Partial<Operator> = {}) =>
+  withDbwriters({ data: aws.dataFolder }, (writer) =>
+    runSmokeChecks({
+      accountsUrl: url,
+      tokensUrl: url,
+      email: 'smoke@example.org',
+      fetch: checkedFetch(getGlobalDispatcher()),
+      operator: { ...writer, ...overrides },
+    }),
+  );
+const notPassed = ({ checks }: SmokeResult) => checks.filter(({ verdict }) => verdict !== 'passed');
+const accounts = () =>
+  withDbwriters({ data: aws.dataFolder }, async (writer) => (await writer.operatorList({ limit: 10 })).accounts);
+
+test('ten runs in a row pass, and leave no account', async () => {
+  expect(await runSmokeTest(environment, 'us-east-1')).toEqual({
+    release: expect.any(String),
+    checks: SMOKE_CHECKS.map((name) => ({ name, verdict: 'passed' })),
+  });
+  for (let count = 0; count < 10; count += 1) expect(notPassed(await run())).toEqual([]);
+  expect(await accounts()).toEqual([]);
+});
+
+test.each([
+  [500, 'failed'],
+  [429, 'inconclusive'],
+])('a login that returns %i is %s, and the checks that need it are skipped', async (status, verdict) => {
+  faults = { '/v1/account/login': [status, 'no'] };
+  expect(notPassed(await run())).toMatchObject([
+    { name: 'sign in', verdict, detail: `POST /v1/account/login returned ${status} no` },
+    ...['keys', 'certificate', 'OAuth token', 'Sync token'].map((name) => ({ name, verdict: 'skipped' })),
+  ]);
+});
+
+test('a certificate with a wrong signature fails', async () => {
+  faults = { '/v1/certificate/sign': [200, '{"cert":"e30.e30.AAAA"}'] };
+  expect(notPassed(await run())).toMatchObject([{ verdict: 'failed', detail: expect.stringContaining('not signed') }]);
+});
+
+test('a run replaces a leftover account, and deletes its own even if the API cannot', async () => {
+  faults = { '/v1/account/destroy': [500, ''] };
+  await run({ operatorDelete: () => Promise.reject(new Error('killed')) });
+  expect(await accounts()).toHaveLength(1);
+  expect(notPassed(await run())).toMatchObject([{ name: 'delete account', verdict: 'failed' }]);
+  expect(await accounts()).toEqual([]);
+});
+
+test('without an instance to send commands to, the result is inconclusive', async () => {
+  aws.instances = [];
+  const [first] = notPassed(await runSmokeTest(environment, 'us-east-1'));
+  expect(first).toMatchObject({ name: 'create account', verdict: 'inconclusive' });
+});
+
+test('--environment runs a command on the box, and keeps its output from SSM', async () => {
+  const invited = await piclIdp(['accounts', 'invite', '--environment', 'dev', "o'hara@example.org"], aws.env);
+  expect(invited).toMatchObject({ code: 0, stdout: expect.stringContaining(url) });
+  expect(aws.commandOutput).not.toContain(url);
+  const unknown = await piclIdp(['accounts', 'show', 'bo@example.org', '--environment=dev'], aws.env);
+  expect(unknown).toMatchObject({ code: 1, stderr: expect.stringContaining('no such account') });
+});
+
+test('the Sync token is skipped if no node accepts users', async () => {
+  await piclIdp(['nodes', 'update', url, '--closed', '--environment', 'dev'], aws.env);
+  expect(notPassed(await run())).toMatchObject([{ name: 'Sync token', verdict: 'skipped' }]);
+});
