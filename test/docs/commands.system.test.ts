@@ -158,7 +158,7 @@ describe('calls that moto does not implement', () => {
     expect(sessions).toContainEqual({
       Target: INSTANCE,
       DocumentName: 'AWS-StartPortForwardingSessionToRemoteHost',
-      Parameters: { host: ['ring.internal.idp.example.org'], portNumber: ['9042'], localPortNumber: ['9042'] },
+      Parameters: { host: ['search.internal.idp.example.org'], portNumber: ['443'], localPortNumber: ['9443'] },
     });
   });
 
