@@ -3,12 +3,12 @@
 import { ACCEPTED_FILE } from '../guard/accepted.ts';
 import { RETAINED_TEXT } from '../guard/changes.ts';
 import { isBlocking } from '../guard/refusal.ts';
+import { scriptLines, totalMinutes } from '../plan/step.ts';
 import type { CostChange } from './costs.ts';
 import type { InstanceChange } from './instances.ts';
 import type { Interruption } from './interruptions.ts';
 import type { LossLine } from './losses.ts';
 import type { PermissionChange } from './permissions.ts';
-import type { DeployStep } from './recorded-images.ts';
 import type { RefusedLine } from './refused.ts';
 import type { CodeRollout, DeployPlan, Review } from './review.ts';
 import type { SettingChange } from './settings.ts';
@@ -67,24 +67,24 @@ export function reviewMarkdown(review: Review): string {
   ].join('\n');
 }
 
-/** Returns the one-line summary at the top of the review. */
-function summaryLine({
-  isOfTemplates: hasTemplateChanges,
-  base,
-  refused,
-  losses,
-  interruptions,
-  deploy,
-  programs: codeChange,
-}: Review): string {
-  const isLossless = losses.every(({ lost }) => lost === undefined);
-  const onlyExpires = losses.every(({ lost, fate }) => lost === undefined || fate === 'has its retention reduced');
+function summaryEnding({ base, losses, interruptions }: Review): string {
+  const dataLosses = losses.filter(({ lost }) => lost !== undefined);
+  const onlyExpires = dataLosses.every(({ fate }) => fate === 'has its retention reduced');
   const interrupted = [...new Set(interruptions.map(({ environment }) => environment))];
-  const ending = [
-    ...(isLossless ? [] : [`**${onlyExpires ? 'Data or backups' : 'Stateful resources'} are permanently lost.**`]),
+  return [
+    ...(dataLosses.length === 0
+      ? []
+      : [`**${onlyExpires ? 'Data or backups' : 'Stateful resources'} are permanently lost.**`]),
     ...(interrupted.length === 0 ? [] : [`**Service is interrupted in ${interrupted.join(' and ')}.**`]),
     `Compared with \`${base.slice(0, 12)}\`.`,
   ].join(' ');
+}
+
+/** Returns the one-line summary at the top of the review. */
+function summaryLine(review: Review): string {
+  const { isOfTemplates: hasTemplateChanges, refused, losses, deploy, programs: codeChange } = review;
+  const isLossless = losses.every(({ lost }) => lost === undefined);
+  const ending = summaryEnding(review);
   if (!hasTemplateChanges && codeChange !== undefined)
     return `The application code changes, but no template does. ${ending}`;
   if (!hasTemplateChanges)
@@ -223,27 +223,22 @@ function deployTexts(plans: readonly DeployPlan[]): readonly string[] {
   return plans.flatMap((plan, index) => [...(index === 0 ? [] : ['']), ...planTexts(plan, plans.length > 1)]);
 }
 
-function planTexts({ environment, isRefused, steps }: DeployPlan, needsHeading: boolean): readonly string[] {
+function planTexts({ environment, isRefused, command, steps }: DeployPlan, needsHeading: boolean): readonly string[] {
   const hasNoSteps = steps.length === 0;
   const refused = `Fix the changes that cannot be deployed, then run \`npm run review\` again.${hasNoSteps ? '' : ' The remaining changes deploy as follows:'}`;
   const paragraphs = [
     ...(needsHeading ? [[`### ${environment}`]] : []),
-    ...(isRefused ? [[refused]] : []),
-    ...(hasNoSteps ? [] : [['```sh', ...withContactHint(steps.flatMap(stepLines)), '```']]),
+    [isRefused ? refused : commandText(command, steps)],
+    ...(hasNoSteps ? [] : [['```sh', ...scriptLines(steps), '```']]),
   ];
   return paragraphs.flatMap((lines, index) => (index === 0 ? lines : ['', ...lines]));
 }
 
-/** Adds a `--contact` hint, because Cassandra's default DNS name resolves only inside the VPC. */
-function withContactHint(lines: readonly string[]): readonly string[] {
-  const first = lines.findIndex((line) => /^npx picl-idp (cluster|ring) /.test(line));
-  const hint =
-    '# outside the VPC, forward a port and add --contact 127.0.0.1:9042 to cluster and ring commands (docs/ring-operation.md)';
-  return first === -1 ? lines : lines.toSpliced(first, 0, hint);
-}
-
-function stepLines({ commands, afterwards }: DeployStep): readonly string[] {
-  return afterwards === undefined ? commands : [...commands, `# ${afterwards}`];
+function commandText(command: string | undefined, steps: DeployPlan['steps']): string {
+  if (command === undefined) return 'Run these steps yourself, in order:';
+  const leftOver = steps.flatMap(({ commands, minutes }) => (minutes === undefined ? commands : []));
+  const exception = leftOver.length === 0 ? '' : `, except for \`${leftOver.join('` and `')}\``;
+  return `\`${command}\` runs these steps in about ${totalMinutes(steps)} min${exception}:`;
 }
 
 /** Formats a review's cost changes as a Markdown table. */

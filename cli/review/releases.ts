@@ -23,7 +23,7 @@ import { imagesIn } from './images.ts';
 /** The known facts about a release. A field is missing if the commit did not record it. */
 export interface KnownRelease {
   readonly settings?: RecordedRelease['settings'];
-  readonly migrations?: readonly string[];
+  readonly migrations?: readonly string[] | undefined;
   readonly cassandraVersion?: string | undefined;
 }
 /** Looks up the release in an AMI. */

@@ -19,24 +19,21 @@ import {
 import { type Comparison, compareStacks } from '../guard/compare.ts';
 import { isBlocking } from '../guard/refusal.ts';
 import type { ReleaseLag } from '../images/release-lag.ts';
+import { type PrintedStep, printedStep } from '../plan/step.ts';
 import { type DeployRisk, findDeployRisks } from './conditions.ts';
 import { type ConnectionChange, connectionChanges } from './connections.ts';
 import { type CostChange, costChanges } from './costs.ts';
-import { deploySteps } from './deploy-steps.ts';
+import { deployCommandFor, deploySteps, hasOpenSearchSetupChange } from './deploy-steps.ts';
 import { differences } from './differences.ts';
 import { type ReviewedEnvironment, reviewedEnvironments } from './environments.ts';
 import { hasPlaceholderAmi, imagesIn } from './images.ts';
 import { type InstanceChange, instanceChanges } from './instances.ts';
 import { findInterruptions, type Interruption } from './interruptions.ts';
 import { type LossLine, lossLines } from './losses.ts';
-import { hasOpenSearchSetupChange } from './operator-steps.ts';
 import { type OtherChange, otherChanges } from './others.ts';
 import { type PermissionChange, permissionChanges } from './permissions.ts';
-import { cassandraAmiReminderSteps, type DeployStep, REBAKE_STEP } from './recorded-images.ts';
 import { type RefusedLine, refusalsIn, refusedLines } from './refused.ts';
-import { newMigrations } from './releases.ts';
 import { type SettingChange, settingChanges } from './settings.ts';
-import { withoutRepeatedSetup } from './setup-steps.ts';
 import type { CodeChanges, SourceChanges } from './sources.ts';
 
 /** The changes to the application code, with the affected environments grouped by how they get their AMIs. */
@@ -57,7 +54,9 @@ export interface DeployPlan {
   /** Whether the environment has a blocking refusal, so that the change must be revised before it is deployed. */
   readonly isRefused: boolean;
   /** The steps that deploy the unblocked part of the change. Empty if that part cannot be separated from the rest. */
-  readonly steps: readonly DeployStep[];
+  readonly steps: readonly PrintedStep[];
+  /** The command that runs the steps. Absent if the operator must run them. */
+  readonly command: string | undefined;
 }
 
 export interface Review {
@@ -128,21 +127,10 @@ export function reviewChange(base: string, comparison: Comparison, sources: Sour
   const plans = [...environmentsToPlan].map((name): DeployPlan => {
     const isRefused = refusalsIn(name, comparison).some(isBlocking);
     const canPlanSteps = !isRefused || unblockedComparison !== undefined;
-    const migrations = newMigrations(filterByEnvironment(deployable, name), sources.releases);
-    const context = {
-      comparison: deployable,
-      machines,
-      sources,
-      bakesImages: environmentsBakingOnDeploy.includes(name),
-      migrations,
-      base,
-    };
-    // Outdated prebuilt AMIs are baked first. Otherwise, the plan ends with a reminder if any Cassandra node is
-    // still pinned to an older AMI.
-    const steps = environmentsWithOutdatedAmis.includes(name)
-      ? [REBAKE_STEP, ...deploySteps(name, context)]
-      : [...deploySteps(name, context), ...cassandraAmiReminderSteps(sources.recorded.get(name))];
-    return { environment: name, isRefused, steps: canPlanSteps ? steps : [] };
+    const buildsImages = environmentsBakingOnDeploy.includes(name);
+    const steps = canPlanSteps ? deploySteps(name, { comparison: deployable, sources, buildsImages, base }) : [];
+    const command = isRefused ? undefined : deployCommandFor(name, steps, deployable);
+    return { environment: name, isRefused, command, steps: steps.map(printedStep) };
   });
   const interruptions = environmentNames(deployable).flatMap((name) => {
     const hasNewImages = environmentsBakingOnDeploy.includes(name) || environmentsWithOutdatedAmis.includes(name);
@@ -166,6 +154,18 @@ export function reviewChange(base: string, comparison: Comparison, sources: Sour
     deploy: withoutRepeatedSetup(plans),
     unread: environments.flatMap(parseFailures),
   };
+}
+
+/** If environments share an account, only the first plan that needs a setup step keeps it. */
+function withoutRepeatedSetup(plans: readonly DeployPlan[]): readonly DeployPlan[] {
+  const seen = new Set<string>();
+  const isFirst = ({ account, commands }: PrintedStep) => {
+    const key = JSON.stringify([account, commands]);
+    if (account !== undefined && seen.has(key)) return false;
+    seen.add(key);
+    return true;
+  };
+  return plans.map((plan) => ({ ...plan, steps: plan.steps.filter(isFirst) }));
 }
 
 function environmentNames({ after }: BeforeAfter): readonly string[] {
@@ -220,7 +220,7 @@ function describeCodeChange(
       .filter((name) => usesPrebuiltAmis(name) && !environmentsMissingAmis.includes(name))
       .map((environment) => ({
         environment,
-        needsBake: recorded.get(environment)?.isCurrent === false,
+        needsBake: (recorded.get(environment)?.bakes ?? []).length > 0,
         ...releaseLags.get(environment),
       })),
   };
