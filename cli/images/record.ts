@@ -56,7 +56,8 @@ export function recordImages(
     recorded[kind] = addRecordedImage(recorded[kind], newEntry, cassandraAmiIds);
   }
   // Adding a region to an older entry would make that AMI the default of the region's nodes.
-  const abandonedIds = new Set(cassandraAmiIds).difference(new Set(imagesOfNodes(recorded, environments)));
+  const remainingIds = imagesOfNodes(recorded, environments);
+  const abandonedIds = new Set(cassandraAmiIds.filter((id) => !remainingIds.includes(id)));
   if (abandonedIds.size > 0)
     throw new RangeError(
       `Cassandra nodes would stop launching ${[...abandonedIds].join(', ')}: set their \`image\` in regions/ first`,
