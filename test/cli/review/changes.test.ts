@@ -8,10 +8,14 @@ import { sharedStacks } from '../../support/topology/assembly.ts';
 import { changedStacks, editUserData, idOf } from '../../support/topology/changed.ts';
 import { type CHANGED, OAUTH_CLIENT } from './support/changes.ts';
 import { NO_SOURCES, ONE_FILE, reviewText, sectionsOf } from './support/review-text.ts';
+import { expectSoundPlan } from './support/sound-plan.ts';
 
 const NOTHING_LOST = 'Nothing is permanently lost. Compared with `453fd66f0a1b`.';
 const ROLLED = 'The deploy replaces them a few at a time without reducing capacity.';
-const CHECK_DASHBOARD = '# check the dashboard picl-idp-prod: requests succeed, and no alarm fires';
+const gate = (region: string) => [
+  `npx picl-idp smoke-test prod --region ${region}`,
+  `# continue only if no service alarm fires in ${region} within 6 minutes`,
+];
 const PROD = stacksOf(sharedStacks(), 'prod');
 const LOADTEST = stacksOf(sharedStacks(), 'loadtest');
 const OUTPUT_BYTES_MAX = 64_000_000;
@@ -53,11 +57,14 @@ test('reports the capacity, quota and cost of a larger Auto Scaling group', () =
   ]);
   expect(sections['Monthly cost']?.at(-1)).toBe('| webheads: 6 c7g.large -> 12 c7g.large | 336 $ | 672 $ | +336 $ |');
   expect(sections['How to deploy it']).toEqual([
+    '`npx picl-idp deploy prod` runs these steps in about 43 min:',
     '```sh',
     'npm run synth',
-    "npx cdk diff 'prod-*'",
-    '# review the diff',
-    "npx cdk deploy 'prod-*'",
+    'npx picl-idp doctor prod --fix',
+    'npx cdk deploy --exclusively prod-us-east-1-services prod-us-east-1-monitoring',
+    ...gate('us-east-1'),
+    'npx cdk deploy --exclusively prod-us-west-2-services prod-us-west-2-monitoring',
+    ...gate('us-west-2'),
     '```',
   ]);
 });
@@ -79,9 +86,11 @@ describe('Availability Zones', () => {
       /^- \*\*stack `network`\*\* \(loadtest, us-east-1\): removes an export that stacks .*`services`.* import\. .* The steps below avoid this\.$/,
     );
     const deploys = sections['How to deploy it']?.filter((line) => line.startsWith('npx cdk deploy'));
-    expect(deploys).toHaveLength(2);
-    expect(deploys?.[0]).toContain(' loadtest-us-east-1-services');
-    expect(deploys?.[1]).toBe('npx cdk deploy --exclusively loadtest-us-east-1-network');
+    expect(deploys).toEqual([
+      'npx cdk deploy --exclusively loadtest-us-east-1-peering',
+      expect.stringContaining(' loadtest-us-east-1-services'),
+      'npx cdk deploy --exclusively loadtest-us-east-1-network',
+    ]);
   });
 });
 
@@ -106,10 +115,10 @@ test('a new service AMI replaces service instances region by region, but no Cass
     `- **dbwriter, keysigner, tokenserver, webhead** (prod, both regions): new AMI. ${ROLLED}`,
   ]);
   expect(sections['How to deploy it']?.slice(4, -1)).toEqual([
-    'npx cdk deploy prod-us-east-1-logs prod-us-east-1-services',
-    CHECK_DASHBOARD,
-    'npx cdk deploy prod-us-west-2-logs prod-us-west-2-services',
-    CHECK_DASHBOARD,
+    'npx cdk deploy --exclusively prod-us-east-1-logs prod-us-east-1-services',
+    ...gate('us-east-1'),
+    'npx cdk deploy --exclusively prod-us-west-2-logs prod-us-west-2-services',
+    ...gate('us-west-2'),
   ]);
 });
 
@@ -122,6 +131,7 @@ test('resizing a Cassandra node grows its volume in place and requires ring roll
     '- **ring-1 … ring-6** (prod, both regions): m7g.xlarge -> r7g.xlarge. A deploy never restarts a Cassandra node: the change takes effect when an operator runs the `picl-idp ring` command below.',
   ]);
   expect(sections['Also changed']).toEqual(['- EC2 Volume ring-1 … ring-6 (prod, both regions): Size 200 -> 400']);
+  expect(sections['How to deploy it']?.[0]).toMatch(/^`npx picl-idp deploy prod --defer-restarts` runs /);
   expect(sections['How to deploy it']?.slice(-3, -1)).toEqual([
     'npx picl-idp ring roll prod',
     '# this replaces the instances of ring-1 … ring-6, one at a time',
@@ -203,10 +213,21 @@ test('switching to recorded images replaces the instances before deleting the im
   );
   expectInOrder(sections['How to deploy it'], [
     /^npx cdk deploy .*-services/,
+    /smoke-test loadtest --region us-west-2$/,
     /delete-stack .* loadtest-us-east-1-images$/,
     /^npx cdk deploy .*-network/,
   ]);
 });
+
+test.each(['moreWebheads', 'otherName', 'oneInEachLayer', 'moreZones', 'noGenerators', 'recordedImages'] as const)(
+  'the steps for %s, and for its reversal, deploy each changed stack once and after what it needs',
+  (change) => {
+    const changed = SYNTHESIZED[change];
+    const original = changed[0]?.environment === 'prod' ? PROD : LOADTEST;
+    expectSoundPlan(original, changed);
+    expectSoundPlan(changed, original);
+  },
+);
 
 function expectInOrder(lines: readonly string[] = [], patterns: readonly RegExp[]): void {
   const indexes = patterns.map((pattern) => lines.findIndex((line) => pattern.test(line)));
@@ -256,8 +277,9 @@ describe("a setting's default", () => {
 
 test('a changed deploy policy is uploaded first', () => {
   const sources = { ...NO_SOURCES, isDeployPolicyChanged: true };
-  expect(sectionsOf(reviewText(PROD, SYNTHESIZED.moreWebheads, sources))['How to deploy it']?.slice(0, 3)).toEqual([
+  expect(sectionsOf(reviewText(PROD, SYNTHESIZED.moreWebheads, sources))['How to deploy it']?.slice(1, 5)).toEqual([
     '```sh',
+    'npm run docs',
     'aws iam create-policy-version --policy-arn arn:aws:iam::333333333333:policy/picl-idp-deploy --set-as-default --policy-document file://docs/deploy-policy.json',
     'npm run synth',
   ]);

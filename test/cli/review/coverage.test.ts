@@ -146,7 +146,7 @@ describe('what a deploy applies outside the templates', () => {
     test('a stack tag is named and deployed', () => {
       const parts = review({ tags: { ...DEV[0]?.tags, CostCenter: '4711' } });
       expect(parts['Also changed']).toEqual(['- stack `box` (dev): Tags.CostCenter none -> 4711']);
-      expect(parts['How to deploy it']).toContain(`npx cdk deploy ${BOX}`);
+      expect(parts['How to deploy it']).toContain(`npx cdk deploy --exclusively ${BOX}`);
     });
 
     test('termination protection is named', () => {

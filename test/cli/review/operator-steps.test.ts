@@ -16,7 +16,8 @@ const ALL = sharedStacks();
 const DEV = stacksOf(ALL, 'dev');
 const LOADTEST = stacksOf(ALL, 'loadtest');
 const PROD = stacksOf(ALL, 'prod');
-const BAKE = "npm run cdk:release -- deploy 'release-*' && npm run release -- bake";
+const BAKES = [{ account: '333333333333', region: 'us-east-1', kinds: ['service', 'ring'] as const }];
+const NEEDS_BAKE = { ...NO_SOURCES, recorded: new Map([['prod', { bakes: BAKES, nodesBehind: [] }]]) };
 
 function replaced(stacks: Stacks, from: string | RegExp, to: string): Stacks {
   const text = JSON.stringify(stacks);
@@ -32,11 +33,14 @@ function withoutNodes(stacks: Stacks, ...numbers: readonly number[]): Stacks {
 }
 
 function commands(...parameters: Parameters<typeof reviewText>): readonly string[] {
-  return (sectionsOf(reviewText(...parameters))['How to deploy it'] ?? []).filter((line) => !/^(#|```)/.test(line));
+  return (sectionsOf(reviewText(...parameters))['How to deploy it'] ?? []).filter((line) =>
+    /^(npm|npx|aws|git) /.test(line),
+  );
 }
 
+/** Leaves out the checks that every deploy has. */
 function operatorCommands(...parameters: Parameters<typeof reviewText>): readonly string[] {
-  return commands(...parameters).flatMap((line) => /^npx picl-idp (.*)/.exec(line)?.[1] ?? []);
+  return commands(...parameters).flatMap((line) => /^npx picl-idp (?!doctor|smoke-test)(.*)/.exec(line)?.[1] ?? []);
 }
 
 describe('Cassandra nodes', () => {
@@ -54,7 +58,7 @@ describe('Cassandra nodes', () => {
       after: () => ({ migrations: ['0001-a', '0002-b'] }),
     };
     expect(commands(withoutNodes(PROD, 3), PROD, { ...NO_SOURCES, releases }).slice(2, 5)).toEqual([
-      "npx cdk deploy 'prod-*-data'",
+      'npx cdk deploy --exclusively prod-us-east-1-data',
       'npx picl-idp ring add prod',
       'npx picl-idp cluster migrate prod',
     ]);
@@ -136,15 +140,26 @@ describe('images that are not baked', () => {
   const unbaked = (id = NOT_BAKED_IMAGE_ID) => replaced(PROD, /"ImageId":"ami-\w+"/g, `"ImageId":"${id}"`);
 
   test('are baked before any deploy', () => {
-    const steps = commands(withoutNodes(unbaked(), 3), unbaked());
-    expect(steps.slice(0, 2)).toEqual([BAKE, 'npm run snapshots']);
-    expect(steps).toContain('npx picl-idp ring add prod');
+    const steps = commands(withoutNodes(unbaked(), 3), unbaked(), NEEDS_BAKE);
+    expect(steps.slice(0, 3)).toEqual([
+      'npm run cdk:release -- deploy release-us-east-1',
+      'npm run release -- bake --environment prod',
+      'npm run snapshots',
+    ]);
+    expect(steps).toContain('npx picl-idp cluster init prod');
+  });
+
+  test('do not hide a removed stack that needs no image', () => {
+    const after = PROD.filter(({ region }) => region !== 'us-east-2');
+    expect(commands(unbaked(), after)).toContain(
+      'aws cloudformation delete-stack --region us-east-2 --stack-name prod-us-east-2-network',
+    );
   });
 
   test('are baked in the account of the release stacks, which may be another one', () => {
     const releases = ALL.filter(({ environment }) => environment === undefined);
     const staging = unbaked().map((stack) => ({ ...stack, account: '987654321098' }));
-    expect(reviewText(releases, [...staging, ...releases])).toContain(
+    expect(reviewText(releases, [...staging, ...releases], NEEDS_BAKE)).toContain(
       `with credentials of account ${releases[0]?.account}`,
     );
   });
@@ -160,12 +175,8 @@ describe('images that are not baked', () => {
     'the first bake after %s leads to the first deploy',
     (id) => {
       expect(sectionsOf(reviewText(unbaked(id), PROD))['Instances']?.[0]).toMatch(/: the first baked image\.$/);
-      expect(operatorCommands(unbaked(id), PROD)).toEqual([
-        'doctor prod --fix',
-        'keys init prod',
-        'logs init prod',
-        'cluster init prod',
-      ]);
+      expect(commands(unbaked(id), PROD)[1]).toBe('npx picl-idp doctor prod --fix');
+      expect(operatorCommands(unbaked(id), PROD)).toEqual(['keys init prod', 'logs init prod', 'cluster init prod']);
     },
   );
 });
@@ -178,7 +189,8 @@ describe('an environment in a new account', () => {
     'npx cdk bootstrap aws://987654321098/us-east-1 --termination-protection --cloudformation-execution-policies arn:aws:iam::987654321098:policy/picl-idp-deploy',
     'npm run synth',
     'npx picl-idp doctor dev --fix',
-    "npx cdk deploy 'dev-*'",
+    'npx cdk deploy --exclusively dev-us-east-1-box',
+    'npx picl-idp smoke-test dev --region us-east-1',
   ];
 
   test('that was never deployed loses nothing, and gets the steps of a first deploy', () => {
@@ -196,7 +208,13 @@ describe('an environment in a new account', () => {
 
   test('may have any name, and a shared account is set up once', () => {
     const steps = commands([], [...moved, ...replaced(moved, /\bdev\b/g, 'qa')]);
-    expect(steps).toEqual([...FIRST_DEPLOY, 'npm run synth', 'npx picl-idp doctor qa --fix', "npx cdk deploy 'qa-*'"]);
+    expect(steps).toEqual([
+      ...FIRST_DEPLOY,
+      'npm run synth',
+      'npx picl-idp doctor qa --fix',
+      'npx cdk deploy --exclusively qa-us-east-1-box',
+      'npx picl-idp smoke-test qa --region us-east-1',
+    ]);
   });
 });
 
@@ -208,7 +226,11 @@ test('a new region gets the deploy policy and a bootstrap before its witness joi
   expect(steps[0]).toBe('npm run docs');
   expect(steps[1]).toMatch(/^aws iam create-policy-version /);
   expect(steps[2]).toMatch(/^npx cdk bootstrap aws:\/\/\d{12}\/us-east-2 /);
-  expect(steps.at(-1)).toBe('npx picl-idp ring add prod');
+  expect(steps.slice(-3)).toEqual([
+    expect.stringMatching(/ prod-us-east-2-data$/),
+    'npx picl-idp ring add prod',
+    'npx cdk deploy --exclusively prod-us-east-2-monitoring',
+  ]);
 });
 
 test('a changed image recipe triggers a bake only in its own environment', () => {

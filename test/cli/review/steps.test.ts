@@ -1,12 +1,20 @@
 /** Tests the review's deploy steps and its warnings about unsafe changes. */
 
-import { describe, expect, test } from '@jest/globals';
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { beforeAll, describe, expect, test } from '@jest/globals';
 import { type AssembledStack, stacksOf } from '../../../cli/assembly.ts';
 import { reconstructBaseStacks } from '../../../cli/guard/before-after.ts';
+import { currentContentHashes } from '../../../cli/images/current-images.ts';
+import { readRecordedImages } from '../../../cli/images/recorded-file.ts';
 import { readRecordedStates } from '../../../cli/review/recorded-images.ts';
+import { RELEASE_OF_SOURCES } from '../../../lib/machine/readable-settings.ts';
 import { readEnvironments } from '../../../regions/environments.ts';
+import { environmentSchema } from '../../../regions/schema.ts';
 import { FIXTURES } from '../../fixtures/environments.ts';
+import { mysqltest } from '../../fixtures/regions/mysqltest.ts';
 import { changedEnvironments } from '../../regions/changed-environments.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 import { sharedStacks } from '../../support/topology/assembly.ts';
 import { changedStacks, editUserData, resourceIn } from '../../support/topology/changed.ts';
 import { BASE, NO_SOURCES, ONE_FILE, reviewText, sectionsOf } from './support/review-text.ts';
@@ -15,16 +23,40 @@ const ALL = sharedStacks();
 const PROD = stacksOf(ALL, 'prod');
 const LOADTEST = stacksOf(ALL, 'loadtest');
 const MIGRATE = (environment: string) => `npx picl-idp cluster migrate ${environment}`;
+const BAKES_OF_PROD = ['us-east-1', 'us-west-2'].map((region) => ({
+  account: '333333333333',
+  region,
+  kinds: ['service' as const],
+}));
 const ROLL = 'npx picl-idp ring roll loadtest';
-const BAKES =
-  '# the deploy first bakes images for about 30 minutes; then check the dashboard picl-idp-loadtest: requests succeed, and no alarm fires';
+const LOADTEST_RELEASE = [
+  'npm run synth',
+  'npx picl-idp doctor loadtest --fix',
+  "npx cdk deploy --exclusively 'loadtest-*-images'",
+  MIGRATE('loadtest'),
+  'npx cdk deploy --exclusively loadtest-us-east-1-logs loadtest-us-east-1-services loadtest-us-east-1-generators',
+  'npx picl-idp smoke-test loadtest --region us-east-1',
+  'npx cdk deploy --exclusively loadtest-us-west-2-logs loadtest-us-west-2-services',
+  'npx picl-idp smoke-test loadtest --region us-west-2',
+  "npx cdk deploy --exclusively 'loadtest-*-data'",
+  ROLL,
+];
+
+/** A project with these sources and its own record of images. */
+const root = tempDir();
+beforeAll(() => {
+  for (const part of ['app', 'cli', 'package.json', 'package-lock.json']) symlinkSync(resolve(part), join(root, part));
+  mkdirSync(join(root, 'regions'));
+});
+const writeRecord = (record: unknown) =>
+  writeFileSync(join(root, 'regions/recorded-images.json'), JSON.stringify(record));
 
 /** Reconstructs stacks from their templates alone, as for an older base commit. */
 const asSnapshots = (stacks: readonly AssembledStack[], after: readonly AssembledStack[]) =>
   reconstructBaseStacks(new Map(stacks.map(({ name, template }) => [name, template])), after);
 
 const commandsIn = (sections: ReturnType<typeof sectionsOf>) =>
-  (sections['How to deploy it'] ?? []).filter((line) => !/^(#|```)/.test(line));
+  (sections['How to deploy it'] ?? []).filter((line) => /^(npm|npx|aws|git) /.test(line));
 
 /** Returns release lookups with the given migrations before and after. */
 function releasesWith(before: readonly string[] | undefined, after: readonly string[]) {
@@ -33,40 +65,61 @@ function releasesWith(before: readonly string[] | undefined, after: readonly str
 }
 
 describe('application code changes', () => {
-  test('the deploy bakes built images, while recorded images need a manual bake', () => {
+  test('the stacks bake built images, while recorded images are baked first', () => {
     const lags = new Map([['prod', { release: '773a41798a71', commit: BASE, commitsAhead: 3 }]]);
-    const recorded = new Map([['prod', { isCurrent: false, nodesBehind: [] }]]);
+    const recorded = new Map([['prod', { bakes: BAKES_OF_PROD, nodesBehind: [] }]]);
     const programs = { files: 2, packages: ['fastify 5.6.1 -> 5.6.2'] };
     const sections = sectionsOf(reviewText(ALL, ALL, { ...NO_SOURCES, programs, lags, recorded }));
     expect(sections['verdict']).toEqual([
-      'The application code changes, but no template does. Compared with `453fd66f0a1b`.',
+      'The application code changes, but no template does. **Service is interrupted in dev.** Compared with `453fd66f0a1b`.',
     ]);
     expect(sections['Instances']).toEqual([
       '- 2 files and 1 package of the application changed: fastify 5.6.1 -> 5.6.2.',
       '  - dev and loadtest: the deploy bakes new images and replaces the instances.',
       '  - prod runs 773a41798a71, and these sources are 3 commits ahead: the next bake includes the changes.',
     ]);
-    expect(sections['How to deploy it']).toContain("npx cdk deploy 'loadtest-*'");
-    expect(sections['How to deploy it']?.join('\n')).toContain(
-      "### prod\n```sh\nnpm run cdk:release -- deploy 'release-*' && npm run release -- bake\nnpm run snapshots\n#",
+    expect(sections['How to deploy it']).toContain("npx cdk deploy --exclusively 'loadtest-*-images'");
+    expect(sections['How to deploy it']?.join('\n')).toMatch(
+      /### prod\n`npx picl-idp deploy prod` runs these steps in about \d+ min:\n```sh\nnpm run cdk:release /,
     );
+  });
+
+  test('the steps after a bake migrate for the new images, and deploy them region by region', () => {
+    const recorded = new Map([['prod', { bakes: BAKES_OF_PROD, nodesBehind: [] }]]);
+    const older = RELEASE_OF_SOURCES.migrations?.slice(0, -1) ?? [];
+    const sources = { ...NO_SOURCES, programs: ONE_FILE, recorded, releases: releasesWith(older, older) };
+    const after = JSON.parse(JSON.stringify(PROD).replaceAll('"MaxSize":"9"', '"MaxSize":"12"'));
+    expect(commandsIn(sectionsOf(reviewText(PROD, after, sources)))).toEqual([
+      'npm run cdk:release -- deploy release-us-east-1 release-us-west-2',
+      'npm run release -- bake --environment prod',
+      'npm run snapshots',
+      'npm run synth',
+      'npx picl-idp doctor prod --fix',
+      MIGRATE('prod'),
+      'npx cdk deploy --exclusively prod-us-east-1-logs prod-us-east-1-services prod-us-east-1-monitoring',
+      'npx picl-idp smoke-test prod --region us-east-1',
+      'npx cdk deploy --exclusively prod-us-west-2-logs prod-us-west-2-services prod-us-west-2-monitoring',
+      'npx picl-idp smoke-test prod --region us-west-2',
+    ]);
   });
 
   test('a new migration runs before the services are deployed', () => {
     const releases = releasesWith(['0001-accounts'], ['0001-accounts', '0002-notes']);
     const sections = sectionsOf(reviewText(LOADTEST, LOADTEST, { ...NO_SOURCES, programs: ONE_FILE, releases }));
-    expect(commandsIn(sections)).toEqual(['npm run synth', MIGRATE('loadtest'), "npx cdk deploy 'loadtest-*'", ROLL]);
+    expect(commandsIn(sections)).toEqual(LOADTEST_RELEASE);
     expect(sections['How to deploy it']).toContain('# the new services refuse a schema without 0002-notes');
   });
 
-  test('all stacks are deployed for the new images, even if only one template changes', () => {
+  test('all stacks with instances are deployed for the new images, even if only one template changes', () => {
     const after = changedStacks(LOADTEST, 'loadtest-us-east-1-generators', (template) =>
       editUserData(template, 'loadtest mail-sink', { from: 'MAIL_SINK_SMTP_PORT=2525', to: 'MAIL_SINK_SMTP_PORT=25' }),
     );
     const releases = releasesWith(['0001-accounts'], ['0001-accounts', '0002-notes']);
     const sections = sectionsOf(reviewText(LOADTEST, after, { ...NO_SOURCES, programs: ONE_FILE, releases }));
-    expect(commandsIn(sections).slice(-3)).toEqual([MIGRATE('loadtest'), "npx cdk deploy 'loadtest-*'", ROLL]);
-    expect(sections['How to deploy it']).toContain(BAKES);
+    expect(commandsIn(sections)).toEqual(LOADTEST_RELEASE);
+    expect(sections['How to deploy it']?.[0]).toBe(
+      '`npx picl-idp deploy loadtest` runs these steps in about 93 min, except for `npx picl-idp ring roll loadtest`:',
+    );
   });
 
   test('changed image build steps trigger a bake without a code change', () => {
@@ -76,7 +129,7 @@ describe('application code changes', () => {
     });
     const sections = sectionsOf(reviewText(LOADTEST, after));
     expect(sections['Instances']?.[0]).toBe('- The image build steps changed.');
-    expect(commandsIn(sections).slice(-2)).toEqual(["npx cdk deploy 'loadtest-*'", ROLL]);
+    expect(commandsIn(sections)).toEqual(LOADTEST_RELEASE.filter((line) => line !== MIGRATE('loadtest')));
   });
 });
 
@@ -88,7 +141,7 @@ describe('a bake that changes only the recorded images', () => {
   test('runs a new migration before the deploy', () => {
     const steps = commands(['0001-accounts'], ['0001-accounts', '0002-notes']);
     expect(steps.indexOf(MIGRATE('prod'))).toBe(2);
-    expect(steps[3]).toMatch(/^npx cdk deploy prod-us-east-1-/);
+    expect(steps[3]).toMatch(/^npx cdk deploy --exclusively prod-us-east-1-/);
   });
 
   test('is not repeated, and the Cassandra nodes that keep an older image are named', () => {
@@ -97,13 +150,25 @@ describe('a bake that changes only the recorded images', () => {
       ...FIXTURES['recorded-images'].ring,
     ];
     const { environments, recorded: record, releases } = changedEnvironments({ 'recorded-images.ring': ring });
-    const state = readRecordedStates(readEnvironments(environments, record, releases), process.cwd()).get('prod');
-    expect(state).toEqual({ isCurrent: false, nodesBehind: [{ name: 'ring-7', newest: 'ami-0b000003' }] });
-    const recorded = new Map([['prod', { nodesBehind: state?.nodesBehind ?? [], isCurrent: true }]]);
+    writeRecord(record);
+    const state = readRecordedStates(readEnvironments(environments, record, releases), root).get('prod');
+    expect(state).toEqual({ bakes: BAKES_OF_PROD, nodesBehind: [{ name: 'ring-7', newest: 'ami-0b000003' }] });
+    const recorded = new Map([['prod', { nodesBehind: state?.nodesBehind ?? [], bakes: [] }]]);
     const text = reviewText(PROD, baked, { ...NO_SOURCES, programs: ONE_FILE, recorded });
     expect(text).toContain('prod: the newest recorded images have this change.');
     expect(text).toContain('set `image` of ring-7 to ami-0b000003');
     expect(text).not.toContain('npm run release -- bake');
+  });
+
+  test('is not repeated on MySQL, which needs no Cassandra image', () => {
+    const environment = environmentSchema.parse({ ...mysqltest, images: 'recorded' });
+    const amis = { 'us-east-1': 'ami-0a000001', 'us-west-2': 'ami-0a000002' };
+    writeRecord({
+      service: [{ contentHash: currentContentHashes(root).service, owner: environment.account, amis }],
+      ring: [],
+    });
+    const states = readRecordedStates({ environments: [environment], recordedImages: readRecordedImages(root) }, root);
+    expect(states.get('mysqltest')).toEqual({ bakes: [], nodesBehind: [] });
   });
 
   test('skips cluster migrate if there is no new migration', () =>

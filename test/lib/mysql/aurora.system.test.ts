@@ -11,6 +11,7 @@ import { readTopology } from '../../../cli/topology/model.ts';
 import { matrixRows } from '../../../tools/docs/flow-matrix-page.ts';
 import { RDS_HANDLERS } from '../../../tools/trial/handlers/rds.ts';
 import { NO_SOURCES, ONE_FILE, reviewText, sectionsOf } from '../../cli/review/support/review-text.ts';
+import { expectSoundPlan } from '../../cli/review/support/sound-plan.ts';
 import { mysqltest } from '../../fixtures/regions/mysqltest.ts';
 import { sharedStacks, stackNamed } from '../../support/topology/assembly.ts';
 import { changedStacks, resourceIn } from '../../support/topology/changed.ts';
@@ -50,7 +51,7 @@ const blocked = (before: Stacks, after: Stacks) => [
 ];
 const commands = (...parameters: Parameters<typeof reviewText>) =>
   (sectionsOf(reviewText(...parameters))['How to deploy it'] ?? []).filter((line) =>
-    /^(npx picl-idp|npx cdk deploy|aws iam)/.test(line),
+    /^(npx picl-idp (?!doctor)|npx cdk deploy|aws iam|aws rds remove|aws cloudformation delete)/.test(line),
   );
 
 describe('the templates', () => {
@@ -170,19 +171,25 @@ describe('the review', () => {
   test('prepares the policy and the secrets before MySQL is deployed, and initializes it afterwards', () =>
     expect(commands(CASSANDRA, DECLARED)).toEqual([
       expect.stringMatching(/^aws iam create-policy-version .*deploy-policy-mysql.json$/),
-      "npx cdk deploy 'prod-*-secrets'",
+      'npx cdk deploy --exclusively prod-us-east-1-secrets',
       'npx picl-idp keys init prod',
-      "npx cdk deploy 'prod-*'",
+      'npx cdk deploy --exclusively prod-us-east-1-network prod-us-west-2-network prod-us-east-1-peering prod-us-west-2-peering',
+      'npx cdk deploy --exclusively prod-us-east-1-mysql prod-us-east-1-services prod-us-east-1-monitoring',
+      'npx picl-idp smoke-test prod --region us-east-1',
+      'npx cdk deploy --exclusively prod-us-west-2-mysql prod-us-west-2-services prod-us-west-2-monitoring',
+      'npx picl-idp smoke-test prod --region us-west-2',
       'npx picl-idp cluster init prod --store mysql',
     ]));
 
   test('deploys another store between the copy and its opening', () => {
-    const move = 'npx picl-idp store move --from env:prod/cassandra --to env:prod/mysql --contact 127.0.0.1:9042';
+    const move = 'npx picl-idp store move --from env:prod/cassandra --to env:prod/mysql';
     expect(commands(DECLARED, SERVING)).toEqual([
       `${move} --no-open`,
-      'npx cdk deploy prod-us-east-1-services',
-      'npx cdk deploy prod-us-west-2-services',
+      'npx cdk deploy --exclusively prod-us-east-1-services',
+      'npx cdk deploy --exclusively prod-us-west-2-services',
       move,
+      'npx picl-idp smoke-test prod --region us-east-1',
+      'npx picl-idp smoke-test prod --region us-west-2',
     ]);
   });
 
@@ -191,15 +198,60 @@ describe('the review', () => {
     const upgraded = stacksAfter({ ...alone, [`${SHAPE}.mysql`]: newer }, 'prod');
     expect(blocked(MYSQL, upgraded)).toEqual([]);
     expect(commands(MYSQL, upgraded)).toEqual([
+      'npx picl-idp region switchover us-east-1 --environment prod',
       'npx cdk deploy --exclusively prod-us-west-2-mysql',
-      "npx cdk deploy 'prod-*-mysql'",
+      'npx cdk deploy --exclusively prod-us-east-1-mysql',
+      'npx picl-idp smoke-test prod --region us-east-1',
+      'npx picl-idp smoke-test prod --region us-west-2',
     ]);
+  });
+
+  test('moves the writer and detaches the retained cluster before it disconnects a removed region', () => {
+    const { 'prod.regions[1].ringNodes': _nodes, ...changes } = alone;
+    const shrunk = stacksAfter({ ...changes, 'prod.regions[1]': undefined }, 'prod');
+    const deletion = 'aws cloudformation delete-stack --region us-west-2 --stack-name prod-us-west-2';
+    const steps = commands(MYSQL, shrunk);
+    expect(steps.slice(0, 5)).toEqual([
+      'npx picl-idp region switchover us-east-1 --environment prod',
+      `${deletion}-edge`,
+      `${deletion}-monitoring`,
+      `${deletion}-services`,
+      expect.stringMatching(/^aws rds remove-from-global-cluster --region us-west-2 /),
+    ]);
+    expect(steps).toContain(`${deletion}-mysql`);
+    expectSoundPlan(MYSQL, shrunk);
+    expectSoundPlan(shrunk, MYSQL);
+  });
+
+  test('removes MySQL after all smoke tests, and its replica first', () =>
+    expect(
+      commands(DECLARED, CASSANDRA).filter((line) => /picl-idp (region|smoke-test)|delete-stack/.test(line)),
+    ).toEqual([
+      'npx picl-idp region switchover us-east-1 --environment prod',
+      'npx picl-idp smoke-test prod --region us-east-1',
+      'npx picl-idp smoke-test prod --region us-west-2',
+      'aws cloudformation delete-stack --region us-west-2 --stack-name prod-us-west-2-mysql',
+      'aws cloudformation delete-stack --region us-east-1 --stack-name prod-us-east-1-mysql',
+    ]));
+
+  test('deploys each stack after what it needs when a store is added or removed', () => {
+    expectSoundPlan(CASSANDRA, DECLARED);
+    expectSoundPlan(DECLARED, CASSANDRA);
+    expectSoundPlan(SERVING, MYSQL);
+    expectSoundPlan(MYSQL, SERVING);
+  });
+
+  test('plans no migration for a new budget, in whatever order the base lists its stacks', () => {
+    const after = JSON.parse(JSON.stringify(MYSQL).replace(/"Amount":\d+/, '"Amount":4321'));
+    expect(commands(MYSQL.toReversed(), after)).toEqual(['npx cdk deploy --exclusively prod-us-east-1-monitoring']);
   });
 
   test('migrates MySQL before new code runs', () =>
     expect(commands(ONE_REGION, ONE_REGION, { ...NO_SOURCES, programs: ONE_FILE })).toEqual([
+      'npx cdk deploy --exclusively mysqltest-us-east-1-images',
       'npx picl-idp cluster migrate mysqltest --store mysql',
-      "npx cdk deploy 'mysqltest-*'",
+      'npx cdk deploy --exclusively mysqltest-us-east-1-logs mysqltest-us-east-1-services mysqltest-us-east-1-generators',
+      'npx picl-idp smoke-test mysqltest --region us-east-1',
     ]));
 });
 

@@ -10,6 +10,7 @@ import { environmentFaults } from '../../../regions/environments.ts';
 import { environmentSchema } from '../../../regions/schema.ts';
 import { generateDocuments } from '../../../tools/docs/documents.ts';
 import { reviewText, sectionsOf } from '../../cli/review/support/review-text.ts';
+import { expectSoundPlan } from '../../cli/review/support/sound-plan.ts';
 import { single } from '../../fixtures/regions/single.ts';
 import { sharedStacks } from '../../support/topology/assembly.ts';
 import { stacksAfter } from '../../support/topology/synthesized.ts';
@@ -76,6 +77,11 @@ describe.each([
 ])('growing to %s', (_shape, name, before) => {
   const after = stacksOf(sharedStacks(), name);
 
+  test('deploys each stack after what it needs', () => {
+    expectSoundPlan([], after);
+    expectSoundPlan(before, after);
+  });
+
   test('keeps the logical id of every resource, and replaces none that holds state', () => {
     const kept = new Set(resourcesOf(after).map(keyOf));
     expect(resourcesOf(before).filter(({ resource }) => dataLostWith(resource.Type) !== undefined)).not.toEqual([]);
@@ -92,11 +98,17 @@ describe.each([
 test('the review of the growth fills the new data center before its services start', () => {
   const steps = sectionsOf(reviewText(SINGLE_PROD, stacksOf(sharedStacks(), 'prod')))['How to deploy it'] ?? [];
   expect(steps.filter((line) => /^npx (cdk deploy|picl-idp)/.test(line))).toEqual([
-    "npx cdk deploy 'prod-*-secrets'",
+    'npx picl-idp doctor prod --fix',
+    'npx cdk deploy --exclusively prod-us-east-1-secrets',
     'npx picl-idp keys init prod',
-    "npx cdk deploy 'prod-*-peering' 'prod-*-data'",
+    "npx cdk deploy --exclusively 'prod-*-network' 'prod-*-peering'",
+    "npx cdk deploy --exclusively 'prod-*-logs' 'prod-*-data'",
     'npx picl-idp ring add prod',
-    "npx cdk deploy 'prod-*'",
+    'npx cdk deploy --exclusively prod-us-east-1-monitoring',
+    'npx picl-idp smoke-test prod --region us-east-1',
+    'npx cdk deploy --exclusively prod-us-west-2-services prod-us-west-2-edge prod-us-west-2-monitoring',
+    'npx picl-idp smoke-test prod --region us-west-2',
+    'npx cdk deploy --exclusively prod-us-east-2-monitoring',
     'npx picl-idp ring roll prod',
   ]);
 });
