@@ -78,11 +78,9 @@ test.each(pageCommands())('$page: $line', ({ line }) => {
 test('covers every page that contains AWS CLI commands', () =>
   expect([...new Set(pageCommands().map(({ page }) => page))].sort()).toEqual([
     'aws.md',
-    'ring-operation.md',
     'runbook.md',
     'self-hosting.md',
     'store-move.md',
-    'token-server.md',
   ]));
 
 describe('clients', () => {
