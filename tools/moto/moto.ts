@@ -38,6 +38,8 @@ export interface MotoCall {
   readonly checkOnly?: boolean;
   /** The ID to assign to the hosted zone that the call creates. */
   readonly zoneId?: string;
+  /** The ID to assign to the AMI that the call registers. */
+  readonly imageId?: string;
 }
 
 /** An AWS error response. `name` holds the error code. */

@@ -5,7 +5,7 @@ either {"id", "answer"} or {"id", "fault": {"code", "message"}}. Botocore's serv
 service. These calls run in process and share their state with the HTTP server.
 
 "checkOnly" only validates the parameters against the service model. "zoneId" sets the ID of the hosted zone being
-created, because templates reference public zones by ID.
+created, because templates reference public zones by ID. "imageId" does the same for an AMI being registered.
 """
 
 import json
@@ -22,6 +22,7 @@ from botocore.awsrequest import AWSResponse
 from botocore.compat import HTTPHeaders
 from botocore.exceptions import ClientError
 from botocore.model import Shape
+from botocore.response import StreamingBody
 from botocore.validate import ParamValidator
 from moto import mock_aws
 from moto.autoscaling.models import InstanceState
@@ -29,14 +30,17 @@ from moto.cloudwatch.responses import CloudWatchResponse
 from moto.core.botocore_stubber import MockRawResponse
 from moto.core.types import Base64EncodedString
 from moto.ec2.models.launch_templates import LaunchTemplate, LaunchTemplateVersion
-from moto.ec2.models import elastic_ip_addresses
+from moto.ec2.models import ec2_backends, elastic_ip_addresses
 from moto.ec2.utils import random_public_ip
+from moto.iam.access_control import PermissionResult
 from moto.route53.models import HostedZoneIdentifier
+from moto.s3.models import FakeBucket
 from moto.secretsmanager.models import SecretsManagerBackend
 from moto.server import ThreadedMotoServer
 from moto.utilities.id_generator import moto_id_manager
 
 import async_volumes
+import deletions
 
 
 def not_implemented(request: Any, **_: Any) -> AWSResponse:
@@ -147,10 +151,16 @@ def call_api(request: dict[str, Any]) -> Any:
         return client.get_paginator(name).paginate(**parameters).build_full_result()
     answer = getattr(client, name)(**parameters)
     answer.pop("ResponseMetadata", None)
+    if "imageId" in request:
+        images = ec2_backends[os.environ["MOTO_ACCOUNT_ID"]][request["region"]].amis
+        image = images[request["imageId"]] = images.pop(answer["ImageId"])
+        image.id = answer["ImageId"] = request["imageId"]
     return answer
 
 
 def as_text(value: Any) -> str:
+    if isinstance(value, StreamingBody):
+        return value.read().decode()
     return value.isoformat() if isinstance(value, datetime) else value.decode() if isinstance(value, bytes) else str(value)
 
 
@@ -166,6 +176,10 @@ def answer(line: str) -> str:
 
 
 async_volumes.install()
+deletions.install()
+
+# Moto ignores the conditions of a bucket policy, so a policy that requires TLS would deny every request.
+FakeBucket.get_permission = lambda *_: PermissionResult.NEUTRAL  # type: ignore[method-assign]
 
 # Moto allocates Elastic IPs from the loopback range, which is not routable.
 elastic_ip_addresses.random_ip = random_public_ip
