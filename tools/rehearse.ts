@@ -111,13 +111,16 @@ program
   );
 program
   .command('deploy')
-  .description(
-    'Deploys the templates of the working tree to the running rehearsal. Changed instances are replaced in a rolling update.',
-  )
+  .description('Builds the images of the working tree, and runs `picl-idp deploy` in the running rehearsal.')
   .option('--assembly <folder>', 'deploy this cloud assembly instead (the output of `npm run synth`)')
-  .option('--region <region>', 'deploy only the stacks of this region')
-  .option('--layer <layer>', 'deploy only the stacks whose names end in this, for example secrets')
-  .action((options: DeployOptions) => reportErrors(redeploy(options, printProgress).then(printResult)));
+  .option('--cdk', 'run `cdk deploy` instead, without the guard, migrations or smoke tests')
+  .option('--region <region>', 'like --cdk, for the stacks of this region')
+  .option('--layer <layer>', 'like --cdk, for the stacks whose names end in this, for example secrets')
+  .argument('[options...]', 'other options are passed to the command, for example --plan or --rollback')
+  .allowUnknownOption()
+  .action((passed: string[], options: DeployOptions) =>
+    reportErrors(redeploy(options, passed, printProgress).then(printResult)),
+  );
 
 // `exec` and `logs` pass through the output of other programs, so they have no --json option.
 for (const command of program.commands) if (!['exec', 'logs'].includes(command.name())) command.addOption(jsonOption());

@@ -30,6 +30,9 @@ export const MOVED_FILES: Readonly<Record<string, Part>> = {
   // These test the AWS emulation, or deploy whole environments to it.
   'test/tools/moto.system.test.ts': 'rehearsal',
   'test/tools/rehearse/aws.system.test.ts': 'rehearsal',
+  'test/cli/deploy/released.system.test.ts': 'rehearsal',
+  'test/cli/deploy/repeated-creation.system.test.ts': 'rehearsal',
+  'test/tools/rehearse/cdk-cli.system.test.ts': 'rehearsal',
   'test/tools/rehearse/deletion.system.test.ts': 'rehearsal',
   'test/tools/rehearse/settings.system.test.ts': 'rehearsal',
   'test/tools/bench/rows.system.test.ts': 'benchmarks',

@@ -12,7 +12,10 @@ import { sandboxEnvironment } from './sandbox-environment.ts';
 import { type Destination, forwardThroughInstance } from './session/port-forwarding.ts';
 import type { EmulatedAccount, InstanceManager } from './types.ts';
 
-const CLI_PATH = join(import.meta.dirname, '../../bin/picl-idp.cjs');
+const PROGRAMS = {
+  'picl-idp': join(import.meta.dirname, '../../bin/picl-idp.cjs'),
+  cdk: join(import.meta.dirname, '../../node_modules/aws-cdk/bin/cdk'),
+};
 /** Contains the fake Session Manager plugin, which the AWS CLI and `picl-idp` invoke. */
 const PLUGIN_FOLDER = join(import.meta.dirname, 'session');
 /** The number of trailing output lines to include in an error. */
@@ -40,6 +43,8 @@ export interface OperatorWorkstation {
    * @throws Error with the last lines of output if the command fails.
    */
   runCli(parameters: readonly string[], onLine: (line: string) => void, region?: string): Promise<void>;
+  /** Like `runCli`, for the CDK CLI. */
+  runCdk(parameters: readonly string[], onLine: (line: string) => void): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -57,6 +62,10 @@ export function openOperatorWorkstation(
     SSL_CERT_FILE: caBundleFile,
     CURL_CA_BUNDLE: caBundleFile,
     AWS_CA_BUNDLE: caBundleFile,
+    // The CDK CLI caches the account of each access key here. The sandbox has its own /run.
+    CDK_HOME: '/run/cdk',
+    CDK_DISABLE_CLI_TELEMETRY: 'true',
+    CDK_DISABLE_VERSION_CHECK: 'true',
   };
   const tunnels: ChildProcess[] = [];
   return {
@@ -75,8 +84,15 @@ export function openOperatorWorkstation(
     },
     runCli: (parameters, onLine, region) => {
       const regionVariable = region === undefined ? {} : { AWS_REGION: region };
-      return run(parameters, { ...sandboxEnvironment(process.env), ...environment, ...regionVariable }, onLine);
+      return run(
+        'picl-idp',
+        parameters,
+        { ...sandboxEnvironment(process.env), ...environment, ...regionVariable },
+        onLine,
+      );
     },
+    runCdk: (parameters, onLine) =>
+      run('cdk', parameters, { ...sandboxEnvironment(process.env), ...environment }, onLine),
     close: async () => {
       for (const tunnel of tunnels) tunnel.kill();
     },
@@ -84,11 +100,12 @@ export function openOperatorWorkstation(
 }
 
 async function run(
+  program: keyof typeof PROGRAMS,
   parameters: readonly string[],
   environment: NodeJS.ProcessEnv,
   onLine: (line: string) => void,
 ): Promise<void> {
-  const child = spawn(process.execPath, [CLI_PATH, ...parameters], {
+  const child = spawn(process.execPath, [PROGRAMS[program], ...parameters], {
     env: environment,
     stdio: ['ignore', 'pipe', 'pipe'],
   });
@@ -101,7 +118,7 @@ async function run(
     });
   }
   const code = await waitForExit(child);
-  if (code !== 0) throw new Error(`picl-idp ${parameters.join(' ')} exited with ${code}:\n${lastLines.join('\n')}`);
+  if (code !== 0) throw new Error(`${program} ${parameters.join(' ')} exited with ${code}:\n${lastLines.join('\n')}`);
 }
 
 async function waitForExit(child: ChildProcess): Promise<number> {

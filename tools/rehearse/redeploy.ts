@@ -26,16 +26,26 @@ export interface DeployOptions {
   readonly region?: string;
   /** @default - all layers */
   readonly layer?: string;
+  /** Runs `cdk deploy` instead of `picl-idp deploy`, as `region` and `layer` also do. */
+  readonly cdk?: boolean;
 }
 
 /**
  * Resolves when all changed instances have been replaced.
- * @throws Error that names the stack that rolled back, and the reason.
+ * @param options passed to the deploy command.
+ * @throws Error with the command's last output.
  */
 export async function redeploy(
-  { assembly: folder, region, layer }: DeployOptions,
+  { assembly: folder, region, layer, cdk }: DeployOptions,
+  options: string[],
   report: (line: string) => void,
 ): Promise<void> {
+  const usesCdk = cdk === true || region !== undefined || layer !== undefined;
+  if (options.includes('--rollback')) {
+    if (usesCdk) throw new RangeError('--rollback: cannot be combined with --cdk, --region or --layer');
+    await sendConsoleRequest({ command: 'deploy', options, images: {} }, report);
+    return;
+  }
   const { environment } = (await sendConsoleRequest({ command: 'status' }, report)) as Status;
   const assembly = resolve(folder ?? synthesize());
   const stacks = stacksOf(readAssembly(assembly), environment);
@@ -46,9 +56,16 @@ export async function redeploy(
   const layers = [...new Set(stacks.map((stack) => stack.layer))];
   if (layer !== undefined && !layers.includes(layer))
     throw new RangeError(`--layer: got "${layer}", allowed: ${layers.join(', ')}`);
+  const chosen = stacks.filter(
+    (stack) => stack.region === (region ?? stack.region) && stack.layer === (layer ?? stack.layer),
+  );
+  if (chosen.length === 0) return report(`${region} has no ${layer} stack`);
   if (hasAurora(stacks)) await findMysqld();
   const images = await prepareImages(stacks, { assembly, folder: IMAGE_CACHE, onProgress: report });
-  await sendConsoleRequest({ command: 'deploy', assembly, region, layer, images: Object.fromEntries(images) }, report);
+  const selection = usesCdk
+    ? { stacks: chosen.map(({ name }) => name), options }
+    : { options: ['--defer-restarts', ...options] };
+  await sendConsoleRequest({ command: 'deploy', assembly, images: Object.fromEntries(images), ...selection }, report);
 }
 
 function synthesize(): string {

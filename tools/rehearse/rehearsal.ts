@@ -3,18 +3,21 @@
  * into which `first-start.ts` deploys an environment.
  */
 
+import { EventEmitter } from 'node:events';
 import { explain } from '../../app/cli/explain.ts';
 import { type AssembledStack, accountAndRegionOf } from '../../cli/assembly.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { startMoto } from '../moto/moto.ts';
-import { createDeployment } from '../trial/deploy.ts';
-import { prepareAccount } from '../trial/try-deploy.ts';
+import { createDeployment, type Deployment } from '../trial/deploy.ts';
+import { createPublicZone } from '../trial/try-deploy.ts';
 import { startAcmeCa } from './acme-ca.ts';
 import { type RehearsedAurora, startAurora } from './aurora/aurora.ts';
 import { type AwsEndpoints, startAwsEndpoints } from './aws/aws.ts';
+import { changeSetOperations } from './aws/change-set-operations.ts';
 import { withInstanceCache } from './aws/instance-cache.ts';
 import { createRehearsalCa } from './ca.ts';
 import { type Dns, startDns } from './dns/dns.ts';
+import { createConcurrencyLimiter } from './instances/concurrency-limiter.ts';
 import { startInstanceManager } from './instances/instance-manager.ts';
 import { startLoadBalancers } from './load-balancers/load-balancers.ts';
 import { openNetwork } from './network/network.ts';
@@ -22,7 +25,7 @@ import { startOpenSearchDomain } from './opensearch/domain.ts';
 import { type OperatorWorkstation, openOperatorWorkstation } from './operator-workstation.ts';
 import { createRefreshes, type Refreshes } from './refresh/refresh.ts';
 import { configureSandbox } from './sandbox.ts';
-import { saveSecrets } from './saved-state.ts';
+import { createStateRestorer, saveSecrets } from './saved-state.ts';
 import { createStacks, type RehearsedStacks } from './stacks.ts';
 import type { EmulatedAccount, InstanceManager, LoadBalancers, Network } from './types.ts';
 
@@ -47,11 +50,8 @@ export interface Rehearsal {
   readonly aws: AwsEndpoints;
   readonly operator: OperatorWorkstation;
   readonly stacks: RehearsedStacks;
-  /**
-   * Resolves when OpenSearch has started, or immediately if no stack declares it.
-   * @throws Error if OpenSearch failed to start.
-   */
-  waitForOpenSearch(): Promise<void>;
+  /** Emits the progress of instance refreshes. */
+  readonly progress: EventEmitter<{ line: [string] }>;
   close(): Promise<void>;
 }
 
@@ -68,7 +68,7 @@ export async function openRehearsal({
 }: RehearsalOptions): Promise<Rehearsal> {
   const { account } = accountAndRegionOf(stacksToDeploy);
   const moto = withInstanceCache(await startMoto({ accountId: account, managedPolicies: true }));
-  await prepareAccount(moto, stacksToDeploy, [environment.publicZone]);
+  await createPublicZone(moto, environment.publicZone);
   const deployment = createDeployment(moto, (changed) => refreshes.applyUpdatePolicy(changed));
   const ca = await createRehearsalCa();
   const caBundleFile = configureSandbox(ca);
@@ -97,12 +97,14 @@ export async function openRehearsal({
     await aurora.follow();
     await refreshRouting();
   };
-  const stacks = createStacks(deployment, syncNetwork);
+  const restoreState = createStateRestorer(emulator, folder, stacksToDeploy);
+  const { stacks, syncBetweenCreations } = connectStacks(deployment, syncNetwork, restoreState);
+  const progress: Rehearsal['progress'] = new EventEmitter();
   const refreshes: Refreshes = createRefreshes(emulator, {
     balancers,
     network,
-    syncNetwork,
-    report: stacks.report,
+    syncNetwork: syncBetweenCreations,
+    report: (line) => progress.emit('line', line),
     only: onlyRegion,
   });
   const persistSecrets = coalesce(() => saveSecrets(emulator, folder));
@@ -111,7 +113,7 @@ export async function openRehearsal({
     balancers,
     deployment: stacks,
     refreshes,
-    operations: aurora.operations,
+    operations: { ...aurora.operations, ...changeSetOperations(emulator, stacks) },
     onCall: (call) => {
       moto.noteCall(call);
       if (call.operation === 'PutSecretValue') persistSecrets().catch(logError);
@@ -119,8 +121,7 @@ export async function openRehearsal({
   });
   const operator = openOperatorWorkstation(emulator, { instances, caBundleFile });
   return {
-    ...{ emulator, network, machines: instances, balancers, dns, aurora, aws, operator, stacks },
-    waitForOpenSearch: openSearch.started,
+    ...{ emulator, network, machines: instances, balancers, dns, aurora, aws, operator, stacks, progress },
     close: async () => {
       for (const component of [operator, instances, aws, aurora, openSearch, acmeCa, dns, balancers, network])
         await component.close();
@@ -130,8 +131,35 @@ export async function openRehearsal({
 }
 
 /**
- * Starts and stops OpenSearch with its stack. Deploys do not wait for OpenSearch to start, because the log routers that
- * write to it retry until it responds.
+ * The emulated services cannot follow a half-created stack, so creations run one at a time. Updates run concurrently,
+ * because they wait for instance refreshes.
+ */
+function connectStacks(
+  deployment: Deployment,
+  syncNetwork: () => Promise<void>,
+  onCreated: (stack: AssembledStack) => Promise<void>,
+) {
+  const exclusively = createConcurrencyLimiter(1);
+  const syncBetweenCreations = () => exclusively(syncNetwork);
+  const apply: Deployment['apply'] = (stack, id, options) => {
+    const exists = deployment.registry.resources.some((resource) => resource.stack.name === stack.name);
+    if (exists) return deployment.apply(stack, id, options);
+    return exclusively(async () => {
+      const failures = await deployment.apply(stack, id, options);
+      // The stack's instances boot immediately, and need its network and DNS records.
+      if (failures.length === 0) await syncNetwork().then(() => onCreated(stack));
+      return failures;
+    });
+  };
+  const stacks = createStacks({ ...deployment, apply }, async ({ status }) => {
+    if (status !== 'CREATE_IN_PROGRESS') await syncBetweenCreations();
+  });
+  return { stacks, syncBetweenCreations };
+}
+
+/**
+ * Starts and stops OpenSearch with its stack. Deploys do not wait for OpenSearch to start, because the log routers and
+ * `picl-idp deploy` retry until it responds.
  */
 function manageOpenSearch(emulator: EmulatedAccount, network: Network) {
   let domain: ReturnType<typeof startOpenSearchDomain> | undefined;
@@ -149,7 +177,6 @@ function manageOpenSearch(emulator: EmulatedAccount, network: Network) {
         domain.catch(logError);
       } else if (!isDeclared && domain !== undefined) void close().catch(logError);
     },
-    started: async () => void (await domain),
     close,
   };
 }

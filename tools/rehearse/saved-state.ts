@@ -7,28 +7,37 @@ import { existsSync } from 'node:fs';
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { asObject } from '../../cli/assembly.ts';
+import { type AssembledStack, asObject } from '../../cli/assembly.ts';
 import { MotoRefused } from '../moto/moto.ts';
 import type { EmulatedAccount } from './types.ts';
 
 const valuesSchema = z.record(z.string(), z.string());
 const CASSANDRA_ROLE = 'ring-node';
 
-/**
- * Restores the saved values of the declared secrets.
- * @returns whether a saved file was found.
- */
-export async function restoreSecrets({ moto, registry }: EmulatedAccount, folder: string): Promise<boolean> {
+/** Returns a function to call after each stack's creation. It does nothing unless `folder` has saved state. */
+export function createStateRestorer(
+  emulator: EmulatedAccount,
+  folder: string,
+  stacks: readonly AssembledStack[],
+): (created: AssembledStack) => Promise<void> {
   const file = join(folder, 'secrets.json');
-  if (!existsSync(file)) return false;
+  if (!existsSync(file)) return async () => undefined;
+  const neededByCassandra = stacks.filter(({ layer }) => layer === 'data' || layer === 'peering');
+  const pending = new Set(neededByCassandra.map(({ name }) => name));
+  return async ({ name, layer }) => {
+    if (layer === 'secrets') await restoreSecrets(emulator, file, name);
+    if (pending.delete(name) && pending.size === 0) await startCassandraNodes(emulator);
+  };
+}
+
+async function restoreSecrets({ moto, registry }: EmulatedAccount, file: string, stackName: string): Promise<void> {
   const values = valuesSchema.parse(JSON.parse(await readFile(file, 'utf8')));
   for (const { declared, physicalId, stack } of registry.ofType('AWS::SecretsManager::Secret')) {
     const value = values[String(declared['Name'])];
-    if (value === undefined) continue;
+    if (value === undefined || stack.name !== stackName) continue;
     const parameters = { SecretId: physicalId, SecretString: value };
     await moto.call({ service: 'secretsmanager', region: stack.region, operation: 'PutSecretValue', parameters });
   }
-  return true;
 }
 
 /** Saves all secrets. It is called after every change, so that a secret that Cassandra already uses is never lost. */
@@ -49,7 +58,7 @@ export async function saveSecrets({ moto, registry }: EmulatedAccount, folder: s
 }
 
 /** Starts all nodes of an already initialized Cassandra cluster at once, as Auto Scaling does after an outage. */
-export async function startCassandraNodes({ moto, registry }: EmulatedAccount): Promise<void> {
+async function startCassandraNodes({ moto, registry }: EmulatedAccount): Promise<void> {
   const launchTemplates = new Map(
     registry.ofType('AWS::EC2::LaunchTemplate').map((template) => [template.physicalId, template]),
   );

@@ -3,54 +3,51 @@
  * deployment engine in `tools/trial`.
  */
 
-import { isDeepStrictEqual } from 'node:util';
 import type { AssembledStack } from '../../cli/assembly.ts';
 import type { Deployment, ResourceFailure } from '../trial/deploy.ts';
 import { stacksInOrder } from '../trial/order.ts';
-import type { Deployment as Stacks } from './aws/deployment.ts';
+import type { Deployment as Stacks, SubmittedStack } from './aws/deployment.ts';
 import {
+  createStackEntry,
   createStackSteps,
   DELETE_COMPLETE,
   formatResourceErrors,
   isUpdateBlocked,
+  REVIEW_IN_PROGRESS,
   type StackEntry,
+  type StackHook,
 } from './stack-steps.ts';
 
 export interface RehearsedStacks extends Stacks {
   readonly stacks: readonly StackEntry[];
+  /** Adds a stack in REVIEW_IN_PROGRESS. */
+  add(name: string, stack: SubmittedStack): StackEntry;
+  /** Creates or updates a stack. Resolves when that, or its rollback, has finished. */
+  execute(entry: StackEntry, stack: SubmittedStack): Promise<readonly ResourceFailure[]>;
   /**
-   * Creates new stacks and updates existing ones. A failed update rolls back and aborts the deployment.
-   * @throws Error that lists the rejected resources or the failed instance refresh.
+   * Deploys stacks without the CDK CLI, which is a faster way to set up a test.
+   * @throws Error that lists the rejected resources of the first stack that fails.
    */
-  deploy(stacksToDeploy: readonly AssembledStack[], report: (line: string) => void): Promise<void>;
-  /** Sends a progress line to all callers that are waiting for a deployment. */
-  report(line: string): void;
+  deploy(stacksToDeploy: readonly AssembledStack[]): Promise<void>;
 }
 
-/** @param onChange awaited after a stack is created, updated or deleted, to update the network and DNS. */
-export function createStacks(deployment: Deployment, onChange: () => Promise<void>): RehearsedStacks {
-  const steps = createStackSteps(deployment, onChange);
+/**
+ * @param onChange awaited after a stack's resources have changed, to update the network and DNS.
+ * @param stabilize lets a test delay or fail a creation, an update or an update's rollback.
+ */
+export function createStacks(deployment: Deployment, onChange: StackHook, stabilize?: StackHook): RehearsedStacks {
+  const steps = createStackSteps(deployment, onChange, stabilize);
   const entries: StackEntry[] = [];
-  const listeners = new Set<(line: string) => void>();
-  const report = (line: string) => listeners.forEach((listener) => void listener(line));
-  const findActive = (name: string) =>
-    entries.find((candidate) => candidate.name === name && candidate.status !== DELETE_COMPLETE);
-  const deployAll = async (stacksToDeploy: readonly AssembledStack[]) => {
-    const failures: ResourceFailure[] = [];
-    for (const stack of stacksInOrder(stacksToDeploy)) {
-      const entry = findActive(stack.name);
-      if (entry === undefined) {
-        const created = await steps.create(stack);
-        entries.push(created.entry);
-        failures.push(...created.faults);
-        report(`created ${stack.name}`);
-      } else if (entry.status === 'CREATE_FAILED' || isUpdateBlocked(entry) || !isUnchanged(entry.assembled, stack)) {
-        report(`updating ${stack.name}`);
-        await steps.update(entry, stack);
-        report(`updated ${stack.name}`);
-      } else report(`${stack.name} has no changes`);
-    }
-    return failures;
+  const add = (name: string, stack: SubmittedStack) => {
+    const entry = createStackEntry(name, stack);
+    entries.push(entry);
+    return entry;
+  };
+  const execute = (entry: StackEntry, stack: SubmittedStack) => {
+    if (isUpdateBlocked(entry)) throw new Error(`${entry.name} is in ${entry.status} and cannot be updated`);
+    const operation = entry.status === REVIEW_IN_PROGRESS ? steps.create(entry, stack) : steps.update(entry, stack);
+    entry.operation = operation;
+    return operation;
   };
   return {
     get stacks() {
@@ -59,33 +56,35 @@ export function createStacks(deployment: Deployment, onChange: () => Promise<voi
     delete: async ({ id }) => {
       const entry = entries.find((candidate) => candidate.id === id);
       if (entry === undefined || entry.status === DELETE_COMPLETE || entry.status === 'DELETE_IN_PROGRESS') return;
-      if (entry.assembled.terminationProtection)
+      if (entry.isProtected)
         throw new Error(`Stack [${entry.name}] cannot be deleted while TerminationProtection is enabled`);
-      void steps.remove(entry);
+      if (entry.status.endsWith('_IN_PROGRESS') && entry.status !== REVIEW_IN_PROGRESS)
+        throw new Error(`Stack [${entry.name}] cannot be deleted while in status ${entry.status}`);
+      entry.operation = steps.remove(entry);
     },
     cancelUpdate: async ({ id }) => {
       const entry = entries.find((candidate) => candidate.id === id);
       if (entry?.status !== 'UPDATE_IN_PROGRESS')
         throw new Error(`CancelUpdateStack cannot be called from current stack status`);
-      entry.isCancelled = true;
+      entry.cancellation.abort();
     },
     continueRollback: async ({ id }) => {
       const entry = entries.find((candidate) => candidate.id === id);
       if (entry?.status !== 'UPDATE_ROLLBACK_FAILED')
         throw new Error(`Stack:${id} is in ${entry?.status} state and can not continue rollback`);
-      void steps.rollBack(entry, 'User Initiated');
+      entry.operation = steps.rollBack(entry, 'User Initiated');
     },
-    report,
-    deploy: async (stacksToDeploy, listener) => {
-      listeners.add(listener);
-      const failures = await deployAll(stacksToDeploy).finally(() => listeners.delete(listener));
-      if (failures.length > 0)
-        throw new Error(`the AWS emulator rejected these resources:\n${formatResourceErrors(failures)}`);
+    add,
+    execute,
+    deploy: async (stacksToDeploy) => {
+      for (const stack of stacksInOrder(stacksToDeploy)) {
+        const existing = entries.find(({ name, status }) => name === stack.name && status !== DELETE_COMPLETE);
+        const entry = existing ?? add(stack.name, stack);
+        entry.isProtected = stack.terminationProtection;
+        const failures = await execute(entry, stack);
+        if (entry.status.includes('ROLLBACK'))
+          throw new Error(`${entry.name} is in ${entry.status}:\n${formatResourceErrors(failures)}`);
+      }
     },
   };
-}
-
-/** A stack with an unchanged template and tags is skipped, even if its imported values have changed. */
-function isUnchanged(deployed: AssembledStack, desired: AssembledStack): boolean {
-  return isDeepStrictEqual(deployed.template, desired.template) && isDeepStrictEqual(deployed.tags, desired.tags);
 }

@@ -50,8 +50,7 @@ for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) {
   });
 }
 
-const readStacks = (assembly: string) => stacksOf(readAssembly(assembly), options.environment);
-const stacksToDeploy = readStacks(options.assembly);
+const stacksToDeploy = stacksOf(readAssembly(options.assembly), options.environment);
 const environment = loadEnvironment(options.environment);
 const images = new Map(Object.entries(JSON.parse(options.images) as Record<string, string>));
 const rehearsal = await openRehearsal({
@@ -68,7 +67,7 @@ const commands = createCommands({
   rehearsal,
   environment,
   images,
-  readStacks,
+  only: options.only,
   progress: () => ({ isReady, step: currentStepName }),
 });
 const server = serveConsole(join(SHARED_FOLDER, SOCKET), commands);
@@ -80,14 +79,7 @@ const progressTimer = setInterval(async () => {
   lastProgress = progressLine;
 }, PROGRESS_INTERVAL_MS);
 try {
-  const steps = createStartupSteps(rehearsal, {
-    environment,
-    stacksToDeploy,
-    assembly: options.assembly,
-    folder: options.folder,
-    only: options.only,
-  });
-  for (const startupStep of steps) {
+  for (const startupStep of createStartupSteps(rehearsal, options)) {
     currentStepName = startupStep.name;
     report(`$ ${startupStep.name}`);
     await Promise.race([startupStep.run((line) => report(`  ${line}`)), shutdown.promise]);

@@ -4,59 +4,65 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import { type AssembledStack, asObject, type Resource } from '../../cli/assembly.ts';
+import { type AssembledStack, asObject, keyOf, type Resource } from '../../cli/assembly.ts';
 import { resolveDynamicReferences } from './dynamic-references.ts';
 import { evaluate, evaluateCondition, type Scope } from './evaluate.ts';
 import { HANDLERS } from './handlers/all.ts';
+import { BOOTSTRAP_HANDLERS } from './handlers/bootstrap.ts';
 import type { ResourceContext, ResourceHandler } from './handlers/resource-handler.ts';
-import { type Account, removeResource } from './removal.ts';
+import { type Account, emitEvent, removeResource } from './removal.ts';
 import { cachedReader, createResourceContext } from './resource-context.ts';
 import type { Coverage, CreatedResource } from './resource-registry.ts';
-import { REPLACED_TYPES, updateResource } from './update.ts';
+import { needsReplacement, updateResource } from './update.ts';
+
+type DesiredResource = Pick<CreatedResource, 'stack' | 'id' | 'resource' | 'declared'>;
 
 /** Creates a resource, or updates it to match its template. An unchanged resource is left alone. */
 export async function createOrUpdate(stack: AssembledStack, id: string, scope: Scope, account: Account): Promise<void> {
   const { moto, registry } = account;
   const resource = stack.template.Resources[id];
   if (resource === undefined || !conditionIsMet(resource, scope)) return;
-  const handler = HANDLERS[resource.Type];
-  if (handler === undefined) {
-    throw new RangeError(`type: got ${resource.Type}, which has no handler in tools/trial/handlers`);
-  }
+  const handler = handlerOf(resource.Type);
   const declared = asObject(
     await resolveDynamicReferences(evaluate(resource.Properties ?? {}, scope), cachedReader(moto, stack.region)),
   );
-  const context = createResourceContext({ stack, id }, { moto, registry });
+  const earlierCreations = account.creationCounts.get(keyOf({ stack, id })) ?? 0;
+  const context = createResourceContext({ stack, id }, account, earlierCreations);
   const existing = registry.byLogicalId(stack.name, id);
-  if (existing !== undefined && !REPLACED_TYPES.includes(resource.Type)) {
+  if (existing !== undefined && !needsReplacement(existing, declared)) {
     await updateInPlace(existing, { stack, id, resource, declared }, context, account);
     return;
   }
-  if (existing !== undefined && isDeepStrictEqual(existing.declared, declared)) return;
+  account.creationCounts.set(keyOf({ stack, id }), earlierCreations + 1);
   const preexistingIds = await listPreexistingIds(handler, resource.Type, stack, account);
+  if (importRetained({ stack, id, resource, declared }, preexistingIds, account)) return;
   const created = await handler.create(context, declared);
-  // A handler defines `taken` if its create API silently overwrites a resource, so name collisions must be detected
-  // here.
-  const conflicting =
-    handler.taken &&
-    registry
-      .ofType(resource.Type)
-      .find((other) => other.physicalId === created.physicalId && other.stack.region === stack.region);
-  if (conflicting !== undefined || preexistingIds.includes(created.physicalId)) {
-    const owner = conflicting === undefined ? 'a pre-existing resource' : `${conflicting.stack.name}/${conflicting.id}`;
-    throw new RangeError(`${created.physicalId} is taken by ${owner}`);
-  }
+  // A handler defines `taken` if its create API silently overwrites a resource.
+  if (handler.taken) requireFreeName(created.physicalId, resource.Type, preexistingIds, context);
   // Delete the replaced resource. This frees its name, so that a rollback can recreate it.
-  if (existing !== undefined) await removeResource(existing, account);
-  registry.add({ stack, id, resource, ...created, declared, coverage: coverageOf(handler) });
+  if (existing !== undefined) await removeResource(existing, account, resource.UpdateReplacePolicy ?? 'Delete');
+  const entry = { stack, id, resource, ...created, declared, coverage: coverageOf(handler) };
+  registry.add(entry);
+  emitEvent(account, entry, existing === undefined ? 'CREATE_COMPLETE' : 'UPDATE_COMPLETE');
+}
+
+/** @returns whether the resource was imported. */
+function importRetained(desired: DesiredResource, preexistingIds: readonly string[], account: Account): boolean {
+  const retained = account.retained.get(keyOf(desired));
+  if (!account.importsExisting || retained === undefined || !preexistingIds.includes(retained.physicalId)) return false;
+  if (!isDeepStrictEqual(retained.declared, desired.declared)) return false;
+  account.registry.add({ ...retained, ...desired });
+  emitEvent(account, retained, 'IMPORT_COMPLETE');
+  return true;
 }
 
 async function updateInPlace(
   existing: CreatedResource,
-  desired: Pick<CreatedResource, 'stack' | 'id' | 'resource' | 'declared'>,
+  desired: DesiredResource,
   context: ResourceContext,
-  { registry, onChange }: Account,
+  account: Account,
 ): Promise<void> {
+  const { registry, onChange } = account;
   const { Type: type } = existing.resource;
   // Remove first, because the registry keeps the first entry for a physical ID.
   const replaceRegistryEntry = (updated: CreatedResource) => {
@@ -72,6 +78,24 @@ async function updateInPlace(
   const changed = { ...existing, ...desired, ...(await updateResource(context, existing, desired.declared)) };
   replaceRegistryEntry(changed);
   await onChange(changed);
+  emitEvent(account, changed, 'UPDATE_COMPLETE');
+}
+
+function requireFreeName(
+  name: string,
+  type: string,
+  preexistingIds: readonly string[],
+  { registry, region }: ResourceContext,
+): void {
+  const conflicting = registry.ofType(type).find((other) => other.physicalId === name && other.stack.region === region);
+  if (conflicting !== undefined) throw new RangeError(`${name} is taken by ${keyOf(conflicting)}`);
+  if (preexistingIds.includes(name)) throw new RangeError(`${name} is taken by a pre-existing resource`);
+}
+
+function handlerOf(type: string): ResourceHandler {
+  const handler = HANDLERS[type] ?? BOOTSTRAP_HANDLERS[type];
+  if (handler === undefined) throw new RangeError(`type: got ${type}, which has no handler in tools/trial/handlers`);
+  return handler;
 }
 
 function coverageOf({ read, modelled }: ResourceHandler): Coverage {

@@ -8,7 +8,7 @@ import { type Moto, MotoRefused } from '../moto/moto.ts';
 import { createOrUpdate } from './create-or-update.ts';
 import { dependenciesOf, resourcesInOrder, stacksInOrder } from './order.ts';
 import { createOutputs, type Outputs, ResourceNotCreated } from './outputs.ts';
-import { type Account, removeObsoleteResources, removeStack } from './removal.ts';
+import { type Account, type OperationOptions, removeObsoleteResources, removeStack } from './removal.ts';
 import { createResourceRegistry, type ResourceRegistry } from './resource-registry.ts';
 import { createScope } from './scope.ts';
 
@@ -37,15 +37,16 @@ export interface Deployment {
    * @param onStack awaited after each stack.
    */
   deploy(stacks: readonly AssembledStack[], onStack?: OnStack): Promise<readonly ResourceFailure[]>;
+  /** Deploys one stack under the given stack ID. */
+  apply(stack: AssembledStack, id: string, options: OperationOptions): Promise<readonly ResourceFailure[]>;
   /**
    * Deletes a stack's resources.
    * @throws Error if another stack imports one of its exports, or if moto rejects a deletion.
    */
-  remove(stack: AssembledStack): Promise<void>;
+  remove(stack: AssembledStack, options?: OperationOptions): Promise<void>;
   /** Returns a stack's exports that are in use, each with the names of the importing stacks. */
   exportsInUse: Outputs['inUse'];
   outputsOf: Outputs['ofStack'];
-  stackIdOf(stack: AssembledStack): string;
 }
 
 /**
@@ -58,6 +59,8 @@ export function createDeployment(moto: Moto, onChange: Account['onChange'] = asy
     registry: createResourceRegistry(),
     outputs: createOutputs(),
     stackIds: new Map(),
+    retained: new Map(),
+    creationCounts: new Map(),
     preexistingIdCache: new Map(),
     onChange,
   };
@@ -74,10 +77,13 @@ export function createDeployment(moto: Moto, onChange: Account['onChange'] = asy
       }
       return failures;
     },
-    remove: (stack) => removeStack(stack, account),
+    apply: (stack, id, options) => {
+      account.stackIds.set(stack.name, id);
+      return deployStack(stack, { ...account, ...options, preexistingIdCache: new Map() });
+    },
+    remove: (stack, options) => removeStack(stack, { ...account, ...options }),
     exportsInUse: account.outputs.inUse,
     outputsOf: account.outputs.ofStack,
-    stackIdOf: ({ name }) => account.stackIds.get(name) ?? '',
   };
 }
 
@@ -104,8 +110,13 @@ async function deployStack(stack: AssembledStack, account: Account): Promise<rea
     creations.set(id, creation);
   }
   const outcomes = await Promise.all([...creations.values()]);
+  const hasSucceeded = () => outcomes.every((failure) => failure === undefined);
+  if (hasSucceeded() && account.stabilize !== undefined) {
+    const id = [...creations.keys()].at(-1) ?? '';
+    outcomes.push(await captureFailure({ stack, id, type: template.Resources[id]?.Type ?? '' }, account.stabilize));
+  }
   // After a failure, obsolete resources are kept for the rollback.
-  if (outcomes.every((failure) => failure === undefined)) await removeObsoleteResources(stack, account);
+  if (hasSucceeded()) await removeObsoleteResources(stack, account);
   for (const id of Object.keys(template.Outputs ?? {})) {
     outcomes.push(await captureFailure({ stack, id, type: 'output' }, () => account.outputs.add(stack, id, scope)));
   }

@@ -12,9 +12,11 @@ import type { ResourceRegistry } from './resource-registry.ts';
 /** The length of the suffix that CloudFormation appends to generated names. */
 const SUFFIX_CHARACTERS = 12;
 
+/** @param earlierCreations varies the generated name, so that it does not collide with a retained resource. */
 export function createResourceContext(
   { stack, id }: { readonly stack: AssembledStack; readonly id: string },
   { moto, registry }: { readonly moto: Moto; readonly registry: ResourceRegistry },
+  earlierCreations = 0,
 ): ResourceContext {
   const { name, account, region, tags } = stack;
   const call = async (operation: string, parameters: object, options: object) =>
@@ -30,7 +32,7 @@ export function createResourceContext(
     check: (operation, parameters) => call(operation, parameters, { checkOnly: true }),
     generatedName: (maxLength) => {
       const suffix = createHash('sha256')
-        .update(`${name}/${id}`)
+        .update(`${name}/${id}${earlierCreations || ''}`)
         .digest('hex')
         .slice(0, SUFFIX_CHARACTERS)
         .toUpperCase();

@@ -77,7 +77,7 @@ async function resolveParameters({ template }: AssembledStack, query: ReadCall):
     const [ssmParameter] = (response['Parameters'] ?? []) as readonly Properties[];
     if (isSsmParameter && ssmParameter === undefined)
       throw new RangeError(`parameter ${name}: ${value} is not in Systems Manager`);
-    values[name] = ssmParameter?.['Value'] ?? value;
+    values[name] = ssmParameter?.['Value'] ?? (type === 'CommaDelimitedList' ? value.split(',') : value);
   }
   return values;
 }

@@ -67,16 +67,10 @@ export async function prepareAccount(
     const parameters = { Name: bootstrap.versionParameter, Type: 'String', Value: BOOTSTRAP_VERSION };
     await moto.call({ service: 'ssm', region, operation: 'PutParameter', parameters });
   }
-  const [firstStack] = stacks;
-  if (firstStack === undefined) return;
-  for (const { id, name } of zones) {
-    const parameters = { Name: name, CallerReference: id };
-    await moto.call({
-      service: 'route53',
-      region: firstStack.region,
-      operation: 'CreateHostedZone',
-      parameters,
-      zoneId: id,
-    });
-  }
+  for (const zone of zones) await createPublicZone(moto, zone);
+}
+
+export async function createPublicZone(moto: Moto, { id, name }: PublicZone): Promise<void> {
+  const parameters = { Name: name, CallerReference: id };
+  await moto.call({ service: 'route53', region: 'us-east-1', operation: 'CreateHostedZone', parameters, zoneId: id });
 }

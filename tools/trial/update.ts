@@ -4,19 +4,24 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import type { Properties } from '../../cli/assembly.ts';
+import { asArray, type Properties } from '../../cli/assembly.ts';
 import { type CreateResult, type ResourceContext, valueAtPath } from './handlers/resource-handler.ts';
 import type { CreatedResource } from './resource-registry.ts';
 
 interface UpdateRule {
   /** The properties that may change. Other changes are rejected, because their effect on AWS is not emulated. */
-  readonly allowed: readonly string[];
+  readonly allowed: readonly string[] | 'all';
+  /** The properties whose change replaces the resource. `others` means all that are not `allowed`. */
+  readonly replacedBy?: readonly string[] | 'others';
   /**
    * Applies the change in moto and returns the new ID and attributes.
    * @default - only the resource registry is updated, from which `npm run rehearse` configures its emulated services
    */
   readonly apply?: (context: ResourceContext, existing: CreatedResource, declared: Properties) => Promise<CreateResult>;
 }
+
+/** The new resource gets a content-derived name, and the old one is then deleted. */
+const ALWAYS_REPLACED: UpdateRule = { allowed: [], replacedBy: 'others' };
 
 const UPDATE_RULES: Readonly<Record<string, UpdateRule>> = {
   'AWS::EC2::LaunchTemplate': {
@@ -45,7 +50,29 @@ const UPDATE_RULES: Readonly<Record<string, UpdateRule>> = {
   },
   'AWS::CloudWatch::Dashboard': { allowed: ['DashboardBody'] },
   'AWS::Scheduler::Schedule': { allowed: ['ScheduleExpression'] },
-  'AWS::IAM::Role': { allowed: ['Policies', 'ManagedPolicyArns', 'Description', 'AssumeRolePolicyDocument'] },
+  'AWS::IAM::Role': {
+    allowed: ['Policies', 'ManagedPolicyArns', 'Description', 'AssumeRolePolicyDocument'],
+    apply: async ({ call }, existing, declared) => {
+      const { physicalId, attributes } = existing;
+      for (const PolicyArn of asArray(existing.declared['ManagedPolicyArns']))
+        await call('iam:DetachRolePolicy', { RoleName: physicalId, PolicyArn });
+      for (const PolicyArn of asArray(declared['ManagedPolicyArns']))
+        await call('iam:AttachRolePolicy', { RoleName: physicalId, PolicyArn });
+      return { physicalId, attributes };
+    },
+  },
+  'AWS::Budgets::Budget': { allowed: ['Budget'] },
+  'AWS::CloudWatch::Alarm': { allowed: 'all', replacedBy: ['AlarmName'] },
+  'AWS::EC2::SecurityGroupIngress': { allowed: ['Description'], replacedBy: 'others' },
+  'AWS::EC2::SecurityGroupEgress': { allowed: ['Description'], replacedBy: 'others' },
+  'AWS::EC2::Volume': { allowed: ['Size', 'Iops', 'Throughput'] },
+  'AWS::Logs::LogGroup': { allowed: ['RetentionInDays'], replacedBy: ['LogGroupName'] },
+  'AWS::OpenSearchService::Domain': { allowed: ['ClusterConfig', 'VPCOptions'] },
+  'AWS::ImageBuilder::Component': ALWAYS_REPLACED,
+  'AWS::ImageBuilder::Image': ALWAYS_REPLACED,
+  'AWS::ImageBuilder::ImageRecipe': ALWAYS_REPLACED,
+  'AWS::ImageBuilder::ImagePipeline': { allowed: 'all', replacedBy: ['Name'] },
+  'AWS::ImageBuilder::InfrastructureConfiguration': { allowed: 'all', replacedBy: ['Name'] },
   // The change applies to the next image that is built.
   'AWS::ImageBuilder::DistributionConfiguration': { allowed: ['Distributions', 'Description'] },
   'AWS::ElasticLoadBalancingV2::LoadBalancer': { allowed: ['LoadBalancerAttributes'] },
@@ -67,16 +94,16 @@ const UPDATE_RULES: Readonly<Record<string, UpdateRule>> = {
   },
 };
 
-/**
- * Types that are updated by replacement: the new resource gets a content-derived name, and the old one is then deleted.
- */
-export const REPLACED_TYPES: readonly string[] = [
-  'AWS::ImageBuilder::Component',
-  'AWS::ImageBuilder::Image',
-  'AWS::ImageBuilder::ImageRecipe',
-  'AWS::EC2::SecurityGroupIngress',
-  'AWS::EC2::SecurityGroupEgress',
-];
+export function needsReplacement(existing: CreatedResource, declared: Properties): boolean {
+  const rule = UPDATE_RULES[existing.resource.Type];
+  return changedPropertyNames(existing.declared, declared).some((name) =>
+    rule?.replacedBy === 'others' ? !isAllowed(rule, name) : rule?.replacedBy?.includes(name),
+  );
+}
+
+function isAllowed(rule: UpdateRule | undefined, name: string): boolean {
+  return rule !== undefined && (rule.allowed === 'all' || rule.allowed.includes(name));
+}
 
 /**
  * Updates a resource to its newly declared properties.
@@ -89,14 +116,14 @@ export async function updateResource(
 ): Promise<CreateResult> {
   const rule = UPDATE_RULES[existing.resource.Type];
   const changed = changedPropertyNames(existing.declared, declared);
-  const unsupported = changed.filter((name) => rule?.allowed.includes(name) !== true);
+  const unsupported = changed.filter((name) => !isAllowed(rule, name));
   if (unsupported.length > 0)
     throw new RangeError(`${unsupported.join(', ')}: changed, but the emulator does not support this update`);
   const { physicalId, attributes } = existing;
   return rule?.apply?.(context, existing, declared) ?? { physicalId, attributes };
 }
 
-function changedPropertyNames(previous: Properties, declared: Properties): readonly string[] {
+export function changedPropertyNames(previous: Properties, declared: Properties): readonly string[] {
   const names = new Set([...Object.keys(previous), ...Object.keys(declared)]);
   return [...names].filter((name) => !isDeepStrictEqual(previous[name], declared[name]));
 }

@@ -5,7 +5,7 @@
 
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { until } from '../../support/until.ts';
-import { withCassandraPort } from './two-regions/operator-shell.ts';
+import { inOperatorShell } from './two-regions/operator-shell.ts';
 import { openRehearsal, START_TIMEOUT_MS, type TestRehearsal } from './two-regions/rehearsal.ts';
 
 const TEST_TIMEOUT_MS = 1_200_000;
@@ -17,8 +17,7 @@ beforeAll(async () => {
 }, START_TIMEOUT_MS);
 afterAll(() => rehearsal?.stop(), START_TIMEOUT_MS);
 
-const piclIdp = (command: string) =>
-  withCassandraPort(rehearsal, `node bin/picl-idp.cjs ${command} --contact 127.0.0.1:9042`);
+const piclIdp = (command: string) => inOperatorShell(rehearsal, `node bin/picl-idp.cjs ${command}`);
 const accounts = () => piclIdp(`ring cql $E --execute 'SELECT uid, state, generation FROM picl_claims.accounts'`);
 const signUp = () =>
   until('a sign-up', async () => (await rehearsal.console('sign-up', 'us-east-1')).code === 0, SLOW_POLLING);

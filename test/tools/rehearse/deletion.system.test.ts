@@ -26,7 +26,7 @@ beforeAll(async () => {
   await prepareAccount(moto, wanted, [LOADTEST.publicZone]);
   deployment = createDeployment(moto);
   stacks = createStacks(deployment, async () => undefined);
-  await stacks.deploy(wanted, () => undefined);
+  await stacks.deploy(wanted);
 }, MOTO_START_TIMEOUT_MS + DEPLOY_TIMEOUT_MS);
 afterAll(() => moto?.stop());
 

@@ -28,7 +28,7 @@ test(
       Array(3).fill('ring-node'),
     );
     const user = await signUpTestUser(rehearsal);
-    expect(await runConsole(rehearsal, 'deploy')).toMatch(/no changes/);
+    expect(await runConsole(rehearsal, 'deploy')).toMatch(/is up to date/);
     await rehearsal.stop();
 
     rehearsal = await startRehearsal('loadtest', OPTIONS);

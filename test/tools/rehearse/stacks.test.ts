@@ -11,9 +11,9 @@ const release = (name: string) =>
 /** Deploys a first release. The test controls how instances react to later updates. */
 async function deployed() {
   const machines = { follow: async (): Promise<void> => undefined };
-  const engine = { deploy: async () => [], outputsOf: () => [], stackIdOf: () => 'id' } as unknown as Deployment;
+  const engine = { apply: async () => [], outputsOf: () => [] } as unknown as Deployment;
   const stacks = createStacks(engine, () => machines.follow());
-  const deploy = (name: string) => stacks.deploy([release(name)], () => undefined);
+  const deploy = (name: string) => stacks.deploy([release(name)]);
   await deploy('first');
   return { machines, deploy, status: () => stacks.stacks[0]?.status };
 }

@@ -8,7 +8,7 @@ import { documentedCommands, usersOf } from './mysql/helpers.ts';
 import type { SyncingUser } from './mysql/user.ts';
 import { projectWith } from './two-regions/changed-release.ts';
 import { FIRST_REGION, SECOND_REGION } from './two-regions/helpers.ts';
-import { inOperatorShell, withCassandraPort } from './two-regions/operator-shell.ts';
+import { inOperatorShell } from './two-regions/operator-shell.ts';
 import { START_TIMEOUT_MS, startRehearsal, type TestRehearsal } from './two-regions/rehearsal.ts';
 
 jest.setTimeout(2 * START_TIMEOUT_MS);
@@ -37,7 +37,7 @@ function addField(field: string): void {
 }
 
 async function deploy(...options: string[]): Promise<void> {
-  const { code, stdout, stderr } = await rehearsal.console('deploy', ...options);
+  const { code, stdout, stderr } = await rehearsal.console('deploy', '--cdk', ...options);
   if (code !== 0) throw new Error(stdout + stderr);
 }
 
@@ -57,14 +57,14 @@ test('during the move, users keep syncing but cannot sign in', async () => {
     await expect(clients.signIn(FIRST_REGION, users[0] as SyncingUser)).rejects.toThrow('503');
   };
   addField("store: 'mysql'");
-  expect(await withCassandraPort(rehearsal, copy)).toContain('The copy is verified');
+  expect(await inOperatorShell(rehearsal, copy)).toContain('The copy is verified');
   await expectPaused();
   await deploy();
   await expectPaused();
 });
 
 test('afterwards, every user has the same keys, session and Sync uid, and a new user gets a new uid', async () => {
-  expect(await withCassandraPort(rehearsal, open)).toContain('The accounts are in the Aurora database');
+  expect(await inOperatorShell(rehearsal, open)).toContain('The accounts are in the Aurora database');
   for (const region of [FIRST_REGION, SECOND_REGION])
     for (const user of users) await clients.expectIntact(region, user);
   users.push(await clients.signUp(SECOND_REGION));

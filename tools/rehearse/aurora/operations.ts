@@ -5,6 +5,18 @@ import { stringParameter } from '../aws/call.ts';
 import { AwsApiError } from '../aws/response.ts';
 import type { GlobalDatabase } from './global-database.ts';
 
+/** Offers every engine version and instance class in every zone. */
+export const RDS_OFFERINGS: Operations = {
+  'rds:DescribeOrderableDBInstanceOptions': ({ region }) => ({
+    OrderableDBInstanceOptions: {
+      OrderableDBInstanceOption: {
+        SupportsGlobalDatabases: true,
+        AvailabilityZones: { AvailabilityZone: [...'abcdef'].map((letter) => ({ Name: region + letter })) },
+      },
+    },
+  }),
+};
+
 export function rdsOperations(database: GlobalDatabase, onError: (error: unknown) => void): Operations {
   const describe = () => {
     const { members, writer, moving } = database;
@@ -33,15 +45,8 @@ export function rdsOperations(database: GlobalDatabase, onError: (error: unknown
   };
   return {
     'rds:DescribeGlobalClusters': () => ({ GlobalClusters: { GlobalClusterMember: describe() } }),
+    ...RDS_OFFERINGS,
     'rds:SwitchoverGlobalCluster': moveWriter,
     'rds:FailoverGlobalCluster': moveWriter,
-    'rds:DescribeOrderableDBInstanceOptions': ({ region }) => ({
-      OrderableDBInstanceOptions: {
-        OrderableDBInstanceOption: {
-          SupportsGlobalDatabases: true,
-          AvailabilityZones: { AvailabilityZone: [...'abcdef'].map((letter) => ({ Name: region + letter })) },
-        },
-      },
-    }),
   };
 }

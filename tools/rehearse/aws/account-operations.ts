@@ -4,6 +4,8 @@
  */
 
 import { asArray, asObject, type TemplateValue } from '../../../cli/assembly.ts';
+import { REGIONS } from '../../../regions/aws-facts.ts';
+import type { Environment } from '../../../regions/schema.ts';
 import type { EmulatedAccount } from '../types.ts';
 import type { Operations } from './api-proxy.ts';
 import { stringListParameter, stringParameter } from './call.ts';
@@ -18,9 +20,15 @@ const QUOTAS: Readonly<Record<string, readonly [string, number]>> = {
 
 const UBUNTU_AMI_PARAMETER_PREFIX = '/aws/service/canonical/';
 
-export function accountOperations({ account, registry }: Pick<EmulatedAccount, 'account' | 'registry'>): Operations {
+/** @param environments the source of zone IDs. @default - those of `regions/` */
+export function accountOperations(
+  { account, registry }: Pick<EmulatedAccount, 'account' | 'registry'>,
+  environments?: readonly Environment[],
+): Operations {
   return {
     'backup:DescribeRegionSettings': () => ({ ResourceTypeOptInPreference: { EBS: true } }),
+    // The CDK CLI asks for these after a failed deploy, and would retry moto's 500 for 20 s.
+    'cloudtrail:LookupEvents': () => ({ Events: [] }),
     'imagebuilder:ListComponents': ({ region, parameters }) => {
       const [filter] = asArray(parameters['filters'] as TemplateValue).map(asObject);
       const requestedNames = asArray(filter?.['values']);
@@ -33,7 +41,7 @@ export function accountOperations({ account, registry }: Pick<EmulatedAccount, '
     },
     'ec2:DescribeAvailabilityZones': (call) => {
       const requestedNames = stringListParameter(call, 'ZoneName');
-      const zones = configuredZones(account, call.region).filter(
+      const zones = configuredZones(account, call.region, environments).filter(
         ({ name }) => requestedNames.length === 0 || requestedNames.includes(name),
       );
       const item = zones.map(({ name: zoneName, id: zoneId }) => {
@@ -48,6 +56,18 @@ export function accountOperations({ account, registry }: Pick<EmulatedAccount, '
         };
       });
       return { availabilityZoneInfo: { item } };
+    },
+    'ec2:DescribeManagedPrefixLists': ({ region }) => ({
+      prefixListSet: {
+        item: { prefixListId: REGIONS[region]?.s3PrefixListId, prefixListName: `com.amazonaws.${region}.s3` },
+      },
+    }),
+    // The operator is an administrator.
+    'iam:SimulatePrincipalPolicy': (call) => {
+      const actions = stringListParameter(call, 'ActionNames');
+      return {
+        EvaluationResults: { member: actions.map((EvalActionName) => ({ EvalActionName, EvalDecision: 'allowed' })) },
+      };
     },
     'servicequotas:GetServiceQuota': (call) => {
       const code = stringParameter(call, 'QuotaCode') ?? '';

@@ -29,6 +29,7 @@ export interface AwsCall {
   /** Excludes the query string. */
   readonly path: string;
   readonly host: string;
+  readonly userAgent?: string | undefined;
 }
 
 const BODY_BYTES_MAX = 2 ** 26;
@@ -52,7 +53,7 @@ export function parseAwsCall(request: AwsRequest): AwsCall {
   const credentialScope = headers.authorization ?? `Credential=${url.searchParams.get('X-Amz-Credential') ?? ''}`;
   const [, accessKeyId, region = '', service = ''] = CREDENTIAL.exec(credentialScope) ?? [];
   const common = { method, path: url.pathname, host: headers.host ?? '', accessKeyId, region, service };
-  return { ...common, ...readOperation(request, url, service) };
+  return { ...common, userAgent: headers['user-agent'], ...readOperation(request, url, service) };
 }
 
 function readOperation(

@@ -3,17 +3,19 @@
  * tracked separately, in `ResourceRegistry`.
  */
 
-export interface StackEvent {
+import type { AssembledStack } from '../../../cli/assembly.ts';
+import type { ResourceEvent } from '../../trial/removal.ts';
+
+export interface StackEvent extends ResourceEvent {
   /** ms since the epoch */
   readonly at: number;
-  /** The resource's logical ID, or the stack name for an event about the stack itself. */
-  readonly logicalId: string;
-  readonly physicalId: string;
-  /** For example AWS::EC2::Volume. */
-  readonly type: string;
-  /** For example DELETE_FAILED. */
-  readonly status: string;
-  readonly reason?: string;
+}
+
+/** A stack as it was submitted. The defaults of the template's parameters hold their submitted values. */
+export interface SubmittedStack extends AssembledStack {
+  /** The original JSON or YAML. @default - the template as JSON */
+  readonly body?: string;
+  readonly importsExisting?: boolean;
 }
 
 export interface StackOutput {
@@ -29,9 +31,14 @@ export interface DeployedStack {
   readonly id: string;
   /** For example CREATE_COMPLETE. A deleted stack has DELETE_COMPLETE. */
   readonly status: string;
-  readonly reason?: string;
+  readonly reason?: string | undefined;
   /** ms since the epoch */
   readonly createdAt: number;
+  readonly updatedAt?: number;
+  readonly assembled?: SubmittedStack;
+  readonly isProtected?: boolean;
+  /** Resolves when the latest operation has finished. */
+  readonly operation?: Promise<unknown>;
   readonly outputs: readonly StackOutput[];
   /** Oldest first. */
   readonly events: readonly StackEvent[];

@@ -1,8 +1,9 @@
 /**
- * Emulates the CloudFormation APIs in a rehearsal (the local emulation of AWS). The rehearsal deploys its stacks
- * itself, so moto (the AWS API mock) does not know them.
+ * Emulates the CloudFormation APIs in a rehearsal (the local emulation of AWS). `change-set-operations.ts` creates
+ * the stacks, so moto (the AWS API mock) does not know them.
  */
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { ResourceRegistry } from '../../trial/resource-registry.ts';
 import { DELETE_COMPLETE } from '../stack-steps.ts';
 import type { Operations } from './api-proxy.ts';
@@ -15,24 +16,36 @@ interface StackDeps {
   readonly deployment: Deployment;
 }
 
+/** AWS promises no page size. A small one exposes callers that read only the first page. */
+const STACKS_PER_PAGE = 4;
+const EVENTS_PER_PAGE = 100;
+/** The CDK CLI sleeps 5 s between polls. Delaying the response until the operation ends saves most of that. */
+const CDK_POLL_WAIT_MS = 20_000;
+
+/** Finds the stack of a call by name or ARN. A deleted stack is found only by ARN. */
+export function findStack<Stack extends DeployedStack>(stacks: readonly Stack[], call: AwsCall): Stack | undefined {
+  const wanted = stringParameter(call, 'StackName');
+  return stacks.find(
+    ({ id, name, region, status }) =>
+      region === call.region && (id === wanted || (name === wanted && status !== DELETE_COMPLETE)),
+  );
+}
+
+export function requireStack<Stack extends DeployedStack>(stacks: readonly Stack[], call: AwsCall): Stack {
+  const stack = findStack(stacks, call);
+  if (stack !== undefined) return stack;
+  throw new AwsApiError('ValidationError', `Stack with id ${stringParameter(call, 'StackName')} does not exist`);
+}
+
 export function stackOperations({ registry, deployment }: StackDeps): Operations {
   const activeStacks = ({ region }: AwsCall) =>
     deployment.stacks.filter((stack) => stack.region === region && stack.status !== DELETE_COMPLETE);
-  /** Finds a stack by name or ARN. A deleted stack is found only by ARN. */
-  const findStack = (call: AwsCall) => {
-    const name = stringParameter(call, 'StackName');
-    return deployment.stacks.find(({ id }) => id === name) ?? activeStacks(call).find((stack) => stack.name === name);
-  };
-  /** Wraps a handler for one stack. Requests for unknown stacks go to moto, which also produces the not-found error. */
   const withStack = (handle: (stack: DeployedStack, call: AwsCall) => ResponseValue | Promise<ResponseValue>) => {
-    return (call: AwsCall) => {
-      const stack = findStack(call);
-      return stack && handle(stack, call);
-    };
+    return (call: AwsCall) => handle(requireStack(deployment.stacks, call), call);
   };
   const describeResources = (stack: DeployedStack) =>
     registry.resources
-      .filter((resource) => resource.stack.name === stack.name && stack.status !== DELETE_COMPLETE)
+      .filter((resource) => resource.stack.name === (stack.assembled ?? stack).name && stack.status !== DELETE_COMPLETE)
       .map((resource) => ({
         StackName: stack.name,
         StackId: stack.id,
@@ -44,13 +57,20 @@ export function stackOperations({ registry, deployment }: StackDeps): Operations
         LastUpdatedTimestamp: toIsoTime(stack.createdAt),
       }));
   return {
-    'cloudformation:DescribeStacks': (call) => {
+    'cloudformation:DescribeStacks': async (call) => {
       if (stringParameter(call, 'StackName') === undefined)
-        return { Stacks: { member: activeStacks(call).map(describeStack) } };
-      const stack = findStack(call);
-      return stack && { Stacks: { member: [describeStack(stack)] } };
+        return page(call, 'Stacks', activeStacks(call).map(describeStack), STACKS_PER_PAGE);
+      const stack = requireStack(deployment.stacks, call);
+      if (call.userAgent?.includes('aws-cdk') && stringParameter(call, 'StackName') === stack.id)
+        await Promise.race([stack.operation, sleep(CDK_POLL_WAIT_MS, undefined, { ref: false })]);
+      return { Stacks: { member: [{ ...describeStack(stack), EnableTerminationProtection: stack.isProtected }] } };
     },
-    'cloudformation:ListStacks': (call) => ({ StackSummaries: { member: activeStacks(call).map(describeStack) } }),
+    'cloudformation:ListStacks': (call) =>
+      page(call, 'StackSummaries', activeStacks(call).map(describeStack), STACKS_PER_PAGE),
+    // CloudFormation does not preserve characters outside ASCII.
+    'cloudformation:GetTemplate': withStack(({ assembled }) => ({
+      TemplateBody: (assembled?.body ?? JSON.stringify(assembled?.template ?? {})).replaceAll(/\P{ASCII}/gu, '?'),
+    })),
     'cloudformation:DescribeStackResources': withStack((stack) => ({
       StackResources: { member: describeResources(stack) },
     })),
@@ -63,10 +83,10 @@ export function stackOperations({ registry, deployment }: StackDeps): Operations
       if (detail !== undefined) return { StackResourceDetail: detail };
       throw new AwsApiError('ValidationError', `Resource ${id} does not exist for stack ${stack.name}`);
     }),
-    'cloudformation:DescribeStackEvents': withStack((stack) => ({
-      // The newest first.
-      StackEvents: { member: stack.events.map((event, index) => describeEvent(stack, event, index)).reverse() },
-    })),
+    'cloudformation:DescribeStackEvents': withStack((stack, call) => {
+      const events = stack.events.map((event, index) => describeEvent(stack, event, index));
+      return page(call, 'StackEvents', events, EVENTS_PER_PAGE);
+    }),
     'cloudformation:ListExports': (call) => {
       const exports = activeStacks(call).flatMap(({ id, outputs }) =>
         outputs.flatMap(({ exportName, value }) =>
@@ -75,9 +95,10 @@ export function stackOperations({ registry, deployment }: StackDeps): Operations
       );
       return { Exports: { member: exports } };
     },
-    'cloudformation:DeleteStack': withStack((stack) =>
-      stack.status === DELETE_COMPLETE ? {} : toEmptyResponse(deployment.delete(stack)),
-    ),
+    'cloudformation:DeleteStack': (call) => {
+      const stack = findStack(deployment.stacks, call);
+      return stack === undefined ? {} : toEmptyResponse(deployment.delete(stack));
+    },
     'cloudformation:CancelUpdateStack': withStack((stack) => toEmptyResponse(deployment.cancelUpdate(stack))),
     'cloudformation:ContinueUpdateRollback': withStack((stack) => toEmptyResponse(deployment.continueRollback(stack))),
   };
@@ -91,7 +112,15 @@ async function toEmptyResponse(request: Promise<void>): Promise<ResponseValue> {
   return {};
 }
 
-function describeStack({ name, id, status, reason, createdAt, outputs }: DeployedStack) {
+/** Returns the newest items first. @param items oldest first, so that an added item does not shift later pages. */
+function page(call: AwsCall, field: string, items: readonly ResponseValue[], size: number): ResponseValue {
+  const end = Number(stringParameter(call, 'NextToken') ?? items.length);
+  const start = Math.max(0, end - size);
+  return { [field]: { member: items.slice(start, end).reverse() }, NextToken: start > 0 ? start : undefined };
+}
+
+function describeStack({ name, id, status, reason, createdAt, updatedAt, outputs, assembled }: DeployedStack) {
+  const parameters = Object.entries(assembled?.template.Parameters ?? {});
   const member = outputs.map((output) => ({
     OutputKey: output.name,
     OutputValue: output.value,
@@ -103,7 +132,13 @@ function describeStack({ name, id, status, reason, createdAt, outputs }: Deploye
     CreationTime: toIsoTime(createdAt),
     StackStatus: status,
     StackStatusReason: reason,
+    LastUpdatedTime: updatedAt && toIsoTime(updatedAt),
     DisableRollback: false,
+    RoleARN: assembled?.executionRoleArn,
+    Parameters: {
+      member: parameters.map(([ParameterKey, { Default }]) => ({ ParameterKey, ParameterValue: Default })),
+    },
+    Tags: { member: Object.entries(assembled?.tags ?? {}).map(([Key, Value]) => ({ Key, Value })) },
     Outputs: { member },
   };
 }

@@ -7,10 +7,14 @@ import type { Zone } from '../../../regions/schema.ts';
  * Returns the zones that any environment uses in a region, sorted by name. A zone name maps to different zone IDs in
  * different accounts. If environments disagree, the ID configured for `account` is used.
  */
-export function configuredZones(account: string, region: string): readonly Zone[] {
+export function configuredZones(
+  account: string,
+  region: string,
+  environments = loadEnvironments().environments,
+): readonly Zone[] {
   // Sort the given account last, so that its zones overwrite the others in the map below.
-  const zones = loadEnvironments()
-    .environments.toSorted((a, b) => Number(a.account === account) - Number(b.account === account))
+  const zones = environments
+    .toSorted((a, b) => Number(a.account === account) - Number(b.account === account))
     .flatMap(({ regions }) => regions)
     .filter(({ name }) => name === region)
     .flatMap((regionConfig) => regionConfig.zones);

@@ -1,28 +1,31 @@
 /** Executes the subcommands of `npm run rehearse` inside the running rehearsal (the local emulation of AWS). */
 
-import type { AssembledStack } from '../../../cli/assembly.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import type { LoggedCall } from '../aws/call-log.ts';
+import { deployArguments } from '../first-start.ts';
 import { INTER_REGION_DELAY_MS } from '../network/network.ts';
 import type { Rehearsal } from '../rehearsal.ts';
 import { signUp } from '../sign-up.ts';
 import type { RunningInstance, TargetHealth } from '../types.ts';
 import { checkFlows } from './flows.ts';
-import type { InstanceStatus, Status } from './protocol.ts';
+import type { ConsoleRequest, InstanceStatus, Status } from './protocol.ts';
 import type { CommandHandler } from './server.ts';
+
+type DeployRequest = Extract<ConsoleRequest, { command: 'deploy' }>;
 
 interface CommandsDeps {
   readonly rehearsal: Rehearsal;
   readonly environment: Environment;
   /** The rehearsal's image directories by SSM parameter name. A deploy adds entries. */
   readonly images: Map<string, string>;
-  readonly readStacks: (assembly: string) => readonly AssembledStack[];
+  /** If set, services run only in this region. */
+  readonly only: string | undefined;
   /** Returns the startup progress. */
   readonly progress: () => Pick<Status, 'isReady' | 'step'>;
 }
 
-export function createCommands({ rehearsal, environment, images, readStacks, progress }: CommandsDeps): CommandHandler {
-  const { network, machines: instances, balancers, dns, aws, operator, stacks } = rehearsal;
+export function createCommands({ rehearsal, environment, images, only, progress }: CommandsDeps): CommandHandler {
+  const { network, machines: instances, balancers, dns, aws, operator } = rehearsal;
   // The injected network faults: a cut link between the regions, its latency, and the disconnected regions and
   // zones.
   const state = { isCut: false, delayMs: INTER_REGION_DELAY_MS, lost: new Set<string>() };
@@ -30,6 +33,13 @@ export function createCommands({ rehearsal, environment, images, readStacks, pro
   // MySQL replicates outside the VPCs, so it needs the faults too.
   const updateReplication = () =>
     database.setLink({ ...state, isCut: state.isCut || database.members.some(({ region }) => state.lost.has(region)) });
+  const deploy = ({ assembly, stacks, options }: DeployRequest, report: (line: string) => void) =>
+    stacks === undefined
+      ? operator.runCli([...deployArguments({ environment: environment.name, assembly, only }), ...options], report)
+      : operator.runCdk(
+          ['deploy', `--app=${assembly}`, '--exclusively', ...stacks, '--require-approval=never', ...options],
+          report,
+        );
   return async (request, report) => {
     switch (request.command) {
       case 'status':
@@ -81,15 +91,12 @@ export function createCommands({ rehearsal, environment, images, readStacks, pro
       case 'sign-up':
         dns.near(request.region);
         return signUp({ environment, operator, writerRegion: database.writer?.region }, report);
-      case 'deploy':
+      case 'deploy': {
         if (!progress().isReady) throw new Error('the rehearsal is still starting: deploy when it is ready');
         for (const [parameter, folder] of Object.entries(request.images)) images.set(parameter, folder);
-        return stacks.deploy(
-          readStacks(request.assembly).filter(
-            ({ region, layer }) => region === (request.region ?? region) && layer === (request.layer ?? layer),
-          ),
-          report,
-        );
+        rehearsal.progress.on('line', report);
+        return deploy(request, report).finally(() => rehearsal.progress.off('line', report));
+      }
     }
   };
 }

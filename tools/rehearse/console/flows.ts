@@ -23,7 +23,8 @@ export interface FlowCheckResult {
 export async function checkFlows({ emulator, machines: instances, stacks }: Rehearsal): Promise<FlowCheckResult> {
   const activeStacks = stacks.stacks
     .filter(({ status }) => status !== DELETE_COMPLETE)
-    .map(({ assembled }) => assembled);
+    .map(({ assembled }) => assembled)
+    .filter(({ environment }) => environment !== undefined);
   const databases = readAuroraClusters(emulator.registry).map((cluster) => ({
     name: auroraHost(cluster),
     links: cluster.links,

@@ -19,11 +19,11 @@ export const requestSchema = z.discriminatedUnion('command', [
   z.object({ command: z.enum(['near', 'sign-up']), region: z.string() }),
   z.object({
     command: z.literal('deploy'),
-    assembly: z.string(),
-    /** Deploys only the stacks of this region. */
-    region: z.string().optional(),
-    /** Deploys only the stacks of this layer, such as `secrets`. */
-    layer: z.string().optional(),
+    assembly: z.string().optional(),
+    /** If set, `cdk deploy` deploys these stacks. Otherwise `picl-idp deploy` runs. */
+    stacks: z.array(z.string()).optional(),
+    /** Additional options for that command. */
+    options: z.array(z.string()),
     /**
      * Image directories, keyed by the SSM parameter that launch templates resolve. The sender builds the images,
      * because the rehearsal has no internet access.

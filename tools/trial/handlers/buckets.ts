@@ -44,7 +44,8 @@ export const BUCKET_HANDLERS: ResourceHandlers = {
       }
       if (versioning !== undefined)
         await context.call('s3:PutBucketVersioning', { Bucket, VersioningConfiguration: versioning });
-      return { physicalId: Bucket, attributes: { Arn: `arn:aws:s3:::${Bucket}` } };
+      const RegionalDomainName = `${Bucket}.s3.${context.region}.amazonaws.com`;
+      return { physicalId: Bucket, attributes: { Arn: `arn:aws:s3:::${Bucket}`, RegionalDomainName } };
     },
     read: async (query, { physicalId: Bucket }) => ({
       BucketName: Bucket,

@@ -5,7 +5,7 @@
  * `writeOnly` properties are compared only if `read` returns them.
  */
 
-import { asArray, asObject, type TemplateValue } from '../../../cli/assembly.ts';
+import { asArray, asObject, type Properties, type TemplateValue } from '../../../cli/assembly.ts';
 import { callForResource, findInList, type ResourceHandlers, valueAtPath, withStackTags } from './resource-handler.ts';
 
 export const DNS_HANDLERS: ResourceHandlers = {
@@ -39,10 +39,7 @@ export const DNS_HANDLERS: ResourceHandlers = {
   },
   'AWS::Route53::RecordSet': {
     create: async (context, declared) => {
-      const { HostedZoneId, ResourceRecords: values, ...rest } = declared;
-      const records = values === undefined ? undefined : asArray(values).map((Value) => ({ Value }));
-      const change = { Action: 'CREATE', ResourceRecordSet: { ...rest, ResourceRecords: records } };
-      await context.call('route53:ChangeResourceRecordSets', { HostedZoneId, ChangeBatch: { Changes: [change] } });
+      await context.call('route53:ChangeResourceRecordSets', recordChange('CREATE', declared));
       return { physicalId: String(declared['Name']), attributes: {} };
     },
     read: async (query, _, declared) => {
@@ -105,6 +102,12 @@ export const DNS_HANDLERS: ResourceHandlers = {
     writeOnly: ['HostedZoneId'],
   },
 };
+
+export function recordChange(Action: 'CREATE' | 'DELETE', declared: Properties): object {
+  const { HostedZoneId, ResourceRecords: values, ...rest } = declared;
+  const ResourceRecords = values === undefined ? undefined : asArray(values).map((Value) => ({ Value }));
+  return { HostedZoneId, ChangeBatch: { Changes: [{ Action, ResourceRecordSet: { ...rest, ResourceRecords } }] } };
+}
 
 function withoutLastDot(name: TemplateValue | undefined): string {
   return String(name).replace(/\.$/, '');

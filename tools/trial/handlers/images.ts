@@ -107,16 +107,18 @@ function requireCreated(context: ResourceContext, arn: TemplateValue | undefined
  * Registers an AMI in each region of the distribution configuration.
  * @returns the AMI ID in the stack's region.
  */
-async function bake(
+export async function bake(
   context: ResourceContext,
   distributionArn: TemplateValue | undefined,
   name: string,
 ): Promise<string> {
   const distribution = context.registry.byPhysicalId(String(distributionArn), context.region)?.declared;
   let localImageId = '';
-  for (const { Region: region, SsmParameterConfigurations: ssmParameters } of asArray(
-    distribution?.['Distributions'],
-  ).map(asObject)) {
+  for (const {
+    Region: region,
+    SsmParameterConfigurations: ssmParameters,
+    AmiDistributionConfiguration: ami,
+  } of asArray(distribution?.['Distributions']).map(asObject)) {
     const callOptions = { region: String(region) };
     const image = await context.call(
       'ec2:RegisterImage',
@@ -124,6 +126,8 @@ async function bake(
       callOptions,
     );
     const imageId = String(valueAtPath(image, 'ImageId'));
+    const Tags = Object.entries(asObject(valueAtPath(ami, 'AmiTags'))).map(([Key, Value]) => ({ Key, Value }));
+    if (Tags.length > 0) await context.call('ec2:CreateTags', { Resources: [imageId], Tags }, callOptions);
     if (callOptions.region === context.region) localImageId = imageId;
     for (const { ParameterName: Name } of asArray(ssmParameters).map(asObject)) {
       // Moto does not validate the `aws:ec2:image` data type, so a plain string is equivalent.

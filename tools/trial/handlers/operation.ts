@@ -63,6 +63,10 @@ export const OPERATIONS_HANDLERS: ResourceHandlers = {
     },
     read: async (query, { physicalId: DomainName }) =>
       asObject((await query('opensearch:DescribeDomain', { DomainName }))['DomainStatus']),
+    taken: async (query) =>
+      asArray((await query('opensearch:ListDomainNames'))['DomainNames']).map((domain) =>
+        String(asObject(domain)['DomainName']),
+      ),
   },
   'AWS::CloudWatch::Alarm': {
     create: async (context, declared) => {

@@ -29,7 +29,7 @@ const moto = await startMoto({ accountId: LOADTEST.account, managedPolicies: tru
 await prepareAccount(moto, wanted, [LOADTEST.publicZone]);
 const deployment = createDeployment(moto);
 const stacks = createStacks(deployment, async () => undefined);
-await stacks.deploy(wanted, () => undefined);
+await stacks.deploy(wanted);
 const authority = await createRehearsalCa();
 const world = { account: LOADTEST.account, moto, registry: deployment.registry, authority };
 const authorityFile = configureSandbox(authority);

@@ -17,22 +17,6 @@ export async function inOperatorShell(rehearsal: TestRehearsal, commands: string
   return stdout.trim();
 }
 
-/** Runs shell commands while 127.0.0.1:9042 is forwarded to the Cassandra cluster of loadtest, as the docs describe. */
-export function withCassandraPort(rehearsal: TestRehearsal, commands: string): Promise<string> {
-  const [session] = shellAfter('## Connecting to the cluster', 'docs/ring-operation.md')
-    .replace('.idp.', '.loadtest.idp.')
-    .split(' &');
-  return inOperatorShell(
-    rehearsal,
-    [
-      // Run the session in its own process group, so that it can be killed as a unit.
-      `set -m; ${session} >/dev/null 2>&1 </dev/null & trap "kill -- -$!" EXIT; set +m`,
-      'for _ in {1..60}; do (: </dev/tcp/127.0.0.1/9042) 2>/dev/null && break; sleep 1; done',
-      commands,
-    ].join('\n'),
-  );
-}
-
 /** Returns the first `sh` code block after the given text in a docs page. */
 export function shellAfter(words: string, page = 'docs/runbook.md'): string {
   const text = readFileSync(page, 'utf8');
