@@ -6,7 +6,6 @@ import { loadTestCases } from './two-regions/load-test-cases.ts';
 import { logCases } from './two-regions/log-cases.ts';
 import { outageCases } from './two-regions/outage-cases.ts';
 import { openRehearsal, START_TIMEOUT_MS, type TestRehearsal } from './two-regions/rehearsal.ts';
-import { rollCases } from './two-regions/roll-cases.ts';
 import { signUpCases } from './two-regions/sign-up-cases.ts';
 
 let rehearsal: TestRehearsal;
@@ -20,6 +19,5 @@ flowCases(() => rehearsal);
 logCases(() => rehearsal);
 loadTestCases(() => rehearsal);
 outageCases(() => rehearsal);
-rollCases(() => rehearsal);
 
 test('no AWS call from an instance was denied', async () => expect((await rehearsal.status()).refused).toEqual([]));

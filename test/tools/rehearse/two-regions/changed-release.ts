@@ -8,7 +8,11 @@ import { promisify } from 'node:util';
 import { copyFixtureRegions } from '../../../fixtures/copy-regions.ts';
 
 const COPIED_PATHS = ['app', 'bin', 'lib', 'cli', 'regions', 'tools', 'cdk.json', 'package.json', 'package-lock.json'];
-const WEBHEAD = 'app/services/webhead/main.ts';
+/** The places in the webhead where a release can get another statement, which is inserted after the match. */
+const PLACES = {
+  start: { path: 'app/services/webhead/main.ts', pattern: /^(?=await runService\()/m },
+  login: { path: 'app/services/webhead/routes/account.ts', pattern: /path: '\/v1\/account\/login',.*?handle: .*?\n/s },
+};
 const SYNTH_TIMEOUT_MS = 300_000;
 
 export interface ChangedRelease {
@@ -34,11 +38,12 @@ export function projectWith(environment: string): string {
   return root;
 }
 
-/** @param statement code that the webhead runs before it starts. */
-export async function makeChangedRelease(statement: string): Promise<ChangedRelease> {
+export async function makeChangedRelease(place: keyof typeof PLACES, statement: string): Promise<ChangedRelease> {
+  const { path, pattern } = PLACES[place];
+  const source = readFileSync(path, 'utf8');
+  if (!pattern.test(source)) throw new Error(`${path} does not match ${pattern}`);
   const root = copyProject();
-  const file = join(root, WEBHEAD);
-  writeFileSync(file, readFileSync(file, 'utf8').replace(/^await runService\(/m, `${statement}\n$&`));
+  writeFileSync(join(root, path), source.replace(pattern, `$&${statement}\n`));
   const command = ['--disable-warning=ExperimentalWarning', 'cli/synth.ts'];
   await promisify(execFile)(process.execPath, command, { cwd: root, timeout: SYNTH_TIMEOUT_MS });
   return { root, assembly: join(root, 'cdk.out') };
