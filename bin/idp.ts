@@ -12,5 +12,8 @@ import { synthesize } from './synthesize.ts';
 void reportConfigErrors(() => {
   // Validate the environments before building the release, so that errors appear immediately.
   const environments = loadEnvironments();
-  return synthesize((app, release) => createTopology(app, environments, release));
+  // `picl-idp deploy` plans before it bakes. Without a recorded AMI, the templates assume the release of these sources.
+  const service = process.env['PICL_IDP_BEFORE_BAKE'] === 'true' ? [] : environments.recordedImages.service;
+  const recordedImages = { ...environments.recordedImages, service };
+  return synthesize((app, release) => createTopology(app, { ...environments, recordedImages }, release));
 });

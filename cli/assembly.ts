@@ -189,7 +189,7 @@ export function tagOf({ Properties: properties }: Pick<Resource, 'Properties'>, 
 }
 
 /** Splits `<environment>-<region>-<layer>`; other names belong to no environment. */
-function parseStackName(name: string, region: string): Pick<AssembledStack, 'environment' | 'layer'> {
+export function parseStackName(name: string, region: string): Pick<AssembledStack, 'environment' | 'layer'> {
   const regionInfix = `-${region}-`;
   const infixIndex = name.indexOf(regionInfix);
   if (infixIndex <= 0) return { environment: undefined, layer: undefined };

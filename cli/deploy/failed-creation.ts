@@ -3,9 +3,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CloudFormation, paginateDescribeStackEvents, type StackEvent } from '@aws-sdk/client-cloudformation';
 import { timeoutOptions, withClient } from '../../app/cli/aws.ts';
-import { isRetained, type Template } from '../assembly.ts';
+import { isRetained } from '../assembly.ts';
 import { deleteStacks, describeStack } from '../destroy/delete-stacks.ts';
 import { LEFTOVER_TYPES, type Leftover } from '../destroy/leftovers.ts';
+import { readTemplate } from './deployed-stacks.ts';
 
 interface StackLocation {
   readonly name: string;
@@ -79,7 +80,7 @@ async function readCreatedResources(
     states.some((state) => /^(CREATE_COMPLETE|UPDATE_|IMPORT_)/.test(state))
   )
     throw new Error(
-      `${name} is ${deployed.status} and may have been in use, so it was not deleted. Only a stack whose first creation failed is cleared`,
+      `${name} is ${deployed.status} and may have been in use, so it was not deleted. If you do not need its data, run aws cloudformation delete-stack --region ${region} --stack-name ${name}, and deploy again`,
     );
   // With `--no-rollback`, the resources kept running and may have been used since.
   const wasRolledBack = states.some((state) => state.startsWith('ROLLBACK_'));
@@ -119,9 +120,4 @@ async function readEvents(client: CloudFormation, name: string): Promise<readonl
       throw new Error(`${name} has too many events for a new stack, so it was not deleted`);
   }
   return events;
-}
-
-async function readTemplate(client: CloudFormation, name: string): Promise<Template> {
-  const { TemplateBody } = await client.getTemplate({ StackName: name }, timeoutOptions());
-  return { Resources: {}, ...JSON.parse(TemplateBody || '{}') };
 }

@@ -17,7 +17,7 @@ interface Migration {
 }
 
 /** Never edit a migration that has run anywhere. Add one with the next number instead. */
-const MIGRATIONS: readonly Migration[] = [
+export const MIGRATIONS: readonly Migration[] = [
   { name: '0001-schema', statements: INITIAL_SCHEMA, compatible: false },
   { name: '0002-security', statements: ['alter table accounts add column sealedSecurity text'], compatible: false },
 ];

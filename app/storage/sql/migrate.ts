@@ -14,7 +14,7 @@ import { up as addSecurity } from './migrations/0009-security.ts';
 import type { Database } from './schema.ts';
 
 /** Never edit a migration that has run anywhere. Add one with the next number instead. */
-const MIGRATIONS: Readonly<Record<string, Migration>> = {
+export const MIGRATIONS: Readonly<Record<string, Migration>> = {
   '0001-accounts': { up: makeAccounts },
   '0002-assignments': { up: makeAssignments },
   '0003-oauth': { up: addOauth },

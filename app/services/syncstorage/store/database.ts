@@ -22,7 +22,7 @@ export const WAL_SIZE_LIMIT_BYTES = 16_777_216;
  * Triggers maintain each collection's size, including expired records that are not yet deleted, so quota checks need no
  * scan. The indexes cover counting and sorting, so payloads are read only to be returned.
  */
-const MIGRATIONS: readonly string[] = [
+export const MIGRATIONS: readonly string[] = [
   `CREATE TABLE addresses (address TEXT PRIMARY KEY) STRICT;
   CREATE TABLE users (uid INTEGER PRIMARY KEY, modified INTEGER NOT NULL) STRICT;
   CREATE TABLE collections (

@@ -1,0 +1,68 @@
+/** Reads what a deploy and a rollback both start from: the stacks, the deploy record and the schema. */
+
+import { explain } from '../../app/cli/explain.ts';
+import type { AssembledStack } from '../assembly.ts';
+import { storeInUse } from '../topology/stores.ts';
+import type { Context } from './context.ts';
+import { type DeployedStack, isInProgress, isUnusable, readEnvironmentStacks } from './deployed-stacks.ts';
+import { type DeployRecord, openRecord, type RecordStore } from './record.ts';
+import type { SchemaState } from './schema.ts';
+import { INSTANCE_LAYERS, updateFailure, waitUntilSettled } from './stack-operations.ts';
+
+/** Route 53 publishes its metrics only here, so every environment with clusters has alarms in this region. */
+const ROUTE_53_REGION = 'us-east-1';
+
+export interface AccountState {
+  /** Primary region first. */
+  readonly deployed: readonly DeployedStack[];
+  /** Stacks whose first creation failed. */
+  readonly failed: readonly DeployedStack[];
+  readonly record: RecordStore;
+}
+
+/** @param waits whether to wait for operations in progress, which continue after a deploy is killed. */
+export async function readAccountState(
+  context: Context,
+  { waits }: { readonly waits: boolean },
+): Promise<AccountState> {
+  const { name, regions, shape } = context.environment;
+  const regionNames = [...regions.map((region) => region.name), ...('twoRegions' in shape ? [ROUTE_53_REGION] : [])];
+  let stacks = await readEnvironmentStacks(name, regionNames);
+  const busy = waits ? stacks.filter(({ status }) => isInProgress(status)) : [];
+  for (const stack of busy) await waitUntilSettled(context, stack);
+  if (busy.length > 0) stacks = await readEnvironmentStacks(name, regionNames);
+  const record = await openRecord(context, stacks);
+  const { rollout } = record.value;
+  const reverted = stacks.find(
+    ({ id, layer, status }) =>
+      INSTANCE_LAYERS.includes(layer) && status.startsWith('UPDATE_ROLLBACK') && busy.some((stack) => stack.id === id),
+  );
+  // The killed deploy would have rolled back at this point.
+  if (reverted !== undefined && rollout?.from !== undefined && rollout.rollbackCause === undefined)
+    await record.update({ rollout: { ...rollout, rollbackCause: updateFailure(reverted) } });
+  return {
+    deployed: stacks.filter(({ status }) => !isUnusable(status)),
+    failed: stacks.filter(({ status }) => isUnusable(status)),
+    record,
+  };
+}
+
+/** The last known schema of the store that the stacks use. If none is known, no migration counts as applied. */
+export function recordedSchema(stacks: readonly AssembledStack[], { schema }: DeployRecord): SchemaState {
+  const store = storeInUse(stacks) ?? 'sqlite';
+  return schema?.store === store ? schema : { store, applied: 0, required: 0 };
+}
+
+/** Asks the store. An outage must block neither a fix nor a rollback, so the record is the fallback. */
+export async function observeSchema(
+  { environment, services, reporter }: Context,
+  recorded: SchemaState,
+): Promise<{ readonly schema: SchemaState; readonly isReachable: boolean }> {
+  if (recorded.store === 'sqlite') return { schema: recorded, isReachable: false };
+  try {
+    return { schema: await services.readSchema(environment, recorded.store), isReachable: true };
+  } catch (error) {
+    reporter.log(`cannot read the ${recorded.store} schema, so the last known state applies: ${explain(error)}`);
+    return { schema: recorded, isReachable: false };
+  }
+}

@@ -1,0 +1,89 @@
+/** Identifies and archives a deployed release, and turns archived templates back into a cloud assembly. */
+
+import { createHash } from 'node:crypto';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { readReleaseFiles, releaseIn } from '../../regions/releases.ts';
+import { recordedReleasesSchema } from '../../regions/schema.ts';
+import type { AssembledStack } from '../assembly.ts';
+import { readRecordedImages } from '../images/recorded-file.ts';
+import { asReturnedByAws } from './deployed-stacks.ts';
+import { type Archive, bootstrapName, haveSameImages, serviceImagesOf } from './record.ts';
+import type { SchemaState, SchemaVersions, Store } from './schema.ts';
+
+/** The layers that a rollback restores, most urgent first. Old AMIs are retained, so `images` is not among them. */
+export const RELEASE_LAYERS: readonly (string | undefined)[] = ['services', 'edge', 'logs', 'generators', 'box'];
+/** The built service image of commit 20e5f06, the last release without a deploy record. */
+const UNRECORDED_RELEASE: { readonly contentHash: string; readonly schema: SchemaVersions } = {
+  contentHash: '66191d32c6f573649c948dfbc0b70075b2d27ea9d723027da2946a96eb695cfb',
+  schema: { cassandra: 8, mysql: 2, sqlite: 12 },
+};
+/** Any version of the cloud assembly schema that the pinned CDK CLI reads. */
+const ASSEMBLY_VERSION = '48.0.0';
+
+export function hashOf(value: unknown): string {
+  return createHash('sha256').update(JSON.stringify(value)).digest('hex');
+}
+
+/** Identifies a release: its images together with its settings. */
+export function fingerprintOf(stacks: readonly AssembledStack[]): string {
+  const releaseStacks = stacks.filter(({ layer }) => RELEASE_LAYERS.includes(layer));
+  return hashOf(releaseStacks.map((stack) => hashOf(asReturnedByAws(stack).template)).sort());
+}
+
+/** @param state the schema that the deployed release is using. */
+export function archiveDeployed(
+  stacks: readonly AssembledStack[],
+  knownReleases: readonly (Archive | undefined)[],
+  state: SchemaState,
+): Archive {
+  const known = knownReleases.find((archive) => archive && haveSameImages(archive.stacks, stacks));
+  if (known !== undefined) return { ...known, stacks };
+  return { schema: { [state.store]: Math.max(state.required, inferSchemaVersion(stacks, state.store)) }, stacks };
+}
+
+/** The lowest schema version that the stacks' release can have, judging by its images. */
+export function inferSchemaVersion(stacks: readonly AssembledStack[], store: Store): number {
+  const releases = recordedReleasesSchema.parse(readReleaseFiles('.'));
+  const versions = serviceImagesOf(stacks).map((image) => {
+    // No earlier release supports MySQL.
+    if (store === 'mysql' || image.endsWith(UNRECORDED_RELEASE.contentHash)) return UNRECORDED_RELEASE.schema[store];
+    const entry = readRecordedImages('.').service.find(({ amis }) => Object.values(amis).includes(image));
+    return entry && store === 'cassandra' ? (releases[releaseIn(entry)]?.migrations?.length ?? 0) : 0;
+  });
+  return Math.min(...versions);
+}
+
+/** Writes an assembly that deploys through the same bootstrap roles as a synthesized one. */
+export function writeAssembly(folder: string, stacks: readonly AssembledStack[]): void {
+  mkdirSync(folder, { recursive: true });
+  const write = (file: string, value: object) => writeFileSync(join(folder, file), JSON.stringify(value));
+  const artifacts: Record<string, object> = {};
+  for (const stack of stacks) {
+    const { name, account, region, template, tags, terminationProtection } = stack;
+    const roleArn = (role: string) => `arn:aws:iam::${account}:role/${bootstrapName(role, stack)}`;
+    const [templateFile, assets, hash] = [`${name}.template.json`, `${name}.assets`, hashOf(template)];
+    const upload = { bucketName: bootstrapName('assets', stack), objectKey: `${hash}.json`, region };
+    const destinations = { [region]: { ...upload, assumeRoleArn: roleArn('file-publishing-role') } };
+    write(templateFile, template);
+    write(`${assets}.json`, {
+      version: ASSEMBLY_VERSION,
+      files: { [hash]: { source: { path: templateFile, packaging: 'file' }, destinations } },
+    });
+    artifacts[assets] = { type: 'cdk:asset-manifest', properties: { file: `${assets}.json` } };
+    artifacts[name] = {
+      type: 'aws:cloudformation:stack',
+      environment: `aws://${account}/${region}`,
+      dependencies: [assets],
+      properties: {
+        templateFile,
+        tags,
+        terminationProtection,
+        assumeRoleArn: roleArn('deploy-role'),
+        cloudFormationExecutionRoleArn: stack.executionRoleArn,
+        stackTemplateAssetObjectUrl: `s3://${upload.bucketName}/${upload.objectKey}`,
+      },
+    };
+  }
+  write('manifest.json', { version: ASSEMBLY_VERSION, artifacts });
+}

@@ -1,0 +1,49 @@
+/** Defines `picl-idp deploy`. */
+
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { integerUpTo, jsonOption } from '../../app/cli/options.ts';
+import { WATCH_MINUTES } from '../plan/step.ts';
+import type { DeployOptions, Services } from './context.ts';
+
+const WATCH_SECONDS_MAX = 86_400;
+/** Replacing a service's 21 instances, the sample's maximum, should take less than a third of this. */
+const UPDATE_TIMEOUT_MINUTES = 90;
+const UPDATE_TIMEOUT_MINUTES_MAX = 1440;
+const CONCURRENT_STARTS_MAX = 12;
+
+/** @param overrides replaces access to the running instances, for an account in which none boots. */
+export function deployCommand(overrides: Partial<Services> = {}): Command {
+  const rollback = new Option('--rollback', 'return to the previous release');
+  return new Command('deploy')
+    .description('Deploys these sources to an environment, region by region, and rolls back a release that fails.')
+    .argument('<environment>', 'for example prod')
+    .addOption(new Option('--plan', 'print the plan, and change nothing').conflicts('unlock'))
+    .option('--yes', 'do not ask for confirmation')
+    .addOption(rollback.conflicts(['accept', 'retry', 'allowIrreversible', 'deferRestarts']))
+    .option('--unlock', 'take over the lock of a deploy that was killed')
+    .option('--retry', 'deploy a release again although it was rolled back')
+    .option('--allow-irreversible', 'deploy a release that cannot be rolled back')
+    .option('--defer-restarts', 'deploy although Cassandra nodes need a restart, which you run afterwards')
+    .option('--accept <names...>', 'findings of the guard to accept: STACK/LOGICAL-ID or STACK')
+    .option('--watch <seconds>', "how long to watch each region's alarms", parseSeconds, WATCH_MINUTES * 60)
+    .option(
+      '--update-timeout <minutes>',
+      'cancel an update whose instances are not replaced by then',
+      integerUpTo(UPDATE_TIMEOUT_MINUTES_MAX),
+      UPDATE_TIMEOUT_MINUTES,
+    )
+    .option('--smoke-test-regions <regions...>', 'check only these regions (default: all that serve)')
+    .option('--at-once <nodes>', 'new Cassandra nodes to start concurrently', integerUpTo(CONCURRENT_STARTS_MAX))
+    .option('--assembly <folder>', 'deploy this output of `npm run synth`, and bake no recorded images')
+    .addOption(jsonOption())
+    .addHelpText('after', '\nIf it is interrupted or fails, run it again. See docs/deploy.md.')
+    .action(async (environment: string, options: DeployOptions) => {
+      const { runDeployCommand } = await import('./main.ts');
+      process.exitCode = await runDeployCommand(environment, options, overrides);
+    });
+}
+
+function parseSeconds(text: string): number {
+  if (/^\d+$/.test(text) && Number(text) <= WATCH_SECONDS_MAX) return Number(text);
+  throw new InvalidArgumentError(`allowed: an integer from 0 to ${WATCH_SECONDS_MAX}.`);
+}

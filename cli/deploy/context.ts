@@ -1,0 +1,62 @@
+/** The options, dependencies and results that the modules of `picl-idp deploy` share. */
+
+import type { Clock } from '../../app/cassandra/admin/wait-for-condition.ts';
+import type { Environment, StoreKind } from '../../regions/schema.ts';
+import type { CheckContext } from '../doctor/finding.ts';
+import type { SmokeResult } from '../smoke-test/smoke-test.ts';
+import type { Reporter, Result } from './report.ts';
+import type { SchemaState } from './schema.ts';
+
+export interface DeployOptions {
+  readonly json: boolean;
+  readonly plan?: boolean;
+  readonly yes?: boolean;
+  readonly rollback?: boolean;
+  readonly unlock?: boolean;
+  readonly retry?: boolean;
+  readonly allowIrreversible?: boolean;
+  readonly deferRestarts?: boolean;
+  readonly accept?: readonly string[];
+  /** In seconds. */
+  readonly watch: number;
+  /** In minutes. */
+  readonly updateTimeout: number;
+  readonly smokeTestRegions?: readonly string[];
+  readonly atOnce?: number;
+  readonly assembly?: string;
+}
+
+/** Everything that needs running instances or public DNS, and the clock that waits for them. */
+export interface Services extends Pick<CheckContext, 'resolveNs' | 'resolveCaa'> {
+  readonly clock: Clock;
+  /** @throws Error if this host cannot open tunnels. */
+  requireTunnels(): void;
+  /** Runs a `picl-idp` command that opens a tunnel. */
+  runCli(cliArguments: readonly string[], log: (line: string) => void): Promise<void>;
+  /** @throws Error if the store is unreachable or not initialized. */
+  readSchema(environment: Environment, store: StoreKind): Promise<SchemaState>;
+  runSmokeTest(environment: Environment, region: string): Promise<SmokeResult>;
+}
+
+export interface Context {
+  readonly environment: Environment;
+  readonly options: DeployOptions;
+  readonly services: Services;
+  readonly reporter: Reporter;
+  /** A temporary directory for cloud assemblies. */
+  readonly workFolder: string;
+  /** @throws Error if another deploy has taken over the lock. */
+  assertLockHeld(): Promise<void>;
+}
+
+export type Outcome = Pick<Result, 'outcome' | 'cause' | 'notes'>;
+
+/** The command stops before it changes a stack. The message says how to go on. */
+export class DeployRefused extends Error {
+  override readonly name = 'DeployRefused';
+}
+
+/** The release does not start, or serves errors that the previous one did not. */
+export class BadRelease extends Error {
+  override readonly name = 'BadRelease';
+}

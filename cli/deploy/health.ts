@@ -1,0 +1,134 @@
+/** Decides whether a region is healthy after a deploy, by comparing its smoke test and alarms with those before. */
+
+import { CloudWatch } from '@aws-sdk/client-cloudwatch';
+import { timeoutOptions, withClient } from '../../app/cli/aws.ts';
+import { resourcesOf } from '../assembly.ts';
+import type { SmokeResult } from '../smoke-test/smoke-test.ts';
+import { BadRelease, type Context } from './context.ts';
+import { readStacks } from './deployed-stacks.ts';
+
+type Checks = SmokeResult['checks'];
+
+export interface Health {
+  readonly checks: Checks;
+  /** The logical ids of the service-health alarms that were not firing. Unlike names, these ids never change. */
+  readonly quietAlarms: readonly string[];
+}
+
+/** The logical ids of the alarms on 5xx responses, latency, zones without a healthy instance, and crash loops. */
+const SERVICE_HEALTH_ALARM = /^Alarms(\w+s(Fail|Slow|GoneInSlot\d)|ProcessesEnd)[0-9A-F]{8}$/;
+/** A single failed request must neither roll back a release nor count as an existing outage. */
+const SMOKE_ATTEMPTS = 3;
+const RETRY_MS = 10_000;
+const ALARM_POLL_MS = 20_000;
+/** A stack is complete before a new region's instances, or a box, have booted. */
+export const BOOT_TIMEOUT_MS = 10 * 60_000;
+
+export function isChecked({ options }: Context, region: string): boolean {
+  return options.smokeTestRegions?.includes(region) ?? true;
+}
+
+/** Measures a region before it changes. */
+export async function readHealth(context: Context, region: string): Promise<Health> {
+  const checks = await smokeTest(context, region, 0);
+  const alarms = await readAlarms(region, await readAlarmNames(context, region));
+  const problems = [...describe(checks), ...alarms.filter(({ isFiring }) => isFiring).map(({ name }) => name)];
+  for (const problem of problems) context.reporter.log(`${region}, before the deploy: ${problem}`);
+  return { checks, quietAlarms: alarms.filter(({ isFiring }) => !isFiring).map(({ id }) => id) };
+}
+
+/**
+ * @param before undefined if the region did not serve before.
+ * @returns the failures that the deploy did not cause.
+ * @throws BadRelease for a new failure. Error if the smoke test could not run.
+ */
+export async function verifyRegion(context: Context, region: string, before?: Health): Promise<readonly string[]> {
+  const isBooting = before === undefined || 'oneMachine' in context.environment.shape;
+  const checks = await smokeTest(context, region, isBooting ? BOOT_TIMEOUT_MS : 0);
+  const regressions = before === undefined ? [] : findRegressions(before.checks, checks);
+  if (regressions.length > 0)
+    throw new BadRelease(`the smoke test failed in ${region}: ${describe(regressions).join('; ')}`);
+  // Alarms lag, so an outage that began before the deploy can still set them off.
+  if (before !== undefined && !hasFailure(before.checks)) await watchAlarms(context, region, before.quietAlarms);
+  const problems = describe(checks);
+  if (problems.length > 0 && !hasFailure(checks))
+    throw new Error(`the smoke test could not finish in ${region}: ${problems.join('; ')}`);
+  const passed = checks.filter(({ verdict }) => verdict === 'passed').map(({ name }) => name);
+  context.reporter.log(`${region} passed: ${passed.join(', ') || 'no check'}`);
+  return problems.map((problem) => `${region}: ${problem}`);
+}
+
+/** In a region that was already failing, only a check that used to pass counts against the release. */
+function findRegressions(before: Checks, after: Checks): Checks {
+  const usedToPass = (name: string) => before.some((check) => check.name === name && check.verdict === 'passed');
+  return after.filter(({ name, verdict }) => verdict === 'failed' && (!hasFailure(before) || usedToPass(name)));
+}
+
+function hasFailure(checks: Checks): boolean {
+  return checks.some(({ verdict }) => verdict === 'failed');
+}
+
+function describe(checks: Checks): readonly string[] {
+  return checks
+    .filter(({ verdict }) => verdict === 'failed' || verdict === 'inconclusive')
+    .map(({ name, detail }) => `${name}: ${detail}`);
+}
+
+/** Repeats the smoke test until it passes, or both the attempts and `waitMs` are used up. */
+async function smokeTest(
+  { environment, services, reporter }: Context,
+  region: string,
+  waitMs: number,
+): Promise<Checks> {
+  const deadline = services.clock.now() + waitMs;
+  let results: Checks = [];
+  for (let attempt = 1; ; attempt++) {
+    const { checks } = await services.runSmokeTest(environment, region);
+    const [problem] = describe(checks);
+    if (problem === undefined) return checks;
+    // Repeated attempts can run into a rate limit, so a check counts as failed until it passes.
+    const failed = results.filter(({ verdict }) => verdict === 'failed');
+    results = checks.map((check) =>
+      ['passed', 'failed'].includes(check.verdict) ? check : (failed.find(({ name }) => name === check.name) ?? check),
+    );
+    if (attempt >= SMOKE_ATTEMPTS && services.clock.now() >= deadline) return results;
+    reporter.log(`${region}, attempt ${attempt}: ${problem}`);
+    await services.clock.sleep(RETRY_MS);
+  }
+}
+
+async function watchAlarms(context: Context, region: string, ids: readonly string[]): Promise<void> {
+  if (ids.length === 0) return;
+  const { clock } = context.services;
+  const names = await readAlarmNames(context, region);
+  const deadline = clock.now() + context.options.watch * 1000;
+  context.reporter.log(`watching ${ids.length} alarms in ${region} for ${context.options.watch} s`);
+  for (;;) {
+    const firing = (await readAlarms(region, names)).filter(({ id, isFiring }) => isFiring && ids.includes(id));
+    if (firing.length > 0) throw new BadRelease(`an alarm fired: ${firing.map(({ name }) => name).join('; ')}`);
+    if (clock.now() >= deadline) return;
+    await clock.sleep(Math.min(ALARM_POLL_MS, deadline - clock.now()));
+  }
+}
+
+/** @returns the logical id of each deployed service-health alarm, by alarm name. */
+async function readAlarmNames({ environment }: Context, region: string): Promise<ReadonlyMap<string, string>> {
+  const stacks = await readStacks(region, (name) => name === `${environment.name}-${region}-monitoring`);
+  const alarms = resourcesOf(stacks, 'AWS::CloudWatch::Alarm').filter(({ id }) => SERVICE_HEALTH_ALARM.test(id));
+  return new Map(alarms.map(({ id, resource }) => [String(resource.Properties?.['AlarmName']), id]));
+}
+
+async function readAlarms(
+  region: string,
+  idsByName: ReadonlyMap<string, string>,
+): Promise<readonly { id: string; name: string; isFiring: boolean }[]> {
+  if (idsByName.size === 0) return [];
+  const { MetricAlarms = [] } = await withClient(new CloudWatch({ region }), (client) =>
+    client.describeAlarms({ AlarmNames: [...idsByName.keys()], MaxRecords: 100 }, timeoutOptions()),
+  );
+  return MetricAlarms.map(({ AlarmName: name = '', StateValue }) => ({
+    id: idsByName.get(name) ?? '',
+    name,
+    isFiring: StateValue === 'ALARM',
+  }));
+}

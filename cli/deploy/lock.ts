@@ -1,0 +1,60 @@
+/** The lock that keeps two deploys of an environment apart. It is an SSM parameter, which needs no bootstrap. */
+
+import { SSM } from '@aws-sdk/client-ssm';
+import { STS } from '@aws-sdk/client-sts';
+import { isAwsError, timeoutOptions, withClient } from '../../app/cli/aws.ts';
+import { primaryRegion } from '../../regions/derived.ts';
+import type { Environment } from '../../regions/schema.ts';
+import { processLabel } from '../this-process.ts';
+import { DeployRefused } from './context.ts';
+
+export interface Lock {
+  /** @throws Error if another deploy has taken over with `--unlock`. */
+  assertHeld(): Promise<void>;
+  /** Does nothing if another deploy has taken over. */
+  release(): Promise<void>;
+}
+
+/**
+ * SSM has no compare-and-swap, so a lock never expires: two deploys could both find it expired.
+ * @param takeOver replaces another holder, which stops before its next step.
+ * @throws DeployRefused that names the holder.
+ */
+export async function acquireLock(environment: Environment, takeOver: boolean): Promise<Lock> {
+  const region = primaryRegion(environment).name;
+  const Name = `/picl-idp/${environment.name}/deploy-lock`;
+  const { Arn: caller } = await withClient(new STS({ region }), (sts) => sts.getCallerIdentity({}, timeoutOptions()));
+  const holder = `${caller} (${processLabel()}) since ${new Date().toISOString()}`;
+  await withClient(new SSM({ region }), (ssm) =>
+    ssm.putParameter({ Name, Value: holder, Type: 'String', Overwrite: takeOver }, timeoutOptions()),
+  ).catch(async (error: unknown) => {
+    if (!isAwsError(error, 'ParameterAlreadyExists')) throw error;
+    const actualHolder = await readParameter(region, Name);
+    // The SDK repeats a request whose response was lost.
+    if (actualHolder === holder) return;
+    throw new DeployRefused(
+      `it is locked by ${actualHolder ?? 'another deploy'}. If that process is gone, run this again with --unlock`,
+    );
+  });
+  return {
+    assertHeld: async () => {
+      const actualHolder = await readParameter(region, Name);
+      if (actualHolder !== holder) throw new Error(`the lock was taken over by ${actualHolder ?? 'another deploy'}`);
+    },
+    release: async () => {
+      if ((await readParameter(region, Name)) !== holder) return;
+      await withClient(new SSM({ region }), (ssm) => ssm.deleteParameter({ Name }, timeoutOptions()));
+    },
+  };
+}
+
+/** @returns undefined if the parameter does not exist. */
+export async function readParameter(region: string, Name: string): Promise<string | undefined> {
+  try {
+    const response = await withClient(new SSM({ region }), (ssm) => ssm.getParameter({ Name }, timeoutOptions()));
+    return response.Parameter?.Value;
+  } catch (error) {
+    if (isAwsError(error, 'ParameterNotFound')) return undefined;
+    throw error;
+  }
+}

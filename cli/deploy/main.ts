@@ -1,0 +1,87 @@
+/** Runs `picl-idp deploy`: checks its input, holds the lock, and reports the result. */
+
+import { resolveNs } from 'node:dns/promises';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { explain } from '../../app/cli/explain.ts';
+import { EXIT_FAILURE, EXIT_OK } from '../../app/cli/options.ts';
+import { primaryRegion, servingRegions } from '../../regions/derived.ts';
+import { loadEnvironment } from '../../regions/environments.ts';
+import type { Environment } from '../../regions/schema.ts';
+import { requireAccount } from '../account.ts';
+import { requireSessionPlugin } from '../port-session.ts';
+import { runSmokeTest } from '../smoke-test/smoke-test.ts';
+import { systemClock } from '../this-process.ts';
+import { readAccountState } from './account-state.ts';
+import { runCli } from './child.ts';
+import { type Context, type DeployOptions, DeployRefused, type Outcome, type Services } from './context.ts';
+import { deploy } from './deploy.ts';
+import { acquireLock, type Lock } from './lock.ts';
+import { createReporter } from './report.ts';
+import { rollBackOnRequest } from './rollback.ts';
+import { readSchema } from './schema.ts';
+import { uncommittedBakeFiles } from './sources.ts';
+
+const SERVICES: Services = {
+  clock: systemClock,
+  requireTunnels: requireSessionPlugin,
+  resolveNs,
+  runCli,
+  readSchema,
+  runSmokeTest,
+};
+
+/** @returns the exit code. */
+export async function runDeployCommand(
+  name: string,
+  options: DeployOptions,
+  overrides: Partial<Services>,
+): Promise<number> {
+  const reporter = createReporter(name, options.json, console);
+  const services = { ...SERVICES, ...overrides };
+  const workFolder = mkdtempSync(join(tmpdir(), 'picl-idp-deploy-'));
+  let lock: Lock | undefined;
+  const interrupted = Promise.withResolvers<never>();
+  let isInterrupted = false;
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'])
+    process.on(signal, () => {
+      isInterrupted = true;
+      interrupted.reject(new Error(`stopped by ${signal}. Stack operations go on in AWS, so run this again to finish`));
+    });
+  const run = async (): Promise<Outcome> => {
+    const environment = loadEnvironment(name);
+    checkRegions(environment, options);
+    await requireAccount({ account: environment.account, region: primaryRegion(environment).name });
+    if (!options.plan && 'twoRegions' in environment.shape) services.requireTunnels();
+    if (!options.plan) lock = await acquireLock(environment, options.unlock === true);
+    const assertLockHeld = async () => (isInterrupted ? interrupted.promise : lock?.assertHeld());
+    return deployOrRollBack({ environment, options, services, reporter, workFolder, assertLockHeld });
+  };
+  const outcome = await Promise.race([run(), interrupted.promise]).catch(
+    (error: unknown): Outcome => ({
+      outcome: error instanceof DeployRefused ? 'refused' : 'failed',
+      cause: explain(error),
+    }),
+  );
+  await lock?.release().catch((error: unknown) => reporter.log(`the next deploy needs --unlock: ${explain(error)}`));
+  rmSync(workFolder, { recursive: true, force: true });
+  reporter.result({ ...outcome, filesToCommit: uncommittedBakeFiles() });
+  // Exiting also stops the child process of the current step.
+  if (isInterrupted) process.exit(EXIT_FAILURE);
+  return outcome.cause === undefined ? EXIT_OK : EXIT_FAILURE;
+}
+
+async function deployOrRollBack(context: Context): Promise<Outcome> {
+  const { options, reporter } = context;
+  const waits = !options.plan && !options.rollback;
+  const state = await reporter.step('read the account', () => readAccountState(context, { waits }));
+  return options.rollback ? rollBackOnRequest(context, state) : deploy(context, state);
+}
+
+function checkRegions(environment: Environment, { smokeTestRegions = [] }: DeployOptions): void {
+  const allowed = servingRegions(environment).map(({ name }) => name);
+  const unknown = smokeTestRegions.filter((region) => !allowed.includes(region));
+  if (unknown.length > 0)
+    throw new DeployRefused(`--smoke-test-regions: got ${unknown.join(', ')}, allowed: ${allowed.join(', ')}`);
+}

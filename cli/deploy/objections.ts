@@ -1,0 +1,89 @@
+/** Finds the reasons for which a deploy stops before it changes anything. */
+
+import { findingLines } from '../guard/report.ts';
+import { isPassing, judge } from '../guard/verdict.ts';
+import { scriptLines, stepsOfKind } from '../plan/step.ts';
+import { fingerprintOf } from './archive.ts';
+import type { DeployOptions } from './context.ts';
+import { haveSameImages } from './record.ts';
+import { planRollback } from './rollback-plan.ts';
+import { afterMigrations, SCHEMA_OF_SOURCES } from './schema.ts';
+import type { Survey } from './survey.ts';
+
+/** @returns one message for each reason, with the way to go on. */
+export function findObjections(survey: Survey, options: DeployOptions): readonly string[] {
+  // Steps for a change that the guard rejects would invite the operator to deploy it by hand.
+  const decisive = guardObjection(survey, options) ?? schemaObjection(survey) ?? manualObjection(survey);
+  if (decisive !== undefined) return [decisive];
+  return [
+    setupObjection(survey),
+    options.retry ? undefined : rejectedObjection(survey),
+    options.deferRestarts ? undefined : restartObjection(survey),
+    options.allowIrreversible ? undefined : irreversibleObjection(survey),
+  ].filter((objection) => objection !== undefined);
+}
+
+/** Why the release could not be rolled back once it is deployed. */
+export function rollbackObstacles({ from, sources, schema }: Survey): readonly string[] {
+  return from === undefined ? [] : planRollback(sources.stacks, from, afterMigrations(schema)).obstacles;
+}
+
+function guardObjection({ comparison }: Survey, { accept = [] }: DeployOptions): string | undefined {
+  const verdict = judge(comparison, accept);
+  // The plan includes the commands that avoid the other refusals.
+  const remaining = { ...verdict, refusedByAws: verdict.refusedByAws.filter(({ commands }) => commands === undefined) };
+  if (isPassing(remaining)) return undefined;
+  return message('the guard rejects this change to the deployed stacks.', findingLines(remaining));
+}
+
+function schemaObjection({ schema: { store, required }, deployed, sources }: Survey): string | undefined {
+  if (required <= SCHEMA_OF_SOURCES[store] || haveSameImages(deployed, sources.stacks)) return undefined;
+  return `the ${store} schema needs a release with version ${required}, and these sources have ${SCHEMA_OF_SOURCES[store]}. Deploy newer sources`;
+}
+
+function manualObjection({ steps, input }: Survey): string | undefined {
+  const manual = stepsOfKind(steps, 'manual');
+  if (manual.length === 0) return undefined;
+  const titles = manual.map(({ title }) => title).join('; ');
+  // After a bake in another account, this command can do the rest.
+  const isOnlyBake = manual.length === 1 && input.bakes.length > 0 && stepsOfKind(steps, 'bake').length === 0;
+  const script = [...scriptLines(isOnlyBake ? manual : steps), `npx picl-idp deploy ${input.name}`];
+  return message(`this change has steps that are left to an operator (${titles}). Run these in order:`, script);
+}
+
+function setupObjection({ steps, setup }: Survey): string | undefined {
+  const titles = stepsOfKind(steps, 'policy', 'bootstrap').map(({ title }) => title);
+  if (titles.length === 0 || setup.isAdministrator) return undefined;
+  return `only an administrator can ${titles.join(', ')}. Run this once with an administrator's credentials`;
+}
+
+function rejectedObjection({ record, sources }: Survey): string | undefined {
+  const { rejected } = record.value;
+  if (rejected?.release !== fingerprintOf(sources.stacks)) return undefined;
+  return `this release was rolled back, because ${rejected.cause}. Deploy a fix, or pass --retry`;
+}
+
+function restartObjection({ steps, input }: Survey): string | undefined {
+  const restarts = stepsOfKind(steps, 'restart');
+  if (restarts.length === 0) return undefined;
+  if (input.bakes.some(({ kinds }) => kinds.includes('ring')))
+    return 'this checkout does not record the images of the running Cassandra nodes. See "The record of a bake" in docs/deploy-from-ci.md';
+  const script = [`npx picl-idp deploy ${input.name} --defer-restarts`, ...scriptLines(restarts)];
+  return message(
+    'this change needs a restart of Cassandra nodes, which is left to an operator. Run these in order:',
+    script,
+  );
+}
+
+function irreversibleObjection(survey: Survey): string | undefined {
+  const obstacles = rollbackObstacles(survey);
+  if (obstacles.length === 0) return undefined;
+  return message(
+    'this release could not be rolled back. Check your backups, then pass --allow-irreversible. In a rollback:',
+    obstacles,
+  );
+}
+
+function message(heading: string, lines: readonly string[]): string {
+  return [heading, ...lines].join('\n  ').trimEnd();
+}

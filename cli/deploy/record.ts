@@ -1,0 +1,137 @@
+/**
+ * The deploy record: what the account itself does not show, such as the previous templates. It is one S3 object in the
+ * primary region's bootstrap bucket, so each update is atomic.
+ */
+
+import { readFileSync } from 'node:fs';
+import { gunzipSync, gzipSync } from 'node:zlib';
+import { S3 } from '@aws-sdk/client-s3';
+import { isAwsError, timeoutOptions, withClient, wrapAwsError } from '../../app/cli/aws.ts';
+import { primaryRegion } from '../../regions/derived.ts';
+import type { StoreKind } from '../../regions/schema.ts';
+import type { AssembledStack } from '../assembly.ts';
+import type { OperatorSettings } from '../guard/operator-settings.ts';
+import { isServingStack } from '../plan/stack-queue.ts';
+import { imagesIn } from '../review/images.ts';
+import type { Context } from './context.ts';
+import type { DeployedStack } from './deployed-stacks.ts';
+import type { Health } from './health.ts';
+import type { SchemaState, SchemaVersions } from './schema.ts';
+
+/** A release as it was deployed. */
+export interface Archive {
+  readonly commit?: string | undefined;
+  /** The newest migrations that the release is known to have. */
+  readonly schema: Partial<SchemaVersions>;
+  readonly stacks: readonly AssembledStack[];
+}
+
+/** A deploy that has started and not finished. */
+export interface Rollout {
+  /** The fingerprint of the release that is being deployed. */
+  readonly release: string;
+  /** The service images that may be running. Any other one shows that someone has since deployed by hand. */
+  readonly images: readonly string[];
+  /** The target of a rollback. Absent unless a running release is being replaced. */
+  readonly from?: Archive | undefined;
+  /** Each region's health before the deploy. A rerun must not mistake this release's failures for older ones. */
+  readonly baseline: Readonly<Record<string, Health>>;
+  /** The stores for which `cluster init` has not finished. */
+  readonly newStores: readonly StoreKind[];
+  /** What is left for the operator afterwards. */
+  readonly notes: readonly string[];
+  /** Set once a rollback has started. */
+  readonly rollbackCause?: string | undefined;
+}
+
+export interface DeployRecord {
+  /** Tells this environment from an earlier one with its name, which the bucket outlives. */
+  readonly stackId?: string | undefined;
+  readonly current?: Archive | undefined;
+  readonly previous?: Archive | undefined;
+  readonly rollout?: Rollout | undefined;
+  /** The release that was rolled back last. */
+  readonly rejected?: { readonly release: string; readonly cause: string } | undefined;
+  /** The last known schema, for when the store is unreachable. */
+  readonly schema?: SchemaState | undefined;
+  /** What `logs init` applied last. */
+  readonly logSetup?: { readonly hash: string; readonly settings: OperatorSettings } | undefined;
+  /** The text of `regions/accepted-changes.txt` at the last deploy. Only lines added since then accept a change. */
+  readonly acceptedChanges?: string | undefined;
+}
+
+export interface RecordStore {
+  readonly value: DeployRecord;
+  update(changes: DeployRecord): Promise<void>;
+}
+
+const FORMAT = 1;
+
+/** The name of a bucket or role of the CDK's bootstrap stack, such as `assets` or `deploy-role`. */
+export function bootstrapName(resource: string, { account, region }: Record<'account' | 'region', string>): string {
+  const qualifier = JSON.parse(readFileSync('cdk.json', 'utf8')).context['@aws-cdk/core:bootstrapQualifier'];
+  return `cdk-${qualifier}-${resource}-${account}-${region}`;
+}
+
+/** The id of the primary region's data stack, or of the box. */
+export function dataStackId(deployed: readonly DeployedStack[]): string | undefined {
+  return deployed.find(({ layer }) => layer === 'data' || layer === 'box')?.id;
+}
+
+/** The AMI ids or AMI parameters that the services launch from. */
+export function serviceImagesOf(stacks: readonly AssembledStack[]): readonly string[] {
+  return [...new Set(imagesIn(stacks.filter(isServingStack)))].sort();
+}
+
+export function haveSameImages(left: readonly AssembledStack[], right: readonly AssembledStack[]): boolean {
+  return serviceImagesOf(left).join() === serviceImagesOf(right).join();
+}
+
+/** A rollout that has nothing to undo. While it is recorded, the next run repeats the smoke tests. */
+export function rolloutWithoutRelease(newStores: readonly StoreKind[] = []): Rollout {
+  return { release: '', images: [], baseline: {}, newStores, notes: [] };
+}
+
+function withoutOvertakenRollout(record: DeployRecord, deployed: readonly DeployedStack[]): DeployRecord {
+  const { rollout } = record;
+  if (rollout === undefined || serviceImagesOf(deployed).every((image) => rollout.images.includes(image)))
+    return record;
+  return { ...record, rollout: rolloutWithoutRelease(rollout.newStores) };
+}
+
+/** The record is empty for a new environment, and for one that only `cdk deploy` has deployed. */
+export async function openRecord(context: Context, deployed: readonly DeployedStack[]): Promise<RecordStore> {
+  const { name, account } = context.environment;
+  const region = primaryRegion(context.environment).name;
+  const object = {
+    Bucket: bootstrapName('assets', { account, region }),
+    // `cdk gc` keeps an object if a deployed template contains its key up to the first dot.
+    Key: `picl-idp.deploys/${name}.json.gz`,
+    ExpectedBucketOwner: account,
+  };
+  const url = `s3://${object.Bucket}/${object.Key}`;
+  const stored = await withClient(new S3({ region }), async (s3): Promise<DeployRecord> => {
+    const { Body } = await s3.getObject(object, timeoutOptions());
+    const { format, ...record } = JSON.parse(gunzipSync((await Body?.transformToByteArray()) ?? '').toString());
+    if (format !== FORMAT) throw new Error(`format: got ${format}, allowed: ${FORMAT}. Deploy from newer sources`);
+    return record;
+  }).catch((error: unknown): DeployRecord => {
+    if (isAwsError(error, 'NoSuchKey', 'NoSuchBucket')) return {};
+    throw wrapAwsError(`cannot read the deploy record ${url}`, error);
+  });
+  const isObsolete = !deployed.some(({ id }) => id === (stored.stackId ?? id));
+  let value = isObsolete ? {} : withoutOvertakenRollout(stored, deployed);
+  return {
+    get value() {
+      return value;
+    },
+    update: async (changes) => {
+      await context.assertLockHeld();
+      const Body = gzipSync(JSON.stringify({ format: FORMAT, ...value, ...changes }));
+      await withClient(new S3({ region }), (s3) => s3.putObject({ ...object, Body }, timeoutOptions())).catch(
+        (error: unknown) => Promise.reject(wrapAwsError(`cannot write the deploy record ${url}`, error)),
+      );
+      value = { ...value, ...changes };
+    },
+  };
+}

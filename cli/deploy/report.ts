@@ -1,0 +1,77 @@
+/** Prints the plan, progress and result of `picl-idp deploy`, as text or as one JSON event per line. */
+
+import type { Output } from '../../app/cli/options.ts';
+import { type PrintedStep, totalMinutes } from '../plan/step.ts';
+
+export interface PrintedPlan {
+  /** What only a person can do. */
+  readonly tasks: readonly string[];
+  readonly warnings: readonly string[];
+  readonly steps: readonly PrintedStep[];
+}
+
+export interface Result {
+  readonly outcome: 'deployed' | 'unchanged' | 'planned' | 'rolled-back' | 'refused' | 'failed';
+  /** Set if the command exits with 1. */
+  readonly cause?: string;
+  /** What is left for the operator. */
+  readonly notes?: readonly string[];
+  readonly filesToCommit: readonly string[];
+}
+
+export interface Reporter {
+  plan(plan: PrintedPlan): void;
+  /** Announces a step, runs it, and reports its duration. */
+  step<Value>(title: string, run: () => Promise<Value>): Promise<Value>;
+  log(line: string): void;
+  result(result: Result): void;
+}
+
+const OUTCOME_TEXTS: Readonly<Record<Result['outcome'], string>> = {
+  deployed: 'is deployed',
+  unchanged: 'is up to date: nothing was changed',
+  planned: 'was not changed, because of --plan',
+  'rolled-back': 'was rolled back to the previous release',
+  refused: 'was not deployed',
+  failed: 'did not finish deploying',
+};
+
+export function createReporter(environment: string, json: boolean, output: Output): Reporter {
+  const emit = (event: object, lines: readonly string[], print = output.log) =>
+    json ? output.log(JSON.stringify(event)) : print(lines.join('\n'));
+  return {
+    plan: (plan) => {
+      const minutes = totalMinutes(plan.steps);
+      const steps = plan.steps.map(
+        (step, index) => `${index + 1}. ${step.title} (${step.minutes ? `${step.minutes} min` : 'manual'})`,
+      );
+      emit({ event: 'plan', environment, minutes, ...plan }, [
+        ...section('What only you can do', plan.tasks),
+        ...section('Warnings', plan.warnings),
+        ...section(`Plan for ${environment}, about ${minutes} min`, steps),
+      ]);
+    },
+    step: async (title, run) => {
+      const startedAt = Date.now();
+      emit({ event: 'step', title, state: 'started' }, [title]);
+      const value = await run();
+      const seconds = Math.round((Date.now() - startedAt) / 1000);
+      emit({ event: 'step', title, state: 'done', seconds }, [`    done in ${seconds} s`]);
+      return value;
+    },
+    log: (line) => emit({ event: 'log', line }, [`    ${line}`]),
+    result: (result) => {
+      const { outcome, cause, notes = [], filesToCommit } = result;
+      const lines = [
+        `${environment} ${OUTCOME_TEXTS[outcome]}${cause === undefined ? '.' : `: ${cause}`}`,
+        ...section('Still to do', notes),
+        ...section('Commit these files, which record the baked images', filesToCommit),
+      ];
+      emit({ event: 'result', environment, ...result }, lines, cause === undefined ? output.log : output.error);
+    },
+  };
+}
+
+function section(title: string, lines: readonly string[]): readonly string[] {
+  return lines.length === 0 ? [] : [`${title}:`, ...lines.map((line) => `  ${line}`)];
+}

@@ -1,0 +1,98 @@
+/** Decides which archived templates a rollback deploys, and whether it is safe. Data, secrets and schema stay. */
+
+import { type AssembledStack, resourcesOf, type Template } from '../assembly.ts';
+import { type BeforeAfter, isSameStack } from '../guard/before-after.ts';
+import { compareStacks } from '../guard/compare.ts';
+import { deployOrder } from '../guard/deploy-order.ts';
+import { asSnapshot } from '../guard/snapshot.ts';
+import { readReferences } from '../guard/stack-references.ts';
+import { dataLostWith } from '../guard/stateful.ts';
+import { storeChange } from '../guard/store-change.ts';
+import { judge } from '../guard/verdict.ts';
+import { servingRegionsIn } from '../plan/plan.ts';
+import { RELEASE_LAYERS } from './archive.ts';
+import { asReturnedByAws } from './deployed-stacks.ts';
+import type { Archive } from './record.ts';
+import type { SchemaState } from './schema.ts';
+
+export interface RollbackPlan {
+  /** The stacks to deploy, one after the other. */
+  readonly stacks: readonly AssembledStack[];
+  /** Why the rollback is impossible. Empty if it is safe. */
+  readonly obstacles: readonly string[];
+}
+
+/** @param deployed the environment's stacks, primary region first. */
+export function planRollback(deployed: readonly AssembledStack[], target: Archive, schema: SchemaState): RollbackPlan {
+  const differing = deployed.flatMap((stack) => {
+    const template = target.stacks.find(({ name }) => name === stack.name)?.template ?? stack.template;
+    const restored = { ...stack, template: withDeployedData(template, stack.template) };
+    return isSameStack(asReturnedByAws(stack), asReturnedByAws(restored)) ? [] : [restored];
+  });
+  const release = RELEASE_LAYERS.flatMap((layer) => differing.filter((stack) => stack.layer === layer));
+  const monitoring = differing.filter(({ layer }) => layer === 'monitoring');
+  const plan = planStacks(deployed, release);
+  // Newer alarms may import what the old templates lack.
+  const { stacks, obstacles } = plan.obstacles.length === 0 ? plan : planStacks(deployed, [...release, ...monitoring]);
+  return { stacks, obstacles: [...dataObstacles(deployed, target, schema), ...obstacles] };
+}
+
+/**
+ * Keeps the deployed version of each stateful resource, such as a volume that has grown. One that refers to another new
+ * resource cannot be kept, which the guard then reports.
+ */
+function withDeployedData(archived: Template, deployed: Template): Template {
+  const newIds = Object.keys(deployed.Resources).filter((id) => !(id in archived.Resources));
+  const kept = Object.entries(deployed.Resources).filter(
+    ([, resource]) =>
+      dataLostWith(resource.Type) !== undefined && !newIds.some((id) => JSON.stringify(resource).includes(id)),
+  );
+  return { ...archived, Resources: { ...archived.Resources, ...Object.fromEntries(kept) } };
+}
+
+function planStacks(before: readonly AssembledStack[], restored: readonly AssembledStack[]): RollbackPlan {
+  const after = [...restored, ...before.filter((stack) => !restored.some(({ name }) => name === stack.name))];
+  const verdict = judge(compareStacks({ before: before.map(asSnapshot), after: after.map(asSnapshot) }), []);
+  const obstacles = [
+    ...verdict.refused.map(({ resource, fate }) => `${resource} ${fate}`),
+    ...verdict.refusedByAws.flatMap(({ resource, what, isMatterOfOrder }) =>
+      isMatterOfOrder ? [] : `${resource} ${what}`,
+    ),
+    ...missingReferences(after),
+  ];
+  const ordered = deployOrder({ before, after })?.flatMap((wave) => wave.stacks) ?? restored;
+  // The region that was deployed last is the one that failed.
+  const regions = servingRegionsIn(before);
+  const stacks = ordered.toSorted((left, right) => regions.indexOf(right.region) - regions.indexOf(left.region));
+  return { stacks, obstacles };
+}
+
+function missingReferences(stacks: readonly AssembledStack[]): readonly string[] {
+  const references = [...readReferences(stacks).values()];
+  const available = references.flatMap(({ stack, exports }) => [
+    ...exports.keys(),
+    ...Object.keys(stack.template.Outputs ?? {}).map((output) => `${stack.name}/${output}`),
+  ]);
+  return references.flatMap(({ stack, imports, reads }) =>
+    [...imports, ...reads].filter((name) => !available.includes(name)).map((name) => `${stack.name} needs ${name}`),
+  );
+}
+
+function dataObstacles(deployed: readonly AssembledStack[], target: Archive, schema: SchemaState): readonly string[] {
+  const stackSets: BeforeAfter = { before: deployed, after: target.stacks };
+  const move = storeChange(stackSets);
+  if (move !== undefined) return [`the accounts have moved from ${move.to} to ${move.from}`];
+  const secretNames = (stacks: readonly AssembledStack[]) =>
+    resourcesOf(stacks, 'AWS::SecretsManager::Secret', 'AWS::KMS::Alias').map(({ resource }) =>
+      String(resource.Properties?.['Name'] ?? resource.Properties?.['AliasName']),
+    );
+  const existingSecrets = secretNames(deployed);
+  const obstacles = secretNames(target.stacks)
+    .filter((name) => !existingSecrets.includes(name))
+    .map((name) => `the secret or key ${name} no longer exists`);
+  if ((target.schema[schema.store] ?? 0) < schema.required)
+    obstacles.push(
+      `the previous release is not known to support version ${schema.required} of the ${schema.store} schema`,
+    );
+  return obstacles;
+}

@@ -1,0 +1,185 @@
+/** Runs the steps that change an environment, and keeps the deploy record such that a rerun can finish or undo them. */
+
+import { explain } from '../../app/cli/explain.ts';
+import type { AssembledStack } from '../assembly.ts';
+import { servingRegionsIn } from '../plan/plan.ts';
+import { isServingStack } from '../plan/stack-queue.ts';
+import { type Action, type Step, stepsOfKind } from '../plan/step.ts';
+import { fingerprintOf } from './archive.ts';
+import { runCli } from './child.ts';
+import { BadRelease, type Context, type Outcome } from './context.ts';
+import { readEnvironmentStacks } from './deployed-stacks.ts';
+import { deleteStack } from './failed-creation.ts';
+import { BOOT_TIMEOUT_MS, type Health, isChecked, readHealth, verifyRegion } from './health.ts';
+import { dataStackId, type Rollout, rolloutWithoutRelease, serviceImagesOf } from './record.ts';
+import { rollBack } from './rollback.ts';
+import { afterMigrations } from './schema.ts';
+import { deployStacks } from './stack-operations.ts';
+import type { Survey } from './survey.ts';
+
+const BOOT_RETRY_MS = 15_000;
+
+export function followUpNotes(steps: readonly Step[]): readonly string[] {
+  return stepsOfKind(steps, 'follow-up', 'restart').map(({ title, commands, afterwards }) =>
+    [title, ...commands, afterwards].join(': '),
+  );
+}
+
+export async function rollOut(context: Context, survey: Survey): Promise<Outcome> {
+  const { reporter } = context;
+  const { baseline, notes } = await reporter.step('record the deployed templates and their health', () =>
+    startRollout(context, survey),
+  );
+  const steps = stepsOfKind(survey.steps, 'deploy', 'delete', 'keys', 'migrate', 'verify', 'init', 'logs');
+  const failures: string[] = [];
+  try {
+    for (const { title, action } of steps) {
+      await context.assertLockHeld();
+      await reporter.step(title, async () => {
+        if (action.kind !== 'verify') return runAction(context, survey, action);
+        if (!isChecked(context, action.region)) return reporter.log('skipped, because of --smoke-test-regions');
+        failures.push(...(await verifyRegion(context, action.region, baseline[action.region])));
+      });
+    }
+  } catch (error) {
+    if (!(error instanceof BadRelease) || survey.from === undefined) throw error;
+    const cause = explain(error);
+    reporter.log(`rolling back, because ${cause}`);
+    return rollBack(context, cause).then(
+      () => ({ outcome: 'rolled-back', cause }),
+      (rollbackError: unknown) => ({ outcome: 'failed', cause: `${cause}\nThen: ${explain(rollbackError)}` }),
+    );
+  }
+  await finishRollout(context, survey, failures.length === 0);
+  if (failures.length === 0) return { outcome: 'deployed', notes };
+  const heading =
+    'all stacks are deployed, but these checks fail. They did not pass before, so nothing is rolled back:';
+  return { outcome: 'failed', cause: [heading, ...failures].join('\n  '), notes };
+}
+
+async function startRollout(context: Context, survey: Survey): Promise<Rollout> {
+  const { record, sources, input, steps, from, deployed, schema } = survey;
+  const baseline: Record<string, Health> = {};
+  for (const region of input.isFirstDeploy ? [] : servingRegionsIn(deployed)) {
+    const isVerified = steps.some(({ action }) => action.kind === 'verify' && action.region === region);
+    const health = isVerified && isChecked(context, region) ? await findBaseline(context, survey, region) : undefined;
+    if (health !== undefined) baseline[region] = health;
+  }
+  const rollout: Rollout = {
+    release: fingerprintOf(sources.stacks),
+    images: serviceImagesOf([...(from?.stacks ?? []), ...deployed, ...sources.stacks]),
+    from,
+    baseline,
+    newStores: input.newStores,
+    notes: [...new Set([...(record.value.rollout?.notes ?? []), ...followUpNotes(steps)])],
+  };
+  await record.update({ rollout, schema, rejected: undefined, stackId: dataStackId(deployed) });
+  return rollout;
+}
+
+/** A region that an unfinished deploy has already changed is compared with its health before that deploy. */
+async function findBaseline(context: Context, survey: Survey, region: string): Promise<Health | undefined> {
+  const { record, sources, input, deployed } = survey;
+  const { baseline, from, release } = record.value.rollout ?? rolloutWithoutRelease();
+  const earlier = baseline[region];
+  const inRegion = (stacks: readonly AssembledStack[]) =>
+    fingerprintOf(stacks.filter((stack) => stack.region === region));
+  const isUntouched = from !== undefined && inRegion(from.stacks) === inRegion(deployed);
+  if (earlier === undefined || isUntouched) return input.changed.length > 0 ? readHealth(context, region) : undefined;
+  if (release === fingerprintOf(sources.stacks)) return earlier;
+  // These sources are a fix. Alarms that the unfinished release has set off take minutes to clear.
+  const health = await readHealth(context, region);
+  return from === undefined ? health : { ...health, checks: earlier.checks };
+}
+
+/** @param isHealthy if false, the next run repeats the smoke tests instead of reporting that all is done. */
+async function finishRollout(
+  { environment }: Context,
+  { record, sources, from }: Survey,
+  isHealthy: boolean,
+): Promise<void> {
+  const { commit, schema, stacks, acceptedChanges } = sources;
+  const { current, previous, stackId } = record.value;
+  const release = fingerprintOf(stacks);
+  await record.update({
+    stackId: stackId ?? dataStackId(await readEnvironmentStacks(environment.name, servingRegionsIn(stacks))),
+    current: { commit, schema, stacks },
+    previous: [from, current, previous].find((archive) => archive && fingerprintOf(archive.stacks) !== release),
+    rollout: isHealthy ? undefined : rolloutWithoutRelease(),
+    // A migration is recorded before it runs. A box that serves shows which ones really have.
+    ...(isHealthy && 'oneMachine' in environment.shape
+      ? { schema: afterMigrations({ store: 'sqlite', applied: 0, required: 0 }) }
+      : {}),
+    acceptedChanges,
+  });
+}
+
+async function runAction(context: Context, survey: Survey, action: Action): Promise<void> {
+  const { options, reporter, services } = context;
+  const { record, sources, schema } = survey;
+  const migrated = afterMigrations(schema);
+  switch (action.kind) {
+    case 'deploy':
+      // A box migrates as soon as its new instance starts.
+      if (schema.store === 'sqlite') await record.update({ schema: migrated });
+      return deployOrVerify(context, survey, action.stacks);
+    case 'delete':
+      for (const stack of action.stacks) await deleteStack(stack, reporter.log);
+      return;
+    case 'keys':
+      return runCli(action.cliArguments, reporter.log);
+    case 'migrate':
+      // Even a migration that is interrupted can exclude older releases.
+      await record.update({ schema: { ...schema, required: migrated.required } });
+      await services.runCli(action.cliArguments, reporter.log);
+      return record.update({ schema: migrated });
+    case 'logs':
+      await runOnceBooted(context, survey, action.cliArguments);
+      return record.update({ logSetup: sources.logSetup });
+    case 'init': {
+      const atOnce = options.atOnce && action.store === 'cassandra' ? ['--at-once', String(options.atOnce)] : [];
+      await runOnceBooted(context, survey, [...action.cliArguments, ...atOnce]);
+      const { rollout } = record.value;
+      return record.update({
+        rollout: rollout && { ...rollout, newStores: rollout.newStores.filter((store) => store !== action.store) },
+        ...(action.store === schema.store ? { schema: migrated } : {}),
+      });
+    }
+  }
+}
+
+/** If another stack fails after the services were updated, their release must not be left running unchecked. */
+async function deployOrVerify(
+  context: Context,
+  { sources, record }: Survey,
+  stacks: readonly AssembledStack[],
+): Promise<void> {
+  try {
+    await deployStacks(context, sources.assembly, stacks);
+  } catch (error) {
+    const region = stacks.find(isServingStack)?.region ?? '';
+    const before = record.value.rollout?.baseline[region];
+    if (before === undefined || error instanceof BadRelease) throw error;
+    await context.assertLockHeld();
+    const verdict = await verifyRegion(context, region, before).catch((verifyError: unknown) => verifyError);
+    throw verdict instanceof BadRelease ? verdict : error;
+  }
+}
+
+/** In a first deploy, repeats an idempotent command while the instances that it connects through are still booting. */
+async function runOnceBooted(
+  { services, reporter }: Context,
+  { input }: Survey,
+  cliArguments: readonly string[],
+): Promise<void> {
+  const deadline = services.clock.now() + (input.isFirstDeploy ? BOOT_TIMEOUT_MS : 0);
+  for (;;) {
+    try {
+      return await services.runCli(cliArguments, reporter.log);
+    } catch (error) {
+      if (services.clock.now() >= deadline) throw error;
+      reporter.log('trying again, since new instances may still be booting');
+      await services.clock.sleep(BOOT_RETRY_MS);
+    }
+  }
+}

@@ -1,0 +1,81 @@
+/** Reads a store's schema version, and decides which releases can use that schema. */
+
+import { sql } from 'kysely';
+import { MIGRATIONS as SYNC_MIGRATIONS } from '../../app/services/syncstorage/store/database.ts';
+import { MIGRATIONS as CASSANDRA_MIGRATIONS, migrationTitle } from '../../app/storage/cassandra/migrations/list.ts';
+import { recordedMigrations } from '../../app/storage/cassandra/schema-version.ts';
+import { MARKER_MIGRATION } from '../../app/storage/move-marker.ts';
+import { MIGRATIONS as MYSQL_MIGRATIONS } from '../../app/storage/mysql/migrate.ts';
+import { MIGRATIONS as SQLITE_MIGRATIONS } from '../../app/storage/sql/migrate.ts';
+import type { Environment, StoreKind } from '../../regions/schema.ts';
+import { openTarget } from '../cassandra/cluster/open-target.ts';
+import { openSession } from '../cassandra/ring/session.ts';
+import { openAurora, reachWriter } from '../mysql/aurora/access.ts';
+import { logInToWriter } from '../mysql/aurora/setup.ts';
+
+export type Store = StoreKind | 'sqlite';
+/** A version is a number of migrations. */
+export type SchemaVersions = Readonly<Record<Store, number>>;
+
+export interface SchemaState {
+  readonly store: Store;
+  /** The number of migrations that have finished. */
+  readonly applied: number;
+  /** The version that a release needs in order to use the store. */
+  readonly required: number;
+}
+
+/** Each migration of these sources, with the version that a release needs once it has run. */
+const MIGRATIONS: Readonly<Record<Store, readonly { readonly name: string; readonly required: number }[]>> = {
+  cassandra: CASSANDRA_MIGRATIONS.map((entry) => ({ name: migrationTitle(entry), required: entry.compatibleWith })),
+  mysql: MYSQL_MIGRATIONS.map(({ name, compatible }, index) => ({ name, required: compatible ? 0 : index + 1 })),
+  // A box migrates both of its databases when it starts, and refuses any migration that it does not know.
+  sqlite: [...Object.keys(SQLITE_MIGRATIONS), ...SYNC_MIGRATIONS].map((_, index) => ({
+    name: String(index + 1),
+    required: index + 1,
+  })),
+};
+
+export const SCHEMA_OF_SOURCES: SchemaVersions = {
+  cassandra: MIGRATIONS.cassandra.length,
+  mysql: MIGRATIONS.mysql.length,
+  sqlite: MIGRATIONS.sqlite.length,
+};
+
+export function pendingMigrations({ store, applied }: SchemaState): readonly string[] {
+  return MIGRATIONS[store].slice(applied).map(({ name }) => name);
+}
+
+/** Whether all migrations of these sources have finished, and no other one has started. */
+export function isMigrated({ store, applied, required }: SchemaState): boolean {
+  return applied >= Math.max(required, SCHEMA_OF_SOURCES[store]);
+}
+
+/** Returns the state after the migrations of these sources have run. */
+export function afterMigrations({ store, applied, required }: SchemaState): SchemaState {
+  return {
+    store,
+    applied: Math.max(applied, SCHEMA_OF_SOURCES[store]),
+    required: Math.max(required, ...MIGRATIONS[store].map((migration) => migration.required)),
+  };
+}
+
+/** Reads the state through a tunnel. @throws Error if the store is unreachable, or MySQL has no schema. */
+export async function readSchema(environment: Environment, store: StoreKind): Promise<SchemaState> {
+  await using cleanup = new AsyncDisposableStack();
+  if (store === 'mysql') {
+    const { database } = await logInToWriter(await reachWriter(await openAurora(environment, cleanup)), cleanup);
+    const { rows } = await sql<{ compatible: number }>`select compatible from migrations order by name`.execute(
+      database,
+    );
+    return { store, applied: rows.length, required: rows.findLastIndex(({ compatible }) => compatible === 0) + 1 };
+  }
+  const target = await openTarget({ environment: environment.name, ring: undefined, contact: undefined });
+  const session = cleanup.adopt(await openSession(target, await target.login('operator')), (opened) => opened.close());
+  const recorded = ((await recordedMigrations(session)) ?? []).filter(({ number }) => number !== MARKER_MIGRATION);
+  return {
+    store,
+    applied: recorded.filter(({ isRunning }) => !isRunning).length,
+    required: Math.max(0, ...recorded.map(({ compatibleWith }) => compatibleWith)),
+  };
+}

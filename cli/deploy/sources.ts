@@ -1,0 +1,91 @@
+/** Turns the checkout into what a deploy applies, and keeps its snapshots in step with a bake. */
+
+import { existsSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import type { BakeLocation } from '../../regions/derived.ts';
+import { RELEASES_FOLDER } from '../../regions/releases.ts';
+import type { Environment } from '../../regions/schema.ts';
+import { type AssembledStack, accountAndRegionOf, readAssembly, resourcesOf, stacksOf } from '../assembly.ts';
+import { tryGit } from '../git.ts';
+import { ACCEPTED_FILE } from '../guard/accepted.ts';
+import { operatorSettingsOf } from '../guard/operator-settings.ts';
+import { SNAPSHOTS } from '../guard/snapshot.ts';
+import { neededBakes } from '../images/needed.ts';
+import { SETTINGS_SNAPSHOT } from '../images/recorded-file.ts';
+import { retentionPolicy } from '../logs/retention.ts';
+import { savedObjects } from '../logs/saved-objects.ts';
+import { logIndexTemplate } from '../logs/template.ts';
+import { hasPlaceholderAmi } from '../review/images.ts';
+import { hashOf } from './archive.ts';
+import { runNode } from './child.ts';
+import { type Context, DeployRefused } from './context.ts';
+import type { Archive, DeployRecord } from './record.ts';
+import { SCHEMA_OF_SOURCES } from './schema.ts';
+
+const RECORDED_IMAGES_FILE = 'regions/recorded-images.json';
+
+/** Until the bake, `stacks` have placeholder AMI ids. */
+export interface Sources extends Archive, Pick<DeployRecord, 'logSetup'> {
+  readonly assembly: string;
+  /** The stacks of all environments. */
+  readonly allStacks: readonly AssembledStack[];
+  readonly bakes: readonly BakeLocation[];
+  /** The stacks of the pipelines for `bakes`, unless another account bakes. */
+  readonly pipelineStacks: readonly AssembledStack[];
+  readonly acceptedChanges: string;
+}
+
+export async function readSources({ environment, options, reporter, workFolder }: Context): Promise<Sources> {
+  const assembly = resolve(options.assembly ?? join(workFolder, 'assembly'));
+  const bakes = options.assembly === undefined ? neededBakes(process.cwd(), environment) : [];
+  if (options.assembly === undefined) {
+    const variables = { PICL_IDP_BEFORE_BAKE: String(bakes.some(({ kinds }) => kinds.includes('service'))) };
+    const lines: string[] = [];
+    await reporter
+      .step('synthesize the templates', () =>
+        runNode('npm run synth', ['cli/synth.ts', '--output', assembly], (line) => lines.push(line), variables),
+      )
+      .catch(() => Promise.reject(new DeployRefused(['npm run synth fails:', ...lines].join('\n'))));
+  }
+  const allStacks = readAssembly(assembly);
+  const stacks = stacksOf(allStacks, environment.name);
+  const { account } = accountAndRegionOf(stacks);
+  if (account !== environment.account)
+    throw new DeployRefused(`--assembly: got stacks for account ${account}, allowed: ${environment.account}`);
+  if (bakes.length === 0 && hasPlaceholderAmi(stacks))
+    throw new DeployRefused(`the images in ${assembly} are not baked. Without --assembly, this command bakes them`);
+  const isPipelineStack = (stack: AssembledStack) =>
+    stack.environment === undefined && stack.account === account && bakes.some(({ region }) => region === stack.region);
+  return {
+    ...{ assembly, allStacks, stacks, bakes },
+    pipelineStacks: allStacks.filter(isPipelineStack),
+    commit: tryGit('.', 'rev-parse', 'HEAD'),
+    schema: SCHEMA_OF_SOURCES,
+    logSetup: logSetupOf(environment, stacks),
+    acceptedChanges: existsSync(ACCEPTED_FILE) ? readFileSync(ACCEPTED_FILE, 'utf8') : '',
+  };
+}
+
+/** The hash includes the domain, because a changed domain may be a new and empty one. */
+function logSetupOf(environment: Environment, stacks: readonly AssembledStack[]): DeployRecord['logSetup'] {
+  if (!('twoRegions' in environment.shape)) return undefined;
+  const { search } = environment.shape.twoRegions;
+  const domains = resourcesOf(stacks, 'AWS::OpenSearchService::Domain').map(({ id, resource }) => [id, resource]);
+  return {
+    hash: hashOf([retentionPolicy(search), logIndexTemplate(search), savedObjects(), domains]),
+    settings: operatorSettingsOf([environment]),
+  };
+}
+
+export function writeSnapshots({ reporter }: Context): Promise<void> {
+  return runNode('npm run snapshots', ['cli/snapshots.ts'], reporter.log);
+}
+
+/** Lists what this run's bake, or that of an interrupted run, has changed in the checkout. */
+export function uncommittedBakeFiles(): readonly string[] {
+  const paths = ['--', RECORDED_IMAGES_FILE, RELEASES_FOLDER, SNAPSHOTS, SETTINGS_SNAPSHOT];
+  const changed = tryGit('.', 'diff', '--name-only', '--relative', '--no-renames', 'HEAD', ...paths) ?? '';
+  const untracked = tryGit('.', 'ls-files', '--others', '--exclude-standard', ...paths) ?? '';
+  const files = `${changed}\n${untracked}`.split('\n').filter((file) => file !== '');
+  return files.includes(RECORDED_IMAGES_FILE) ? files.sort() : [];
+}

@@ -1,0 +1,127 @@
+/** Deploys stacks with the CDK CLI, and handles the operations that stall, fail or outlive a killed deploy. */
+
+import { AutoScaling } from '@aws-sdk/client-auto-scaling';
+import { paginateListStackResources, type Stack, type StackResourceSummary } from '@aws-sdk/client-cloudformation';
+import { isAwsError, timeoutOptions, withClient } from '../../app/cli/aws.ts';
+import { explain } from '../../app/cli/explain.ts';
+import type { AssembledStack } from '../assembly.ts';
+import { isStackNotFound } from '../deployed-stack.ts';
+import { runCdk } from './child.ts';
+import { BadRelease, type Context } from './context.ts';
+import { isInProgress, isUnusable, withCloudFormation } from './deployed-stacks.ts';
+import { clearFailedCreation } from './failed-creation.ts';
+
+type StackLocation = Pick<AssembledStack, 'name' | 'region'> & Partial<Pick<AssembledStack, 'layer'>>;
+
+const POLL_MS = 10_000;
+/** A blue/green update of a large OpenSearch domain, the slowest operation, can take hours. */
+const OPERATION_TIMEOUT_MS = 6 * 3_600_000;
+/** An update of these layers replaces instances, and waits until the new ones are healthy. */
+export const INSTANCE_LAYERS: readonly (string | undefined)[] = ['logs', 'services', 'generators', 'box'];
+
+/** @throws BadRelease if CloudFormation rolled back the update of a stack with instances. */
+export async function deployStacks(
+  context: Context,
+  assembly: string,
+  stacks: readonly AssembledStack[],
+): Promise<void> {
+  const { log } = context.reporter;
+  for (const stack of stacks) await makeDeployable(context, stack);
+  const updateTime = (stack: Stack | undefined) => stack?.LastUpdatedTime?.getTime();
+  const withInstances = stacks.filter(({ layer }) => INSTANCE_LAYERS.includes(layer));
+  const earlierUpdates = (await Promise.all(withInstances.map(describe))).map(updateTime);
+  const watchdog = setInterval(() => {
+    for (const stack of withInstances) cancelIfStalled(context, stack).catch((error) => log(explain(error)));
+  }, POLL_MS);
+  const selection = ['--app', assembly, '--exclusively', ...stacks.map(({ name }) => name)];
+  try {
+    await runCdk(['deploy', ...selection, '--require-approval', 'never', '--concurrency', '4'], (line) => {
+      if (/AWS::CloudFormation::Stack|_FAILED|deploying\.\.\.|[✅❌]/.test(line)) log(line.trim());
+    });
+  } catch (cause) {
+    for (const [index, stack] of withInstances.entries()) {
+      const state = await describe(stack);
+      if (state?.StackStatus?.startsWith('UPDATE_ROLLBACK') && updateTime(state) !== earlierUpdates[index])
+        throw new BadRelease(updateFailure(stack), { cause });
+    }
+    throw cause;
+  } finally {
+    clearInterval(watchdog);
+  }
+}
+
+export function updateFailure({ name }: StackLocation): string {
+  return `the update of ${name} failed or was canceled`;
+}
+
+/** Waits for a running operation, then clears a failed creation or completes a failed rollback. */
+export async function makeDeployable(context: Context, stack: StackLocation): Promise<void> {
+  const { name, region } = stack;
+  const status = await waitUntilSettled(context, stack);
+  if (isUnusable(status)) await clearFailedCreation(stack, context.reporter.log);
+  if (status !== 'UPDATE_ROLLBACK_FAILED') return;
+  await withCloudFormation(region, (client) => client.continueUpdateRollback({ StackName: name }, timeoutOptions()));
+  if ((await waitUntilSettled(context, stack)) === status)
+    throw new Error(`${name} is still ${status}: fix the resource that its events name, and run this again`);
+}
+
+/** @returns the final status, or an empty string if the stack does not exist. */
+export async function waitUntilSettled(context: Context, stack: StackLocation): Promise<string> {
+  const { clock } = context.services;
+  const deadline = clock.now() + OPERATION_TIMEOUT_MS;
+  for (let reported = ''; ; ) {
+    const status = (await describe(stack))?.StackStatus ?? '';
+    if (!isInProgress(status)) return status;
+    if (clock.now() > deadline) throw new Error(`${stack.name} is still ${status}: see its events`);
+    if (status !== reported) context.reporter.log(`waiting for ${stack.name}, which is ${status}`);
+    reported = status;
+    if (INSTANCE_LAYERS.includes(stack.layer)) await cancelIfStalled(context, stack);
+    await clock.sleep(POLL_MS);
+  }
+}
+
+/** Does nothing unless the stack is being updated. */
+export async function cancelUpdate(stack: StackLocation): Promise<void> {
+  const { name, region } = stack;
+  const groups = await resourcesOfType(stack, 'AWS::AutoScaling::AutoScalingGroup');
+  try {
+    await withCloudFormation(region, (client) => client.cancelUpdateStack({ StackName: name }, timeoutOptions()));
+  } catch (error) {
+    if (isAwsError(error, 'ValidationError')) return;
+    throw error;
+  }
+  // CloudFormation may keep waiting for an instance refresh.
+  const cancelRefresh = ({ PhysicalResourceId: AutoScalingGroupName }: StackResourceSummary) =>
+    withClient(new AutoScaling({ region }), (client) =>
+      client.cancelInstanceRefresh({ AutoScalingGroupName }, timeoutOptions()),
+    );
+  // The call fails for each group that has no refresh. After any other failure, the rollback only takes longer.
+  await Promise.allSettled(groups.map(cancelRefresh));
+}
+
+function resourcesOfType({ name, region }: StackLocation, type: string): Promise<readonly StackResourceSummary[]> {
+  return withCloudFormation(region, async (client) => {
+    const resources: StackResourceSummary[] = [];
+    for await (const page of paginateListStackResources({ client }, { StackName: name }))
+      resources.push(...(page.StackResourceSummaries ?? []));
+    return resources.filter(({ ResourceType }) => ResourceType === type);
+  });
+}
+
+/** An instance refresh keeps launching instances that never become healthy. OpenSearch's update time does not count. */
+async function cancelIfStalled({ options, reporter, services }: Context, stack: StackLocation): Promise<void> {
+  const { StackStatus: status, LastUpdatedTime: startedAt } = (await describe(stack)) ?? {};
+  const isRecent = (time?: Date) => services.clock.now() - (time?.getTime() ?? 0) < options.updateTimeout * 60_000;
+  if (status !== 'UPDATE_IN_PROGRESS' || isRecent(startedAt)) return;
+  const [domain] = await resourcesOfType(stack, 'AWS::OpenSearchService::Domain');
+  if (isInProgress(domain?.ResourceStatus ?? '') || isRecent(domain?.LastUpdatedTimestamp)) return;
+  reporter.log(`canceling the update of ${stack.name} after ${options.updateTimeout} min (--update-timeout)`);
+  await cancelUpdate(stack);
+}
+
+function describe({ name, region }: StackLocation): Promise<Stack | undefined> {
+  return withCloudFormation(region, (client) => client.describeStacks({ StackName: name }, timeoutOptions())).then(
+    ({ Stacks }) => Stacks?.[0],
+    (error: unknown) => (isStackNotFound(error) ? undefined : Promise.reject(error)),
+  );
+}
