@@ -13,6 +13,7 @@ export function doctorCommand(): Command {
     .addOption(ringOption())
     .addOption(contactOption())
     .option('--fix', 'create missing service-linked roles; changes nothing else', false)
+    .option('--prerequisites', 'check only what a deploy needs, and not the running service')
     .addOption(assemblyOption())
     .addOption(jsonOption())
     .addHelpText('after', '\nExits with code 1 if a check fails.')

@@ -29,6 +29,7 @@ import { titleOf } from './titles.ts';
 
 export interface DoctorOptions extends TemplatesOptions {
   readonly fix: boolean;
+  readonly prerequisites?: boolean;
   readonly ring?: string;
   readonly contact?: Endpoint;
 }
@@ -84,7 +85,7 @@ const VERDICT_WIDTH = 13;
  */
 export async function examine(
   environment: Environment | undefined,
-  { assembly, fix, json, ring: clusterFile, contact }: DoctorOptions,
+  { assembly, fix, prerequisites, json, ring: clusterFile, contact }: DoctorOptions,
   { output, ...resolvers }: { output: Output } & Pick<CheckContext, 'resolveNs' | 'resolveCaa'>,
 ): Promise<number> {
   if (environment === undefined || clusterFile !== undefined) {
@@ -96,7 +97,8 @@ export async function examine(
   const releaseStacks = allStacks.filter(
     (stack) => stack.environment === undefined && stack.account === environment.account,
   );
-  const findings = await runChecks({ environment, stacks, releaseStacks, fix, contact, ...resolvers });
+  const checks = prerequisites ? PREREQUISITE_CHECKS : CHECKS;
+  const findings = await runChecks({ environment, stacks, releaseStacks, fix, contact, ...resolvers }, checks);
   return printFindings(environment.name, findings, { json, output });
 }
 
@@ -139,7 +141,7 @@ async function checkCredentials({ environment }: CheckContext): Promise<Finding>
 }
 
 /** Formats each finding as one line, and its fix as another. */
-export function formatFindings(findings: readonly Finding[]): readonly string[] {
+function formatFindings(findings: readonly Finding[]): readonly string[] {
   return findings.flatMap(({ subject, verdict, detail, remedy }) => {
     const line = `${VERDICT_TEXTS[verdict].padEnd(VERDICT_WIDTH)}${titleOf(subject)}: ${detail}`;
     return remedy === undefined ? [line] : [line, `${' '.repeat(VERDICT_WIDTH)}-> ${remedy}`];

@@ -17,16 +17,10 @@ const PASSIVE_LAYERS: readonly (string | undefined)[] = ['monitoring', 'lifetime
 export function planDeploy(input: PlanInput): readonly Step[] {
   const { name, changed } = input;
   const queue = createStackQueue(input);
-  // The printed command also checks the running store against the new sources. `deploy` checks only prerequisites.
-  const changesStore =
-    !input.isFirstDeploy && [cassandraJoinSteps, migrationSteps, initSteps].some((plan) => plan(input).length > 0);
   const doctor: Step = {
     title: 'check the account',
     minutes: 1,
-    commands: ['npm run synth', `npx picl-idp doctor ${name} --fix`],
-    ...(changesStore
-      ? { afterwards: 'continue if doctor only misses nodes, logins or migrations that the steps below add' }
-      : {}),
+    commands: ['npm run synth', `npx picl-idp doctor ${name} --prerequisites --fix`],
     action: { kind: 'doctor' },
   };
   return [

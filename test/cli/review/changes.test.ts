@@ -60,7 +60,7 @@ test('reports the capacity, quota and cost of a larger Auto Scaling group', () =
     '`npx picl-idp deploy prod` runs these steps in about 43 min:',
     '```sh',
     'npm run synth',
-    'npx picl-idp doctor prod --fix',
+    'npx picl-idp doctor prod --prerequisites --fix',
     'npx cdk deploy --exclusively prod-us-east-1-services prod-us-east-1-monitoring',
     ...gate('us-east-1'),
     'npx cdk deploy --exclusively prod-us-west-2-services prod-us-west-2-monitoring',

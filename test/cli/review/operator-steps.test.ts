@@ -175,7 +175,7 @@ describe('images that are not baked', () => {
     'the first bake after %s leads to the first deploy',
     (id) => {
       expect(sectionsOf(reviewText(unbaked(id), PROD))['Instances']?.[0]).toMatch(/: the first baked image\.$/);
-      expect(commands(unbaked(id), PROD)[1]).toBe('npx picl-idp doctor prod --fix');
+      expect(commands(unbaked(id), PROD)[1]).toBe('npx picl-idp doctor prod --prerequisites --fix');
       expect(operatorCommands(unbaked(id), PROD)).toEqual(['keys init prod', 'logs init prod', 'cluster init prod']);
     },
   );
@@ -188,7 +188,7 @@ describe('an environment in a new account', () => {
     'aws iam create-policy --policy-name picl-idp-deploy --policy-document file://docs/deploy-policy.json',
     'npx cdk bootstrap aws://987654321098/us-east-1 --termination-protection --cloudformation-execution-policies arn:aws:iam::987654321098:policy/picl-idp-deploy',
     'npm run synth',
-    'npx picl-idp doctor dev --fix',
+    'npx picl-idp doctor dev --prerequisites --fix',
     'npx cdk deploy --exclusively dev-us-east-1-box',
     'npx picl-idp smoke-test dev --region us-east-1',
   ];
@@ -211,7 +211,7 @@ describe('an environment in a new account', () => {
     expect(steps).toEqual([
       ...FIRST_DEPLOY,
       'npm run synth',
-      'npx picl-idp doctor qa --fix',
+      'npx picl-idp doctor qa --prerequisites --fix',
       'npx cdk deploy --exclusively qa-us-east-1-box',
       'npx picl-idp smoke-test qa --region us-east-1',
     ]);

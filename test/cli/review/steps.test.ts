@@ -31,7 +31,7 @@ const BAKES_OF_PROD = ['us-east-1', 'us-west-2'].map((region) => ({
 const ROLL = 'npx picl-idp ring roll loadtest';
 const LOADTEST_RELEASE = [
   'npm run synth',
-  'npx picl-idp doctor loadtest --fix',
+  'npx picl-idp doctor loadtest --prerequisites --fix',
   "npx cdk deploy --exclusively 'loadtest-*-images'",
   MIGRATE('loadtest'),
   'npx cdk deploy --exclusively loadtest-us-east-1-logs loadtest-us-east-1-services loadtest-us-east-1-generators',
@@ -94,7 +94,7 @@ describe('application code changes', () => {
       'npm run release -- bake --environment prod',
       'npm run snapshots',
       'npm run synth',
-      'npx picl-idp doctor prod --fix',
+      'npx picl-idp doctor prod --prerequisites --fix',
       MIGRATE('prod'),
       'npx cdk deploy --exclusively prod-us-east-1-logs prod-us-east-1-services prod-us-east-1-monitoring',
       'npx picl-idp smoke-test prod --region us-east-1',
