@@ -21,8 +21,13 @@ const UNRECORDED_RELEASE: { readonly contentHash: string; readonly schema: Schem
 /** Any version of the cloud assembly schema that the pinned CDK CLI reads. */
 const ASSEMBLY_VERSION = '48.0.0';
 
+/** Ignores the order of fields, which differs between an assembly and what CloudFormation returns. */
 export function hashOf(value: unknown): string {
-  return createHash('sha256').update(JSON.stringify(value)).digest('hex');
+  const sortFields = (_key: string, field: unknown) =>
+    typeof field === 'object' && field !== null && !Array.isArray(field)
+      ? Object.fromEntries(Object.entries(field).sort(([left], [right]) => (left < right ? -1 : 1)))
+      : field;
+  return createHash('sha256').update(JSON.stringify(value, sortFields)).digest('hex');
 }
 
 /** Identifies a release: its images together with its settings. */
