@@ -20,6 +20,7 @@ export interface TargetOptions {
   readonly signingSecret?: string;
   /** The host and port to connect to instead of the dbwriter URL, for example a tunnel endpoint. */
   readonly contact?: Endpoint;
+  readonly timeoutMs?: number;
 }
 
 const CALL_TIMEOUT_MS = 20_000;
@@ -63,7 +64,7 @@ export async function withDbwriters<Result>(
     secrets: typeof operatorSecret === 'string' ? await readPairSecrets(operatorSecret) : operatorSecret,
     connectionsMax: 4,
     callsMax: 16,
-    timeoutMs: CALL_TIMEOUT_MS,
+    timeoutMs: options.timeoutMs ?? CALL_TIMEOUT_MS,
     contact,
   });
   try {

@@ -32,7 +32,7 @@ export function deployCommand(overrides: Partial<Services> = {}): Command {
       integerUpTo(UPDATE_TIMEOUT_MINUTES_MAX),
       UPDATE_TIMEOUT_MINUTES,
     )
-    .option('--smoke-test-regions <regions...>', 'check only these regions (default: all that serve)')
+    .option('--smoke-test-regions <regions...>', 'check only these regions, or "none" (default: all that serve)')
     .option('--at-once <nodes>', 'new Cassandra nodes to start concurrently', integerUpTo(CONCURRENT_STARTS_MAX))
     .option('--assembly <folder>', 'deploy this output of `npm run synth`, and bake no recorded images')
     .addOption(jsonOption())

@@ -4,7 +4,7 @@ import { CloudWatch } from '@aws-sdk/client-cloudwatch';
 import { timeoutOptions, withClient } from '../../app/cli/aws.ts';
 import { resourcesOf } from '../assembly.ts';
 import type { SmokeResult } from '../smoke-test/smoke-test.ts';
-import { BadRelease, type Context } from './context.ts';
+import { BadRelease, type Context, DeployRefused } from './context.ts';
 import { readStacks } from './deployed-stacks.ts';
 
 type Checks = SmokeResult['checks'];
@@ -28,9 +28,13 @@ export function isChecked({ options }: Context, region: string): boolean {
   return options.smokeTestRegions?.includes(region) ?? true;
 }
 
-/** Measures a region before it changes. */
+/** Measures a region before it changes. @throws DeployRefused if this host could not check the release there. */
 export async function readHealth(context: Context, region: string): Promise<Health> {
   const checks = await smokeTest(context, region, 0);
+  if (describe(checks).length > 0 && !hasFailure(checks))
+    throw new DeployRefused(
+      `the smoke test cannot run in ${region}: ${describe(checks).join('; ')}. Fix that, or leave the region out of --smoke-test-regions`,
+    );
   const alarms = await readAlarms(region, await readAlarmNames(context, region));
   const problems = [...describe(checks), ...alarms.filter(({ isFiring }) => isFiring).map(({ name }) => name)];
   for (const problem of problems) context.reporter.log(`${region}, before the deploy: ${problem}`);
@@ -47,7 +51,7 @@ export async function verifyRegion(context: Context, region: string, before?: He
   const checks = await smokeTest(context, region, isBooting ? BOOT_TIMEOUT_MS : 0);
   const regressions = before === undefined ? [] : findRegressions(before.checks, checks);
   if (regressions.length > 0)
-    throw new BadRelease(`the smoke test failed in ${region}: ${describe(regressions).join('; ')}`);
+    throw new BadRelease(`the smoke test failed in ${region}: ${regressions.map(checkText).join('; ')}`);
   // Alarms lag, so an outage that began before the deploy can still set them off.
   if (before !== undefined && !hasFailure(before.checks)) await watchAlarms(context, region, before.quietAlarms);
   const problems = describe(checks);
@@ -61,7 +65,11 @@ export async function verifyRegion(context: Context, region: string, before?: He
 /** In a region that was already failing, only a check that used to pass counts against the release. */
 function findRegressions(before: Checks, after: Checks): Checks {
   const usedToPass = (name: string) => before.some((check) => check.name === name && check.verdict === 'passed');
-  return after.filter(({ name, verdict }) => verdict === 'failed' && (!hasFailure(before) || usedToPass(name)));
+  return after.filter(({ name, verdict }) => {
+    // Without an account, every later check is skipped too, and the release would pass on its heartbeats alone.
+    if (verdict === 'skipped') return name === 'create account' && usedToPass(name);
+    return verdict === 'failed' && (!hasFailure(before) || usedToPass(name));
+  });
 }
 
 function hasFailure(checks: Checks): boolean {
@@ -69,9 +77,11 @@ function hasFailure(checks: Checks): boolean {
 }
 
 function describe(checks: Checks): readonly string[] {
-  return checks
-    .filter(({ verdict }) => verdict === 'failed' || verdict === 'inconclusive')
-    .map(({ name, detail }) => `${name}: ${detail}`);
+  return checks.filter(({ verdict }) => verdict === 'failed' || verdict === 'inconclusive').map(checkText);
+}
+
+function checkText({ name, detail }: Checks[number]): string {
+  return `${name}: ${detail}`;
 }
 
 /** Repeats the smoke test until it passes, or both the attempts and `waitMs` are used up. */

@@ -80,7 +80,7 @@ async function deployOrRollBack(context: Context): Promise<Outcome> {
 }
 
 function checkRegions(environment: Environment, { smokeTestRegions = [] }: DeployOptions): void {
-  const allowed = servingRegions(environment).map(({ name }) => name);
+  const allowed = [...servingRegions(environment).map(({ name }) => name), 'none'];
   const unknown = smokeTestRegions.filter((region) => !allowed.includes(region));
   if (unknown.length > 0)
     throw new DeployRefused(`--smoke-test-regions: got ${unknown.join(', ')}, allowed: ${allowed.join(', ')}`);

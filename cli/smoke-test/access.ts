@@ -10,11 +10,14 @@ import { runOnBox } from '../remote/box.ts';
 import { reachDbwriters } from '../remote/dbwriters.ts';
 
 const REQUEST_TIMEOUT_MS = 30_000;
+/** Longer than the 60 s after which the load balancer responds with 504 for a dbwriter that hangs. */
+const OPERATOR_TIMEOUT_MS = 70_000;
 const BOX_TIMEOUT_SECONDS = 60;
 const RESPONSE_BYTES_MAX = 1_048_576;
 const DETAIL_CHARACTERS_MAX = 200;
-/** The operator's resolver or network is at fault, or the public zone is not delegated yet. */
-const LOCAL_NETWORK_ERROR = /ENOTFOUND|EAI_AGAIN|ENETUNREACH|ENETDOWN/;
+/** The operator's resolver, network or TLS proxy is at fault, or the public zone is not delegated yet. */
+const LOCAL_NETWORK_ERROR =
+  /ENOTFOUND|EAI_AGAIN|ENETUNREACH|ENETDOWN|local issuer certificate|self-signed certificate in/;
 
 export class CheckError extends Error {
   readonly verdict: 'failed' | 'skipped' | 'inconclusive';
@@ -50,7 +53,9 @@ export function checkedFetch(dispatcher: Dispatcher): typeof globalThis.fetch {
     // The client corrects the operator's clock with `serverTime`, and retries.
     if (status === 200 || (status === 401 && body.includes('"serverTime"'))) return new Response(body, { status });
     const excerpt = body.replace(/[^!-~]+/g, ' ').slice(0, DETAIL_CHARACTERS_MAX);
-    throw new CheckError(status === 429 ? 'inconclusive' : 'failed', `${route} returned ${status} ${excerpt}`.trim());
+    // The service's own errors are JSON. The firewall blocks addresses with a bad reputation, such as shared CI runners.
+    const isCallerBlocked = status === 429 || (status === 403 && !body.startsWith('{'));
+    throw new CheckError(isCallerBlocked ? 'inconclusive' : 'failed', `${route} returned ${status} ${excerpt}`.trim());
   };
 }
 
@@ -63,7 +68,7 @@ export function createOperator(environment: Environment, region: string, cleanup
   cleanup.defer(() => dbwriters?.close());
   const call = async <Result>(send: (writer: Operator) => Promise<Result>) => {
     dbwriters ??= await reachDbwriters(environment, [region]).catch(inconclusive);
-    return withDbwriters(dbwriters.target, send).catch((error: unknown) => {
+    return withDbwriters({ ...dbwriters.target, timeoutMs: OPERATOR_TIMEOUT_MS }, send).catch((error: unknown) => {
       // A load balancer responds even if its dbwriters are down, so silence points to the tunnel.
       throw /did not respond/.test(explain(error)) ? inconclusive(error) : commandError(explain(error));
     });

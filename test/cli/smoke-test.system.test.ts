@@ -91,6 +91,7 @@ test('ten runs in a row pass, and leave no account', async () => {
 test.each([
   [500, 'failed'],
   [429, 'inconclusive'],
+  [403, 'inconclusive'],
 ])('a login that returns %i is %s, and the checks that need it are skipped', async (status, verdict) => {
   faults = { '/v1/account/login': [status, 'no'] };
   expect(notPassed(await run())).toMatchObject([

@@ -1,0 +1,48 @@
+/** Tests which smoke test results count against a release. */
+
+import { expect, test } from '@jest/globals';
+import { BadRelease, type Context, DeployRefused } from '../../../cli/deploy/context.ts';
+import { readHealth, verifyRegion } from '../../../cli/deploy/health.ts';
+import type { SmokeCheck } from '../../../cli/smoke-test/smoke-test.ts';
+import { fixtureEnvironment } from '../../fixtures/environments.ts';
+
+/** @param verdicts those of `create account` and `sign in`. */
+const checksOf = (verdicts: string) =>
+  verdicts
+    .split(' ')
+    .map((verdict, index) => ({ name: ['create account', 'sign in'][index], verdict, detail: verdict }) as SmokeCheck);
+
+/** The last attempt repeats. */
+function contextWith(...attempts: string[]) {
+  const runSmokeTest = async () => ({ checks: checksOf(String(attempts.length > 1 ? attempts.shift() : attempts[0])) });
+  const services = { runSmokeTest, clock: { now: () => 0, sleep: async () => undefined } };
+  return {
+    environment: fixtureEnvironment('prod'),
+    services,
+    reporter: { log: () => undefined },
+  } as unknown as Context;
+}
+
+const verify = (before: string, ...attempts: string[]) =>
+  verifyRegion(contextWith(...attempts), 'us-east-1', { checks: checksOf(before), quietAlarms: [] });
+
+test.each([
+  ['a check that used to pass fails', 'passed failed', ['failed skipped']],
+  ['the previous release was too old for the check', 'skipped skipped', ['passed failed']],
+  ['accounts can no longer be invited', 'passed passed', ['skipped skipped']],
+  ['a rate limit follows the failure', 'passed passed', ['passed failed', 'inconclusive skipped']],
+])('the release is bad if %s', (_, before, attempts) =>
+  expect(verify(before, ...attempts)).rejects.toThrow(BadRelease),
+);
+
+test('a failure that goes away does not count', () =>
+  expect(verify('passed passed', 'passed failed', 'passed passed')).resolves.toEqual([]));
+
+test('a partial fix is reported, and not rolled back', () =>
+  expect(verify('failed skipped', 'passed failed')).resolves.toEqual(['us-east-1: sign in: failed']));
+
+test('a check that has recovered does not turn an inconclusive result into a rollback', () =>
+  expect(verify('passed passed', 'failed skipped', 'passed inconclusive')).rejects.toThrow('could not finish'));
+
+test('a deploy that could not be checked does not start', () =>
+  expect(readHealth(contextWith('inconclusive skipped'), 'us-east-1')).rejects.toThrow(DeployRefused));
