@@ -34,11 +34,15 @@ export async function deployStacks(
     for (const stack of withInstances) cancelIfStalled(context, stack).catch((error) => log(explain(error)));
   }, POLL_MS);
   const selection = ['--app', assembly, '--exclusively', ...stacks.map(({ name }) => name)];
+  let firstFailure: string | undefined;
   try {
     await runCdk(['deploy', ...selection, '--require-approval', 'never', '--concurrency', '4'], (line) => {
       if (/AWS::CloudFormation::Stack|_FAILED|deploying\.\.\.|[✅❌]/.test(line)) log(line.trim());
+      if (/\| (CREATE|UPDATE)_FAILED/.test(line)) firstFailure ??= line.trim().replaceAll(/ +/g, ' ');
     });
-  } catch (cause) {
+  } catch (error) {
+    // The CLI's last lines often show only the consequences of the first failure.
+    const cause = firstFailure === undefined ? error : new Error(firstFailure);
     for (const [index, stack] of withInstances.entries()) {
       const state = await describe(stack);
       if (state?.StackStatus?.startsWith('UPDATE_ROLLBACK') && updateTime(state) !== earlierUpdates[index])
