@@ -16,12 +16,13 @@ export interface Statement {
 }
 
 /**
- * Whether the deployed statements grant all that the needed ones do. Restrictions that an administrator added are
+ * Whether the deployed statements grant and deny all that the needed ones do. Restrictions that an administrator added are
  * ignored, because an update would keep them.
  */
 export function covers(deployed: readonly Statement[], needed: readonly Statement[]): boolean {
   return needed.every((statement) => {
     if (statement.Effect === 'Allow') return isGranted(deployed, statement);
+    if (!isDenied(deployed, statement)) return false;
     // The exceptions of a generated Deny statement are Aurora's master passwords.
     const denials = deployed.filter(
       ({ Sid, Effect, Action }) =>
@@ -29,6 +30,11 @@ export function covers(deployed: readonly Statement[], needed: readonly Statemen
     );
     return toList(statement.NotResource).every((arn) => denials.every(({ NotResource }) => matches(NotResource, arn)));
   });
+}
+
+function isDenied(deployed: readonly Statement[], needed: Statement): boolean {
+  const denials = deployed.filter(({ Effect }) => Effect === 'Deny');
+  return toList(needed.Action).every((action) => denials.some(({ Action }) => matches(Action, action)));
 }
 
 function isGranted(deployed: readonly Statement[], needed: Statement): boolean {
