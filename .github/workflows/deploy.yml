@@ -19,7 +19,8 @@ permissions:
 
 concurrency:
   # A canceled deploy would keep its lock, and leave a release unchecked.
-  group: deploy
+  # A group keeps only its newest pending run, so manual runs have their own groups. The lock keeps those apart.
+  group: deploy-${{ github.event_name == 'push' && 'push' || github.run_id }}
   cancel-in-progress: false
 
 defaults:
