@@ -65,10 +65,25 @@ export function compareWithCommit(baseRevision: string | undefined, folder: stri
   // Declaring an environment `never-deployed` turns off its checks, but the operator may deploy it from the declaring
   // commit before merging. Later changes are therefore compared with that commit.
   const declaringCommit = baseRevision === undefined ? findNeverDeployedCommit(branchBase, folder) : undefined;
-  const base = declaringCommit ?? branchBase;
-  const snapshots = readBaseSnapshots(base, folder);
+  const snapshots = readBaseSnapshots(branchBase, folder);
   const after = synthesizeWorkingTree().map(asSnapshot);
-  return compareWithSnapshots({ base, snapshots }, after, folder);
+  const branch = compareWithSnapshots({ base: branchBase, snapshots }, after, folder);
+  if (declaringCommit === undefined) return branch;
+  const declaringSnapshots = readBaseSnapshots(declaringCommit, folder);
+  const declared = compareWithSnapshots({ base: declaringCommit, snapshots: declaringSnapshots }, after, folder);
+  // The other environments keep the branch's base, or their earlier changes would be hidden.
+  const { before, abandoned, accepted, operatorSettings } = branch.comparison;
+  const others = [...before, ...abandoned];
+  const atDeclaration = [...declared.comparison.before, ...declared.comparison.abandoned];
+  const isUnchanged = (stack: AssembledStack) =>
+    isSameStack(
+      stack,
+      atDeclaration.find(({ name }) => name === stack.name),
+    );
+  if (others.every(isUnchanged)) return declared;
+  const merged = [...others, ...atDeclaration.filter((stack) => accepted.neverDeployed.includes(environmentOf(stack)))];
+  const comparison = compareStacks({ before: merged, after, operatorSettings }, { ...accepted, neverDeployed: [] });
+  return { ...branch, comparison };
 }
 
 /** @param after the working tree's stacks, as snapshots. @throws BaseRefused if the base's snapshots are stale. */
