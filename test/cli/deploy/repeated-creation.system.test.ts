@@ -45,12 +45,8 @@ test.each(['secrets', 'logs', 'data', 'mysql'])(
         SecretId: 'picl-idp/prod/mysql-role/operator',
         SecretString: '{"password":"0123456789"}',
       });
-    // Moto never frees the name of a deleted backup plan, so the first attempt uses another.
-    const template = JSON.parse(
-      JSON.stringify(stack.template).replace('"BackupPlanName":"', '"BackupPlanName":"first-'),
-    );
     aws.failNext(stack.name);
-    await expect(aws.stacks.deploy([{ ...stack, template }])).rejects.toThrow('injected failure');
+    await expect(aws.stacks.deploy([stack])).rejects.toThrow('injected failure');
     expect(aws.statusOf(stack.name)).toMatch(/^ROLLBACK_/);
     await clearFailedCreation(stack, () => {});
     await aws.stacks.deploy([stack]);

@@ -1,0 +1,44 @@
+/** Tests what a rollback restores, and when it is refused. */
+
+import { expect, test } from '@jest/globals';
+import { type AssembledStack, stacksOf } from '../../../cli/assembly.ts';
+import { planRollback } from '../../../cli/deploy/rollback-plan.ts';
+import { sharedStacks } from '../../support/topology/assembly.ts';
+import { changedStacks, idOf } from '../../support/topology/changed.ts';
+
+const PROD = stacksOf(sharedStacks(), 'prod');
+const replaced = (from: string | RegExp, to: string, stacks = PROD): AssembledStack[] =>
+  JSON.parse(JSON.stringify(stacks).replaceAll(from, to));
+const NEWER = replaced(/"ImageId":"ami-\w+"/g, '"ImageId":"ami-0123456789abcdef0"');
+const plan = (deployed: readonly AssembledStack[], required = 8) =>
+  planRollback(deployed, { stacks: PROD, schema: { cassandra: 8 } }, { store: 'cassandra', applied: 9, required });
+
+test('restores the last region first, and leaves Cassandra and grown volumes as they are', () => {
+  const { stacks, obstacles } = plan(replaced(/"Size":\d+/g, '"Size":999', NEWER));
+  expect(obstacles).toEqual([]);
+  expect(stacks.map(({ name }) => name)).toEqual([
+    'prod-us-west-2-services',
+    'prod-us-west-2-logs',
+    'prod-us-east-1-services',
+    'prod-us-east-1-logs',
+  ]);
+  expect(new Set(JSON.stringify(stacks).match(/"Size":\d+/g))).toEqual(new Set(['"Size":999']));
+  expect(JSON.stringify(stacks)).not.toContain('ami-0123456789abcdef0');
+});
+
+test('is refused after an incompatible migration', () =>
+  expect(plan(NEWER, 9).obstacles).toEqual([
+    'the previous release is not known to support version 9 of the cassandra schema',
+  ]));
+
+test('is refused after a store move', () =>
+  expect(plan(replaced('DBWRITER_STORE=cassandra', 'DBWRITER_STORE=mysql')).obstacles).toContain(
+    'the accounts have moved from cassandra to mysql',
+  ));
+
+test('is refused if a secret is gone', () => {
+  const deployed = changedStacks(NEWER, 'prod-us-east-1-secrets', (template) => {
+    delete template.Resources[idOf(template, 'AWS::SecretsManager::Secret', 'prod/token-signing')];
+  });
+  expect(plan(deployed).obstacles).toEqual(['the secret or key picl-idp/prod/token-signing no longer exists']);
+});
