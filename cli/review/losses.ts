@@ -75,7 +75,7 @@ function abandonedStacks(abandoned: readonly AssembledStack[]): readonly LossLin
   });
 }
 
-/** Reports stacks that were removed from the app. A deploy does not delete them. */
+/** Reports stacks that were removed from the app. */
 function removedStacks(removed: readonly AssembledStack[], allStacks: readonly AssembledStack[]): readonly LossLine[] {
   return [...Map.groupBy(removed, (stack) => formatLocations([{ stack }], allStacks))].map(([where, group]) => {
     const deleted = group
@@ -85,7 +85,7 @@ function removedStacks(removed: readonly AssembledStack[], allStacks: readonly A
     return {
       what: `${group.length === 1 ? 'stack' : 'stacks'} ${group.map(({ layer, name }) => `\`${layer ?? name}\``).join(', ')}`,
       where,
-      fate: 'no longer in the app, which leaves it deployed until an operator deletes it',
+      fate: 'no longer in the app, so the steps below delete it',
       because: [],
       lost: stateful.length === 0 ? undefined : formatTypeCounts(stateful),
     };

@@ -41,7 +41,7 @@ export async function watchPortForward(
   const waitUntilOpen = async () => {
     if ((await probe()) || !wasOpen) return;
     warn(
-      `the port forward at ${endpoint.host}:${endpoint.port} has closed: start it again (docs/ring-operation.md), and this command continues; waiting up to ${REOPEN_TIMEOUT_MS / 60_000} minutes`,
+      `the port forward at ${endpoint.host}:${endpoint.port} has closed: start it again, and this command continues; waiting up to ${REOPEN_TIMEOUT_MS / 60_000} minutes`,
     );
     const deadline = clock.now() + REOPEN_TIMEOUT_MS;
     while (clock.now() < deadline) {
