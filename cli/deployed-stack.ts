@@ -1,7 +1,18 @@
-/** Lists the resources of a deployed CloudFormation stack. */
+/** Looks up a deployed CloudFormation stack and its resources. */
 
-import type { CloudFormationClient } from '@aws-sdk/client-cloudformation';
+import type { CloudFormationClient, Stack } from '@aws-sdk/client-cloudformation';
 import { timeoutOptions } from '../app/cli/aws.ts';
+
+/** @returns undefined if the stack does not exist. */
+export async function findStack(client: CloudFormationClient, StackName: string): Promise<Stack | undefined> {
+  const { DescribeStacksCommand } = (await import('@aws-sdk/client-cloudformation')).default;
+  try {
+    return (await client.send(new DescribeStacksCommand({ StackName }), timeoutOptions())).Stacks?.[0];
+  } catch (error) {
+    if (isStackNotFound(error)) return undefined;
+    throw error;
+  }
+}
 
 /** Maps logical ids to physical ids. The map is empty if the stack does not exist. */
 export async function physicalIds(

@@ -1,9 +1,10 @@
 /** Reads the state of a region's CDK bootstrap, and builds the `cdk bootstrap` arguments that create or update it. */
 
 import type { Stack } from '@aws-sdk/client-cloudformation';
-import { isAwsError, timeoutOptions, withClient } from '../../app/cli/aws.ts';
+import { withClient } from '../../app/cli/aws.ts';
 import type { AssembledStack } from '../assembly.ts';
-import { isStackNotFound } from '../deployed-stack.ts';
+import { findStack } from '../deployed-stack.ts';
+import { readParameter } from '../ssm-parameter.ts';
 import { deployPolicyArn, nameInArn, readAttachedPolicies } from './iam.ts';
 
 const ADMIN_POLICY = 'AdministratorAccess';
@@ -30,10 +31,11 @@ export async function readBootstrap(stacks: readonly AssembledStack[]): Promise<
   const [first] = stacks;
   if (first?.bootstrap === undefined || first.executionRoleArn === undefined) return undefined;
   const { account, region, bootstrap } = first;
-  const version = await readVersion(region, bootstrap.versionParameter);
-  const stack = await findStack(region, bootstrap.versionParameter);
+  const versionText = await readParameter(region, bootstrap.versionParameter);
+  const stack = await findBootstrapStack(region, bootstrap.versionParameter);
   const state = { account, region, stack };
-  if (version === undefined) return { ...state, problem: 'the region is not bootstrapped' };
+  if (versionText === undefined) return { ...state, problem: 'the region is not bootstrapped' };
+  const version = Number(versionText);
   if (stack !== undefined && !CREATED.test(stack.StackStatus ?? ''))
     return { ...state, problem: `the stack ${stack.StackName} is ${stack.StackStatus}` };
   const versionMin = Math.max(...stacks.map((other) => other.bootstrap?.versionMin ?? 0));
@@ -63,6 +65,13 @@ export function bootstrapArguments(state: BootstrapState): readonly string[] {
   ];
 }
 
+/** The same as a shell command. */
+export function bootstrapCommand(state: BootstrapState): string {
+  // Tags may contain spaces.
+  const quote = (word: string) => (/^[\w:/=.@+,-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
+  return `npx cdk ${bootstrapArguments(state).map(quote).join(' ')}`;
+}
+
 /** The execution role's policies once the region is bootstrapped. The deploy policy replaces `AdministratorAccess`. */
 export function executionPolicies({ account, stack, policies }: BootstrapState): readonly string[] {
   const current = policies ?? parameterOf(stack, 'CloudFormationExecutionPolicies').split(',').filter(Boolean);
@@ -78,7 +87,7 @@ function isRestricted(policies: readonly string[]): boolean {
  * The qualifier is part of the names of a bootstrap stack's resources, so two stacks cannot share it. `CDKToolkit` is
  * this app's stack if it has this app's qualifier, and otherwise belongs to other CDK apps.
  */
-async function findStack(region: string, versionParameter: string): Promise<Stack | undefined> {
+async function findBootstrapStack(region: string, versionParameter: string): Promise<Stack | undefined> {
   const defaultStack = await describeStack(region, DEFAULT_TOOLKIT_STACK);
   const isOurs = versionParameter === `/cdk-bootstrap/${parameterOf(defaultStack, 'Qualifier')}/version`;
   return isOurs ? defaultStack : describeStack(region, TOOLKIT_STACK);
@@ -90,24 +99,5 @@ function parameterOf(stack: Stack | undefined, key: string): string {
 
 async function describeStack(region: string, StackName: string): Promise<Stack | undefined> {
   const { CloudFormation } = (await import('@aws-sdk/client-cloudformation')).default;
-  return withClient(new CloudFormation({ region }), async (client) => {
-    try {
-      return (await client.describeStacks({ StackName }, timeoutOptions())).Stacks?.[0];
-    } catch (error) {
-      if (isStackNotFound(error)) return undefined;
-      throw error;
-    }
-  });
-}
-
-async function readVersion(region: string, Name: string): Promise<number | undefined> {
-  const { SSM } = (await import('@aws-sdk/client-ssm')).default;
-  return withClient(new SSM({ region }), async (client) => {
-    try {
-      return Number((await client.getParameter({ Name }, timeoutOptions())).Parameter?.Value);
-    } catch (error) {
-      if (isAwsError(error, 'ParameterNotFound')) return undefined;
-      throw error;
-    }
-  });
+  return withClient(new CloudFormation({ region }), (client) => findStack(client, StackName));
 }

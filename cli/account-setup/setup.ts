@@ -4,7 +4,7 @@ import { STS } from '@aws-sdk/client-sts';
 import { timeoutOptions, withClient } from '../../app/cli/aws.ts';
 import { policy } from '../../lib/machine/policy.ts';
 import type { AssembledStack } from '../assembly.ts';
-import { bootstrapArguments, executionPolicies, readBootstrap, TOOLKIT_STACK } from './bootstrap.ts';
+import { bootstrapArguments, bootstrapCommand, executionPolicies, readBootstrap, TOOLKIT_STACK } from './bootstrap.ts';
 import { DEPLOY_POLICY_CHARACTERS_MAX, deployPolicy } from './deploy-policy.ts';
 import {
   addPolicyVersion,
@@ -20,7 +20,7 @@ export interface NeededBootstrap {
   readonly region: string;
   /** The bootstrap stack, which may be in progress or have failed on its first creation. */
   readonly stackName: string;
-  readonly reason: string;
+  readonly command: string;
   readonly cdkArguments: readonly string[];
 }
 
@@ -62,7 +62,12 @@ export async function readAccountSetup(
   const bootstraps = states.flatMap((state) => {
     if (state.problem === undefined) return [];
     const stackName = state.stack?.StackName ?? TOOLKIT_STACK;
-    return { region: state.region, stackName, reason: state.problem, cdkArguments: bootstrapArguments(state) };
+    return {
+      region: state.region,
+      stackName,
+      command: bootstrapCommand(state),
+      cdkArguments: bootstrapArguments(state),
+    };
   });
 
   const accountStacks = allStacks.filter((stack) => stack.account === account);

@@ -83,14 +83,11 @@ async function prepare(context: Context, survey: Survey, { title, action }: Step
   await reporter.step(title, async () => {
     if (action.kind === 'policy') await applyDeployPolicy(setup);
     if (action.kind === 'doctor') await checkAccount(context, survey);
-    if (action.kind === 'bootstrap') {
-      for (const { stackName, region, cdkArguments } of setup.bootstraps.filter(
-        ({ region }) => region === action.region,
-      )) {
-        await makeDeployable(context, { name: stackName, region });
-        // Without `--app`, the CLI would synthesize again.
-        await runCdk([...cdkArguments, '--app', sources.assembly], reporter.log);
-      }
+    const bootstrap = setup.bootstraps.find(({ region }) => action.kind === 'bootstrap' && region === action.region);
+    if (bootstrap !== undefined) {
+      await makeDeployable(context, { name: bootstrap.stackName, region: bootstrap.region });
+      // Without `--app`, the CLI would synthesize again.
+      await runCdk([...bootstrap.cdkArguments, '--app', sources.assembly], reporter.log);
     }
     if (action.kind === 'bake') {
       await deployStacks(context, sources.assembly, sources.pipelineStacks);

@@ -66,7 +66,11 @@ async function readStack(client: CloudFormation, id: string): Promise<DeployedSt
   const [, , , region = '', account = ''] = id.split(':');
   const name = stack?.StackName ?? '';
   return {
-    ...{ id, name, account, region, ...parseStackName(name, region) },
+    id,
+    name,
+    account,
+    region,
+    ...parseStackName(name, region),
     status: stack?.StackStatus ?? '',
     terminationProtection: stack?.EnableTerminationProtection === true,
     tags: Object.fromEntries((stack?.Tags ?? []).map(({ Key = '', Value = '' }) => [Key, Value])),

@@ -1,12 +1,12 @@
 /** Removes a stack whose first creation failed, so that `picl-idp deploy` can create it again. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { CloudFormation, paginateDescribeStackEvents, type StackEvent } from '@aws-sdk/client-cloudformation';
-import { timeoutOptions, withClient } from '../../app/cli/aws.ts';
+import { type CloudFormation, paginateDescribeStackEvents, type StackEvent } from '@aws-sdk/client-cloudformation';
+import { timeoutOptions } from '../../app/cli/aws.ts';
 import { isRetained } from '../assembly.ts';
 import { deleteStacks, describeStack } from '../destroy/delete-stacks.ts';
 import { LEFTOVER_TYPES, type Leftover } from '../destroy/leftovers.ts';
-import { readTemplate } from './deployed-stacks.ts';
+import { readTemplate, withCloudFormation } from './deployed-stacks.ts';
 
 interface StackLocation {
   readonly name: string;
@@ -28,7 +28,7 @@ const EVENTS_MAX = 10_000;
  */
 export async function clearFailedCreation(stack: StackLocation, log: Log): Promise<void> {
   const { name, region } = stack;
-  const created = await withClient(new CloudFormation({ region }), (client) => readCreatedResources(client, stack));
+  const created = await withCloudFormation(region, (client) => readCreatedResources(client, stack));
   const steps: string[] = [];
   const cleanups: (() => Promise<unknown>)[] = [];
   for (const [type, inspect] of Object.entries(LEFTOVER_TYPES)) {
@@ -50,7 +50,7 @@ export async function clearFailedCreation(stack: StackLocation, log: Log): Promi
 
 /** Turns off termination protection, deletes the stack and waits. Does nothing if there is no such stack. */
 export async function deleteStack({ name, region }: StackLocation, log: Log): Promise<void> {
-  await withClient(new CloudFormation({ region }), async (client) => {
+  await withCloudFormation(region, async (client) => {
     const deployed = await describeStack(client, name);
     if (deployed === undefined) return;
     const template = await readTemplate(client, name);

@@ -2,6 +2,7 @@
 
 import { CloudWatch } from '@aws-sdk/client-cloudwatch';
 import { timeoutOptions, withClient } from '../../app/cli/aws.ts';
+import { stackName } from '../../lib/names.ts';
 import { resourcesOf } from '../assembly.ts';
 import type { SmokeResult } from '../smoke-test/smoke-test.ts';
 import { BadRelease, type Context, DeployRefused } from './context.ts';
@@ -123,7 +124,7 @@ async function watchAlarms(context: Context, region: string, ids: readonly strin
 
 /** @returns the logical id of each deployed service-health alarm, by alarm name. */
 async function readAlarmNames({ environment }: Context, region: string): Promise<ReadonlyMap<string, string>> {
-  const stacks = await readStacks(region, (name) => name === `${environment.name}-${region}-monitoring`);
+  const stacks = await readStacks(region, (name) => name === stackName(environment, { name: region }, 'monitoring'));
   const alarms = resourcesOf(stacks, 'AWS::CloudWatch::Alarm').filter(({ id }) => SERVICE_HEALTH_ALARM.test(id));
   return new Map(alarms.map(({ id, resource }) => [String(resource.Properties?.['AlarmName']), id]));
 }

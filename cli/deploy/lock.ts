@@ -5,6 +5,7 @@ import { STS } from '@aws-sdk/client-sts';
 import { isAwsError, timeoutOptions, withClient } from '../../app/cli/aws.ts';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
+import { readParameter } from '../ssm-parameter.ts';
 import { processLabel } from '../this-process.ts';
 import { DeployRefused } from './context.ts';
 
@@ -46,15 +47,4 @@ export async function acquireLock(environment: Environment, takeOver: boolean): 
       await withClient(new SSM({ region }), (ssm) => ssm.deleteParameter({ Name }, timeoutOptions()));
     },
   };
-}
-
-/** @returns undefined if the parameter does not exist. */
-export async function readParameter(region: string, Name: string): Promise<string | undefined> {
-  try {
-    const response = await withClient(new SSM({ region }), (ssm) => ssm.getParameter({ Name }, timeoutOptions()));
-    return response.Parameter?.Value;
-  } catch (error) {
-    if (isAwsError(error, 'ParameterNotFound')) return undefined;
-    throw error;
-  }
 }

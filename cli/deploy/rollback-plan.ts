@@ -10,6 +10,7 @@ import { dataLostWith } from '../guard/stateful.ts';
 import { storeChange } from '../guard/store-change.ts';
 import { judge } from '../guard/verdict.ts';
 import { servingRegionsIn } from '../plan/plan.ts';
+import { providedBy } from '../plan/stack-order.ts';
 import { RELEASE_LAYERS } from './archive.ts';
 import { asReturnedByAws } from './deployed-stacks.ts';
 import type { Archive } from './record.ts';
@@ -69,10 +70,7 @@ function planStacks(before: readonly AssembledStack[], restored: readonly Assemb
 
 function missingReferences(stacks: readonly AssembledStack[]): readonly string[] {
   const references = [...readReferences(stacks).values()];
-  const available = references.flatMap(({ stack, exports }) => [
-    ...exports.keys(),
-    ...Object.keys(stack.template.Outputs ?? {}).map((output) => `${stack.name}/${output}`),
-  ]);
+  const available = references.flatMap(providedBy);
   return references.flatMap(({ stack, imports, reads }) =>
     [...imports, ...reads].filter((name) => !available.includes(name)).map((name) => `${stack.name} needs ${name}`),
   );

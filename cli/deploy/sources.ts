@@ -11,7 +11,7 @@ import { ACCEPTED_FILE } from '../guard/accepted.ts';
 import { operatorSettingsOf } from '../guard/operator-settings.ts';
 import { SNAPSHOTS } from '../guard/snapshot.ts';
 import { neededBakes } from '../images/needed.ts';
-import { SETTINGS_SNAPSHOT } from '../images/recorded-file.ts';
+import { RECORDED_IMAGES_FILE, SETTINGS_SNAPSHOT } from '../images/recorded-file.ts';
 import { retentionPolicy } from '../logs/retention.ts';
 import { savedObjects } from '../logs/saved-objects.ts';
 import { logIndexTemplate } from '../logs/template.ts';
@@ -21,8 +21,6 @@ import { runNode } from './child.ts';
 import { type Context, DeployRefused } from './context.ts';
 import type { Archive, DeployRecord } from './record.ts';
 import { SCHEMA_OF_SOURCES } from './schema.ts';
-
-const RECORDED_IMAGES_FILE = 'regions/recorded-images.json';
 
 /** Until the bake, `stacks` have placeholder AMI ids. */
 export interface Sources extends Archive, Pick<DeployRecord, 'logSetup'> {
@@ -57,7 +55,10 @@ export async function readSources({ environment, options, reporter, workFolder }
   const isPipelineStack = (stack: AssembledStack) =>
     stack.environment === undefined && stack.account === account && bakes.some(({ region }) => region === stack.region);
   return {
-    ...{ assembly, allStacks, stacks, bakes },
+    assembly,
+    allStacks,
+    stacks,
+    bakes,
     pipelineStacks: allStacks.filter(isPipelineStack),
     commit: tryGit('.', 'rev-parse', 'HEAD'),
     schema: SCHEMA_OF_SOURCES,

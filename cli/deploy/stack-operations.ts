@@ -5,7 +5,7 @@ import { paginateListStackResources, type Stack, type StackResourceSummary } fro
 import { isAwsError, timeoutOptions, withClient } from '../../app/cli/aws.ts';
 import { explain } from '../../app/cli/explain.ts';
 import type { AssembledStack } from '../assembly.ts';
-import { isStackNotFound } from '../deployed-stack.ts';
+import { findStack } from '../deployed-stack.ts';
 import { runCdk } from './child.ts';
 import { BadRelease, type Context } from './context.ts';
 import { isInProgress, isUnusable, withCloudFormation } from './deployed-stacks.ts';
@@ -124,8 +124,5 @@ async function cancelIfStalled({ options, reporter, services }: Context, stack: 
 }
 
 function describe({ name, region }: StackLocation): Promise<Stack | undefined> {
-  return withCloudFormation(region, (client) => client.describeStacks({ StackName: name }, timeoutOptions())).then(
-    ({ Stacks }) => Stacks?.[0],
-    (error: unknown) => (isStackNotFound(error) ? undefined : Promise.reject(error)),
-  );
+  return withCloudFormation(region, (client) => findStack(client, name));
 }

@@ -53,14 +53,7 @@ export async function surveyAccount(context: Context, state: AccountState, sourc
     after: stacks.map(comparable),
     changed,
     refusals: refusalsIn(name, comparison),
-    setup: {
-      policy: setup.policy,
-      policyFile: deployPolicyFile(account, allStacks),
-      bootstraps: setup.bootstraps.map(({ region, cdkArguments }) => ({
-        region,
-        command: `npx cdk ${cdkArguments.join(' ')}`,
-      })),
-    },
+    setup: { ...setup, policyFile: deployPolicyFile(account, allStacks) },
     bakes: sources.bakes,
     buildsImages: images === 'built' && !storeNeeds.isFirstDeploy && !haveSameImages(deployed, stacks),
     isUnverified: rollout !== undefined || fingerprintOf(current?.stacks ?? []) !== fingerprintOf(deployed),

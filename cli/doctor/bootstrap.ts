@@ -2,12 +2,7 @@
  * `picl-idp doctor` check that each region has a recent enough CDK bootstrap stack with a restricted execution policy.
  */
 
-import {
-  type BootstrapState,
-  bootstrapArguments,
-  DEFAULT_TOOLKIT_STACK,
-  readBootstrap,
-} from '../account-setup/bootstrap.ts';
+import { bootstrapCommand, DEFAULT_TOOLKIT_STACK, readBootstrap } from '../account-setup/bootstrap.ts';
 import { nameInArn } from '../account-setup/iam.ts';
 import type { AssembledStack } from '../assembly.ts';
 import { type Check, checkEach, type Finding, regionsOf } from './finding.ts';
@@ -20,23 +15,12 @@ export const bootstrapCheck: Check = {
   },
 };
 
-/** The command that bootstraps a region with the deploy policy. */
-export function bootstrapCommand(account: string, region: string): string {
-  return commandFor({ account, region });
-}
-
-function commandFor(state: BootstrapState): string {
-  // Tags may contain spaces.
-  const quote = (word: string) => (/^[\w:/=.@+,-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
-  return `npx cdk ${bootstrapArguments(state).map(quote).join(' ')}`;
-}
-
 async function checkBootstrap(stacks: readonly AssembledStack[]): Promise<Finding> {
   const subject = `bootstrap ${stacks[0]?.region}`;
   const state = await readBootstrap(stacks);
   if (state === undefined) return { subject, verdict: 'ok', detail: 'not required by the templates' };
   const { problem, stack, version, policies = [] } = state;
-  if (problem !== undefined) return { subject, verdict: 'fault', detail: problem, remedy: commandFor(state) };
+  if (problem !== undefined) return { subject, verdict: 'fault', detail: problem, remedy: bootstrapCommand(state) };
   const hint =
     stack?.StackName === DEFAULT_TOOLKIT_STACK
       ? `; cdk bootstrap and cdk gc need --toolkit-stack-name ${DEFAULT_TOOLKIT_STACK} here`

@@ -22,7 +22,7 @@ export async function bakeAndRecord(
   log: BakeDeps['log'],
 ): Promise<void> {
   if (locations.length === 0) return;
-  await checkAccount(locations);
+  await requireBakingAccount(locations);
   const environments = loadEnvironmentsWithoutImages();
   const contentHashes = currentContentHashes(root, accountsSharingImages(environments));
   const deps = bakeDeps(log);
@@ -51,7 +51,7 @@ export function bakeDeps(log: BakeDeps['log']): BakeDeps {
  * Checks that the credentials are for the baking account. An AMI belongs to the account that bakes it, so the
  * environments could not launch an AMI from a different account.
  */
-export async function checkAccount(locations: readonly BakeLocation[]): Promise<void> {
+export async function requireBakingAccount(locations: readonly BakeLocation[]): Promise<void> {
   const account = locations[0]?.account;
   const sts = new STSClient({ region: locations[0]?.region ?? 'us-east-1' });
   const { Account: actualAccount } = await sts.send(new GetCallerIdentityCommand({}), timeoutOptions());

@@ -12,7 +12,7 @@ import { loadEnvironment, loadEnvironmentsWithoutImages } from '../../regions/en
 import type { RecordedImages } from '../../regions/schema.ts';
 import { describeAmi, findAmiErrors } from './amis.ts';
 import { bakeImages, findBakedAmis } from './bake.ts';
-import { bakeAndRecord, bakeDeps, checkAccount } from './bake-and-record.ts';
+import { bakeAndRecord, bakeDeps, requireBakingAccount } from './bake-and-record.ts';
 import { currentContentHashes } from './current-images.ts';
 import { neededBakes } from './needed.ts';
 import { type AmisByRegion, recordImages } from './record.ts';
@@ -62,7 +62,7 @@ async function bake(root: string, regions: readonly string[] | undefined): Promi
     throw new RangeError(
       `--region must be among ${locations.map(({ region }) => region).join(', ')}; got ${unknownRegions}`,
     );
-  await checkAccount(locations);
+  await requireBakingAccount(locations);
   const contentHashes = currentContentHashes(root, accountsSharingImages(environments));
   const deps = bakeDeps(printLine);
   const selectedLocations = locations.filter(({ region }) => regions?.includes(region) ?? true);

@@ -14,7 +14,7 @@ import {
   recordedReleasesSchema,
 } from '../../regions/schema.ts';
 
-const FILE = 'regions/recorded-images.json';
+export const RECORDED_IMAGES_FILE = 'regions/recorded-images.json';
 /**
  * The path of the snapshot of the current release's settings. Templates omit default values, so reviewers see a changed
  * default only in this file.
@@ -26,7 +26,9 @@ const IMAGES_KEPT = 3;
 const LINE_WIDTH = 120;
 
 export function readRecordedImages(root: string): RecordedImages {
-  return withoutPlaceholders(recordedImagesSchema.parse(JSON.parse(readFileSync(join(root, FILE), 'utf8'))));
+  return withoutPlaceholders(
+    recordedImagesSchema.parse(JSON.parse(readFileSync(join(root, RECORDED_IMAGES_FILE), 'utf8'))),
+  );
 }
 
 /** A release that is installed in an AMI. */
@@ -47,7 +49,7 @@ export function writeRecordedImages(root: string, recorded: RecordedImages, { id
     recordedReleasesSchema.parse({ [id]: requirements });
     replaceFile(releaseFile(root, id), releaseText(requirements));
   }
-  replaceFile(join(root, FILE), `${formatJson(recordedImagesSchema.parse(recorded))}\n`);
+  replaceFile(join(root, RECORDED_IMAGES_FILE), `${formatJson(recordedImagesSchema.parse(recorded))}\n`);
   for (const releaseId of Object.keys(readReleaseFiles(root)))
     if (!referencedReleaseIds.includes(releaseId)) rmSync(releaseFile(root, releaseId));
 }

@@ -1,16 +1,15 @@
 /** Plans what precedes the stacks: the IAM deploy policy, the CDK bootstrap, and the bake of recorded images. */
 
+import { DEPLOY_POLICY, deployPolicyArn } from '../account-setup/iam.ts';
 import { type AssembledStack, accountAndRegionOf } from '../assembly.ts';
 import { manualStep, type PlanInput, type SetupNeeds, type Step } from './step.ts';
-
-const POLICY = 'picl-idp-deploy';
 
 export function accountSteps(stacks: readonly AssembledStack[], setup: SetupNeeds): readonly Step[] {
   const { account } = accountAndRegionOf(stacks);
   const upload =
     setup.policy === 'missing'
-      ? `create-policy --policy-name ${POLICY}`
-      : `create-policy-version --policy-arn arn:aws:iam::${account}:policy/${POLICY} --set-as-default`;
+      ? `create-policy --policy-name ${DEPLOY_POLICY}`
+      : `create-policy-version --policy-arn ${deployPolicyArn(account)} --set-as-default`;
   const policy: Step = {
     title: `${setup.policy === 'missing' ? 'create' : 'update'} the deploy policy`,
     minutes: 1,

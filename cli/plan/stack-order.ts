@@ -41,7 +41,8 @@ export function closureOf(stacks: readonly AssembledStack[], ...lookups: readonl
   return [...found];
 }
 
-function providedBy(references: References | undefined): readonly string[] {
+/** Lists a stack's exports and outputs, as other stacks refer to them. */
+export function providedBy(references: References | undefined): readonly string[] {
   if (references === undefined) return [];
   const { stack, exports } = references;
   return [...exports.keys(), ...Object.keys(stack.template.Outputs ?? {}).map((output) => `${stack.name}/${output}`)];

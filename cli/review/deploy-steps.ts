@@ -5,8 +5,8 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { RELEASE_OF_SOURCES } from '../../lib/machine/readable-settings.ts';
+import { bootstrapCommand } from '../account-setup/bootstrap.ts';
 import { type AssembledStack, accountAndRegionOf, keyOf, resourcesByKey, resourcesOf } from '../assembly.ts';
-import { bootstrapCommand } from '../doctor/bootstrap.ts';
 import { type BeforeAfter, environmentOf, filterByEnvironment, RELEASES } from '../guard/before-after.ts';
 import type { Comparison } from '../guard/compare.ts';
 import { planDeploy } from '../plan/plan.ts';
@@ -94,7 +94,13 @@ function inferInput(name: string, stackSets: BeforeAfter, context: DeployContext
   const hasUnknownLogSetup =
     sources.operatorSettings.before === undefined && resourcesOf(after, SEARCH_DOMAIN).length > 0;
   return {
-    ...{ name, before, after, bakes, buildsImages, isFirstDeploy, base },
+    name,
+    before,
+    after,
+    bakes,
+    buildsImages,
+    isFirstDeploy,
+    base,
     changed: after.filter((stack) => isFirstDeploy || isEdited(stack) || getsNewImage(stack)),
     refusals: refusalsIn(name, comparison),
     setup: inferSetup(after, context),
@@ -130,7 +136,7 @@ function inferSetup(stacks: readonly AssembledStack[], { comparison, sources }: 
     comparison.before.flatMap((stack) => (stack.account === account ? stack.region : [])),
   );
   const newRegions = [...new Set(stacks.map(({ region }) => region))].filter((region) => !deployedRegions.has(region));
-  const bootstraps = newRegions.map((region) => ({ region, command: bootstrapCommand(account, region) }));
+  const bootstraps = newRegions.map((region) => ({ region, command: bootstrapCommand({ account, region }) }));
   const policyFile = deployPolicyFile(account, comparison.after);
   if (deployedRegions.size === 0) return { policy: 'missing', policyFile, bootstraps };
   const isOutdated =

@@ -16,7 +16,7 @@ import type { RecordedImages, RecordedRelease } from '../../regions/schema.ts';
 import type { AssembledStack } from '../assembly.ts';
 import { tryGit } from '../git.ts';
 import type { BeforeAfter } from '../guard/before-after.ts';
-import { SETTINGS_SNAPSHOT } from '../images/recorded-file.ts';
+import { RECORDED_IMAGES_FILE, SETTINGS_SNAPSHOT } from '../images/recorded-file.ts';
 import type { Topology } from '../topology/model.ts';
 import { imagesIn } from './images.ts';
 
@@ -34,7 +34,6 @@ export interface ReleasesBeforeAfter {
   readonly after: ReleaseLookup;
 }
 
-const RECORDED_IMAGES_FILE = 'regions/recorded-images.json';
 const MIGRATIONS_FOLDER = 'app/storage/cassandra/migrations';
 const PINNED_VERSIONS_FILE = 'lib/image/pins.ts';
 const SERVICES_LAYER = 'services';

@@ -11,7 +11,7 @@ import type { ClusterPlan, CqlContact } from './cluster-plan.ts';
 import type { OpenCqlSession } from './cql-session.ts';
 import type { CassandraLogins } from './logins.ts';
 import { createSessions } from './sessions.ts';
-import { accountSecurityStep, isNewCluster } from './steps/account-security.ts';
+import { accountSecurityStep, hasNeverServed } from './steps/account-security.ts';
 import {
   defaultSuperuserStep,
   findUnplannedRoles,
@@ -87,7 +87,7 @@ export async function initializeCluster({
       // Granting the missing permissions would end the pause of a move.
       const marker = cassandraMarker(await (await sessions.asOperator()).read(READ_CASSANDRA_MARKER));
       if (marker !== undefined) throw new ClosedForMove(describeMarker(marker));
-      if (supportsSecurity && (await isNewCluster(stepDeps)) && (await supportsSecurity()))
+      if (supportsSecurity && (await hasNeverServed(stepDeps)) && (await supportsSecurity()))
         await execute(accountSecurityStep(stepDeps));
       await permissions.run(onWaiting);
     };

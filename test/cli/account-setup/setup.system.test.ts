@@ -154,7 +154,5 @@ test('an unfinished bootstrap is repeated although its version parameter exists'
   await new SSM({ region }).putParameter({ Name: '/cdk-bootstrap/piclidp/version', Type: 'String', Value: '33' });
   const stack = { StackName: 'picl-idp-bootstrap', TemplateBody: '{"Resources":{}}' };
   await new CloudFormation({ region }).createChangeSet({ ...stack, ChangeSetName: 'first', ChangeSetType: 'CREATE' });
-  expect((await read(primary)).bootstraps).toMatchObject([
-    { reason: 'the stack picl-idp-bootstrap is REVIEW_IN_PROGRESS' },
-  ]);
+  expect((await read(primary)).bootstraps).toMatchObject([{ region, stackName: 'picl-idp-bootstrap' }]);
 });

@@ -15,7 +15,7 @@ export function accountSecurityStep({ sessions }: Pick<InitDeps, 'sessions'>): S
 }
 
 /** Whether no service has access yet. A restore also revokes access, so the cluster must have no accounts either. */
-export async function isNewCluster({ sessions, logins }: Pick<InitDeps, 'sessions' | 'logins'>): Promise<boolean> {
+export async function hasNeverServed({ sessions, logins }: Pick<InitDeps, 'sessions' | 'logins'>): Promise<boolean> {
   const session = await sessions.asOperator();
   for (const role of SERVICE_ROLES)
     if ((await session.read(`LIST ALL PERMISSIONS OF ${logins[role].username}`)).length > 0) return false;
