@@ -31,6 +31,7 @@ export const MOVED_FILES: Readonly<Record<string, Part>> = {
   'test/tools/moto.system.test.ts': 'rehearsal',
   'test/tools/rehearse/aws.system.test.ts': 'rehearsal',
   'test/cli/deploy/released.system.test.ts': 'rehearsal',
+  'test/cli/deploy/regions.system.test.ts': 'rehearsal',
   'test/cli/deploy/repeated-creation.system.test.ts': 'rehearsal',
   'test/tools/rehearse/cdk-cli.system.test.ts': 'rehearsal',
   'test/tools/rehearse/deletion.system.test.ts': 'rehearsal',
