@@ -1,5 +1,6 @@
 /** Defines `picl-idp deploy`. */
 
+import { existsSync } from 'node:fs';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { integerUpTo, jsonOption } from '../../app/cli/options.ts';
 import { WATCH_MINUTES } from '../plan/step.ts';
@@ -38,6 +39,9 @@ export function deployCommand(overrides: Partial<Services> = {}): Command {
     .addOption(jsonOption())
     .addHelpText('after', '\nIf it is interrupted or fails, run it again. See docs/deploy.md.')
     .action(async (environment: string, options: DeployOptions) => {
+      // The CDK is a development dependency, and the sources to deploy are those of the working directory.
+      if (!existsSync('bin/idp.ts'))
+        throw new Error(`deploy must run in the root folder of a picl-idp checkout, got ${process.cwd()}`);
       const { runDeployCommand } = await import('./main.ts');
       process.exitCode = await runDeployCommand(environment, options, overrides);
     });

@@ -23,12 +23,15 @@ const manifest = readJson('package.json');
 /** Matches static imports, except type-only ones. */
 const STATIC_IMPORT = /^(?:import|export)(?! type\b)(?:[^;'"]*?\bfrom)? '([^']+)';/gm;
 const DYNAMIC_IMPORT = /\bimport\('([^']+)'\)/g;
+/** These need the CDK, a development dependency. Their callers load them lazily, and only in a checkout. */
+const CHECKOUT_ONLY = ['cli/deploy/main.ts', 'cli/images/current-images.ts'];
 
 /** Returns the files and non-builtin packages that the given files import transitively. */
 function loadedFrom(files: readonly string[], ...patterns: readonly RegExp[]) {
   const reached = new Set(files);
   const packages = new Set<string>();
   for (const file of reached) {
+    if (patterns.includes(DYNAMIC_IMPORT) && CHECKOUT_ONLY.includes(file)) continue;
     const text = readFileSync(file, 'utf8');
     for (const [, name = ''] of patterns.flatMap((pattern) => [...text.matchAll(pattern)])) {
       if (name.startsWith('.')) reached.add(normalize(join(dirname(file), name)));
