@@ -30,13 +30,6 @@ export type StandInAccount = Awaited<ReturnType<typeof startStandInAccount>>;
 
 /** Stands for a pipeline build in `failNext` and `holdNext`. */
 export const BAKE = 'bake';
-/** Moto's name servers for every hosted zone, which a test's DNS resolver must return. */
-export const NAME_SERVERS = [
-  'ns-2048.awsdns-64.com',
-  'ns-2049.awsdns-65.net',
-  'ns-2050.awsdns-66.org',
-  'ns-2051.awsdns-67.co.uk',
-];
 const CDK_TIMEOUT_MS = 600_000;
 const ADMINISTRATOR_OPERATIONS = [
   ...['iam:SimulatePrincipalPolicy', 'iam:CreatePolicy', 'iam:CreatePolicyVersion', 'iam:DeletePolicyVersion'],
