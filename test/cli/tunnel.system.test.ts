@@ -87,7 +87,12 @@ test('the plugin exits when its command is killed', async () => {
   const child = spawn(process.execPath, ['--input-type=module', '-e', script]);
   const port = Number(String(await once(child.stdout, 'data')));
   child.kill('SIGKILL');
-  await eventually(() => expect(once(connect(port, '127.0.0.1').end(), 'connect')).rejects.toThrow('ECONNREFUSED'));
+  const probe = () => {
+    const socket = connect(port, '127.0.0.1');
+    // The exiting plugin would reset a connection that stays open.
+    return once(socket, 'connect').finally(() => socket.destroy());
+  };
+  await eventually(() => expect(probe()).rejects.toThrow('ECONNREFUSED'));
 });
 
 test('--environment avoids a lost region, and the command ends its session and exits', async () => {
