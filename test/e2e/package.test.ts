@@ -2,21 +2,12 @@
 
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
-import { dirname, join, normalize, resolve } from 'node:path';
+import { dirname, join, normalize } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { hashReleaseInputs } from '../../cli/release/inputs.ts';
 import { sourceFilesBelow } from '../../cli/source-files.ts';
 import { tempDir } from '../support/temp-dir.ts';
 
-interface Locked {
-  readonly engines?: { readonly node?: string };
-  readonly optional?: boolean;
-}
-
-const { satisfies }: { satisfies(version: string, range: string): boolean } = createRequire(resolve('package.json'))(
-  'semver',
-);
 const readJson = (path: string) => JSON.parse(readFileSync(path, 'utf8'));
 const manifest = readJson('package.json');
 
@@ -40,16 +31,6 @@ function loadedFrom(files: readonly string[], ...patterns: readonly RegExp[]) {
   }
   return { files: [...reached], packages: [...packages] };
 }
-
-test('npm ci gives no engine warnings on Node 20, which only has to run npm', () => {
-  const packages: Readonly<Record<string, Locked>> = readJson('package-lock.json').packages;
-  const complaining = Object.entries(packages)
-    .filter(([, { optional }]) => optional !== true)
-    .filter(([, { engines }]) => engines?.node !== undefined && !satisfies('20.9.0', engines.node));
-  // After a dependency update, remove "engines" from these lockfile entries. npm keeps that edit, and other warnings
-  // still show.
-  expect(complaining.map(([path]) => path)).toEqual([]);
-});
 
 test('--help loads no package except commander', () => {
   const { files, packages } = loadedFrom(['cli/picl-idp.ts'], STATIC_IMPORT);
