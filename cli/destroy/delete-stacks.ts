@@ -3,15 +3,10 @@
  * are deleted.
  */
 
-import {
-  CloudFormationClient,
-  DeleteStackCommand,
-  DescribeStackEventsCommand,
-  DescribeStacksCommand,
-} from '@aws-sdk/client-cloudformation';
+import { CloudFormationClient, DeleteStackCommand, DescribeStackEventsCommand } from '@aws-sdk/client-cloudformation';
 import { timeoutOptions } from '../../app/cli/aws.ts';
 import type { AssembledStack } from '../assembly.ts';
-import { isStackNotFound } from '../deployed-stack.ts';
+import { findStack } from '../deployed-stack.ts';
 import { removeGuardDutyResources } from './guardduty.ts';
 
 /** Deletions are retried, because a resource that is still in use may be released shortly afterwards. */
@@ -159,22 +154,14 @@ interface StackStatus {
 
 /** @returns undefined when there is no such stack. */
 export async function describeStack(client: CloudFormationClient, name: string): Promise<StackStatus | undefined> {
-  try {
-    const { Stacks: [stack] = [] } = await client.send(
-      new DescribeStacksCommand({ StackName: name }),
-      timeoutOptions(),
-    );
-    if (stack === undefined) return undefined;
-    return {
-      arn: stack.StackId ?? name,
-      status: stack.StackStatus ?? '',
-      reason: stack.StackStatusReason ?? '',
-      isProtected: stack.EnableTerminationProtection === true,
-    };
-  } catch (error) {
-    if (isStackNotFound(error)) return undefined;
-    throw error;
-  }
+  const stack = await findStack(client, name);
+  if (stack === undefined) return undefined;
+  return {
+    arn: stack.StackId ?? name,
+    status: stack.StackStatus ?? '',
+    reason: stack.StackStatusReason ?? '',
+    isProtected: stack.EnableTerminationProtection === true,
+  };
 }
 
 /** Returns the first failure of the latest attempt. Later failures are consequences of it. */

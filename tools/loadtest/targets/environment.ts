@@ -7,7 +7,7 @@ import { addNode } from '../../../app/cli/assignments/nodes.ts';
 import { SYNC_SERVICE } from '../../../app/domain/assignments/services.ts';
 import { HOUR_MS } from '../../../app/platform/durations.ts';
 import { requireAccount } from '../../../cli/account.ts';
-import { openPortSession } from '../../../cli/port-session.ts';
+import { reachDbwriters } from '../../../cli/remote/dbwriters.ts';
 import { accountsUrl, internalName, secretReference, tokensUrl } from '../../../lib/names.ts';
 import { INBOX_PORT } from '../../../lib/ports.ts';
 import { instanceTypeFacts } from '../../../regions/aws-facts.ts';
@@ -124,7 +124,7 @@ async function openEnvironment(
   const secret = secretReference(environment, 'loadtest-key/private');
   const aurora = await readAuroraState(environment);
   const writerRegion = aurora?.writerRegion ?? primary;
-  await addStorageNode(environment, pickInstance('tokenserver', writerRegion));
+  await addStorageNode(environment, writerRegion.name);
   const seedSecondsMax = Math.ceil(MARGIN_SECONDS + requirements.accounts * SEED_TIMEOUT_SECONDS_PER_ACCOUNT);
   await seed(
     storeProgram('dbwriter', writerRegion, seedSecondsMax),
@@ -211,26 +211,10 @@ function networkFault(
 }
 
 /** Registers the placeholder storage node, because token servers issue no tokens without a node. Idempotent. */
-async function addStorageNode(environment: Environment, tokenServer: GroupInstance): Promise<void> {
-  const host = internalName(environment, 'dbwriter');
-  const session = await openPortSession({ ...tokenServer, via: 'token server', host });
-  // `addNode` reads its secrets from the AWS SDK's default region.
-  process.env['AWS_REGION'] = tokenServer.region;
-  try {
-    const options = {
-      data: '',
-      dbwriter: `https://${host}`,
-      contact: { host: '127.0.0.1', port: session.port },
-      operatorSecret: secretReference(environment, 'operator-dbwriter'),
-      signingSecret: secretReference(environment, 'token-signing'),
-    };
-    const silentOutput = { log: () => undefined, error: () => undefined };
-    await addNode(
-      STORAGE_NODE,
-      { ...options, service: SYNC_SERVICE, capacity: 999_999_999, json: false },
-      silentOutput,
-    );
-  } finally {
-    await session.close();
-  }
+async function addStorageNode(environment: Environment, region: string): Promise<void> {
+  const { target, close } = await reachDbwriters(environment, [region]);
+  // `addNode` reads the signing secret from the AWS SDK's default region.
+  process.env['AWS_REGION'] = region;
+  const options = { ...target, service: SYNC_SERVICE, capacity: 999_999_999, json: false };
+  await addNode(STORAGE_NODE, options, { log: () => undefined, error: () => undefined }).finally(close);
 }
