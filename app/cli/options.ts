@@ -11,7 +11,7 @@ export function jsonOption(): Option {
 export function dbwriterCommand(name: string, description: string): Command {
   return new Command(name)
     .description(description)
-    .option('--data <folder>', 'data folder of a box running on this host', 'data')
+    .option('--data <folder>', 'data folder of a box running on this host', defaultDataFolder())
     .option(
       '--dbwriter <url>',
       'URL of remote dbwriters, as configured on them; requires --operator-secret',
@@ -82,3 +82,8 @@ export type Output = Pick<Console, 'log' | 'error'>;
 export const EXIT_OK = 0;
 /** Exit code of a command that failed or found a problem. */
 export const EXIT_FAILURE = 1;
+
+/** The default of `--data`. A box that is configured by variables has its folder in BOX_DATA_FOLDER. */
+export function defaultDataFolder(): string {
+  return process.env['BOX_DATA_FOLDER'] || 'data';
+}

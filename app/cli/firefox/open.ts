@@ -6,13 +6,14 @@ import { Agent, fetch } from 'undici';
 import { NO_TOKEN_SERVER_PATH } from '../../platform/no-token-server.ts';
 import { readJsonSecret } from '../../platform/secrets.ts';
 import { OPERATORS_FILE, type OperatorsFile, operatorsFileSchema } from '../operators-file.ts';
+import { defaultDataFolder } from '../options.ts';
 import { findFirefox } from './installed.ts';
 import { accountPreferences, NO_WELCOME_PAGES } from './preferences.ts';
 import { runFirefox } from './run.ts';
 
 const REQUEST_TIMEOUT_MS = 5000;
 /** The defaults of `npm start`. */
-const DEFAULTS = { dataFolder: 'data', accountsUrl: 'http://127.0.0.1:9000' };
+const DEFAULTS = { dataFolder: defaultDataFolder(), accountsUrl: 'http://127.0.0.1:9000' };
 const DISCOVERY_PATH = '/.well-known/fxa-client-configuration';
 
 export interface FirefoxOptions {

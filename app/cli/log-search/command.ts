@@ -3,6 +3,7 @@
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { BOX_LOGS_FOLDER } from '../../platform/log-segments.ts';
+import { defaultDataFolder } from '../options.ts';
 import { addLinesOptions, countOption, type FindOptions, type LinesOptions, maxOption } from './options.ts';
 import type { LineSource } from './source.ts';
 
@@ -43,7 +44,7 @@ export function tailCommand(): Command {
 
 function addFilesOptions(command: Command): Command {
   return command
-    .option('--data <folder>', 'data folder of a box on this host', 'data')
+    .option('--data <folder>', 'data folder of a box on this host', defaultDataFolder())
     .option('--files <folder>', 'log directory, for example /var/log/picl-idp on an EC2 instance');
 }
 
