@@ -120,6 +120,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     ...['box/data-folder.ts', 'box/mysql/open.ts', 'box/mysql/ownership.ts'],
     ...['platform', 'services/keysigner/key-set.ts', 'storage', 'domain/assignments'],
     'domain/accounts/email-address.ts',
+    // A move checks the keyring, and skips expired records.
+    ...['box/data-checks.ts', 'domain/accounts/lifetimes.ts'],
     // It creates assertions for load test users.
     'loadtest',
     // A restore checks that the keyring can decrypt the accounts.

@@ -1,4 +1,5 @@
 #!/usr/bin/env node
+
 /**
  * Entry point of the `picl-idp` CLI in a release bundle, with only the commands for operating a service. A source
  * checkout and the installed npm package use `cli/picl-idp.ts` instead.
@@ -9,9 +10,10 @@ import { runCommandLine } from './command-line.ts';
 import { serviceCommands } from './commands.ts';
 import { keysCommand } from './keys/command.ts';
 import { logsCommand } from './log-search/command.ts';
+import { moveCommand } from './store/command.ts';
 
 /** Commands that read `regions/` or templates, which a release does not have. */
-const CHECKOUT_ONLY_COMMANDS = ['cluster', 'ring', 'region', 'store', 'doctor', 'cost', 'deploy', 'smoke-test'];
+const CHECKOUT_ONLY_COMMANDS = ['cluster', 'ring', 'region', 'doctor', 'cost', 'deploy', 'smoke-test'];
 
 function unavailableCommand(name: string): Command {
   return new Command(name)
@@ -26,7 +28,12 @@ function unavailableCommand(name: string): Command {
     });
 }
 
+const store = new Command('store')
+  .description('Moves the accounts between SQLite and MySQL.')
+  .addCommand(moveCommand())
+  .addCommand(unavailableCommand('import-secrets'));
+
 await runCommandLine('Operates the service on this host: keys, schema, storage nodes and users.', [
-  ...serviceCommands(keysCommand(), logsCommand()),
+  ...serviceCommands(keysCommand(), store, logsCommand()),
   ...CHECKOUT_ONLY_COMMANDS.map(unavailableCommand),
 ]);

@@ -1,48 +1,12 @@
-/** The secrets and the host name that stored data depends on. The services of both stores must have the same ones. */
+/** Reads an environment's identity: the secrets and the host name that its stored data depends on. */
 
-import { join } from 'node:path';
-import { isDeepStrictEqual } from 'node:util';
-import { canDecrypt } from '../../app/box/data-checks.ts';
-import { OPERATORS_FILE, operatorsFileSchema } from '../../app/cli/operators-file.ts';
-import { signingSecretSchema } from '../../app/domain/assignments/signing-secret.ts';
-import { readJsonSecret } from '../../app/platform/secrets.ts';
-import { decryptSecrets } from '../../app/services/dbwriter/commands/account-secrets.ts';
-import { decodeKeyring, keyringSecret } from '../../app/services/dbwriter/keyring.ts';
-import { keySetSchema } from '../../app/services/keysigner/key-set.ts';
+import { IDENTITY_SECRETS, type Identity } from '../../app/cli/store/identity.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { environmentKeysTarget, type KeysTarget } from '../keys/target.ts';
-import { type MovableStore, pagesOf } from './ports.ts';
-
-/** `name` is the secret's name in an environment, and `file` in a box. */
-const SECRETS = [
-  { name: 'sealing-keyring', file: 'sealing-keyring.json', schema: keyringSecret },
-  { name: 'idp-key-set', file: 'key-set.json', schema: keySetSchema },
-  { name: 'token-key-set', file: 'token-key-set.json', schema: keySetSchema },
-  { name: 'token-signing', file: 'token-signing.json', schema: signingSecretSchema },
-] as const;
-
-export interface Identity {
-  /** The box's folder or the environment's name. */
-  readonly owner: string;
-  readonly host: string;
-  readonly secrets: ReadonlyMap<string, unknown>;
-}
-
-export async function readBoxIdentity(folder: string): Promise<Identity> {
-  const { accountsUrl } = await readJsonSecret(`file:${join(folder, OPERATORS_FILE)}`, operatorsFileSchema).catch(
-    (cause: unknown) => {
-      throw new Error(`--data: got ${folder}, allowed: the data folder of a box that has run before`, { cause });
-    },
-  );
-  const secrets = new Map<string, unknown>();
-  for (const { name, file, schema } of SECRETS)
-    secrets.set(name, await readJsonSecret(`file:${join(folder, 'secrets', file)}`, schema));
-  return { owner: folder, host: new URL(accountsUrl).host, secrets };
-}
 
 /** Lists the secrets that an environment declares. With signing keys in KMS, it has no `idp-key-set`. */
 export function identitySecretsOf({ secrets }: KeysTarget) {
-  return SECRETS.flatMap(({ name, schema }) =>
+  return IDENTITY_SECRETS.flatMap(({ name, schema }) =>
     secrets.filter(({ shortName }) => shortName === name).map((secret) => ({ secret, schema })),
   );
 }
@@ -61,34 +25,4 @@ export async function readEnvironmentIdentity(environment: Environment, isTarget
       throw new Error(`${secret.name} is newer than the dbwriters ${stale.join(', ')}: run an instance refresh first`);
   }
   return { owner: environment.name, host: environment.accountsName, secrets };
-}
-
-export function assertSameHost(source: Identity, target: Omit<Identity, 'secrets'>): void {
-  if (source.host === target.host) return;
-  throw new Error(
-    `the public host of ${target.owner}: got ${target.host}, allowed: ${source.host}, as in ${source.owner}. It is part of each Sync user's name; docs/moving.md shows how to change the URL of a box`,
-  );
-}
-
-/** @throws Error that names the secrets that differ. */
-export function assertSameIdentity(source: Identity, target: Identity): void {
-  assertSameHost(source, target);
-  const different = [...source.secrets]
-    .filter(([name, value]) => target.secrets.has(name) && !isDeepStrictEqual(value, target.secrets.get(name)))
-    .map(([name]) => name);
-  if (different.length === 0) return;
-  throw new Error(
-    `${different.join(', ')} of ${target.owner} must be the same as in ${source.owner}: copy them to ${target.owner}, as docs/store-move.md shows`,
-  );
-}
-
-/** Catches a database that belongs to other services. Like a box at start, it accepts that some accounts are damaged. */
-export async function assertKeyringOpens(source: MovableStore, { owner, secrets }: Identity): Promise<void> {
-  const keyring = decodeKeyring(keyringSecret.parse(secrets.get('sealing-keyring')));
-  let hasAccounts = false;
-  for await (const { records } of pagesOf(source, 'accounts')) {
-    if (records.some((account) => canDecrypt(() => decryptSecrets(account, keyring)))) return;
-    hasAccounts ||= records.length > 0;
-  }
-  if (hasAccounts) throw new Error(`the keyring of ${owner} decrypts none of the accounts in ${source.name}`);
 }

@@ -3,11 +3,12 @@
 import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/cli/options.ts';
+import { assertSameHost, type Identity, readBoxIdentity } from '../../app/cli/store/identity.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { areInSync, waitForReplicasAndPrint } from '../keys/replicas.ts';
 import type { SecretStore } from '../keys/secret-store.ts';
 import { environmentKeysTarget, type KeysTarget } from '../keys/target.ts';
-import { assertSameHost, type Identity, identitySecretsOf, readBoxIdentity } from './identity.ts';
+import { identitySecretsOf } from './identity.ts';
 
 export interface ImportOptions {
   readonly data: string;

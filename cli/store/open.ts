@@ -1,79 +1,45 @@
-/** Opens the store that `--from` or `--to` names. */
+/** Opens the stores of a move that need a checkout: environments, Cassandra clusters and a box's local servers. */
 
-import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { DataFolder } from '../../app/box/data-folder.ts';
-import { type BoxMysql, openBoxMysql } from '../../app/box/mysql/open.ts';
+import { openBoxMysql } from '../../app/box/mysql/open.ts';
 import { findPorts } from '../../app/box/ports.ts';
 import type { CassandraLogins } from '../../app/cassandra/admin/logins.ts';
-import type { Endpoint } from '../../app/cli/options.ts';
+import type { CheckoutStores, OpenedStore, OpenOptions, StoreName } from '../../app/cli/store/open.ts';
+import type { MovableStore } from '../../app/cli/store/ports.ts';
+import { openMysqlStore } from '../../app/cli/store/sql/mysql.ts';
 import { createLogger } from '../../app/platform/log.ts';
 import { ClosedForMove } from '../../app/storage/cassandra/schema-version.ts';
-import { readMysqlFile } from '../../app/storage/mysql/connection-file.ts';
-import { declaredStores } from '../../regions/derived.ts';
+import { declaredStores, servingStore } from '../../regions/derived.ts';
 import { loadEnvironment } from '../../regions/environments.ts';
-import type { StoreKind } from '../../regions/schema.ts';
 import { openTarget } from '../cassandra/cluster/open-target.ts';
 import { openAurora, reachWriter } from '../mysql/aurora/access.ts';
 import { logInToWriter } from '../mysql/aurora/setup.ts';
 import { findMysqld } from '../mysql/mysqld.ts';
-import type { MovableStore } from './ports.ts';
-import { openMysqlStore } from './sql/mysql.ts';
-import { openSqliteStore } from './sql/sqlite.ts';
-
-export interface StoreName {
-  readonly kind: 'box' | 'mysql' | 'ring' | 'env';
-  /** The box's kind of store, a file, or the environment's name. */
-  readonly argument: string;
-  /** Which of an environment's stores. */
-  readonly store?: StoreKind;
-}
-
-interface OpenOptions {
-  /** The locked data folder, if a box takes part in the move. */
-  readonly data: DataFolder | undefined;
-  readonly contact: Endpoint | undefined;
-  /** Whether to refuse a box's store that does not exist, instead of creating it. */
-  readonly mustExist: boolean;
-  readonly cleanup: AsyncDisposableStack;
-  readonly onNotice: (text: string) => void;
-}
-
-export interface OpenedStore extends MovableStore {
-  readonly accountsHost?: string;
-  /** What a box records about its MySQL database. */
-  readonly mysql?: Pick<BoxMysql, 'url' | 'login' | 'mysqld'>;
-}
+import { readEnvironmentIdentity } from './identity.ts';
 
 const folderOf = ({ sqliteFile }: DataFolder) => dirname(sqliteFile);
 const PROJECT_ROOT = join(import.meta.dirname, '../..');
 
-/** Fills in the store of `env:NAME`. With two stores there is no default, because `store` changes during a move. */
-export function resolveStoreName(name: StoreName): StoreName {
+export const CHECKOUT_STORES: CheckoutStores = {
+  resolveName: resolveStoreName,
+  servingStore: (environment) => servingStore(loadEnvironment(environment)),
+  readIdentity: (environment, isTarget) => readEnvironmentIdentity(loadEnvironment(environment), isTarget),
+  open: openCheckoutStore,
+};
+
+/** With two stores there is no default, because `store` changes during a move. */
+function resolveStoreName(name: StoreName): StoreName {
   if (name.kind !== 'env' || name.store !== undefined) return name;
   const [store = 'cassandra', other] = declaredStores(loadEnvironment(name.argument));
   if (other === undefined) return { ...name, store };
   throw new Error(`${name.argument} has two stores: use env:${name.argument}/cassandra or env:${name.argument}/mysql`);
 }
 
-export async function openStoreByName(
-  { kind, argument, store }: StoreName,
-  options: OpenOptions,
-): Promise<OpenedStore> {
-  const { data, contact, cleanup, mustExist } = options;
-  if (kind === 'mysql') {
-    const mysql = await readMysqlFile(argument);
-    return { ...(await openMysqlStore({ ...mysql, isLoginShared: mysql.reader !== undefined }, cleanup)), mysql };
-  }
-  if (kind === 'box' && data !== undefined) {
-    const paths = { sqlite: data.sqliteFile, mysql: join(folderOf(data), 'mysql/data') };
-    const path = paths[argument as keyof typeof paths] ?? data.ringFolder;
-    if (mustExist && !existsSync(path))
-      throw new Error(`${path} does not exist, so the box has no such store. For a MySQL server, use mysql:FILE`);
-    if (argument === 'sqlite') return openSqliteStore(path, cleanup);
-    options.onNotice(`starting ${argument} in ${path}`);
+async function openCheckoutStore({ kind, argument, store }: StoreName, options: OpenOptions): Promise<OpenedStore> {
+  const { data, contact, cleanup } = options;
+  if (kind === 'box' && data !== undefined)
     return argument === 'mysql' ? openLocalMysql(data, options) : openBoxCassandra(data, options);
-  }
   if (store === 'mysql') return openAuroraStore(argument, cleanup);
   const [environment, ring] = kind === 'env' ? [argument, undefined] : [undefined, argument];
   const target = await openTarget({ environment, ring, contact });

@@ -6,17 +6,17 @@
 
 import { randomUUID } from 'node:crypto';
 import { explain } from '../../../app/cli/explain.ts';
+import { isEmpty, moveStore } from '../../../app/cli/store/move.ts';
+import type { MovableStore } from '../../../app/cli/store/ports.ts';
+import { createProgressPrinter } from '../../../app/cli/store/run.ts';
+import { openMysqlStore } from '../../../app/cli/store/sql/mysql.ts';
+import type { Totals } from '../../../app/cli/store/verify.ts';
 import { describeMarker, isRestore, type MoveMarker } from '../../../app/storage/move-marker.ts';
 import { readMysqlMarker, recreateMissingTables } from '../../../app/storage/mysql/migrate.ts';
 import { journalArn } from '../../../lib/names.ts';
 import { servingRegions } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import { summarizeJournal } from '../../cassandra/ring/restore/journals.ts';
-import { isEmpty, moveStore } from '../../store/move.ts';
-import type { MovableStore } from '../../store/ports.ts';
-import { createProgressPrinter } from '../../store/run.ts';
-import { openMysqlStore } from '../../store/sql/mysql.ts';
-import type { Totals } from '../../store/verify.ts';
 import { openAurora, reachWriter } from '../aurora/access.ts';
 import { logInToWriter } from '../aurora/setup.ts';
 import { reapplyRevocations } from './revocations.ts';

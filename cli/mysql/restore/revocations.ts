@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { explain } from '../../../app/cli/explain.ts';
+import { query } from '../../../app/cli/store/sql/export.ts';
 import { HOUR_MS } from '../../../app/platform/durations.ts';
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
 import { type JournalEntry, toJournalEntries } from '../../../app/storage/journal/entries.ts';
@@ -12,7 +13,6 @@ import type { SqlConnection } from '../../../app/storage/sql/dialect/dialect.ts'
 import type { Database } from '../../../app/storage/sql/schema.ts';
 import { createSqlStore } from '../../../app/storage/sql/store.ts';
 import { type ReplayOutcome, replayEntry } from '../../cassandra/ring/restore/replay.ts';
-import { query } from '../../store/sql/export.ts';
 
 /** The journal has no sign-outs, so no credential survives. Queued emails contain one-time codes. */
 const CREDENTIAL_TABLES = ['sessions', 'oneTimeTokens', 'devices', 'deviceCommands', 'mails'];

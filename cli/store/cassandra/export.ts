@@ -1,6 +1,8 @@
 /** Reads the records of a Cassandra store. A row counts only if the store's readers would accept it. */
 
 import { hash } from 'node:crypto';
+import type { ExportPort } from '../../../app/cli/store/ports.ts';
+import { KINDS, type Kind, portableCursor, type Records } from '../../../app/cli/store/records.ts';
 import { skippedSecondFactor } from '../../../app/domain/accounts/security.ts';
 import { SERVICE_PATTERNS } from '../../../app/domain/assignments/services.ts';
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
@@ -14,8 +16,6 @@ import { isLiveSessionOfDevice } from '../../../app/storage/cassandra/reader.ts'
 import { STATEMENTS } from '../../../app/storage/cassandra/statements.ts';
 import { isReplacedByNext } from '../../../app/storage/records.ts';
 import { lazily } from '../../../app/storage/sql/reader.ts';
-import type { ExportPort } from '../ports.ts';
-import { KINDS, type Kind, portableCursor, type Records } from '../records.ts';
 import { type Lookup, openUserExport } from './export-users.ts';
 import type { Scan, ScannedTable } from './scan.ts';
 

@@ -5,6 +5,8 @@
 
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { ImportPort } from '../../../app/cli/store/ports.ts';
+import { expiryOf, type Kind, type Records } from '../../../app/cli/store/records.ts';
 import { SERVICE_PATTERNS } from '../../../app/domain/assignments/services.ts';
 import { DAY_MS, HOUR_MS } from '../../../app/platform/durations.ts';
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
@@ -20,8 +22,6 @@ import { createCassandraStore } from '../../../app/storage/cassandra/store.ts';
 import { minuteOf } from '../../../app/storage/mail-ports.ts';
 import { MARKER_KEY, type MoveMarker, READ_CASSANDRA_MARKER } from '../../../app/storage/move-marker.ts';
 import { isReplacedByNext } from '../../../app/storage/records.ts';
-import type { ImportPort } from '../ports.ts';
-import { expiryOf, type Kind, type Records } from '../records.ts';
 import { type CassandraAccess, CONCURRENCY } from './export.ts';
 
 /** The tables that hold records. */

@@ -5,6 +5,7 @@ import { KEYSPACES, servingRegions } from '../../../app/cassandra/admin/cluster-
 import { type CqlSession, connectAsOperator, openCqlSession } from '../../../app/cassandra/admin/cql-session.ts';
 import type { CassandraLogins } from '../../../app/cassandra/admin/logins.ts';
 import { SERVICE_ROLES } from '../../../app/cassandra/admin/steps/roles.ts';
+import type { MovableStore } from '../../../app/cli/store/ports.ts';
 import { type CassandraClient, createCassandraClient } from '../../../app/storage/cassandra/client.ts';
 import { createMicrosecondClock } from '../../../app/storage/cassandra/clock.ts';
 import { checkSchema } from '../../../app/storage/cassandra/schema-version.ts';
@@ -18,7 +19,6 @@ import { repairAll } from '../../cassandra/ring/repair/steps.ts';
 import { lazySession, openSession } from '../../cassandra/ring/session.ts';
 import { stepText } from '../../cassandra/ring/steps.ts';
 import { processLabel, systemClock } from '../../this-process.ts';
-import type { MovableStore } from '../ports.ts';
 import { createCassandraExport } from './export.ts';
 import { createCassandraImport, DATA_TABLES, writeCassandraMarker } from './import.ts';
 import { createScan } from './scan.ts';

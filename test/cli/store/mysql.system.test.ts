@@ -1,10 +1,10 @@
 /** Moves to and from a real MySQL server, while dbwriters are connected to it. */
 
 import { expect, test } from '@jest/globals';
+import { undoMove } from '../../../app/cli/store/move.ts';
+import { openMysqlStore as openForMove } from '../../../app/cli/store/sql/mysql.ts';
 import { connectMysql } from '../../../app/storage/mysql/connect.ts';
 import { migrateMysql } from '../../../app/storage/mysql/migrate.ts';
-import { undoMove } from '../../../cli/store/move.ts';
-import { openMysqlStore as openForMove } from '../../../cli/store/sql/mysql.ts';
 import { REQUESTER } from '../../app/storage/records.ts';
 import { openMysqlStore, useMysql } from '../../support/mysql.ts';
 import { addAccount, assignUser, findUser } from '../../support/stores.ts';

@@ -3,15 +3,13 @@
 import { rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { MYSQL_STORE_FILE, openDataFolder } from '../../app/box/data-folder.ts';
-import { writeStoreFile } from '../../app/box/mysql/open.ts';
-import { type Endpoint, type Output, progressLine } from '../../app/cli/options.ts';
-import { trackNewFiles } from '../../app/platform/file-owner.ts';
-import { servingStore } from '../../regions/derived.ts';
-import { loadEnvironment } from '../../regions/environments.ts';
+import { MYSQL_STORE_FILE, openDataFolder } from '../../box/data-folder.ts';
+import { writeStoreFile } from '../../box/mysql/open.ts';
+import { trackNewFiles } from '../../platform/file-owner.ts';
+import { defaultDataFolder, type Endpoint, type Output, progressLine } from '../options.ts';
 import * as identities from './identity.ts';
 import { moveStore, type Progress, undoMove } from './move.ts';
-import { type OpenedStore, openStoreByName, resolveStoreName, type StoreName } from './open.ts';
+import { type CheckoutStores, NO_CHECKOUT, type OpenedStore, openStoreByName, type StoreName } from './open.ts';
 import type { Totals } from './verify.ts';
 
 export interface MoveCommandOptions {
@@ -35,17 +33,17 @@ const STEP_TEXTS = {
   open: 'marking the source as moved, and opening the target',
 };
 
-export async function moveAndPrint(options: MoveCommandOptions, output: Output): Promise<void> {
+export async function moveAndPrint(options: MoveCommandOptions, output: Output, checkout = NO_CHECKOUT): Promise<void> {
   const { contact, undo, json } = options;
-  const { from, to } = resolveNames(options);
-  checkOptions({ ...options, from, to });
-  const folder = options.data ?? (from.kind === 'box' || to?.kind === 'box' ? 'data' : undefined);
+  const { from, to } = resolveNames(options, checkout);
+  checkOptions({ ...options, from, to }, checkout);
+  const folder = options.data ?? (from.kind === 'box' || to?.kind === 'box' ? defaultDataFolder() : undefined);
   const box = folder === undefined ? undefined : await identities.readBoxIdentity(resolve(folder));
-  const identity = to === undefined || undo ? undefined : await checkIdentity({ from, to, box }, output);
+  const identity = to === undefined || undo ? undefined : await checkIdentity({ from, to, box }, checkout, output);
 
   await using cleanup = new AsyncDisposableStack();
   const data = box && (await lockBox(box.owner, cleanup));
-  const context = { data, contact, cleanup, onNotice: (text: string) => output.error(text) };
+  const context = { data, contact, cleanup, checkout, onNotice: (text: string) => output.error(text) };
   const source = await openStoreByName(from, { ...context, mustExist: true });
   if (identity !== undefined) await identities.assertKeyringOpens(source, identity);
   const target = to && (await openStoreByName(to, { ...context, mustExist: undo }));
@@ -67,11 +65,11 @@ export async function moveAndPrint(options: MoveCommandOptions, output: Output):
   output.log(json ? JSON.stringify(result) : describeResult(result) + hint);
 }
 
-function resolveNames({ from, to }: MoveCommandOptions): Pick<MoveCommandOptions, 'from' | 'to'> {
-  return { from: resolveStoreName(from), to: to && resolveStoreName(to) };
+function resolveNames({ from, to }: MoveCommandOptions, { resolveName }: CheckoutStores) {
+  return { from: resolveName(from), to: to && resolveName(to) };
 }
 
-function checkOptions({ from, to, contact, undo, open }: MoveCommandOptions): void {
+function checkOptions({ from, to, contact, undo, open }: MoveCommandOptions, checkout: CheckoutStores): void {
   if (to === undefined && !undo) throw new Error('--to is missing');
   if (isDeepStrictEqual(from, to)) throw new Error('--from and --to name the same store');
   if (
@@ -82,7 +80,7 @@ function checkOptions({ from, to, contact, undo, open }: MoveCommandOptions): vo
   if (from.kind !== 'env' || to?.kind !== 'env' || from.argument !== to.argument || !open) return;
   // Opening and undoing each close one of the environment's stores, which its services must have left by then.
   const remaining = undo ? from.store : to.store;
-  if (servingStore(loadEnvironment(from.argument)) === remaining) return;
+  if (checkout.servingStore(from.argument) === remaining) return;
   const steps = `${undo ? '' : 'run this with --no-open, '}deploy ${from.argument} with store: '${remaining}'`;
   throw new Error(`this would close the store that the services use: first ${steps}`);
 }
@@ -123,6 +121,7 @@ function describeResult({
 /** A MySQL or ring file has no secrets of its own. It belongs to the box, if there is one. */
 async function checkIdentity(
   { from, to, box }: { from: StoreName; to: StoreName; box: identities.Identity | undefined },
+  checkout: CheckoutStores,
   output: Output,
 ): Promise<identities.Identity | undefined> {
   if (to.kind === 'env' && from.kind !== 'env' && box === undefined)
@@ -130,7 +129,7 @@ async function checkIdentity(
       `--data is missing: name the source's box, so that its secrets can be compared with ${to.argument}`,
     );
   const identityOf = (name: StoreName) =>
-    name.kind === 'env' ? identities.readEnvironmentIdentity(loadEnvironment(name.argument), name === to) : box;
+    name.kind === 'env' ? checkout.readIdentity(name.argument, name === to) : box;
   const [source, target] = [await identityOf(from), await identityOf(to)];
   if (source !== undefined && target !== undefined) identities.assertSameIdentity(source, target);
   else output.error('Without --data, no secrets are compared: the services must keep their secrets and public URL.');

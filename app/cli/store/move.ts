@@ -4,9 +4,9 @@
  */
 
 import { randomUUID } from 'node:crypto';
-import { SERVICE_PATTERNS } from '../../app/domain/assignments/services.ts';
-import { describeMarker, isSource, type MoveMarker } from '../../app/storage/move-marker.ts';
-import { revokeServiceCredentials } from '../../app/storage/revoke-credentials.ts';
+import { SERVICE_PATTERNS } from '../../domain/assignments/services.ts';
+import { describeMarker, isSource, type MoveMarker } from '../../storage/move-marker.ts';
+import { revokeServiceCredentials } from '../../storage/revoke-credentials.ts';
 import { type MovableStore, pagesOf } from './ports.ts';
 import { expiryOf, KINDS, type Kind } from './records.ts';
 import { type Totals, verify } from './verify.ts';

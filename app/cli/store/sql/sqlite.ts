@@ -6,9 +6,9 @@
 
 import { mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { describeMarker, MARKER_KEY, MARKER_MIGRATION, readSqlMarker } from '../../../app/storage/move-marker.ts';
-import { closedNoticeFile, lockForWriting, openSqlite } from '../../../app/storage/sql/dialect/sqlite.ts';
-import { migrateToLatest } from '../../../app/storage/sql/migrate.ts';
+import { describeMarker, MARKER_KEY, MARKER_MIGRATION, readSqlMarker } from '../../../storage/move-marker.ts';
+import { closedNoticeFile, lockForWriting, openSqlite } from '../../../storage/sql/dialect/sqlite.ts';
+import { migrateToLatest } from '../../../storage/sql/migrate.ts';
 import type { MovableStore } from '../ports.ts';
 import { createSqlExport, query } from './export.ts';
 import { createSqlImport, writeSqlMarker } from './import.ts';
