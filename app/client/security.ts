@@ -3,7 +3,7 @@
 import { hkdf } from '@noble/hashes/hkdf.js';
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, hexToBytes, randomBytes, utf8ToBytes } from '@noble/hashes/utils.js';
-import { normalizeBase32, toBase32 } from '../domain/accounts/base32.ts';
+import { isTotpCode, normalizeBase32, toBase32 } from '../domain/accounts/base32.ts';
 import { AccountsError } from './errors.ts';
 import { type ClientTokenKeys, deriveTokenKeys, xor } from './onepw.ts';
 import type { SecurityStatus } from './types.ts';
@@ -26,7 +26,7 @@ export function createSecurityMethods({ get, post }: Requests) {
     code: string,
     paths: { totp: string; backup: string },
   ): Promise<boolean> => {
-    if (/^\s*(\d\s*){6}$/.test(code)) return (await post<{ success: boolean }>(paths.totp, { code }, token)).success;
+    if (isTotpCode(code)) return (await post<{ success: boolean }>(paths.totp, { code }, token)).success;
     try {
       await post(paths.backup, { code }, token);
       return true;

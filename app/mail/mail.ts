@@ -8,6 +8,8 @@ export interface MailContext {
   readonly service?: string | undefined;
   readonly redirectTo?: string | undefined;
   readonly resume?: string | undefined;
+  /** Adds the OTP to a reset email, because the client will ask for it. */
+  readonly showsOtp?: boolean | undefined;
 }
 
 /** Emails that report a security event. They contain no code. */
@@ -24,7 +26,12 @@ export type NoticeKind =
   | 'account-suspended'
   | 'account-deleted';
 
-export type Mail = { readonly to: string; readonly context: MailContext } & (
+export type Mail = {
+  readonly to: string;
+  readonly context: MailContext;
+  /** The store could not tell whether the change that this email reports was applied. */
+  readonly isUnconfirmed?: true;
+} & (
   | { readonly kind: 'verify-email'; readonly uid: Hex; readonly code: Hex }
   | { readonly kind: 'email-verified' }
   | { readonly kind: 'reset-password'; readonly token: Hex; readonly code: Hex }

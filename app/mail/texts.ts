@@ -41,8 +41,8 @@ const ENGLISH: Record<MailKind, MailText> = {
   },
   'password-reset': {
     subject: 'Your Firefox Account password has been reset',
-    heading: 'Your reset code was used',
-    body: 'The code that we mailed you to reset your password has been used. Devices will ask you to sign in again.',
+    heading: 'Your password was reset',
+    body: 'A reset link or code was used to set a new password. Devices will ask you to sign in again.',
     action: 'Reset it again',
     footnote:
       'If this was not you, someone else can read your email. Reset your password again and secure your mailbox.',
@@ -87,8 +87,8 @@ const BRAZILIAN_PORTUGUESE: Record<MailKind, MailText> = {
   },
   'password-reset': {
     subject: 'A senha da sua Conta Firefox foi redefinida',
-    heading: 'Seu código foi usado',
-    body: 'O código que enviamos para redefinir sua senha foi usado. Seus dispositivos vão pedir que você entre de novo.',
+    heading: 'Sua senha foi redefinida',
+    body: 'Um link ou código de redefinição foi usado para definir uma nova senha. Seus dispositivos vão pedir que você entre de novo.',
     action: 'Redefinir de novo',
     footnote: 'Não foi você? Então alguém lê seu e-mail: redefina a senha de novo e proteja sua caixa de entrada.',
   },
@@ -117,7 +117,17 @@ export function mailLanguage(acceptLanguage: string | undefined): MailLanguage {
   return best === 'pt-BR' || best === 'pt' ? 'pt-BR' : 'en';
 }
 
+const UNCONFIRMED: Readonly<Record<MailLanguage, string>> = {
+  en: 'A server error interrupted this change, so it may not have taken effect. Please check your account.',
+  'pt-BR': 'Um erro do servidor interrompeu esta alteração, que pode não ter sido aplicada. Verifique sua conta.',
+};
+
 export function mailText(mail: Mail, language: MailLanguage): MailText {
+  const text = textOfKind(mail, language);
+  return mail.isUnconfirmed ? { ...text, body: `${UNCONFIRMED[language]} ${text.body}` } : text;
+}
+
+function textOfKind(mail: Mail, language: MailLanguage): MailText {
   if (!isNotice(mail)) return TEXTS[language][mail.kind];
   const { prefix, notices, ...defaults } = NOTICE_TEXTS[language];
   const text = { ...defaults, ...notices[mail.kind] };

@@ -85,7 +85,8 @@ export interface SessionRecord {
   readonly lineage?: string | undefined;
   /**
    * The stored id of the authorization code that was exchanged for this credential. The value is `password-change` for
-   * a session that took over a phone's device record after a password change.
+   * a session that took over a phone's device record after a password change. Any other session that comes with a new
+   * password names the reset token or recent sign-in that set it, and inherits that token's passed second factor.
    */
   readonly origin?: string | undefined;
   /**
@@ -134,7 +135,11 @@ export interface OneTimeTokenRecord {
    * authorizationCode: the grant, as JSON.
    */
   readonly payload: string | null;
-  /** Remaining code attempts, for display by clients. Always 0 except for passwordForgotToken. */
+  /**
+   * passwordForgotToken: remaining code attempts, for display by clients.
+   * keyFetchToken: 1 if it was issued for the password alone. Older releases would misread that in the payload.
+   * Otherwise 0.
+   */
   readonly triesLeft: number;
   readonly deadAt: number | null;
 }

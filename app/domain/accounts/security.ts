@@ -26,6 +26,8 @@ interface RecoveryKey {
   readonly data: Hex;
   /** When that kB was created. */
   readonly keysChangedAt: number;
+  /** The password salts of the latest resets with this key. Each is stored before its reset, which may then fail. */
+  readonly resetSalts?: readonly Hex[];
 }
 
 interface SecuredAccount {
@@ -64,9 +66,17 @@ export function usableRecoveryKey({ recoveryKey }: Security, account: SecuredAcc
   return recoveryKey !== undefined && recoveryKey.keysChangedAt >= account.keysChangedAt ? recoveryKey : undefined;
 }
 
-/** Whether the account has a second factor that this session or reset token has not recently passed. */
-export function needsCode({ secondFactor }: Security, token: { readonly storedId: Hex }): boolean {
-  return secondFactor !== undefined && !secondFactor.passedBy.includes(token.storedId);
+/** Whether the recovery key has set the current password. It then works only until that password is first used. */
+export function isRecoveryKeyUsed({ recoveryKey }: Security, { authSalt }: { readonly authSalt: Hex }): boolean {
+  return recoveryKey?.resetSalts?.includes(authSalt) === true;
+}
+
+/** Whether the account has a second factor that neither this token nor the one that it replaced has recently passed. */
+export function needsCode(
+  { secondFactor }: Security,
+  { storedId, origin }: { readonly storedId: Hex; readonly origin?: string | undefined },
+): boolean {
+  return secondFactor !== undefined && !secondFactor.passedBy.some((id) => id === storedId || id === origin);
 }
 
 /**

@@ -1,7 +1,7 @@
 /** Two-step authentication: checks TOTP codes and backup codes, and limits guesses. Pure functions. */
 
 import { createHmac, hash, timingSafeEqual } from 'node:crypto';
-import { normalizeBase32, toBase32 } from './base32.ts';
+import { normalizeBase32, normalizeCode, toBase32 } from './base32.ts';
 import type { Hex } from './hex.ts';
 import type { RandomBytes } from './sealing.ts';
 
@@ -31,6 +31,8 @@ export interface SecondFactor {
   readonly failures: Partial<Record<CodeKind, { readonly count: number; readonly at: number }>>;
   /** The stored ids of the latest sessions and reset tokens that gave a correct code. */
   readonly passedBy: readonly Hex[];
+  /** SHA-256 of the latest correct codes, each with the token that gave it. Older releases do not write it. */
+  readonly passHashes?: readonly Hex[];
 }
 
 export function newSecondFactor(secret: Hex, now: number): SecondFactor {
@@ -51,25 +53,38 @@ export interface CodeAttempt {
   /** The token that presents the code. */
   readonly storedId: Hex;
   readonly now: number;
+  /** Leaves the last backup code valid. A reset signs out every device, so the user may need the code to sign in. */
+  readonly keepsLastCode?: boolean;
+}
+
+/** Whether this token has already passed with this code, so that the request is a retry. */
+export function isRepeatedPass({ passHashes = [] }: SecondFactor, attempt: CodeAttempt): boolean {
+  return passHashes.includes(hashPass(attempt));
+}
+
+function hashPass({ storedId, code }: CodeAttempt): Hex {
+  return hash('sha256', storedId + normalizeBase32(code));
 }
 
 /** Consumes a correct code, or counts a wrong one. Store the returned factor before revealing the result. */
 export function tryCode(
   factor: SecondFactor,
-  { kind, code, storedId, now }: CodeAttempt,
+  attempt: CodeAttempt,
 ): { readonly isCorrect: boolean; readonly factor: SecondFactor } {
-  const consumed = kind === 'totp' ? consumeTotpCode(factor, code, now) : consumeBackupCode(factor, code);
+  const { kind, code, storedId, now } = attempt;
+  const consumed = kind === 'totp' ? consumeTotpCode(factor, code, now) : consumeBackupCode(factor, attempt);
   if (consumed === undefined) {
     const failure = { count: (factor.failures[kind]?.count ?? 0) + 1, at: now };
     return { isCorrect: false, factor: { ...factor, failures: { ...factor.failures, [kind]: failure } } };
   }
   const passedBy = [...factor.passedBy, storedId].slice(-PASSES_MAX);
-  return { isCorrect: true, factor: { ...consumed, failures: {}, passedBy } };
+  const passHashes = [...(factor.passHashes ?? []), hashPass(attempt)].slice(-PASSES_MAX);
+  return { isCorrect: true, factor: { ...consumed, failures: {}, passedBy, passHashes } };
 }
 
 /** Allows one step of clock skew in either direction. @see RFC 6238, 5.2 */
 function consumeTotpCode(factor: SecondFactor, code: string, now: number): SecondFactor | undefined {
-  const typed = Buffer.from(code.replace(/\s/g, ''));
+  const typed = Buffer.from(normalizeCode(code));
   if (typed.length !== DIGITS) return undefined;
   const current = Math.floor(now / STEP_MS);
   const lastStep = [current + 1, current, current - 1].find(
@@ -87,9 +102,11 @@ function hotp(secret: Hex, counter: number): string {
   return String(truncated % 10 ** DIGITS).padStart(DIGITS, '0');
 }
 
-function consumeBackupCode(factor: SecondFactor, code: string): SecondFactor | undefined {
+function consumeBackupCode(factor: SecondFactor, { code, keepsLastCode }: CodeAttempt): SecondFactor | undefined {
   const index = factor.backupHashes.indexOf(hashBackupCode(factor, code));
-  return index < 0 ? undefined : { ...factor, backupHashes: factor.backupHashes.toSpliced(index, 1) };
+  if (index < 0) return undefined;
+  if (keepsLastCode && factor.backupHashes.length === 1) return factor;
+  return { ...factor, backupHashes: factor.backupHashes.toSpliced(index, 1) };
 }
 
 /** Replaces all backup codes. */

@@ -23,7 +23,7 @@ import {
   readAccountWithSecrets,
   rejectWeakVerifier,
 } from './account-secrets.ts';
-import { type CommandContext, CommandRefused, sendNotice, tryQueueEmail } from './context.ts';
+import { type CommandContext, CommandRefused, tryQueueEmail, withNotices } from './context.ts';
 import { tryPutDevice } from './devices.ts';
 import { issueSession } from './new-tokens.ts';
 import { authorizePasswordAction } from './security-record.ts';
@@ -51,7 +51,7 @@ export function createAccountLifecycle(
         account,
         request,
         createdAt: sessionCreatedAt,
-        keys: wantsKeys ? { secrets, wrapwrapKey: password.wrapwrapKey } : undefined,
+        keys: wantsKeys ? { secrets, wrapwrapKey: password.wrapwrapKey, isPasswordOnly: true } : undefined,
         events: loginEvents(account, {
           service: mail.service,
           deviceCount: 1,
@@ -84,12 +84,13 @@ export function createAccountLifecycle(
       // signing up again.
       if (isContested(auth.account)) return { outcome: 'contested' };
       const at = now();
-      const deleted = await store.deleteAccount(auth.account, {
+      const deletion = store.deleteAccount(auth.account, {
         deadAt: at,
         onlyUnverified: false,
         events: [deleteEvent(input.uid, at)],
       });
-      if (deleted === 'deleted') await sendNotice(context, auth.account, { kind: 'account-deleted' });
+      const notices = { account: auth.account, kinds: ['account-deleted'], sendOn: 'deleted' } as const;
+      const deleted = await withNotices(context, notices, deletion);
       return { outcome: deleted === 'deleted' ? 'destroyed' : 'unknown-account' };
     },
   };

@@ -7,6 +7,7 @@ import type { RandomBytes, SealingKeyring } from '../../../domain/accounts/seali
 import type { Mail, NoticeKind } from '../../../mail/mail.ts';
 import type { Log } from '../../../platform/log.ts';
 import type { RequestContext } from '../../../storage/commands/values.ts';
+import { StoreUnavailable } from '../../../storage/errors.ts';
 import type { AccountStore } from '../../../storage/ports.ts';
 import type { AccountRecord } from '../../../storage/records.ts';
 import type { SyncData } from '../assignments/sync-data.ts';
@@ -59,13 +60,33 @@ export async function sendNotice(
   if (account.verified) await tryQueueEmail(context, mail, { account });
 }
 
-/** Emails the user about a new password, in the language of the request. */
-export async function notifyOwner(
+export interface Notices<Outcome> {
+  readonly account: AccountRecord;
+  readonly kinds: readonly (NoticeKind | 'password-changed' | 'password-reset')[];
+  /** The outcome which means that the write was applied. */
+  readonly sendOn: Outcome;
+  /** Chooses the language. @default the account's locale */
+  readonly request?: RequestContext;
+}
+
+/**
+ * Awaits a write, and emails its security notices to a verified address. If the store cannot tell whether the write was
+ * applied, the notices are sent and say so, because a retry might find nothing left to change and send none.
+ */
+export async function withNotices<Outcome>(
   context: CommandContext,
-  kind: 'password-changed' | 'password-reset',
-  account: AccountRecord,
-  { request }: { readonly request: RequestContext },
-): Promise<void> {
-  const acceptLanguage = request.acceptLanguage ?? account.locale ?? undefined;
-  await tryQueueEmail(context, { kind, to: account.email, context: { acceptLanguage } }, { account });
+  { account, kinds, sendOn, request }: Notices<NoInfer<Outcome>>,
+  write: Promise<Outcome>,
+): Promise<Outcome> {
+  const acceptLanguage = request?.acceptLanguage ?? account.locale ?? undefined;
+  const send = async (flags: Pick<Mail, 'isUnconfirmed'>) => {
+    for (const kind of account.verified ? kinds : [])
+      await tryQueueEmail(context, { kind, to: account.email, context: { acceptLanguage }, ...flags }, { account });
+  };
+  const outcome = await write.catch(async (error: unknown) => {
+    if (error instanceof StoreUnavailable && error.outcomeUnknown) await send({ isUnconfirmed: true });
+    throw error;
+  });
+  if (outcome === sendOn) await send({});
+  return outcome;
 }

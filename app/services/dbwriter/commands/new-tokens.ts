@@ -25,12 +25,19 @@ type TokenOwner = Pick<AccountRecord, 'uid' | 'generation' | 'normalizedEmail'>;
 /** Identifies the sign-in, session or authorization code that a credential was issued from. */
 type Provenance = Pick<SessionRecord, 'lineage' | 'origin' | 'passwordOnlyAt'>;
 
+interface KeyOptions {
+  readonly secrets: AccountSecrets;
+  readonly wrapwrapKey: Hex;
+  /** The account has no second factor, as far as this region knows. The token stops working when it gets one. */
+  readonly isPasswordOnly: boolean;
+}
+
 interface NewSessionOptions extends Provenance {
   readonly account: TokenOwner;
   readonly request: RequestContext;
   readonly events: readonly AccountEvent[];
   /** The contents of the key bundle, if the client requested keys. */
-  readonly keys?: { readonly secrets: AccountSecrets; readonly wrapwrapKey: Hex } | undefined;
+  readonly keys?: KeyOptions | undefined;
   /** When the password was entered, in ms. Defaults to now. */
   readonly createdAt?: number | undefined;
 }
@@ -138,17 +145,24 @@ type TokenDeps = Pick<CommandContext, 'store' | 'now' | 'random'>;
 export async function issueKeyFetchToken(
   context: TokenDeps,
   account: TokenOwner,
-  { secrets, wrapwrapKey, waitsFor }: { secrets: AccountSecrets; wrapwrapKey: Hex; waitsFor?: Hex },
+  { secrets, wrapwrapKey, isPasswordOnly, waitsFor }: KeyOptions & { readonly waitsFor?: Hex },
 ): Promise<Hex> {
   const { token, tokenId, sealedHawkKey, bundleKey } = generateToken(context, 'keyFetchToken');
   const wrapKb = xorBytes(secrets.wrapWrapKb, Buffer.from(wrapwrapKey, 'hex'));
   const bundle = makeKeyBundle({ bundleKey, kA: secrets.kA, wrapKb }).toString('hex');
   const payload = waitsFor === undefined ? bundle : `${bundle}.${waitsFor}`;
+  const triesLeft = Number(isPasswordOnly);
   await context.store.createOneTimeToken(
-    buildOneTimeTokenRecord(context, account, { kind: 'keyFetchToken', tokenId, sealedHawkKey, payload, triesLeft: 0 }),
+    buildOneTimeTokenRecord(context, account, { kind: 'keyFetchToken', tokenId, sealedHawkKey, payload, triesLeft }),
     account,
   );
   return token;
+}
+
+/** Reads what {@link issueKeyFetchToken} stored. Tokens from older releases are never marked `isPasswordOnly`. */
+export function parseKeyFetchToken({ payload, triesLeft }: OneTimeTokenRecord) {
+  const [bundle = '', waitsFor] = (payload ?? '').split('.');
+  return { bundle, waitsFor, isPasswordOnly: triesLeft === 1 };
 }
 
 /** Creates a token that authorizes one password change or reset. @returns the token in hex */

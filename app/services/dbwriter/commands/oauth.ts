@@ -14,6 +14,7 @@ import type { RequestContext } from '../../../storage/commands/values.ts';
 import { liveCredential, liveOneTimeToken } from '../../../storage/live-tokens.ts';
 import type { Requester } from '../../../storage/ports.ts';
 import type { AccountRecord, SessionRecord } from '../../../storage/records.ts';
+import { auditAccount } from '../command-audit.ts';
 import type { CommandContext } from './context.ts';
 import { makeRoomForGrant } from './credential-limits.ts';
 import { moveInheritedDevice } from './inherited-device.ts';
@@ -69,6 +70,7 @@ export function createOauth(context: CommandContext): OauthCommands {
       const storedId = storedBearerId('refreshToken', token);
       const lookup = await store.sessionWithAccount(storedId, request);
       if (lookup === undefined || lookup.token.clientId === null) return { outcome: 'unknown-token' };
+      auditAccount(lookup.token.uid);
       await store.killSession(storedId, { deadAt: now() });
       return { outcome: 'destroyed' };
     },
@@ -101,6 +103,7 @@ async function redeemCode(
   const origin = storedBearerId(kind, code);
   const lookup = await store.oneTimeTokenWithAccount(kind, origin, request);
   if (lookup === undefined) return { outcome: 'unknown-code' };
+  auditAccount(lookup.token.uid);
   const grant = parseStoredGrant(lookup.token.payload);
   const rejection = checkRedemption(grant, redeemer);
   if (lookup.token.deadAt !== null) {

@@ -1,22 +1,22 @@
 /** Commands for the forgot-password flow: email a code, then exchange it for an account reset token. */
 
+import { nextGeneration } from '../../../domain/accounts/generation.ts';
 import type { Hex } from '../../../domain/accounts/hex.ts';
 import { FORGOT_CODE_TRIES, TOKEN_LIFETIME_MS, ttlSeconds } from '../../../domain/accounts/lifetimes.ts';
 import { openSecurity, usableRecoveryKey } from '../../../domain/accounts/security.ts';
-import { isContested } from '../../../domain/accounts/sign-up-marks.ts';
 import { findAccountByAddress } from '../../../storage/account-lookup.ts';
 import type { AccountWriter, CommandInput, CommandOutcome } from '../../../storage/commands/table.ts';
 import type { LiveToken } from '../../../storage/live-tokens.ts';
 import {
   type AccountRecord,
-  isInvited,
+  FORCED_RESET_SALT,
   type OneTimeTokenRecord,
   type SealedAccountRecord,
 } from '../../../storage/records.ts';
 import { auditAccount } from '../command-audit.ts';
 import { verificationEvents } from './account-events.ts';
-import { sameCode } from './account-secrets.ts';
-import { type CommandContext, notifyOwner, tryQueueEmail } from './context.ts';
+import { decryptSecrets, encryptSecrets, sameCode } from './account-secrets.ts';
+import { type CommandContext, tryQueueEmail } from './context.ts';
 import { decryptForgotPayload, issueForgotToken, issuePasswordSetToken } from './new-tokens.ts';
 import { authenticateOneTimeToken } from './proofs.ts';
 
@@ -28,6 +28,11 @@ const KIND = 'passwordForgotToken';
 const MAX_RESEND_AGE_MS = TOKEN_LIFETIME_MS[KIND] / 2;
 
 type MailRequest = Pick<CommandInput<'sendForgotCode'>, 'mail' | 'request'>;
+interface Exchange extends Pick<MailRequest, 'request'> {
+  readonly typedEmail: string | null;
+  /** Spends one of the forgot token's tries instead of the token, if it has any left. The reset revokes it. */
+  readonly keepsLink: boolean;
+}
 type ForgotCommands = Pick<AccountWriter, 'sendForgotCode' | 'resendForgotCode' | 'verifyForgotCode'>;
 
 export function createPasswordForgot(context: CommandContext): ForgotCommands {
@@ -43,21 +48,10 @@ export function createPasswordForgot(context: CommandContext): ForgotCommands {
     return tryQueueEmail(context, resetMail, { account, goodUntil: createdAt + TOKEN_LIFETIME_MS[KIND] });
   };
 
-  /**
-   * Marks the account as verified and unlocks it. Skips a contested account (a sign-up that replaced another), because
-   * its password may be an attacker's. The reset verifies such an account later, after replacing the password.
-   * @returns false if the account no longer exists
-   */
-  const verifyAndUnlock = async (account: SealedAccountRecord): Promise<boolean> => {
-    if (isContested(account)) return true;
-    const events = verificationEvents(account, now());
-    return (await store.markVerified(account, { unlock: true, events })) !== 'unknown-account';
-  };
-
   /** Exchanges a forgot token, whose emailed code was correct, for a reset token. */
   const exchangeToken = async (
     { token, account: owner }: LiveToken<OneTimeTokenRecord>,
-    { typedEmail, request }: Pick<MailRequest, 'request'> & { typedEmail: string | null },
+    { typedEmail, request, keepsLink }: Exchange,
   ): Promise<CommandOutcome<'verifyForgotCode'>> => {
     // A stale row could lack the recovery key, and the page would then replace kB without asking for it.
     const account = await store.confirmedAccount(owner, request);
@@ -68,10 +62,11 @@ export function createPasswordForgot(context: CommandContext): ForgotCommands {
     const hasTotp = security.secondFactor !== undefined;
     // Consume the token last. Unlocking fails during a partition between regions, and the user then needs the token to
     // retry.
-    if (!hasTotp && !(await verifyAndUnlock(account))) return { outcome: 'invalid-token' };
-    if (!(await store.takeOneTimeToken(KIND, token.storedId, { deadAt: now() }))) return { outcome: 'invalid-token' };
-    const accountResetToken = await issuePasswordSetToken(context, owner, { kind: 'accountResetToken', typedEmail });
-    if (!hasTotp && !isInvited(account)) await notifyOwner(context, 'password-reset', account, { request });
+    const current = hasTotp ? account : await verifyAndUnlock(context, account);
+    if (current === undefined) return { outcome: 'invalid-token' };
+    const isRevoked = current.generation !== token.generation;
+    if (!isRevoked && !(await useForgotToken(context, token, { keepsLink }))) return { outcome: 'invalid-token' };
+    const accountResetToken = await issuePasswordSetToken(context, current, { kind: 'accountResetToken', typedEmail });
     const hasRecoveryKey = usableRecoveryKey(security, account) !== undefined;
     return {
       outcome: 'verified',
@@ -119,7 +114,54 @@ export function createPasswordForgot(context: CommandContext): ForgotCommands {
         if (updated === undefined) return { outcome: 'invalid-token' };
         return { outcome: 'wrong-code', tries: updated.triesLeft, ttlSeconds: ttlSeconds(KIND, token, now()) };
       }
-      return exchangeToken(auth, { typedEmail: payload.typedEmail, request });
+      // The option is read from the signed URL, because older dbwriters reject unknown input fields.
+      const keepsLink = new URLSearchParams(proof.path.split('?')[1]).get('keep') === 'true';
+      return exchangeToken(auth, { typedEmail: payload.typedEmail, request, keepsLink });
     },
   };
+}
+
+/** @returns false if the token is no longer valid */
+async function useForgotToken(
+  { store, now }: CommandContext,
+  { storedId, triesLeft }: OneTimeTokenRecord,
+  { keepsLink }: Pick<Exchange, 'keepsLink'>,
+): Promise<boolean> {
+  if (keepsLink && triesLeft > 0) return (await store.spendTry(storedId)) !== undefined;
+  return store.takeOneTimeToken(KIND, storedId, { deadAt: now() });
+}
+
+/** @returns the account, or undefined if it was replaced or got a new password meanwhile */
+async function verifyAndUnlock(context: CommandContext, seen: SealedAccountRecord): Promise<AccountRecord | undefined> {
+  const account = seen.verified ? seen : await revokeSignUpPassword(context, seen);
+  if (account === undefined) return undefined;
+  const events = verificationEvents(account, context.now());
+  const outcome = await context.store.markVerified(account, { unlock: true, events });
+  return outcome === 'unknown-account' ? undefined : account;
+}
+
+/**
+ * Revokes the password and all tokens of an unverified account, because an attacker may have signed up with the address.
+ * No data is lost: such an account has never given out its keys. If callers race, one gets the updated account.
+ */
+async function revokeSignUpPassword(
+  context: CommandContext,
+  account: SealedAccountRecord,
+): Promise<AccountRecord | undefined> {
+  const { uid, keysChangedAt } = account;
+  const generation = nextGeneration(context.now(), account.generation);
+  const sealedSecrets = encryptSecrets(decryptSecrets(account, context.keyring), { uid, generation }, context);
+  const password = {
+    generation,
+    keysChangedAt,
+    verifierVersion: 1,
+    authSalt: FORCED_RESET_SALT,
+    sealedSecrets,
+  } as const;
+  const outcome = await context.store.setPassword(account, {
+    seenGeneration: account.generation,
+    password,
+    events: [],
+  });
+  return outcome === 'set' ? { ...account, ...password } : undefined;
 }

@@ -2,16 +2,23 @@
 
 import { nextGeneration } from '../../../domain/accounts/generation.ts';
 import { xorBytes } from '../../../domain/accounts/key-bundle.ts';
+import { openSecurity, type Security, usableRecoveryKey } from '../../../domain/accounts/security.ts';
 import type { AccountWriter, CommandInput, CommandOutcome } from '../../../storage/commands/table.ts';
-import type { AccountRecord, DeviceRecord, OneTimeTokenRecord, SealedAccountRecord } from '../../../storage/records.ts';
+import {
+  type AccountRecord,
+  type DeviceRecord,
+  isInvited,
+  type OneTimeTokenRecord,
+  type SealedAccountRecord,
+} from '../../../storage/records.ts';
 import { passwordEvent, verificationEvents } from './account-events.ts';
 import { type AccountSecrets, decryptSecrets, encryptSecrets, rejectWeakVerifier } from './account-secrets.ts';
-import { type CommandContext, CommandRefused, notifyOwner } from './context.ts';
+import { type CommandContext, CommandRefused, type Notices, withNotices } from './context.ts';
 import { findDeviceToInherit, issueSessionWithDevice } from './inherited-device.ts';
 import { issueKeyFetchToken, issuePasswordSetToken } from './new-tokens.ts';
 import { authenticateOneTimeToken, findSessionById } from './proofs.ts';
-import { authorizeReset, removeKeyAfterReset } from './recovery-key.ts';
-import { authorizePasswordAction, findSecurityRejection } from './security-record.ts';
+import { authorizeReset, markRecoveryKeyUsed, removeUsedRecoveryKey, tryRemoveRecoveryKey } from './recovery-key.ts';
+import { authorizePasswordAction, findSecurityRejection, isRecentSignIn } from './security-record.ts';
 import { notifyOfNewDevice } from './sessions.ts';
 import { matchingSpelling } from './spellings.ts';
 
@@ -30,10 +37,12 @@ export function createPasswordSet(context: CommandContext): PasswordSetCommands 
       if (retryAfterSeconds > 0) return { outcome: 'too-many-guesses', retryAfterSeconds };
       // The keys are as valuable as a session, and the client need not finish the change.
       await notifyOfNewDevice(context, account, input.request);
-      const keyFetchToken = await issueKeyFetchToken(context, account, {
-        secrets,
-        wrapwrapKey: input.password.wrapwrapKey,
-      });
+      await removeUsedRecoveryKey(context, account, input.request);
+      const keyFetchToken = await issueKeyFetchToken(
+        context,
+        account,
+        keyOptions(context, { account, secrets, input }),
+      );
       const passwordChangeToken = await issuePasswordSetToken(context, account, { kind: 'passwordChangeToken' });
       return { outcome: 'started', keyFetchToken, passwordChangeToken, verified: account.verified };
     },
@@ -53,11 +62,9 @@ export function createPasswordSet(context: CommandContext): PasswordSetCommands 
       if (rejection !== undefined) return rejection;
       const keys = { wrapWrapKb: wrapAgain(input.wrapKb, input.password), keysChangedAt: account.keysChangedAt };
       const device = await findDeviceToInherit(context, account, session);
-      const result = await setPassword(context, { token, account }, { kind: 'passwordChange', input, ...keys, device });
-      if (result === undefined) return { outcome: 'invalid-token' };
-      // Skip unverified accounts: anyone can create one and could flood the mailbox by changing its password.
-      if (result.account.verified) await notifyOwner(context, 'password-changed', result.account, input);
-      return result.ended;
+      const origin = session && isRecentSignIn(session.token, context.now()) ? session.token.storedId : undefined;
+      const update = { kind: 'passwordChange', input, ...keys, device, origin, notices: ['password-changed'] } as const;
+      return (await setPassword(context, { token, account }, update))?.ended ?? { outcome: 'invalid-token' };
     },
 
     resetAccount: (input) => resetAccount(context, input),
@@ -71,19 +78,41 @@ async function resetAccount(
   const { recovery, request, password } = input;
   const auth = await authorizeReset(context, 'resetAccount', { ...input, recoveryKeyId: recovery?.recoveryKeyId });
   if (auth.outcome !== 'authorized') return auth;
-  const { account, security } = auth;
-  // With a second factor, the emailed code alone has neither unlocked the account nor caused an email.
-  const hasTotp = security.secondFactor !== undefined;
-  if (hasTotp && account.lockedAt !== null) await context.store.unlockAccount(account);
+  const { account, security, token } = auth;
+  // These writes come first, because the token can repeat them only until the password is set.
+  const marked = recovery && (await markRecoveryKeyUsed(context, auth, { request, authSalt: password.authSalt }));
+  if (marked !== undefined && marked.outcome !== 'done') return marked;
+  if (account.lockedAt !== null) await context.store.unlockAccount(account);
+  await context.limits.recordRecovery({ clientAddress: request.clientAddress, email: account.email });
   const keys = recovery
     ? { wrapWrapKb: wrapAgain(recovery.wrapKb, password), keysChangedAt: security.recoveryKey?.keysChangedAt }
     : { wrapWrapKb: context.random(KEY_BYTES), keysChangedAt: undefined };
-  const result = await setPassword(context, auth, { kind: 'reset', input, ...keys });
+  const notices = resetNotices(account, security, { usesKey: recovery !== undefined });
+  const result = await setPassword(context, auth, { kind: 'reset', input, ...keys, notices, origin: token.storedId });
   if (result === undefined) return { outcome: 'invalid-token' };
-  if (hasTotp) await notifyOwner(context, 'password-reset', result.account, input);
-  await removeKeyAfterReset(context, auth, { request, wasUsed: recovery !== undefined });
-  await context.limits.recordRecovery({ clientAddress: request.clientAddress, email: account.email });
+  if (recovery === undefined) await tryRemoveRecoveryKey(context, result.account, request);
   return result.ended;
+}
+
+function resetNotices(
+  account: AccountRecord,
+  security: Security,
+  { usesKey }: { readonly usesKey: boolean },
+): PasswordUpdate['notices'] {
+  if (isInvited(account)) return [];
+  if (usableRecoveryKey(security, account) === undefined) return ['password-reset'];
+  return ['password-reset', usesKey ? 'recovery-key-used' : 'recovery-key-removed'];
+}
+
+interface KnownPassword {
+  readonly account: SealedAccountRecord;
+  readonly secrets: AccountSecrets;
+  readonly input: Pick<PasswordSetInput, 'password'>;
+}
+
+function keyOptions({ keyring }: CommandContext, { account, secrets, input }: KnownPassword) {
+  const isPasswordOnly = openSecurity(account, keyring).secondFactor === undefined;
+  return { secrets, wrapwrapKey: input.password.wrapwrapKey, isPasswordOnly };
 }
 
 function wrapAgain(wrapKb: string, { wrapwrapKey }: PasswordSetInput['password']): Buffer {
@@ -104,6 +133,9 @@ interface PasswordUpdate {
   readonly keysChangedAt: number | undefined;
   /** The device that the new session inherits. */
   readonly device?: DeviceRecord | undefined;
+  /** The token whose passed second factor the new session inherits. */
+  readonly origin: string | undefined;
+  readonly notices: Notices<'set'>['kinds'];
 }
 
 /**
@@ -115,7 +147,7 @@ interface PasswordUpdate {
 async function setPassword(
   context: CommandContext,
   { token, account: previous }: { token: OneTimeTokenRecord; account: SealedAccountRecord },
-  { kind, input, wrapWrapKb, keysChangedAt: keptKeysChangedAt, device }: PasswordUpdate,
+  { kind, input, wrapWrapKb, keysChangedAt: keptKeysChangedAt, device, origin, notices }: PasswordUpdate,
 ) {
   const { store, keyring, now } = context;
   const { password } = input;
@@ -143,29 +175,30 @@ async function setPassword(
     typedSpelling === undefined
       ? { spelling: token.payload ?? undefined }
       : { spelling: typedSpelling, spellingGeneration: generation };
-  const result = await store.setPassword(previous, {
+  const write = store.setPassword(previous, {
     seenGeneration: token.generation,
     password: { generation, keysChangedAt, verifierVersion, authSalt, sealedSecrets, ...spellingFields },
     events: [passwordEvent(kind, account, now())],
   });
+  const result = await withNotices(context, { account, kinds: notices, sendOn: 'set', request: input.request }, write);
   if (result !== 'set') return undefined;
   const updated = kind === 'reset' ? await verifyAfterReset(context, account) : account;
   return (
     updated && {
       account: updated,
-      ended: await completePasswordSet(context, { account: updated, secrets, input, device }),
+      ended: await completePasswordSet(context, { account: updated, secrets, input, device, origin }),
     }
   );
 }
 
 /**
- * Verifies an account that is still unverified after a reset. This is safe now, because the mailbox owner has chosen
- * the password. Returns undefined if another sign-up has replaced the account in the meantime.
+ * Verifies an account that is still unverified after a reset, which happens if an older release issued the token.
+ * Returns undefined if another sign-up has replaced the account in the meantime.
  */
 async function verifyAfterReset(
   { store, now }: CommandContext,
-  account: AccountRecord,
-): Promise<AccountRecord | undefined> {
+  account: SealedAccountRecord,
+): Promise<SealedAccountRecord | undefined> {
   if (account.verified) return account;
   const outcome = await store.markVerified(account, { unlock: true, events: verificationEvents(account, now()) });
   return outcome === 'unknown-account' ? undefined : { ...account, verified: true };
@@ -173,12 +206,7 @@ async function verifyAfterReset(
 
 async function completePasswordSet(
   context: CommandContext,
-  {
-    account,
-    secrets,
-    input,
-    device,
-  }: { account: AccountRecord; secrets: AccountSecrets } & Pick<PasswordUpdate, 'input' | 'device'>,
+  { account, secrets, input, device, origin }: KnownPassword & Pick<PasswordUpdate, 'input' | 'device' | 'origin'>,
 ) {
   const { uid, verified } = account;
   if (!input.wantsSession) return { outcome: 'password-set', uid, verified } as const;
@@ -186,7 +214,8 @@ async function completePasswordSet(
     account,
     request: input.request,
     events: [],
-    keys: input.wantsKeys ? { secrets, wrapwrapKey: input.password.wrapwrapKey } : undefined,
+    origin,
+    keys: input.wantsKeys ? keyOptions(context, { account, secrets, input }) : undefined,
   });
   return { outcome: 'password-set', uid, verified, session: shown } as const;
 }

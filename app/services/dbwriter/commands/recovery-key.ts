@@ -1,20 +1,30 @@
 /** Commands for the recovery key, with which a password reset keeps kB. The key itself never reaches the server. */
 
+import { setTimeout as wait } from 'node:timers/promises';
 import type { Hex } from '../../../domain/accounts/hex.ts';
 import { storedTokenId } from '../../../domain/accounts/sealing.ts';
-import { needsCode, openSecurity, type Security, usableRecoveryKey } from '../../../domain/accounts/security.ts';
+import {
+  isRecoveryKeyUsed,
+  needsCode,
+  openSecurity,
+  type Security,
+  usableRecoveryKey,
+} from '../../../domain/accounts/security.ts';
 import type { SecurityRejection } from '../../../storage/commands/security-commands.ts';
 import type { AccountWriter } from '../../../storage/commands/table.ts';
-import { StoreUnavailable } from '../../../storage/errors.ts';
 import type { Requester } from '../../../storage/ports.ts';
 import type { OneTimeTokenRecord, SealedAccountRecord } from '../../../storage/records.ts';
 import type { CommandContext } from './context.ts';
 import { authenticateOneTimeToken, type SignedRequest } from './proofs.ts';
-import { changeSetting, updateSecurity } from './security-record.ts';
+import { changeSetting, updateOwnSecurity, updateSecurity } from './security-record.ts';
 
 type RecoveryKeyCommands = Pick<AccountWriter, 'createRecoveryKey' | 'destroyRecoveryKey' | 'readRecoveryData'>;
 
 const DONE = { outcome: 'done' } as const;
+/** Covers resets that race, or that fail and are repeated. */
+const RESET_SALTS_MAX = 8;
+/** The removal needs a global quorum, which a sign-in must not depend on. */
+const REMOVAL_WAIT_MS = 1000;
 
 export function createRecoveryKeyCommands(context: CommandContext): RecoveryKeyCommands {
   return {
@@ -61,30 +71,57 @@ export async function authorizeReset(
   if (auth === undefined || account?.generation !== auth.token.generation) return { outcome: 'invalid-token' };
   const security = openSecurity(account, context.keyring);
   if (security.suspendedAt !== undefined) return { outcome: 'suspended' };
-  if (needsCode(security, auth.token)) return { outcome: 'code-required' };
   const key = usableRecoveryKey(security, account);
   if (recoveryKeyId !== undefined && key?.idHash !== storedTokenId(recoveryKeyId))
     return { outcome: key === undefined ? 'no-recovery-key' : 'wrong-recovery-key' };
+  // Ask for the code last, so that a client can find a mistyped key before it uses up a code.
+  if (needsCode(security, auth.token)) return { outcome: 'code-required' };
   return { outcome: 'authorized', token: auth.token, account, security };
 }
 
 /**
- * Removes the key that a reset has used or made useless. This follows the reset, because in the other order a crash
- * would lose kB. A failure is only logged, because the password has already changed.
+ * Records that the key is about to set the password with this salt. The key outlives the reset, because a user who
+ * never sees the response may start again with a new link, and would lose kB without it.
  */
-export async function removeKeyAfterReset(
+export function markRecoveryKeyUsed(
   context: CommandContext,
-  { account, security: { recoveryKey: old } }: AuthorizedReset,
-  { request, wasUsed }: { readonly request: Requester; readonly wasUsed: boolean },
-): Promise<void> {
-  if (old === undefined) return;
-  const notice = wasUsed ? 'recovery-key-used' : 'recovery-key-removed';
-  await updateSecurity(context, { account, request }, ({ recoveryKey }) =>
-    recoveryKey?.idHash === old.idHash
-      ? { change: { recoveryKey: undefined }, notice, result: DONE }
-      : { result: DONE },
-  ).catch((error: unknown) => {
-    if (!(error instanceof StoreUnavailable)) throw error;
-    context.log.error({ err: error, uid: account.uid }, 'failed to remove the recovery key after a reset');
+  { account, security }: AuthorizedReset,
+  { request, authSalt }: { readonly request: Requester; readonly authSalt: Hex },
+): Promise<typeof DONE | SecurityRejection> {
+  return updateOwnSecurity<typeof DONE>(context, { account, request }, ({ recoveryKey }) => {
+    if (recoveryKey === undefined) return { result: { outcome: 'no-recovery-key' } };
+    if (recoveryKey.idHash !== security.recoveryKey?.idHash) return { result: { outcome: 'wrong-recovery-key' } };
+    const resetSalts = [...(recoveryKey.resetSalts ?? []), authSalt].slice(-RESET_SALTS_MAX);
+    return { change: { recoveryKey: { ...recoveryKey, resetSalts } }, result: DONE };
   });
+}
+
+/** Removes a key that has set the current password. Call it when a client has shown that it can use that password. */
+export async function removeUsedRecoveryKey(
+  context: CommandContext,
+  account: SealedAccountRecord,
+  request: Requester,
+): Promise<void> {
+  if (!isRecoveryKeyUsed(openSecurity(account, context.keyring), account)) return;
+  await Promise.race([
+    tryRemoveRecoveryKey(context, account, request),
+    wait(REMOVAL_WAIT_MS, undefined, { ref: false }),
+  ]);
+}
+
+/** Removes the key that this row has, unless the key or the password has changed since. A failure is only logged. */
+export async function tryRemoveRecoveryKey(
+  context: CommandContext,
+  account: SealedAccountRecord,
+  request: Requester,
+): Promise<void> {
+  const seen = openSecurity(account, context.keyring).recoveryKey;
+  if (seen === undefined) return;
+  await updateSecurity(context, { account, request }, ({ recoveryKey }, { authSalt }) =>
+    recoveryKey?.idHash === seen.idHash && authSalt === account.authSalt
+      ? { change: { recoveryKey: undefined }, result: DONE }
+      : { result: DONE },
+  ).catch((error: unknown) =>
+    context.log.warn({ err: error, uid: account.uid }, 'failed to remove the recovery key after a reset'),
+  );
 }

@@ -1,12 +1,19 @@
 /** Commands that set up, check and remove two-step authentication. */
 
 import { toBase32 } from '../../../domain/accounts/base32.ts';
-import { openSecurity, type Security, usableRecoveryKey } from '../../../domain/accounts/security.ts';
+import {
+  isRecoveryKeyUsed,
+  openSecurity,
+  type Security,
+  usableRecoveryKey,
+} from '../../../domain/accounts/security.ts';
 import {
   type CodeAttempt,
   codeBlockSeconds,
   FAILURES_BEFORE_BLOCK,
+  isRepeatedPass,
   newSecondFactor,
+  type SecondFactor,
   tryCode,
   withNewBackupCodes,
 } from '../../../domain/accounts/totp.ts';
@@ -33,18 +40,23 @@ type CodeOutcome = CommandOutcome<'verifySessionCode'>;
 export function createSecondFactor(context: CommandContext): SecondFactorCommands {
   const { store, keyring, now, random } = context;
 
-  const verify = (
+  const verify = async (
     { account, token: { storedId } }: LiveToken<{ storedId: string }>,
     { kind, code, request }: CommandInput<'verifySessionCode'>,
-    { isOneTimeToken }: { readonly isOneTimeToken: boolean },
-  ) =>
-    updateOwnSecurity<CodeOutcome>(context, { account, request }, (security) => {
+    holder: 'session' | 'pendingSession' | 'accountResetToken',
+  ) => {
+    let isRetry = false;
+    const result = await updateOwnSecurity<CodeOutcome>(context, { account, request }, (security) => {
       const { secondFactor } = security;
-      // The request is a retry: an earlier one used up a correct code, and then failed or lost its response.
-      if (isOneTimeToken && secondFactor?.passedBy.includes(storedId))
-        return { result: { outcome: 'done', backupCodes: secondFactor.backupHashes.length } };
-      return checkCode(security, { kind, code, storedId, now: now() });
+      const attempt = { kind, code, storedId, now: now(), keepsLastCode: holder === 'accountResetToken' };
+      if (secondFactor === undefined) return completeSetup(security.setup, attempt);
+      // An earlier request used up a correct code, and then failed or lost its response.
+      isRetry = holder === 'session' ? isRepeatedPass(secondFactor, attempt) : secondFactor.passedBy.includes(storedId);
+      if (isRetry) return { result: { outcome: 'done', backupCodes: secondFactor.backupHashes.length } };
+      return checkCode(secondFactor, attempt);
     });
+    return { result, isRetry };
+  };
 
   return {
     securityStatus: async (signed) => {
@@ -57,7 +69,7 @@ export function createSecondFactor(context: CommandContext): SecondFactorCommand
         isEnabled: account.sealedSecurity !== undefined || (await store.isSecurityEnabled()),
         hasTotp: security.secondFactor !== undefined,
         backupCodes: security.secondFactor?.backupHashes.length ?? 0,
-        hasRecoveryKey: usableRecoveryKey(security, account) !== undefined,
+        hasRecoveryKey: usableRecoveryKey(security, account) !== undefined && !isRecoveryKeyUsed(security, account),
       };
     },
 
@@ -73,16 +85,20 @@ export function createSecondFactor(context: CommandContext): SecondFactorCommand
       const auth = await authenticateSignIn(context, 'verifySessionCode', input);
       if (auth === undefined) return { outcome: 'invalid-token' };
       const { account, token } = auth;
-      const result = await verify(auth, input, { isOneTimeToken: isPending(token) });
+      // An OAuth app could otherwise block the user's codes by sending wrong ones.
+      if (!isPending(token) && token.lineage !== undefined) return { outcome: 'stale-sign-in' };
+      const { result, isRetry } = await verify(auth, input, isPending(token) ? 'pendingSession' : 'session');
       if (result.outcome !== 'done' || !isPending(token)) return result;
-      return (await completePendingSession(context, { account, token }, input.request))
+      return (await completePendingSession(context, { account, token }, { request: input.request, isRetry }))
         ? result
         : { outcome: 'invalid-token' };
     },
 
     verifyResetCode: async (input) => {
       const auth = await authenticateOneTimeToken(context, 'verifyResetCode', { ...input, kind: 'accountResetToken' });
-      return auth === undefined ? { outcome: 'invalid-token' } : verify(auth, input, { isOneTimeToken: true });
+      return auth === undefined
+        ? { outcome: 'invalid-token' }
+        : (await verify(auth, input, 'accountResetToken')).result;
     },
 
     destroyTotp: (signed) =>
@@ -101,8 +117,7 @@ export function createSecondFactor(context: CommandContext): SecondFactorCommand
   };
 }
 
-function checkCode({ secondFactor, setup }: Security, attempt: CodeAttempt): SecurityUpdate<CodeOutcome> {
-  if (secondFactor === undefined) return completeSetup(setup, attempt);
+function checkCode(secondFactor: SecondFactor, attempt: CodeAttempt): SecurityUpdate<CodeOutcome> {
   const { kind, now } = attempt;
   const retryAfterSeconds = codeBlockSeconds(secondFactor, kind, now);
   if (retryAfterSeconds > 0) return { result: { outcome: 'too-many-guesses', retryAfterSeconds } };

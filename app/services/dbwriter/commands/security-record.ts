@@ -16,7 +16,7 @@ import type { LiveToken } from '../../../storage/live-tokens.ts';
 import type { AccountKey, Requester } from '../../../storage/ports.ts';
 import type { AccountRecord, SealedAccountRecord, SessionRecord } from '../../../storage/records.ts';
 import { authenticatePassword } from './account-secrets.ts';
-import { type CommandContext, sendNotice } from './context.ts';
+import { type CommandContext, withNotices } from './context.ts';
 import { type AuthenticatedCommand, authenticateSession, type SignedRequest } from './proofs.ts';
 import { revokeBeforeFactorRemoval } from './sign-out.ts';
 
@@ -57,9 +57,8 @@ export async function updateSecurity<const Result>(
     const details = { sealed, ...(updated.minGeneration !== undefined && { minGeneration: updated.minGeneration }) };
     const events = [{ kind: 'security', uid, at: now(), details }] as const;
     const write = { seen, sealedSecurity: sealed, secondFactorAt: updated.secondFactor?.enabledAt, events };
-    if ((await store.setSecurity(account, write)) === 'conflict') continue;
-    if (notice !== undefined) await sendNotice(context, account, { kind: notice });
-    return result;
+    const notices = { account, kinds: notice === undefined ? [] : [notice], sendOn: 'set' } as const;
+    if ((await withNotices(context, notices, store.setSecurity(account, write))) === 'set') return result;
   }
   throw new StoreUnavailable(`the security record was modified concurrently ${ATTEMPTS_MAX} times: try again`);
 }
@@ -78,6 +77,11 @@ export async function updateOwnSecurity<Result extends object>(
   return { outcome: result === 'unknown-account' ? 'invalid-token' : result };
 }
 
+/** Whether the session recently gave the password. One from an OAuth grant only inherits the time of the sign-in. */
+export function isRecentSignIn({ createdAt, lineage }: SessionRecord, now: number): boolean {
+  return lineage === undefined && now - createdAt <= RECENT_SIGN_IN_MS;
+}
+
 /** Changes a security setting. The session must have given the password recently, and the second factor if there is one. */
 export async function changeSetting<Name extends AuthenticatedCommand>(
   context: CommandContext,
@@ -88,7 +92,7 @@ export async function changeSetting<Name extends AuthenticatedCommand>(
   if (auth === undefined) return { outcome: 'invalid-token' };
   const { account, token } = auth;
   if (!account.verified) return { outcome: 'unverified-account' };
-  if (context.now() - token.createdAt > RECENT_SIGN_IN_MS) return { outcome: 'stale-sign-in' };
+  if (!isRecentSignIn(token, context.now())) return { outcome: 'stale-sign-in' };
   return updateOwnSecurity<CommandOutcome<Name>>(context, { account, request: signed.request }, (security) =>
     needsCode(security, token) ? { result: { outcome: 'code-required' } } : update(security, auth),
   );

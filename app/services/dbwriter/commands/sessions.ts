@@ -11,13 +11,14 @@ import type { RequestContext } from '../../../storage/commands/values.ts';
 import { isPending, type LiveToken } from '../../../storage/live-tokens.ts';
 import type { AccountEvent, AccountRecord, OneTimeTokenRecord } from '../../../storage/records.ts';
 import { loginEvents } from './account-events.ts';
-import { authenticatePassword } from './account-secrets.ts';
+import { authenticatePassword, readAccountWithSecrets } from './account-secrets.ts';
 import { type CommandContext, sendNotice } from './context.ts';
 import { makeRoomForSignIn } from './credential-limits.ts';
 import { tryPutDevice } from './devices.ts';
-import { issuePendingSession, issueSession, storeCredential } from './new-tokens.ts';
+import { issuePendingSession, issueSession, parseKeyFetchToken, storeCredential } from './new-tokens.ts';
 import { withUnrevokedGeneration } from './operator-actions.ts';
 import { authenticateOneTimeToken, authenticateSession, authenticateSignIn } from './proofs.ts';
+import { removeUsedRecoveryKey } from './recovery-key.ts';
 import { signOutTarget } from './sign-out.ts';
 
 type SessionCommands = Pick<AccountWriter, 'login' | 'touchSession' | 'destroySession' | 'fetchKeys'>;
@@ -31,8 +32,11 @@ export function createSessions(context: CommandContext): SessionCommands {
       const account = await withUnrevokedGeneration(context, auth.account);
       const { wantsKeys, service, reason = 'signin', request, device, password } = input;
       const eventService = reason === 'signin' ? service : undefined;
-      const keys = wantsKeys ? { secrets: auth.secrets, wrapwrapKey: password.wrapwrapKey } : undefined;
-      if (openSecurity(account, context.keyring).secondFactor !== undefined) {
+      // The reset page checks the password after a lost response, and may lose this response too.
+      if (reason !== 'password_check') await removeUsedRecoveryKey(context, account, request);
+      const isPasswordOnly = openSecurity(account, context.keyring).secondFactor === undefined;
+      const keys = wantsKeys ? { secrets: auth.secrets, wrapwrapKey: password.wrapwrapKey, isPasswordOnly } : undefined;
+      if (!isPasswordOnly) {
         const session = await issuePendingSession(context, { account, keys, service: eventService });
         return { outcome: 'pending-session', session };
       }
@@ -97,28 +101,38 @@ async function fetchKeys(
   const auth = await authenticateOneTimeToken(context, 'fetchKeys', { kind: 'keyFetchToken', ...signedRequest });
   if (auth === undefined || auth.token.payload === null) return { outcome: 'invalid-token' };
   if (!auth.account.verified) return { outcome: 'unverified-account' };
-  const [bundle = '', waitsFor] = auth.token.payload.split('.');
+  const { bundle, waitsFor, isPasswordOnly } = parseKeyFetchToken(auth.token);
+  const account = await readAccountWithSecrets(context, auth.account, signedRequest.request);
+  if (account === undefined) return { outcome: 'invalid-token' };
+  const { secondFactor } = openSecurity(account, context.keyring);
+  if (secondFactor !== undefined && (isPasswordOnly || auth.token.createdAt < secondFactor.enabledAt))
+    return { outcome: 'invalid-token' };
   if (waitsFor !== undefined) {
     const session = await store.sessionWithAccount(waitsFor, signedRequest.request);
     if (session?.token.deadAt !== null) return { outcome: session ? 'invalid-token' : 'unverified-account' };
   }
+  await removeUsedRecoveryKey(context, account, signedRequest.request);
   const isConsumed = await store.takeOneTimeToken('keyFetchToken', auth.token.storedId, { deadAt: now() });
   return isConsumed ? { outcome: 'keys', bundle } : { outcome: 'invalid-token' };
 }
 
-/** Turns a pending session into a session with the same token. @returns false if it was already used or revoked */
+/** Turns a pending session into a session with the same token. @returns false if that session is revoked */
 export async function completePendingSession(
   context: CommandContext,
   { account, token }: LiveToken<OneTimeTokenRecord>,
-  request: RequestContext,
+  { request, isRetry }: { readonly request: RequestContext; readonly isRetry: boolean },
 ): Promise<boolean> {
+  const { store, now } = context;
   const { kind, storedId, sealedHawkKey, createdAt, payload } = token;
-  const events = await prepareSignIn(context, account, { service: payload ?? undefined, request });
-  // Take the token as late as possible, because the client needs it to retry after a failure.
-  if (!(await context.store.takeOneTimeToken(kind, storedId, { deadAt: context.now() }))) return false;
-  const holder = { storedId, sealedHawkKey, createdAt, clientId: null, scope: null };
-  await storeCredential(context, account, { holder, request, events });
-  return true;
+  const existing = isRetry ? await store.sessionWithAccount(storedId, request) : undefined;
+  if (existing === undefined) {
+    const events = await prepareSignIn(context, account, { service: payload ?? undefined, request });
+    const holder = { storedId, sealedHawkKey, createdAt, clientId: null, scope: null };
+    await storeCredential(context, account, { holder, request, events });
+  }
+  // Take the token last, because the client needs it to retry after a failure.
+  await store.takeOneTimeToken(kind, storedId, { deadAt: now() });
+  return existing === undefined || existing.token.deadAt === null;
 }
 
 /** Makes room for a session, and tells the user if the device is new. @returns the events to store with the session */

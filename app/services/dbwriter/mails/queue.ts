@@ -195,6 +195,21 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
     return allowance === undefined ? 'held' : attempt(queued, mail, { allowance, isKept: true });
   };
 
+  /** @returns whether the email is stored */
+  const enqueue = async (queued: QueuedMail, mail: Mail): Promise<boolean> => {
+    try {
+      const dropped = await store.addMail(queued, { waitingMax: MAX_QUEUE_SIZE });
+      if (dropped !== undefined)
+        log.warn({ mail: dropped.kind, uid: dropped.uid }, 'email queue is full: one email will not be retried');
+      return dropped?.id !== queued.id;
+    } catch (error) {
+      // The user can ask for a code again, but not for the notice of a change that has already happened.
+      if (!(error instanceof StoreUnavailable) || 'code' in mail) throw error;
+      log.warn({ err: error, mail: mail.kind, uid: queued.uid }, 'failed to queue email: it will be attempted once');
+      return false;
+    }
+  };
+
   return {
     post: async (mail, { account: { uid, generation }, goodUntil }) => {
       const queuedAt = now();
@@ -211,10 +226,7 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
         context: encryptionContext(id),
       });
       const queued = { id, uid, kind: mail.kind, sealed, takenAt: queuedAt };
-      const dropped = await store.addMail(queued, { waitingMax: MAX_QUEUE_SIZE });
-      if (dropped !== undefined)
-        log.warn({ mail: dropped.kind, uid: dropped.uid }, 'email queue is full: one email will not be retried');
-      const isStored = dropped?.id !== id;
+      const isStored = await enqueue(queued, mail);
       const allowance = await acquireAllowance(mail, generation);
       // Make the first attempt even if the queue is full, so that a backlog does not block new emails.
       if (allowance !== undefined) void attempt(queued, mail, { allowance, isKept: isStored });

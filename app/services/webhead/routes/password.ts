@@ -253,22 +253,29 @@ function verifyForgotCode({ writer }: WebheadService): Route {
     path: '/v1/password/forgot/verify_code',
     summary: 'Exchanges the emailed code for an account reset token.',
     authentication: 'passwordForgotToken',
+    query: z.object({
+      keep: z
+        .enum(['true', 'false'])
+        .optional()
+        .describe('Keeps the code of a verified account valid until the password is set, at the cost of one try.'),
+    }),
     body: z.object({
       code: hex(32),
       accountResetWithRecoveryKey: z.boolean().optional().describe('Ignored: the owner is always notified.'),
     }),
     response: z.object({
       accountResetToken: z.string(),
+      email: z.string().describe('the address from which to derive authPW'),
       hasTotp: z.boolean().optional().describe('the token must pass /v1/totp/verify first'),
       hasRecoveryKey: z.boolean().optional(),
     }),
     errors: ['ACCOUNT_SUSPENDED', 'INVALID_VERIFICATION_CODE'],
-    handle: async ({ body: { code }, proof, context }) => {
+    handle: async ({ auth: { account }, body: { code }, proof, context }) => {
       const verified = await writer.verifyForgotCode({ proof, code, notify: true, request: context });
       switch (verified.outcome) {
         case 'verified': {
           const { accountResetToken, hasTotp, hasRecoveryKey } = verified;
-          return { accountResetToken, hasTotp, hasRecoveryKey };
+          return { accountResetToken, email: account.email, hasTotp, hasRecoveryKey };
         }
         case 'suspended':
           throw serviceError('ACCOUNT_SUSPENDED');

@@ -13,6 +13,7 @@ const FLOWS = [
     command: 'verifySessionCode',
     totpPath: '/v1/session/verify/totp',
     backupPath: '/v1/session/verify/recoveryCode',
+    errors: ['STALE_SIGN_IN'],
   },
   {
     purpose: 'a password reset',
@@ -20,13 +21,14 @@ const FLOWS = [
     command: 'verifyResetCode',
     totpPath: '/v1/totp/verify',
     backupPath: '/v1/totp/verify/recoveryCode',
+    errors: [],
   },
 ] as const;
 
 const body = z.object({ code: z.string().min(1).max(32) });
 
 export function secondFactorRoutes({ writer }: WebheadService): readonly Route[] {
-  return FLOWS.flatMap(({ purpose, authentication, command, totpPath, backupPath }) => [
+  return FLOWS.flatMap(({ purpose, authentication, command, totpPath, backupPath, errors }) => [
     defineRoute({
       method: 'POST',
       path: totpPath,
@@ -34,7 +36,7 @@ export function secondFactorRoutes({ writer }: WebheadService): readonly Route[]
       authentication,
       body,
       response: z.object({ success: z.boolean().describe('false for a wrong or used code') }),
-      errors: ['TOTP_NOT_FOUND', 'TOO_MANY_REQUESTS'],
+      errors: ['TOTP_NOT_FOUND', 'TOO_MANY_REQUESTS', ...errors],
       handle: async ({ body: { code }, proof, context }) => {
         const { outcome } = accepted(await writer[command]({ kind: 'totp', code, proof, request: context }));
         return { success: outcome === 'done' };
@@ -47,7 +49,7 @@ export function secondFactorRoutes({ writer }: WebheadService): readonly Route[]
       authentication,
       body,
       response: z.object({ remaining: z.int() }),
-      errors: ['TOTP_NOT_FOUND', 'INCORRECT_BACKUP_CODE', 'TOO_MANY_REQUESTS'],
+      errors: ['TOTP_NOT_FOUND', 'INCORRECT_BACKUP_CODE', 'TOO_MANY_REQUESTS', ...errors],
       handle: async ({ body: { code }, proof, context }) => {
         const result = accepted(await writer[command]({ kind: 'backup', code, proof, request: context }));
         if (result.outcome === 'wrong-code') throw serviceError('INCORRECT_BACKUP_CODE');

@@ -118,7 +118,12 @@ describe.each(STORES)('on $name', ({ open }) => {
       await owner('/password/forgot/send_code', { email });
       const [{ token, code } = { token: '', code: '' }] = service.mails('reset-password');
       const body = { code, accountResetWithRecoveryKey: true };
-      await owner('/password/forgot/verify_code', body, bearer('passwordForgotToken', token));
+      const { accountResetToken } = await owner(
+        '/password/forgot/verify_code',
+        body,
+        bearer('passwordForgotToken', token),
+      );
+      await owner('/account/reset', { authPW: OWN.authPW }, bearer('accountResetToken', accountResetToken));
       expect(service.mails('password-reset')).toHaveLength(1);
     });
   });
@@ -139,7 +144,7 @@ describe.each(STORES)('on $name', ({ open }) => {
       await stranger('/password/forgot/send_code', { email });
       expect((await followVerifyLinks()).at(-1)).toMatchObject({ errno: 105, sessionRequired: true, email });
       const { accountResetToken } = await followResetLink();
-      expect(await stranger('/account/login', STRANGERS)).toMatchObject({ verified: false });
+      expect(await stranger('/account/login', STRANGERS)).toMatchObject({ errno: 126 });
 
       await owner('/account/reset', { authPW: OWN.authPW }, bearer('accountResetToken', accountResetToken));
       expect(await owner('/account/login', OWN)).toMatchObject({ verified: true });
@@ -176,11 +181,17 @@ describe.each(STORES)('on $name', ({ open }) => {
   });
 
   describe("a stranger's unverified account", () => {
-    test('is verified by a reset code unless it is contested, and the reset removes the stranger', async () => {
+    test('loses its password and sessions to a reset code, so the stranger cannot stop the reset', async () => {
       await stranger('/account/create', STRANGERS);
+      const { sessionToken } = await stranger('/account/login', STRANGERS);
       await owner('/password/forgot/send_code', { email });
       const { accountResetToken } = await followResetLink();
-      expect(await stranger('/account/login', STRANGERS)).toMatchObject({ verified: true });
+      const change = { email, oldAuthPW: STRANGERS.authPW };
+      expect(await stranger('/totp/create', {}, bearer('sessionToken', sessionToken))).toMatchObject({ errno: 110 });
+      expect(await stranger('/account/login', STRANGERS)).toMatchObject({ errno: 126 });
+      expect(await stranger('/password/change/start', change)).toMatchObject({ errno: 126 });
+      expect(await stranger('/account/destroy', STRANGERS)).toMatchObject({ errno: 126 });
+      expect(await stranger('/account/create', STRANGERS)).toMatchObject({ errno: 101 });
       await owner('/account/reset', { authPW: OWN.authPW }, bearer('accountResetToken', accountResetToken));
       expect(await stranger('/account/login', STRANGERS)).toMatchObject({ errno: 103 });
     });

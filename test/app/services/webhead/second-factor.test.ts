@@ -2,6 +2,7 @@
 
 import { hash } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
+import { SESSION_SCOPE } from '../../../../app/domain/oauth/scopes.ts';
 import { allRoutes } from '../../../../app/services/webhead/routes/all.ts';
 import { StoreUnavailable } from '../../../../app/storage/errors.ts';
 import { startLimitedService } from '../../../support/account-requests.ts';
@@ -9,6 +10,7 @@ import { type AccountsService, startAccountsService } from '../../../support/acc
 import { totpCode } from '../../../support/authenticator.ts';
 import { bearer, tokenIdOf } from '../../../support/bearer-fetch.ts';
 import { clientOf, errnoOf, plainUser, secure } from '../../../support/secured-user.ts';
+import { signUp } from '../../../support/signed-in-clients.ts';
 import { CONTEXT, proofOf } from '../../../support/store-fixture.ts';
 import { STORES } from '../../../support/stores.ts';
 import { faultyClient, laggingClient } from '../../storage/cassandra/faulty-client.ts';
@@ -112,17 +114,68 @@ describe.each(STORES)('on $name', ({ open }) => {
     expect((await client.login({ email, password: 'second' })).verificationMethod).toBe('totp-2fa');
   });
 
-  test('each code works once, even if it is sent concurrently', async () => {
-    const { client, login, nextCode, backupCodes, owner, mailKinds } = await securedUser();
-    for (const code of [nextCode(), ` ${backupCodes[0].toLowerCase().replace(/.{4}/g, '$&-')}`]) {
-      const sessions = [await login(), await login(), await login()];
-      const results = await Promise.all(sessions.map((session) => client.verifySessionCode(session, code)));
-      expect(results.sort()).toEqual([false, false, true]);
+  test('a session can repeat its own correct code, but no other', async () => {
+    const { client, login, nextCode, backupCodes, secret } = await securedUser();
+    for (const code of [nextCode(), backupCodes[0]]) {
+      const session = await login();
+      expect(await client.verifySessionCode(session, code)).toBe(true);
+      expect(await client.verifySessionCode(session, code)).toBe(true);
+      expect(await client.verifySessionCode(session, totpCode(secret, 0))).toBe(false);
     }
-    expect((await client.securityStatus(owner)).backupCodes).toBe(7);
-    expect(mailKinds().at(-1)).toBe('backup-code-used');
-    await client.replaceBackupCodes(owner);
-    expect(await client.verifySessionCode(await login(), backupCodes[1])).toBe(false);
+  });
+
+  test('codes may have dashes and full-width characters', async () => {
+    const { client, login, nextCode, backupCodes } = await securedUser();
+    const fullWidth = (code: string) => code.replace(/./g, (char) => String.fromCharCode(char.charCodeAt(0) + 0xfee0));
+    const withDash = (dash: string) => (code: string) => code.slice(0, 3) + dash + code.slice(3);
+    for (const format of [fullWidth, withDash('-'), withDash('\u2013')])
+      for (const code of [nextCode(), backupCodes.pop() ?? ''])
+        expect(await client.verifySessionCode(await login(), format(code))).toBe(true);
+  });
+
+  test('key fetch tokens for the password alone stop working at enrolment, whatever the clocks say', async () => {
+    const user = await plainUser(service);
+    user.clock.now += 1000;
+    const session = await user.client.login(user.credentials);
+    const payload = { email: user.email, oldAuthPW: hash('sha256', 'first') };
+    const started = await service.app.inject({ method: 'POST', url: '/v1/password/change/start', payload });
+    user.clock.now -= 1000;
+    await secure(user);
+    expect(await errnoOf(user.kBOf(session))).toBe(110);
+    expect(await errnoOf(user.kBOf({ ...session, ...started.json() }))).toBe(110);
+  });
+
+  test('a session from an OAuth grant can neither change security settings nor send codes', async () => {
+    const { owner, authorize, redeem } = await signUp(service);
+    const { session_token: granted } = await redeem(await authorize(owner, { scope: `profile ${SESSION_SCOPE}` }));
+    const client = clientOf(service);
+    for (const change of [client.createTotp, client.destroyTotp, client.replaceBackupCodes, client.destroyRecoveryKey])
+      expect(await errnoOf(change(granted))).toBe(164);
+    expect(await errnoOf(client.createRecoveryKey(granted, { kB: '00'.repeat(32) }))).toBe(164);
+    expect(await errnoOf(client.verifySessionCode(granted, '000000'))).toBe(164);
+  });
+
+  test('the session of a new password inherits a recent code, but not an old one', async () => {
+    const { client, email, owner, startReset, nextCode, login, clock } = await securedUser();
+    const change = async (sessionToken: string) =>
+      (await client.changePassword({ email, oldPassword: 'first', newPassword: 'first', sessionToken }))?.sessionToken;
+    expect(await errnoOf(client.replaceBackupCodes((await change(owner)) ?? ''))).toBe('ok');
+    const old = await login();
+    await client.verifySessionCode(old, nextCode());
+    clock.now += 600_001;
+    expect(await errnoOf(client.replaceBackupCodes((await change(old)) ?? ''))).toBe(138);
+    const reset = await startReset();
+    await client.verifyResetCode(reset.accountResetToken, nextCode());
+    const session = await client.resetAccount({ ...reset, wantsSession: true });
+    expect(await errnoOf(client.replaceBackupCodes(session?.sessionToken ?? ''))).toBe('ok');
+  });
+
+  test('a reset sends its email even if the second factor is removed midway', async () => {
+    const { client, owner, startReset, mailKinds } = await securedUser();
+    const reset = await startReset();
+    await client.destroyTotp(owner);
+    await client.resetAccount(reset);
+    expect(mailKinds()).toContain('password-reset');
   });
 
   test('only the reset that used a backup code can repeat it', async () => {
