@@ -1,7 +1,7 @@
 /** Parses an SMTP server given as a host name, an IP address or a URL, with an optional port. */
 
 import { isIPv6 } from 'node:net';
-import { isHostName, isLoopback, withoutBrackets } from '../platform/addresses.ts';
+import { hasPastedPunctuation, isHostName, isLoopback, withoutBrackets } from '../platform/addresses.ts';
 
 export interface SmtpServer {
   /** Has no trailing dot. International names are in Punycode. */
@@ -20,7 +20,7 @@ export function parseSmtpServer(text: string): SmtpServer | undefined {
   const [, scheme = 'smtp', hostAndPort = ''] = /^(?:(smtps?):\/\/)?(.*?)\/?$/i.exec(text.trim()) ?? [];
   const [, name = '', port] =
     /^(\[.*\]|[^:]*)(?::(\d{1,5}))?$/.exec(isIPv6(hostAndPort) ? `[${hostAndPort}]` : hostAndPort) ?? [];
-  if (/[/?#@\\\s]/.test(name)) return undefined;
+  if (/[/?#@\\\s]/.test(name) || hasPastedPunctuation(name)) return undefined;
   // Fall back to the raw name, because URL parsing rejects DNS names whose last label is numeric.
   const host = withoutBrackets(URL.parse(`http://${name}`)?.hostname ?? name).replace(/\.$/, '');
   if (!isHostName(host)) return undefined;

@@ -68,3 +68,11 @@ export function localUrlHost(listenHost: string): string {
   // A server that listens on all IPv6 addresses can also be reached by IPv4.
   return host === '0.0.0.0' || host === '[::]' ? '127.0.0.1' : host;
 }
+
+/**
+ * Whether a URL or host name has quotes or punctuation from the text that it was copied from. The URL parser would
+ * encode them as part of the name.
+ */
+export function hasPastedPunctuation(text: string): boolean {
+  return /["`<>\p{Pi}\p{Pf}„‚…–—，；、「」（）]|[',;)!。]$/u.test(text);
+}

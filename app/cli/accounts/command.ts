@@ -1,7 +1,7 @@
 /** Defines `picl-idp accounts`, which manages user accounts through a dbwriter. */
 
 import { Command, InvalidArgumentError } from 'commander';
-import { isEmailAddress } from '../../domain/accounts/email-address.ts';
+import { isEmailAddress, isNewEmailAddress } from '../../domain/accounts/email-address.ts';
 import { dbwriterCommand, integerUpTo, jsonOption } from '../options.ts';
 
 const LIST_LIMIT = 100;
@@ -58,8 +58,8 @@ function action(name: keyof typeof DESCRIPTIONS | 'invite') {
 }
 
 function parseAddress(text: string): string {
-  if (isEmailAddress(text.trim())) return text.trim();
-  throw new InvalidArgumentError('allowed: an email address, such as ana@example.org.');
+  if (isNewEmailAddress(text.trim())) return text.trim();
+  throw new InvalidArgumentError('allowed: an email address, such as ana@example.org, without quotes or punctuation.');
 }
 
 function parseAccount(text: string): string {

@@ -1,6 +1,7 @@
 /** Command-line argument parsers for Sync storage node URLs and user identifiers. */
 
 import { InvalidArgumentError } from 'commander';
+import { hasPastedPunctuation } from '../../platform/addresses.ts';
 
 /** The longest node URL that the stores and secrets files accept. */
 const MAX_NODE_URL_LENGTH = 64;
@@ -18,6 +19,7 @@ export function parseNewNodeUrl(input: string): string {
       'It must be a URL that begins with https://, for example https://node1.example.org.',
     );
   if (/[?#@]/.test(text)) throw new InvalidArgumentError('It must have no user, no query and no fragment.');
+  if (hasPastedPunctuation(text)) throw new InvalidArgumentError('It must have no quotes or punctuation around it.');
   const normalizedUrl = url.href.replace(/\/+$/, '');
   if (normalizedUrl.length > MAX_NODE_URL_LENGTH)
     throw new InvalidArgumentError(

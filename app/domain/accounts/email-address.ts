@@ -58,3 +58,21 @@ export function isEmailAddress(email: string): boolean {
   const atSignIndex = ascii.indexOf('@');
   return atSignIndex >= 1 && LOCAL_PART.test(ascii.slice(0, atSignIndex)) && DOMAIN.test(ascii.slice(atSignIndex + 1));
 }
+
+/** Punctuation that is part of words in Catalan, Hebrew, Tibetan and Japanese. @see RFC 5892 */
+const PUNCTUATION_IN_WORD = /(?<=[\p{L}\p{M}])[\u00b7\u05f3\u05f4\u0f0b\u30fb](?=[\p{L}@.])/gu;
+/** Non-ASCII punctuation and operators, lookalikes of quotes, blank fillers, and replacement characters. */
+const PUNCTUATION =
+  /(?!\p{ASCII})[\p{P}\p{Sm}\p{Sk}\u02b9\u02ba\u02bc\u02ee\u275b-\u2760\u2800\u3164\uffa0\ufffc\ufffd]/u;
+/** A local part may start with these, but they come from quoting, Markdown or a template. */
+const OPENING_MARK = /^['`*{|.]/;
+
+/**
+ * Validates the address of a new account or a policy. Also rejects the quotes and punctuation that come along when an
+ * address is pasted. Existing accounts may have those, so lookups use {@link isEmailAddress}.
+ */
+export function isNewEmailAddress(email: string): boolean {
+  return (
+    isEmailAddress(email) && !OPENING_MARK.test(email) && !PUNCTUATION.test(email.replace(PUNCTUATION_IN_WORD, ''))
+  );
+}

@@ -1,7 +1,7 @@
 /** Routes that create, find and delete accounts. */
 
 import * as z from 'zod';
-import { normalizeEmail } from '../../../domain/accounts/email-address.ts';
+import { isNewEmailAddress, normalizeEmail } from '../../../domain/accounts/email-address.ts';
 import { storedTokenId } from '../../../domain/accounts/sealing.ts';
 import { serviceError } from '../../../domain/accounts/service-errors.ts';
 import { deriveToken } from '../../../domain/accounts/tokens.ts';
@@ -99,7 +99,9 @@ function createAccount(service: WebheadService): Route {
         : {}),
     }) as z.ZodType<{ keys: boolean; service?: string | undefined; _createdAt?: number | undefined }>,
     body: z.object({
-      email: emailAddress,
+      email: emailAddress.pipe(
+        z.string().refine(isNewEmailAddress, { error: 'an address without quotes or punctuation' }),
+      ),
       authPW: hex(64),
       // Skipping email verification is allowed only in development.
       preVerified: development ? z.boolean().optional() : z.never().optional(),

@@ -3,7 +3,7 @@
 import { domainToASCII } from 'node:url';
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { isEmailAddress, normalizeEmail } from '../../../../app/domain/accounts/email-address.ts';
+import { isEmailAddress, isNewEmailAddress, normalizeEmail } from '../../../../app/domain/accounts/email-address.ts';
 import { findAccountByAddress } from '../../../../app/storage/account-lookup.ts';
 import { StoreUnavailable } from '../../../../app/storage/errors.ts';
 import { legacyEmailKeys } from '../../../../app/storage/legacy-email-keys.ts';
@@ -107,3 +107,27 @@ describe('a domain with a final capital sigma', () => {
     expect(normalizeEmail(padding + typed)).toBe(`${padding}ana@οδοσ-1.example`);
   });
 });
+
+test.each([
+  '“ana@example.org”',
+  '«ana@example.org',
+  'ana@example.org。',
+  'ana@example.org…',
+  '＜ana@example.org＞',
+  '•ana@example.org',
+  'o’brien@example.org',
+  'ana@my–host.example',
+  "'ana@example.org",
+  '`ana@example.org',
+])('%s is valid only for an existing account', (email) =>
+  expect([isEmailAddress(email), isNewEmailAddress(email)]).toEqual([true, false]),
+);
+
+test.each([
+  "o'brien@example.org",
+  '_ana+1@example.org',
+  'andré@bücher.example',
+  'marcel·li@example.cat',
+  'ジョン・スミス@例え.jp',
+  'संपर्क@डाटा.भारत',
+])('%s is valid for a new account', (email) => expect(isNewEmailAddress(email)).toBe(true));

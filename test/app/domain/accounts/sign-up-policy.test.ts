@@ -23,3 +23,15 @@ test.each([
 test.each(['ana', '*.example.org', 'ana@', 'https://example.org'])('the error names the entry %s', (entry) =>
   expect(allowlist.safeParse(`example.org,${entry}`).error?.issues[0]?.message).toContain(`"${entry}" is neither`),
 );
+
+test.each([
+  '“example.org',
+  'example.com”',
+  'a.example，b.example',
+  "'ana@example.org",
+  '.*@example.org',
+  'ana*@example.org',
+  '%@example.org',
+])('rejects the pasted punctuation or pattern in %s', (entry) =>
+  expect(allowlist.safeParse(entry).error?.issues[0]?.message).toContain(`"${entry}" is neither`),
+);
