@@ -7,6 +7,7 @@ import { writeSecretFile } from '../../platform/secret-file.ts';
 import { readJsonSecret } from '../../platform/secrets.ts';
 import { logInToMysql } from '../../storage/mysql/connection-file.ts';
 import { ERRNO, hasErrno, type MysqlError } from '../../storage/mysql/errors.ts';
+import { fixFor } from '../../storage/mysql/fixes.ts';
 import { type MysqlLogin, mysqlLoginSchema, parseMysqlUrl } from '../../storage/mysql/login.ts';
 import { ensureRole, MYSQL_ROLES, type MysqlRole } from '../../storage/mysql/roles.ts';
 import { MysqlUnsupported } from '../../storage/mysql/server-check.ts';
@@ -31,7 +32,7 @@ async function createUser({ url, login, connection }: BoxMysql, role: MysqlRole,
   // The suffix satisfies the validate_password component.
   const password = previous?.username === username ? previous.password : `${randomBytes(14).toString('hex')}-Aa1`;
   await ensureRole(connection.database, role, { username, password }).catch((cause: MysqlError) => {
-    if (cause.isInterrupted) throw cause;
+    if (cause.isReadOnly || fixFor(cause, { username, database }) === undefined) throw cause;
     throw new MysqlUnsupported(
       `webheads and token servers need a read-only MySQL login, and ${login.username} cannot create one (${cause.message}). Run: CREATE USER picl_reader IDENTIFIED BY '...'; GRANT SELECT ON \`${database}\`.* TO picl_reader; then add "reader": {"username": "picl_reader", "password": "..."} to the connection file`,
       { cause },

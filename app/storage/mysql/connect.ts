@@ -7,6 +7,7 @@ import type { StoreSettings } from '../settings.ts';
 import type { SqlConnection } from '../sql/dialect/dialect.ts';
 import { openMysql } from '../sql/dialect/mysql.ts';
 import { ERRNO, hasErrno, type MysqlError } from './errors.ts';
+import { withFix } from './fixes.ts';
 import { type MysqlLogin, mysqlLoginSchema } from './login.ts';
 import { assertMysqlSchema } from './migrate.ts';
 import { createPool } from './pool.ts';
@@ -25,7 +26,7 @@ const OPERATOR_POOL = { connectionsMax: 4, waitingMax: 1024, idleMs: 60_000 } as
 
 /**
  * Opens a service's connection pool, and checks the server and the schema.
- * @throws MysqlUnsupported, MigrationRefused, MysqlError or SecretUnavailable
+ * @throws MysqlUnsupported, MigrationRefused, DatabaseIncomplete, MysqlError or SecretUnavailable
  */
 export async function connectMysql(
   settings: MysqlSettings,
@@ -48,7 +49,7 @@ export async function connectMysql(
     await assertMysqlSchema(connection.database);
   } catch (error) {
     pool.close();
-    throw error;
+    throw withFix(error);
   }
   return connection;
 }

@@ -5,18 +5,22 @@ import { dirname, resolve } from 'node:path';
 import { unescape as percentDecode } from 'node:querystring';
 import { sql } from 'kysely';
 import * as z from 'zod';
+import { isLoopback } from '../../platform/addresses.ts';
 import { describeFileError } from '../../platform/file-errors.ts';
 import { readJsonSecret, SecretUnavailable } from '../../platform/secrets.ts';
 import { decodeText } from '../../platform/user-json.ts';
 import type { SqlConnection } from '../sql/dialect/dialect.ts';
 import { connectAsOperator } from './connect.ts';
-import { ERRNO, type MysqlError } from './errors.ts';
+import type { MysqlError } from './errors.ts';
+import { fixFor } from './fixes.ts';
 import { type MysqlLogin, mysqlLoginSchema, mysqlUrl, parseMysqlUrl } from './login.ts';
-import { COLLATION, MysqlUnsupported } from './server-check.ts';
+import { MysqlUnsupported } from './server-check.ts';
 
 const PEM_HEADER = '-----BEGIN CERTIFICATE-----';
 /** Services read the CA as part of a secret, which holds 64 KiB. */
 const CA_CHARACTERS_MAX = 60_000;
+/** The limit of Linux. */
+const SOCKET_PATH_BYTES_MAX = 107;
 
 const { username, password, serverName } = mysqlLoginSchema.shape;
 const credentials = z.strictObject({ username, user: username, password }).partial();
@@ -24,6 +28,7 @@ export const mysqlFileSchema = credentials.extend({
   url: z.string().trim(),
   authorityPem: z.string().min(1).optional(),
   serverName,
+  socketPath: z.string().min(1).optional(),
   reader: credentials.optional(),
 });
 
@@ -51,7 +56,10 @@ export async function resolveMysqlFile(file: z.infer<typeof mysqlFileSchema>, pa
   // The login ends at the last @, so that a password may contain characters that should have been percent-encoded.
   const [, urlUser, urlPassword, address = ''] = /^mysql:\/\/(?:([^:]*)(?::(.*))?@)?(.*?)\/?$/i.exec(file.url) ?? [];
   const url = `mysql://${address}`;
-  if (address.includes('?')) fail('url: got a query, allowed: none. TLS is always on; set its CA in authorityPem');
+  if (address.includes('?'))
+    fail(
+      'url: got a query, allowed: none. TLS is always on; set its CA in authorityPem, or a Unix socket in socketPath',
+    );
   if (!mysqlUrl.safeParse(url).success)
     fail('url: got a value that is not shown, allowed: mysql://[USER:PASSWORD@]HOST[:PORT]/DATABASE');
   const single = (field: string, ...values: (string | undefined)[]) => {
@@ -59,21 +67,31 @@ export async function resolveMysqlFile(file: z.infer<typeof mysqlFileSchema>, pa
     if (other !== undefined) fail(`${field}: is given twice, with different values`);
     return value ?? fail(`${field}: is missing`);
   };
-  const tls = {
+  const transport = {
+    ...(file.socketPath && { socketPath: resolve(dirname(path), file.socketPath) }),
     ...(file.authorityPem && { authorityPem: await readCa(file.authorityPem, dirname(path), fail) }),
     ...(file.serverName && { serverName: file.serverName }),
   };
+  checkSocket(url, transport.socketPath, fail);
   const login = {
     username: single('username', file.username, file.user, percentDecode(urlUser ?? '')),
     password: single('password', file.password, percentDecode(urlPassword ?? '')),
-    ...tls,
+    ...transport,
   };
   const reader = file.reader && {
     username: single('reader.username', file.reader.username, file.reader.user),
     password: single('reader.password', file.reader.password),
-    ...tls,
+    ...transport,
   };
   return { url, login, ...(reader && { reader }) };
+}
+
+function checkSocket(url: string, socketPath: string | undefined, fail: (problem: string) => never): void {
+  if (socketPath === undefined) return;
+  const { host } = parseMysqlUrl(url);
+  if (!isLoopback(host)) fail(`url: got the host ${host}, allowed with socketPath: localhost`);
+  const bytes = Buffer.byteLength(socketPath);
+  if (bytes > SOCKET_PATH_BYTES_MAX) fail(`socketPath: got ${bytes} bytes, allowed: ${SOCKET_PATH_BYTES_MAX}`);
 }
 
 async function readCa(pemOrPath: string, folder: string, fail: (problem: string) => never): Promise<string> {
@@ -102,24 +120,14 @@ export async function logInToMysql({ url, login }: MysqlFile, timeoutMs?: number
     return connection;
   } catch (cause) {
     await connection.close();
-    const problem = `cannot connect to ${url}: ${(cause as Error).message}`;
-    const fix = fixFor(cause as MysqlError, { url, login });
+    const problem = `cannot connect to ${url}: ${(cause as Error).message.replace(/\.$/, '')}`;
+    const fix = fixFor(cause as MysqlError, { username: login.username, database: parseMysqlUrl(url).database });
     if (fix !== undefined) throw new MysqlUnsupported(`${problem}. ${fix}`, { cause });
-    throw new MysqlUnreachable(`${problem}. Check the host and port, the firewall, and that MySQL runs`, { cause });
+    throw new MysqlUnreachable(`${problem}. ${outageAdvice(cause as MysqlError, login)}`, { cause });
   }
 }
 
-function fixFor({ errno, code, message }: MysqlError, { url, login }: MysqlFile): string | undefined {
-  const database = `\`${parseMysqlUrl(url).database}\``;
-  if (errno === ERRNO.accessDenied)
-    return 'Check the username and password, and the hosts that the user may log in from';
-  if (code === 'ER_BAD_DB_ERROR') return `Check the name, or run: CREATE DATABASE ${database} COLLATE ${COLLATION}`;
-  if (code === 'ER_DBACCESS_DENIED_ERROR')
-    return `Check the database name, and grant ${login.username} its privileges as in docs/mysql.md`;
-  if (code === 'HANDSHAKE_NO_SSL_SUPPORT') return 'Use a MySQL 8.4 server with TLS enabled';
-  if (code !== 'HANDSHAKE_SSL_ERROR' || !/cert/i.test(message)) return undefined;
-  if (/expired|not yet valid/.test(message)) return "Check this host's clock, and renew the server's certificate";
-  const name = /(?:cert's CN: |DNS:)([^\s,]+)/.exec(message)?.[1];
-  if (name !== undefined) return `If this is the right server, add "serverName": "${name}" to the connection file`;
-  return `In the connection file, set "authorityPem" to the path of the server's CA certificate, and "serverName" to the name in the server's certificate. If MySQL generated them, these are ca.pem from its data directory and MySQL_Server_VERSION_Auto_Generated_Server_Certificate`;
+function outageAdvice({ errno }: MysqlError, { socketPath }: MysqlLogin): string {
+  if (errno !== undefined) return 'The server is overloaded or in maintenance; try again later';
+  return `Check ${socketPath === undefined ? 'the host and port, the firewall' : 'socketPath'}, and that MySQL runs`;
 }

@@ -2,6 +2,7 @@
 
 export const ERRNO = {
   accessDenied: 1045,
+  noSuchColumn: 1054,
   duplicateColumn: 1060,
   duplicateKey: 1062,
   tableAccessDenied: 1142,
@@ -15,8 +16,24 @@ const READ_ONLY = [1290, 1792, 1836];
 const INTERRUPTED = [1053, 1180, 1317];
 /** A null, duplicate, locked, out-of-range, malformed or oversized value. */
 const CAUSED_BY_ROW = [1048, 1062, 1205, 1213, 1264, 1366, 1406];
+/** The host, the user, its password or its authentication plugin is rejected. */
+const LOGIN_REJECTED = [1129, 1130, 1251, 1524, 1698, 1820, 1862, 3118, 3955];
 /** These messages name only users, tables, columns and options. Others may quote a value, such as an email address. */
-const SAFE_MESSAGES = [1040, 1044, 1045, 1049, 1054, 1130, 1142, 1146, 1205, 1213, 1227, 1406, ...READ_ONLY];
+const SAFE_MESSAGES = [
+  1040,
+  1044,
+  1045,
+  1049,
+  1054,
+  1142,
+  1146,
+  1205,
+  1213,
+  1227,
+  1406,
+  ...READ_ONLY,
+  ...LOGIN_REJECTED,
+];
 
 /** A failed statement or connection. Unlike the errors of mysql2, it contains no statement text, so it can be logged. */
 export class MysqlError extends Error {

@@ -24,5 +24,7 @@ export const mysqlLoginSchema = z.strictObject({
   authorityPem: z.string().includes('-----BEGIN CERTIFICATE-----').optional(),
   /** The name that the server's certificate must contain. @default the host in the URL */
   serverName: z.string().min(1).max(255).optional(),
+  /** The Unix socket to connect to instead of the URL's host and port. */
+  socketPath: z.string().startsWith('/').optional(),
 });
 export type MysqlLogin = z.infer<typeof mysqlLoginSchema>;

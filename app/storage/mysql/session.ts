@@ -32,8 +32,12 @@ export async function openSession({ url, login, timeoutMs, waitTimeoutSeconds }:
   const { default: driver } = await import('mysql2');
   const { host, port, database } = parseMysqlUrl(url);
   const serverName = login.serverName ?? host;
+  const { socketPath, authorityPem } = login;
+  const address = socketPath === undefined ? { host, port, noDelay: true } : { path: socketPath };
+  // File permissions identify the server of a Unix socket. TLS stays on, because users have REQUIRE SSL.
+  const verify = socketPath === undefined || (authorityPem ?? login.serverName) !== undefined;
   // mysql2 gives Node no name to verify if the server is an IP address. Node then uses `_host`, or else `localhost`.
-  const socket = Object.assign(connect({ host, port, noDelay: true }), { _host: serverName });
+  const socket = Object.assign(connect(address), { _host: serverName });
   const connection = driver.createConnection({
     stream: socket,
     host: serverName,
@@ -41,7 +45,7 @@ export async function openSession({ url, login, timeoutMs, waitTimeoutSeconds }:
     database,
     user: login.username,
     password: login.password,
-    ssl: { verifyIdentity: true, rejectUnauthorized: true, ...(login.authorityPem ? { ca: login.authorityPem } : {}) },
+    ssl: { verifyIdentity: verify, rejectUnauthorized: verify, ...(authorityPem ? { ca: authorityPem } : {}) },
     // FOUND_ROWS makes an UPDATE report the rows that matched, as SQLite does, instead of those that changed.
     flags: ['FOUND_ROWS', '-LOCAL_FILES'],
     // The result of `sum` is a DECIMAL, which would arrive as a string.

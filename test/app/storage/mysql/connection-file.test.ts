@@ -44,6 +44,7 @@ test.each([
   [{ url: `${url}?password=hunter2` }, 'url: got a query'],
   [{ url, password: 'hunter2' }, 'username: is missing'],
   [{ url: 'mysql://ana:hunter2@db/picl', password: 'other' }, 'password: is given twice'],
+  [{ url, password: 'hunter2', socketPath: '/run/db.sock' }, 'allowed with socketPath: localhost'],
   [{ url, pasword: 'hunter2' }, 'unknown key "pasword"'],
   [{ url, password: 'hunter2', authorityPem: 'db.json' }, 'authorityPem: got no certificate'],
 ])('rejects %j without showing the password', async (content, expected) => {
