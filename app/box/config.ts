@@ -371,5 +371,14 @@ function withDefaultUrls<Config extends z.infer<typeof BOX_SETTINGS>>(config: Co
  * @throws ConfigError that lists every invalid variable with its received and allowed values.
  */
 export function readBoxConfig(environment: Environment): BoxConfig {
-  return withDefaultUrls(readConfig('BOX_', BOX_SETTINGS, environment));
+  const suggestions = Object.entries(BOX_OPTIONS).map(([name, { flags }]) => [guessedVariable(flags), name]);
+  return withDefaultUrls(readConfig('BOX_', BOX_SETTINGS, environment, Object.fromEntries(suggestions)));
+}
+
+/** Returns the variable that an operator would derive from an option: BOX_ALLOW for `--allow <list>`. */
+function guessedVariable(flags: string): string {
+  return `BOX_${flags
+    .replace(/^--| .*/g, '')
+    .replaceAll('-', '_')
+    .toUpperCase()}`;
 }

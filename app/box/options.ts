@@ -3,19 +3,32 @@
  * that setting's schema.
  */
 
-import { Command, Option } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import { ConfigError, type Environment } from '../platform/config.ts';
+import { redactArguments } from '../platform/redact.ts';
 import { BOX_OPTIONS, type BoxConfig, type BoxOption, readBoxConfig } from './config.ts';
 
 const OPTIONS = Object.entries<BoxOption>(BOX_OPTIONS).map(
-  ([setting, { flags, help, defaultValue, parse = String, isRepeatable }]) => ({
-    setting,
-    parse,
-    option: isRepeatable
-      ? new Option(flags, help).argParser(appendToList)
-      : new Option(flags, help).default(defaultValue),
-  }),
+  ([setting, { flags, help, defaultValue, parse = String, isRepeatable }]) => {
+    const option = new Option(flags, help).default(defaultValue);
+    if (isRepeatable) option.argParser(appendToList);
+    if (setting === 'BOX_SIGN_UP') option.argParser(rejectContradiction);
+    return { setting, parse, option };
+  },
 );
+
+const VARIABLES_HELP = `
+Without options, the settings are read from these environment variables, of
+which BOX_PORT, BOX_MAIL_PORT, BOX_DATA_FOLDER and BOX_PRODUCTION are required:
+${OPTIONS.map(({ setting, option }) => `  ${option.long?.padEnd(25)}${setting}${option.required ? '' : `=${!option.negate}`}`).join('\n')}`;
+
+/** Variables that ask for closed sign-up. npm sets the last kind for an option that stands before `--`. */
+const SIGN_UP_VARIABLE = /^(BOX|DBWRITER|npm_config)_(SIGN_?UP|SIGN_?UP_ALLOW|ALLOW)$/i;
+
+function rejectContradiction(argument: string, previous = argument): string {
+  if (argument !== previous) throw new InvalidArgumentError(`It contradicts the earlier value ${previous}.`);
+  return argument;
+}
 
 function appendToList(argument: string, list = ''): string {
   // An empty argument must fail validation. As an empty string, it would count as an option that was not given.
@@ -42,7 +55,33 @@ export interface StartRequest {
  * @param command the command name to show in `--help`.
  * @throws OptionsRefused (options) or ConfigError (variables), which lists every error
  */
-export function loadBoxConfig({ parameters, environment }: StartRequest, command = 'npm start --'): BoxConfig {
+export function loadBoxConfig(request: StartRequest, command = 'npm start --'): BoxConfig {
+  const config = readRequest(request, command);
+  if (config.BOX_SIGN_UP === undefined && config.BOX_SIGN_UP_ALLOW === undefined) assertNoIgnoredPolicy(request);
+  return config;
+}
+
+/** Keeps sign-up from being open by default when a variable that the box does not read asks to close it. */
+function assertNoIgnoredPolicy(request: StartRequest): void {
+  const fix = usesEnvironmentVariables(request)
+    ? 'set BOX_SIGN_UP or BOX_SIGN_UP_ALLOW'
+    : 'pass --sign-up or --allow (with npm start, after --)';
+  const errors = Object.entries(request.environment)
+    .filter(([name, value]) => SIGN_UP_VARIABLE.test(name) && value && value !== 'open')
+    .map(([name]) => `${name}: would be ignored, and anyone could sign up; ${fix}`);
+  if (errors.length > 0) throw new ConfigError(errors);
+}
+
+/** Lists the options that npm has taken for its own, because they stood before `--`. */
+export function optionsTakenByNpm({ parameters, environment }: StartRequest): readonly string[] {
+  return OPTIONS.flatMap(({ option }) => {
+    const variable = `npm_config_${option.name().replace(/^no-/, '').replaceAll('-', '_')}`;
+    const flag = `--${option.name()}`;
+    return environment[variable] === undefined || parameters.includes(flag) ? [] : [flag];
+  });
+}
+
+function readRequest({ parameters, environment }: StartRequest, command: string): BoxConfig {
   if (usesEnvironmentVariables({ parameters, environment })) return readBoxConfig(environment);
   try {
     return readBoxConfig(readOptions(parameters, command));
@@ -75,7 +114,8 @@ function readOptions(parameters: readonly string[], name: string): Environment {
   );
   for (const { option } of OPTIONS) command.addOption(option);
   const parsedOptions = command
-    .addHelpText('after', '\nWithout options, the same settings are read from BOX_* environment variables.')
+    .addHelpText('after', VARIABLES_HELP)
+    .configureOutput({ outputError: (text, write) => write(redactArguments(text, parameters)) })
     .showHelpAfterError()
     // Commander's default exit code is 1, which would make a supervisor restart the box forever.
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : EXIT_USAGE))

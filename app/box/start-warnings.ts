@@ -4,12 +4,11 @@
  */
 
 import { isLoopback, localUrlHost, withoutBrackets } from '../platform/addresses.ts';
-import type { Environment } from '../platform/config.ts';
 import { DEFAULT_STORAGE_NODE } from './built-in-storage.ts';
 import type { BoxConfig } from './config.ts';
 import { LOOPBACK, listenHostOf } from './listening.ts';
 import { hasMailSink } from './mail-settings.ts';
-import { type StartRequest, usesEnvironmentVariables, withOptionNames } from './options.ts';
+import { optionsTakenByNpm, type StartRequest, usesEnvironmentVariables, withOptionNames } from './options.ts';
 import type { BoxPlan } from './roles.ts';
 import type { StorageHistory } from './storage-history.ts';
 
@@ -24,9 +23,8 @@ interface Endpoints extends Pick<BoxPlan, 'publicUrl' | 'tokensUrl' | 'storageNo
 /** @returns one message per problem. Messages name options or variables, depending on which the operator used. */
 export function startWarnings(request: StartRequest, config: BoxConfig, plan: Endpoints): readonly string[] {
   const warnings = collectWarnings(config, plan);
-  return usesEnvironmentVariables(request)
-    ? warnings
-    : [...warnings.map(withOptionNames), ...ignoredVariableWarnings(request.environment)];
+  const named = usesEnvironmentVariables(request) ? warnings : warnings.map(withOptionNames);
+  return [...named, ...ignoredSettingWarnings(request)];
 }
 
 function collectWarnings(config: BoxConfig, plan: Endpoints): readonly string[] {
@@ -121,9 +119,13 @@ function lostDataWarnings({ storagePort, storageBefore, storageNode }: Endpoints
   ];
 }
 
-/** Warns about BOX_* variables that are ignored because command-line options were given. */
-function ignoredVariableWarnings(environment: Environment): readonly string[] {
-  return Object.keys(environment)
-    .filter((name) => name.startsWith('BOX_'))
-    .map((name) => `${name}: is ignored because command-line options were given`);
+function ignoredSettingWarnings(request: StartRequest): readonly string[] {
+  const names = Object.keys(request.environment);
+  const boxVariables = usesEnvironmentVariables(request) ? [] : names.filter((name) => name.startsWith('BOX_'));
+  const serviceVariables = names.filter((name) => /^(WEBHEAD|DBWRITER|KEYSIGNER|TOKENSERVER|SYNCSTORAGE)_/.test(name));
+  return [
+    ...boxVariables.map((name) => `${name}: is ignored because command-line options were given`),
+    ...serviceVariables.map((name) => `${name}: is ignored because the box configures its services itself`),
+    ...optionsTakenByNpm(request).map((flag) => `${flag}: is ignored because it went to npm; use npm start -- ${flag}`),
+  ];
 }

@@ -1,16 +1,29 @@
 /** Runs the `picl-idp` CLI with a given set of commands. */
 
 import { Command } from 'commander';
+import { redactArguments } from '../platform/redact.ts';
 import { explain } from './explain.ts';
 
-/** Runs the command in `process.argv`. On an error, prints one line and sets exit code 1. */
+const PERMANENT_ERRORS = ['MysqlUnsupported', 'DatabaseIncomplete'];
+
+/** Runs the command in `process.argv`. On an error, prints one line and sets exit code 1, or 78 if a database needs a fix. */
 export async function runCommandLine(description: string, commands: readonly Command[]): Promise<void> {
   const program = new Command('picl-idp')
     .description(description)
     .showHelpAfterError('(picl-idp --help lists the commands)');
   for (const command of commands) program.addCommand(command);
-  await program.parseAsync().catch((error: unknown) => {
-    console.error(`picl-idp: ${explain(error)}`);
-    process.exitCode = 1;
+  redactUsageErrors(program);
+  await program.parseAsync().catch(async (cause: unknown) => {
+    // Imported lazily to keep `--help` fast.
+    const { withFix } = await import('../storage/mysql/fixes.ts');
+    const { EXIT_CONFIG } = await import('../platform/lifecycle.ts');
+    const error = withFix(cause);
+    console.error(`picl-idp: ${redactArguments(explain(error), process.argv.slice(2))}`);
+    process.exitCode = error instanceof Error && PERMANENT_ERRORS.includes(error.name) ? EXIT_CONFIG : 1;
   });
+}
+
+function redactUsageErrors(command: Command): void {
+  command.configureOutput({ outputError: (text, write) => write(redactArguments(text, process.argv.slice(2))) });
+  for (const subcommand of command.commands) redactUsageErrors(subcommand);
 }

@@ -5,7 +5,8 @@
 
 import { isIP, isIPv4 } from 'node:net';
 import * as z from 'zod';
-import { isHostName, withoutBrackets } from './addresses.ts';
+import { hasPastedPunctuation, isHostName, withoutBrackets } from './addresses.ts';
+import { NOT_SHOWN, redact } from './redact.ts';
 import { parseUserJson } from './user-json.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -21,22 +22,18 @@ export class ConfigError extends Error {
 }
 
 /** Settings whose values are omitted from error messages, so that a mistyped secret is not logged. */
-const SENSITIVE_NAME = /_(SECRET|PASSWORD|KEY)(_|$)/;
+const SENSITIVE_NAME = /_(SECRET|PASSWORD|KEY|LOGIN|MYSQL_FILE)(_|$)/;
 
-/**
- * Matches a JSON value that contains a secret, such as an OAuth client copied from another server. Such values are also
- * omitted from error messages.
- */
-const SENSITIVE_VALUE = /^\s*[[{].*(secret|password)/is;
-
-/** Matches the password in a URL's `USER:PASSWORD@`. */
-const LOGIN_IN_URL = /:\S*@/;
+/** Settings that restrict access. An empty value, as from an undefined shell variable, must not count as unset. */
+const RESTRICTING_NAME =
+  /_(SIGN_UP|SIGN_UP_ALLOW|NEW_USERS|HAWK_SKEW_SECONDS|CORS_ORIGIN|CONDITIONS_URL|HTTPS|SMTP_TLS|TLS_CERTIFICATE_FILE)$/;
 
 const TYPO_DISTANCE_MAX = 3;
 
 /**
  * Reads a role's settings from environment variables.
  * @param prefix for example `DBWRITER_`. Variables without this prefix are ignored.
+ * @param suggestions the right name for each wrong one that operators are likely to guess.
  * @returns a frozen object keyed by variable name.
  * @throws ConfigError that lists every invalid variable with its received and allowed values.
  */
@@ -44,9 +41,11 @@ export function readConfig<Settings extends z.ZodType>(
   prefix: string,
   settings: Settings,
   environment: Environment,
+  suggestions: Readonly<Record<string, string>> = {},
 ): Readonly<z.infer<Settings>> {
   const prefixed = Object.entries(environment).filter(
-    ([name, value]) => name.startsWith(prefix) && value !== undefined && value !== '',
+    ([name, value]) =>
+      name.startsWith(prefix) && value !== undefined && (value !== '' || isRestriction(name, environment)),
   );
   const knownNames = settingNames(settings);
   // Report unknown names separately, so that a typo does not suppress the cross-field checks.
@@ -58,8 +57,15 @@ export function readConfig<Settings extends z.ZodType>(
   const issues = parsed.success ? [] : parsed.error.issues;
   throw new ConfigError([
     ...issues.map((issue) => formatIssue(issue, values)),
-    ...unknownNames.map((name) => formatUnknownSetting(name, knownNames)),
+    ...unknownNames.map((name) => formatUnknownSetting(name, suggestions[name] ?? nearestName(name, knownNames))),
   ]);
+}
+
+function isRestriction(name: string, environment: Environment): boolean {
+  // Either of the two sign-up settings states the policy, so the other one may be empty.
+  const [, policy] = /^(.*_SIGN_UP)(?:_ALLOW)?$/.exec(name) ?? [];
+  if (policy !== undefined && (environment[policy] || environment[`${policy}_ALLOW`])) return false;
+  return RESTRICTING_NAME.test(name);
 }
 
 function formatIssue(issue: z.core.$ZodIssue, values: Readonly<Record<string, string | undefined>>): string {
@@ -69,14 +75,16 @@ function formatIssue(issue: z.core.$ZodIssue, values: Readonly<Record<string, st
   const received =
     value === undefined
       ? 'is missing'
-      : SENSITIVE_NAME.test(name) || SENSITIVE_VALUE.test(value)
+      : SENSITIVE_NAME.test(name) || redact(value) === NOT_SHOWN
         ? 'got a value that is not shown'
-        : `got "${value.replace(LOGIN_IN_URL, ':...@')}"`;
-  return `${name}: ${received}, allowed: ${issue.message.replace(/^allowed: /, '')}`;
+        : `got "${redact(value)}"`;
+  const allowed = issue.message.replace(/^allowed: /, '');
+  // The message of a list ends with its invalid entry, which is part of the value.
+  const isRedacted = value !== undefined && redact(value) !== value;
+  return `${name}: ${received}, allowed: ${isRedacted ? allowed.replace(/; ".*/s, '') : allowed}`;
 }
 
-function formatUnknownSetting(name: string, knownNames: readonly string[]): string {
-  const nearest = nearestName(name, knownNames);
+function formatUnknownSetting(name: string, nearest: string | undefined): string {
   return `${name}: is no setting${nearest === undefined ? '' : `, did you mean ${nearest}?`}`;
 }
 
@@ -186,6 +194,8 @@ export const userJson = z.string().transform((value, { issues }) => {
 export const httpUrl = text('an http or https URL without a query or trailing slash', (value) => {
   const url = URL.parse(value);
   return url !== null && /^https?:$/.test(url.protocol) && !/[?#@]/.test(value) && !value.endsWith('/');
+}).refine((value) => !URL.canParse(value) || !hasPastedPunctuation(value), {
+  error: 'a URL without quotes or punctuation around it',
 });
 
 export const sesConfigurationSet = text(
@@ -197,7 +207,10 @@ export const sesConfigurationSet = text(
 export const regionName = text('a region, for example us-east-1', (value) => /^[a-z0-9-]{1,32}$/.test(value));
 
 /** An email address without a display name. */
-export const mailAddress = text('an email address', (value) => /^[^\s@<>]{1,64}@[a-zA-Z0-9.-]{1,190}$/.test(value));
+export const mailAddress = text(
+  'an email address',
+  (value) => /^(?!')[^\s@:(,;[]{1,64}@[a-zA-Z0-9.-]{1,190}$/.test(value) && !hasPastedPunctuation(value),
+);
 
 export const absolutePath = text('an absolute path', (value) => value.startsWith('/'));
 

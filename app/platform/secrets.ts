@@ -3,7 +3,9 @@
 import { randomBytes } from 'node:crypto';
 import { access, constants, readFile, stat } from 'node:fs/promises';
 import * as z from 'zod';
+import { secretReference } from './config.ts';
 import { describeFileError } from './file-errors.ts';
+import { redactSecretPath } from './redact.ts';
 import { isSecretMode } from './secret-file.ts';
 import { decodeText, describeIssues, parseUserJson } from './user-json.ts';
 
@@ -50,7 +52,7 @@ async function readPreviousSecret(reference: string): Promise<string | undefined
 
 async function readSecretFile(path: string): Promise<string> {
   const throwUnreadable = (cause: unknown): never => {
-    throw new SecretUnavailable(`secret file ${path} cannot be read: ${describeFileError(cause, path)}`, { cause });
+    throw unreadableFileError(path, cause as NodeJS.ErrnoException);
   };
   const stats = await stat(path).catch(throwUnreadable);
   const { mode, size } = stats;
@@ -62,6 +64,18 @@ async function readSecretFile(path: string): Promise<string> {
   if (size > SECRET_BYTES_MAX)
     throw new SecretUnavailable(`secret file ${path} is larger than ${SECRET_BYTES_MAX} bytes`);
   return decodeText(await readFile(path).catch(throwUnreadable));
+}
+
+function unreadableFileError(path: string, cause: NodeJS.ErrnoException): SecretUnavailable {
+  const shown = redactSecretPath(path);
+  if (shown === path)
+    return new SecretUnavailable(`secret file ${path} cannot be read: ${describeFileError(cause, path)}`, { cause });
+  // The original error quotes the path.
+  const redacted = Object.assign(new Error(cause.code), { code: cause.code });
+  return new SecretUnavailable(
+    `secret file ${shown} cannot be read: ${describeFileError(redacted, shown)}. Expected the path of a file, not its contents`,
+    { cause: redacted },
+  );
 }
 
 /**
@@ -79,6 +93,11 @@ async function readFromSecretsManager(
   reference: string,
   versionStage: typeof CURRENT | typeof PREVIOUS,
 ): Promise<string> {
+  // Anything else may be the secret itself, which must be neither printed nor sent to AWS as a name.
+  if (!secretReference.safeParse(reference).success)
+    throw new SecretUnavailable(
+      'secret reference: got a value that is not shown, allowed: file:/PATH or secretsmanager:NAME',
+    );
   // Imported lazily, because the SDK uses more memory than the rest of a small service.
   const { default: sdk } = await import('@aws-sdk/client-secrets-manager');
   const { GetSecretValueCommand, SecretsManagerClient } = sdk;
