@@ -102,6 +102,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'cli/backup/replacing.ts',
     // It starts the storage service at the address that clients were given.
     'services/syncstorage/store/addresses.ts',
+    // It checks that the schema of the Sync records is complete.
+    'services/syncstorage/store/database.ts',
     // It moves users to a new URL, in the store that the dbwriter will open.
     ...['domain/assignments/account-users.ts', 'services/dbwriter/config.ts'],
   ],

@@ -24,7 +24,7 @@ import { resolveStorageNode, storageListenHost, storagePort, withFallbackStorage
 import type { BoxCassandraPorts, CassandraConnection } from './cassandra/cluster.ts';
 import { type BoxCertificate, buildCaBundle, openCertificate } from './certificate.ts';
 import { type BoxConfig, storeKindOf } from './config.ts';
-import { checkData, writeKeyringCanary, writeRecordsMarker } from './data-checks.ts';
+import { checkData, checkSchemas, writeKeyringCanary, writeRecordsMarker } from './data-checks.ts';
 import {
   type DataFolder,
   DataFolderInvalid,
@@ -88,7 +88,9 @@ export async function runBox({
     process.once('exit', chownNewFiles);
     const { keyring } = await readKeyring(data.secrets.sealingKeyring);
     const store = storeKindOf(config);
-    const dataWarnings = await checkData(data, { store, keyring, needsRecords: config.BOX_STORAGE_NODE === undefined });
+    const needsRecords = config.BOX_STORAGE_NODE === undefined;
+    const dataWarnings = await checkData(data, { store, keyring, needsRecords });
+    await checkSchemas(data, { store, needsRecords });
     const listenHost = listenHostOf(config);
     const certificate =
       config.BOX_HTTPS === true

@@ -12,8 +12,10 @@ import { CASSANDRA_ROLES } from '../cassandra/admin/logins.ts';
 import { openWithKeyring, SealBroken, type SealingKeyring, sealWithKeyring } from '../domain/accounts/sealing.ts';
 import { writeSecretFile } from '../platform/secret-file.ts';
 import { decryptSecrets } from '../services/dbwriter/commands/account-secrets.ts';
+import { MIGRATIONS as RECORDS_MIGRATIONS } from '../services/syncstorage/store/database.ts';
 import type { SealedAccountRecord } from '../storage/records.ts';
 import { isCorruptionError, readClosedNotice } from '../storage/sql/dialect/sqlite.ts';
+import { accountsGaps, assertNoGaps, recordsGaps } from '../storage/sqlite-completeness.ts';
 import { type DataFolder, DataFolderInvalid, DataFolderRefused, MYSQL_STORE_FILE } from './data-folder.ts';
 import { RESTORE_HINT } from './folder-secrets.ts';
 
@@ -54,17 +56,40 @@ export async function checkData(data: DataFolder, options: CheckOptions): Promis
     return [`${sqliteFile} is new: the accounts in ${data.ringFolder} are only used with the store cassandra`];
   // These files are written only after the accounts database exists, so they show that the database was lost.
   const evidence = [`${sqliteFile}-wal`, data.operatorsFile].find(hasContent);
-  if (evidence === undefined && !hasUsers(recordsFile)) return [];
+  if (evidence === undefined && !hasRows(recordsFile, 'users')) return [];
   throw new DataFolderInvalid(
     `${sqliteFile} is ${emptyOrMissing(sqliteFile)}, but ${evidence ?? recordsFile} shows that this folder has been in use. ${RESTORE_HINT}`,
   );
+}
+
+/** Checks that the SQLite databases which passed `checkData` have their whole schema. @throws DatabaseIncomplete */
+export async function checkSchemas(
+  data: DataFolder,
+  { store, needsRecords }: Omit<CheckOptions, 'keyring'>,
+): Promise<void> {
+  const { sqliteFile, recordsFile, operatorsFile, ringFolder } = data;
+  // A database without tables is normal only after an interrupted first start.
+  const assertHasTables = (file: string) => assertNoGaps(file, query(file, () => [], 'users') ?? ['all tables']);
+  if (needsRecords && hasContent(recordsFile)) {
+    assertNoGaps(recordsFile, recordsGaps(recordsFile, RECORDS_MIGRATIONS));
+    if (existsSync(markerPath(recordsFile))) assertHasTables(recordsFile);
+  }
+  if (store !== 'sqlite' || !hasContent(sqliteFile)) return;
+  assertNoGaps(sqliteFile, await accountsGaps(sqliteFile));
+  if (!existsSync(ringFolder) && (hasContent(operatorsFile) || hasRows(recordsFile, 'users')))
+    assertHasTables(sqliteFile);
+}
+
+/** Whether the built-in storage service holds any user's data. */
+export function hasSyncData({ recordsFile }: DataFolder): boolean {
+  return hasRows(recordsFile, 'collections');
 }
 
 /** Returns a path which shows that the folder has had an accounts database of any kind. */
 export function evidenceOfUse(data: DataFolder): string | undefined {
   const { sqliteFile, ringFolder, operatorsFile, recordsFile } = data;
   const evidence = [mysqlStoreFile(data), sqliteFile, join(ringFolder, 'data'), operatorsFile].find(hasContent);
-  return evidence ?? (hasUsers(recordsFile) ? recordsFile : undefined);
+  return evidence ?? (hasRows(recordsFile, 'users') ? recordsFile : undefined);
 }
 
 function mysqlStoreFile({ sqliteFile }: DataFolder): string {
@@ -98,9 +123,9 @@ function checkRecords(file: string): void {
   );
 }
 
-function hasUsers(recordsFile: string): boolean {
-  const read = (database: DatabaseSync) => database.prepare('SELECT 1 FROM users LIMIT 1').get() !== undefined;
-  return hasContent(recordsFile) && query(recordsFile, read, 'users') === true;
+function hasRows(file: string, table: string): boolean {
+  const read = (database: DatabaseSync) => database.prepare(`SELECT 1 FROM ${table} LIMIT 1`).get() !== undefined;
+  return hasContent(file) && query(file, read, table) === true;
 }
 
 function checkKeyring({ sqliteFile, secrets }: DataFolder, keyring: SealingKeyring): readonly string[] {

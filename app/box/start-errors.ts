@@ -4,6 +4,8 @@ import { ConfigError } from '../platform/config.ts';
 import { describeFileError, isFileError, isTemporaryFileError } from '../platform/file-errors.ts';
 import { EXIT_CONFIG } from '../platform/lifecycle.ts';
 import { SecretUnavailable } from '../platform/secrets.ts';
+import { SchemaRefused } from '../storage/cassandra/schema-version.ts';
+import { DatabaseIncomplete } from '../storage/completeness.ts';
 import { DataFolderInvalid, DataFolderRefused } from './data-folder.ts';
 import { EXIT_USAGE, OptionsRefused } from './options.ts';
 import { PortTaken } from './ports.ts';
@@ -31,6 +33,7 @@ export function toStartFailure(error: unknown): StartFailure | undefined {
 
 function exitCodeOf(error: unknown): number | undefined {
   if (error instanceof OptionsRefused) return EXIT_USAGE;
+  if (error instanceof DatabaseIncomplete || error instanceof SchemaRefused) return EXIT_CONFIG;
   if (error instanceof SecretUnavailable || error instanceof DataFolderInvalid)
     return isTemporaryFileError(error.cause) ? EXIT_TEMPORARY : EXIT_CONFIG;
   // Only a permission error is permanent. A busy port may be released, and an IP address may be assigned later during

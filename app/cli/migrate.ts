@@ -30,9 +30,9 @@ export function migrateCommand(): Command {
 
 async function runOnMysql(options: MigrateOptions): Promise<void> {
   const { logInToMysql, readMysqlFile } = await import('../storage/mysql/connection-file.ts');
-  const { migrateMysql, pendingMysqlMigrations } = await import('../storage/mysql/migrate.ts');
+  const { migrateMysql } = await import('../storage/mysql/migrate.ts');
   const { database, close } = await logInToMysql(await readMysqlFile(options.file));
-  printMigrations(await (options.dryRun ? pendingMysqlMigrations : migrateMysql)(database).finally(close), options);
+  printMigrations(await migrateMysql(database, options).finally(close), options);
 }
 
 async function runOnSqlite(options: MigrateOptions): Promise<void> {
@@ -41,7 +41,9 @@ async function runOnSqlite(options: MigrateOptions): Promise<void> {
     import('../storage/sql/dialect/sqlite.ts'),
     import('../storage/sql/migrate.ts'),
   ]);
+  const { accountsGaps, assertNoGaps } = await import('../storage/sqlite-completeness.ts');
   const { file, dryRun } = options;
+  if (existsSync(file)) assertNoGaps(file, await accountsGaps(file));
   if (dryRun) {
     // A dry run must not create a missing file, so use an empty in-memory database instead.
     const { database, close } = openSqlite(existsSync(file) ? { file, readOnly: true } : EMPTY_DATABASE);

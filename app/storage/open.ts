@@ -16,6 +16,7 @@ import { MigrationRefused, migrateToLatest, pendingMigrations } from './sql/migr
 import { createSqlReader } from './sql/reader.ts';
 import type { Database } from './sql/schema.ts';
 import { createSqlStore } from './sql/store.ts';
+import { accountsGaps, assertNoGaps } from './sqlite-completeness.ts';
 
 /**
  * Maximum backoff between attempts to open the store. It is longer for Cassandra, because each attempt logs in, and a
@@ -107,6 +108,7 @@ async function openSqliteStore(
   try {
     const connection = openSqlite({ file, readOnly: false });
     store = createSqlStore({ connection, ...options });
+    assertNoGaps(file, await accountsGaps(file));
     await (migrate ? migrateToLatest(connection.database) : assertSchemaIsCurrent(connection.database));
     return { ...store, close };
   } catch (error) {

@@ -2,6 +2,7 @@
 
 import { timeoutOptions } from '../../app/cli/aws.ts';
 import { explain } from '../../app/cli/explain.ts';
+import { DatabaseIncomplete } from '../../app/storage/completeness.ts';
 import { describeMarker } from '../../app/storage/move-marker.ts';
 import { pendingMysqlMigrations, readMysqlMarker } from '../../app/storage/mysql/migrate.ts';
 import { readReplicationRow } from '../../app/storage/mysql/replication/position.ts';
@@ -47,8 +48,7 @@ export const auroraCheck: Check = {
     const database = await readGlobalDatabase(environment, primaryRegion(environment).name);
     const findings: Finding[] = [];
     const add = async (subject: string, result: Promise<Result>) => {
-      const unknown = (error: unknown): Result => ({ verdict: 'cannot-tell', detail: explain(error) });
-      findings.push({ subject, ...(await result.catch(unknown)) });
+      findings.push({ subject, ...(await result.catch(resultOfError)) });
     };
     for (const stack of stacks.filter(({ layer }) => layer === 'mysql')) {
       await add(offeringSubject(stack), checkOffering(environment, stack));
@@ -59,6 +59,11 @@ export const auroraCheck: Check = {
     return findings;
   },
 };
+
+function resultOfError(error: unknown): Result {
+  if (error instanceof DatabaseIncomplete) return fault(error.problem, 'see "Restore" in docs/aurora.md');
+  return { verdict: 'cannot-tell', detail: explain(error) };
+}
 
 function instanceProperty(stack: AssembledStack, name: string): readonly string[] {
   return resourcesOf([stack], 'AWS::RDS::DBInstance').map(({ resource }) => String(resource.Properties?.[name]));

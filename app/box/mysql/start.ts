@@ -6,13 +6,16 @@ import type { SealingKeyring } from '../../domain/accounts/sealing.ts';
 import type { Child } from '../../platform/child.ts';
 import type { Log } from '../../platform/log.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
+import { incompleteMysql } from '../../storage/mysql/completeness.ts';
 import { MysqlUnreachable } from '../../storage/mysql/connection-file.ts';
-import { ERRNO, hasErrno, MysqlError } from '../../storage/mysql/errors.ts';
-import { assertNoMove, migrateMysql } from '../../storage/mysql/migrate.ts';
-import { assertSupportedServer, MysqlUnsupported } from '../../storage/mysql/server-check.ts';
+import { MysqlError } from '../../storage/mysql/errors.ts';
+import { withFix } from '../../storage/mysql/fixes.ts';
+import { migrateMysql } from '../../storage/mysql/migrate.ts';
+import { MysqlUnsupported } from '../../storage/mysql/server-check.ts';
 import { MigrationRefused } from '../../storage/sql/migrate.ts';
+import type { Database } from '../../storage/sql/schema.ts';
 import type { BoxConfig } from '../config.ts';
-import { evidenceOfUse, undecryptableWarnings, wrongKeyringError } from '../data-checks.ts';
+import { evidenceOfUse, hasSyncData, undecryptableWarnings, wrongKeyringError } from '../data-checks.ts';
 import { type DataFolder, DataFolderInvalid, DataFolderRefused, makePrivate } from '../data-folder.ts';
 import { DatabaseUnavailable } from '../database-process.ts';
 import type { MysqlAccess } from '../roles.ts';
@@ -41,13 +44,13 @@ export async function startBoxMysql({ config, data, keyring, log }: StartOptions
   const { url, connection, close } = mysql;
   const { database } = connection;
   try {
-    await assertSupportedServer(database);
-    await assertNoMove(database);
+    await migrateMysql(database, { dryRun: true });
     const { owner, ...counts } = await testKeyring(database, keyring);
     if (owner === 'none') assertUnused(data, `${url} is empty`);
     if (owner === 'other') throw wrongKeyringError(data.secrets.sealingKeyring, url);
     for (const warning of undecryptableWarnings(data.secrets.sealingKeyring, counts)) log.warn(warning);
     for (const step of await migrateMysql(database)) log.info({ step }, 'migrated the MySQL schema');
+    if (hasSyncData(data)) await assertHasSyncUsers(database);
     await makePrivate(folder);
     await writeRoleLogins(folder, mysql);
     await adoptDatabase(dataFolder, mysql, keyring);
@@ -74,12 +77,22 @@ function assertUnused(data: DataFolder, problem: string): void {
     );
 }
 
-function throwStartError(cause: unknown): never {
+/**
+ * An import into an already migrated database leaves empty tables where it stopped. In contrast, a complete dump from
+ * before the first sync has a storage node, and has allocated no uid.
+ */
+async function assertHasSyncUsers(database: Database): Promise<void> {
+  if (await database.selectFrom('users').select('uid').limit(1).executeTakeFirst()) return;
+  const node = await database.selectFrom('nodes').select('id').limit(1).executeTakeFirst();
+  const counter = await database.selectFrom('counters').select('value').where('name', '=', 'uid').executeTakeFirst();
+  if (node === undefined || counter?.value !== 0) throw incompleteMysql(["the users of this folder's Sync data"]);
+}
+
+function throwStartError(error: unknown): never {
+  const cause = withFix(error);
   const { message } = cause as Error;
   if (cause instanceof MysqlUnsupported || cause instanceof MigrationRefused)
     throw new DataFolderInvalid(message, { cause });
-  if (hasErrno(cause, ERRNO.tableAccessDenied))
-    throw new DataFolderInvalid(`${message}. Grant the privileges that docs/mysql.md lists`, { cause });
   if ([MysqlUnreachable, MysqlError, DatabaseUnavailable, StoreUnavailable].some((type) => cause instanceof type))
     throw new DataFolderRefused(`MySQL is unavailable: ${message}`, { cause });
   throw cause;

@@ -4,6 +4,7 @@ import { sql } from 'kysely';
 import { describeMarker, isReadable, type MoveMarker, readSqlMarker } from '../move-marker.ts';
 import { MigrationRefused } from '../sql/migrate.ts';
 import type { Database } from '../sql/schema.ts';
+import { historyGaps, incompleteMysql, rowGaps, schemaGaps } from './completeness.ts';
 import { ERRNO, hasErrno } from './errors.ts';
 import { STATEMENTS as INITIAL_SCHEMA } from './migrations/0001-schema.ts';
 import { assertSupportedServer } from './server-check.ts';
@@ -22,8 +23,29 @@ export const MIGRATIONS: readonly Migration[] = [
   { name: '0002-security', statements: ['alter table accounts add column sealedSecurity text'], compatible: false },
 ];
 
-/** Lists the migrations that have not run yet. Read-only. @throws MigrationRefused if the schema is too new. */
-export async function pendingMysqlMigrations(database: Database): Promise<readonly string[]> {
+/** How many Sync users a check may count. Services have a statement timeout of seconds, and commands of minutes. */
+const COUNTED_USERS_MAX = { service: 50_000, command: 20_000_000 } as const;
+
+/**
+ * Lists the migrations that have not run yet. Read-only.
+ * @throws MigrationRefused if the schema is too new, or DatabaseIncomplete
+ */
+export async function pendingMysqlMigrations(
+  database: Database,
+  caller: keyof typeof COUNTED_USERS_MAX = 'command',
+): Promise<readonly string[]> {
+  const pending = await unrecordedMigrations(database);
+  const isNew = pending[0] === MIGRATIONS[0]?.name;
+  const applied = MIGRATIONS.flatMap(({ name, statements }) => (pending.includes(name) ? [] : statements));
+  const gaps = isNew ? await historyGaps(database) : await schemaGaps(database, applied);
+  // The target of a move is still being filled.
+  if (!isNew && gaps.length === 0 && (await readMysqlMarker(database)) === undefined)
+    gaps.push(...(await rowGaps(database, COUNTED_USERS_MAX[caller])));
+  if (gaps.length > 0) throw incompleteMysql(gaps);
+  return pending;
+}
+
+async function unrecordedMigrations(database: Database): Promise<readonly string[]> {
   const { rows } = await sql<{ name: string; compatible: number }>`select name, compatible from migrations`
     .execute(database)
     .catch((error: unknown) => {
@@ -37,22 +59,34 @@ export async function pendingMysqlMigrations(database: Database): Promise<readon
   return known.filter((name) => !rows.some((row) => row.name === name));
 }
 
-/** @throws MigrationRefused */
+/** @throws MigrationRefused or DatabaseIncomplete */
 export async function assertMysqlSchema(database: Database): Promise<void> {
   const marker = await readMysqlMarker(database);
   if (marker !== undefined && !isReadable(marker)) throw closedForMove(marker);
-  const pending = await pendingMysqlMigrations(database);
+  const pending = await pendingMysqlMigrations(database, 'service');
   if (pending.length > 0)
     throw new MigrationRefused(
       `the MySQL schema lacks ${pending.join(', ')}: run picl-idp migrate --store mysql --mysql FILE, or on AWS picl-idp cluster migrate ENV`,
     );
 }
 
-/** Runs pending migrations in order. @returns their names. @throws MysqlUnsupported or MigrationRefused */
-export async function migrateMysql(database: Database): Promise<readonly string[]> {
+interface MigrateOptions {
+  /** Runs only the checks. */
+  readonly dryRun?: boolean;
+  /** For a database whose contents a restore is about to replace. */
+  readonly allowIncomplete?: boolean;
+}
+
+/**
+ * Runs pending migrations in order.
+ * @returns their names.
+ * @throws MysqlUnsupported, MigrationRefused or DatabaseIncomplete
+ */
+export async function migrateMysql(database: Database, options: MigrateOptions = {}): Promise<readonly string[]> {
   await assertSupportedServer(database);
   await assertNoMove(database);
-  const pending = await pendingMysqlMigrations(database);
+  const pending = await (options.allowIncomplete ? unrecordedMigrations : pendingMysqlMigrations)(database);
+  if (options.dryRun) return pending;
   for (const { name, statements, compatible } of MIGRATIONS.filter((migration) => pending.includes(migration.name))) {
     await runStatements(database, statements);
     await sql`insert ignore into migrations values (${name}, ${Number(compatible)})`.execute(database);

@@ -80,7 +80,7 @@ export async function restore(
       `${name} was not restored: ${reply === undefined ? 'there is no terminal to confirm on; pass --yes' : `got "${reply}"`}`,
     );
 
-  const target = await openMysqlStore({ ...writer, isLoginShared: false }, cleanup);
+  const target = await openMysqlStore({ ...writer, isLoginShared: false, allowIncomplete: true }, cleanup);
   // Read the marker again, now that the lock keeps other moves and restores away.
   const marker = await readOwnMarker();
   const tunnel = await access.reach(writer.region, await createTemporaryCluster(temporary));

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { beforeEach, expect, jest, test } from '@jest/globals';
 import { sql } from 'kysely';
 import { checkData } from '../../../app/box/data-checks.ts';
-import { openDataFolder } from '../../../app/box/data-folder.ts';
+import { openDataFolder, writeOperatorsFile } from '../../../app/box/data-folder.ts';
 import { startBoxMysql } from '../../../app/box/mysql/start.ts';
 import { loadBoxConfig } from '../../../app/box/options.ts';
 import { findPorts } from '../../../app/box/ports.ts';
@@ -15,10 +15,13 @@ import { seededAccounts } from '../../../app/loadtest/seeded-accounts.ts';
 import { createMysqlTarget } from '../../../app/loadtest/store/mysql-target.ts';
 import { type SeedTarget, seed } from '../../../app/loadtest/store/seed.ts';
 import { createKeyring, readKeyring } from '../../../app/services/dbwriter/keyring.ts';
-import { connectAsOperator } from '../../../app/storage/mysql/connect.ts';
+import { connectAsOperator, connectMysql } from '../../../app/storage/mysql/connect.ts';
+import { assertMysqlSchema, migrateMysql, pendingMysqlMigrations } from '../../../app/storage/mysql/migrate.ts';
+import { STATEMENTS } from '../../../app/storage/mysql/migrations/0001-schema.ts';
 import { accountRow } from '../../../app/storage/sql/account-operations.ts';
+import { buildRelease } from '../../../cli/release/build.ts';
 import { command, record } from '../../support/cli/backups.ts';
-import { runInProcess } from '../../support/cli/picl-idp.ts';
+import { piclIdp, runInProcess } from '../../support/cli/picl-idp.ts';
 import { makeStoppedBox, type StoppedBox, stoppedBoxAt } from '../../support/cli/stopped-box.ts';
 import { memoryTmpdir } from '../../support/memory-tmpdir.ts';
 import { emptyDatabase, useMysql } from '../../support/mysql.ts';
@@ -27,7 +30,8 @@ import { tempDir } from '../../support/temp-dir.ts';
 import { accountOf } from '../storage/records.ts';
 
 jest.setTimeout(180_000);
-const server = useMysql();
+const socketPath = join(tempDir(), 'mysqld.sock');
+const server = useMysql({ variables: { socket: socketPath } });
 const run = (statement: string) => sql.raw(statement).execute(server().operator.database);
 let root: string;
 let box: StoppedBox;
@@ -84,6 +88,122 @@ test('names the fix for each wrong connection setting', async () => {
   expect(await start({ url: `${server().url}_ci` })).toMatch(/^78: .*ALTER DATABASE `picl_ci`/);
   expect(await start({ url: `mysql://127.0.0.1:${port}/picl` })).toMatch(/^75: .*ECONNREFUSED.*host and port/);
   expect(await start()).toBe('started');
+});
+
+test.each([
+  ['expired', 'password expire'],
+  ['locked', 'account lock'],
+])('exits with 78 and a fix that works if the login is %s', async (username, option) => {
+  await run(`create user ${username} identified by '...' ${option}`);
+  await run(`grant select on picl.* to ${username}`);
+  const reader = { username, password: '...' };
+  const [, fix = ''] = /^78: .*Run: (.*)/.exec(await start({ reader })) ?? [];
+  await run(fix);
+  expect(await start({ reader })).toBe('started');
+});
+
+test('exits with 78 for unknown users and a read-only server, and with 75 during maintenance', async () => {
+  // The server picks a random authentication plugin for each unknown name.
+  for (const username of 'abcdefgh') expect(await start({ username })).toMatch(/^78: .*Check the username/);
+  await run('set global super_read_only = on');
+  expect(await start().finally(() => run('set global read_only = off'))).toMatch(/^78: .*Connect to the primary/);
+  await run('set global offline_mode = on');
+  expect(await start(server().logins.dbwriter).finally(() => run('set global offline_mode = off'))).toMatch(
+    /^75: .*maintenance/,
+  );
+});
+
+test('the box and its services connect through a Unix socket', async () => {
+  const { port } = await findPorts({ port: 0 });
+  const socket = { url: `mysql://localhost:${port}/picl`, authorityPem: undefined, socketPath };
+  expect(await start({ ...socket, socketPath: 'missing.sock' })).toMatch(/^75: .*Check socketPath/);
+  expect(await start({ ...socket, serverName: 'other.test' })).toMatch(/^78: .*"authorityPem"/);
+  expect(await start(socket)).toBe('started');
+  const login = { MYSQL_URL: socket.url, MYSQL_ROLE_SECRET: `file:${box.folder}/mysql/webhead.json` };
+  const settings = { ...server().settings('webhead'), ...login, MYSQL_REQUEST_MS_MAX: 60_000 };
+  await (await connectMysql(settings, { readOnly: true })).close();
+  expect(await command('backup', join(root, 'backup.tar.gz'), '--data', box.folder)).toMatchObject({ code: 0 });
+});
+
+async function createDatabase(name: string) {
+  await run(`create database picl_${name} collate utf8mb4_0900_bin`);
+  const url = `${server().url}_${name}`;
+  const { database, close } = connectAsOperator(url, server().logins.operator);
+  return { url, database, [Symbol.asyncDispose]: close };
+}
+
+test('rejects an import that stopped after any table or row, until it is complete', async () => {
+  await start();
+  for (const uid of [1, 2]) await addUser(uid);
+  await run("insert into nodes values (1, 1, 'https://node.example', 10, 2, 100, 0, 0)");
+  await run('update counters set value = 2');
+  await using copy = await createDatabase('copy');
+  const { url, database } = copy;
+  const dump: string[] = [];
+  for (const table of ((await run('show tables')).rows as object[]).flatMap(Object.values).sort()) {
+    dump.push(`create table picl_copy.${table} like ${table}`);
+    for (const offset of (await run(`select 1 from ${table}`)).rows.keys())
+      dump.push(`insert into picl_copy.${table} select * from ${table} order by 1 limit ${offset}, 1`);
+  }
+  for (const statement of dump.slice(0, -1)) {
+    await run(statement);
+    expect([statement, await start({ url })]).toEqual([statement, expect.stringMatching(/^78: .* is incomplete/)]);
+    for (const check of [migrateMysql, assertMysqlSchema])
+      await expect(check(database)).rejects.toThrow('is incomplete');
+  }
+  await run(String(dump.at(-1)));
+  expect(await start({ url })).toBe('started');
+  // A move or restore raises the counter.
+  await run('update picl_copy.counters set value = 1000');
+  expect(await start({ url })).toBe('started');
+  for (const table of ['nodes', 'users']) await run(`delete from picl_copy.${table}`);
+  expect(await start({ url })).toMatch(/^78: .*lacks the users of this folder's Sync data/);
+  await run('alter table picl_copy.accounts drop column sealedSecurity');
+  await expect(command('backup', join(root, 'backup.tar.gz'), '--data', box.folder)).rejects.toThrow(
+    'lacks column accounts.sealedSecurity',
+  );
+});
+
+test.each([
+  ['webhead', 'sessions'],
+  ['tokenserver', 'users'],
+  ['dbwriter', 'events'],
+] as const)('a %s rejects a database without %s', async (role, table) => {
+  await run(`rename table ${table} to hidden`);
+  const connecting = connectMysql({ ...server().settings(role), MYSQL_REQUEST_MS_MAX: 60_000 }, { readOnly: true });
+  await expect(connecting.finally(() => run(`rename table hidden to ${table}`))).rejects.toThrow(
+    `lacks table ${table}.`,
+  );
+});
+
+test('a first migration stays pending wherever it is interrupted', async () => {
+  await using first = await createDatabase('first');
+  for (const statement of STATEMENTS) {
+    await sql.raw(statement).execute(first.database);
+    expect(await pendingMysqlMigrations(first.database)).toContain('0001-schema');
+  }
+  expect(await start({ url: first.url })).toBe('started');
+});
+
+test('a release bundle moves the accounts to MySQL and back, and exits with 78 for a rejected login', async () => {
+  copyFileSync(join(root, 'accounts.sqlite'), join(box.folder, 'accounts.sqlite'));
+  box.addSyncUser(1, accountOf(1).uid);
+  const data = await openDataFolder(box.folder);
+  await writeOperatorsFile(data, { accountsUrl: 'http://127.0.0.1:9000', certificateFile: undefined, dbwriterPort: 1 });
+  data.release();
+  await using target = await createDatabase('target');
+  const { folder } = buildRelease({ root: process.cwd(), releases: join(process.cwd(), 'dist') });
+  const move = (from: string, to: string) =>
+    piclIdp(
+      ['store', 'move', '--data', box.folder, '--from', from, '--to', to, '--overwrite'],
+      {},
+      join(folder, 'picl-idp.js'),
+    );
+  expect(await move('sqlite', `mysql:${connectionFile({ password: 'wrong' })}`)).toMatchObject({ code: 78 });
+  const mysql = `mysql:${connectionFile({ url: target.url })}`;
+  expect(await move('sqlite', mysql)).toMatchObject({ code: 0, stderr: expect.stringContaining('opening the target') });
+  expect(await move(mysql, 'sqlite')).toMatchObject({ code: 0 });
+  expect((await move('sqlite', 'env:prod')).stderr).toContain('use a checkout');
 });
 
 test('creates logins for webheads and token servers that cannot write', async () => {

@@ -30,16 +30,18 @@ interface MysqlStoreOptions {
   readonly name?: string;
   /** Whether dbwriters use `login` too. That is also assumed if no dbwriter's user is found. */
   readonly isLoginShared: boolean;
+  /** For the target of a restore, which may have lost tables or rows. */
+  readonly allowIncomplete?: boolean;
 }
 
 /** Creates or migrates the tables if necessary. @throws Error if another move has the database open. */
 export async function openMysqlStore(options: MysqlStoreOptions, cleanup: AsyncDisposableStack): Promise<MovableStore> {
-  const { url, name = url, isLoginShared } = options;
+  const { url, name = url, isLoginShared, allowIncomplete = false } = options;
   const connection = await logInToMysql(options, STATEMENT_TIMEOUT_MS);
   cleanup.defer(connection.close);
   const assertLocked = await lockDatabase(options, cleanup);
   const { database } = connection;
-  if ((await readMysqlMarker(database)) === undefined) await migrateMysql(database);
+  if ((await readMysqlMarker(database)) === undefined) await migrateMysql(database, { allowIncomplete });
   const hasDbwriters = (await usersOf(database, 'locks')).length > 0;
   const setReadOnly = (value: 0 | 1) =>
     query(database, `alter database \`${parseMysqlUrl(url).database}\` read only = ${value}`);

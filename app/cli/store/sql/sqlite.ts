@@ -9,6 +9,7 @@ import { dirname } from 'node:path';
 import { describeMarker, MARKER_KEY, MARKER_MIGRATION, readSqlMarker } from '../../../storage/move-marker.ts';
 import { closedNoticeFile, lockForWriting, openSqlite } from '../../../storage/sql/dialect/sqlite.ts';
 import { migrateToLatest } from '../../../storage/sql/migrate.ts';
+import { accountsGaps, assertNoGaps } from '../../../storage/sqlite-completeness.ts';
 import type { MovableStore } from '../ports.ts';
 import { createSqlExport, query } from './export.ts';
 import { createSqlImport, writeSqlMarker } from './import.ts';
@@ -34,6 +35,7 @@ export async function openSqliteStore(file: string, cleanup: AsyncDisposableStac
   cleanup.defer(connection.close);
   const { database } = connection;
   let isClosed = (await query(database, "select 1 from sqlite_schema where name = 'closed_accounts'")).length > 0;
+  assertNoGaps(file, await accountsGaps(file));
   if (!isClosed) await migrateToLatest(database);
   const accountsTable = () => (isClosed ? 'closed_accounts' : 'accounts');
   const sequenceOf = async (table: string) =>
