@@ -1,14 +1,14 @@
 /** Tests that the current box can use each release's data folder and backup. Slow, because it uses real scrypt. */
 
-import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
 import { createAccountsClient } from '../../app/client/client.ts';
 import { waitForLastEmail } from '../../tools/prove/services/mailbox.ts';
 import type { TestBox } from '../support/box.ts';
 import { piclIdp } from '../support/cli/picl-idp.ts';
-import { fileOf, RELEASES, usersOf } from './released.ts';
+import { fileOf, hasSecurity, RELEASES, releasesWith, securityOf, usersOf } from './released.ts';
 import { copyData, type DataCopy, startOn } from './released-data.ts';
+import { expectSecurity } from './security.ts';
 import {
   type FixtureUser,
   findAccess,
@@ -44,6 +44,13 @@ describe.each(RELEASES)('the data of %s', (release) => {
     STEP_MS,
   );
 
+  if (hasSecurity(release))
+    test(
+      'has the second factor, backup codes, recovery key and lock',
+      () => expectSecurity(box, securityOf(release)),
+      STEP_MS,
+    );
+
   test(
     'stays intact after a password change, an email verification and a restart',
     async () => {
@@ -76,68 +83,67 @@ describe.each(RELEASES)('the data of %s', (release) => {
   );
 });
 
-describe.each(RELEASES.filter((release) => existsSync(fileOf(release, 'backup.tar.gz'))))(
-  'the backup of %s',
-  (release) => {
-    const users = usersOf(release);
-    const backup = fileOf(release, 'backup.tar.gz');
-    let data: DataCopy;
-    let box: TestBox | undefined;
-    beforeAll(async () => {
-      data = await copyData(release);
-    }, STEP_MS);
-    afterEach(() => box?.stop({ keepData: true }), STEP_MS);
-    afterAll(() => data?.remove(), STEP_MS);
+describe.each(releasesWith('backup.tar.gz'))('the backup of %s', (release) => {
+  const users = usersOf(release);
+  const backup = fileOf(release, 'backup.tar.gz');
+  let data: DataCopy;
+  let box: TestBox | undefined;
+  beforeAll(async () => {
+    data = await copyData(release);
+  }, STEP_MS);
+  afterEach(() => box?.stop({ keepData: true }), STEP_MS);
+  afterAll(() => data?.remove(), STEP_MS);
 
-    const restoreInto = async (folder: string) => {
-      const { stdout, stderr } = await piclIdp(['restore', backup, '--data', folder, '--json']);
-      expect(stderr).toBe('');
-      box = await startOn({ ...data, folder });
-      return { running: box, report: JSON.parse(stdout) };
-    };
+  const restoreInto = async (folder: string) => {
+    const { stdout, stderr } = await piclIdp(['restore', backup, '--data', folder, '--json']);
+    expect(stderr).toBe('');
+    box = await startOn({ ...data, folder });
+    return { running: box, report: JSON.parse(stdout) };
+  };
 
-    test(
-      'passes verification',
-      async () => {
-        const { stdout } = await piclIdp(['backup', '--verify', backup, '--json']);
-        expect(JSON.parse(stdout)).toMatchObject({ accounts: users.length, unopenedAccounts: 0, hasRecords: true });
-      },
-      STEP_MS,
-    );
+  test(
+    'passes verification',
+    async () => {
+      const { stdout } = await piclIdp(['backup', '--verify', backup, '--json']);
+      const accounts = users.length + (hasSecurity(release) ? 2 : 0);
+      expect(JSON.parse(stdout)).toMatchObject({ accounts, unopenedAccounts: 0, hasRecords: true });
+    },
+    STEP_MS,
+  );
 
-    test(
-      'restores all expected data into its original folder',
-      async () => {
-        const { running, report } = await restoreInto(data.folder);
-        expect(report).toMatchObject({ accounts: 'kept', lostSecrets: [], warnings: [] });
-        for (const user of users) expect(await readUserState(running, user)).toEqual(user);
-      },
-      STEP_MS,
-    );
+  test(
+    'restores all expected data into its original folder',
+    async () => {
+      const { running, report } = await restoreInto(data.folder);
+      expect(report).toMatchObject({ accounts: 'kept', lostSecrets: [], warnings: [] });
+      for (const user of users) expect(await readUserState(running, user)).toEqual(user);
+    },
+    STEP_MS,
+  );
 
-    test(
-      'restores accounts, keys, node assignments and records into a new folder, but no sessions or refresh tokens',
-      async () => {
-        const { running, report } = await restoreInto(join(dirname(data.folder), 'new'));
-        expect(report).toMatchObject({ accounts: 'restored', warnings: [] });
-        const client = createAccountsClient({ url: running.accountsUrl });
-        for (const { session, refresh = '', device: _id, device_name: _name, ...expected } of users) {
-          const account = await findAccount(client, expected);
-          if (session === undefined) {
-            expect(account).toEqual(expected);
-            continue;
-          }
-          await expect(client.sessionStatus(session)).rejects.toMatchObject({ errno: 110 });
-          const refreshed = requestOauthToken({ grant_type: 'refresh_token', refresh_token: refresh }, running);
-          await expect(refreshed).rejects.toThrow(/the refresh_token grant failed/);
-          const { sessionToken } = await client.login(expected);
-          expect(await client.devices(sessionToken)).toEqual([]);
-          const access = { ...(await findAccess(client, sessionToken)), kB: account.kB ?? '' };
-          const [assignment, records] = [await findAssignment(running, access), await findRecords(running, access)];
-          expect({ ...account, rotated: access.rotated, ...assignment, records }).toEqual(expected);
+  test(
+    'restores accounts, keys, node assignments and records into a new folder, but no sessions or refresh tokens',
+    async () => {
+      const { running, report } = await restoreInto(join(dirname(data.folder), 'new'));
+      expect(report).toMatchObject({ accounts: 'restored', warnings: [] });
+      const client = createAccountsClient({ url: running.accountsUrl });
+      for (const { session, refresh = '', device: _id, device_name: _name, ...expected } of users) {
+        const account = await findAccount(client, expected);
+        if (session === undefined) {
+          expect(account).toEqual(expected);
+          continue;
         }
-      },
-      STEP_MS,
-    );
-  },
-);
+        await expect(client.sessionStatus(session)).rejects.toMatchObject({ errno: 110 });
+        const refreshed = requestOauthToken({ grant_type: 'refresh_token', refresh_token: refresh }, running);
+        await expect(refreshed).rejects.toThrow(/the refresh_token grant failed/);
+        const { sessionToken } = await client.login(expected);
+        expect(await client.devices(sessionToken)).toEqual([]);
+        const access = { ...(await findAccess(client, sessionToken)), kB: account.kB ?? '' };
+        const [assignment, records] = [await findAssignment(running, access), await findRecords(running, access)];
+        expect({ ...account, rotated: access.rotated, ...assignment, records }).toEqual(expected);
+      }
+      if (hasSecurity(release)) await expectSecurity(running, securityOf(release));
+    },
+    STEP_MS,
+  );
+});

@@ -4,13 +4,14 @@
 
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { MIGRATIONS, migrationChecksum } from '../../app/storage/cassandra/migrations/list.ts';
 import { openSqlite } from '../../app/storage/sql/dialect/sqlite.ts';
 import { pendingMigrations } from '../../app/storage/sql/migrate.ts';
 import { buildRelease } from '../../cli/release/build.ts';
 import { RELEASE_OF_SOURCES } from '../../lib/machine/readable-settings.ts';
 import { createDataFixture } from './create-data-fixture.ts';
+import { type FixtureStore, fileOf } from './released.ts';
 import { rolesWithPlaceholders } from './settings.ts';
 
 const ENTRY_POINTS = ['webhead', 'stretcher', 'keysigner', 'dbwriter', 'tokenserver'];
@@ -50,8 +51,14 @@ writeJson('schema.json', {
   })),
 });
 await close();
-if (!existsSync(join(fixtureFolder, 'data.tar.gz')))
-  writeJson('expected.json', await createDataFixture(join(fixtureFolder, 'data.tar.gz')));
+for (const store of ['sqlite', 'mysql', 'cassandra'] as const) {
+  const archive = fileOf(commit, 'data.tar.gz', store);
+  if (existsSync(archive)) continue;
+  mkdirSync(dirname(archive), { recursive: true });
+  const { users, security } = await createDataFixture(archive, store);
+  writeJson('expected.json', users, store);
+  writeJson('expected-security.json', security, store);
+}
 
 /** Returns the given entry points and every bundle file that they import. */
 function programsFrom(names: readonly string[]): readonly string[] {
@@ -64,6 +71,6 @@ function programsFrom(names: readonly string[]): readonly string[] {
   return [...found].sort();
 }
 
-function writeJson(name: string, content: unknown): void {
-  writeFileSync(join(fixtureFolder, name), `${JSON.stringify(content, null, 2)}\n`);
+function writeJson(name: string, content: unknown, store?: FixtureStore): void {
+  writeFileSync(fileOf(commit, name, store), `${JSON.stringify(content, null, 2)}\n`);
 }

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { findPorts, PortTaken } from '../../app/box/ports.ts';
 import { startBox, type TestBox } from '../support/box.ts';
-import { fileOf, unpack } from './released.ts';
+import { type FixtureStore, fileOf, unpack } from './released.ts';
 
 /** A connection that happened to use the port keeps it in TIME_WAIT for a minute. */
 const PORT_TIMEOUT_MS = 90_000;
@@ -19,12 +19,12 @@ export interface DataCopy {
   remove(): Promise<void>;
 }
 
-/** Unpacks the release's data folder and refreshes its sessions, so that none has expired. */
-export async function copyData(release: string): Promise<DataCopy> {
+/** Unpacks the release's data folder. In SQLite, also refreshes the sessions, so that none has expired. */
+export async function copyData(release: string, store: FixtureStore = 'sqlite'): Promise<DataCopy> {
   const parent = await mkdtemp(join(tmpdir(), 'picl-idp-released-'));
-  unpack(fileOf(release, 'data.tar.gz'), parent);
+  unpack(fileOf(release, 'data.tar.gz', store), parent);
   const folder = join(parent, 'data');
-  touchSessions(join(folder, 'accounts.sqlite'));
+  if (store === 'sqlite') touchSessions(join(folder, 'accounts.sqlite'));
   const { accountsUrl } = JSON.parse(readFileSync(join(folder, 'operators.json'), 'utf8'));
   return { folder, port: Number(new URL(accountsUrl).port), remove: () => rm(parent, { recursive: true }) };
 }

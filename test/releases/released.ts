@@ -1,7 +1,7 @@
 /** Loads the fixtures of each release from the folder that is named after its commit. */
 
 import { execFileSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RecordedMigration } from '../../app/storage/cassandra/schema-version.ts';
 import type { RecordedRelease } from '../../regions/schema.ts';
@@ -13,12 +13,42 @@ export const RELEASES: readonly string[] = readdirSync(FOLDER, { withFileTypes: 
   .filter((entry) => entry.isDirectory())
   .map(({ name }) => name);
 
-export const fileOf = (release: string, name: string): string => join(FOLDER, release, name);
+export type FixtureStore = 'sqlite' | 'mysql' | 'cassandra';
 
-const readJson = (release: string, name: string) => JSON.parse(readFileSync(fileOf(release, name), 'utf8'));
+type Credentials = Pick<FixtureUser, 'email' | 'password'>;
+
+/** The contents of `expected-security.json`. Its two users are not in `expected.json`. */
+export interface FixtureSecurity {
+  /** Has a second factor and a recovery key. */
+  readonly user: Credentials;
+  readonly kB: string;
+  readonly totpSecret: string;
+  readonly usedBackupCode: string;
+  readonly backupCodes: readonly string[];
+  readonly recoveryKey: string;
+  /** Was locked by the operator. */
+  readonly locked: Credentials;
+}
+
+export const fileOf = (release: string, name: string, store: FixtureStore = 'sqlite'): string =>
+  join(FOLDER, release, store === 'sqlite' ? '' : store, name);
+
+/** The releases that have this fixture. */
+export const releasesWith = (name: string, store?: FixtureStore): readonly string[] =>
+  RELEASES.filter((release) => existsSync(fileOf(release, name, store)));
+
+const readJson = (release: string, name: string, store?: FixtureStore) =>
+  JSON.parse(readFileSync(fileOf(release, name, store), 'utf8'));
 
 /** The release's users and their expected state. */
-export const usersOf = (release: string): readonly FixtureUser[] => readJson(release, 'expected.json');
+export const usersOf = (release: string, store?: FixtureStore): readonly FixtureUser[] =>
+  readJson(release, 'expected.json', store);
+
+/** Whether the release has second factors, recovery keys and locks. */
+export const hasSecurity = (release: string): boolean => existsSync(fileOf(release, 'expected-security.json'));
+
+export const securityOf = (release: string, store?: FixtureStore): FixtureSecurity =>
+  readJson(release, 'expected-security.json', store);
 
 /** The release's SQLite and Cassandra migrations. */
 export const schemaOf = (

@@ -11,7 +11,7 @@ import { openSqlite } from '../../app/storage/sql/dialect/sqlite.ts';
 import { migrateToLatest } from '../../app/storage/sql/migrate.ts';
 import { tempDir } from '../support/temp-dir.ts';
 import { releasedSchemaCheck } from './refusal.ts';
-import { fileOf, RELEASES, schemaOf, unpack } from './released.ts';
+import { fileOf, hasSecurity, RELEASES, schemaOf, unpack } from './released.ts';
 
 const folder = tempDir();
 
@@ -36,7 +36,7 @@ describe.each(RELEASES)('the schema of %s', (release) => {
     expect(today).toEqual(released.ring.map((step) => [migrationTitle(step), step.digest, step.compatibleWith]));
   });
 
-  test('Cassandra: the released services accept later migrations, until account security is enabled', async () => {
+  test('Cassandra: the released services accept later migrations, and account security only if they enforce it', async () => {
     const rows = MIGRATIONS.map((step) => ({
       ...step,
       digest: migrationChecksum(step),
@@ -55,7 +55,8 @@ describe.each(RELEASES)('the schema of %s', (release) => {
       },
     });
     expect(await isSecurityEnabled(ring)).toBe(true);
-    expect(releasedSchemaCheck(release, rows)).toMatch(/ahead of this release: it ran 0008-security/);
+    const verdict = hasSecurity(release) ? /^accepted$/ : /ahead of this release: it ran 0008-security/;
+    expect(releasedSchemaCheck(release, rows)).toMatch(verdict);
   });
 
   test('SQLite: an upgraded database has the same schema as a new one', async () => {

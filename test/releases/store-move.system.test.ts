@@ -6,14 +6,15 @@ import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { query } from '../../app/cli/store/sql/export.ts';
 import { createAccountsClient } from '../../app/client/client.ts';
-import { query } from '../../cli/store/sql/export.ts';
 import { runStart, type TestBox } from '../support/box.ts';
 import { piclIdp } from '../support/cli/picl-idp.ts';
 import { useMysql } from '../support/mysql.ts';
 import { probeReleasedServices } from './refusal.ts';
-import { fileOf, RELEASES, usersOf } from './released.ts';
+import { fileOf, hasSecurity, RELEASES, securityOf, usersOf } from './released.ts';
 import { copyData, type DataCopy, startOn } from './released-data.ts';
+import { expectSecurity } from './security.ts';
 import { findAccess, findAssignment, obtainRefreshToken, readUserState, requestOauthToken } from './users.ts';
 
 const STEP_MS = 1_200_000;
@@ -155,6 +156,9 @@ describe.each(RELEASES)('the data of %s', (release) => {
     async () => {
       await move('cassandra', 'sqlite', '--overwrite');
       await checkBox();
+      if (!hasSecurity(release)) return;
+      const box = await startOn(data);
+      await expectSecurity(box, securityOf(release)).finally(() => box.stop({ keepData: true }));
     },
     STEP_MS,
   );
