@@ -40,6 +40,7 @@ export function renderMail(mail: Mail, { id, ...settings }: MailSettings & { rea
   const links = candidateLinks(mail, settings);
   const link = links.find(({ length }) => length <= BODY_LINK_CHARACTERS_MAX) ?? links[2];
   const headerLink = links.find(({ length }) => length <= HEADER_LINK_CHARACTERS_MAX);
+  const otpParagraph = text.otp === undefined ? '' : `${text.otp.label}:\n${text.otp.value}\n\n`;
   return {
     from: settings.sender,
     // Accounts are keyed by the NFC form of the email address. Send to that form, because a mail server could treat
@@ -47,12 +48,13 @@ export function renderMail(mail: Mail, { id, ...settings }: MailSettings & { rea
     to: mail.to.normalize('NFC'),
     messageId: `<${id}@${settings.sender.split('@').at(-1)}>`,
     subject: text.subject,
-    text: `${text.heading}\n\n${text.body}\n\n${text.action}:\n${link}\n\n${text.footnote}\n`,
+    text: `${text.heading}\n\n${text.body}\n\n${text.action}:\n${link}\n\n${otpParagraph}${text.footnote}\n`,
     html: htmlPart(text, { language, link }),
     headers: {
       'Content-Language': language,
       ...(headerLink === undefined ? {} : { 'X-Link': headerLink }),
       ...codeHeaders(mail),
+      ...(text.otp && { 'X-Password-Forgot-Otp': text.otp.value }),
     },
   };
 }
@@ -127,7 +129,11 @@ function withQuery(url: string, parameters: Readonly<Record<string, string | und
 }
 
 function htmlPart(text: MailText, { language, link }: { language: MailLanguage; link: string }): string {
-  const { subject, heading, body, action, footnote } = text;
+  const { subject, heading, body, action, footnote, otp } = text;
+  const otpParagraph =
+    otp === undefined
+      ? ''
+      : `<p style="margin: 0 0 24px; line-height: 1.5">${escapeHtml(otp.label)}:<br><code style="word-break: break-all">${escapeHtml(otp.value)}</code></p>\n`;
   const href = escapeHtml(link);
   const font = 'font-family: system-ui, -apple-system, Segoe UI, Helvetica, Arial, sans-serif';
   return `<!doctype html>
@@ -139,7 +145,7 @@ function htmlPart(text: MailText, { language, link }: { language: MailLanguage; 
 <p style="margin: 0 0 24px; font-size: 16px; line-height: 1.5">${escapeHtml(body)}</p>
 <p style="margin: 0 0 24px"><a href="${href}" style="display: inline-block; padding: 12px 24px; background: #0b5ed7; color: #ffffff; border-radius: 4px; font-size: 16px; text-decoration: none">${escapeHtml(action)}</a></p>
 <p style="margin: 0 0 24px; font-size: 13px; line-height: 1.5; word-break: break-all"><a href="${href}" style="color: #0b5ed7">${href}</a></p>
-<p style="margin: 0; font-size: 13px; line-height: 1.5; color: #566072">${escapeHtml(footnote)}</p>
+${otpParagraph}<p style="margin: 0; font-size: 13px; line-height: 1.5; color: #566072">${escapeHtml(footnote)}</p>
 </main>
 </body>
 </html>

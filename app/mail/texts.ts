@@ -1,6 +1,7 @@
 /** Email text in every supported language. */
 
 import Negotiator from 'negotiator';
+import { formatResetOtp } from '../domain/accounts/reset-otp.ts';
 import type { Mail, NoticeKind } from './mail.ts';
 import { isNotice, NOTICE_TEXTS } from './notice-texts.ts';
 
@@ -12,6 +13,8 @@ export interface MailText {
   readonly action: string;
   /** Advice for a recipient who did not request the email. */
   readonly footnote: string;
+  /** A code that the recipient can paste instead of opening the link. */
+  readonly otp?: { readonly label: string; readonly value: string };
 }
 
 export type MailLanguage = 'en' | 'pt-BR';
@@ -110,6 +113,11 @@ const BRAZILIAN_PORTUGUESE: Record<MailKind, MailText> = {
 
 const TEXTS: Record<MailLanguage, Record<MailKind, MailText>> = { en: ENGLISH, 'pt-BR': BRAZILIAN_PORTUGUESE };
 
+const OTP_LABELS: Record<MailLanguage, string> = {
+  en: 'Or paste this code into the app in which you requested the reset. Do not share it',
+  'pt-BR': 'Ou cole este código no aplicativo em que você pediu a redefinição. Não o compartilhe',
+};
+
 /** Returns the best supported match for an Accept-Language header, falling back to English. */
 export function mailLanguage(acceptLanguage: string | undefined): MailLanguage {
   if (acceptLanguage === undefined) return 'en';
@@ -128,6 +136,8 @@ export function mailText(mail: Mail, language: MailLanguage): MailText {
 }
 
 function textOfKind(mail: Mail, language: MailLanguage): MailText {
+  if (mail.kind === 'reset-password' && mail.context.showsOtp === true)
+    return { ...TEXTS[language][mail.kind], otp: { label: OTP_LABELS[language], value: formatResetOtp(mail) } };
   if (!isNotice(mail)) return TEXTS[language][mail.kind];
   const { prefix, notices, ...defaults } = NOTICE_TEXTS[language];
   const text = { ...defaults, ...notices[mail.kind] };

@@ -70,6 +70,24 @@ export const passwordCommands = {
       outcomeSchema('unknown-account', {}),
     ]),
   },
+  /** Like `sendForgotCode`, but the email also shows the token and code as one OTP. */
+  sendForgotOtp: {
+    input: z.strictObject({ email, mail: mailContext, request: requestContext }),
+    outcome: z.discriminatedUnion('outcome', [
+      outcomeSchema('sent', {}),
+      outcomeSchema('mail-unavailable', {}),
+      outcomeSchema('unknown-account', {}),
+    ]),
+  },
+  /** Checks the two parts of an OTP. Writes nothing, so it can be repeated. */
+  checkForgotOtp: {
+    input: z.strictObject({ email, token, code: hexBytes(16), request: requestContext }),
+    outcome: z.discriminatedUnion('outcome', [
+      outcomeSchema('correct', { uid: hexBytes(16), typedEmail: email }),
+      outcomeSchema('wrong-code', {}),
+      outcomeSchema('invalid-token', {}),
+    ]),
+  },
   /** Resends the token's existing code. */
   resendForgotCode: {
     input: z.strictObject({ proof: hawkProof, mail: mailContext, request: requestContext }),

@@ -5,6 +5,7 @@
 
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { makeBackedAssertion, makeBrowserIdKeyPair } from '../../../app/client/browserid.ts';
@@ -19,8 +20,6 @@ const PASSWORD = 'pässwörd of our own client';
 const NEW_PASSWORD = 'the next pässwörd';
 const AUDIENCE = 'https://token.example.org';
 const STEP_MS = 60_000;
-/** Version 0.9 sets up TOTP through `/mfa/` routes, which the service lacks. */
-const PYFXA_VERSION = '0.8.1';
 
 let box: TestBox;
 const secrets: string[] = [PASSWORD, NEW_PASSWORD];
@@ -276,13 +275,37 @@ describe('a certificate, checked by the verifier that relying services use,', ()
   );
 });
 
+/** Runs a script of this folder with a version of PyFxA, and returns its output. */
+async function runPyfxa(version: string, script: string, args: readonly string[]): Promise<string> {
+  const [run, folder] = [promisify(execFile), `.cache/pyfxa-${version}`];
+  await run('python3', ['tools/moto/python_environment.py', folder, `pyfxa==${version}`]);
+  return (await run(`${folder}/bin/python`, [`test/e2e/clients/${script}`, box.accountsUrl, ...args])).stdout.trim();
+}
+
 test(
-  'PyFxA sets up, uses and removes two-step authentication',
+  'PyFxA 0.9 resets a password and reads the profile, and the docs list its calls that fail',
   async () => {
-    const [run, folder] = [promisify(execFile), `.cache/pyfxa-${PYFXA_VERSION}`];
-    await run('python3', ['tools/moto/python_environment.py', folder, `pyfxa==${PYFXA_VERSION}`]);
-    const script = ['test/e2e/clients/pyfxa_totp.py', box.accountsUrl, (await signUp()).email, PASSWORD];
-    const secret = (await run(`${folder}/bin/python`, script)).stdout.trim();
+    const output = await runPyfxa('0.9.0', 'pyfxa_calls.py', [
+      box.mailUrl,
+      address().toLowerCase(),
+      PASSWORD,
+      NEW_PASSWORD,
+    ]);
+    const { otp, unsupported } = JSON.parse(output);
+    secrets.push(otp.slice(0, 64), otp.slice(64));
+    const rows = [...readFileSync('docs/clients.md', 'utf8').matchAll(/^\| (`.+) \| (4\d\d) \|/gm)];
+    const documented = rows.flatMap(([, calls = '', status]) =>
+      [...calls.matchAll(/`(\w+)`/g)].map(([, call]) => [call, Number(status)]),
+    );
+    expect(unsupported).toEqual(Object.fromEntries(documented));
+  },
+  5 * STEP_MS,
+);
+
+test(
+  'PyFxA 0.8 sets up, uses and removes two-step authentication',
+  async () => {
+    const secret = await runPyfxa('0.8.1', 'pyfxa_totp.py', [(await signUp()).email, PASSWORD]);
     expect(secret).toMatch(/^[A-Z2-7]{32}$/);
     secrets.push(secret);
   },

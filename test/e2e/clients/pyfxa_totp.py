@@ -1,4 +1,4 @@
-"""Sets up, uses and removes two-step authentication with PyFxA, and prints the secret.
+"""Sets up, uses and removes two-step authentication with PyFxA 0.8, and prints the secret.
 
 Usage: python pyfxa_totp.py URL EMAIL PASSWORD
 """
@@ -14,6 +14,7 @@ from fxa.core import Client
 url, email, password = sys.argv[1:]
 client = Client(url)
 first = client.login(email, password, keys=True)
+keys = first.fetch_keys()
 assert not first.totp_exists()
 secret = first.totp_create()["secret"]
 app = TOTP(base64.b32decode(secret), 6, SHA1(), 30)
@@ -25,7 +26,7 @@ second = client.login(email, password, keys=True)
 assert not second.verified
 assert not second.totp_verify(used)
 assert second.totp_verify(app.generate(time.time() + 30).decode())
-assert second.fetch_keys() == first.fetch_keys()
+assert second.fetch_keys() == keys
 second.totp_delete()
 assert not second.totp_exists()
 print(secret)

@@ -8,6 +8,7 @@ import { createDevices } from './devices.ts';
 import { createEmailVerification } from './email-verification.ts';
 import { createOauth } from './oauth.ts';
 import { createPasswordForgot } from './password-forgot.ts';
+import { createPasswordOtp } from './password-otp.ts';
 import { createPasswordSet } from './password-set.ts';
 import { createRecoveryKeyCommands } from './recovery-key.ts';
 import { createSecondFactor } from './second-factor.ts';
@@ -24,6 +25,7 @@ export function createCommands(context: CommandContext): AccountWriter {
     ...createEmailVerification(context),
     ...createPasswordSet(context),
     ...createPasswordForgot(context),
+    ...createPasswordOtp(context),
     ...createSessions(context),
     ...createSecondFactor(context),
     ...createRecoveryKeyCommands(context),

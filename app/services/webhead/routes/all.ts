@@ -9,6 +9,7 @@ import { deviceCommandRoutes } from './device-commands.ts';
 import { deviceRoutes } from './devices.ts';
 import { oauthRoutes } from './oauth.ts';
 import { passwordRoutes } from './password.ts';
+import { passwordOtpRoutes } from './password-otp.ts';
 import { profileRoutes } from './profile.ts';
 import { randomBytesRoutes } from './random-bytes.ts';
 import { recoveryEmailRoutes } from './recovery-email.ts';
@@ -24,6 +25,7 @@ export function allRoutes(service: WebheadService): readonly Route[] {
     ...sessionRoutes(service),
     ...recoveryEmailRoutes(service),
     ...passwordRoutes(service),
+    ...passwordOtpRoutes(service),
     ...secondFactorRoutes(service),
     ...securitySettingsRoutes(service),
     ...deviceRoutes(service),

@@ -1,4 +1,4 @@
-/** The profile route, for clients with an access token. */
+/** The profile routes, for clients with an access token. */
 
 import * as z from 'zod';
 import { serviceError } from '../../../domain/accounts/service-errors.ts';
@@ -31,5 +31,23 @@ export function profileRoutes({ publicUrl }: WebheadService): readonly Route[] {
         return { uid, sub: uid, email, locale, displayName: null, avatar, avatarDefault: true };
       },
     }),
+    fieldRoute('email'),
+    fieldRoute('uid'),
   ];
+}
+
+function fieldRoute(field: 'email' | 'uid'): Route {
+  const scope = `profile:${field}`;
+  return defineRoute({
+    method: 'GET',
+    path: `/profile/v1/${field}`,
+    summary: `Returns the ${field} of the access token's user. Needs the scope profile or ${scope}.`,
+    authentication: 'accessToken',
+    response: z.object({ [field]: z.string() }),
+    errors: ['INVALID_SCOPES'],
+    handle: async ({ auth: { account, scopes } }) => {
+      if (!isGranted(scope, scopes)) throw serviceError('INVALID_SCOPES');
+      return { [field]: account[field] };
+    },
+  });
 }

@@ -199,7 +199,11 @@ describe('request costs on Cassandra', () => {
     await send('GET', '/v1/jwks', {});
     await signed('GET', '/v1/totp/exists');
     await client.previewAuthorization({ ...AUTHORIZATION, client_id: FIREFOX });
-    await send('GET', '/profile/v1/profile', { authorization: `Bearer ${accessToken}` });
+    for (const part of ['profile', 'email', 'uid'])
+      await send('GET', `/profile/v1/${part}`, { authorization: `Bearer ${accessToken}` });
+    await send('POST', '/v1/password/forgot/send_otp', { email });
+    const mail = accounts.fixture.mails.findLast((sent) => sent.kind === 'reset-password');
+    await send('POST', '/v1/password/forgot/verify_otp', { email, code: `${mail?.token}${mail?.code}` });
     await client.scopedKeyData(sessionToken, { clientId: FIREFOX, scope: 'profile' });
     const device = { name: 'one', type: 'desktop', availableCommands: { open: 'key' } };
     const { id: target } = await signed('POST', '/v1/account/device', device);
