@@ -1,9 +1,11 @@
 /** Runs an account through its full lifecycle, collects every secret involved, and searches a store dump for them. */
 
+import { hash } from 'node:crypto';
 import { openKeyBundle } from '../../app/client/onepw.ts';
 import { normalizeEmail } from '../../app/domain/accounts/email-address.ts';
 import { deriveToken, type TokenKind } from '../../app/domain/accounts/tokens.ts';
 import type { CommandOutcome } from '../../app/storage/commands/table.ts';
+import { totpCode, totpKey } from './authenticator.ts';
 import { CONTEXT, proofOf, type StoreFixture, stretched } from './store-fixture.ts';
 
 type Outcomes = { readonly outcome: string };
@@ -51,7 +53,31 @@ const fetchKeys = async ({ writer }: StoreFixture, token: string) =>
     'keys',
   );
 
-/** Signs up, verifies, fetches keys, changes the password, locks and unlocks, forgets the password and resets it. */
+/** Sets up a second factor, backup codes and a recovery key, and returns their secrets by name. */
+async function secureAccount({ writer, clock }: StoreFixture, sessionToken: string): Promise<Map<string, Buffer>> {
+  const signed = (path: string) => ({ proof: proofOf('sessionToken', sessionToken, 'POST', path), request: CONTEXT });
+  const { secret } = expectOutcome(await writer.createTotp(signed('/v1/totp/create')), 'done');
+  const code = totpCode(secret, clock.now);
+  expectOutcome(await writer.verifySessionCode({ ...signed('/v1/session/verify/totp'), kind: 'totp', code }), 'done');
+  const { codes } = expectOutcome(await writer.replaceBackupCodes(signed('/v1/recoveryCodes')), 'done');
+  const recoveryKey = { recoveryKeyId: '6b'.repeat(16), recoveryData: '7c'.repeat(32) };
+  expectOutcome(await writer.createRecoveryKey({ ...signed('/v1/recoveryKey'), ...recoveryKey }), 'done');
+  const secrets = new Map([
+    ['TOTP secret', totpKey(secret)],
+    ['TOTP secret in base32', Buffer.from(secret)],
+  ]);
+  for (const [name, value] of Object.entries(recoveryKey)) secrets.set(name, Buffer.from(value, 'hex'));
+  for (const [index, backupCode] of codes.entries()) {
+    secrets.set(`backup code ${index}`, Buffer.from(backupCode));
+    secrets.set(`hash of backup code ${index}`, hash('sha256', totpKey(secret).toString('hex') + backupCode, 'buffer'));
+  }
+  return secrets;
+}
+
+/**
+ * Signs up, verifies, fetches keys, changes the password, locks and unlocks, resets the password, and adds a second
+ * factor and a recovery key.
+ */
 export async function runAccountLifecycle(fixture: StoreFixture, emailTyped: string) {
   const { writer } = fixture;
   const { secrets, hex, token, keys } = collector();
@@ -114,6 +140,7 @@ export async function runAccountLifecycle(fixture: StoreFixture, emailTyped: str
   const sessionToken = token('last session token', 'sessionToken', last?.sessionToken);
   const lastFetch = token('last key fetch token', 'keyFetchToken', last?.keyFetchToken);
   keys('last keys', lastFetch, await fetchKeys(fixture, lastFetch));
+  for (const [name, value] of await secureAccount(fixture, sessionToken)) secrets.set(name, value);
   return { secrets, uid, sessionToken };
 }
 

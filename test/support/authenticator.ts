@@ -3,13 +3,17 @@
 import { createHmac } from 'node:crypto';
 import type { AccountsClient } from '../../app/client/client.ts';
 
+const bytes = (value: bigint | number, size: number) => Buffer.from(value.toString(16).padStart(2 * size, '0'), 'hex');
+
 /** @param secret base32, with or without spaces */
-export function totpCode(secret: string, now = Date.now()): string {
+export function totpKey(secret: string): Buffer {
   const digits = [...secret.replaceAll(' ', '')].map((letter) => 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567'.indexOf(letter));
   const key = digits.reduce((value, digit) => value * 32n + BigInt(digit), 0n);
-  const bytes = (value: bigint | number, size: number) =>
-    Buffer.from(value.toString(16).padStart(2 * size, '0'), 'hex');
-  const mac = createHmac('sha1', bytes(key, 20))
+  return bytes(key, 20);
+}
+
+export function totpCode(secret: string, now = Date.now()): string {
+  const mac = createHmac('sha1', totpKey(secret))
     .update(bytes(Math.floor(now / 30_000), 8))
     .digest();
   return `00000${mac.readUInt32BE(mac.readUInt8(19) % 16) % 2 ** 31}`.slice(-6);

@@ -273,6 +273,8 @@ export function describeSignOut(name: string, open: () => Promise<StoreBacking>)
       const code = await user.authorize(user.owner);
       const responses = await Promise.all([1, 2, 3].map(() => user.send('/v1/token', code)));
       expect(responses.map(({ status }) => status).sort()).toEqual([200, 400, 400]);
+      const issued = responses.flatMap(({ body }) => [body['access_token'] ?? [], body['refresh_token'] ?? []].flat());
+      expect(await user.valid(...issued)).toEqual([false, false]);
       expect(await user.list()).toHaveLength(1);
     });
   });

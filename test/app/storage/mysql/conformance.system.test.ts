@@ -1,6 +1,8 @@
 /** Runs the conformance suites and the model-based test on real MySQL, with three dbwriters. */
 
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { sql } from 'kysely';
+import { runAccountLifecycle, secretsIn } from '../../../support/account-lifecycle.ts';
 import { startAccountsService } from '../../../support/accounts-service.ts';
 import { emptyDatabase, openMysqlBacking, useMysql } from '../../../support/mysql.ts';
 import { plainUser, secure } from '../../../support/secured-user.ts';
@@ -12,6 +14,8 @@ import { describeDeviceCommands } from '../device-command-conformance.ts';
 import { describeMailOperations } from '../mail-conformance.ts';
 import { expectMatchesModel } from '../model-walk.ts';
 import { describeOperatorCommands } from '../operator-conformance.ts';
+import { describeResetOtp } from '../reset-otp-conformance.ts';
+import { describeRevocation } from '../revocation-conformance.ts';
 import { describeSignOut } from '../sign-out-conformance.ts';
 import { describePruning } from '../sql/pruning-conformance.ts';
 import { describeAccountOperations } from '../store-conformance.ts';
@@ -38,6 +42,8 @@ describePruning('MySQL', open);
 describeStoreConformance('MySQL', openFixture);
 describeDeviceCommands('MySQL', openFixture);
 describeSignOut('MySQL', open);
+describeRevocation('MySQL', open);
+describeResetOtp('MySQL', open);
 describeAccountLimits('MySQL', open);
 
 test('a user with a second factor resets the password with the recovery key, and signs in with a code', async () => {
@@ -54,6 +60,25 @@ test('a user with a second factor resets the password with the recovery key, and
     expect(await kBOf(session)).toBe(kB);
   } finally {
     await service.close();
+  }
+});
+
+test('no row contains an account secret in any encoding', async () => {
+  const fixture = await openFixture();
+  try {
+    const email = 'Ana@example.org';
+    const { secrets } = await runAccountLifecycle(fixture, email);
+    const { database } = server().operator;
+    const values: unknown[] = [];
+    for (const table of (await sql<object>`show tables`.execute(database)).rows.flatMap(Object.values))
+      values.push(
+        ...(await sql<object>`select * from ${sql.table(table)}`.execute(database)).rows.flatMap(Object.values),
+      );
+    const dump = Buffer.concat(values.map((value) => (Buffer.isBuffer(value) ? value : Buffer.from(String(value)))));
+    // The address is the positive control.
+    expect(secretsIn(dump, secrets.set('email', Buffer.from(email)))).toEqual(['email']);
+  } finally {
+    await fixture.close();
   }
 });
 
