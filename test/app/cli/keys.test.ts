@@ -42,7 +42,7 @@ test('creates, prepares, promotes and retires keys on schedule, without printing
   expect(await keysJson('create')).toEqual([{ kid: KID, state: 'current', since: expect.any(String) }]);
   expect((await stat(file)).mode & 0o777).toBe(0o600);
   const prepared = await keysJson('prepare');
-  expect(prepared.map(({ state }: { state: string }) => state)).toEqual(['current', 'next']);
+  expect(prepared).toEqual(['current', 'next'].map((state) => ({ kid: KID, state, since: expect.any(String) })));
   const early = expect.stringMatching(/^picl-idp: key \S+ may sign from \S+ on\n$/);
   await expect(keys('promote')).rejects.toMatchObject({ code: 1, stderr: early, stdout: '' });
   await age(DAY_MS);
@@ -50,7 +50,7 @@ test('creates, prepares, promotes and retires keys on schedule, without printing
   expect(stdout).toMatch(/^previous {2}\S+ {2}since \S+\ncurrent {3}\S+ {2}since \S+\n$/);
   await expect(keys('retire')).rejects.toMatchObject({ code: 1 });
   await age(2 * DAY_MS);
-  expect(await keysJson('retire')).toMatchObject([{ kid: prepared[1].kid, state: 'current' }]);
+  expect(await keysJson('retire')).toEqual([{ kid: prepared[1].kid, state: 'current', since: expect.any(String) }]);
   expect((await stat(file)).mode & 0o777).toBe(0o600);
   expect((await keys('show')).stdout).toMatch(/^current {3}\S+ {2}since \S+\n$/);
   expect(await readdir(temporary.folder)).toEqual(['keys.json']);

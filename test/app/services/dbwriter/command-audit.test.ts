@@ -2,10 +2,14 @@
 
 import { expect, test } from '@jest/globals';
 import { pino } from 'pino';
+import { COMMANDS } from '../../../../app/storage/commands/table.ts';
 import { startLimitedService } from '../../../support/account-requests.ts';
 import { bearer } from '../../../support/bearer-fetch.ts';
+import { clientOf, errnoOf, plainUser, secure } from '../../../support/secured-user.ts';
+import { bySession, signUp, storedIdOf } from '../../../support/signed-in-clients.ts';
+import { CONTEXT, proofOf } from '../../../support/store-fixture.ts';
 
-test("each command on an account is logged with its uid and a hash of the client's address", async () => {
+test('the log tells clients apart without revealing their addresses', async () => {
   const lines: Record<string, string>[] = [];
   const service = await startLimitedService({ log: pino({}, { write: (line) => void lines.push(JSON.parse(line)) }) });
   const [owner, stranger] = [service.from('192.0.2.1'), service.from('192.0.2.2')];
@@ -31,4 +35,90 @@ test("each command on an account is logged with its uid and a hash of the client
   expect(ownerHash).toMatch(/^[0-9a-f]{16}$/);
   expect(strangerHash).not.toBe(ownerHash);
   expect(JSON.stringify(lines)).not.toContain('192.0.2.');
+});
+
+type Service = Awaited<ReturnType<typeof startLimitedService>>;
+
+const lastCode = ({ fixture }: Service) => fixture.mails.findLast((mail) => 'code' in mail)?.code ?? '';
+
+async function runAccountCommands(service: Service): Promise<string> {
+  const client = clientOf(service);
+  const email = 'ben@example.org';
+  const credentials = { email, password: 'first' };
+  const { uid, sessionToken } = await client.createAccount(credentials);
+  await client.resendVerifyCode(sessionToken);
+  await errnoOf(client.verifyEmail({ uid, code: '00'.repeat(16) }));
+  await client.verifyEmail({ uid, code: lastCode(service) });
+  await client.lockAccount(credentials);
+  await client.sendUnlockCode(email);
+  await errnoOf(client.unlockAccount({ uid, code: '00'.repeat(16) }));
+  await client.unlockAccount({ uid, code: lastCode(service) });
+  await client.syncData(sessionToken);
+  await client.deleteSyncData(credentials);
+  await client.destroySession(sessionToken);
+  await client.changePassword({ email, oldPassword: 'first', newPassword: 'first' });
+  const post = service.from('192.0.2.1');
+  await post('/password/forgot/send_otp', { email });
+  const { passwordForgotToken } = await client.sendForgotCode(email);
+  await client.resendForgotCode(passwordForgotToken, email);
+  await post('/password/forgot/verify_otp', { email, code: passwordForgotToken + '00'.repeat(16) });
+  await errnoOf(client.verifyForgotCode(passwordForgotToken, '00'.repeat(16)));
+  await client.destroyAccount(credentials);
+  return uid;
+}
+
+async function runSecurityCommands(service: Service): Promise<string> {
+  const user = await plainUser(service).then(secure);
+  const { client, owner, recoveryKey } = user;
+  await client.securityStatus(owner);
+  await client.verifySessionCode(await user.login(), 'AAAAAAAAAAAA');
+  const reset = await user.startReset();
+  for (const code of ['AAAAAAAAAAAA', user.nextCode()]) await client.verifyResetCode(reset.accountResetToken, code);
+  await client.resetAccount({ ...reset, recoveryKey, newPassword: 'first' });
+  const session = await user.login();
+  await client.verifySessionCode(session, user.nextCode());
+  await errnoOf(client.destroyRecoveryKey(session));
+  await client.destroyTotp(session);
+  return user.account.uid;
+}
+
+async function runDeviceCommands(service: Service): Promise<string> {
+  const { uid, owner, must, ...user } = await signUp(service);
+  const { id, refresh } = await user.signInPhone();
+  await user.redeem(await user.authorize(owner));
+  await must('/v1/account/devices/invoke_command', { target: id, command: 'open', payload: {} }, bySession(owner));
+  await must('/v1/account/device/commands', undefined, `Bearer ${refresh}`);
+  await must('/v1/account/device/destroy', { id }, bySession(owner));
+  await must('/v1/oauth/destroy', { token: await user.refreshTokenFor(owner) });
+  await user.signOut({ sessionTokenId: storedIdOf(await user.login()) });
+  await must('/v1/account/attached_client/destroy_others', {}, bySession(owner));
+  const proof = proofOf('sessionToken', owner, 'GET', '/v1/session/status');
+  await service.fixture.writer.touchSession({ proof, request: CONTEXT });
+  return uid;
+}
+
+test("each command on an account is logged with its uid and a hash of the client's address", async () => {
+  const ofNoAccount = ['checkLimit', 'ban'];
+  const lines: { command: string; outcome: string; uid?: string; client?: string }[] = [];
+  const service = await startLimitedService({ log: pino({}, { write: (line) => void lines.push(JSON.parse(line)) }) });
+  const logged: typeof lines = [];
+  try {
+    for (const run of [runAccountCommands, runSecurityCommands, runDeviceCommands]) {
+      const uid = await run(service);
+      const own = lines.splice(0).filter(({ command }) => command !== undefined && !ofNoAccount.includes(command));
+      expect(own.filter((line) => line.uid !== uid || line.client === undefined)).toEqual([]);
+      logged.push(...own);
+    }
+  } finally {
+    await service.close();
+  }
+  expect(Object.keys(COMMANDS).filter((name) => !logged.some(({ command }) => command === name))).toEqual(ofNoAccount);
+  expect(logged.filter(({ outcome }) => outcome === 'wrong-code').map(({ command }) => command)).toEqual([
+    'verifyEmail',
+    'unlockAccount',
+    'checkForgotOtp',
+    'verifyForgotCode',
+    'verifySessionCode',
+    'verifyResetCode',
+  ]);
 });

@@ -95,10 +95,15 @@ describe('store-backed limits', () => {
 
   test('the 21st wrong password in three hours from any IP locks the account, and 15 idle minutes reset the count', async () => {
     const fail = (count: number) => limits.recordFailure({ ...failure, clientAddress: `192.0.2.${count}` });
-    for (let count = 1; count <= 20; count += 1) expect(await fail(count)).toEqual({ lock: false });
+    for (let count = 1; count <= 20; count += 1) {
+      expect(await fail(count)).toEqual({ lock: false });
+      fixture.clock.now += 9 * MINUTE - 1;
+    }
     expect(await fail(21)).toEqual({ lock: true });
+    fixture.clock.now += MINUTE;
+    for (let count = 22; count <= 41; count += 1) expect(await fail(count)).toEqual({ lock: false });
     fixture.clock.now += 16 * MINUTE;
-    expect(await fail(22)).toEqual({ lock: false });
+    expect(await fail(42)).toEqual({ lock: false });
   });
 
   test('a ban blocks every action for a day', async () => {
