@@ -5,11 +5,10 @@
 
 import { sql } from 'kysely';
 import type { SealingKeyring } from '../../domain/accounts/sealing.ts';
-import { decryptSecrets } from '../../services/dbwriter/commands/account-secrets.ts';
+import { countDecryptable } from '../../services/dbwriter/decryption-check.ts';
 import { ERRNO, hasErrno } from '../../storage/mysql/errors.ts';
-import type { SealedAccountRecord } from '../../storage/records.ts';
 import type { Database } from '../../storage/sql/schema.ts';
-import { canDecrypt, createCanary, opensCanary } from '../data-checks.ts';
+import { createCanary, opensCanary } from '../data-checks.ts';
 import { type BoxMysql, writeStoreFile } from './open.ts';
 
 const PAGE_ROWS = 1000;
@@ -22,19 +21,23 @@ interface KeyringTest {
   readonly failed: number;
 }
 
-/** @param sampleSize the test stops once this many accounts have been decrypted. */
+/** @param sampleSize how many accounts to test, if the keyring fits any of them. */
 export async function testKeyring(
   database: Database,
   keyring: SealingKeyring,
   sampleSize = PAGE_ROWS,
 ): Promise<KeyringTest> {
   const counts = { opened: 0, failed: 0 };
+  let isOwnKeyring = false;
   try {
-    for await (const account of readAccounts(database)) {
-      counts[canDecrypt(() => decryptSecrets(account, keyring)) ? 'opened' : 'failed'] += 1;
-      if (counts.opened === sampleSize) break;
+    for await (const accounts of readAccounts(database)) {
+      const page = countDecryptable(accounts, keyring);
+      counts.opened += page.opened;
+      counts.failed += page.failed;
+      isOwnKeyring ||= page.isOwnKeyring;
+      if (isOwnKeyring && counts.opened + counts.failed >= sampleSize) break;
     }
-    if (counts.opened + counts.failed > 0) return { ...counts, owner: counts.opened > 0 ? 'this' : 'other' };
+    if (counts.opened + counts.failed > 0) return { ...counts, owner: isOwnKeyring ? 'this' : 'other' };
     return { ...counts, owner: await canaryOwner(database, keyring) };
   } catch (error) {
     if (!hasErrno(error, ERRNO.noSuchTable)) throw error;
@@ -42,15 +45,11 @@ export async function testKeyring(
   return { ...counts, owner: 'none' };
 }
 
-async function* readAccounts(database: Database): AsyncGenerator<SealedAccountRecord> {
-  const query = database
-    .selectFrom('accounts')
-    .select(['uid', 'generation', 'sealedSecrets', 'deadAt'])
-    .orderBy('uid')
-    .limit(PAGE_ROWS);
+async function* readAccounts(database: Database): AsyncGenerator<readonly object[]> {
+  // No columns are named, because this runs before migrations.
+  const query = database.selectFrom('accounts').selectAll().orderBy('uid').limit(PAGE_ROWS);
   for (let page = await query.execute(); page.length > 0; ) {
-    // These fields are all that decryption reads.
-    yield* page.filter(({ deadAt }) => deadAt === null) as unknown as SealedAccountRecord[];
+    yield page.filter(({ deadAt }) => deadAt === null);
     page = await query.where('uid', '>', page.at(-1)?.uid ?? '').execute();
   }
 }

@@ -15,8 +15,8 @@ const FIELDS = {
   email: ({ email }) => escapeForTerminal(email),
   uid: ({ uid }) => uid,
   state: ({ state }) => state,
-  'two-step': ({ secondFactor }) => (secondFactor ? 'on' : 'off'),
-  'recovery key': ({ recoveryKey }) => (recoveryKey ? 'yes' : 'no'),
+  'two-step': ({ state, secondFactor }) => unlessDamaged(state, secondFactor ? 'on' : 'off'),
+  'recovery key': ({ state, recoveryKey }) => unlessDamaged(state, recoveryKey ? 'yes' : 'no'),
   created: ({ createdAt }) => formatTime(createdAt),
   'last used': ({ lastUsedAt }) => (lastUsedAt === null ? '-' : formatTime(lastUsedAt)),
   devices: ({ devices }) => String(devices),
@@ -39,6 +39,11 @@ export async function listAccounts(options: ListOptions, output: Output): Promis
       after = page.next ?? undefined;
     } while (after !== undefined && accounts.length < options.limit);
   }).finally(() => progress.print(''));
+  const damaged = accounts.filter(({ state }) => state === 'damaged').length;
+  if (damaged > 0)
+    output.error(
+      `damaged accounts: ${damaged}. The keyring cannot decrypt them; put back any key that was removed from it`,
+    );
   // The key is an address that a user chose. As hex, it is safe to paste into a shell.
   const next = after === undefined ? null : Buffer.from(after).toString('hex');
   if (options.json) return output.log(escapeForTerminal(JSON.stringify({ accounts, next })));
@@ -56,6 +61,10 @@ export function formatAccount(account: AccountSummary): string {
 
 export function formatTime(ms: number): string {
   return `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
+}
+
+function unlessDamaged(state: AccountSummary['state'], text: string): string {
+  return state === 'damaged' ? 'unknown' : text;
 }
 
 function formatSize(bytes: number): string {

@@ -1,9 +1,8 @@
 /** Checks the accounts database during backup and restore, and revokes the credentials in a restored copy. */
 
 import { DatabaseSync } from 'node:sqlite';
-import { SealBroken, type SealingKeyring } from '../../domain/accounts/sealing.ts';
-import { decryptSecrets } from '../../services/dbwriter/commands/account-secrets.ts';
-import type { SealedAccountRecord } from '../../storage/records.ts';
+import type { SealingKeyring } from '../../domain/accounts/sealing.ts';
+import { checkDecryption } from '../../services/dbwriter/decryption-check.ts';
 import { openSqlite } from '../../storage/sql/dialect/sqlite.ts';
 import { MigrationRefused, migrateToLatest, pendingMigrations } from '../../storage/sql/migrate.ts';
 import { hasTablesAndNoViews, isIntact } from './databases.ts';
@@ -35,30 +34,26 @@ export async function hasKnownSchema(file: string): Promise<boolean> {
   }
 }
 
-/**
- * Decrypts every account.
- * @returns the account count, and the uids that the keyring cannot decrypt. Those users cannot sign in.
- */
-export function decryptAccounts(
-  file: string,
-  keyring: SealingKeyring,
-): { readonly count: number; readonly unopened: ReadonlySet<string> } {
+interface DecryptedAccounts {
+  readonly count: number;
+  /** The uids whose password verifier and keys do not decrypt. */
+  readonly unopened: ReadonlySet<string>;
+  /** The number of accounts with any value that does not decrypt, including those in `unopened`. */
+  readonly damaged: number;
+}
+
+/** Decrypts every account. */
+export function decryptAccounts(file: string, keyring: SealingKeyring): DecryptedAccounts {
   using database = new DatabaseSync(file, { readOnly: true });
-  const accounts = database.prepare('SELECT uid, generation, sealedSecrets FROM accounts WHERE deadAt IS NULL');
-  const unopened = new Set<string>();
-  let count = 0;
-  for (const row of accounts.iterate()) {
-    // These three fields are all that decryption reads.
-    const account = row as unknown as SealedAccountRecord;
-    count += 1;
-    try {
-      decryptSecrets(account, keyring);
-    } catch (error) {
-      if (!(error instanceof SealBroken)) throw error;
-      unopened.add(account.uid);
-    }
+  const rows = database.prepare('SELECT * FROM accounts WHERE deadAt IS NULL');
+  const accounts = { count: 0, unopened: new Set<string>(), damaged: 0 };
+  for (const row of rows.iterate()) {
+    const result = checkDecryption(row, keyring);
+    accounts.count += 1;
+    if (result !== 'complete') accounts.damaged += 1;
+    if (result === 'none') accounts.unopened.add(String(row['uid']));
   }
-  return { count, unopened };
+  return accounts;
 }
 
 /** Returns the time of the first migration, which distinguishes a recreated database from the original. */

@@ -36,7 +36,7 @@ const CERTIFICATE = 'https/certificate.pem';
 
 export interface BackupSummary {
   readonly accounts: number;
-  /** The number of accounts that the keyring cannot decrypt. The backup is still valid for the other accounts. */
+  /** The number of accounts that the keyring cannot fully decrypt. The backup is still valid for the other accounts. */
   readonly unopenedAccounts: number;
   /** The number of users who are assigned to a storage node. */
   readonly syncUsers: number;
@@ -88,9 +88,9 @@ async function countAccounts(copyFolder: string, keyring: SealingKeyring): Promi
     return { ...counts, syncUsers: owners.length, needsMysqlBackup: true };
   }
   const accountsFile = immutableUri(join(copyFolder, ACCOUNTS_FILE));
-  const { count, unopened } = decryptAccounts(accountsFile, keyring);
+  const { count, unopened, damaged } = decryptAccounts(accountsFile, keyring);
   if (count > 0 && unopened.size === count) throw new BackupRefused(`${KEYRING} opens none of the ${count} accounts`);
-  return { accounts: count, unopenedAccounts: unopened.size, syncUsers: usersWithData(accountsFile).length };
+  return { accounts: count, unopenedAccounts: damaged, syncUsers: usersWithData(accountsFile).length };
 }
 
 /** Returns an error if the keyring cannot decrypt some accounts, and undefined otherwise. */

@@ -54,17 +54,19 @@ export async function chooseKeyring(options: {
   if (preferred === undefined) throw new BackupRefused(`it has no usable ${KEYRING}: put a copy into ${folder}`);
   const backupAccounts = decryptAccounts(immutableUri(join(staging, ACCOUNTS_FILE)), preferred.keyring);
   const decryptsNone = backupAccounts.count > 0 && backupAccounts.unopened.size === backupAccounts.count;
-  for (const { from, keyring } of hasNewerAccounts ? candidates : []) {
-    const { unopened } = decryptAccounts(join(folder, ACCOUNTS_FILE), keyring);
-    // Tolerate accounts that are also undecryptable in the backup, because a rollback would not recover them.
-    if ([...unopened].every((uid) => !decryptsNone && backupAccounts.unopened.has(uid)))
-      return { from, decryptsNewerAccounts: true, warnings: undecryptableWarnings(unopened) };
-  }
+  const [best] = (hasNewerAccounts ? candidates : [])
+    .map(({ from, keyring }) => ({ from, ...decryptAccounts(join(folder, ACCOUNTS_FILE), keyring) }))
+    // Tolerate accounts that are also undecryptable in the backup, because a rollback would not recover them. A damaged
+    // security record or code is only reported, because a rollback would revive every user's old password.
+    .filter(({ unopened }) => [...unopened].every((uid) => !decryptsNone && backupAccounts.unopened.has(uid)))
+    .toSorted((one, other) => one.damaged - other.damaged);
+  if (best !== undefined)
+    return { from: best.from, decryptsNewerAccounts: true, warnings: undecryptableWarnings(best.damaged) };
   if (decryptsNone) throw new BackupRefused(`${KEYRING} opens none of its ${backupAccounts.count} accounts`);
   return {
     from: preferred.from,
     decryptsNewerAccounts: false,
-    warnings: undecryptableWarnings(backupAccounts.unopened),
+    warnings: undecryptableWarnings(backupAccounts.damaged),
   };
 }
 
@@ -72,6 +74,6 @@ export function hasAllKeys(keyring: SealingKeyring | undefined, older: SealingKe
   return keyring !== undefined && (older === undefined || missingKeyId(keyring, older) === undefined);
 }
 
-function undecryptableWarnings({ size }: ReadonlySet<string>): readonly string[] {
-  return size === 0 ? [] : [`Accounts that ${KEYRING} does not open, and whose users cannot sign in: ${size}.`];
+export function undecryptableWarnings(count: number): readonly string[] {
+  return count === 0 ? [] : [`Accounts that ${KEYRING} does not open, and whose users cannot sign in: ${count}.`];
 }

@@ -11,7 +11,7 @@ import { assertNoMove, pendingMysqlMigrations } from '../../storage/mysql/migrat
 import { openSqlite } from '../../storage/sql/dialect/sqlite.ts';
 import type { Database } from '../../storage/sql/schema.ts';
 import { immutableUri } from './databases.ts';
-import { hasAllKeys, readFolderKeyring } from './keyrings.ts';
+import { hasAllKeys, readFolderKeyring, undecryptableWarnings } from './keyrings.ts';
 import { ACCOUNTS_FILE } from './layout.ts';
 import { BackupRefused, USER_LIST_FILE } from './manifest.ts';
 import { KEYRING } from './secrets.ts';
@@ -68,7 +68,7 @@ export async function matchMysqlAccounts({ staging, folder, file, isFolderNewer 
       ...(dropped === 0
         ? []
         : [`Users whose Sync data was not restored because MySQL no longer has it assigned to them: ${dropped}.`]),
-      ...(failed === 0 ? [] : [`Accounts that ${KEYRING} does not open, and whose users cannot sign in: ${failed}.`]),
+      ...undecryptableWarnings(failed),
     ];
     return { keepsKeyring: from === folder, users, warnings };
   });

@@ -10,8 +10,11 @@ export const ACCOUNT_PAGE_SIZE_MAX = 100;
 const accountSummary = z.object({
   uid,
   email,
-  /** `locked`: by an operator. `locked-out`: after too many wrong passwords. */
-  state: z.enum(['active', 'invited', 'unverified', 'must-reset', 'locked-out', 'locked']),
+  /**
+   * `locked`: by an operator. `locked-out`: after too many wrong passwords. `damaged`: the keyring cannot decrypt the
+   * account, and the next two fields are false.
+   */
+  state: z.enum(['active', 'invited', 'unverified', 'must-reset', 'locked-out', 'locked', 'damaged']),
   secondFactor: z.boolean(),
   recoveryKey: z.boolean(),
   createdAt: z.int(),

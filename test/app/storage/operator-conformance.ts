@@ -2,6 +2,7 @@
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { DAY_MS, HOUR_MS } from '../../../app/platform/durations.ts';
+import { lockAccount } from '../../../app/services/dbwriter/commands/account-secrets.ts';
 import { createCommands } from '../../../app/services/dbwriter/commands/create-commands.ts';
 import { createOperatorCommands } from '../../../app/services/dbwriter/operator/commands.ts';
 import type { OperatorWriter } from '../../../app/storage/commands/table.ts';
@@ -78,6 +79,17 @@ export function describeOperatorCommands(name: string, open: () => Promise<Store
       expect([await show(), fixture.mails]).toEqual([undefined, []]);
     });
 
+    test('an account whose security record does not decrypt is listed as damaged, and can be deleted', async () => {
+      await signUp();
+      await operator.operatorInvite({ email: 'ben@example.org' });
+      const key = { uid: (await show())?.uid ?? '', normalizedEmail: 'ana@example.org' };
+      await fixture.store.setSecurity(key, { seen: undefined, sealedSecurity: 'lost.00.1', events: [] });
+      const { accounts } = await operator.operatorList({ limit: 10 });
+      expect(accounts.map(({ state }) => state).sort()).toEqual(['damaged', 'invited']);
+      expect(await show()).toMatchObject({ state: 'damaged' });
+      expect(await operator.operatorDelete(ANA)).toEqual({ outcome: 'changed' });
+    });
+
     test('an invitation works once, within a day', async () => {
       const expired = await operator.operatorInvite({ email });
       fixture.clock.now += 1000;
@@ -140,7 +152,7 @@ export function describeOperatorCommands(name: string, open: () => Promise<Store
     test('unlock also lifts a lockout', async () => {
       await signUp();
       const account = { uid: (await show())?.uid ?? '', normalizedEmail: 'ana@example.org' };
-      await fixture.store.lockAccount(account, { lockedAt: 1, sealedUnlockCode: 'a.00' });
+      await lockAccount(fixture.context, account);
       expect(await show()).toMatchObject({ state: 'locked-out' });
       expect(await operator.operatorUnlock({ account: account.uid })).toEqual({ outcome: 'changed' });
       expect(await login('one')).toBe('session');

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { openDataFolder } from '../../../app/box/data-folder.ts';
-import { encryptSecrets } from '../../../app/services/dbwriter/commands/account-secrets.ts';
+import { encryptSecrets, generateCode } from '../../../app/services/dbwriter/commands/account-secrets.ts';
 import { readKeyring } from '../../../app/services/dbwriter/keyring.ts';
 import { openRecords } from '../../../app/services/syncstorage/store/database.ts';
 import { createStorageReader, type StorageReader } from '../../../app/services/syncstorage/store/reader.ts';
@@ -77,7 +77,9 @@ export function stoppedBoxAt(folder: string): StoppedBox {
     seal: async (account) => {
       const { keyring } = await readKeyring(`file:${join(folder, 'secrets/sealing-keyring.json')}`);
       const secrets = { kA: randomBytes(32), wrapWrapKb: randomBytes(32), verifyHash: randomBytes(32) };
-      return { ...account, sealedSecrets: encryptSecrets(secrets, account, { keyring, random: randomBytes }) };
+      const deps = { keyring, random: randomBytes };
+      const sealedEmailCode = generateCode(`email-code:${account.uid}`, deps).sealed;
+      return { ...account, sealedSecrets: encryptSecrets(secrets, account, deps), sealedEmailCode };
     },
     addAccount: async (account) => {
       const sealed = await box.seal(account);

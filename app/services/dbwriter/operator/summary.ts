@@ -12,6 +12,7 @@ import {
   type SealedAccountRecord,
 } from '../../../storage/records.ts';
 import type { CommandContext } from '../commands/context.ts';
+import { checkDecryption } from '../decryption-check.ts';
 
 const READ_CONCURRENCY = 8;
 
@@ -33,7 +34,8 @@ export async function summarize(
   account: SealedAccountRecord,
 ): Promise<AccountSummary> {
   const { uid, email, createdAt, generation } = account;
-  const security = openSecurity(account, keyring);
+  const isDamaged = checkDecryption(account, keyring) !== 'complete';
+  const security = isDamaged ? {} : openSecurity(account, keyring);
   const sessions = (await store.sessionsOf(account)).filter((session) => session.generation >= generation);
   // Operators must be able to manage accounts while the storage service is down.
   const usage = await syncData?.measure(uid).catch((error: unknown) => {
@@ -43,7 +45,7 @@ export async function summarize(
   return {
     uid,
     email,
-    state: stateOf(account, security),
+    state: isDamaged ? 'damaged' : stateOf(account, security),
     secondFactor: security.secondFactor !== undefined,
     recoveryKey: usableRecoveryKey(security, account) !== undefined,
     createdAt,

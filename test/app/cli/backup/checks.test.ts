@@ -98,6 +98,25 @@ test('with an account that the keyring does not open, the backup fails but is ke
   expect(JSON.parse((await restore(box.folder)).stdout)).toMatchObject({ accounts: 'kept', warnings });
 });
 
+test.each([
+  ['security record', "sealedSecurity = 'lost.00.1'"],
+  ['verification code', "sealedEmailCode = 'lost.00'"],
+  ['unlock code', "lockedAt = 1, sealedUnlockCode = 'lost.00'"],
+])('a %s that does not decrypt fails backup and verification, and causes no rollback', async (_value, change) => {
+  await backUp();
+  execute('accounts.sqlite', `UPDATE accounts SET ${change}`);
+  const warnings = [expect.stringMatching(/cannot sign in: 1\./)];
+  expect(JSON.parse((await restore(box.folder)).stdout)).toMatchObject({ accounts: 'kept', warnings });
+  await rm(file);
+  await expect(backUp()).rejects.toMatchObject(failure(/was written to .* does not open 1 of 1 accounts/));
+  await expect(command('backup', '--verify', file)).rejects.toMatchObject(failure(/does not open 1 of 1/));
+});
+
+test('the verification code of a verified account need not decrypt', async () => {
+  execute('accounts.sqlite', "UPDATE accounts SET verified = 1, sealedEmailCode = 'lost.00'");
+  expect(await backUp()).toMatchObject({ code: 0 });
+});
+
 test('verification reports what a backup has, and needs no data folder', async () => {
   await backUp();
   await rm(box.folder, { recursive: true });

@@ -129,7 +129,7 @@ async function expectModel(): Promise<void> {
     sessions: sessions.map(({ uid }) => userOf(uid)),
     records,
   }).toEqual({ accounts: model.accounts, sessions: model.sessions, records: model.records });
-  expect(decryptAccounts(sqliteFile, (await readKeyring(secrets.sealingKeyring)).keyring).unopened.size).toBe(0);
+  expect(decryptAccounts(sqliteFile, (await readKeyring(secrets.sealingKeyring)).keyring).damaged).toBe(0);
   expect(
     [...readdirSync(data), ...readdirSync(volume.path)].filter((name) => /^restore|restoring$/.test(name)),
   ).toEqual([]);
