@@ -54,7 +54,8 @@ export async function renewPasswordsAndPrint(
     const replicated = renewed.length === 0 ? [] : await waitForReplicasAndPrint(renewed, { store, json, output });
     const jsonResults = results.map(({ secret, state }) => ({ name: secret.name, state }));
     if (json) output.log(JSON.stringify({ environment: keys.environment, dryRun, secrets: jsonResults }));
-    else if (!dryRun) output.log(`Cassandra keeps the previous passwords until you run: ${initCommand(cluster)}`);
+    if (!dryRun)
+      output[json ? 'error' : 'log'](`Cassandra keeps the previous passwords until you run: ${initCommand(cluster)}`);
     return areInSync(replicated) ? EXIT_OK : EXIT_FAILURE;
   } finally {
     store.close();

@@ -56,8 +56,10 @@ export async function renewCertificates(
       if (!json) output.log(`${renewed.secret.name}: ${stateText(renewed)}`);
     };
     const results = await renewSecrets(secrets, { store, environment, now: Date.now, all, dryRun, onRenewed });
-    if (all && !json && results.some(({ state }) => state === 'kept'))
-      output.log('certificates issued in the last hour were skipped, so that an interrupted run can resume');
+    if (all && results.some(({ state }) => state === 'kept'))
+      output[json ? 'error' : 'log'](
+        'certificates issued in the last hour were skipped, so that an interrupted run can resume',
+      );
     const renewed = results.filter(({ state }) => state === 'renewed').map(({ secret }) => secret);
     const replicated = renewed.length === 0 ? [] : await waitForReplicasAndPrint(renewed, { store, json, output });
     if (json) {

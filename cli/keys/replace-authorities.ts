@@ -73,7 +73,7 @@ export async function runCaRotationStep(
     const replicated = written.size === 0 ? [] : await waitForReplicasAndPrint([...written], { store, json, output });
     if (json)
       output.log(JSON.stringify({ environment, step: name, written: [...written].map((secret) => secret.name) }));
-    else for (const line of STEPS[name].next) output.log(line);
+    for (const line of STEPS[name].next) output[json ? 'error' : 'log'](line);
     return areInSync(replicated) ? EXIT_OK : EXIT_FAILURE;
   } finally {
     store.close();

@@ -125,7 +125,10 @@ describe.each(releasesWith('backup.tar.gz'))('the backup of %s', (release) => {
     'restores accounts, keys, node assignments and records into a new folder, but no sessions or refresh tokens',
     async () => {
       const { running, report } = await restoreInto(join(dirname(data.folder), 'new'));
-      expect(report).toMatchObject({ accounts: 'restored', warnings: [] });
+      expect(report).toMatchObject({
+        accounts: 'restored',
+        warnings: [expect.stringMatching(/^Two-step authentication.* went back/)],
+      });
       const client = createAccountsClient({ url: running.accountsUrl });
       for (const { session, refresh = '', device: _id, device_name: _name, ...expected } of users) {
         const account = await findAccount(client, expected);

@@ -71,14 +71,25 @@ export async function backUp(file: string, { data, json }: BackupOptions, output
     throw new Error(`the backup was written to ${name}, but is incomplete`, { cause: decryptionError });
   const time = new Date(madeAt).toISOString();
   const print = (line: string) => (isPipe ? output.error(line) : output.log(line));
+  const warnings = operatorNotes(summary);
   if (json) {
-    print(JSON.stringify({ file: isPipe ? PIPE : target, bytes, data: folder, madeAt: time, leftOut, ...summary }));
+    print(
+      JSON.stringify({
+        file: isPipe ? PIPE : target,
+        bytes,
+        data: folder,
+        madeAt: time,
+        leftOut,
+        ...summary,
+        warnings,
+      }),
+    );
     return;
   }
   print(
     `${name}: ${formatByteSize(bytes)}, with ${summary.needsMysqlBackup ? 'the Sync data and secrets' : 'all data'} that ${folder} had at ${time}`,
   );
-  for (const note of operatorNotes(summary)) print(note);
+  for (const warning of warnings) print(warning);
   if (leftOut.length > 0)
     print(
       `Left out: ${leftOut.map(quoteUntrusted).join(', ')}. A backup has the databases, and from secrets and https the files up to 256 KiB whose names have only letters, digits, ".", "-" and "_", and do not begin with ".".`,

@@ -203,7 +203,9 @@ async function prepareSqliteAccounts(
   const keyringChoice = await chooseKeyring({ staging, folder, hasNewerAccounts });
   const keepsAccounts = keyringChoice.decryptsNewerAccounts;
   if (!keepsAccounts) await revokeAllCredentials(stagedAccounts, now);
-  const rollback = keepsAccounts ? [] : rollbackWarnings(folder, { isFolderNewer, hasNewerAccounts });
+  const rollback = keepsAccounts
+    ? []
+    : [...rollbackWarnings(folder, { isFolderNewer, hasNewerAccounts }), SECURITY_ROLLBACK];
   return {
     keepsAccounts,
     keepsKeyring: keyringChoice.from === 'folder',
@@ -262,9 +264,9 @@ interface RestoreResult extends PreparedRestore {
 function formatReport({ folder, madeAt, replaced, ...prepared }: RestoreResult): readonly string[] {
   const { accounts, warnings, lostSecrets, oldNodeSecrets, usersWithDeletedData } = prepared;
   return [
-    ...(accounts === 'kept'
-      ? [`${folder} has the Sync data of ${madeAt}. Its newer accounts, passwords and sessions were kept.`]
-      : [`${folder} has all data of ${madeAt}. All users must sign in again.`, SECURITY_ROLLBACK]),
+    accounts === 'kept'
+      ? `${folder} has the Sync data of ${madeAt}. Its newer accounts, passwords and sessions were kept.`
+      : `${folder} has all data of ${madeAt}. All users must sign in again.`,
     ...(usersWithDeletedData === 0
       ? []
       : [

@@ -33,12 +33,13 @@ export async function verify(file: string, { json }: { readonly json: boolean },
       stream.destroy();
       progress.end();
     });
+  const warnings = operatorNotes(summary);
   if (json) {
-    output.log(JSON.stringify({ file: file === PIPE ? PIPE : name, madeAt, ...summary }));
+    output.log(JSON.stringify({ file: file === PIPE ? PIPE : name, madeAt, ...summary, warnings }));
     return;
   }
   output.log(
     `${name} can be restored. Made at ${madeAt}; accounts: ${summary.accounts}; Sync users: ${summary.syncUsers}.`,
   );
-  for (const note of operatorNotes(summary)) output.log(note);
+  for (const warning of warnings) output.log(warning);
 }

@@ -88,6 +88,12 @@ test('a folder that has lost its records is not backed up', async () => {
 test('a backup of a box without a storage service says that it has no Sync data', async () => {
   await rm(at('records.sqlite'));
   expect((await backUp()).stdout).toMatch(/no Sync data\. Users whose data is on other storage servers: 1\./);
+  const warnings = [expect.stringContaining('no Sync data')];
+  for (const parameters of [
+    ['--verify', file],
+    [`${file}.2`, '--data', box.folder],
+  ])
+    expect(JSON.parse((await command('backup', ...parameters, '--json')).stdout)).toMatchObject({ warnings });
 });
 
 test('with an account that the keyring does not open, the backup fails but is kept for the other accounts', async () => {
@@ -121,7 +127,7 @@ test('verification reports what a backup has, and needs no data folder', async (
   await backUp();
   await rm(box.folder, { recursive: true });
   const { stdout } = await command('backup', '--verify', file, '--json');
-  const summary = { accounts: 1, unopenedAccounts: 0, syncUsers: 1, hasRecords: true };
+  const summary = { accounts: 1, unopenedAccounts: 0, syncUsers: 1, hasRecords: true, warnings: [] };
   expect(JSON.parse(stdout)).toEqual({ file, madeAt: expect.stringMatching(/Z$/), ...summary });
   expect((await command('backup', '--verify', file)).stdout).toMatch(/can be restored\..* accounts: 1; Sync users: 1/);
 });
@@ -142,7 +148,10 @@ test('an unchecked backup without its keyring is restored once the folder has a 
   await expect(restore(other)).rejects.toMatchObject(failure(/no usable secrets\/sealing-keyring\.json: put a copy/));
   await mkdir(join(other, 'secrets'));
   await writeFile(join(other, KEYRING), keyring);
-  expect(JSON.parse((await restore(other)).stdout)).toMatchObject({ accounts: 'restored', warnings: [] });
+  expect(JSON.parse((await restore(other)).stdout)).toMatchObject({
+    accounts: 'restored',
+    warnings: [expect.stringMatching(/^Two-step authentication.* went back/)],
+  });
   expect((await stat(join(other, 'accounts.sqlite'))).size).toBeGreaterThan(0);
 });
 

@@ -122,7 +122,7 @@ test('a data folder that is a link, with secrets that are links as Kubernetes ma
     const { replaced, ...report } = JSON.parse(ran.stdout);
     expect(report).toMatchObject({
       accounts: 'restored',
-      warnings: [expect.stringMatching(/because they were damaged/)],
+      warnings: [expect.stringMatching(/because they were damaged/), expect.stringMatching(/^Two-step authentication/)],
     });
     expect(bookmarkIn('data')).toBe('sealed');
     expect(await readFile(at('data/secrets/key-set.json'))).not.toEqual(keySet);
@@ -135,7 +135,12 @@ test('a data folder that is a link, with secrets that are links as Kubernetes ma
     const mounts = `${mount('data/secrets', 'ro')}; ${mount('other/secrets', 'ro')}`;
     const ran = shell(`${mounts}; ${PICL} backup - | ${PICL} restore - --data other --json`, UNSHARE);
     const named = JSON.parse(ran.stdout).warnings.map((warning: string) => warning.split(' ')[0]);
-    expect(named).toEqual(['secrets/token-signing.json', 'secrets/key-set.json', 'secrets/token-key-set.json']);
+    expect(named).toEqual([
+      'Two-step',
+      'secrets/token-signing.json',
+      'secrets/key-set.json',
+      'secrets/token-key-set.json',
+    ]);
     expect(bookmarkIn('other')).toBe('sealed');
   });
 
