@@ -1,5 +1,4 @@
 #!/usr/bin/env node
-
 /**
  * Entry point of the `picl-idp` CLI in a release bundle, with only the commands for operating a service. A source
  * checkout and the installed npm package use `cli/picl-idp.ts` instead.

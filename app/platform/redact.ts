@@ -6,7 +6,8 @@ import { dirname, join } from 'node:path';
 export const NOT_SHOWN = '(not shown)';
 /** JSON or NAME=VALUE with a secret's name, or a private key. */
 const INLINE_SECRET = /[[{].*(secret|pass|pwd|key|token)|(secret|pass|pwd|key|token)[\w-]*=|PRIVATE KEY/is;
-const FILE_NAME = /^[^{}"'=:\n]*\.(json|pem|txt|previous)$/i;
+/** A known extension, or several lowercase path segments. */
+const FILE_NAME = /^[^{}"'=:\n]*\.(json|pem|txt|previous)$|^\/?[a-z_-]+(\/[a-z_-]+)+$/;
 
 /** Returns a value for an error message, without a URL's password or query. */
 export function redact(value: string): string {

@@ -10,7 +10,7 @@ let folder: string;
 let path: string;
 beforeEach(() => {
   folder = tempDir();
-  path = join(folder, 'secret');
+  path = join(folder, 'secret.json');
 });
 
 function readWithMode(mode: string): Promise<string> {
