@@ -19,6 +19,7 @@ export const MOVED_FILES: Readonly<Record<string, Part>> = {
   'test/tools/prove/races.ring.test.ts': 'cassandra-core',
   'test/cli/store/cassandra.system.test.ts': 'mysql',
   'test/cli/store/secrets.system.test.ts': 'mysql',
+  'test/releases/servers.system.test.ts': 'mysql',
   'test/releases/store-move.system.test.ts': 'mysql',
   'test/app/storage/mysql/connections.system.test.ts': 'mysql',
   'test/e2e/mysql.system.test.ts': 'mysql',
