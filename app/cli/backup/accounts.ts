@@ -9,15 +9,23 @@ import { hasTablesAndNoViews, isIntact } from './databases.ts';
 
 export const ACCOUNT_TABLES = ['kysely_migration', 'accounts', 'users'];
 
-/** Whether `file` is intact, has a supported schema, and is the database from which the backup `copy` was made. */
+/** Whether `file` is usable, and is the database from which the backup `copy` was made, or its successor. */
 export async function isSameStore(file: string, copy: string): Promise<boolean> {
-  if (
-    !isIntact(file) ||
-    !hasTablesAndNoViews(file, ['kysely_migration']) ||
-    readCreationTime(file) !== readCreationTime(copy)
-  )
-    return false;
-  return hasKnownSchema(file);
+  if (!(await isUsableStore(file))) return false;
+  const [createdAt, copyCreatedAt] = [readCreationTime(file), readCreationTime(copy)];
+  // A move to another store and back can put the same accounts into a new file.
+  return createdAt === copyCreatedAt || (createdAt > copyCreatedAt && sharesAccount(file, copy));
+}
+
+/** Whether `file` is an intact accounts database with a supported schema. */
+export async function isUsableStore(file: string): Promise<boolean> {
+  return isIntact(file) && hasTablesAndNoViews(file, ACCOUNT_TABLES) && (await hasKnownSchema(file));
+}
+
+function sharesAccount(file: string, copy: string): boolean {
+  using database = new DatabaseSync(file, { readOnly: true });
+  database.prepare('ATTACH ? AS copy').run(copy);
+  return database.prepare('SELECT 1 FROM main.accounts JOIN copy.accounts USING (uid) LIMIT 1').get() !== undefined;
 }
 
 /** Whether this release knows the database's schema version and can therefore migrate it. */

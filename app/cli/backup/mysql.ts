@@ -1,4 +1,4 @@
-/** The steps of backup and restore for a box whose accounts are in MySQL. They only read the database. */
+/** The steps of backup and restore for a box whose accounts are or were in MySQL. They only read the database. */
 
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
@@ -10,6 +10,7 @@ import { parseAccountUser } from '../../domain/assignments/account-users.ts';
 import { assertNoMove, pendingMysqlMigrations } from '../../storage/mysql/migrate.ts';
 import { openSqlite } from '../../storage/sql/dialect/sqlite.ts';
 import type { Database } from '../../storage/sql/schema.ts';
+import { isUsableStore } from './accounts.ts';
 import { immutableUri } from './databases.ts';
 import { hasAllKeys, readFolderKeyring, undecryptableWarnings } from './keyrings.ts';
 import { ACCOUNTS_FILE } from './layout.ts';
@@ -43,35 +44,62 @@ interface RestoreOptions {
   readonly isFolderNewer: boolean;
 }
 
+interface MatchedAccounts {
+  readonly keepsKeyring: boolean;
+  /** The Sync uids whose data is still needed. */
+  readonly users: readonly number[];
+  readonly warnings: readonly string[];
+}
+
+/** The database with the current accounts. For SQLite, `url` is the file's path. */
+type AccountsDatabase = Pick<BoxMysql, 'url' | 'connection'>;
+
 /**
  * Compares a backup with the current accounts. Sync data is restored only for a uid that still belongs to the same
- * user. The backup may be from before a move from SQLite.
+ * user. The accounts may have moved between SQLite and MySQL since the backup, in either direction.
  */
-export async function matchMysqlAccounts({ staging, folder, file, isFolderNewer }: RestoreOptions): Promise<{
-  keepsKeyring: boolean;
-  users: readonly number[];
-  warnings: readonly string[];
-}> {
-  if (!usesMysql(folder) && existsSync(join(folder, ACCOUNTS_FILE)))
-    throw new BackupRefused(`it needs accounts in MySQL, but ${folder} has them in SQLite: restore into a new folder`);
+export async function matchCurrentAccounts(options: RestoreOptions): Promise<MatchedAccounts> {
+  const { staging, folder, file, isFolderNewer } = options;
   // The folder's keyring would accept the backup of an unrelated box, so use it only if both belong together.
   const isRelated = isFolderNewer || hasAllKeys(await readFolderKeyring(folder), await readFolderKeyring(staging));
   const ownersThen = new Map(await readBackupOwners(staging));
-  return withMysql(folder, file, async (mysql) => {
-    const { from, failed } = await chooseKeyring(mysql, isRelated ? [folder, staging] : [staging]);
-    const owners = await readOwners(mysql.connection.database);
+  const match = async (current: AccountsDatabase, reason: string): Promise<MatchedAccounts> => {
+    const { from, failed } = await chooseKeyring(current, isRelated ? [folder, staging] : [staging]);
+    const owners = await readOwners(current.connection.database);
     const users = owners.filter(([uid, owner]) => (ownersThen.get(uid) ?? owner) === owner).map(([uid]) => uid);
     const dropped = ownersThen.size - users.filter((uid) => ownersThen.has(uid)).length;
-    if (file !== undefined) await writeStoreFile(staging, mysql);
     const warnings = [
-      `The accounts in ${mysql.url} were not changed: that database has its own backups.`,
+      `The accounts in ${current.url} were not changed: ${reason}.`,
       ...(dropped === 0
         ? []
-        : [`Users whose Sync data was not restored because MySQL no longer has it assigned to them: ${dropped}.`]),
+        : [`Users whose Sync data was not restored because it is no longer assigned to them: ${dropped}.`]),
       ...undecryptableWarnings(failed),
     ];
     return { keepsKeyring: from === folder, users, warnings };
-  });
+  };
+  if (usesMysql(folder) || !existsSync(join(folder, ACCOUNTS_FILE)))
+    return withMysql(folder, file, async (mysql) => {
+      if (file !== undefined) await writeStoreFile(staging, mysql);
+      return match(mysql, 'that database has its own backups');
+    });
+  const sqlite = await openMovedAccounts(options, isRelated);
+  return match(sqlite, 'the backup has none, because they were in MySQL').finally(sqlite.connection.close);
+}
+
+/** Opens the SQLite database of a folder that has left MySQL. @throws BackupRefused */
+async function openMovedAccounts({ folder, file }: RestoreOptions, isRelated: boolean): Promise<AccountsDatabase> {
+  const path = join(folder, ACCOUNTS_FILE);
+  if (!isRelated)
+    throw new BackupRefused(
+      `it needs accounts in MySQL, but ${path} belongs to another box: restore into a new folder`,
+    );
+  if (file !== undefined)
+    throw new BackupRefused(`${folder} has its accounts in SQLite: omit --mysql, or restore into a new folder`);
+  if (!(await isUsableStore(path)))
+    throw new BackupRefused(
+      `it has no accounts, and ${path} is damaged or too new: first restore a backup that has accounts`,
+    );
+  return { url: path, connection: openSqlite({ file: path, readOnly: true }) };
 }
 
 async function withMysql<Value>(
@@ -91,7 +119,7 @@ async function withMysql<Value>(
 }
 
 /** Finds the folder whose keyring decrypts the most accounts. The first wins a tie. @throws BackupRefused */
-async function chooseKeyring({ url, connection }: BoxMysql, folders: readonly string[]) {
+async function chooseKeyring({ url, connection }: AccountsDatabase, folders: readonly string[]) {
   let best: { from: string; opened: number; failed: number } | undefined;
   for (const from of folders) {
     const keyring = await readFolderKeyring(from);

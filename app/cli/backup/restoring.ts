@@ -35,7 +35,7 @@ import {
   PLAIN_FOLDERS,
   USER_LIST_FILE,
 } from './manifest.ts';
-import { matchMysqlAccounts, usesMysql } from './mysql.ts';
+import { matchCurrentAccounts, usesMysql } from './mysql.ts';
 import { findServiceOwner, makeFolder, setOwner } from './ownership.ts';
 import { createProgressReporter } from './progress.ts';
 import { prepareRestoredRecords } from './records.ts';
@@ -121,7 +121,7 @@ function refuseMissingVolumes(folder: string): void {
 /** Locks the folder and the accounts database. @throws Error if a box or a dbwriter is using them */
 function lockFolder(folder: string): () => void {
   const notice = readClosedNotice(join(folder, ACCOUNTS_FILE));
-  if (notice !== undefined && !usesMysql(folder)) throw new Error(notice);
+  if (!usesMysql(folder)) refuseOtherStore(folder, notice);
   const owner = findServiceOwner(folder);
   const unlocks: (() => void)[] = [];
   const unlock = () => {
@@ -139,6 +139,16 @@ function lockFolder(folder: string): () => void {
     throw new Error(`${folder} cannot be locked: run this as the service's user or with sudo`, { cause });
   }
   return unlock;
+}
+
+/** @param notice why the folder's SQLite database is closed, if it is */
+function refuseOtherStore(folder: string, notice: string | undefined): void {
+  const advice = 'A restore needs the accounts in SQLite or MySQL; `picl-idp store move` moves them';
+  if (notice !== undefined) throw new Error(`${notice.trim()}\n${advice}`);
+  if (existsSync(join(folder, 'ring/data')) && !existsSync(join(folder, ACCOUNTS_FILE)))
+    throw new Error(
+      `${folder} has its accounts in Cassandra. ${advice}. If they have left Cassandra already, rename ${join(folder, 'ring')}`,
+    );
 }
 
 interface PreparedRestore extends StagedSecrets {
@@ -167,7 +177,7 @@ async function prepare(
   const isFolderNewer = await isBackupRecorded(folder, manifest.id);
   const isOnMysql = mysql !== undefined || usesMysql(folder) || USER_LIST_FILE in manifest.files;
   const accounts = isOnMysql
-    ? { keepsAccounts: true, ...(await matchMysqlAccounts({ staging, folder, file: mysql, isFolderNewer })) }
+    ? { keepsAccounts: true, ...(await matchCurrentAccounts({ staging, folder, file: mysql, isFolderNewer })) }
     : await prepareSqliteAccounts(staging, { folder, isFolderNewer, now });
   const { keepsAccounts, keepsKeyring, users } = accounts;
   // Accounts in MySQL are always kept, even if the folder's secrets and records are outdated or belong to another box.
