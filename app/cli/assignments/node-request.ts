@@ -36,9 +36,11 @@ export async function requestStorageNode({
   timeoutMs,
 }: NodeRequest): Promise<{ readonly status: number; readonly isStorage: boolean }> {
   const ts = Math.floor(Date.now() / 1000);
+  // The operator's token does not derive from the user's credentials, so no revocation applies to it.
+  const validAt = Number.MAX_SAFE_INTEGER;
   const payload = tokenPayload(
     { ...user, deviceId: undefined },
-    { metricsKey, expiresAt: ts + TOKEN_TTL_SECONDS, salt: randomBytes(3).toString('hex') },
+    { metricsKey, expiresAt: ts + TOKEN_TTL_SECONDS, salt: randomBytes(3).toString('hex'), validAt },
   );
   const { id, key } = createTokenSigner(secret)(payload);
   const url = new URL(endpointOf(SERVICE_PATTERNS[service] ?? '', { ...user, service }) + path);

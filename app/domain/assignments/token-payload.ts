@@ -6,6 +6,12 @@ import type { UserClaims } from './decide-user.ts';
 /** Timestamps are zero-padded so that key ids sort by time. */
 const KEY_TIME_DIGITS = 13;
 const HASHED_ID_CHARACTERS = 32;
+/** How long a token server may still accept a revoked credential, including clock skew. */
+const REVOCATION_DELAY_MS = 300_000;
+/** The longest lifetime that a token server can be configured to give a token. */
+const TOKEN_LIFETIME_MS_MAX = 86_400_000;
+/** After this time, no token from before a revocation is left. It allows two hours for clock skew. */
+export const REVOCATION_RETENTION_MS = TOKEN_LIFETIME_MS_MAX + 7_200_000;
 
 export interface TokenUser extends UserClaims {
   /** The user's email-style name, `NAME@ISSUER`. */
@@ -22,16 +28,18 @@ interface TokenPayload extends Readonly<Record<string, unknown>> {
   readonly hashed_fxa_uid: string;
 }
 
-/**
- * Builds a token payload.
- * @param metricsKey the HMAC key for user ids, so that nodes can count users anonymously.
- * @param expiresAt seconds since the epoch.
- * @param salt ASCII, unique per token.
- */
-export function tokenPayload(
-  user: TokenUser,
-  { metricsKey, expiresAt, salt }: { readonly metricsKey: string; readonly expiresAt: number; readonly salt: string },
-): TokenPayload {
+interface PayloadOptions {
+  /** The HMAC key for user ids, so that nodes can count users anonymously. */
+  readonly metricsKey: string;
+  /** Seconds since the epoch. */
+  readonly expiresAt: number;
+  /** ASCII, unique per token. */
+  readonly salt: string;
+  /** See {@link credentialValidAt}. Only the built-in storage service reads it. */
+  readonly validAt?: number;
+}
+
+export function tokenPayload(user: TokenUser, { metricsKey, expiresAt, salt, validAt }: PayloadOptions): TokenPayload {
   const userName = user.email.slice(0, user.email.indexOf('@'));
   const hashedUserId = hashedId(metricsKey, userName);
   return {
@@ -42,8 +50,25 @@ export function tokenPayload(
     fxa_kid: keyId(user),
     hashed_fxa_uid: hashedUserId,
     hashed_device_id: hashedId(metricsKey, hashedUserId + (user.deviceId ?? 'none')),
+    valid_at: validAt,
     salt,
   };
+}
+
+/**
+ * Computes a token's `valid_at` field: the latest time, in ms since the epoch, at which its credential is known to have
+ * been valid. The storage service rejects the token if the user's tokens were revoked after that time.
+ *
+ * A revocation's time is the account's new generation, so new credentials work at once, whatever the clocks say. The
+ * issue time matters only if a restore has set the generation back, which would otherwise lock the user out of Sync.
+ */
+export function credentialValidAt({ generation }: Pick<UserClaims, 'generation'>, issuedAt: number): number {
+  return Math.max(Number(generation), issuedAt - REVOCATION_DELAY_MS);
+}
+
+/** Reads `valid_at`. A token of an older release lacks it, and counts as issued as early as possible. */
+export function readValidAt({ valid_at, expires }: Readonly<Record<string, unknown>>): number {
+  return typeof valid_at === 'number' ? valid_at : Number(expires) * 1000 - TOKEN_LIFETIME_MS_MAX;
 }
 
 /** Identifies the user's encryption key by its creation time and client state. */

@@ -25,7 +25,8 @@ import { createAccountLookup } from './assignments/accounts.ts';
 import { createAssignmentCommands } from './assignments/assign-user.ts';
 import { createNodeCommands } from './assignments/nodes.ts';
 import { startSweeper } from './assignments/sweeper.ts';
-import { createSyncData } from './assignments/sync-data.ts';
+import { createSyncData, type SyncData } from './assignments/sync-data.ts';
+import { startRevocationRelay, withTokenRevocation } from './assignments/token-revocation.ts';
 import { handleBounceMessage } from './bounces.ts';
 import type { CommandContext } from './commands/context.ts';
 import { createCommands } from './commands/create-commands.ts';
@@ -71,13 +72,14 @@ await runService({
     const limits = createLimits({ store, now, enabled, lockout, exempt, hashKey: limitsKey });
     const queue = createMailQueue({ store, mailer, keyring, limits, now, random: randomBytes, log });
     const storage = openStorageService(config);
+    const syncData = storage && createSyncData({ ...storage, reader: store, accountsHost });
     const context: CommandContext = {
-      store,
+      store: syncData ? withTokenRevocation(store, syncData, log) : store,
       keyring,
       limits,
       postMail: config.DBWRITER_MAIL_TRANSPORT === 'none' ? async () => undefined : queue.post,
       signUpAllowlist: config.DBWRITER_SIGN_UP_ALLOW ?? (config.DBWRITER_SIGN_UP === 'closed' ? [] : undefined),
-      syncData: storage && createSyncData({ ...storage, reader: store, accountsHost }),
+      syncData,
       publicUrl: config.DBWRITER_PUBLIC_URL,
       development: config.DBWRITER_ENVIRONMENT === 'development',
       sessionIdleMs: config.DBWRITER_SESSION_IDLE_MS,
@@ -89,7 +91,7 @@ await runService({
     const accountOf = createAccountLookup(store, accountsHost);
     const node = config.DBWRITER_STORAGE_NODE;
     const sweeper = startSweeper({ store, accountOf, storage: storage?.storage, node, now, log });
-    const startWork = () => startBackgroundWork(config, { store, queue, accountsHost, now, log });
+    const startWork = () => startBackgroundWork(config, { store, queue, syncData, accountsHost, now, log });
     const role =
       settings.STORE === 'mysql' && config.DBWRITER_MYSQL_REPLICATED
         ? await startWriterRole({ settings, region: config.DBWRITER_REGION, startWork, log })
@@ -148,12 +150,20 @@ await runService({
 /** Opens the store, and starts the tasks that write without a command. @returns a stop function. */
 async function startBackgroundWork(
   config: DbwriterConfig,
-  deps: { store: Store; queue: ReturnType<typeof createMailQueue>; accountsHost: string; now: () => number; log: Log },
+  deps: {
+    store: Store;
+    queue: ReturnType<typeof createMailQueue>;
+    syncData: SyncData | undefined;
+    accountsHost: string;
+    now: () => number;
+    log: Log;
+  },
 ): Promise<() => Promise<unknown>> {
-  const { store, queue, accountsHost, now, log } = deps;
+  const { store, queue, syncData, accountsHost, now, log } = deps;
   const stopRelay = await startRelay(config, { store, accountsHost, now, log });
   const { DBWRITER_JOURNAL: journal } = config;
   const stopJournal = journal === undefined ? undefined : startJournaling(openJournal(journal), { store, now, log });
+  const stopRevocations = syncData && startRevocationRelay(syncData, { store, now, log });
   const stopMailRetries = startMailRetries({ store, queue, now, log });
   const stopPruning = startPruning({
     store,
@@ -181,7 +191,15 @@ async function startBackgroundWork(
     .ping()
     .then(() => addStorageNode(store, config))
     .catch(() => undefined);
-  return () => Promise.all([stopPruning(), stopMailRetries(), stopRelay?.(), stopJournal?.(), bounces?.stop()]);
+  return () =>
+    Promise.all([
+      stopPruning(),
+      stopMailRetries(),
+      stopRelay?.(),
+      stopJournal?.(),
+      stopRevocations?.(),
+      bounces?.stop(),
+    ]);
 }
 
 /**

@@ -3,6 +3,7 @@
 import type { FastifyRequest } from 'fastify';
 import { LRUCache } from 'lru-cache';
 import { openServiceToken } from '../../domain/assignments/service-token.ts';
+import { readValidAt } from '../../domain/assignments/token-payload.ts';
 import { parseHawkHeader } from '../../platform/hawk/header.ts';
 import { portOf, verifyHawkMac, verifyHawkPayload } from '../../platform/hawk/mac.ts';
 import { pathPrefixOf } from '../../platform/path-prefix.ts';
@@ -13,7 +14,7 @@ import type { RevokedUsers } from './store/revoked-users.ts';
 /** Token cache size. Tokens last about an hour, so this covers 1,000 users with several devices each. */
 const TOKEN_CACHE_SIZE = 5000;
 /**
- * The methods denied to revoked tokens. Reads and deletes stay allowed: they use no disk space, and the purge job needs
+ * The methods denied to a revoked uid. Reads and deletes stay allowed: they use no disk space, and the purge job needs
  * to delete a revoked user's data.
  */
 const UPLOAD_METHODS: ReadonlySet<string> = new Set(['PUT', 'POST']);
@@ -22,6 +23,7 @@ interface VerifiedToken {
   readonly uid: number;
   /** Seconds since the epoch. */
   readonly expires: number;
+  readonly validAt: number;
   readonly key: Buffer;
   /** The secret that signed the token. The cache entry is invalid once that secret is removed. */
   readonly signedBy: NodeSecret;
@@ -32,7 +34,7 @@ interface VerifiedToken {
 interface AuthenticationOptions {
   readonly secrets: NodeSecretsReader;
   /** @default - no user is revoked */
-  readonly revoked?: Pick<RevokedUsers, 'has'>;
+  readonly revoked?: Pick<RevokedUsers, 'has' | 'revokedBefore'>;
   /** ms since the epoch */
   readonly now: () => number;
 }
@@ -58,7 +60,14 @@ export function createAuthentication(options: AuthenticationOptions): (request: 
     if (!Number.isSafeInteger(uid) || typeof expires !== 'number') throw unauthorized('the token names no user');
     const url = new URL(signedBy.node);
     const address = { host: url.hostname, port: portOf(url), prefix: pathPrefixOf(signedBy.node) };
-    const token = { uid: uid as number, expires, key: Buffer.from(key), signedBy, address };
+    const token = {
+      uid: uid as number,
+      expires,
+      validAt: readValidAt(payload),
+      key: Buffer.from(key),
+      signedBy,
+      address,
+    };
     cache.set(id, token);
     return token;
   };
@@ -66,7 +75,7 @@ export function createAuthentication(options: AuthenticationOptions): (request: 
   return async ({ headers, raw, body }) => {
     const header = parseHawkHeader(headers.authorization ?? '');
     if (header === undefined) throw unauthorized('no Hawk header');
-    const { uid, expires, key, address } = await resolveToken(header.id);
+    const { uid, expires, validAt, key, address } = await resolveToken(header.id);
     if (expires <= now() / 1000) throw unauthorized('the token has expired');
     const { method = '', url: path = '' } = raw;
     // Restore the path prefix, which clients sign but a proxy may strip.
@@ -76,10 +85,19 @@ export function createAuthentication(options: AuthenticationOptions): (request: 
       throw unauthorized('the signature does not match the request: check that clients use the configured public URL');
     if (!isPayloadHashValid(header.hash, { contentType: headers['content-type'] ?? '', body }))
       throw unauthorized('the body does not match the payload hash in the Hawk header');
-    if (UPLOAD_METHODS.has(method) && revoked?.has(uid) === true)
-      throw unauthorized('the token is revoked: its account was deleted, or has a new uid');
+    if (revoked !== undefined) assertNotRevoked(revoked, { uid, validAt, method });
     return uid;
   };
+}
+
+function assertNotRevoked(
+  revoked: Pick<RevokedUsers, 'has' | 'revokedBefore'>,
+  { uid, validAt, method }: { uid: number; validAt: number; method: string },
+): void {
+  if (UPLOAD_METHODS.has(method) && revoked.has(uid))
+    throw unauthorized('the token is revoked: its account was deleted, or has a new uid');
+  if (validAt < revoked.revokedBefore(uid))
+    throw unauthorized('the token is revoked: its account has a new password, or was locked or signed out');
 }
 
 /**

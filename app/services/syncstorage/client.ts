@@ -5,12 +5,20 @@ import { NeighbourUnavailable, type ServiceCaller } from '../../platform/service
 import { userKeyed } from '../../platform/user-keyed.ts';
 
 /** Paths of the internal API. */
-export const STORAGE_CALLS = { usage: '/v1/usage', deletion: '/v1/deletion', revocation: '/v1/revocation' } as const;
+export const STORAGE_CALLS = {
+  usage: '/v1/usage',
+  deletion: '/v1/deletion',
+  revocation: '/v1/revocation',
+  tokenRevocation: '/v1/token-revocation',
+} as const;
 
 /** An account has one storage user per application that stores separate data. */
 const USERS_MAX = 16;
 const storageUser = z.strictObject({ uid: z.int().positive(), node: z.string() });
-export const callInput = z.strictObject({ users: z.array(storageUser).max(USERS_MAX) });
+export const callInput = z.strictObject({
+  users: z.array(storageUser).max(USERS_MAX),
+  before: z.int().positive().optional(),
+});
 /** The status code returned if any of the users belongs to another node. */
 export const WRONG_NODE_STATUS = 409;
 /** Stored bytes per collection. */
@@ -33,11 +41,16 @@ export interface StorageClient {
    * @returns false, without changing anything, if any user belongs to another node
    */
   revoke(users: readonly StorageUser[]): Promise<boolean>;
+  /**
+   * Rejects all requests with tokens whose credential is older than `before`, the account's new generation.
+   * @returns false, without changing anything, if any user belongs to another node
+   */
+  revokeTokens(users: readonly StorageUser[], before: number): Promise<boolean>;
 }
 
 export function createStorageClient(caller: ServiceCaller): StorageClient {
-  const call = async (path: string, users: readonly StorageUser[]) => {
-    const { statusCode, body } = await caller.call(path, { users });
+  const call = async (path: string, users: readonly StorageUser[], before?: number) => {
+    const { statusCode, body } = await caller.call(path, { users, before });
     if (statusCode === WRONG_NODE_STATUS) return undefined;
     if (statusCode !== 200) throw new NeighbourUnavailable(`the storage service rejected ${path} with ${statusCode}`);
     return usageResponse.parse(body).collections;
@@ -46,5 +59,6 @@ export function createStorageClient(caller: ServiceCaller): StorageClient {
     usage: (users) => call(STORAGE_CALLS.usage, users),
     deleteData: async (users) => (await call(STORAGE_CALLS.deletion, users)) !== undefined,
     revoke: async (users) => (await call(STORAGE_CALLS.revocation, users)) !== undefined,
+    revokeTokens: async (users, before) => (await call(STORAGE_CALLS.tokenRevocation, users, before)) !== undefined,
   };
 }

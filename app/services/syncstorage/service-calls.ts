@@ -1,6 +1,6 @@
 /**
  * The storage service's internal API, which dbwriters call to get an account's usage, delete its data and revoke its
- * uploads.
+ * tokens.
  */
 
 import type { FastifyError, FastifyInstance } from 'fastify';
@@ -48,14 +48,22 @@ export function registerServiceCalls(app: FastifyInstance, options: ServiceCallO
       if (statusCode >= 500) reply.header('retry-after', RETRY_AFTER_SECONDS);
       return reply.code(statusCode).send({ error: message });
     });
-    const addRoute = (path: string, handle: (uids: readonly number[]) => Readonly<Record<string, number>>) =>
+    const addRoute = (
+      path: string,
+      handle: (uids: readonly number[], before?: number) => Readonly<Record<string, number>>,
+    ) =>
       scope.post(path, async (request) => {
         verifier.verify(request);
         const { data } = callInput.safeParse(request.body);
         if (data === undefined) throw httpError(400, 'wrong input');
         if (!data.users.every(({ node }) => addresses.includes(node)))
           throw httpError(WRONG_NODE_STATUS, 'a user of another node');
-        return { collections: handle(data.users.map(({ uid }) => uid)) };
+        return {
+          collections: handle(
+            data.users.map(({ uid }) => uid),
+            data.before,
+          ),
+        };
       });
     addRoute(STORAGE_CALLS.usage, (uids) => {
       const collections = new Map<string, number>();
@@ -67,11 +75,16 @@ export function registerServiceCalls(app: FastifyInstance, options: ServiceCallO
       for (const uid of uids) writer.deleteCollections(uid);
       return {};
     });
-    if (revoked !== undefined)
-      addRoute(STORAGE_CALLS.revocation, (uids) => {
-        revoked.add(uids);
-        return {};
-      });
+    if (revoked === undefined) return;
+    addRoute(STORAGE_CALLS.revocation, (uids) => {
+      revoked.add(uids);
+      return {};
+    });
+    addRoute(STORAGE_CALLS.tokenRevocation, (uids, before) => {
+      if (before === undefined) throw httpError(400, 'before: got nothing, allowed: ms since the epoch');
+      for (const uid of uids) revoked.revokeTokens(uid, before);
+      return {};
+    });
   });
 }
 

@@ -7,7 +7,7 @@ import { randomUUID } from 'node:crypto';
 import { signingSecretOf } from '../../domain/assignments/node-secrets.ts';
 import { createTokenSigner, type ServiceToken } from '../../domain/assignments/service-token.ts';
 import type { SigningSecret } from '../../domain/assignments/signing-secret.ts';
-import { type TokenUser, tokenPayload } from '../../domain/assignments/token-payload.ts';
+import { credentialValidAt, type TokenUser, tokenPayload } from '../../domain/assignments/token-payload.ts';
 import type { Log } from '../../platform/log.ts';
 import { TokenRefused } from './token-errors.ts';
 
@@ -87,7 +87,8 @@ export function createMinter({ secret: initialSecret, readSecret, now, log }: Mi
       }
       const { metricsKey } = cached.secret;
       const expiresAt = Math.floor(now() / 1000) + seconds;
-      const payload = tokenPayload(user, { metricsKey, expiresAt, salt: randomUUID().slice(0, SALT_CHARACTERS) });
+      const salt = randomUUID().slice(0, SALT_CHARACTERS);
+      const payload = tokenPayload(user, { metricsKey, expiresAt, salt, validAt: credentialValidAt(user, now()) });
       return { ...sign(payload), hashedUserId: payload.hashed_fxa_uid };
     },
   };

@@ -1,4 +1,4 @@
-/** Measures and deletes an account's data on the built-in Sync storage service. */
+/** Measures and deletes an account's data on the built-in Sync storage service, and revokes its tokens there. */
 
 import { thunderbirdUser } from '../../../domain/assignments/account-users.ts';
 import { SYNC_SERVICE } from '../../../domain/assignments/services.ts';
@@ -15,6 +15,8 @@ export interface SyncData {
    * @returns false if any data is on an external storage node. Nothing is deleted in that case.
    */
   delete(uid: string): Promise<boolean>;
+  /** Revokes the storage tokens of earlier generations. External storage nodes are skipped. */
+  revokeTokens(uid: string, generation: number): Promise<void>;
 }
 
 interface SyncDataOptions {
@@ -45,5 +47,10 @@ export function createSyncData({ reader, storage, accountsHost }: SyncDataOption
   return {
     measure: (uid) => callStorage(uid, (client, users) => client.usage(users)),
     delete: (uid) => callStorage(uid, (client, users) => client.deleteData(users)),
+    revokeTokens: (uid, generation) =>
+      callStorage(uid, async (client, users) => {
+        // One call each, because the service rejects a whole call that names a user of another node.
+        for (const user of users) await client.revokeTokens([user], generation);
+      }),
   };
 }

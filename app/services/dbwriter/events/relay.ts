@@ -9,7 +9,7 @@ import type { AccountStore } from '../../../storage/ports.ts';
 import type { StoredAccountEvent } from '../../../storage/records.ts';
 import { startPeriodicTask } from '../periodic-task.ts';
 
-/** Delivers up to ten events in order, at least once. Rejects if any of them may not have been delivered. */
+/** Delivers a batch of events in order, at least once. Rejects if any of them may not have been delivered. */
 export type Deliver = (events: readonly StoredAccountEvent[]) => Promise<void>;
 
 export interface EventRelayOptions {
@@ -23,6 +23,8 @@ export interface EventRelayOptions {
   readonly log: Log;
   /** @default 2000 */
   readonly everyMs?: number;
+  /** @default 10 */
+  readonly batchSize?: number;
 }
 
 const DEFAULT_READER = 'services';
@@ -35,6 +37,7 @@ const LEASE_MS = 15_000;
 /** Starts the relay. Safe to run on several dbwriters. @returns a stop function that waits for the current delivery. */
 export function startEventRelay(options: EventRelayOptions): () => Promise<void> {
   const { store, deliver, reader = DEFAULT_READER, onCaughtUp, now, log, everyMs = POLL_INTERVAL_MS } = options;
+  const { batchSize = BATCH_SIZE } = options;
   const holder = randomUUID();
 
   /** @returns whether there may be more events. */
@@ -43,13 +46,13 @@ export function startEventRelay(options: EventRelayOptions): () => Promise<void>
     // `takeFeed` acquires or renews the lease, and saves the cursor if one is given.
     const lease = await store.takeFeed(reader, { ...leaseRequest(), cursor: undefined });
     if (lease === undefined) return false;
-    const events = await store.eventsAfter(lease.cursor, BATCH_SIZE);
+    const events = await store.eventsAfter(lease.cursor, batchSize);
     if (events.length > 0) {
       await deliver(events);
       await store.takeFeed(reader, { ...leaseRequest(), cursor: events.at(-1)?.cursor });
     }
-    if (events.length < BATCH_SIZE) await onCaughtUp?.();
-    return events.length === BATCH_SIZE;
+    if (events.length < batchSize) await onCaughtUp?.();
+    return events.length === batchSize;
   };
   return startPeriodicTask({
     everyMs,

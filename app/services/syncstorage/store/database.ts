@@ -83,6 +83,10 @@ export const MIGRATIONS: readonly string[] = [
   'CREATE TABLE revokedUsers (uid INTEGER PRIMARY KEY, revokedAt INTEGER NOT NULL) STRICT;',
 ];
 
+/** Not a migration: older releases can ignore this table, but would refuse a file with a higher schema version. */
+const COMPATIBLE_TABLES =
+  'CREATE TABLE IF NOT EXISTS revokedTokens (uid INTEGER PRIMARY KEY, revokedBefore INTEGER NOT NULL) STRICT';
+
 /** The file was written by a newer release. Nothing was changed. */
 export class RecordsRefused extends Error {
   override readonly name = 'RecordsRefused';
@@ -102,6 +106,7 @@ export function openRecords(file: string, { finishesCommits = true } = {}): Data
     database.exec(`PRAGMA auto_vacuum = INCREMENTAL; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL;
       PRAGMA journal_size_limit = ${WAL_SIZE_LIMIT_BYTES}; PRAGMA cache_size = -${CACHE_KIB}`);
     migrate(database, file);
+    database.exec(COMPATIBLE_TABLES);
     if (finishesCommits) finishCommits(database);
     return database;
   } catch (error) {

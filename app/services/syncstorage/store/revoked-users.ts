@@ -1,20 +1,23 @@
 /**
- * Stores revoked storage uids. A uid is revoked when its account is deleted or its user gets a new uid. Uploads to a
- * revoked uid are rejected until all its tokens have expired.
+ * Stores revocations until the affected tokens have expired. A uid is revoked when its account is deleted or its user
+ * gets a new uid, and then accepts no uploads. A uid's earlier tokens are revoked by a new password, lock or sign-out.
  */
 
 import type { DatabaseSync } from 'node:sqlite';
+import { REVOCATION_RETENTION_MS } from '../../../domain/assignments/token-payload.ts';
+import { toSyncTime } from '../times.ts';
 import { inTransaction } from './database.ts';
 
-/**
- * How long a revocation is stored, in hundredths of a second: the maximum token lifetime plus two hours for clock skew.
- */
-const REVOCATION_RETENTION = (86_400 + 7200) * 100;
+const REVOCATION_RETENTION = toSyncTime(REVOCATION_RETENTION_MS);
 
 export interface RevokedUsers {
   has(uid: number): boolean;
   /** Revokes the uids and expires their open batches. */
   add(uids: readonly number[]): void;
+  /** Tokens with an earlier `valid_at` are revoked. In ms since the epoch, or 0. */
+  revokedBefore(uid: number): number;
+  /** Raises `revokedBefore`. It never lowers it, so calls may be repeated or reordered. */
+  revokeTokens(uid: number, before: number): void;
 }
 
 /** @param now hundredths of a second since the epoch */
@@ -23,7 +26,23 @@ export function createRevokedUsers(database: DatabaseSync, now: () => number): R
   const insert = database.prepare('INSERT OR IGNORE INTO revokedUsers (uid, revokedAt) VALUES (?, ?)');
   const prune = database.prepare('DELETE FROM revokedUsers WHERE revokedAt < ?');
   const expireBatches = database.prepare("UPDATE batches SET startedAt = 0 WHERE uid = ? AND state = 'open'");
+  const raiseTime = database.prepare(
+    'INSERT INTO revokedTokens VALUES (?1, ?2) ON CONFLICT (uid) DO UPDATE SET revokedBefore = max(revokedBefore, ?2)',
+  );
+  const pruneTimes = database.prepare('DELETE FROM revokedTokens WHERE revokedBefore / 10 < ?');
+  const selectTimes = database.prepare('SELECT uid, revokedBefore FROM revokedTokens');
+  const readTimes = () => new Map(selectTimes.all().map(({ uid, revokedBefore }) => [uid, Number(revokedBefore)]));
+  /** Saves every request a query. It is reliable because this process is the only writer. */
+  let times = readTimes();
   return {
+    revokedBefore: (uid) => times.get(uid) ?? 0,
+    revokeTokens: (uid, before) => {
+      inTransaction(database, () => {
+        pruneTimes.run(now() - REVOCATION_RETENTION);
+        raiseTime.run(uid, before);
+      });
+      times = readTimes();
+    },
     has: (uid) => find.get(uid) !== undefined,
     add: (uids) =>
       inTransaction(database, () => {

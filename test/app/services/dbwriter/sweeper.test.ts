@@ -28,7 +28,12 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
     for (const { uid } of users) storage[what].add(uid);
     return true;
   };
-  const client: StorageClient = { usage: async () => ({}), revoke: noting('revoked'), deleteData: noting('deleted') };
+  const client: StorageClient = {
+    usage: async () => ({}),
+    revokeTokens: async () => true,
+    revoke: noting('revoked'),
+    deleteData: noting('deleted'),
+  };
   const start = () =>
     startSweeper({
       ...{ store, accountOf: createAccountLookup(store, 'accounts.example'), storage: async () => client, node: OWN },

@@ -93,8 +93,18 @@ test.each([true, false])('a restore keeps later revocations if it keeps the acco
   const folder = tempDir();
   const [file, newerFile] = [join(folder, 'backup.sqlite'), join(folder, 'newer.sqlite')];
   revokedUsers().add([7]);
+  revokedUsers().revokeTokens(8, START);
   service.database.prepare('VACUUM INTO ?').run(newerFile);
   prepareRestoredRecords({ file, newerFile, keepsAccounts, users: [], now: START / 10 });
   using restored = openRecords(file);
   expect(createRevokedUsers(restored, () => START / 10).has(7)).toBe(keepsAccounts);
+  expect(createRevokedUsers(restored, () => START / 10).revokedBefore(8)).toBe(keepsAccounts ? START : 0);
+});
+
+test('a revocation time only rises, survives a restart, and is forgotten once no token can be left', () => {
+  for (const time of [START, START - 1]) revokedUsers().revokeTokens(7, time);
+  expect(revokedUsers().revokedBefore(7)).toBe(START);
+  service.clock.ms += 27 * 3_600_000;
+  revokedUsers().revokeTokens(8, service.clock.ms);
+  expect(revokedUsers().revokedBefore(7)).toBe(0);
 });

@@ -13,6 +13,7 @@ import { createCleaner } from '../../../../../app/services/syncstorage/store/cle
 import { openRecords } from '../../../../../app/services/syncstorage/store/database.ts';
 import { createStorageHealth } from '../../../../../app/services/syncstorage/store/health.ts';
 import { createStorageReader } from '../../../../../app/services/syncstorage/store/reader.ts';
+import { createRevokedUsers } from '../../../../../app/services/syncstorage/store/revoked-users.ts';
 import { createStorageWriter } from '../../../../../app/services/syncstorage/store/writer.ts';
 
 export const NODE = 'http://storage.example.org:8000';
@@ -60,10 +61,12 @@ export function openStorageService(options: ServiceOptions = {}) {
   const now = () => Math.floor(clock.ms / 10);
   const cleaner = createCleaner(database, now);
   const writer = createStorageWriter(database, now);
+  const revoked = createRevokedUsers(database, now);
   const app = createStorageServer({
     log: lines === undefined ? pino({ enabled: false }) : pino({}, { write: (line) => void lines.push(line) }),
     authenticate: createAuthentication({
       secrets: { current: nodeSecrets, renewed: nodeSecrets },
+      revoked,
       now: () => clock.ms,
     }),
     reader: createStorageReader(database, now),
@@ -74,7 +77,7 @@ export function openStorageService(options: ServiceOptions = {}) {
     health: createStorageHealth(database, { now: () => clock.ms }),
     quotaBytes,
     addresses,
-    serviceCalls,
+    serviceCalls: serviceCalls && { ...serviceCalls, revoked },
     now: () => clock.ms,
     drainMs: 0,
   });
@@ -85,7 +88,7 @@ export function openStorageService(options: ServiceOptions = {}) {
     database,
     writer,
     clean: cleaner.clean,
-    user: (uid: number): SendRequest => userOf(uid, { app, clock }),
+    user: (uid: number, claims: object = {}): SendRequest => userOf(uid, claims, { app, clock }),
     close: async () => {
       await app.close();
       database.close();
@@ -95,8 +98,8 @@ export function openStorageService(options: ServiceOptions = {}) {
 
 export type StorageService = ReturnType<typeof openStorageService>;
 
-function userOf(uid: number, { app, clock }: Pick<StorageService, 'app' | 'clock'>): SendRequest {
-  const token = tokenOf({ uid });
+function userOf(uid: number, claims: object, { app, clock }: Pick<StorageService, 'app' | 'clock'>): SendRequest {
+  const token = tokenOf({ uid, ...claims });
   return async (method, path, { body, headers = {} } = {}) => {
     const url = `/1.5/${uid}${path}`;
     const response = await app.inject({

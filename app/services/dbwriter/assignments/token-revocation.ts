@@ -1,0 +1,46 @@
+/**
+ * Revokes an account's storage tokens whenever its generation rises: at a password change, reset, lock or sign-out.
+ * The command tries once, and the account event feed delivers what a crash or a storage outage has left undone.
+ */
+
+import { REVOCATION_RETENTION_MS } from '../../../domain/assignments/token-payload.ts';
+import { withTimeout } from '../../../platform/bounded-calls.ts';
+import type { Log } from '../../../platform/log.ts';
+import type { AccountStore } from '../../../storage/ports.ts';
+import { type EventRelayOptions, startEventRelay } from '../events/relay.ts';
+import type { SyncData } from './sync-data.ts';
+
+/** How long a command waits for the storage service. Its own caller times out after 1,700 ms. */
+const WAIT_TIMEOUT_MS = 500;
+/** Each poll and each batch writes the lease, and few events need a call. */
+const RELAY = { reader: 'storage', everyMs: 10_000, batchSize: 200 } as const;
+
+/** Returns a view of the store whose `setPassword` also revokes storage tokens. A failure to revoke is only logged. */
+export function withTokenRevocation<Store extends AccountStore>(store: Store, syncData: SyncData, log: Log): Store {
+  const setPassword: AccountStore['setPassword'] = async (account, change) => {
+    const outcome = await store.setPassword(account, change);
+    if (outcome !== 'set') return outcome;
+    await withTimeout(syncData.revokeTokens(account.uid, change.password.generation), WAIT_TIMEOUT_MS).catch((err) =>
+      log.warn({ err, uid: account.uid }, 'storage tokens are not revoked yet: will retry'),
+    );
+    return outcome;
+  };
+  // A lazy store is a proxy, whose methods cannot be spread.
+  return Object.create(store, { setPassword: { value: setPassword } });
+}
+
+/** Safe to run on several dbwriters. @returns a stop function */
+export function startRevocationRelay(
+  syncData: SyncData,
+  options: Pick<EventRelayOptions, 'store' | 'now' | 'log' | 'everyMs'>,
+): () => Promise<void> {
+  return startEventRelay({
+    ...RELAY,
+    ...options,
+    deliver: async (events) => {
+      for (const { kind, uid, at, details } of events)
+        if ((kind === 'reset' || kind === 'passwordChange') && at > options.now() - REVOCATION_RETENTION_MS)
+          await syncData.revokeTokens(uid, Number(details['generation']));
+    },
+  });
+}
