@@ -14,6 +14,7 @@ import { readEvents, takeFeed } from './events.ts';
 import { createLimitOperations } from './limit-operations.ts';
 import { createMailOperations } from './mail-operations.ts';
 import { pruneRows } from './prune.ts';
+import { withReadBack } from './read-back.ts';
 import { createSqlReader } from './reader.ts';
 import { createTokenOperations } from './token-operations.ts';
 import { withStoreErrors } from './unavailable.ts';
@@ -21,7 +22,7 @@ import { withStoreErrors } from './unavailable.ts';
 /** Creates the store on an open connection. The schema must be current. Closing the store closes the connection. */
 export function createSqlStore(context: SqlStoreContext): AccountStore & AssignmentStore {
   const { connection } = context;
-  return {
+  const store: AccountStore & AssignmentStore = {
     ...createAssignmentReader(connection),
     ...createSqlReader(connection),
     ...createAccountOperations(context),
@@ -46,4 +47,5 @@ export function createSqlStore(context: SqlStoreContext): AccountStore & Assignm
     takeFeed: (reader, lease) => withStoreErrors(() => takeFeed(context, reader, lease)),
     prune: (options) => withStoreErrors(() => pruneRows(context, options)),
   };
+  return connection.dialect === 'mysql' ? withReadBack(store, connection.database) : store;
 }
