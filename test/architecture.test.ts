@@ -55,6 +55,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
       'domain/accounts/redirect-url.ts',
       'domain/accounts/service-errors.ts',
     ],
+    'domain/accounts/base32.ts',
     'domain/accounts/device-limit.ts',
     'domain/accounts/user-agent.ts',
     'domain/oauth/scopes.ts',

@@ -103,9 +103,19 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
     return { kA: bytesToHex(kA), kB: bytesToHex(xor(wrapKb, unwrapBkey)) };
   };
 
-  const startReset = (passwordForgotToken: string, code: string) => {
+  const startPasswordChange = (credentials: PasswordAction, sessionToken: string | undefined) =>
+    withStoredSpelling(credentials, async ({ email, authPW, unwrapBkey }) => {
+      const started = await post<{ keyFetchToken: string; passwordChangeToken: string; verified: boolean }>(
+        '/v1/password/change/start',
+        { email, oldAuthPW: authPW },
+        optionalSession(sessionToken),
+      );
+      return { ...started, email, unwrapBkey };
+    });
+
+  const startReset = (passwordForgotToken: string, code: string, { keep = false } = {}) => {
     const token = deriveTokenKeys('passwordForgotToken', passwordForgotToken);
-    return post<StartedReset>('/v1/password/forgot/verify_code', { code }, token);
+    return post<StartedReset>(`/v1/password/forgot/verify_code${keep ? '?keep=true' : ''}`, { code }, token);
   };
 
   return {
@@ -158,6 +168,9 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
 
     /** Fetches the account's keys; each key fetch token works once. */
     fetchKeys,
+    /** Fetches the keys without another sign-in or code. It counts toward the rate limit for password changes. */
+    fetchKeysWithPassword: async (action: PasswordAction) =>
+      fetchKeys(await startPasswordChange(action, action.sessionToken)),
 
     accountExists: async (email: string) => (await post<{ exists: boolean }>('/v1/account/status', { email })).exists,
     accountStatus: (uid: string) => get<{ exists: boolean }>(`/v1/account/status?uid=${encodeURIComponent(uid)}`),
@@ -210,26 +223,13 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
       sessionToken?: string;
       keys?: boolean;
     }): Promise<Session | undefined> => {
-      const started = await withStoredSpelling({ email, password: oldPassword }, async (credentials) => ({
-        ...(await post<{ keyFetchToken: string; passwordChangeToken: string; verified: boolean }>(
-          '/v1/password/change/start',
-          {
-            email: credentials.email,
-            oldAuthPW: credentials.authPW,
-          },
-          optionalSession(sessionToken),
-        )),
-        credentials,
-      }));
-      const { kB } = await fetchKeys({
-        keyFetchToken: started.keyFetchToken,
-        unwrapBkey: started.credentials.unwrapBkey,
-      });
-      const { authPW, unwrapBkey } = await deriveCredentials(started.credentials.email, newPassword);
+      const started = await startPasswordChange({ email, password: oldPassword }, sessionToken);
+      const { kB } = await fetchKeys(started);
+      const { authPW, unwrapBkey } = await deriveCredentials(started.email, newPassword);
       const body = {
         authPW,
         wrapKb: bytesToHex(xor(hexToBytes(kB), unwrapBkey)),
-        email: started.credentials.email,
+        email: started.email,
         sessionToken: optionalSession(sessionToken)?.id,
       };
       const token = deriveTokenKeys('passwordChangeToken', started.passwordChangeToken);
@@ -257,7 +257,7 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
     /** @returns a token for one password reset */
     verifyForgotCode: async (passwordForgotToken: string, code: string) =>
       (await startReset(passwordForgotToken, code)).accountResetToken,
-    /** Like `verifyForgotCode`, and also returns what else the reset involves. */
+    /** Like `verifyForgotCode`, and also returns what else the reset involves. With `keep`, it can be repeated. */
     startReset,
     /**
      * Resets the password. Without `recoveryKey`, this also replaces kB, from which the Sync encryption key is derived.

@@ -40,6 +40,8 @@ export interface SecurityStatus {
 
 export interface StartedReset {
   readonly accountResetToken: string;
+  /** The account's address. Older servers omit it. */
+  readonly email?: string;
   /** If set, call `verifyResetCode` before `resetAccount`. */
   readonly hasTotp?: boolean;
   readonly hasRecoveryKey?: boolean;

@@ -10,6 +10,7 @@ import { createAccountsClient } from '../../../app/client/client.ts';
 import { waitForEmails } from '../../../tools/prove/services/mailbox.ts';
 import { hasBrowser } from '../../support/browser.ts';
 import { findViolations } from './accessibility-cases.ts';
+import { lostResponseCases } from './lost-response-cases.ts';
 import { newAddress, openPages, PASSWORD, STEP_MS } from './opened-pages.ts';
 import { securityCases } from './security-cases.ts';
 
@@ -364,6 +365,7 @@ const PRESS_MS_MAX = 5000;
   );
 
   securityCases(pages);
+  lostResponseCases(pages);
 
   test(
     'sees Portuguese pages if the browser requests them',

@@ -1,8 +1,10 @@
 /** Tests password resets with a recovery key, also after a restore that replays the journal. */
 
-import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { SYNC_SERVICE } from '../../../../app/domain/assignments/services.ts';
 import { suspendAccount, unsuspendAccount } from '../../../../app/services/dbwriter/commands/operator-actions.ts';
+import { createReset } from '../../../../app/services/webhead/pages/browser/retries.ts';
+import { StoreUnavailable } from '../../../../app/storage/errors.ts';
 import { parseJournalEntry, toJournalEntries } from '../../../../app/storage/journal/entries.ts';
 import type { Store } from '../../../../app/storage/open.ts';
 import type { SealedAccountRecord } from '../../../../app/storage/records.ts';
@@ -43,6 +45,34 @@ describe.each(STORES)('on $name', ({ open }) => {
     expect(await errnoOf(client.sessionStatus(changed?.sessionToken ?? ''))).toBe(110);
     expect(mailKinds().at(-1)).toBe('recovery-key-used');
     expect(await errnoOf(client.resetAccount({ ...(await startReset()), recoveryKey: key }))).toBe(158);
+  });
+
+  test('a mistyped key uses up neither the link nor the code', async () => {
+    const { client, email, owner, backupCodes, recoveryKey, clock } = await securedUser();
+    await client.sendForgotCode(email);
+    const { token = '', code = '' } = service.fixture.mails.findLast((mail) => mail.kind === 'reset-password') ?? {};
+    const submit = createReset(client, { token, code, email });
+    const input = { newPassword: 'second', code: backupCodes[0] };
+    expect(await errnoOf(submit({ ...input, recoveryKey: 'a typo' }))).toBe(159);
+    expect((await client.securityStatus(owner)).backupCodes).toBe(8);
+    clock.now += 20 * 60_000;
+    expect((await submit({ ...input, recoveryKey })).outcome).toBe('set');
+    expect(await errnoOf(client.startReset(token, code))).toBe(110);
+  });
+
+  test('a key whose reset failed outlives sign-ins and password changes', async () => {
+    const { client, email, owner, kB, startReset, login } = await plainUser(service);
+    const recoveryKey = await client.createRecoveryKey(owner, { kB });
+    const { context } = service.fixture;
+    const setPassword = () => Promise.reject(new StoreUnavailable('down'));
+    const store = new Proxy(context.store, {
+      get: (real, name) => (name === 'setPassword' ? setPassword : Reflect.get(real, name)),
+    });
+    const failing = jest.replaceProperty(context, 'store', store);
+    expect(await errnoOf(client.resetAccount({ ...(await startReset()), recoveryKey }))).toBe(201);
+    failing.restore();
+    await client.changePassword({ email, oldPassword: 'first', newPassword: 'first' });
+    expect((await client.securityStatus(await login())).hasRecoveryKey).toBe(true);
   });
 
   test('a reset without the key replaces kB and removes the key', async () => {

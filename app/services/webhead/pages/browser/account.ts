@@ -4,9 +4,10 @@ import type { AccountsClient } from '../../../../client/client.ts';
 import { AccountsError } from '../../../../client/errors.ts';
 import { listClients } from './attached-clients.ts';
 import { findFirefox, notifySignedOut, sendPasswordChange } from './firefox.ts';
-import { element, field, newPassword, onPress, onSubmit, runAction, UserFacingError } from './form.ts';
+import { element, field, newPassword, onPress, onSubmit, runAction, UserFacingError, withRetryAdvice } from './form.ts';
 import { withUnlockEmail } from './locked.ts';
 import { message } from './messages.ts';
+import { createPasswordChange, deleteAccount } from './retries.ts';
 import { clearSecrets, runSecuritySettings, showSecurity } from './security.ts';
 import { runSignIn, type SignedInUser } from './sign-in.ts';
 import { forgetSession, storeSession } from './stored-session.ts';
@@ -93,15 +94,24 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
 
   runSecuritySettings(client, { withSession, showAccount });
 
+  /** The new session was in the response that got lost. */
+  const finishLostChange = ({ isEarlier }: { readonly isEarlier: boolean }): string => {
+    returnToSignIn();
+    const note = isEarlier ? [message('earlierPassword')] : [];
+    return [message('passwordChanged'), ...note, message('sessionEnded')].join(' ');
+  };
+
+  const changePassword = createPasswordChange(client);
   onSubmit('change', (fields) =>
     withSession(async (user) => {
       const passwords = { oldPassword: field(fields, 'oldPassword'), newPassword: await newPassword(fields) };
       const { email, sessionToken } = user;
-      const session = await withUnlockEmail(client, user, () =>
-        client.changePassword({ email, ...passwords, sessionToken }),
+      const { session, password } = await withUnlockEmail(client, user, () =>
+        withRetryAdvice('passwordUnconfirmed', changePassword({ email, ...passwords, sessionToken })),
       );
+      if (session === undefined) return finishLostChange({ isEarlier: password !== passwords.newPassword });
       element<HTMLFormElement>('change').reset();
-      const updatedUser = { ...user, sessionToken: session?.sessionToken ?? sessionToken };
+      const updatedUser = { ...user, sessionToken: session.sessionToken };
       currentUser = updatedUser;
       if (user.firefox === undefined) storeSession(updatedUser);
       // If a later step fails, still report that the password has changed. Otherwise the user would keep trying the old
@@ -130,7 +140,7 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
   onSubmit('destroy', (fields) =>
     withSession(async (user) => {
       const credentials = { ...user, password: field(fields, 'password') };
-      await withUnlockEmail(client, user, () => client.destroyAccount(credentials));
+      await withUnlockEmail(client, user, () => deleteAccount(client, credentials));
       return finishSignOut(user, 'destroyed');
     }),
   );

@@ -3,6 +3,7 @@
 import { AccountsError } from '../../../../client/errors.ts';
 import { isEmailAddress } from '../../../../domain/accounts/email-address.ts';
 import { failureMessage, message } from './messages.ts';
+import { isUncertain } from './retries.ts';
 
 const LIST_TIMEOUT_MS = 30_000;
 const RUNS = '01234567890 09876543210 abcdefghijklmnopqrstuvwxyz';
@@ -104,6 +105,16 @@ async function loadCommonPasswords(): Promise<readonly string[]> {
 export function showFields(id: string, isShown: boolean): void {
   element(id).hidden = !isShown;
   for (const input of element(id).querySelectorAll('input')) input.disabled = !isShown;
+}
+
+/** Awaits a request that replaces a secret. @throws UserFacingError with the advice if its result is unknown */
+export function withRetryAdvice<Result>(
+  advice: 'passwordUnconfirmed' | 'secretUnconfirmed',
+  request: Promise<Result>,
+): Promise<Result> {
+  return request.catch((error: unknown) => {
+    throw isUncertain(error) ? new UserFacingError(`${message('unconfirmed')} ${message(advice)}`) : error;
+  });
 }
 
 /** Awaits the check of a TOTP code or backup code. @throws UserFacingError if the code was not accepted */

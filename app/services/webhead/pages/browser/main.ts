@@ -7,6 +7,7 @@ import { isRedirectUrl } from '../../../../domain/accounts/redirect-url.ts';
 import { runAccountPage } from './account.ts';
 import { runForgotPage } from './forgot.ts';
 import { element, onSubmit, UserFacingError } from './form.ts';
+import { readLink } from './link.ts';
 import { message } from './messages.ts';
 import { runResetPage } from './reset.ts';
 import { runVerifyPage } from './verify.ts';
@@ -15,7 +16,7 @@ import { runVerifyPage } from './verify.ts';
 const RETRY_AFTER_MS_MAX = 5000;
 
 const { page = '', url = '', redirectDomain = '' } = document.body.dataset;
-const query = new URLSearchParams(location.search);
+const query = page === 'account' || page === 'forgot' ? new URLSearchParams(location.search) : readLink();
 
 /** Returns a query parameter of the emailed link. @throws UserFacingError if it is missing */
 function linkParameter(name: string): string {

@@ -11,6 +11,18 @@ const ENGLISH = {
   resetLimited: 'Too many requests. If your mailbox has a reset link from the last hour, use the newest one.',
   unlocked: 'Your account is unlocked. You can close this page.',
   passwordSet: 'Your new password is set. Sign in with it on your devices.',
+  unconfirmed: 'The server did not confirm the change. Try again in a moment.',
+  passwordUnconfirmed: 'If you leave this page, try to sign in with the new password first.',
+  secretUnconfirmed: 'Do not leave this page yet: the codes or key that you are replacing may no longer work.',
+  earlierPassword: 'It is the one from your earlier attempt, not the one that you just entered.',
+  resetLinkUsed:
+    'This link is not valid any more. If you have chosen a password with it, sign in. Otherwise ask for a new link.',
+  renewCodes: 'You used a backup code. If few are left, create new ones on your account page now.',
+  signInUnfinished:
+    'You are signed in on this page only. If you have no backup codes left, create new ones now. Then start the sign-in again.',
+  codesMissing: 'Your backup codes did not arrive. Try again in a moment.',
+  totpUnconfirmed:
+    'Two-step authentication is on, but some of our servers may accept your password alone until they catch up.',
   passwordChanged: 'Your password is changed.',
   firefoxNotTold: 'Firefox was not updated and may ask you to sign in again.',
   listOutdated: 'Your device list could not be refreshed.',
@@ -39,7 +51,7 @@ const ENGLISH = {
   storedUnknown: 'Your storage usage is not available right now.',
   storedDeleted: 'Your stored data has been deleted.',
   signOut: 'Sign out',
-  linkBroken: 'This link is incomplete. Open it again from the mail.',
+  linkBroken: 'This link is incomplete. Open the whole link that you were sent.',
   noAddress: 'Enter a valid email address, such as me@example.org.',
   passwordsDiffer: 'The two passwords differ.',
   commonPassword: 'This password is too easy to guess. Choose another, such as several unrelated words.',
@@ -101,6 +113,19 @@ const BRAZILIAN_PORTUGUESE: Record<MessageName, string> = {
   resetLimited: 'Pedidos demais. Se sua caixa de entrada tem um link da última hora, use o mais recente.',
   unlocked: 'Sua conta está desbloqueada. Você pode fechar esta página.',
   passwordSet: 'Sua nova senha está definida. Entre com ela nos seus dispositivos.',
+  unconfirmed: 'O servidor não confirmou a alteração. Tente de novo em um momento.',
+  passwordUnconfirmed: 'Se sair desta página, tente primeiro entrar com a nova senha.',
+  secretUnconfirmed:
+    'Não saia desta página ainda: os códigos ou a chave que você está substituindo podem não funcionar mais.',
+  earlierPassword: 'É a senha da sua tentativa anterior, não a que você acabou de digitar.',
+  resetLinkUsed:
+    'Este link não é mais válido. Se você escolheu uma senha com ele, entre com ela. Caso contrário, peça um novo link.',
+  renewCodes: 'Você usou um código de reserva. Se restam poucos, crie novos agora na página da sua conta.',
+  signInUnfinished:
+    'Você entrou apenas nesta página. Se não restam códigos de reserva, crie novos agora. Depois, comece a entrar de novo.',
+  codesMissing: 'Seus códigos de reserva não chegaram. Tente de novo em um momento.',
+  totpUnconfirmed:
+    'A autenticação em duas etapas está ativada, mas alguns servidores podem aceitar só a senha até serem atualizados.',
   passwordChanged: 'Sua senha foi alterada.',
   firefoxNotTold: 'O Firefox não tomou nota disso e pode pedir que você entre de novo.',
   listOutdated: 'A lista dos seus dispositivos não pôde ser atualizada.',
@@ -124,7 +149,7 @@ const BRAZILIAN_PORTUGUESE: Record<MessageName, string> = {
   storedUnknown: 'Não foi possível saber agora quanto é.',
   storedDeleted: 'O que estava guardado foi excluído.',
   signOut: 'Sair',
-  linkBroken: 'Este link está incompleto. Abra-o de novo a partir do e-mail.',
+  linkBroken: 'Este link está incompleto. Abra o link inteiro que você recebeu.',
   noAddress: 'Isso não é um endereço de e-mail: ele tem a forma eu@example.org.',
   passwordsDiffer: 'As duas senhas são diferentes.',
   commonPassword: 'Esta senha é fácil demais de adivinhar. Escolha outra, como várias palavras sem relação entre si.',

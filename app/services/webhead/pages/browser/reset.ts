@@ -3,9 +3,12 @@
  * recovery key if the account has them. Opening the page changes nothing, because mail scanners follow links.
  */
 
-import type { AccountsClient, StartedReset } from '../../../../client/client.ts';
-import { element, field, newPassword, onSubmit, requireCorrectCode, showFields, UserFacingError } from './form.ts';
+import type { AccountsClient } from '../../../../client/client.ts';
+import { isTotpCode } from '../../../../domain/accounts/base32.ts';
+import { element, field, newPassword, onSubmit, showFields, UserFacingError, withRetryAdvice } from './form.ts';
 import { message } from './messages.ts';
+import { createReset, isRejection, type PasswordSet, type ResetInput } from './retries.ts';
+import { storeSession } from './stored-session.ts';
 
 interface ResetPageOptions {
   readonly query: URLSearchParams;
@@ -16,42 +19,53 @@ interface ResetPageOptions {
 export function runResetPage(client: AccountsClient, { query, linkParameter, finish }: ResetPageOptions): void {
   element('reset-intro').hidden = query.has('invited');
   element('invited').hidden = !query.has('invited');
-  element('reset')
-    .querySelector('input')
-    ?.setAttribute('value', query.get('email') ?? '');
+  const email = query.get('email') ?? '';
+  element('reset').querySelector('input')?.setAttribute('value', email);
 
-  // The emailed code can be exchanged only once, so keep the reset token for retries.
-  let started: StartedReset | undefined;
+  let submit: ReturnType<typeof createReset> | undefined;
   onSubmit('reset', async (fields) => {
-    const password = await newPassword(fields);
-    if (started === undefined) {
-      started = await client.startReset(linkParameter('token'), linkParameter('code'));
-      if (started.hasTotp || started.hasRecoveryKey) return askForMore(started);
-    }
-    const { accountResetToken, hasRecoveryKey } = started;
-    const recoveryKey = hasRecoveryKey ? typedRecoveryKey(fields) : undefined;
-    if (fields.has('code')) await requireCorrectCode(client.verifyResetCode(accountResetToken, field(fields, 'code')));
-    showFields('reset-code', false);
-    await client.resetAccount({ accountResetToken, email: linkParameter('email'), newPassword: password, recoveryKey });
-    element('reset-loss').hidden = true;
-    element('reset-done').hidden = false;
+    const input = await readInput(fields);
+    submit ??= createReset(client, { token: linkParameter('token'), code: linkParameter('code'), email });
+    const result = await withRetryAdvice('passwordUnconfirmed', submit(input)).catch((error: unknown) => {
+      throw isRejection(error, 'INVALID_TOKEN') ? new UserFacingError(message('resetLinkUsed')) : error;
+    });
+    if (result.outcome === 'incomplete') return askForMore(result);
+    if (result.outcome !== 'set')
+      throw new UserFacingError(message(result.outcome === 'wrong-code' ? 'wrongCode' : 'tooManyCodes'));
     finish('reset');
-    return recoveryKey === undefined ? message('passwordSet') : `${message('passwordSet')} ${message('keyUsed')}`;
+    return showSuccess(result, input);
   });
 }
 
-function askForMore({ hasTotp = false, hasRecoveryKey = false }: StartedReset): string {
-  showFields('reset-code', hasTotp);
-  showFields('reset-key', hasRecoveryKey);
-  element(hasTotp ? 'reset-code' : 'reset-key')
-    .querySelector('input')
-    ?.focus();
-  return [hasTotp && message('enterCode'), hasRecoveryKey && message('enterKey')].filter(Boolean).join(' ');
+async function readInput(fields: FormData): Promise<ResetInput> {
+  return {
+    newPassword: await newPassword(fields),
+    code: field(fields, 'code').trim() || undefined,
+    recoveryKey: field(fields, 'recoveryKey').trim() || undefined,
+    withoutKey: fields.has('withoutKey'),
+  };
 }
 
-/** @returns undefined only if the user has agreed to lose the data */
-function typedRecoveryKey(fields: FormData): string | undefined {
-  const key = field(fields, 'recoveryKey').trim();
-  if (key === '' && !fields.has('withoutKey')) throw new UserFacingError(message('enterKey'));
-  return key || undefined;
+function askForMore({ needsCode, needsKey }: Readonly<Record<'needsCode' | 'needsKey', boolean>>): string {
+  const first = element(needsCode ? 'reset-code' : 'reset-key');
+  const text = [needsCode && message('enterCode'), needsKey && message('enterKey')].filter(Boolean).join(' ');
+  if (!first.hidden) throw new UserFacingError(text);
+  if (needsCode) showFields('reset-code', true);
+  if (needsKey) showFields('reset-key', true);
+  first.querySelector('input')?.focus();
+  return text;
+}
+
+function showSuccess({ password, session }: PasswordSet, input: ResetInput): string {
+  element('reset-loss').hidden = true;
+  element('reset-done').hidden = false;
+  // The account page resumes this session, and can create backup codes with it.
+  if (session !== undefined) storeSession(session);
+  const sentences = [
+    message('passwordSet'),
+    password !== input.newPassword && message('earlierPassword'),
+    input.recoveryKey !== undefined && message('keyUsed'),
+    input.code !== undefined && !isTotpCode(input.code) && message('renewCodes'),
+  ];
+  return sentences.filter(Boolean).join(' ');
 }

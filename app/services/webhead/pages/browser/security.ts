@@ -3,11 +3,20 @@
  * temporary session, because the server requires a recent password, and the page's own session may belong to Firefox.
  */
 
-import type { AccountsClient, SecurityStatus, Session } from '../../../../client/client.ts';
-import { AccountsError } from '../../../../client/errors.ts';
-import { element, field, onPress, onSubmit, requireCorrectCode, showFields, UserFacingError } from './form.ts';
+import type { AccountsClient, PasswordAction, SecurityStatus, Session } from '../../../../client/client.ts';
+import {
+  element,
+  field,
+  onPress,
+  onSubmit,
+  requireCorrectCode,
+  showFields,
+  UserFacingError,
+  withRetryAdvice,
+} from './form.ts';
 import { withUnlockEmail } from './locked.ts';
 import { message } from './messages.ts';
+import { isRejection, isUncertain } from './retries.ts';
 import type { SignedInUser } from './sign-in.ts';
 import { show } from './views.ts';
 
@@ -31,10 +40,11 @@ export function showSecurity(status: SecurityStatus | undefined): void {
 }
 
 export function runSecuritySettings(client: AccountsClient, { withSession, showAccount }: AccountPage): void {
-  let temporaryToken = '';
+  /** It outlives a failed change, because the user may have no code for another sign-in. */
+  let temporary: Session | undefined;
   const endTemporarySession = async (): Promise<void> => {
-    if (temporaryToken !== '') await client.destroySession(temporaryToken).catch(() => undefined);
-    temporaryToken = '';
+    if (temporary !== undefined) await client.destroySession(temporary.sessionToken).catch(() => undefined);
+    temporary = undefined;
   };
 
   const returnToAccount = async (statusText = ''): Promise<string> => {
@@ -68,14 +78,15 @@ export function runSecuritySettings(client: AccountsClient, { withSession, showA
     'remove-totp': ({ sessionToken }: Pick<Session, 'sessionToken'>) =>
       client.destroyTotp(sessionToken).then(() => returnToAccount(message('totpRemoved'))),
     'new-codes': async ({ sessionToken }: Pick<Session, 'sessionToken'>) =>
-      offerToSave('backup-codes', await client.replaceBackupCodes(sessionToken)),
-    'new-key': async ({ sessionToken, keyFetchToken = '', unwrapBkey }) => {
-      const keys = await client.fetchKeys({ keyFetchToken, unwrapBkey });
-      return offerToSave('recovery-key', [await client.createRecoveryKey(sessionToken, keys)]);
+      offerToSave('backup-codes', await withRetryAdvice('secretUnconfirmed', client.replaceBackupCodes(sessionToken))),
+    'new-key': async ({ sessionToken }, credentials) => {
+      const keys = await client.fetchKeysWithPassword({ ...credentials, sessionToken });
+      const key = await withRetryAdvice('secretUnconfirmed', client.createRecoveryKey(sessionToken, keys));
+      return offerToSave('recovery-key', [key]);
     },
     'remove-key': ({ sessionToken }) =>
       client.destroyRecoveryKey(sessionToken).then(() => returnToAccount(message('keyRemoved'))),
-  } satisfies Record<string, (session: Session) => Promise<string>>;
+  } satisfies Record<string, (session: Session, credentials: PasswordAction) => Promise<string>>;
 
   let chosen: keyof typeof changes;
   for (const id of Object.keys(changes) as (typeof chosen)[])
@@ -85,8 +96,9 @@ export function runSecuritySettings(client: AccountsClient, { withSession, showA
           // Try the page's own session first: a user who signed in with the last backup code cannot sign in again.
           if (id === 'remove-totp' || id === 'new-codes') return await changes[id](user);
         } catch (error) {
-          if (!needsNewSignIn(error)) throw error;
+          if (!isRejection(error, 'STALE_SIGN_IN', 'SECOND_FACTOR_REQUIRED')) throw error;
         }
+        await endTemporarySession();
         chosen = id;
         element('change-title').textContent = element(id).textContent;
         show('reauthenticating');
@@ -98,37 +110,53 @@ export function runSecuritySettings(client: AccountsClient, { withSession, showA
     // Another device may have turned it on since the page was loaded.
     showFields('reauthenticate-code', true);
     if (code === '') throw new UserFacingError(message('enterCode'));
-    await requireCorrectCode(client.verifySessionCode(sessionToken, code));
+    await requireCorrectCode(client.verifySessionCode(sessionToken, code)).catch((error: unknown) => {
+      // An earlier attempt may have turned it off.
+      if (!isRejection(error, 'TOTP_NOT_FOUND')) throw error;
+    });
   };
 
   onSubmit('reauthenticate', (fields) =>
     withSession(async ({ email }) => {
-      const login = { email, password: field(fields, 'password'), keys: chosen === 'new-key' };
-      const session = await withUnlockEmail(client, login, () => client.login(login));
-      temporaryToken = session.sessionToken;
+      const credentials = { email, password: field(fields, 'password') };
+      temporary ??= await withUnlockEmail(client, credentials, () => client.login(credentials));
+      const session = temporary;
       try {
         if (session.verificationMethod === 'totp-2fa') await passSecondFactor(session, field(fields, 'code'));
-        return await changes[chosen](session);
+        return await changes[chosen](session, credentials);
       } catch (error) {
+        if (!isRejection(error, 'INVALID_TOKEN', 'STALE_SIGN_IN', 'SECOND_FACTOR_REQUIRED')) throw error;
         await endTemporarySession();
-        throw error;
+        throw new UserFacingError(message('failed'));
       }
     }),
   );
 
+  /** @returns the status message, once two-step authentication is on */
+  const completeSetup = async (sessionToken: string, code: string): Promise<string> => {
+    try {
+      await requireCorrectCode(client.verifySessionCode(sessionToken, code));
+      return message('totpAdded');
+    } catch (error) {
+      if (isUncertain(error) && (await client.securityStatus(sessionToken)).hasTotp) return message('totpUnconfirmed');
+      if (!isRejection(error, 'INVALID_TOKEN', 'TOTP_NOT_FOUND')) throw error;
+      await returnToAccount();
+      throw new UserFacingError(message('setupExpired'));
+    }
+  };
+
   onSubmit('confirm-totp', (fields) =>
     withSession(async () => {
-      try {
-        await requireCorrectCode(client.verifySessionCode(temporaryToken, field(fields, 'code')));
-      } catch (error) {
-        if (!(error instanceof AccountsError && (error.is('INVALID_TOKEN') || error.is('TOTP_NOT_FOUND')))) throw error;
-        await returnToAccount();
-        throw new UserFacingError(message('setupExpired'));
-      }
-      // After a slow setup, the sign-in is too old for this. The account page then warns that there are no codes.
-      const codes = await client.replaceBackupCodes(temporaryToken).catch(() => undefined);
+      const sessionToken = temporary?.sessionToken ?? '';
+      const statusText = await completeSetup(sessionToken, field(fields, 'code'));
+      const codes = await client.replaceBackupCodes(sessionToken).catch((error: unknown) => {
+        // The account may now have codes that the user has not seen.
+        if (isUncertain(error)) throw new UserFacingError(`${statusText} ${message('codesMissing')}`);
+        // After a slow setup, the sign-in is too old for this. The account page then warns that there are no codes.
+        return undefined;
+      });
       await (codes === undefined ? returnToAccount() : offerToSave('backup-codes', codes));
-      return message('totpAdded');
+      return statusText;
     }),
   );
 
@@ -141,10 +169,6 @@ export function clearSecrets(): void {
   for (const id of ['secret', 'totp-secret']) element(id).textContent = '';
   element('qr-code').removeAttribute('src');
   URL.revokeObjectURL(element<HTMLAnchorElement>('download').href);
-}
-
-function needsNewSignIn(error: unknown): boolean {
-  return error instanceof AccountsError && (error.is('STALE_SIGN_IN') || error.is('SECOND_FACTOR_REQUIRED'));
 }
 
 function inGroups(text: string): string {

@@ -1,10 +1,11 @@
 /** The steps of a sign-in that may follow the password: the second factor, and consent for a relying service. */
 
 import type { AccountsClient, AuthorizationPreview } from '../../../../client/client.ts';
-import { AccountsError } from '../../../../client/errors.ts';
+import { isTotpCode } from '../../../../domain/accounts/base32.ts';
 import { isGranted, SESSION_SCOPE, SYNC_SCOPES } from '../../../../domain/oauth/scopes.ts';
 import { element, field, onPress, onSubmit, requireCorrectCode, UserFacingError } from './form.ts';
-import { message } from './messages.ts';
+import { failureMessage, message } from './messages.ts';
+import { isRejection, isUncertain } from './retries.ts';
 import { show } from './views.ts';
 
 interface Step {
@@ -14,7 +15,10 @@ interface Step {
 }
 
 interface SignInSteps {
-  askForCode(step: Step): void;
+  /** @param showAccount opens the account page with the step's session */
+  askForCode(step: Step, showAccount: () => Promise<void>): void;
+  /** Such a session must survive a failed sign-in, because the user may have no code for another. */
+  usedBackupCode(sessionToken: string): boolean;
   askForConsent(step: Step, request: AuthorizationPreview & { readonly state: string }): void;
 }
 
@@ -22,24 +26,36 @@ interface SignInSteps {
 export function createSignInSteps(client: AccountsClient, restart: () => void): SignInSteps {
   let current: Step;
   let deniedUrl: URL;
+  let showAccount: () => Promise<void>;
+  let backupCodeSession: string | undefined;
 
-  /** Keys can be fetched only once, so a failed sign-in must start over. */
+  /** Keys can be fetched only once, so a failed sign-in must start over, if necessary with new backup codes. */
   const proceed = () =>
-    current.next().catch((error: unknown) => {
-      restart();
-      throw error;
+    current.next().catch(async (error: unknown) => {
+      if (current.sessionToken !== backupCodeSession) {
+        restart();
+        throw error;
+      }
+      // If this fails too, the step stays visible and can be repeated.
+      await showAccount();
+      const isFinal = !isUncertain(error) && !isRejection(error, 'INVALID_TOKEN');
+      const reason = error instanceof UserFacingError ? error.message : failureMessage(error);
+      throw new UserFacingError(isFinal ? `${reason} ${message('renewCodes')}` : message('signInUnfinished'));
     });
   const revoke = () => client.destroySession(current.sessionToken).catch(() => undefined);
 
   onSubmit('sign-in-code', async (fields) => {
-    element<HTMLFormElement>('sign-in-code').reset();
-    await requireCorrectCode(client.verifySessionCode(current.sessionToken, field(fields, 'code'))).catch(
-      (error: unknown) => {
-        if (!(error instanceof AccountsError && (error.is('INVALID_TOKEN') || error.is('TOTP_NOT_FOUND')))) throw error;
-        restart();
-        throw new UserFacingError(message('sessionEnded'));
-      },
-    );
+    const form = element<HTMLFormElement>('sign-in-code');
+    const code = field(fields, 'code');
+    await requireCorrectCode(client.verifySessionCode(current.sessionToken, code)).catch((error: unknown) => {
+      // The code may be used up, but this session can repeat it.
+      if (isUncertain(error)) throw error;
+      form.reset();
+      if (!isRejection(error, 'INVALID_TOKEN', 'TOTP_NOT_FOUND')) throw error;
+      restart();
+      throw new UserFacingError(message('sessionEnded'));
+    });
+    if (!isTotpCode(code)) backupCodeSession = current.sessionToken;
     return proceed();
   });
   onPress('leave-code', async () => {
@@ -56,7 +72,10 @@ export function createSignInSteps(client: AccountsClient, restart: () => void): 
   });
 
   return {
-    askForCode: (step) => {
+    usedBackupCode: (sessionToken) => sessionToken === backupCodeSession,
+    askForCode: (step, fallback) => {
+      element<HTMLFormElement>('sign-in-code').reset();
+      showAccount = fallback;
       current = step;
       show('second-step');
     },

@@ -80,7 +80,7 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
     try {
       return await action();
     } catch (error) {
-      revokeInBackground(session);
+      if (!steps.usedBackupCode(session.sessionToken)) revokeInBackground(session);
       throw error;
     }
   };
@@ -176,7 +176,13 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
     await revokeOnError(session, () => checkLink({ email: credentials.email, uid: session.uid }));
     const next = () => completeOrAwaitVerification(session);
     if (session.verificationMethod !== 'totp-2fa') return next();
-    steps.askForCode({ sessionToken: session.sessionToken, next });
+    // An invalid OAuth request must not cost a code.
+    if (!isForFirefox && oauthRequest !== undefined)
+      await revokeOnError(session, () => client.previewAuthorization(oauthRequest));
+    const { uid, sessionToken } = session;
+    steps.askForCode({ sessionToken, next }, () =>
+      done({ email: credentials.email, uid, sessionToken, firefox: undefined }),
+    );
     return '';
   });
   onSubmit('sign-up', async (fields) => {
