@@ -7,7 +7,8 @@ import type { AccountsService } from './accounts-service.ts';
 import { enroll, totpCode } from './authenticator.ts';
 import { PUBLIC_URL } from './store-fixture.ts';
 
-export function clientOf({ app, fixture }: AccountsService) {
+/** @param onResponse is called with the path, and throws to lose the response */
+export function clientOf({ app, fixture }: AccountsService, onResponse?: (path: string) => void) {
   return createAccountsClient({
     url: PUBLIC_URL,
     retriesMax: 0,
@@ -24,6 +25,7 @@ export function clientOf({ app, fixture }: AccountsService) {
         headers: init?.headers as Record<string, string>,
         ...(typeof init?.body === 'string' && { payload: init.body }),
       });
+      onResponse?.(new URL(String(url)).pathname);
       return new Response(body, { status: statusCode });
     },
   });
@@ -37,8 +39,7 @@ export function errnoOf(request: Promise<unknown>): Promise<number | 'ok'> {
   );
 }
 
-export async function plainUser(service: AccountsService) {
-  const client = clientOf(service);
+export async function plainUser(service: AccountsService, client = clientOf(service)) {
   const email = `${randomUUID()}@example.org`;
   const credentials = { email, password: 'first', keys: true };
   const first = await client.createAccount({ ...credentials, preVerified: true });

@@ -410,3 +410,10 @@ describe('a bounce notification', () => {
     expect(queue.size).toBe(0);
   });
 });
+
+test('a notice says so if its change was not confirmed', () => {
+  const mail = { kind: 'password-changed', to: TO, context: {} } as const;
+  const options = { ...SETTINGS, id: ID };
+  expect(renderMail(mail, options).text).not.toContain('may not have taken effect');
+  expect(renderMail({ ...mail, isUnconfirmed: true }, options).text).toContain('may not have taken effect');
+});
