@@ -1,7 +1,7 @@
 /** Defines the `picl-idp backup` and `picl-idp restore` commands for a box (the single-host deployment). */
 
 import { Command } from 'commander';
-import { jsonOption } from '../options.ts';
+import { defaultDataFolder, jsonOption } from '../options.ts';
 
 export function backupCommand(): Command {
   return new Command('backup')
@@ -9,7 +9,7 @@ export function backupCommand(): Command {
       'Backs up a running or stopped box to a single file. Protect the file, because it contains every key. Accounts in MySQL need their own backup.',
     )
     .argument('<file>', 'file to create, for example picl-idp.tar.gz; - for standard output')
-    .option('--data <folder>', 'data folder of the box', 'data')
+    .option('--data <folder>', 'data folder of the box', defaultDataFolder())
     .option('--verify', 'check that an existing backup (- for standard input) can be restored')
     .addOption(jsonOption())
     .action(async (file: string, options) => {
@@ -24,7 +24,7 @@ export function restoreCommand(): Command {
       'Restores a backup into the data folder of a stopped box. Newer accounts in the folder are kept; otherwise all users must sign in again. Accounts in MySQL are never changed.',
     )
     .argument('<file>', 'backup file; - for standard input')
-    .option('--data <folder>', 'data folder of the box; created if missing', 'data')
+    .option('--data <folder>', 'data folder of the box; created if missing', defaultDataFolder())
     .option(
       '--mysql <file>',
       'connection file of the MySQL database with the accounts (default: that of the last start)',
