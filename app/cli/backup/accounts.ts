@@ -5,6 +5,7 @@ import type { SealingKeyring } from '../../domain/accounts/sealing.ts';
 import { checkDecryption } from '../../services/dbwriter/decryption-check.ts';
 import { openSqlite } from '../../storage/sql/dialect/sqlite.ts';
 import { MigrationRefused, migrateToLatest, pendingMigrations } from '../../storage/sql/migrate.ts';
+import { accountsGaps } from '../../storage/sqlite-completeness.ts';
 import { hasTablesAndNoViews, isIntact } from './databases.ts';
 
 export const ACCOUNT_TABLES = ['kysely_migration', 'accounts', 'users'];
@@ -17,9 +18,10 @@ export async function isSameStore(file: string, copy: string): Promise<boolean> 
   return createdAt === copyCreatedAt || (createdAt > copyCreatedAt && sharesAccount(file, copy));
 }
 
-/** Whether `file` is an intact accounts database with a supported schema. */
+/** Whether `file` is an intact and complete accounts database with a supported schema. */
 export async function isUsableStore(file: string): Promise<boolean> {
-  return isIntact(file) && hasTablesAndNoViews(file, ACCOUNT_TABLES) && (await hasKnownSchema(file));
+  if (!isIntact(file) || !hasTablesAndNoViews(file, ACCOUNT_TABLES)) return false;
+  return (await accountsGaps(file)).length === 0 && (await hasKnownSchema(file));
 }
 
 function sharesAccount(file: string, copy: string): boolean {

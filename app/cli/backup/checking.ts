@@ -11,7 +11,9 @@ import { DatabaseSync } from 'node:sqlite';
 import type { SealingKeyring } from '../../domain/accounts/sealing.ts';
 import { signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
 import { readPairSecrets, SecretUnavailable } from '../../platform/secrets.ts';
-import { openRecords } from '../../services/syncstorage/store/database.ts';
+import { MIGRATIONS, openRecords } from '../../services/syncstorage/store/database.ts';
+import { describeGaps } from '../../storage/completeness.ts';
+import { accountsGaps, recordsGaps } from '../../storage/sqlite-completeness.ts';
 import { ACCOUNT_TABLES, decryptAccounts, hasKnownSchema, usersWithData } from './accounts.ts';
 import { findCorruption, hasTablesAndNoViews, immutableUri } from './databases.ts';
 import { readFolderKeyring } from './keyrings.ts';
@@ -52,10 +54,12 @@ export interface BackupSummary {
 export async function checkDatabases(copyFolder: string): Promise<void> {
   if (!existsSync(join(copyFolder, USER_LIST_FILE))) {
     checkDatabase(copyFolder, ACCOUNTS_FILE, ACCOUNT_TABLES);
+    refuseGaps(ACCOUNTS_FILE, await accountsGaps(immutableUri(join(copyFolder, ACCOUNTS_FILE))));
     if (!(await hasKnownSchema(immutableUri(join(copyFolder, ACCOUNTS_FILE))))) throw newerSchemaError(ACCOUNTS_FILE);
   }
   if (!existsSync(join(copyFolder, RECORDS_FILE))) return;
   checkDatabase(copyFolder, RECORDS_FILE, RECORD_TABLES);
+  refuseGaps(RECORDS_FILE, recordsGaps(immutableUri(join(copyFolder, RECORDS_FILE)), MIGRATIONS));
   using records = new DatabaseSync(immutableUri(join(copyFolder, RECORDS_FILE)), { readOnly: true });
   using latestSchemaDatabase = openRecords(':memory:');
   if (schemaVersionOf(records) > schemaVersionOf(latestSchemaDatabase)) throw newerSchemaError(RECORDS_FILE);
@@ -119,6 +123,10 @@ function checkDatabase(copyFolder: string, name: string, tables: readonly string
   if (corruption !== undefined) throw new BackupRefused(`${name} is damaged: SQLite reports ${corruption}`);
   if (!hasTablesAndNoViews(file, tables))
     throw new BackupRefused(`${name} is damaged: it is empty, or not a database of picl-idp`);
+}
+
+function refuseGaps(name: string, gaps: readonly string[]): void {
+  if (gaps.length > 0) throw new BackupRefused(describeGaps(name, gaps));
 }
 
 function schemaVersionOf(database: DatabaseSync): number {

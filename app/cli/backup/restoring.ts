@@ -7,9 +7,10 @@
 
 import { existsSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { openRecords, RecordsRefused } from '../../services/syncstorage/store/database.ts';
+import { MIGRATIONS, openRecords, RecordsRefused } from '../../services/syncstorage/store/database.ts';
 import { toSyncTime } from '../../services/syncstorage/times.ts';
 import { LockHeld, lockForWriting, readClosedNotice } from '../../storage/sql/dialect/sqlite.ts';
+import { recordsGaps } from '../../storage/sqlite-completeness.ts';
 import { type Output, progressLine } from '../options.ts';
 import { isSameStore, revokeAllCredentials, usersWithData } from './accounts.ts';
 import { unpackInto } from './archive.ts';
@@ -254,7 +255,7 @@ async function checkSpaceForMounted(folder: string, staging: string): Promise<vo
 
 /** Whether the records database is intact and has a supported schema. Migrates it as a side effect. */
 function isReadable(file: string): boolean {
-  if (!isIntact(file)) return false;
+  if (!isIntact(file) || recordsGaps(file, MIGRATIONS).length > 0) return false;
   try {
     openRecords(file).close();
     return true;

@@ -58,6 +58,8 @@ test.each<[string, () => unknown, RegExp]>([
   ['emptied records', () => writeFile(at('records.sqlite'), ''), /records\.sqlite is damaged: it is empty/],
   ['records of a newer release', () => execute('records.sqlite', 'PRAGMA user_version = 99'), /newer release/],
   ['a view in a database', () => execute('accounts.sqlite', 'CREATE VIEW v AS SELECT 1'), /not a database of picl/],
+  ['incomplete accounts', () => execute('accounts.sqlite', 'DROP TABLE devices'), /lacks table devices/],
+  ['incomplete records', () => execute('records.sqlite', 'DROP TABLE addresses'), /lacks table addresses/],
   ['no keyring', () => rm(at(KEYRING)), /sealing-keyring\.json is missing/],
   ["another box's keyring", () => writeFile(at(KEYRING), JSON.stringify(createKeyring())), /opens none of the 1 acc/],
   ['no node secrets', () => rm(at(SIGNING)), /token-signing\.json is missing/],
@@ -121,6 +123,13 @@ test.each([
 test('the verification code of a verified account need not decrypt', async () => {
   execute('accounts.sqlite', "UPDATE accounts SET verified = 1, sealedEmailCode = 'lost.00'");
   expect(await backUp()).toMatchObject({ code: 0 });
+});
+
+test('a restore replaces incomplete databases', async () => {
+  await backUp();
+  execute('accounts.sqlite', 'DROP TABLE devices');
+  execute('records.sqlite', 'DROP TABLE addresses');
+  expect(JSON.parse((await restore(box.folder)).stdout)).toMatchObject({ accounts: 'restored' });
 });
 
 test('verification reports what a backup has, and needs no data folder', async () => {
