@@ -12,6 +12,7 @@ import { tempDir } from '../../support/temp-dir.ts';
 import { until } from '../../support/until.ts';
 
 const RUN_MS_MAX = 240_000;
+const EXIT_CODES = { pass: 0, fail: 1, invalid: 2 };
 const folder = tempDir();
 
 /** The command's temporary files go to a folder of its own, by which its processes are found too. */
@@ -34,10 +35,11 @@ function start(...args: string[]) {
   return run;
 }
 
+/** Names the kinds of request that succeeded at least once. */
 function succeeded({ steps }: LoadTestResult): string[] {
   const requests = steps.flatMap((step) => step.requests);
   expect(requests.filter(({ wrong }) => wrong > 0)).toEqual([]);
-  return [...new Set(requests.filter(({ latency }) => latency !== null).map(({ name }) => name))].sort();
+  return [...new Set(requests.filter(({ count, failed }) => count > failed).map(({ name }) => name))].sort();
 }
 
 test(
@@ -48,7 +50,7 @@ test(
     const exitCode = await run.exitCode;
     expect(run.output).toMatch(/^(pass|fail|invalid) at scale 0\.01: /m);
     const result = run.result();
-    expect(exitCode).toBe({ pass: 0, fail: 1, invalid: 2 }[result.verdict]);
+    expect(exitCode).toBe(EXIT_CODES[result.verdict]);
     expect(succeeded(result)).toEqual([
       ...['assertion.expired', 'assertion.forged', 'assertion.malformed', 'assertion.unreachable', 'certificate'],
       ...['email', 'key-data', 'keys', 'login', 'oauth-token', 'password-change', 'password-reset', 'poll'],
@@ -68,13 +70,14 @@ test(
 test(
   'a run against a URL makes its own accounts, and sends only the mix of a file',
   async () => {
-    const box = await startBox();
+    const box = await startBox({ isInMemory: true });
     try {
       const mix = 'test/tools/loadtest/mix.json';
-      const run = start('--target', box.accountsUrl, '--mail-url', box.mailUrl, '--for', '5s', '--mix', mix);
-      await run.exitCode;
+      const run = start('--target', box.accountsUrl, '--mail-url', box.mailUrl, '--for', '10s', '--mix', mix);
+      const exitCode = await run.exitCode;
       expect(run.output).toContain('this target does not support: sync-new');
-      expect(['poll', 'sync-token.returning']).toEqual(expect.arrayContaining(succeeded(run.result())));
+      expect(exitCode).toBe(EXIT_CODES[run.result().verdict]);
+      expect(succeeded(run.result())).toEqual(['poll', 'sync-token.returning']);
       expect(run.result().timeline.duePerSecond.at(-1)).toBe(12);
     } finally {
       await box.stop();
