@@ -1,6 +1,7 @@
 /** Tests `picl-idp accounts` and the metrics on a real, closed box without email. */
 
 import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { findPorts } from '../../../app/box/ports.ts';
 import { accountsCommand } from '../../../app/cli/accounts/command.ts';
@@ -8,11 +9,13 @@ import { createAccountsClient } from '../../../app/client/client.ts';
 import { readPairSecrets } from '../../../app/platform/secrets.ts';
 import { createServiceCaller } from '../../../app/platform/service-call/caller.ts';
 import { OPERATOR_COMMANDS } from '../../../app/storage/commands/table.ts';
+import { buildRelease } from '../../../cli/release/build.ts';
 import { enroll } from '../../support/authenticator.ts';
 import { startBox, type TestBox } from '../../support/box.ts';
 import { piclIdp, runInProcess } from '../../support/cli/picl-idp.ts';
 import { acceptInvitation } from '../../support/invited-user.ts';
 import { callStorageNode } from '../../support/storage-node.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 import { eventually } from '../../support/until.ts';
 
 let box: TestBox;
@@ -41,6 +44,31 @@ test('a new server has no accounts, and only allowed addresses can sign up', asy
   await client().createAccount({ email: 'bo@example.com', password: 'a password' });
   expect((await accounts('verify', ' BO@example.com ')).stdout).toBe('BO@example.com: verified\n');
 });
+
+test('a pasted quote does not become part of a new address', async () => {
+  const email = '“di@example.com';
+  await expect(client().createAccount({ email, password: 'a password' })).rejects.toMatchObject({ errno: 107 });
+  expect((await piclIdp(['accounts', 'invite', email, '--data', box.dataFolder])).stderr).toContain('without quotes');
+});
+
+test('the single-host commands run from a release bundle, as in the container', async () => {
+  const { folder } = buildRelease({ root: process.cwd(), releases: join(process.cwd(), 'dist') });
+  const scratch = tempDir();
+  for (const command of [
+    'accounts list',
+    'nodes list',
+    'purge --dry-run',
+    'logs find --max 1',
+    `backup ${scratch}/backup.tar.gz`,
+    `restore ${scratch}/backup.tar.gz --data ${scratch}/data`,
+    `migrate --store sqlite --file ${scratch}/data/accounts.sqlite`,
+    `keys show --file ${box.dataFolder}/secrets/key-set.json`,
+    'assertions --audience http://127.0.0.1:9002',
+  ]) {
+    const result = await piclIdp(command.split(' '), { BOX_DATA_FOLDER: box.dataFolder }, join(folder, 'picl-idp.js'));
+    expect([command, result]).toEqual([command, expect.objectContaining({ code: 0 })]);
+  }
+}, 180_000);
 
 test('a password of any length and composition is checked exactly', async () => {
   const [email, password] = ['cy@example.com', ` ${'long '.repeat(30)}ü🔑 A`];
