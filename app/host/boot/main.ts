@@ -7,10 +7,10 @@ import { SecretUnavailable } from '../../platform/secrets.ts';
 import { readReleaseVersion } from '../../platform/version.ts';
 import { cleanLogs } from '../log-agent/cleaner.ts';
 import { readLogAgentConfig } from '../log-agent/config.ts';
-import { waitUntilSent } from '../log-agent/flush.ts';
+import { flushLogs } from '../log-agent/flush.ts';
 import { LOG_FOLDERS } from '../log-agent/folders.ts';
 import { prepareLogAgent } from '../log-agent/prepare.ts';
-import { restartStalledAgent } from '../log-agent/stalled-agent.ts';
+import { superviseAgent } from '../log-agent/stalled-agent.ts';
 import { AttachError } from './attach-error.ts';
 import { readInstanceIdentity } from './metadata.ts';
 
@@ -47,15 +47,15 @@ async function runLogAgent(): Promise<void> {
   await prepareLogAgent({ config, origin, folders: LOG_FOLDERS, log });
 }
 
-/** Waits for rsyslogd to send the remaining log lines. */
+/** Waits for a router to acknowledge the remaining log lines. */
 async function runFlushLogs(): Promise<void> {
-  if (!(await waitUntilSent(LOG_FOLDERS))) log.warn('the log agent is stopping with unsent lines');
+  if (!(await flushLogs(LOG_FOLDERS))) log.warn('the log agent is stopping with unacknowledged lines');
 }
 
 async function runCleanLogs(): Promise<void> {
   const hasAgent = process.env['LOG_AGENT_ROUTERS'] !== undefined;
   await cleanLogs({ folders: LOG_FOLDERS, log, now: Date.now, hasAgent });
-  if (hasAgent) await restartStalledAgent({ folders: LOG_FOLDERS, log, now: Date.now });
+  if (hasAgent) await superviseAgent({ folders: LOG_FOLDERS, log, now: Date.now });
 }
 
 function fail(error: unknown): void {

@@ -2,6 +2,8 @@
 
 import { setTimeout as wait } from 'node:timers/promises';
 import type { LogFolders } from './folders.ts';
+import { writeHeartbeat } from './heartbeat.ts';
+import { MAX_UNACKNOWLEDGED_LINES } from './prepare.ts';
 import { readSegments } from './segments.ts';
 
 /**
@@ -12,10 +14,23 @@ const FLUSH_TIMEOUT_MS = 18_000;
 const POLL_INTERVAL_MS = 250;
 
 /**
- * Waits until all lines written so far have been sent.
+ * Waits until a router has acknowledged all lines written so far. rsyslogd does not report acknowledgments, but it
+ * limits the number of unacknowledged lines. So a line has arrived once that many later lines have been sent.
+ * @returns false on timeout
+ */
+export async function flushLogs(folders: LogFolders, { timeoutMs = FLUSH_TIMEOUT_MS } = {}): Promise<boolean> {
+  const deadline = performance.now() + timeoutMs;
+  // The agent reads files in any order, so the heartbeats must not be written earlier.
+  if (!(await waitUntilSent(folders, { timeoutMs }))) return false;
+  writeHeartbeat(folders, 'log-agent', MAX_UNACKNOWLEDGED_LINES);
+  return waitUntilSent(folders, { timeoutMs: deadline - performance.now() });
+}
+
+/**
+ * Waits until all lines written so far have been sent. They may still be unacknowledged.
  * @returns false on timeout, for example when the routers are down.
  */
-export async function waitUntilSent(folders: LogFolders, { timeoutMs = FLUSH_TIMEOUT_MS } = {}): Promise<boolean> {
+export async function waitUntilSent(folders: LogFolders, { timeoutMs }: { timeoutMs: number }): Promise<boolean> {
   const deadline = performance.now() + timeoutMs;
   let unsent = (await readSegments(folders)).filter(({ sentBytes, bytes }) => sentBytes < bytes);
   while (unsent.length > 0 && performance.now() < deadline) {

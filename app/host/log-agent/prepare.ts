@@ -28,7 +28,7 @@ const MAX_RECONNECTS = 200;
  * without an acknowledgment: a full window of RELP (rsyslog's transport protocol) plus one line, and one more for each
  * reconnect, after which rsyslogd sends a new line even if its window is full.
  */
-const MAX_UNACKNOWLEDGED_LINES = WINDOW_LINES + 1 + MAX_RECONNECTS;
+export const MAX_UNACKNOWLEDGED_LINES = WINDOW_LINES + 1 + MAX_RECONNECTS;
 
 interface PrepareOptions {
   readonly config: LogAgentConfig;

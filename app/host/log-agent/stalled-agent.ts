@@ -4,6 +4,7 @@ import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Log } from '../../platform/log.ts';
 import type { LogFolders } from './folders.ts';
+import { writeHeartbeat } from './heartbeat.ts';
 import { lastProgressAt } from './positions.ts';
 import { readSegments } from './segments.ts';
 
@@ -19,6 +20,16 @@ interface StalledAgentDeps {
   readonly folders: LogFolders;
   readonly log: Log;
   readonly now: () => number;
+}
+
+/**
+ * The log cleaner's periodic step for the agent. The journal needs no heartbeat, because systemd logs each run of the
+ * cleaner there.
+ */
+export async function superviseAgent(deps: StalledAgentDeps): Promise<void> {
+  await restartStalledAgent(deps);
+  // Written last, so that it does not count as pending before the agent could read it.
+  writeHeartbeat(deps.folders, 'log-cleaner');
 }
 
 /** Terminates the agent if lines are pending and none was sent for ten minutes. systemd then restarts it. */

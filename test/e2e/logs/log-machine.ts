@@ -2,16 +2,17 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFileSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { readSegments } from '../../../app/host/log-agent/segments.ts';
-import { restartStalledAgent } from '../../../app/host/log-agent/stalled-agent.ts';
+import { superviseAgent } from '../../../app/host/log-agent/stalled-agent.ts';
 import { createLogger } from '../../../app/platform/log.ts';
 import { type Agent, makeFolders, startAgent, type TestCa } from '../../app/host/log-agent/rig.ts';
 
 /** Shifts the clock so that a stalled agent is restarted after 30 seconds instead of the log cleaner's ten minutes. */
 const CLOCK_SHIFT_MS = 570_000;
-const STALL_CHECK_INTERVAL_MS = 2000;
+/** The log cleaner's five minutes, shortened in the same proportion. */
+const CLEANER_INTERVAL_MS = 15_000;
 const log = createLogger({ service: 'machine', level: 'silent' });
 
 interface LogMachineOptions {
@@ -30,8 +31,6 @@ export interface LogMachine {
   forgetPositions(): void;
   /** Runs a process that writes lines to a new segment file. Resolves when the process exits. */
   writeLines(lines: number, characters: number): Promise<void>;
-  /** Writes one line as another service, like the metrics that active services log every minute. */
-  writePeriodicLine(): void;
   /** Ids of all lines that `writeLines` wrote. */
   writtenIds(): readonly string[];
   unsentBytes(): Promise<number>;
@@ -42,12 +41,6 @@ export async function makeLogMachine({ name, folder, authority, port }: LogMachi
   const secret = await authority.writeAgentSecret(folder);
   const service = join(folders.segments, 'webhead');
   mkdirSync(service);
-  const otherService = join(folders.segments, 'tokenserver');
-  mkdirSync(otherService);
-  const otherLog = createLogger({
-    service: 'tokenserver',
-    write: (line) => appendFileSync(join(otherService, '1.log'), line),
-  });
   let running: Promise<Agent> | undefined;
   const keepRunning = async (): Promise<void> => {
     const started = startAgent({ folders, secret, port, machine: name });
@@ -60,16 +53,16 @@ export async function makeLogMachine({ name, folder, authority, port }: LogMachi
       if (running === started) await keepRunning();
     });
   };
-  let stallTimer: NodeJS.Timeout | undefined;
-  const checkForStall = () => restartStalledAgent({ folders, log, now: () => Date.now() + CLOCK_SHIFT_MS });
+  let cleanerTimer: NodeJS.Timeout | undefined;
+  const supervise = () => superviseAgent({ folders, log, now: () => Date.now() + CLOCK_SHIFT_MS });
   return {
     startAgent: async () => {
       await keepRunning();
       // Ignore errors, because the agent may exit during the check.
-      stallTimer = setInterval(() => void checkForStall().catch(() => undefined), STALL_CHECK_INTERVAL_MS);
+      cleanerTimer = setInterval(() => void supervise().catch(() => undefined), CLEANER_INTERVAL_MS);
     },
     endAgent: async (signal) => {
-      clearInterval(stallTimer);
+      clearInterval(cleanerTimer);
       const ending = running;
       running = undefined;
       await (await ending)?.end(signal);
@@ -86,7 +79,6 @@ export async function makeLogMachine({ name, folder, authority, port }: LogMachi
       const [code] = await once(writer, 'exit');
       if (code !== 0) throw new Error(`the line writer exited with code ${code}`);
     },
-    writePeriodicLine: () => otherLog.info('a periodic line'),
     writtenIds: () =>
       readdirSync(service).flatMap((file) =>
         readFileSync(join(service, file), 'utf8')

@@ -140,8 +140,6 @@ const expectAllOnce = async () => {
   const written = machines.flatMap((machine) => machine.writtenIds());
   let found: readonly string[] = [];
   const allIndexed = async () => {
-    // rsyslogd notices a closed connection, and resends its unacknowledged lines, only when it has a new line to send.
-    for (const machine of machines) machine.writePeriodicLine();
     found = (await idsInSearch()) ?? [];
     return found.length >= written.length;
   };

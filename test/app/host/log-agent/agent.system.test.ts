@@ -5,11 +5,11 @@ import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from '@jest/globals';
 import { cleanLogs } from '../../../../app/host/log-agent/cleaner.ts';
-import { waitUntilSent } from '../../../../app/host/log-agent/flush.ts';
+import { flushLogs, waitUntilSent } from '../../../../app/host/log-agent/flush.ts';
 import type { LogFolders } from '../../../../app/host/log-agent/folders.ts';
 import { readPositions } from '../../../../app/host/log-agent/positions.ts';
 import { WINDOW_LINES } from '../../../../app/host/log-agent/rsyslog.ts';
-import { restartStalledAgent } from '../../../../app/host/log-agent/stalled-agent.ts';
+import { restartStalledAgent, superviseAgent } from '../../../../app/host/log-agent/stalled-agent.ts';
 import { DAY_MS, MINUTE_MS } from '../../../../app/platform/durations.ts';
 import type { Log } from '../../../../app/platform/log.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
@@ -152,9 +152,60 @@ test(
     const server = await serve();
     const agent = await launchAgent(server.port);
     const lines = ['webhead/1.log', 'webhead/2.log'].flatMap((segment) => write(segment, 1000));
-    expect(await waitUntilSent(folders, { timeoutMs: 120_000 })).toBe(true);
+    expect(await flushLogs(folders, { timeoutMs: 120_000 })).toBe(true);
     await agent.end('SIGTERM');
-    expect(new Set(server.frames.map((frame) => envelopeOf(frame).line))).toEqual(new Set(lines));
+    expect(webheadLines(server)).toEqual(new Set(lines));
+  },
+  TEST_TIMEOUT_MS,
+);
+
+function webheadLines({ frames }: RelpServer): ReadonlySet<string> {
+  const envelopes = frames.map(envelopeOf).filter(({ file }) => file.startsWith('webhead/'));
+  return new Set(envelopes.map(({ line }) => line));
+}
+
+/** Sends an instance's last lines to a router that does not acknowledge them. */
+async function sendUnacknowledged() {
+  const router = await serve();
+  router.stopAcknowledging();
+  const lines = write('webhead/1.log', 3);
+  await launchAgent(router.port);
+  await untilArrived(router, lines);
+  return { router, lines };
+}
+
+test(
+  "after a router dies, an idle instance's last lines arrive within two runs of the cleaner",
+  async () => {
+    const { router, lines } = await sendUnacknowledged();
+    await router.close();
+    const next = await serve(router.port);
+    for (let run = 0; run < 2; run++) {
+      await superviseAgent({ folders, log: console as unknown as Log, now: Date.now });
+      await waitUntilSent(folders, { timeoutMs: 120_000 });
+    }
+    await untilArrived(next, lines);
+  },
+  TEST_TIMEOUT_MS,
+);
+
+test(
+  "after a router dies, an idle instance's last lines have arrived when the flush at shutdown ends",
+  async () => {
+    const { router, lines } = await sendUnacknowledged();
+    await router.close();
+    const next = await serve(router.port);
+    expect(await flushLogs(folders, { timeoutMs: 120_000 })).toBe(true);
+    expect(webheadLines(next)).toEqual(new Set(lines));
+  },
+  TEST_TIMEOUT_MS,
+);
+
+test(
+  'the flush at shutdown fails if lines were sent but not acknowledged',
+  async () => {
+    await sendUnacknowledged();
+    expect(await flushLogs(folders, { timeoutMs: 4000 })).toBe(false);
   },
   TEST_TIMEOUT_MS,
 );
