@@ -57,6 +57,7 @@ export function prepareRestoredRecords({ file, newerFile, keepsAccounts, users, 
       // Keep the revocations of accounts that were deleted or reset after the backup, because their tokens may not have
       // expired.
       database.exec('INSERT OR IGNORE INTO main.revokedUsers SELECT * FROM newer.revokedUsers');
+      database.exec('INSERT OR REPLACE INTO main.revokedTokens SELECT * FROM newer.revokedTokens');
     }
     if (hasNewer) database.exec(COPY_URLS_AND_TIMESTAMPS);
     advanceTimestamps(database, now);
