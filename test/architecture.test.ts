@@ -93,11 +93,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'mail/smtp-login.ts',
     'domain/accounts/sign-up-policy.ts',
     // It checks at start that the keyring opens the accounts.
-    ...[
-      'domain/accounts/sealing.ts',
-      'services/dbwriter/commands/account-secrets.ts',
-      'services/dbwriter/decryption-check.ts',
-    ],
+    ...['domain/accounts/sealing.ts', 'services/dbwriter/decryption-check.ts'],
     // It configures and starts a local Cassandra cluster with the same code as on AWS.
     ...['cassandra/node/configuration', 'cassandra/node/commands/table.ts', 'cassandra/node/management/client.ts'],
     ...['cassandra/admin', 'cli/keys/certificates.ts'],
@@ -127,17 +123,12 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     ...['box/data-folder.ts', 'box/mysql/open.ts', 'box/mysql/ownership.ts'],
     ...['platform', 'services/keysigner/key-set.ts', 'storage', 'domain/assignments'],
     'domain/accounts/email-address.ts',
-    // A move checks the keyring, and skips expired records.
-    ...['box/data-checks.ts', 'domain/accounts/lifetimes.ts'],
+    // A move skips expired records.
+    'domain/accounts/lifetimes.ts',
     // It creates assertions for load test users.
     'loadtest',
     // A restore checks that the keyring can decrypt the accounts.
-    ...[
-      'services/dbwriter/keyring.ts',
-      'services/dbwriter/commands/account-secrets.ts',
-      'services/dbwriter/decryption-check.ts',
-      'domain/accounts/sealing.ts',
-    ],
+    ...['services/dbwriter/keyring.ts', 'services/dbwriter/decryption-check.ts', 'domain/accounts/sealing.ts'],
     // It restores the file of the storage service.
     ...['services/syncstorage/store/database.ts', 'services/syncstorage/times.ts'],
   ],

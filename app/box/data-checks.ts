@@ -11,9 +11,8 @@ import { DatabaseSync } from 'node:sqlite';
 import { CASSANDRA_ROLES } from '../cassandra/admin/logins.ts';
 import { openWithKeyring, SealBroken, type SealingKeyring, sealWithKeyring } from '../domain/accounts/sealing.ts';
 import { writeSecretFile } from '../platform/secret-file.ts';
-import { decryptSecrets } from '../services/dbwriter/commands/account-secrets.ts';
+import { countDecryptable } from '../services/dbwriter/decryption-check.ts';
 import { MIGRATIONS as RECORDS_MIGRATIONS } from '../services/syncstorage/store/database.ts';
-import type { SealedAccountRecord } from '../storage/records.ts';
 import { isCorruptionError, readClosedNotice } from '../storage/sql/dialect/sqlite.ts';
 import { accountsGaps, assertNoGaps, recordsGaps } from '../storage/sqlite-completeness.ts';
 import { type DataFolder, DataFolderInvalid, DataFolderRefused, MYSQL_STORE_FILE } from './data-folder.ts';
@@ -129,16 +128,13 @@ function hasRows(file: string, table: string): boolean {
 }
 
 function checkKeyring({ sqliteFile, secrets }: DataFolder, keyring: SealingKeyring): readonly string[] {
-  const counts = { opened: 0, failed: 0 };
-  const countDecryptable = (database: DatabaseSync) => {
-    const accounts = database.prepare('SELECT uid, generation, sealedSecrets FROM accounts WHERE deadAt IS NULL');
-    for (const account of accounts.iterate() as Iterable<unknown> as Iterable<SealedAccountRecord>) {
-      counts[canDecrypt(() => decryptSecrets(account, keyring)) ? 'opened' : 'failed'] += 1;
-      if (counts.opened > 0 && counts.opened + counts.failed >= SAMPLE_ACCOUNTS) break;
-    }
+  const count = (database: DatabaseSync) => {
+    const accounts = database.prepare('SELECT * FROM accounts WHERE deadAt IS NULL');
+    return countDecryptable(accounts.iterate(), keyring, SAMPLE_ACCOUNTS);
   };
-  query(sqliteFile, countDecryptable, 'accounts');
-  if (counts.opened === 0 && counts.failed > 0) throw wrongKeyringError(secrets.sealingKeyring, sqliteFile);
+  const counts = query(sqliteFile, count, 'accounts');
+  if (counts === undefined) return [];
+  if (!counts.isOwnKeyring && counts.failed > 0) throw wrongKeyringError(secrets.sealingKeyring, sqliteFile);
   return undecryptableWarnings(secrets.sealingKeyring, counts);
 }
 
@@ -197,23 +193,19 @@ export function createCanary(keyring: SealingKeyring): string {
 }
 
 export function opensCanary(canary: string, keyring: SealingKeyring): boolean {
-  return canDecrypt(() => openWithKeyring(canary, { keyring, context: CANARY_ENCRYPTION_CONTEXT }));
+  try {
+    openWithKeyring(canary, { keyring, context: CANARY_ENCRYPTION_CONTEXT });
+    return true;
+  } catch (error) {
+    if (error instanceof SealBroken) return false;
+    throw error;
+  }
 }
 
 export function wrongKeyringError(reference: string, store: string): DataFolderInvalid {
   return new DataFolderInvalid(
     `${secretFilePath(reference)} does not open the accounts in ${store}: they were encrypted with another keyring, and no user can sign in without that one. ${RESTORE_HINT}`,
   );
-}
-
-export function canDecrypt(decrypt: () => unknown): boolean {
-  try {
-    decrypt();
-    return true;
-  } catch (error) {
-    if (error instanceof SealBroken) return false;
-    throw error;
-  }
 }
 
 /**

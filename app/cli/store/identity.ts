@@ -2,10 +2,9 @@
 
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { canDecrypt } from '../../box/data-checks.ts';
 import { signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
 import { readJsonSecret } from '../../platform/secrets.ts';
-import { decryptSecrets } from '../../services/dbwriter/commands/account-secrets.ts';
+import { countDecryptable } from '../../services/dbwriter/decryption-check.ts';
 import { decodeKeyring, keyringSecret } from '../../services/dbwriter/keyring.ts';
 import { keySetSchema } from '../../services/keysigner/key-set.ts';
 import { OPERATORS_FILE, operatorsFileSchema } from '../operators-file.ts';
@@ -57,13 +56,23 @@ export function assertSameIdentity(source: Identity, target: Identity): void {
   );
 }
 
-/** Catches a database that belongs to other services. Like a box at start, it accepts that some accounts are damaged. */
-export async function assertKeyringOpens(source: MovableStore, { owner, secrets }: Identity): Promise<void> {
+/** Catches a database that belongs to other services. Like a box at start, it only warns of damaged accounts in its sample. */
+export async function assertKeyringOpens(
+  source: MovableStore,
+  { owner, secrets }: Identity,
+  warn: (text: string) => void,
+): Promise<void> {
   const keyring = decodeKeyring(keyringSecret.parse(secrets.get('sealing-keyring')));
-  let hasAccounts = false;
+  let failed = 0;
   for await (const { records } of pagesOf(source, 'accounts')) {
-    if (records.some((account) => canDecrypt(() => decryptSecrets(account, keyring)))) return;
-    hasAccounts ||= records.length > 0;
+    const page = countDecryptable(records, keyring);
+    failed += page.failed;
+    if (!page.isOwnKeyring) continue;
+    if (failed > 0)
+      warn(
+        `the keyring of ${owner} does not decrypt ${failed} of ${failed + page.opened} checked accounts: they are moved, but cannot sign in`,
+      );
+    return;
   }
-  if (hasAccounts) throw new Error(`the keyring of ${owner} decrypts none of the accounts in ${source.name}`);
+  if (failed > 0) throw new Error(`the keyring of ${owner} decrypts none of the accounts in ${source.name}`);
 }

@@ -45,7 +45,7 @@ export async function moveAndPrint(options: MoveCommandOptions, output: Output, 
   const data = box && (await lockBox(box.owner, cleanup));
   const context = { data, contact, cleanup, checkout, onNotice: (text: string) => output.error(text) };
   const source = await openStoreByName(from, { ...context, mustExist: true });
-  if (identity !== undefined) await identities.assertKeyringOpens(source, identity);
+  if (identity !== undefined) await identities.assertKeyringOpens(source, identity, context.onNotice);
   const target = to && (await openStoreByName(to, { ...context, mustExist: undo }));
   if (undo || to === undefined || target === undefined) return await undoAndPrint({ source, target, json }, output);
 

@@ -53,7 +53,8 @@ async function addAccount(uid: string): Promise<void> {
   );
   execute(
     'accounts.sqlite',
-    `CREATE TABLE IF NOT EXISTS accounts (uid, generation, sealedSecrets, deadAt); INSERT INTO accounts VALUES ('${uid}', 1, '${sealed}', NULL)`,
+    `CREATE TABLE IF NOT EXISTS accounts (uid, generation, sealedSecrets, verified, sealedSecurity, lockedAt, deadAt);
+     INSERT INTO accounts VALUES ('${uid}', 1, '${sealed}', 1, NULL, NULL, NULL)`,
   );
 }
 
@@ -76,6 +77,11 @@ describe('with accounts in SQLite', () => {
   });
 
   test('a complete folder opens without a log line', async () => expect(await start()).toEqual([]));
+
+  test('a security record that does not decrypt is reported, and does not prevent the start', async () => {
+    execute('accounts.sqlite', "UPDATE accounts SET sealedSecurity = 'lost.00.1'");
+    expect(await start()).toEqual([expect.stringContaining('does not open 1 of 1 checked accounts')]);
+  });
 
   test('without secrets, both irreplaceable files are named and nothing is created', async () => {
     rmSync(at('secrets'), { recursive: true });
