@@ -36,7 +36,8 @@ export async function importSecrets(
   const replicated = await waitForReplicasAndPrint(declared, { store, json, output });
   const secrets = plan.map(({ secret: { name }, state }) => ({ name, state }));
   if (json) output.log(JSON.stringify({ environment: environment.name, secrets }));
-  else if (replace) output.log('Run an instance refresh for the dbwriters, keysigners and token servers.');
+  if (replace)
+    output[json ? 'error' : 'log']('Run an instance refresh for the dbwriters, keysigners and token servers.');
   return areInSync(replicated) ? EXIT_OK : EXIT_FAILURE;
 }
 

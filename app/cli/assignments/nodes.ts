@@ -80,6 +80,8 @@ export async function compromiseNode(node: string, options: ServiceOptions, outp
       renewed: result.outcome === 'revoked' ? await renewSecret(signingSecret, node) : undefined,
     };
   });
+  if (renewed !== undefined && json)
+    output.error(`${node} accepts existing tokens until they expire, it gets its new secret, or you stop it`);
   if (renewed === undefined || json)
     return printOutcome({ ...revoked, ...renewed }, 'revoked', { json, output, subject: node });
   output.log(

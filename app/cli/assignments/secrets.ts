@@ -94,6 +94,7 @@ async function waitForNode(
   // The activation time is not known yet, because it depends on the node.
   if (options.json) {
     output.log(JSON.stringify({ node, signsFrom: null, secretsLine: line }));
+    output.error(`give ${node} its new secret and restart it: until then, tokens are signed with the old one`);
     return EXIT_OK;
   }
   output.log(`give ${node} its new secret and restart it now; ${INSTRUCTIONS}`);
