@@ -12,6 +12,7 @@ import { MIGRATIONS, migrationChecksum, migrationTitle } from './migrations/list
 import type { Migration } from './migrations/table.ts';
 import { type AgreementOptions, awaitAgreement } from './schema-agreement.ts';
 import {
+  checkCompleteness,
   checkMigrationHistory,
   recordedMigrations,
   type SchemaReader,
@@ -78,6 +79,7 @@ export async function listPendingMigrations(
 ): Promise<readonly string[]> {
   const recorded = (await recordedMigrations(session)) ?? [];
   checkMigrationHistory(recorded, migrations);
+  await checkCompleteness(session, recorded, migrations);
   return migrations
     .filter(({ number }) => !recorded.some((step) => step.number === number && !step.isRunning))
     .map(migrationTitle);
@@ -91,6 +93,8 @@ export async function listPendingMigrations(
  */
 export async function migrateCassandra(session: SchemaSession, options: MigrateOptions): Promise<readonly string[]> {
   const { migrations = MIGRATIONS } = options;
+  // Rejects an incomplete schema before anything changes.
+  await listPendingMigrations(session, migrations);
   await ensureMigrationsTable(session, options);
   const applied: string[] = [];
   for (const migration of migrations) {

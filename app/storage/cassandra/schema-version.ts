@@ -1,5 +1,6 @@
 /** Checks that the Cassandra schema is compatible with this release. */
 
+import { declaredColumns, describeGaps } from '../completeness.ts';
 import { MARKER_MIGRATION } from '../move-marker.ts';
 import { MIGRATIONS, migrationChecksum, migrationTitle } from './migrations/list.ts';
 import type { Migration } from './migrations/table.ts';
@@ -50,8 +51,8 @@ export interface SchemaReader {
 const MIGRATIONS_MAX = 1000;
 
 /**
- * @throws SchemaRefused if a migration of this release is missing or an incompatible newer one has run. Client errors
- * propagate.
+ * @throws SchemaRefused if a migration, table or column of this release is missing, or an incompatible newer migration
+ * has run. Client errors propagate.
  */
 export async function checkSchema(client: SchemaReader, migrations: readonly Migration[] = MIGRATIONS): Promise<void> {
   const recorded = await recordedMigrations(client);
@@ -72,11 +73,44 @@ export async function checkSchema(client: SchemaReader, migrations: readonly Mig
   const incompatible = recorded.filter(
     ({ number, compatibleWith }) => number > latestKnown && compatibleWith > latestKnown,
   );
-  if (incompatible.length === 0) return;
+  if (incompatible.length === 0) return checkCompleteness(client, recorded, migrations);
   const needed = Math.max(...incompatible.map(({ compatibleWith }) => compatibleWith));
   throw new SchemaRefused({
     what: `the Cassandra schema is ahead of this release: it has ${incompatible.map(migrationTitle).join(', ')}, and this release has migrations up to ${latestKnown}`,
     remedy: `deploy a newer release that includes migration ${needed}`,
+  });
+}
+
+/**
+ * @throws SchemaRefused if a table or column of a completed migration is missing, or if tables exist although no
+ * migration has started. Migrating would then create empty tables in place of the lost ones.
+ */
+export async function checkCompleteness(
+  client: SchemaReader,
+  recorded: readonly RecordedMigration[],
+  migrations: readonly Migration[],
+): Promise<void> {
+  const rows = await client.read(
+    "SELECT keyspace_name, table_name, column_name FROM system_schema.columns WHERE keyspace_name IN ('picl', 'picl_claims')",
+    [],
+  );
+  const tables = Map.groupBy(rows, (row) => `${row['keyspace_name']}.${row['table_name']}`);
+  const statements = recorded.flatMap(({ number, isRunning }) =>
+    isRunning ? [] : (migrations[number - 1]?.statements ?? []),
+  );
+  const gaps = [...declaredColumns(statements)].flatMap(([table, columns]) => {
+    const found = tables.get(table)?.map((row) => row['column_name']);
+    if (found === undefined) return [`table ${table}`];
+    return columns.filter((column) => !found.includes(column)).map((column) => `column ${table}.${column}`);
+  });
+  const hasTables = tables.has('picl_claims.accounts') || tables.has('picl.sessions');
+  // Read the history again, because another process may have just started the first migration.
+  if (recorded.length === 0 && hasTables && !(await recordedMigrations(client))?.length)
+    gaps.push('its migration history');
+  if (gaps.length === 0) return;
+  throw new SchemaRefused({
+    what: describeGaps('the Cassandra schema', gaps),
+    remedy: 'if all nodes agree on the schema, restore the cluster as in docs/ring-restore.md',
   });
 }
 

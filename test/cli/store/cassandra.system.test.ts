@@ -10,6 +10,7 @@ import { initializeCluster } from '../../../app/cassandra/admin/initialize-clust
 import { CASSANDRA_ROLES } from '../../../app/cassandra/admin/logins.ts';
 import { revokePermissions } from '../../../app/cassandra/admin/steps/roles.ts';
 import { managementUrl } from '../../../app/cassandra/node/management/client.ts';
+import { listPendingMigrations } from '../../../app/storage/cassandra/migrate.ts';
 import { checkSchema } from '../../../app/storage/cassandra/schema-version.ts';
 import { isSecurityEnabled } from '../../../app/storage/cassandra/security-gate.ts';
 import { openStore } from '../../../app/storage/open.ts';
@@ -122,7 +123,7 @@ test('every kind of record makes the round trip, and Cassandra enforces the paus
   await expect(checkSchema(session)).rejects.toThrow(`the accounts were moved to ${sqlite.file}`);
 }, 1_800_000);
 
-test('init enables account security only on a new cluster with images that support it', async () => {
+test('init enables account security only on a new cluster with images that support it, and rejects an incomplete schema', async () => {
   await using cleanup = new AsyncDisposableStack();
   const { target } = await startCluster(cleanup);
   const { plan, contact } = target;
@@ -151,4 +152,13 @@ test('init enables account security only on a new cluster with images that suppo
   await session.write('INSERT INTO picl_claims.accounts (normalized_email) VALUES (?)', ['ana@example.org']);
   await revokePermissions(session, logins);
   expect(await init(async () => true)).toBe(false);
+
+  const operator = cleanup.adopt(await openCqlSession(contact, logins.operator), (opened) => opened.close());
+  await operator.change('ALTER TABLE picl_claims.accounts DROP sealed_security');
+  await operator.change('DROP TABLE picl.devices');
+  const gaps = 'is incomplete: it lacks column picl_claims.accounts.sealed_security, table picl.devices:';
+  await expect(checkSchema(operator)).rejects.toThrow(gaps);
+  await expect(init(async () => true)).rejects.toThrow(gaps);
+  await operator.change('DROP TABLE picl_claims.schema_migrations');
+  await expect(listPendingMigrations(operator)).rejects.toThrow('it lacks its migration history');
 }, 1_800_000);
