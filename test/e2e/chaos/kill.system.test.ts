@@ -28,9 +28,12 @@ test(
     const workload = await startWorkload(accountsUrl, { renamers: RENAMERS });
     const random = createRandom(SEED);
     const killed: Record<string, number> = {};
+    const hasEnough = () => workload.acknowledged() > ACKNOWLEDGED_PER_KILL_MIN * KILLS && workload.hasEachKind();
     try {
       for (let kill = 1; kill <= KILLS; kill += 1) {
         await wait(BETWEEN_KILLS_MS_MIN + random.below(BETWEEN_KILLS_MS_MAX - BETWEEN_KILLS_MS_MIN));
+        // A write that is acknowledged only after the last kill proves nothing.
+        if (kill === KILLS) await until('enough acknowledged requests', hasEnough, { timeoutMs: RECOVERY_TIMEOUT_MS });
         if (kill % BOX_KILLED_EVERY === 0) {
           await box.kill();
           box = await startBox({ dataFolder, parameters: ['--port', port] });
@@ -42,8 +45,6 @@ test(
       }
       const healedFrom = Date.now();
       await waitForRecovery({ url: accountsUrl, acknowledgedAfter: healedFrom, people: workload });
-      const hasEnough = () => workload.acknowledged() > ACKNOWLEDGED_PER_KILL_MIN * KILLS && workload.hasEachKind();
-      await until('enough acknowledged requests', hasEnough, { timeoutMs: RECOVERY_TIMEOUT_MS });
       await workload.stop();
       expect(workload.unexpectedErrors).toEqual([]);
       // Check that every kind of process was killed at least once.
