@@ -91,11 +91,11 @@ export async function runOperation(
   try {
     const operation = await prepare(cluster);
     const { announcement, resumeHint = RESUME_HINT } = operation;
-    if (!json) output.log([...announcement, ...resumeHint].join('\n  '));
+    output[json ? 'error' : 'log']([...announcement, ...resumeHint].join('\n  '));
     if (!dryRun && !operation.nothingToDo) {
       if (!yes) await confirm(plan.name, prompt);
       await execute(operation, cluster);
-      if (!json) output.log(`${plan.name}: ${operation.outcome()}`);
+      output[json ? 'error' : 'log'](`${plan.name}: ${operation.outcome()}`);
     }
     if (json) output.log(JSON.stringify({ ring: plan.name, ...operation.summary() }));
   } finally {
