@@ -1,6 +1,7 @@
 /** Limits confirmation reads, which cross regions and which any client can cause by sending an unknown token. */
 
 import { createRateLimit } from '../platform/rate-limit.ts';
+import { OPERATOR } from './commands/values.ts';
 import type { Requester } from './ports.ts';
 
 export interface ConfirmationLimits {
@@ -21,7 +22,8 @@ export function limitConfirmations(
   const rateLimit = createRateLimit({ burst: perAddressMax, perMinute: perAddressMax, keysMax: ADDRESSES_MAX, now });
   let inFlight = 0;
   return async (requester, confirm) => {
-    if (rateLimit.take(requester.clientAddress) > 0)
+    // Operators are authenticated, and may have to lock many accounts at once.
+    if (requester !== OPERATOR && rateLimit.take(requester.clientAddress) > 0)
       throw limitError(`the limit of ${perAddressMax} confirmations per minute for one client address is reached`);
     if (inFlight >= inFlightMax) throw limitError(`${inFlightMax} confirmations are in flight`);
     inFlight += 1;
