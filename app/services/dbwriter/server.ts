@@ -14,7 +14,11 @@ import { readReleaseVersion } from '../../platform/version.ts';
 import { DEVICE_COMMAND_CHARACTERS_MAX } from '../../storage/commands/session-commands.ts';
 import type { CommandTable, WriterOf } from '../../storage/commands/table.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
-import { UNTRACKED_COMMANDS, WRITER_STATUS_PATH } from '../../storage/mysql/replication/protocol.ts';
+import {
+  replicaReportSchema,
+  UNTRACKED_COMMANDS,
+  WRITER_STATUS_PATH,
+} from '../../storage/mysql/replication/protocol.ts';
 import type { WriterRole } from '../../storage/mysql/replication/writer-role.ts';
 import { extractAuditFields, withAudit } from './command-audit.ts';
 
@@ -85,7 +89,7 @@ export function createDbwriterServer(options: DbwriterServerOptions): FastifyIns
   if (role !== undefined)
     app.get(WRITER_STATUS_PATH, async (request) => {
       verifier.verify(request);
-      return role.status();
+      return role.status(replicaReportSchema.safeParse(request.query).data);
     });
 
   let writesInFlight = 0;

@@ -6,6 +6,7 @@ import { createLazyStore } from '../../lazy-store.ts';
 import type { StoreSettings } from '../../settings.ts';
 import { connectMysql } from '../connect.ts';
 import { readReplicationRow } from './position.ts';
+import { REPLICA_NAME_LENGTH_MAX } from './protocol.ts';
 import { type Replica, trackReplica } from './replica.ts';
 import { type CommandCaller, startRoutingCaller } from './routing-caller.ts';
 import { slowestPosition } from './slowest.ts';
@@ -43,7 +44,8 @@ export async function openDbwriters(
   const contact = remoteHost === undefined ? undefined : { host: remoteHost };
   const remotes = remoteUrl === undefined ? [] : [{ ...local, url: remoteUrl, contact }];
   const callers = [local, ...remotes].map(createServiceCaller);
-  const { call, close } = await startRoutingCaller(callers, { replica, log });
+  const replicaName = new URL(settings.MYSQL_URL).host.slice(0, REPLICA_NAME_LENGTH_MAX);
+  const { call, close } = await startRoutingCaller(callers, { replica, replicaName, log });
   const closeServers = () => Promise.all(servers.map((server) => server.close()));
   return { replica, caller: { call, close: () => close().finally(closeServers) } };
 }

@@ -8,6 +8,16 @@ import { positionSchema } from './position.ts';
 
 export const WRITER_STATUS_PATH = '/v1/writer';
 
+export const REPLICA_NAME_LENGTH_MAX = 180;
+
+/** The query of a status request: the host of the caller's replica, and its position. Older callers send none. */
+export const replicaReportSchema = z.object({
+  replica: z.string().min(1).max(REPLICA_NAME_LENGTH_MAX),
+  epoch: z.coerce.number().int(),
+  micros: z.coerce.number().int(),
+});
+export type ReplicaReport = z.infer<typeof replicaReportSchema>;
+
 /** HTTP 421 Misdirected Request: the dbwriter did not run the command, so it is safe to send elsewhere. */
 export const NOT_WRITER = 421;
 

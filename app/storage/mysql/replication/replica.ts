@@ -15,6 +15,8 @@ export interface Replica {
   /** The highest epoch that this process has seen anywhere. */
   epoch(): number;
   noteEpoch(epoch: number): void;
+  /** The position that was last read from the replica. */
+  applied(): Position;
   /** Reads the replica's position. Never rejects. */
   refresh(): Promise<void>;
   /** Waits for a position that the writer has just reported. @returns false on a timeout, or if its epoch has ended. */
@@ -73,6 +75,7 @@ export function trackReplica({ readPosition, waitMs, now, log }: ReplicaOptions)
   return {
     epoch: () => highestEpoch,
     noteEpoch,
+    applied: () => applied,
     refresh,
     waitFor: async ({ epoch, micros }) => {
       noteEpoch(epoch);

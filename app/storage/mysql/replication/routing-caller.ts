@@ -37,7 +37,7 @@ interface Region {
  */
 export async function startRoutingCaller(
   callers: readonly ServiceCaller[],
-  { replica, log }: { replica: Replica; log: Log },
+  { replica, replicaName, log }: { replica: Replica; replicaName: string; log: Log },
 ): Promise<CommandCaller> {
   const regions = callers.map((caller): Region => ({ caller, failures: 0 }));
   const mayLog = createLogThrottle({ everyMs: LOG_INTERVAL_MS, now: Date.now });
@@ -46,7 +46,9 @@ export async function startRoutingCaller(
 
   const probe = async (region: Region) => {
     try {
-      const { statusCode, body } = await region.caller.get(WRITER_STATUS_PATH);
+      const applied = replica.applied();
+      const report = `replica=${encodeURIComponent(replicaName)}&epoch=${applied.epoch}&micros=${applied.micros}`;
+      const { statusCode, body } = await region.caller.get(`${WRITER_STATUS_PATH}?${report}`);
       if (statusCode !== 200)
         throw new Error(`got status ${statusCode}: check the URL, the secret and DBWRITER_MYSQL_REPLICATED`);
       const { epoch, position } = writerStatusSchema.parse(body);

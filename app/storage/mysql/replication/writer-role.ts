@@ -10,7 +10,8 @@ import type { SqlConnection } from '../../sql/dialect/dialect.ts';
 import { connectMysql, type MysqlSettings } from '../connect.ts';
 import { MysqlError } from '../errors.ts';
 import { advancePosition, type Position, type ReplicationRow, readReplicationRow } from './position.ts';
-import { NOT_WRITER, type WriterStatus } from './protocol.ts';
+import { NOT_WRITER, type ReplicaReport, type WriterStatus } from './protocol.ts';
+import { storeReport, waitForReports } from './reports.ts';
 
 const RENEW_INTERVAL_MS = 1000;
 const LOG_INTERVAL_MS = 60_000;
@@ -18,7 +19,9 @@ const LOG_INTERVAL_MS = 60_000;
 type Stop = () => Promise<unknown>;
 
 export interface WriterRole {
-  status(): Promise<WriterStatus>;
+  status(report?: ReplicaReport): Promise<WriterStatus>;
+  /** Waits until the replicas have all earlier commits. @returns the hosts of those that lag or are silent. */
+  waitForReplicas(): Promise<readonly string[]>;
   /** Returns the epoch in which a command may run. @throws an error with the status code NOT_WRITER */
   admit(minEpoch: number): Promise<number>;
   /**
@@ -87,10 +90,34 @@ export async function startWriterRole({ settings, region, startWork, log }: Writ
     return position;
   });
 
+  /** The reports that the next write stores. A pool of one connection has no room for a write per caller. */
+  const reports = new Map<string, number>();
+  const storeReports = coalesce(async () => {
+    const batch = [...reports];
+    reports.clear();
+    try {
+      for (const [replica, micros] of batch) if (connection) await storeReport(connection.database, replica, micros);
+    } catch (err) {
+      if (mayLog()) log.warn({ err }, "a replica's position cannot be stored");
+    }
+  });
+
   await renew();
   const timer = setInterval(renew, RENEW_INTERVAL_MS).unref();
   return {
-    status: async () => ({ position: isActive ? await renew() : undefined, epoch: row.epoch }),
+    status: async (report) => {
+      const position = isActive ? await renew() : undefined;
+      if (position !== undefined && report !== undefined) {
+        reports.set(report.replica, report.epoch === position.epoch ? report.micros : 0);
+        await storeReports();
+      }
+      return { position, epoch: row.epoch };
+    },
+    waitForReplicas: async () => {
+      const position = await renew();
+      if (position !== undefined && connection !== undefined) return waitForReports(connection.database, position);
+      throw new StoreUnavailable('the MySQL writer was lost during a command', { outcomeUnknown: true });
+    },
     admit: async (minEpoch) => {
       // Another dbwriter behind the same load balancer may have noticed a promotion first.
       if (!isActive) await renew();

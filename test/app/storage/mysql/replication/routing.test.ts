@@ -29,7 +29,11 @@ function dbwriters(epoch: number, statusCode: () => number = () => 200): Service
 }
 
 async function route(epoch: number, ...regions: ServiceCaller[]) {
-  caller = await startRoutingCaller(regions, { replica: replicaAt({ epoch, micros: 1 }), log: SILENT });
+  caller = await startRoutingCaller(regions, {
+    replica: replicaAt({ epoch, micros: 1 }),
+    replicaName: 'replica',
+    log: SILENT,
+  });
   return caller;
 }
 
