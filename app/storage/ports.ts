@@ -139,6 +139,11 @@ export interface AccountStore extends AccountReader, MailStore {
   sealedAccountByEmail(normalizedEmail: string, requester: Requester): Promise<SealedAccountRecord | undefined>;
   /** Reads the account with global consistency. Call it before rejecting a password. */
   confirmedAccount(account: AccountKey, requester: Requester): Promise<SealedAccountRecord | undefined>;
+  /**
+   * Waits until the dbwriters of every serving region that is not fenced read all committed changes of an account, which
+   * need not exist. Idempotent. @returns the regions that did not confirm this in time.
+   */
+  replicateAccount(normalizedEmail: string): Promise<readonly string[]>;
 
   /**
    * Creates an account with a unique email. Atomically deletes the unverified account `replacesUid` and its tokens; if
@@ -152,10 +157,17 @@ export interface AccountStore extends AccountReader, MailStore {
   /**
    * Atomically writes all password fields, if the account still has `seenGeneration`. If callers race with the same
    * generation, exactly one gets `set`. This revokes the tokens, sessions and devices of the older generation.
+   * @param options `security` replaces the security record in the same write, and must keep its second factor. If the
+   * stored record is not `seen`, nothing is written and the result is `generation-moved`.
    */
   setPassword(
     account: AccountKey,
-    options: { seenGeneration: number; password: NewPassword; events: readonly AccountEvent[] },
+    options: {
+      seenGeneration: number;
+      password: NewPassword;
+      security?: { seen: string | undefined; sealedSecurity: string };
+      events: readonly AccountEvent[];
+    },
   ): Promise<'set' | 'generation-moved' | 'unknown-account'>;
   /**
    * Replaces the security record, if it still equals `seen`. If callers race with the same `seen`, even in different

@@ -49,6 +49,9 @@ export function renderRegionFailuresPage(): string {
     'during a partition, the older fence wins. Within seconds after the partition heals, the region that was fenced first responds with 503,',
     'and the other region keeps serving.',
     '',
+    '*Lock an account* is the lockout after wrong passwords. Turning on a second factor, `accounts lock` and `accounts sign-out`',
+    '[need every region that is not fenced](account-security.md#two-regions).',
+    '',
     '### What each operation needs',
     '',
     ...Object.entries(QUORUM_DESCRIPTIONS).flatMap(([quorum, text]) => [

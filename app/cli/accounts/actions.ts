@@ -52,15 +52,23 @@ const FAILURES: Readonly<Record<string, string>> = {
 /** @returns the exit code. An account that is already in the requested state counts as a success. */
 export async function runAction(action: Action, options: ActionOptions, output: Output): Promise<number> {
   const result = await withDbwriters(options, (writer) => send(writer, action, options));
-  const failure = FAILURES[result.outcome];
+  const failure = 'regions' in result ? describeMissingRegions(result) : FAILURES[result.outcome];
   if (options.json) output.log(escapeForTerminal(JSON.stringify(result)));
-  else if (failure !== undefined) output.error(`${action.account}: ${failure}`);
+  if (failure !== undefined) output.error(`${action.account}: ${failure}`);
+  else if (options.json) return EXIT_OK;
   else if (result.outcome === 'found') output.log(formatAccount(result.account));
   else if (result.outcome === 'link') {
     output.error(`Give this link only to ${action.account}. It works once, until ${formatTime(result.expiresAt)}:`);
     output.log(result.link);
   } else output.log(`${action.account}: ${SUCCESSES[action.name]?.[result.outcome]}`);
   return failure === undefined ? EXIT_OK : EXIT_FAILURE;
+}
+
+function describeMissingRegions({ outcome, regions }: { outcome: string; regions: readonly string[] }): string {
+  const names = escapeForTerminal(regions.join(', '));
+  return outcome === 'unconfirmed'
+    ? `applied, but not confirmed by ${names}, where the account may still be usable; run the command again once replication has recovered`
+    : `may not be applied in any region, because there is no response from ${names}; run the command again once the regions are connected`;
 }
 
 async function send(writer: OperatorWriter, { name, account }: Action, { yes }: ActionOptions) {

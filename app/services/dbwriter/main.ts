@@ -116,7 +116,11 @@ await runService({
         operator: defineCaller(operatorTable, {
           commands: {
             ...createNodeCommands({ store, accountsHost, now }),
-            ...createOperatorCommands(context, { contentUrl: config.DBWRITER_MAIL_CONTENT_URL, sweep: sweeper.sweep }),
+            ...createOperatorCommands(context, {
+              contentUrl: config.DBWRITER_MAIL_CONTENT_URL,
+              sweep: sweeper.sweep,
+              waitForReplicas: role?.waitForReplicas,
+            }),
           },
           secrets: await readPairSecrets(config.DBWRITER_OPERATOR_SECRET),
         }),

@@ -15,6 +15,7 @@ import { deleteAccountMessages } from './device-command-operations.ts';
 import type { EventFeed } from './events.ts';
 import type { ChangeState, LwtOutcome } from './lwt.ts';
 import { operationDeadline, runLwt, type StoreContext } from './operation.ts';
+import { replicateAccount } from './replicate-account.ts';
 import { isSecurityEnabled } from './security-gate.ts';
 import { STATEMENTS } from './statements.ts';
 import { repairEntry } from './uid-index.ts';
@@ -24,6 +25,7 @@ type AccountOperations = Pick<
   | 'sealedAccountByUid'
   | 'sealedAccountByEmail'
   | 'confirmedAccount'
+  | 'replicateAccount'
   | 'setPassword'
   | 'setSecurity'
   | 'isSecurityEnabled'
@@ -50,6 +52,7 @@ export function createAccountOperations(context: StoreContext, feed: EventFeed):
       const [row] = await confirmations.claims(STATEMENTS.readSealedAccount, keyOf(account), requester);
       return isLive(row, account.uid) ? sealedAccountRecord(row) : undefined;
     },
+    replicateAccount: (normalizedEmail) => replicateAccount(context, normalizedEmail),
 
     setPassword: (account, { events, ...options }) =>
       feed.withEvents('set', { account, events }, (deadline) =>
@@ -104,10 +107,31 @@ type UpdateOptions<Operation extends 'setPassword' | 'setSecurity' | 'markVerifi
 
 async function setPassword(
   context: StoreContext,
-  { account, seenGeneration, password, deadline }: UpdateOptions<'setPassword'>,
+  options: UpdateOptions<'setPassword'>,
 ): Promise<'set' | 'generation-moved' | 'unknown-account'> {
+  const { account, seenGeneration, password, security, deadline } = options;
+  const result =
+    security === undefined
+      ? await swapPassword(context, options)
+      : await swapSecurity(context, {
+          account,
+          deadline,
+          ...security,
+          statement: 'setPasswordAndSecurity',
+          values: { ...passwordValues(password), seen_generation: seenGeneration },
+          seenGeneration,
+        });
+  if (result.outcome !== 'done') return isLive(result.row, account.uid) ? 'generation-moved' : 'unknown-account';
+  await deleteAccountMessages(context.client, account.uid);
+  return 'set';
+}
+
+function swapPassword(
+  context: StoreContext,
+  { account, seenGeneration, password, deadline }: UpdateOptions<'setPassword'>,
+): Promise<LwtOutcome> {
   const { generation, authSalt } = password;
-  const result = await updateAccountRow(context, account, {
+  return updateAccountRow(context, account, {
     deadline,
     cql: STATEMENTS.setPassword,
     values: { ...passwordValues(password), seen_generation: seenGeneration },
@@ -123,34 +147,43 @@ async function setPassword(
       return mayBeOverwritten ? 'obscured' : 'moved';
     },
   });
-  if (result.outcome !== 'done') return isLive(result.row, account.uid) ? 'generation-moved' : 'unknown-account';
-  await deleteAccountMessages(context.client, account.uid);
-  return 'set';
 }
 
 async function setSecurity(
   context: StoreContext,
-  { account, seen, sealedSecurity, secondFactorAt = 0, deadline }: UpdateOptions<'setSecurity'>,
+  { secondFactorAt = 0, ...options }: UpdateOptions<'setSecurity'>,
 ): Promise<'set' | 'conflict'> {
-  // Without a record, the column is null, or empty if the row held an earlier account.
-  for (const expected of seen === undefined ? [null, ''] : [seen]) {
-    const { outcome } = await updateAccountRow(context, account, {
+  const values = { second_factor_at: secondFactorAt };
+  const { outcome } = await swapSecurity(context, { ...options, statement: 'setAccountSecurity', values });
+  return outcome === 'done' ? 'set' : 'conflict';
+}
+
+interface SecuritySwap extends Omit<UpdateOptions<'setSecurity'>, 'secondFactorAt'> {
+  readonly statement: 'setAccountSecurity' | 'setPasswordAndSecurity';
+  /** The statement's other values. */
+  readonly values: NamedValues;
+  /** Set if the statement also compares the generation. */
+  readonly seenGeneration?: number;
+}
+
+async function swapSecurity(
+  context: StoreContext,
+  { account, seen, sealedSecurity, statement, values, seenGeneration, deadline }: SecuritySwap,
+): Promise<LwtOutcome> {
+  const swapFrom = (expected: string | null) =>
+    updateAccountRow(context, account, {
       deadline,
-      cql: expected === null ? STATEMENTS.setAccountSecurityOverNull : STATEMENTS.setAccountSecurity,
-      values: {
-        sealed_security: sealedSecurity,
-        second_factor_at: secondFactorAt,
-        seen_sealed_security: expected ?? undefined,
-      },
-      judge: ({ sealed_security: stored }) => {
+      cql: expected === null ? STATEMENTS[`${statement}OverNull`] : STATEMENTS[statement],
+      values: { ...values, sealed_security: sealedSecurity, seen_sealed_security: expected ?? undefined },
+      judge: ({ sealed_security: stored, generation }) => {
         if (stored === sealedSecurity) return 'mine';
-        if (stored === expected) return 'as-seen';
-        return stored ? 'obscured' : 'moved';
+        if (stored !== expected) return stored ? 'obscured' : 'moved';
+        return seenGeneration === undefined || generation === seenGeneration ? 'as-seen' : 'moved';
       },
     });
-    if (outcome === 'done') return 'set';
-  }
-  return 'conflict';
+  const result = await swapFrom(seen ?? null);
+  // Without a record, the column is null, or empty if the row held an earlier account.
+  return result.outcome === 'moved' && seen === undefined ? swapFrom('') : result;
 }
 
 async function markVerified(

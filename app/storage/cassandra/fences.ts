@@ -16,6 +16,12 @@ export interface Fence {
   readonly reason: string;
 }
 
+/**
+ * Precedes a fence's reason while `region unfence` copies accounts to the region. The region does not serve yet, but
+ * security changes already wait for it. Older releases see an ordinary fence.
+ */
+export const RETURNING_PREFIX = '[returning] ';
+
 type FenceRow = Readonly<Partial<Record<'region' | 'fenced' | 'at' | 'reason', unknown>>>;
 
 /**

@@ -47,6 +47,9 @@ const IS_LIVE = `state = 'live' AND uid = :uid`;
 /** The same condition, for statements that write another uid. */
 const SEEN_IS_LIVE = `state = 'live' AND uid = :seen_uid`;
 
+const SET_PASSWORD_AND_SECURITY = `UPDATE picl_claims.accounts SET ${setClause({ ...PASSWORD, ...SECURITY })}, previous_generation = :seen_generation
+  WHERE normalized_email = :normalized_email IF ${IS_LIVE} AND generation = :seen_generation`;
+
 const INDEX_ENTRY_COLUMNS =
   'uid, normalized_email, TTL(normalized_email) AS seconds_left, WRITETIME(normalized_email) AS written_at';
 
@@ -89,6 +92,8 @@ export const STATEMENTS = {
     WHERE normalized_email = :normalized_email IF ${SEEN_IS_LIVE} AND verified = false`,
   setPassword: `UPDATE picl_claims.accounts SET ${setClause(PASSWORD)}, previous_generation = :seen_generation
     WHERE normalized_email = :normalized_email IF ${IS_LIVE} AND generation = :seen_generation`,
+  setPasswordAndSecurity: `${SET_PASSWORD_AND_SECURITY} AND ${unchangedCondition(SECURITY)}`,
+  setPasswordAndSecurityOverNull: `${SET_PASSWORD_AND_SECURITY} AND ${allNullCondition(SECURITY)}`,
   setAccountSecurity: `UPDATE picl_claims.accounts SET ${setClause(SECURITY)}, second_factor_at = :second_factor_at
     WHERE normalized_email = :normalized_email IF ${IS_LIVE} AND ${unchangedCondition(SECURITY)}`,
   setAccountSecurityOverNull: `UPDATE picl_claims.accounts SET ${setClause(SECURITY)}, second_factor_at = :second_factor_at

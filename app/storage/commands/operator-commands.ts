@@ -39,6 +39,19 @@ const change = {
   outcome: z.discriminatedUnion('outcome', [changed, unchanged, unknownAccount, outcomeSchema('not-enabled', {})]),
 };
 
+/** Cassandra data centers, or the hosts of MySQL replicas. */
+const regions = z.array(z.string()).readonly();
+const revocation = {
+  input,
+  outcome: z.discriminatedUnion('outcome', [
+    ...change.outcome.options,
+    /** The change is stored, but these regions may not enforce it yet. */
+    outcomeSchema('unconfirmed', { regions }),
+    /** The change may not be stored at all, and these regions do not respond. */
+    outcomeSchema('unreachable', { regions }),
+  ]),
+};
+
 export const operatorCommands = {
   /** A page may be short, or empty. The list ends when `next` is null. */
   operatorList: {
@@ -61,8 +74,8 @@ export const operatorCommands = {
     input,
     outcome: z.discriminatedUnion('outcome', [changed, unchanged, unknownAccount, outcomeSchema('contested', {})]),
   },
-  operatorSignOut: change,
-  operatorLock: change,
+  operatorSignOut: revocation,
+  operatorLock: revocation,
   operatorUnlock: change,
   operatorRemoveSecondFactor: change,
   operatorDelete: change,

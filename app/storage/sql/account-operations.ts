@@ -18,6 +18,7 @@ type AccountOperations = Pick<
   | 'sealedAccountByUid'
   | 'sealedAccountByEmail'
   | 'confirmedAccount'
+  | 'replicateAccount'
   | 'createAccount'
   | 'setPassword'
   | 'setSecurity'
@@ -41,6 +42,7 @@ export function createAccountOperations(context: SqlStoreContext): AccountOperat
     sealedAccountByEmail: (email) => withStoreErrors(() => findSealedAccount(database, 'normalizedEmail', email)),
     // Dbwriters read from the only writable server, so every read is authoritative.
     confirmedAccount: ({ uid }) => withStoreErrors(() => findSealedAccount(database, 'uid', uid)),
+    replicateAccount: async () => [],
 
     createAccount: (account, { replacesUid, events }) =>
       withStoreErrors(async () => {
@@ -63,11 +65,14 @@ export function createAccountOperations(context: SqlStoreContext): AccountOperat
         }
       }),
 
-    setPassword: ({ uid }, { seenGeneration, password, events }) =>
+    setPassword: ({ uid }, { seenGeneration, password, security, events }) =>
       withLock(['account', uid], async (transaction) => {
         const { numUpdatedRows } = await transaction
           .updateTable('accounts')
-          .set({ ...password })
+          .set({ ...password, ...(security && { sealedSecurity: security.sealedSecurity }) })
+          .$if(security !== undefined, (update) =>
+            update.where('sealedSecurity', security?.seen === undefined ? 'is' : '=', security?.seen ?? null),
+          )
           .where('uid', '=', uid)
           .where('generation', '=', seenGeneration)
           .where('deadAt', 'is', null)

@@ -37,7 +37,8 @@ export function describeUnfence({ ring, region, remainingRegions }: FenceImpact)
   return [
     `Effects of unfencing ${region} of ${ring}:`,
     `- Within 5 s, services in ${remaining} check ${region} again before they reject a request. If it does not respond, they return 503.`,
-    `- Services in ${region} serve from their local data again. Sessions and passwords revoked elsewhere stay valid there until hints or a repair arrive.`,
+    `- All accounts are first brought up to date in ${region}, with their passwords, second factors and locks.`,
+    `- Services in ${region} then serve from their local data again. Single sessions revoked elsewhere stay valid there until hints or a repair arrive.`,
   ];
 }
 

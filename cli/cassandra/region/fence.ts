@@ -8,11 +8,12 @@ import { type Consistency, type CqlSession, openCqlSession } from '../../../app/
 import { readReplicatingRegions, readReplication } from '../../../app/cassandra/admin/replication.ts';
 import { ClusterRefused } from '../../../app/cassandra/admin/wait-for-condition.ts';
 import type { Endpoint, Output } from '../../../app/cli/options.ts';
-import { activeFence, type Fence } from '../../../app/storage/cassandra/fences.ts';
+import { activeFence, type Fence, RETURNING_PREFIX } from '../../../app/storage/cassandra/fences.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import { systemClock } from '../../this-process.ts';
 import { findNodesWithoutHeartbeat } from '../cluster/alive.ts';
 import { openTarget } from '../cluster/open-target.ts';
+import { catchUpAccounts } from './catch-up.ts';
 import { afterUnfence, describeFence, describeRecovery, describeUnfence, type FenceImpact } from './fence-text.ts';
 
 export interface FenceOptions {
@@ -68,7 +69,7 @@ export async function fenceAndPrint(
   const { plan } = target;
   assertServingRegion(request.region, plan);
   const print = (lines: Iterable<string>) => {
-    if (!json) for (const line of lines) output.log(line);
+    for (const line of lines) output[json ? 'error' : 'log'](line);
   };
   const session = await openCqlSession(target.contact, await target.login('operator'));
   try {
@@ -108,14 +109,45 @@ async function changeFence(
 ): Promise<Outcome> {
   const active = activeFence(await readFencesGlobally(session), await readReplicatingRegions(session));
   const fenced = request.verb === 'fence';
-  if ((active?.region === request.region) === fenced) return 'already';
+  if ((active?.region === request.region) === fenced) {
+    // An interrupted `unfence` leaves its mark behind.
+    if (fenced && !dryRun) await markReturning(session, request.region, false);
+    return 'already';
+  }
   if (fenced) assertNoActiveFence(active);
   else await requireRegionUp(session, request.region, plan);
   print(fenced ? describeFence(impact) : describeUnfence(impact));
   if (dryRun) return 'would';
   if (!yes) await confirm(request, prompt);
+  if (!fenced) await catchUp(session, request.region, print);
   await writeFence(session, request, reason);
   return 'done';
+}
+
+/** The copy covers every change before the mark, and later security changes wait for the region themselves. */
+async function catchUp(session: CqlSession, region: string, print: ChangeOptions['print']): Promise<void> {
+  await markReturning(session, region, true);
+  print([`Copying account changes to ${region}. If you interrupt this, run region unfence or region fence again.`]);
+  try {
+    await catchUpAccounts(session, (rows) => print([`${rows} accounts are up to date.`]));
+  } catch (error) {
+    await markReturning(session, region, false);
+    throw error;
+  }
+  const fence = (await readFences(session)).find((row) => row.region === region);
+  if (fence?.fenced && !fence.reason.startsWith(RETURNING_PREFIX))
+    throw new ClusterRefused(`${region} was fenced again during the copy: check its state again`);
+}
+
+async function markReturning(session: CqlSession, region: string, isReturning: boolean): Promise<void> {
+  const fence = (await readFences(session)).find((row) => row.region === region);
+  if (!fence?.fenced || fence.reason.startsWith(RETURNING_PREFIX) === isReturning) return;
+  const reason = isReturning ? RETURNING_PREFIX + fence.reason : fence.reason.slice(RETURNING_PREFIX.length);
+  // `fenced` is written too, because later writes exceed the timestamp of that column.
+  await session.write(
+    'UPDATE picl.fences USING TIMESTAMP ? SET fenced = true, reason = ? WHERE scope = ? AND region = ?',
+    [fence.writtenAt + 1, reason, SCOPE, region],
+  );
 }
 
 function assertServingRegion(region: string, plan: ClusterPlan): void {

@@ -1,32 +1,25 @@
 /** An operator's actions on an account's security. All are safe to repeat after a failure. */
 
 import { nextGeneration } from '../../../domain/accounts/generation.ts';
-import { openSecurity } from '../../../domain/accounts/security.ts';
+import { openSecurity, sealSecurity } from '../../../domain/accounts/security.ts';
 import { likelySpellings } from '../../../domain/accounts/spellings.ts';
 import { OPERATOR } from '../../../storage/commands/values.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';
 import type { AccountKey } from '../../../storage/ports.ts';
 import type { SealedAccountRecord } from '../../../storage/records.ts';
 import { decryptSecrets, encryptSecrets } from './account-secrets.ts';
-import type { CommandContext } from './context.ts';
-import { updateSecurity } from './security-record.ts';
+import { type CommandContext, withNotices } from './context.ts';
+import { securityEvent, updateSecurity } from './security-record.ts';
 
-/** Attempts when the password changes concurrently. */
-const ATTEMPTS_MAX = 5;
+/** Attempts when the password or the security record changes concurrently, as in a burst of wrong codes. */
+const ATTEMPTS_MAX = 12;
 
 /** `not-enabled`: the operator has not run `picl-idp cluster enable-account-security` yet. */
 type ActionOutcome = 'changed' | 'unchanged' | 'unknown-account' | 'not-enabled';
 
 /** Blocks sign-in and password reset, revokes all credentials, and emails the user. */
-export async function suspendAccount(context: CommandContext, account: AccountKey): Promise<ActionOutcome> {
-  const outcome = await updateSecurity(context, { account, request: OPERATOR }, ({ suspendedAt }) =>
-    suspendedAt === undefined
-      ? { change: { suspendedAt: context.now() }, notice: 'account-suspended', result: 'changed' }
-      : { result: 'unchanged' },
-  );
-  // Revoke last, to include the tokens of a sign-in that raced with the lock.
-  if (outcome !== 'not-enabled') await revokeAccountCredentials(context, account);
-  return outcome;
+export function suspendAccount(context: CommandContext, account: AccountKey): Promise<ActionOutcome> {
+  return revokeAll(context, account, { lock: true });
 }
 
 /** Lifts the lock of {@link suspendAccount}. */
@@ -49,18 +42,44 @@ export function removeSecondFactor(context: CommandContext, account: AccountKey)
  * Revokes every session, token, certificate and reset link, by raising the generation as a password change does. The
  * password and the keys stay the same.
  */
-export async function revokeAccountCredentials(context: CommandContext, key: AccountKey): Promise<ActionOutcome> {
-  // A restore cannot reapply a generation without the keyring, but it does reapply the security record.
-  const outcome = await updateSecurity(context, { account: key, request: OPERATOR }, (_security, { generation }) => ({
-    change: { minGeneration: nextGeneration(context.now(), generation) },
-    result: 'changed',
-  }));
-  if (outcome !== 'changed') return outcome;
+export function revokeAccountCredentials(context: CommandContext, account: AccountKey): Promise<ActionOutcome> {
+  return revokeAll(context, account, { lock: false });
+}
+
+/** Writes the generation and the security record together, so that no failure leaves a locked account signed in. */
+async function revokeAll(
+  context: CommandContext,
+  key: AccountKey,
+  { lock }: { lock: boolean },
+): Promise<ActionOutcome> {
+  const { store } = context;
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
-    const account = await context.store.confirmedAccount(key, OPERATOR);
-    if (account === undefined || (await raiseGeneration(context, account)) !== undefined) return outcome;
+    const account = await store.confirmedAccount(key, OPERATOR);
+    if (account === undefined) return 'unknown-account';
+    if (account.sealedSecurity === undefined && !(await store.isSecurityEnabled())) return 'not-enabled';
+    const outcome = await tryRevokeAll(context, account, { lock });
+    if (outcome !== 'conflict') return outcome;
   }
-  throw new StoreUnavailable(`the password was changed concurrently ${ATTEMPTS_MAX} times: try again`);
+  throw new StoreUnavailable(`the account was changed concurrently ${ATTEMPTS_MAX} times: try again`);
+}
+
+async function tryRevokeAll(
+  context: CommandContext,
+  account: SealedAccountRecord,
+  { lock }: { lock: boolean },
+): Promise<ActionOutcome | 'conflict'> {
+  const { store, keyring, now } = context;
+  const current = openSecurity(account, keyring);
+  const isNewLock = lock && current.suspendedAt === undefined;
+  const change = generationChange(context, account);
+  // A restore cannot reapply a generation without the keyring, but it does reapply the security record.
+  const updated = { ...current, minGeneration: change.password.generation, ...(isNewLock && { suspendedAt: now() }) };
+  const security = { seen: account.sealedSecurity, sealedSecurity: sealSecurity(account, updated, context) };
+  const events = [securityEvent({ uid: account.uid, at: now() }, updated, security.sealedSecurity), ...change.events];
+  const notices = { account, kinds: isNewLock ? (['account-suspended'] as const) : [], sendOn: 'set' } as const;
+  const outcome = await withNotices(context, notices, store.setPassword(account, { ...change, security, events }));
+  if (outcome !== 'set') return 'conflict';
+  return lock && !isNewLock ? 'unchanged' : 'changed';
 }
 
 /**
@@ -72,17 +91,15 @@ export async function withUnrevokedGeneration(
   account: SealedAccountRecord,
 ): Promise<SealedAccountRecord> {
   const { minGeneration = 0 } = openSecurity(account, context.keyring);
-  const current = account.generation < minGeneration ? await raiseGeneration(context, account) : account;
-  if (current === undefined) throw new StoreUnavailable('the account was changed concurrently: try again');
-  return current;
+  if (account.generation >= minGeneration) return account;
+  const change = generationChange(context, account);
+  if ((await context.store.setPassword(account, change)) === 'set') return { ...account, ...change.password };
+  throw new StoreUnavailable('the account was changed concurrently: try again');
 }
 
-/** @returns the updated account, or undefined if its generation has changed or it was deleted */
-async function raiseGeneration(
-  context: CommandContext,
-  account: SealedAccountRecord,
-): Promise<SealedAccountRecord | undefined> {
-  const { store, keyring, now } = context;
+/** Returns the options of a `setPassword` that raises the generation and keeps the password. */
+function generationChange(context: CommandContext, account: SealedAccountRecord) {
+  const { keyring, now } = context;
   const { uid, keysChangedAt, verifierVersion, authSalt, generation: seenGeneration } = account;
   const { minGeneration = 0 } = openSecurity(account, keyring);
   const generation = Math.max(minGeneration, nextGeneration(now(), seenGeneration));
@@ -91,6 +108,5 @@ async function raiseGeneration(
   const knownSpelling = alternatives.length === 0 && { spelling, spellingGeneration: generation };
   const password = { generation, keysChangedAt, verifierVersion, authSalt, sealedSecrets, ...knownSpelling };
   const events = [{ kind: 'passwordChange', uid, at: now(), details: { generation, reason: 'sign-out' } }] as const;
-  const outcome = await store.setPassword(account, { seenGeneration, password, events });
-  return outcome === 'set' ? { ...account, ...password } : undefined;
+  return { seenGeneration, password, events };
 }

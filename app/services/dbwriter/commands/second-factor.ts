@@ -23,7 +23,7 @@ import { isPending, type LiveToken } from '../../../storage/live-tokens.ts';
 import { readAccountWithSecrets } from './account-secrets.ts';
 import type { CommandContext } from './context.ts';
 import { authenticateOneTimeToken, authenticateSignIn } from './proofs.ts';
-import { changeSetting, type SecurityUpdate, updateOwnSecurity } from './security-record.ts';
+import { changeSetting, requireAllRegions, type SecurityUpdate, updateOwnSecurity } from './security-record.ts';
 import { completePendingSession } from './sessions.ts';
 
 /** @see RFC 4226, 4 */
@@ -41,20 +41,24 @@ export function createSecondFactor(context: CommandContext): SecondFactorCommand
   const { store, keyring, now, random } = context;
 
   const verify = async (
-    { account, token: { storedId } }: LiveToken<{ storedId: string }>,
+    { account, token: { storedId, createdAt } }: LiveToken<{ storedId: string; createdAt: number }>,
     { kind, code, request }: CommandInput<'verifySessionCode'>,
     holder: 'session' | 'pendingSession' | 'accountResetToken',
   ) => {
     let isRetry = false;
+    let isSetup = false;
     const result = await updateOwnSecurity<CodeOutcome>(context, { account, request }, (security) => {
       const { secondFactor } = security;
       const attempt = { kind, code, storedId, now: now(), keepsLastCode: holder === 'accountResetToken' };
+      // A session that is older than the second factor may be repeating the setup, with the same code or a later one.
+      isSetup = holder === 'session' && (secondFactor === undefined || createdAt <= secondFactor.enabledAt);
       if (secondFactor === undefined) return completeSetup(security.setup, attempt);
       // An earlier request used up a correct code, and then failed or lost its response.
       isRetry = holder === 'session' ? isRepeatedPass(secondFactor, attempt) : secondFactor.passedBy.includes(storedId);
       if (isRetry) return { result: { outcome: 'done', backupCodes: secondFactor.backupHashes.length } };
       return checkCode(secondFactor, attempt);
     });
+    if (isSetup && result.outcome === 'done') await requireAllRegions(context, account);
     return { result, isRetry };
   };
 
@@ -78,7 +82,7 @@ export function createSecondFactor(context: CommandContext): SecondFactorCommand
         if (secondFactor !== undefined) return { result: { outcome: 'totp-exists' } };
         const secret = random(SECRET_BYTES);
         const setup = { secret: secret.toString('hex'), storedId, at: now() };
-        return { change: { setup }, result: { outcome: 'done', secret: toBase32(secret) } };
+        return { change: { setup }, needsAllRegions: true, result: { outcome: 'done', secret: toBase32(secret) } };
       }),
 
     verifySessionCode: async (input) => {
@@ -138,5 +142,5 @@ function completeSetup(setup: Security['setup'], attempt: CodeAttempt): Security
   const { isCorrect, factor } = tryCode(newSecondFactor(setup.secret, attempt.now), attempt);
   if (!isCorrect) return { result: { outcome: 'wrong-code' } };
   const change = { secondFactor: factor, setup: undefined };
-  return { change, notice: 'totp-added', result: { outcome: 'done', backupCodes: 0 } };
+  return { change, notice: 'totp-added', needsAllRegions: true, result: { outcome: 'done', backupCodes: 0 } };
 }

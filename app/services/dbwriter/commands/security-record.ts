@@ -31,6 +31,8 @@ export interface SecurityUpdate<Result> {
   readonly change?: Security;
   /** The email to send after the write. */
   readonly notice?: NoticeKind | undefined;
+  /** Refuses the change while a serving region is unreachable. @default false */
+  readonly needsAllRegions?: boolean;
 }
 
 /**
@@ -47,20 +49,38 @@ export async function updateSecurity<const Result>(
     const account = await store.confirmedAccount(key, request);
     if (account === undefined) return 'unknown-account';
     const security = openSecurity(account, keyring);
-    const { result, change, notice } = update(security, account);
+    const { result, change, notice, needsAllRegions } = update(security, account);
     if (change === undefined) return result;
     const { uid, sealedSecurity: seen } = account;
     if (seen === undefined && !(await store.isSecurityEnabled())) return 'not-enabled';
+    if (needsAllRegions) await requireAllRegions(context, account);
     const updated = { ...security, ...change };
     await revokeBeforeFactorRemoval(context, account, { from: security, to: updated });
     const sealed = sealSecurity(account, updated, context);
-    const details = { sealed, ...(updated.minGeneration !== undefined && { minGeneration: updated.minGeneration }) };
-    const events = [{ kind: 'security', uid, at: now(), details }] as const;
+    const events = [securityEvent({ uid, at: now() }, updated, sealed)];
     const write = { seen, sealedSecurity: sealed, secondFactorAt: updated.secondFactor?.enabledAt, events };
     const notices = { account, kinds: notice === undefined ? [] : [notice], sendOn: 'set' } as const;
     if ((await withNotices(context, notices, store.setSecurity(account, write))) === 'set') return result;
   }
   throw new StoreUnavailable(`the security record was modified concurrently ${ATTEMPTS_MAX} times: try again`);
+}
+
+/** The event from which a restore reapplies a record. */
+export function securityEvent(change: { uid: string; at: number }, { minGeneration }: Security, sealed: string) {
+  return {
+    kind: 'security',
+    ...change,
+    details: { sealed, ...(minGeneration !== undefined && { minGeneration }) },
+  } as const;
+}
+
+/** @throws StoreUnavailable unless every serving region that is not fenced has the account's current row. */
+export async function requireAllRegions({ store }: CommandContext, account: AccountKey): Promise<void> {
+  const regions = await store.replicateAccount(account.normalizedEmail);
+  if (regions.length > 0)
+    throw new StoreUnavailable(
+      `a new second factor needs every region, but got no confirmation from ${regions.join(', ')}`,
+    );
 }
 
 /** Like {@link updateSecurity}, for a client whose token was valid for `caller.account`. */

@@ -5,10 +5,11 @@ import { isContested } from '../../../domain/accounts/sign-up-marks.ts';
 import { findAccountByAddress } from '../../../storage/account-lookup.ts';
 import type { OperatorWriter } from '../../../storage/commands/table.ts';
 import { OPERATOR } from '../../../storage/commands/values.ts';
+import { StoreUnavailable } from '../../../storage/errors.ts';
 import { isInvited, type SealedAccountRecord } from '../../../storage/records.ts';
 import { auditAccount } from '../command-audit.ts';
 import { deleteEvent, verificationEvents } from '../commands/account-events.ts';
-import { type CommandContext, sendNotice } from '../commands/context.ts';
+import { type CommandContext, withNotices } from '../commands/context.ts';
 import {
   removeSecondFactor,
   revokeAccountCredentials,
@@ -23,6 +24,8 @@ interface OperatorOptions {
   readonly contentUrl: string;
   /** Deletes the Sync data of deleted accounts. */
   readonly sweep: () => Promise<void>;
+  /** Waits for the MySQL replicas, and returns those that lag. @default there are none */
+  readonly waitForReplicas?: (() => Promise<readonly string[]>) | undefined;
 }
 
 const VERIFY_OUTCOMES = {
@@ -33,7 +36,7 @@ const VERIFY_OUTCOMES = {
 
 export function createOperatorCommands(
   context: CommandContext,
-  { contentUrl, sweep }: OperatorOptions,
+  { contentUrl, sweep, waitForReplicas }: OperatorOptions,
 ): OperatorWriter {
   const { store, keyring, limits, now } = context;
   const isLocked = (account: SealedAccountRecord) => openSecurity(account, keyring).suspendedAt !== undefined;
@@ -43,6 +46,23 @@ export function createOperatorCommands(
       const account = await findAccount(context, input.account);
       return account === undefined ? ({ outcome: 'unknown-account' } as const) : run(account);
     };
+
+  /** Runs a revocation, which succeeds only once every region enforces it. */
+  const inAllRegions = (revoke: typeof suspendAccount): OperatorWriter['operatorLock'] => {
+    const run = withAccount(async (account) => {
+      const outcome = await revoke(context, account);
+      if (outcome !== 'changed' && outcome !== 'unchanged') return { outcome };
+      const regions = await (waitForReplicas?.() ?? store.replicateAccount(account.normalizedEmail));
+      return regions.length === 0 ? { outcome } : { outcome: 'unconfirmed' as const, regions };
+    });
+    return (input) =>
+      run(input).catch(async (error: unknown) => {
+        // Any key shows which regions respond.
+        const regions = error instanceof StoreUnavailable ? await store.replicateAccount(input.account) : [];
+        if (regions.length === 0) throw error;
+        return { outcome: 'unreachable' as const, regions };
+      });
+  };
 
   return {
     operatorList: async ({ after, limit }) => {
@@ -73,9 +93,9 @@ export function createOperatorCommands(
       return { outcome: VERIFY_OUTCOMES[await store.markVerified(account, { unlock: false, events })] };
     }),
 
-    operatorSignOut: withAccount(async (account) => ({ outcome: await revokeAccountCredentials(context, account) })),
+    operatorSignOut: inAllRegions(revokeAccountCredentials),
 
-    operatorLock: withAccount(async (account) => ({ outcome: await suspendAccount(context, account) })),
+    operatorLock: inAllRegions(suspendAccount),
 
     operatorUnlock: withAccount(async (account) => {
       const outcome = await unsuspendAccount(context, account);
@@ -92,8 +112,13 @@ export function createOperatorCommands(
 
     operatorDelete: withAccount(async (account) => {
       const deletion = { deadAt: now(), onlyUnverified: false, events: [deleteEvent(account.uid, now())] };
-      if ((await store.deleteAccount(account, deletion)) !== 'deleted') return { outcome: 'unknown-account' };
-      if (!isInvited(account)) await sendNotice(context, account, { kind: 'account-deleted' });
+      const notices = {
+        account,
+        kinds: isInvited(account) ? [] : (['account-deleted'] as const),
+        sendOn: 'deleted',
+      } as const;
+      const outcome = await withNotices(context, notices, store.deleteAccount(account, deletion));
+      if (outcome !== 'deleted') return { outcome: 'unknown-account' };
       await sweep();
       return { outcome: 'changed' };
     }),

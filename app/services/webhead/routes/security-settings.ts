@@ -73,7 +73,7 @@ function totpRoutes(service: WebheadService): readonly Route[] {
       ...CHANGE,
       path: '/v1/totp/create',
       summary:
-        'Creates a TOTP secret. Two-step authentication starts when this session sends a correct code to /v1/session/verify/totp, within an hour.',
+        'Creates a TOTP secret. Two-step authentication starts when this session sends a correct code to /v1/session/verify/totp, within an hour. Both requests get 503 unless every serving region can enforce it. After a 503 for the code, /v1/account/security shows whether it is on, and the code can be sent again.',
       response: z.object({ secret: z.string().describe('base32'), qrCodeUrl: z.string().describe('a data URL') }),
       errors: [...CHANGE.errors, 'TOTP_EXISTS'],
       handle: async (request) => {

@@ -41,6 +41,28 @@ describe.each(STORES)('on $name', ({ open }) => {
     expect(await kBOf(await client.login(credentials))).toBe(kB);
   });
 
+  test('a lock that fails or loses a race never leaves a locked account signed in', async () => {
+    const { context } = service.fixture;
+    const user = await plainUser(service);
+    const lockWith = (setPassword: typeof context.store.setPassword) =>
+      suspendAccount(
+        { ...context, store: Object.create(context.store, { setPassword: { value: setPassword } }) },
+        user.account,
+      );
+    await expect(lockWith(() => Promise.reject(new Error('interrupted')))).rejects.toThrow('interrupted');
+    expect(await errnoOf(user.login())).toBe('ok');
+    expect(user.mailKinds()).not.toContain('account-suspended');
+
+    let racingSetup: Promise<unknown> | undefined;
+    await lockWith(async (...write) => {
+      racingSetup ??= secure(user);
+      await racingSetup;
+      return context.store.setPassword(...write);
+    });
+    expect([await errnoOf(user.login()), await errnoOf(user.client.sessionStatus(user.owner))]).toEqual([121, 110]);
+    expect(await removeSecondFactor(context, user.account)).toBe('changed');
+  });
+
   test('a sign-up cannot replace a locked, unverified account', async () => {
     const credentials = { email: 'locked@example.org', password: 'first' };
     const { uid } = await clientOf(service).createAccount(credentials);
@@ -79,7 +101,9 @@ describe.each(STORES)('on $name', ({ open }) => {
 });
 
 test('a sign-out whose write to Cassandra is lost is repeated', async () => {
-  const backing = backingOver({ client: faultyClient(memoryCluster().client, { setPassword: ['lost'] }) });
+  const backing = backingOver({
+    client: faultyClient(memoryCluster().client, { setPasswordAndSecurityOverNull: ['lost'] }),
+  });
   const service = await startAccountsService({ backing });
   try {
     const { client, account, owner } = await plainUser(service);

@@ -82,7 +82,11 @@ test('every written parameter is named after its column', () => {
       'name' in operand && operand.name !== column ? [`${name}: ${column} = :${operand.name}`] : [],
     ),
   );
-  expect(others).toEqual(['setPassword: previous_generation = :seen_generation']);
+  expect(others).toEqual([
+    'setPassword: previous_generation = :seen_generation',
+    'setPasswordAndSecurity: previous_generation = :seen_generation',
+    'setPasswordAndSecurityOverNull: previous_generation = :seen_generation',
+  ]);
 });
 
 /** The janitor's paged table scans. */

@@ -20,7 +20,7 @@ export function fenceCases(theRing: () => TestCluster): void {
     { answer, ...options }: Partial<FenceOptions> & { answer?: string } = {},
   ) => {
     const lines: string[] = [];
-    const output = { log: (line: string) => lines.push(line), error: (line: string) => lines.push(line) };
+    const output = { log: (line: string) => lines.push(line), error: () => undefined };
     await fenceAndPrint(
       { region, verb },
       { ring: theRing().file, json: false, yes: false, dryRun: false, ...options },

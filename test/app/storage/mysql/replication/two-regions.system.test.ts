@@ -4,6 +4,8 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
+import { openDataFolder } from '../../../../../app/box/data-folder.ts';
+import { runAction } from '../../../../../app/cli/accounts/actions.ts';
 import type { AccountsClient } from '../../../../../app/client/client.ts';
 import { createLink } from '../../../../../tools/mysql/link.ts';
 import { type MysqlPair, REGIONS, startMysqlPair } from '../../../../../tools/mysql/pair.ts';
@@ -16,6 +18,7 @@ import {
   PASSWORD,
 } from '../../../../../tools/prove/services/fixtures.ts';
 import { waitForLastEmail } from '../../../../../tools/prove/services/mailbox.ts';
+import { enroll } from '../../../../support/authenticator.ts';
 import { bearer } from '../../../../support/bearer-fetch.ts';
 import { memoryTmpdir } from '../../../../support/memory-tmpdir.ts';
 import { eventually, until } from '../../../../support/until.ts';
@@ -140,6 +143,37 @@ test('the standby dbwriter is healthy, and no dbwriter logs an error', async () 
   const dbwriterLines = lines.filter((line) => line.includes('"service":"dbwriter"')).join('\n');
   expect(dbwriterLines).toContain('on standby');
   expect(dbwriterLines).not.toContain('"level":50');
+});
+
+test('a stopped replica delays no second factor, and lock and sign-out name it', async () => {
+  const [enrolled, locked] = [await signUp(), await signUp()];
+  const { secrets } = await openDataFolder(join(services.folder, 'data'));
+  const options = {
+    data: '',
+    json: false,
+    dbwriter: services.dbwriterUrl(NEAR),
+    operatorSecret: secrets.operatorToDbwriter,
+  };
+  const run = async (name: 'lock' | 'sign-out') => {
+    const lines: string[] = [];
+    const print = (line: string) => lines.push(line);
+    return [await runAction({ name, account: locked.email }, options, { log: print, error: print }), ...lines];
+  };
+  await pair.query(FAR, 'stop replica sql_thread');
+  try {
+    expect((await enroll(near, enrolled.sessionToken)).backupCodes).toHaveLength(8);
+    const { host } = new URL(pair.server(FAR).settings('webhead').MYSQL_URL);
+    const named = [1, expect.stringContaining(`applied, but not confirmed by ${host}, where`)];
+    const results = Promise.all([run('lock'), run('sign-out')]);
+    await expect(far.login(enrolled)).rejects.toMatchObject(UNAVAILABLE);
+    expect(await results).toEqual([named, named]);
+    await expect(near.login(locked)).rejects.toMatchObject({ errno: 121 });
+  } finally {
+    await pair.query(FAR, 'start replica sql_thread');
+  }
+  expect(await run('lock')).toEqual([0, `${locked.email}: already locked`]);
+  await expect(far.sessionStatus(locked.sessionToken)).rejects.toMatchObject({ errno: 110 });
+  await eventually(() => expect(far.login(enrolled)).resolves.toMatchObject({ verificationMethod: 'totp-2fa' }));
 });
 
 test('a stopped replica acknowledges no write and serves no stale read, and then recovers', async () => {

@@ -1,0 +1,122 @@
+/** Tests that second factors, locks and sign-outs hold in both regions of a real or simulated cluster with a witness. */
+
+import { afterAll, afterEach, beforeAll, expect, test } from '@jest/globals';
+import { createOperatorCommands } from '../../../../app/services/dbwriter/operator/commands.ts';
+import type { CassandraClient } from '../../../../app/storage/cassandra/client.ts';
+import { STATEMENTS } from '../../../../app/storage/cassandra/statements.ts';
+import { type AccountsService, startAccountsService } from '../../../support/accounts-service.ts';
+import { totpCode } from '../../../support/authenticator.ts';
+import { clientOf, errnoOf, plainUser } from '../../../support/secured-user.ts';
+import { until } from '../../../support/until.ts';
+import { backingOver } from '../../storage/cassandra/test-store.ts';
+
+export const [EAST, WEST] = ['us-east-1', 'us-west-2'];
+
+interface TwoRegions {
+  clientIn(region: string): CassandraClient;
+  cut(): Promise<void>;
+  /** Idempotent. */
+  heal(): Promise<void>;
+  /** Acts on WEST, and waits until both clients know. */
+  run(verb: 'fence' | 'unfence'): Promise<void>;
+}
+
+export function allRegionsCases(regions: TwoRegions): void {
+  let east: AccountsService;
+  let west: AccountsService;
+  /** Replaces the next write of a security record in EAST. */
+  let aroundWrite: (<Result>(write: () => Promise<Result>) => Promise<Result>) | undefined;
+
+  beforeAll(async () => {
+    const client = regions.clientIn(EAST);
+    const executeSerial: CassandraClient['executeSerial'] = (cql, ...rest) => {
+      const [around, write] = [aroundWrite, () => client.executeSerial(cql, ...rest)];
+      if (around === undefined || cql !== STATEMENTS.setAccountSecurity) return write();
+      aroundWrite = undefined;
+      return around(write);
+    };
+    east = await startAccountsService({
+      backing: backingOver({ client: { ...client, executeSerial } }, { region: EAST }),
+    });
+    west = await startAccountsService({ backing: backingOver({ client: regions.clientIn(WEST) }, { region: WEST }) });
+  });
+  afterEach(() => regions.heal());
+  afterAll(() => Promise.all([east?.close(), west?.close()]));
+
+  const operator = () => createOperatorCommands(east.fixture.context, { contentUrl: '', sweep: async () => undefined });
+  const replicated = (email: string) =>
+    until(
+      'both regions to respond',
+      async () => (await east.fixture.context.store.replicateAccount(email)).length === 0,
+      { timeoutMs: 180_000, everyMs: 500 },
+    );
+  const newUser = async () => {
+    await replicated('nobody');
+    const user = await plainUser(east);
+    const { secret } = await user.client.createTotp(user.owner);
+    return {
+      ...user,
+      target: { account: user.email },
+      sendCode: () => user.client.verifySessionCode(user.owner, totpCode(secret, user.clock.now)),
+      hasTotp: async () => (await user.client.securityStatus(user.owner)).hasTotp,
+      westLogin: () => clientOf(west).login(user.credentials),
+    };
+  };
+  const NEEDS_CODE = { verificationMethod: 'totp-2fa' };
+
+  test('over a delayed link, a setup succeeds only once the other region asks for a code', async () => {
+    const { sendCode, westLogin, email } = await newUser();
+    aroundWrite = async (write) => {
+      await regions.cut();
+      const result = await write();
+      const rows = await regions.clientIn(WEST).read(STATEMENTS.readAccount, { normalized_email: email });
+      expect(rows).toMatchObject([{ second_factor_at: 0 }]);
+      // TCP delivers the held packets at its next retransmission.
+      await regions.heal();
+      return result;
+    };
+    await until('the setup to succeed', async () => (await errnoOf(sendCode())) !== 201, { timeoutMs: 180_000 });
+    expect(await westLogin()).toMatchObject(NEEDS_CODE);
+    expect(await sendCode()).toBe(true);
+  });
+
+  test('over a cut link, no setup, lock or sign-out reports success until it is repeated after the repair', async () => {
+    const [midway, refused, locked, signedOut] = [await newUser(), await newUser(), await newUser(), await newUser()];
+    const { sessionToken } = await signedOut.westLogin();
+    aroundWrite = (write) => regions.cut().then(write);
+    expect([await errnoOf(midway.sendCode()), await errnoOf(midway.sendCode())]).toEqual([201, 201]);
+    expect(await midway.hasTotp()).toBe(true);
+    expect(await midway.client.replaceBackupCodes(midway.owner)).toHaveLength(8);
+
+    expect(await errnoOf(refused.client.createTotp(refused.owner))).toBe(201);
+    expect([await errnoOf(refused.sendCode()), await refused.hasTotp()]).toEqual([201, false]);
+    expect(await errnoOf(refused.westLogin())).toBe('ok');
+
+    const unconfirmed = { outcome: 'unconfirmed', regions: [WEST] };
+    expect(await operator().operatorLock(locked.target)).toEqual(unconfirmed);
+    expect(await operator().operatorLock(locked.target)).toEqual(unconfirmed);
+    expect(await operator().operatorSignOut(signedOut.target)).toEqual(unconfirmed);
+    expect(await errnoOf(locked.login())).toBe(121);
+
+    await regions.heal();
+    await replicated('nobody');
+    expect([await midway.sendCode(), await refused.sendCode()]).toEqual([true, true]);
+    expect(await midway.westLogin()).toMatchObject(NEEDS_CODE);
+    expect(await operator().operatorLock(locked.target)).toEqual({ outcome: 'unchanged' });
+    expect(await errnoOf(locked.westLogin())).toBe(121);
+    expect(await operator().operatorSignOut(signedOut.target)).toEqual({ outcome: 'changed' });
+    expect(await errnoOf(clientOf(west).sessionStatus(sessionToken))).toBe(110);
+  });
+
+  test('a fenced region delays nothing, and enforces what it missed when it returns', async () => {
+    const [enrolled, locked] = [await newUser(), await newUser()];
+    await regions.cut();
+    await regions.run('fence');
+    expect(await enrolled.sendCode()).toBe(true);
+    expect(await operator().operatorLock(locked.target)).toEqual({ outcome: 'changed' });
+    await regions.heal();
+    await regions.run('unfence');
+    expect(await enrolled.westLogin()).toMatchObject(NEEDS_CODE);
+    expect(await errnoOf(locked.westLogin())).toBe(121);
+  });
+}
