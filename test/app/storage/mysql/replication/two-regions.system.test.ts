@@ -4,7 +4,6 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
-import { openDataFolder } from '../../../../../app/box/data-folder.ts';
 import { runAction } from '../../../../../app/cli/accounts/actions.ts';
 import type { AccountsClient } from '../../../../../app/client/client.ts';
 import { createLink } from '../../../../../tools/mysql/link.ts';
@@ -147,12 +146,11 @@ test('the standby dbwriter is healthy, and no dbwriter logs an error', async () 
 
 test('a stopped replica delays no second factor, and lock and sign-out name it', async () => {
   const [enrolled, locked] = [await signUp(), await signUp()];
-  const { secrets } = await openDataFolder(join(services.folder, 'data'));
   const options = {
     data: '',
     json: false,
     dbwriter: services.dbwriterUrl(NEAR),
-    operatorSecret: secrets.operatorToDbwriter,
+    operatorSecret: `file:${join(services.folder, 'data/secrets/operator-dbwriter.json')}`,
   };
   const run = async (name: 'lock' | 'sign-out') => {
     const lines: string[] = [];
