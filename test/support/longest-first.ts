@@ -7,10 +7,12 @@ import testSequencer from '@jest/test-sequencer';
 const TestSequencer = testSequencer as unknown as typeof testSequencer.default;
 
 /**
- * Files that take about a minute. Without timings from a previous run, as in CI, Jest sorts by file size, and these
+ * Files that take a minute or more. Without timings from a previous run, as in CI, Jest sorts by file size, and these
  * files are small.
  */
 const LONGEST = [
+  'test/cli/deploy/prod.system.test.ts',
+  'test/cli/deploy/box.system.test.ts',
   'test/app/cli/backup/backup.system.test.ts',
   'test/e2e/pages/states.system.test.ts',
   'test/releases/data.system.test.ts',
