@@ -4,7 +4,7 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import { asArray, type Properties } from '../../cli/assembly.ts';
+import { asArray, asObject, type Properties } from '../../cli/assembly.ts';
 import { type CreateResult, type ResourceContext, valueAtPath } from './handlers/resource-handler.ts';
 import type { CreatedResource } from './resource-registry.ts';
 
@@ -45,6 +45,19 @@ const UPDATE_RULES: Readonly<Record<string, UpdateRule>> = {
         AutoScalingGroupName: physicalId,
         ...{ MinSize, MaxSize, LaunchTemplate, HealthCheckGracePeriod },
       });
+      return { physicalId, attributes };
+    },
+  },
+  'AWS::SecretsManager::Secret': {
+    allowed: ['ReplicaRegions'],
+    apply: async ({ call }, existing, declared) => {
+      const { physicalId, attributes } = existing;
+      const RemoveReplicaRegions = asArray(existing.declared['ReplicaRegions']).map((one) => asObject(one)['Region']);
+      const AddReplicaRegions = asArray(declared['ReplicaRegions']);
+      if (RemoveReplicaRegions.length > 0)
+        await call('secretsmanager:RemoveRegionsFromReplication', { SecretId: physicalId, RemoveReplicaRegions });
+      if (AddReplicaRegions.length > 0)
+        await call('secretsmanager:ReplicateSecretToRegions', { SecretId: physicalId, AddReplicaRegions });
       return { physicalId, attributes };
     },
   },
