@@ -1,6 +1,8 @@
 /** Upgrades environments that plain `cdk deploy` created from a released commit's templates, and rolls them back. */
 
+import { execFile } from 'node:child_process';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { expect, test } from '@jest/globals';
 import { readAssembly, stacksOf } from '../../../cli/assembly.ts';
 import { readBaseSnapshots } from '../../../cli/guard/base.ts';
@@ -30,13 +32,18 @@ test.each([
     const stackNames = stacksOf(readAssembly(app), name).flatMap((stack) =>
       templates.has(stack.name) ? stack.name : [],
     );
-    for (const command of [
-      ['bootstrap', ...regions.map((region) => `aws://${account}/${region.name}`)],
-      ['deploy', '--exclusively', ...stackNames, '--concurrency', '4'],
-    ]) {
+    const cdk = async (...command: string[]) => {
       const { code, output } = await project.account.cdk(...command, '--app', app);
       expect(code === 0 ? '' : output.slice(-2000)).toBe('');
+    };
+    await cdk('bootstrap', ...regions.map((region) => `aws://${account}/${region.name}`));
+    await cdk('deploy', `${name}-*-secrets`);
+    // Aurora needs its master password at creation.
+    if (schema.store === 'mysql') {
+      const options = { cwd: project.root, env: project.account.env };
+      await promisify(execFile)(process.execPath, ['cli/picl-idp.ts', 'keys', 'init', name], options);
     }
+    await cdk('deploy', '--exclusively', ...stackNames, '--concurrency', '4');
     const runsOldImage = () =>
       regions.map((region) => project.templateOf(`${name}-${region.name}-services`).includes(OLD_HASH));
     project.instances.readSchema = () => schema;
