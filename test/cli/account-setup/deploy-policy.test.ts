@@ -8,6 +8,7 @@ import {
   deployPolicyFiles,
   deployPolicyText,
 } from '../../../cli/account-setup/deploy-policy.ts';
+import { covers as isCurrent, mergeStatements } from '../../../cli/account-setup/policy-document.ts';
 import { resourcesOf } from '../../../cli/assembly.ts';
 import { DEPLOY_POLICY_FILES } from '../../../cli/topology/stores.ts';
 import { projectStacks, sharedStacks } from '../../support/topology/assembly.ts';
@@ -20,6 +21,12 @@ const { Statement: statements } = deployPolicy(stacks);
 test.each(Object.entries(files))('%s matches regions/: npm run docs updates it', (file, wanted) =>
   expect(readFileSync(file, 'utf8')).toBe(wanted),
 );
+
+test('a deployed policy that lacks the denials is outdated until they are merged in', () => {
+  const grants = statements.filter(({ Effect }) => Effect === 'Allow');
+  expect(isCurrent(grants, statements)).toBe(false);
+  expect(isCurrent(mergeStatements(grants, statements), statements)).toBe(true);
+});
 
 test('there is no policy file that no account needs: npm run docs removes it', () =>
   expect(Object.values(DEPLOY_POLICY_FILES).filter((file) => existsSync(file) && !(file in files))).toEqual([]));

@@ -228,6 +228,23 @@ describe('guard, after the account has changed', () => {
   );
 });
 
+test(
+  'declaring one environment never deployed hides no change to another',
+  () => {
+    git('checkout', '--quiet', '-B', 'main', 'adopt^');
+    git('checkout', '--quiet', '-b', 'mixed');
+    const file = join(root, 'regions/prod.ts');
+    writeFileSync(file, readFileSync(file, 'utf8').replace('volumeGiB: 200', 'volumeGiB: 100'));
+    writeFileSync(join(root, 'regions/accepted-changes.txt'), 'never-deployed releases\n');
+    run('snapshots');
+    git('add', '.');
+    git('commit', '--quiet', '--message', 'smaller volumes');
+    git('commit', '--quiet', '--allow-empty', '--message', 'later work');
+    expect(run('guard')).toMatchObject({ code: 1, stdout: expect.stringContaining('shrinks from 200 to 100 GiB') });
+  },
+  TEST_TIMEOUT_MS,
+);
+
 describe('with an invalid environment', () => {
   const expectedLines = [
     'invalid environment configuration:',
