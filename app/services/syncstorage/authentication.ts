@@ -9,21 +9,14 @@ import { portOf, verifyHawkMac, verifyHawkPayload } from '../../platform/hawk/ma
 import { pathPrefixOf } from '../../platform/path-prefix.ts';
 import { StorageRefused } from './errors.ts';
 import type { NodeSecret, NodeSecretsReader } from './node-secrets.ts';
-import type { RevokedUsers } from './store/revoked-users.ts';
+import type { Caller } from './ports.ts';
 
 /** Token cache size. Tokens last about an hour, so this covers 1,000 users with several devices each. */
 const TOKEN_CACHE_SIZE = 5000;
-/**
- * The methods denied to a revoked uid. Reads and deletes stay allowed: they use no disk space, and the purge job needs
- * to delete a revoked user's data.
- */
-const UPLOAD_METHODS: ReadonlySet<string> = new Set(['PUT', 'POST']);
 
-interface VerifiedToken {
-  readonly uid: number;
+interface VerifiedToken extends Caller {
   /** Seconds since the epoch. */
   readonly expires: number;
-  readonly validAt: number;
   readonly key: Buffer;
   /** The secret that signed the token. The cache entry is invalid once that secret is removed. */
   readonly signedBy: NodeSecret;
@@ -33,19 +26,16 @@ interface VerifiedToken {
 
 interface AuthenticationOptions {
   readonly secrets: NodeSecretsReader;
-  /** @default - no user is revoked */
-  readonly revoked?: Pick<RevokedUsers, 'has' | 'revokedBefore'>;
   /** ms since the epoch */
   readonly now: () => number;
 }
 
 /**
- * Returns a function that authenticates a request and resolves to its uid, or throws StorageRefused 401. Call it before
- * reading the body and again afterwards. The second call verifies the payload hash and detects a revocation during the
- * upload.
+ * Returns a function that authenticates a request, or throws StorageRefused 401. Call it before reading the body, and
+ * again afterwards to verify the payload hash. The store checks whether the token is revoked.
  */
-export function createAuthentication(options: AuthenticationOptions): (request: FastifyRequest) => Promise<number> {
-  const { secrets, revoked, now } = options;
+export function createAuthentication(options: AuthenticationOptions): (request: FastifyRequest) => Promise<Caller> {
+  const { secrets, now } = options;
   const cache = new LRUCache<string, VerifiedToken>({ max: TOKEN_CACHE_SIZE });
 
   const resolveToken = async (id: string): Promise<VerifiedToken> => {
@@ -75,7 +65,8 @@ export function createAuthentication(options: AuthenticationOptions): (request: 
   return async ({ headers, raw, body }) => {
     const header = parseHawkHeader(headers.authorization ?? '');
     if (header === undefined) throw unauthorized('no Hawk header');
-    const { uid, expires, validAt, key, address } = await resolveToken(header.id);
+    const token = await resolveToken(header.id);
+    const { expires, key, address } = token;
     if (expires <= now() / 1000) throw unauthorized('the token has expired');
     const { method = '', url: path = '' } = raw;
     // Restore the path prefix, which clients sign but a proxy may strip.
@@ -85,19 +76,8 @@ export function createAuthentication(options: AuthenticationOptions): (request: 
       throw unauthorized('the signature does not match the request: check that clients use the configured public URL');
     if (!isPayloadHashValid(header.hash, { contentType: headers['content-type'] ?? '', body }))
       throw unauthorized('the body does not match the payload hash in the Hawk header');
-    if (revoked !== undefined) assertNotRevoked(revoked, { uid, validAt, method });
-    return uid;
+    return token;
   };
-}
-
-function assertNotRevoked(
-  revoked: Pick<RevokedUsers, 'has' | 'revokedBefore'>,
-  { uid, validAt, method }: { uid: number; validAt: number; method: string },
-): void {
-  if (UPLOAD_METHODS.has(method) && revoked.has(uid))
-    throw unauthorized('the token is revoked: its account was deleted, or has a new uid');
-  if (validAt < revoked.revokedBefore(uid))
-    throw unauthorized('the token is revoked: its account has a new password, or was locked or signed out');
 }
 
 /**

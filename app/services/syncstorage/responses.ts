@@ -4,7 +4,7 @@
  */
 
 import type { FastifyReply } from 'fastify';
-import type { StoredRecord } from './store/lists.ts';
+import type { StoredRecord } from './ports.ts';
 import { formatSyncTime } from './times.ts';
 
 /** The header with the last-modified time of the requested resource. */

@@ -10,11 +10,10 @@ import { limitConnections } from './connections.ts';
 import { NoSuchRecord, REASONS, StorageRefused, unavailable } from './errors.ts';
 import { createFailureLog, type Failure } from './failure-log.ts';
 import { LIMITS } from './limits.ts';
+import type { Caller, RecordStore } from './ports.ts';
 import { createBodyThrottle } from './requests/body.ts';
 import { LAST_MODIFIED, TIMESTAMP } from './responses.ts';
-import type { StorageServerOptions } from './routes/routes.ts';
 import { registerServiceCalls, type ServiceCalls } from './service-calls.ts';
-import type { StorageHealth } from './store/health.ts';
 import { formatSyncTime, laterTime, toSyncTime } from './times.ts';
 import { registerUserRoutes } from './user-routes.ts';
 
@@ -34,15 +33,12 @@ const HEALTH_LOG_EVERY_MS = 10_000;
 /** Body limit for dbwriter calls. Uploads have a separate limit. */
 const CALL_BYTES_MAX = 65_536;
 
-interface ServerOptions extends StorageServerOptions {
+interface ServerOptions {
   readonly log: Log;
-  readonly health: StorageHealth;
+  readonly store: RecordStore;
   /** Triggers garbage collection if needed. Called after potentially large allocations. */
   readonly boundGarbage: () => void;
-  /** Authenticates a request and returns its uid. */
-  readonly authenticate: (request: FastifyRequest) => Promise<number>;
-  /** This node's former URLs, followed by its current URL. */
-  readonly addresses: readonly string[];
+  readonly authenticate: (request: FastifyRequest) => Promise<Caller>;
   /** ms since the epoch */
   readonly now: () => number;
   /** Settings of the internal API, or undefined to disable it. */
@@ -52,7 +48,7 @@ interface ServerOptions extends StorageServerOptions {
 }
 
 export function createStorageServer(options: ServerOptions): FastifyInstance {
-  const { log, now, drainMs, tls, reader, health, boundGarbage: collectGarbageIfNeeded } = options;
+  const { log, now, drainMs, tls, store, boundGarbage: collectGarbageIfNeeded } = options;
   const serverTimestamp = () => formatSyncTime(toSyncTime(now()));
   const { report, summarize } = createFailureLog(log, now);
   const app = createHttpServer({
@@ -82,7 +78,7 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
     // themselves.
     request.query = undefined;
     collectGarbageIfNeeded();
-    done(request.is404 ? unknownPathError(request, options.addresses) : undefined);
+    done(request.is404 ? unknownPathError(request, store.addresses) : undefined);
   });
   app.addHook('onSend', (request, reply, _payload, done) => {
     if (isCostlyToDrain(request)) reply.header('connection', 'close');
@@ -95,7 +91,7 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
     done();
   });
   app.addHook('onError', (request, _reply, error, done) => {
-    health.noteFailure(error);
+    store.noteFailure?.(error);
     const failure = toLoggedFailure(error);
     if (failure !== undefined) report({ ...failure, request });
     done();
@@ -105,10 +101,7 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
   const version = readReleaseVersion();
   registerProbes(app, {
     version,
-    heartbeat: async () => {
-      reader.userModified(0);
-      health.check();
-    },
+    heartbeat: store.admin.ping,
     describe: (error) => {
       if (error !== undefined && mayLogHealth()) log.error({ err: error }, 'the records cannot be read or written');
       const state = error === undefined ? 'Ok' : 'Err';

@@ -8,9 +8,7 @@ import type { Log } from '../../platform/log.ts';
 import type { PairSecrets } from '../../platform/secrets.ts';
 import { createServiceCallVerifier } from '../../platform/service-call/verifier.ts';
 import { callInput, STORAGE_CALLS, WRONG_NODE_STATUS } from './client.ts';
-import type { StorageReader } from './store/reader.ts';
-import type { RevokedUsers } from './store/revoked-users.ts';
-import type { StorageWriter } from './store/writer.ts';
+import type { RecordStore } from './ports.ts';
 
 const RETRY_AFTER_SECONDS = 5;
 
@@ -19,16 +17,11 @@ export interface ServiceCalls {
   readonly url: string;
   /** Shared with the dbwriters. */
   readonly secrets: PairSecrets;
-  /** @default - revocation calls get 404 */
-  readonly revoked?: RevokedUsers;
 }
 
 interface ServiceCallOptions extends ServiceCalls {
   readonly log: Log;
-  readonly reader: StorageReader;
-  readonly writer: StorageWriter;
-  /** This node's current and former URLs. */
-  readonly addresses: readonly string[];
+  readonly store: RecordStore;
   /** ms since the epoch */
   readonly now: () => number;
 }
@@ -37,7 +30,8 @@ interface ServiceCallOptions extends ServiceCalls {
  * Registers the routes in a separate Fastify scope, with the body parser and error format of service-to-service calls.
  */
 export function registerServiceCalls(app: FastifyInstance, options: ServiceCallOptions): void {
-  const { url, secrets, revoked, reader, writer, addresses, now, log } = options;
+  const { url, secrets, now, log } = options;
+  const { admin, addresses } = options.store;
   app.register(async (scope) => {
     const verifier = createServiceCallVerifier(scope, { url, callers: { dbwriter: secrets }, now });
     scope.setErrorHandler((error: FastifyError, { routeOptions }, reply) => {
@@ -48,44 +42,30 @@ export function registerServiceCalls(app: FastifyInstance, options: ServiceCallO
       if (statusCode >= 500) reply.header('retry-after', RETRY_AFTER_SECONDS);
       return reply.code(statusCode).send({ error: message });
     });
-    const addRoute = (
-      path: string,
-      handle: (uids: readonly number[], before?: number) => Readonly<Record<string, number>>,
-    ) =>
+    const addRoute = (path: string, handle: (uid: number, before?: number) => Promise<unknown>) =>
       scope.post(path, async (request) => {
         verifier.verify(request);
         const { data } = callInput.safeParse(request.body);
         if (data === undefined) throw httpError(400, 'wrong input');
         if (!data.users.every(({ node }) => addresses.includes(node)))
           throw httpError(WRONG_NODE_STATUS, 'a user of another node');
-        return {
-          collections: handle(
-            data.users.map(({ uid }) => uid),
-            data.before,
-          ),
-        };
+        const results = await Promise.all(data.users.map(({ uid }) => handle(uid, data.before)));
+        return { collections: sumUsage(results.filter((result) => result instanceof Map)) };
       });
-    addRoute(STORAGE_CALLS.usage, (uids) => {
-      const collections = new Map<string, number>();
-      for (const [name, bytes] of uids.flatMap((uid) => [...reader.usage(uid)]))
-        collections.set(name, (collections.get(name) ?? 0) + bytes);
-      return Object.fromEntries(collections);
-    });
-    addRoute(STORAGE_CALLS.deletion, (uids) => {
-      for (const uid of uids) writer.deleteCollections(uid);
-      return {};
-    });
-    if (revoked === undefined) return;
-    addRoute(STORAGE_CALLS.revocation, (uids) => {
-      revoked.add(uids);
-      return {};
-    });
-    addRoute(STORAGE_CALLS.tokenRevocation, (uids, before) => {
+    addRoute(STORAGE_CALLS.usage, admin.usageOf);
+    addRoute(STORAGE_CALLS.deletion, admin.deleteData);
+    addRoute(STORAGE_CALLS.revocation, admin.revokeUploads);
+    addRoute(STORAGE_CALLS.tokenRevocation, (uid, before) => {
       if (before === undefined) throw httpError(400, 'before: got nothing, allowed: ms since the epoch');
-      for (const uid of uids) revoked.revokeTokens(uid, before);
-      return {};
+      return admin.revokeTokens(uid, before);
     });
   });
+}
+
+function sumUsage(users: readonly ReadonlyMap<string, number>[]): Record<string, number> {
+  const total = new Map<string, number>();
+  for (const [name, bytes] of users.flatMap((usage) => [...usage])) total.set(name, (total.get(name) ?? 0) + bytes);
+  return Object.fromEntries(total);
 }
 
 function httpError(statusCode: number, message: string): Error {

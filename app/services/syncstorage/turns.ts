@@ -4,7 +4,7 @@
  */
 
 import { setTimeout as wait } from 'node:timers/promises';
-import type { Steps } from './store/steps.ts';
+import type { Task } from './ports.ts';
 
 /** The time slice. Once a task has run this long, it pauses at the end of the current step. */
 const SLICE_MS = 5;
@@ -22,7 +22,7 @@ const pauseAfter = (workedMs: number) => Math.max(PAUSE_MS, Math.min(20, workedM
 /**
  * Runs a task after the user's earlier tasks have finished. The limit on in-flight requests bounds the queue length.
  */
-export type RunUserTask = <Result>(uid: number, steps: Steps<Result>) => Promise<Result>;
+export type RunUserTask = <Result>(uid: number, steps: Task<Result>) => Promise<Result>;
 
 /** @param afterStep is called after each step */
 export function createUserScheduler(afterStep: () => void): RunUserTask {
@@ -39,6 +39,10 @@ export function createUserScheduler(afterStep: () => void): RunUserTask {
     else setImmediate(startNext, uid);
   };
   const loopBudget = createEventLoopBudget();
+  const pause = async (workedMs: number) => {
+    await wait(pauseAfter(workedMs));
+    if (loopBudget.isFull()) await loopBudget.nextIteration();
+  };
   /** Returns a promise that resolves when the task may start, or undefined if the task can start immediately. */
   const enqueue = (uid: number) => {
     const queue = queues.get(uid);
@@ -61,12 +65,13 @@ export function createUserScheduler(afterStep: () => void): RunUserTask {
       }
     };
     try {
+      if (loopBudget.isFull()) await loopBudget.nextIteration();
       for (;;) {
-        if (loopBudget.isFull()) await loopBudget.nextIteration();
-        let step = runStep();
-        while (step.done !== true && workedMs < SLICE_MS) step = runStep();
+        const step = runStep();
         if (step.done === true) return step.value;
-        await wait(pauseAfter(workedMs));
+        if (step.value === undefined && workedMs < SLICE_MS) continue;
+        // A query's result is handled at once, because it does not count toward the memory limits until then.
+        await (step.value ?? pause(workedMs));
         workedMs = 0;
       }
     } finally {

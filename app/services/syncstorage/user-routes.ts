@@ -10,12 +10,12 @@ import type { Connections } from './connections.ts';
 import { badRequest, StorageRefused, unavailable } from './errors.ts';
 import { createAdmission, type Slot } from './in-flight.ts';
 import { INTERNAL_LIMITS } from './limits.ts';
+import type { Caller, Task } from './ports.ts';
 import { readBody } from './requests/body.ts';
 import { infoRoutes } from './routes/info.ts';
 import { readingRoutes } from './routes/reading.ts';
 import type { RouteOptions, UserRequest, UserRoutes } from './routes/routes.ts';
 import { writingRoutes } from './routes/writing.ts';
-import type { Steps } from './store/steps.ts';
 import { createUserScheduler } from './turns.ts';
 
 const UID = /^\d{1,10}$/;
@@ -29,8 +29,7 @@ const METHODS = ['GET', 'PUT', 'POST', 'DELETE', 'PATCH', 'OPTIONS'] as const;
 const TEXT_CHARACTERS_MAX = 8192;
 const DISCONNECTED = badRequest('the client disconnected before the response');
 
-interface AuthenticatedUser {
-  readonly uid: number;
+interface AuthenticatedUser extends Caller {
   /** Set once the request is admitted. */
   slot: Slot | undefined;
   /** Called if the request is evicted or times out. */
@@ -45,10 +44,8 @@ declare module 'fastify' {
 }
 
 export interface UserRouteOptions extends RouteOptions {
-  /** Finds the uid of the user who signed a request. */
-  readonly authenticate: (request: FastifyRequest) => Promise<number>;
-  /** This node's former URLs, followed by its current URL. */
-  readonly addresses: readonly string[];
+  /** Finds the user who signed a request. */
+  readonly authenticate: (request: FastifyRequest) => Promise<Caller>;
   readonly connections: Connections;
   /** Triggers garbage collection if memory use has grown too much. */
   readonly boundGarbage: () => void;
@@ -60,7 +57,7 @@ export function registerUserRoutes(app: FastifyInstance, options: UserRouteOptio
   const routes = { ...infoRoutes(options), ...readingRoutes(options), ...writingRoutes(options) };
   const serve = createRequestHandler(options);
   const paths = Map.groupBy(Object.entries(routes), ([route]) => route.slice(route.indexOf(' ') + 1));
-  for (const root of new Set(options.addresses.flatMap(rootAndPrefix))) {
+  for (const root of new Set(options.store.addresses.flatMap(rootAndPrefix))) {
     for (const [path, pathRoutes] of paths) {
       const url = `${root}/1.5/:uid${path}`;
       for (const [route, handle] of pathRoutes) {
@@ -90,14 +87,13 @@ async function authenticateUser(request: FastifyRequest, { authenticate }: UserR
   const { uid } = request.params as { uid: string };
   if (!UID.test(uid)) throw new StorageRefused('no such user', { statusCode: 404 });
   if (CRASHING_CLIENT.test(request.headers['user-agent'] ?? '')) throw unavailable('the client would crash');
-  if ((await authenticate(request)) !== Number(uid))
-    throw new StorageRefused('the token is for another user', { statusCode: 401 });
-  request.user = { uid: Number(uid), slot: undefined, onAbort: undefined };
+  const caller = await authenticate(request);
+  if (caller.uid !== Number(uid)) throw new StorageRefused('the token is for another user', { statusCode: 401 });
+  request.user = { uid: caller.uid, validAt: caller.validAt, slot: undefined, onAbort: undefined };
 }
 
 function createRequestHandler({
   authenticate,
-  writer,
   connections,
   report,
   boundGarbage: collectGarbageIfNeeded,
@@ -147,16 +143,14 @@ function createRequestHandler({
     if (slot.userHasOtherRequests()) throttleBody(request.raw);
     else request.raw.on('data', collectGarbageIfNeeded);
     request.body = await readBody(request.raw, { slot, ended });
-    // Authenticate again, to verify the payload hash and to detect a revocation during the upload.
+    // Authenticate again, to verify the payload hash.
     await authenticate(request);
   };
 
   // Declared here instead of once per request, because V8 allocates a new prototype and hidden class each time a
   // generator function is created.
-  function* userTask<Result>({ raw }: FastifyRequest, user: UserRequest, work: () => Steps<Result>): Steps<Result> {
+  function* userTask<Result>({ raw }: FastifyRequest, user: UserRequest, work: () => Task<Result>): Task<Result> {
     if (user.slot.isReleased() || raw.socket.destroyed) throw DISCONNECTED;
-    // First finish any batch commit that a crash or a full disk interrupted.
-    yield* writer.finish(user.uid);
     return yield* work();
   }
 
@@ -164,15 +158,16 @@ function createRequestHandler({
     const { user, method, raw } = request;
     if (user === undefined) throw new Error('the request was not authenticated');
     if (raw.socket.destroyed) return;
-    const { uid } = user;
+    const { uid, validAt } = user;
     const slot = admit(uid, (error) => abort(reply, error));
     user.slot = slot;
-    const admitted: UserRequest = { uid, slot, enqueue: (work) => runUserTask(uid, userTask(request, admitted, work)) };
-    const respond = () =>
-      admitted.enqueue(() => {
-        const result = handle(request, reply, admitted);
-        return Symbol.iterator in result ? result : noSteps();
-      });
+    const admitted: UserRequest = {
+      uid,
+      validAt,
+      slot,
+      enqueue: (work) => runUserTask(uid, userTask(request, admitted, work)),
+    };
+    const respond = () => admitted.enqueue(() => handle(request, reply, admitted));
     const sendError = (error: unknown) => void reply.send(error);
     // A request without a body starts at once. Usually its whole response is then already written to the socket, and
     // nothing remains to be watched.
@@ -188,8 +183,6 @@ function createRequestHandler({
     void handled.then(() => ended).then(slot.release);
   };
 }
-
-function* noSteps(): Steps {}
 
 /**
  * Counts a response toward the memory limits until the client has read it. Streams are skipped, because they account

@@ -213,7 +213,7 @@ function storageHandler({ layers, sqliteFile, node }: LayeredServerOptions): Han
   const collectionsCache = new Map<number, { readonly modified: number; readonly text: string }>();
   return async (request) => {
     if (!layers.includes('Hawk')) return undefined;
-    const uid = await authenticate(request);
+    const { uid } = await authenticate(request);
     if (!layers.includes('store read')) return undefined;
     const modified = reader.userModified(uid);
     if (layers.includes('protocol checks')) {

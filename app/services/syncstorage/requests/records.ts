@@ -3,7 +3,7 @@
 import { endOfJsonString } from '../../../platform/json-depth.ts';
 import { badRequest, StorageRefused } from '../errors.ts';
 import { INTERNAL_LIMITS, LIMITS } from '../limits.ts';
-import type { RecordChange } from '../store/batches.ts';
+import type { RecordChange } from '../ports.ts';
 import { isRecordId } from './selection.ts';
 
 const SORTINDEX_MAX = 999_999_999;
@@ -16,12 +16,10 @@ const NEWLINES_TYPE = 'application/newlines';
 const ZERO_IV = /"IV":\s*"AAAAAAAAAAAAAAAAAAAAAA=="/;
 
 /** The records of an upload. */
-export interface Upload {
+interface ParsedUpload {
   readonly accepted: readonly RecordChange[];
   /** The reason for each rejected record, by id. */
   readonly failed: ReadonlyMap<string, string>;
-  /** Total size of the accepted payloads. */
-  readonly bytes: number;
 }
 
 /** Returns the media type without parameters. @throws StorageRefused 415 */
@@ -36,7 +34,7 @@ export function readContentType(header: string | undefined, { isList }: { isList
  * Parses a list of records. A record with an invalid field fails without affecting the others.
  * @throws StorageRefused if the list is malformed, or an id is missing or duplicated
  */
-export function readUpload(body: string, { type, collection }: { type: string; collection: string }): Upload {
+export function readUpload(body: string, { type, collection }: { type: string; collection: string }): ParsedUpload {
   checkJsonShape(body);
   const items = type === NEWLINES_TYPE ? readLines(body) : readJson(body);
   if (!Array.isArray(items)) throw badRequest('the body is not a list of records', 'invalidRecord');
@@ -68,7 +66,7 @@ export function readUpload(body: string, { type, collection }: { type: string; c
       bytes += size;
     }
   }
-  return { accepted, failed, bytes };
+  return { accepted, failed };
 }
 
 /** Parses a single record whose id comes from the path. @throws StorageRefused */

@@ -1,7 +1,7 @@
 /** Parses the query parameters that filter, sort and page a collection's records. */
 
 import { badRequest } from '../errors.ts';
-import { ORDERS, type Order, type Position, type Selection } from '../store/lists.ts';
+import { ORDERS, type Order, type Position, type Selection } from '../ports.ts';
 import { parseTime } from '../times.ts';
 
 const IDS_MAX = 100;

@@ -1,12 +1,11 @@
 /** The `/info/*` routes: collection timestamps, record counts, usage, quota and server limits. */
 
-import type { FastifyReply, FastifyRequest } from 'fastify';
 import { LRUCache } from 'lru-cache';
 import { LIMITS } from '../limits.ts';
 import { checkConditions } from '../requests/conditions.ts';
 import { jsonObject, sendJson } from '../responses.ts';
 import { formatSyncTime } from '../times.ts';
-import type { StorageServerOptions, UserRequest, UserRoutes } from './routes.ts';
+import type { RouteOptions, UserRoutes } from './routes.ts';
 
 const KIB = 1024;
 /** Size of the `/info/collections` cache. An entry takes about 500 bytes unless the user has many collections. */
@@ -14,15 +13,8 @@ const CACHE_LIMITS = { max: 5000, maxSize: 2_500_000 };
 /** The last-modified time that `/info/configuration` reports. It is constant, because clients compare it as text. */
 const NEVER_MODIFIED = 0;
 
-export function infoRoutes({ reader, quotaBytes }: StorageServerOptions): UserRoutes {
-  /** Builds a route handler that is conditional on the user's last-modified time. */
-  const infoRoute =
-    (buildBody: (uid: number, modified: number) => string) =>
-    (request: FastifyRequest, reply: FastifyReply, { uid }: UserRequest) => {
-      const modified = reader.userModified(uid);
-      checkConditions(request, modified);
-      return sendJson(reply, modified, buildBody(uid, modified));
-    };
+export function infoRoutes({ store }: RouteOptions): UserRoutes {
+  const { users, quotaBytes } = store;
   const limits = JSON.stringify(LIMITS);
   const cache = new LRUCache<number, { readonly modified: number; readonly text: string }>({
     ...CACHE_LIMITS,
@@ -30,29 +22,34 @@ export function infoRoutes({ reader, quotaBytes }: StorageServerOptions): UserRo
   });
   return {
     // Cached, because every sync starts with this request and usually nothing has changed.
-    'GET /info/collections': infoRoute((uid, modified) => {
-      const cached = cache.get(uid);
-      if (cached?.modified === modified) return cached.text;
-      const text = jsonObject(reader.collections(uid).map(({ name, modified: time }) => [name, formatSyncTime(time)]));
-      cache.set(uid, { modified, text });
-      return text;
-    }),
-    *'GET /info/collection_counts'(request, reply, { uid }) {
-      const modified = reader.userModified(uid);
-      checkConditions(request, modified);
-      const counts = new Map<string, number>();
-      for (const [name, count] of reader.counts(uid)) {
-        counts.set(name, (counts.get(name) ?? 0) + count);
-        yield;
+    *'GET /info/collections'(request, reply, user) {
+      let cached = cache.get(user.uid);
+      const { modified, value } = yield* users.collections(user, cached?.modified);
+      if (cached?.modified !== modified) {
+        cached = { modified, text: jsonObject(value.map((entry) => [entry.name, formatSyncTime(entry.modified)])) };
+        cache.set(user.uid, cached);
       }
-      sendJson(reply, modified, jsonObject(counts));
+      checkConditions(request, modified);
+      sendJson(reply, modified, cached.text);
     },
-    'GET /info/collection_usage': infoRoute((uid) =>
-      jsonObject([...reader.usage(uid)].map(([name, bytes]) => [name, bytes / KIB])),
-    ),
-    'GET /info/quota': infoRoute((uid) =>
-      JSON.stringify([reader.storedBytes(uid) / KIB, quotaBytes === undefined ? null : quotaBytes / KIB]),
-    ),
-    'GET /info/configuration': (_request, reply) => sendJson(reply, NEVER_MODIFIED, limits),
+    *'GET /info/collection_counts'(request, reply, user) {
+      const { modified, value } = yield* users.counts(user, (time) => checkConditions(request, time));
+      sendJson(reply, modified, jsonObject(value));
+    },
+    *'GET /info/collection_usage'(request, reply, user) {
+      const { modified, value } = yield* users.usage(user);
+      checkConditions(request, modified);
+      sendJson(reply, modified, jsonObject([...value.collections].map(([name, bytes]) => [name, bytes / KIB])));
+    },
+    *'GET /info/quota'(request, reply, user) {
+      const { modified, value } = yield* users.usage(user);
+      checkConditions(request, modified);
+      const quota = quotaBytes === undefined ? null : quotaBytes / KIB;
+      sendJson(reply, modified, JSON.stringify([value.storedBytes / KIB, quota]));
+    },
+    // biome-ignore lint/correctness/useYield: the only route that does not use the store
+    *'GET /info/configuration'(_request, reply) {
+      sendJson(reply, NEVER_MODIFIED, limits);
+    },
   };
 }

@@ -4,49 +4,36 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import { StorageRefused } from '../errors.ts';
 import type { ReportFailure } from '../failure-log.ts';
 import type { Slot } from '../in-flight.ts';
+import type { Caller, RecordStore, Target, Task } from '../ports.ts';
 import { isRecordId } from '../requests/selection.ts';
-import type { Batches } from '../store/batches.ts';
-import type { Cleaner } from '../store/cleaner.ts';
-import type { StorageReader } from '../store/reader.ts';
-import type { Steps } from '../store/steps.ts';
-import type { StorageWriter } from '../store/writer.ts';
 
-export interface StorageServerOptions {
-  readonly reader: StorageReader;
-  readonly writer: StorageWriter;
-  readonly batches: Batches;
-  readonly cleaner: Cleaner;
-  /** The per-user quota, or undefined for no limit. */
-  readonly quotaBytes: number | undefined;
-}
-
-export interface RouteOptions extends StorageServerOptions {
+export interface RouteOptions {
+  readonly store: RecordStore;
   readonly report: ReportFailure;
 }
 
 /** A request that has passed authentication and admission control. `slot` tracks its share of the in-flight limits. */
-export interface UserRequest {
-  readonly uid: number;
+export interface UserRequest extends Caller {
   readonly slot: Slot;
   /** Schedules more work on the user's queue, such as the next page of a streamed response. */
-  enqueue<Result>(work: () => Steps<Result>): Promise<Result>;
+  enqueue<Result>(work: () => Task<Result>): Promise<Result>;
 }
 
 /**
  * Route handlers, keyed by method and path relative to the user's endpoint. A handler runs only for the authenticated
- * user, and each user's requests are serialized. Long-running handlers are generators.
+ * user, and each user's requests are serialized.
  */
 export type UserRoutes = Readonly<
-  Record<string, (request: FastifyRequest, reply: FastifyReply, user: UserRequest) => FastifyReply | Steps<unknown>>
+  Record<string, (request: FastifyRequest, reply: FastifyReply, user: UserRequest) => Task>
 >;
 
 const COLLECTION = /^[\w.-]{1,32}$/;
 
 /** @throws StorageRefused 404 for an invalid collection name */
-export function collectionParam({ params }: FastifyRequest): string {
+export function targetOf({ params }: FastifyRequest, { uid, validAt }: Caller): Target {
   const { collection = '' } = params as { collection?: string };
   if (!COLLECTION.test(collection)) throw new StorageRefused('no such collection', { statusCode: 404 });
-  return collection;
+  return { uid, validAt, collection };
 }
 
 /** @throws StorageRefused 404 for an invalid record id */

@@ -1,28 +1,16 @@
-/**
- * Sync storage routes that write and delete records. The generators yield between database steps, so that other users'
- * requests can run.
- */
+/** Sync storage routes that write and delete records. They respond only after the store has committed. */
 
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { badRequest, NoSuchRecord, unavailable } from '../errors.ts';
-import { INTERNAL_LIMITS, LIMITS } from '../limits.ts';
+import { badRequest, NoSuchRecord } from '../errors.ts';
+import { LIMITS } from '../limits.ts';
+import type { Precondition, Task, Upload } from '../ports.ts';
 import { consumeBodyText } from '../requests/body.ts';
 import { checkConditions } from '../requests/conditions.ts';
-import { readContentType, readOneRecord, readUpload, type Upload } from '../requests/records.ts';
+import { readContentType, readOneRecord, readUpload } from '../requests/records.ts';
 import { readIds } from '../requests/selection.ts';
 import { jsonObject, sendJson, sendWriteResult } from '../responses.ts';
-import type { UserCollection } from '../store/batches.ts';
-import type { Steps } from '../store/steps.ts';
 import { formatSyncTime } from '../times.ts';
-import { ensureQuota } from './quota.ts';
-import {
-  collectionParam,
-  parseQuery,
-  type RouteOptions,
-  recordIdParam,
-  type UserRequest,
-  type UserRoutes,
-} from './routes.ts';
+import { parseQuery, type RouteOptions, recordIdParam, targetOf, type UserRequest, type UserRoutes } from './routes.ts';
 
 /** The optional headers that declare an upload's size, with their limits. */
 const SIZE_HEADER_LIMITS = {
@@ -32,113 +20,68 @@ const SIZE_HEADER_LIMITS = {
   'x-weave-total-bytes': LIMITS.max_total_bytes,
 } as const;
 
-export function writingRoutes(options: RouteOptions): UserRoutes {
-  const { reader, writer, batches, report } = options;
-  const targetOf = (request: FastifyRequest, uid: number) => ({ uid, collection: collectionParam(request) });
-  const sendDeletionResult = (reply: FastifyReply, time: number) =>
-    sendWriteResult(reply, time, jsonObject([['modified', formatSyncTime(time)]]));
-  const deleteAll = (request: FastifyRequest, reply: FastifyReply, { uid }: UserRequest) => {
-    checkConditions(request, reader.userModified(uid));
-    return sendWriteResult(reply, writer.deleteCollections(uid), '{}');
-  };
+export function writingRoutes({ store: { users }, report }: RouteOptions): UserRoutes {
+  function* deleteAll(request: FastifyRequest, reply: FastifyReply, user: UserRequest): Task {
+    sendWriteResult(reply, yield* users.deleteAll(user, preconditionOf(request)), '{}');
+  }
   return {
-    *'PUT /storage/:collection/:id'(request, reply, { uid }) {
-      const target = targetOf(request, uid);
-      const id = recordIdParam(request);
+    *'PUT /storage/:collection/:id'(request, reply, user) {
+      const [target, id] = [targetOf(request, user), recordIdParam(request)];
       readContentType(request.headers['content-type'], { isList: false });
-      const change = readOneRecord(consumeBodyText(request.body), { id, collection: target.collection });
-      checkConditions(request, reader.record(target, id)?.modified ?? 0);
-      yield* ensureQuota(options, { target, changes: [change], isLast: true });
-      const time = writer.write(target, [change]);
-      return sendWriteResult(reply, time, formatSyncTime(time));
+      const changes = [readOneRecord(consumeBodyText(request.body), { id, collection: target.collection })];
+      const upload = { changes, batch: undefined, isLast: true, recordId: id, check: preconditionOf(request) };
+      const { modified } = yield* users.upload(target, upload);
+      sendWriteResult(reply, modified, formatSyncTime(modified));
     },
-    *'POST /storage/:collection'(request, reply, { uid }) {
-      const target = targetOf(request, uid);
+    *'POST /storage/:collection'(request, reply, user) {
+      const target = targetOf(request, user);
       checkSizeHeaders(request);
       const type = readContentType(request.headers['content-type'], { isList: true });
       const batchParams = parseBatchParams(parseQuery(request));
-      const upload = readUpload(consumeBodyText(request.body), { type, collection: target.collection });
+      const { accepted, failed } = readUpload(consumeBodyText(request.body), { type, collection: target.collection });
       // Yield to other users, because parsing the largest upload takes as long as storing it.
       yield;
-      checkConditions(request, reader.collectionModified(target));
-      const [firstFailure] = upload.failed.values();
+      const upload = { changes: accepted, check: preconditionOf(request), ...batchParams };
+      const { modified, batch } = yield* users.upload(target, upload);
+      const [firstFailure] = failed.values();
       if (firstFailure !== undefined)
-        report({
-          request,
-          statusCode: 200,
-          reason: `${upload.failed.size} records failed, the first with: ${firstFailure}`,
-        });
-      return yield* handleUpload(reply, { target, upload, ...batchParams });
+        report({ request, statusCode: 200, reason: `${failed.size} records failed, the first with: ${firstFailure}` });
+      const body = jsonObject([
+        batch === undefined ? ['modified', formatSyncTime(modified)] : ['batch', JSON.stringify(batch)],
+        ['success', JSON.stringify(accepted.map(({ id }) => id))],
+        ['failed', jsonObject([...failed].map(([id, reason]) => [id, JSON.stringify(reason)]))],
+      ]);
+      if (batch === undefined) sendWriteResult(reply, modified, body);
+      else sendJson(reply.code(202), modified, body);
     },
-    'DELETE /storage/:collection/:id': (request, reply, { uid }) => {
-      const [target, id] = [targetOf(request, uid), recordIdParam(request)];
-      const record = reader.record(target, id);
-      checkConditions(request, record?.modified ?? 0);
-      if (record === undefined) throw new NoSuchRecord();
-      return sendDeletionResult(reply, writer.deleteRecords(target, [id]));
+    *'DELETE /storage/:collection/:id'(request, reply, user) {
+      const [target, id] = [targetOf(request, user), recordIdParam(request)];
+      const check = (modified: number) => {
+        checkConditions(request, modified);
+        if (modified === 0) throw new NoSuchRecord();
+      };
+      sendDeletionResult(reply, yield* users.delete(target, { ids: [id], recordId: id, check }));
     },
-    *'DELETE /storage/:collection'(request, reply, { uid }) {
-      const target = targetOf(request, uid);
+    *'DELETE /storage/:collection'(request, reply, user) {
+      const target = targetOf(request, user);
       const ids = readIds(parseQuery(request));
-      checkConditions(request, reader.collectionModified(target));
-      const time =
-        ids === undefined ? writer.deleteCollections(uid, target.collection) : writer.deleteRecords(target, ids);
-      yield* writer.finish(uid);
-      return sendDeletionResult(reply, time);
+      sendDeletionResult(reply, yield* users.delete(target, { ids, check: preconditionOf(request) }));
     },
     'DELETE /storage': deleteAll,
     // The empty path is the user's endpoint itself.
     'DELETE ': deleteAll,
   };
-
-  function* handleUpload(
-    reply: FastifyReply,
-    { target, upload, batch: id, isLast }: UploadRequest,
-  ): Steps<FastifyReply> {
-    const { accepted: changes, failed } = upload;
-    const fields: [string, string][] = [
-      ['success', JSON.stringify(changes.map((change) => change.id))],
-      ['failed', jsonObject([...failed].map(([recordId, reason]) => [recordId, JSON.stringify(reason)]))],
-    ];
-    const batch = id === undefined ? undefined : findBatch(id, target);
-    checkBatchSize((batch?.size.records ?? 0) + changes.length, (batch?.size.bytes ?? 0) + upload.bytes);
-    if (id === undefined && !isLast && batches.count(target.uid) >= INTERNAL_LIMITS.userBatches)
-      throw unavailable(
-        `the user has ${INTERNAL_LIMITS.userBatches} uncommitted batches; each expires after two hours`,
-      );
-    yield* ensureQuota(options, { target, changes, batch, isLast });
-    if (!isLast) {
-      const batchId = id ?? batches.start(target);
-      yield* batches.add(batchId, changes);
-      const body = jsonObject([['batch', JSON.stringify(batchId)], ...fields]);
-      return sendJson(reply.code(202), reader.collectionModified(target), body);
-    }
-    if (id !== undefined) {
-      yield* batches.add(id, changes);
-      yield;
-    }
-    const time = id === undefined ? writer.write(target, changes) : writer.commit(target, id);
-    yield* writer.finish(target.uid);
-    return sendWriteResult(reply, time, jsonObject([['modified', formatSyncTime(time)], ...fields]));
-  }
-
-  function findBatch(id: string, target: UserCollection) {
-    const size = batches.sizeOf(id, target);
-    if (size === undefined) throw badRequest('the batch is unknown, committed or too old');
-    return { id, size };
-  }
 }
 
-interface UploadRequest {
-  readonly target: UserCollection;
-  readonly upload: Upload;
-  /** The batch id. Undefined if the upload starts a batch or is not batched. */
-  readonly batch: string | undefined;
-  /** Whether this request commits the uploaded records. */
-  readonly isLast: boolean;
+function preconditionOf(request: FastifyRequest): Precondition {
+  return (modified) => checkConditions(request, modified);
 }
 
-function parseBatchParams(query: URLSearchParams): Pick<UploadRequest, 'batch' | 'isLast'> {
+function sendDeletionResult(reply: FastifyReply, time: number): void {
+  sendWriteResult(reply, time, jsonObject([['modified', formatSyncTime(time)]]));
+}
+
+function parseBatchParams(query: URLSearchParams): Pick<Upload, 'batch' | 'isLast'> {
   const [batch, commit] = [query.get('batch'), query.get('commit')];
   if (commit !== null && commit.toLowerCase() !== 'true') throw badRequest(`commit: got "${commit}", allowed: true`);
   if (batch === null && commit !== null) throw badRequest('commit: requires batch');
@@ -153,9 +96,4 @@ function checkSizeHeaders({ headers }: FastifyRequest): void {
     if (!/^\d{1,15}$/.test(String(text))) throw badRequest(`${name}: got "${text}", allowed: a non-negative integer`);
     if (Number(text) > max) throw badRequest(`${name}: got ${text}, allowed: up to ${max}`, 'tooLarge');
   }
-}
-
-function checkBatchSize(records: number, bytes: number): void {
-  if (records > LIMITS.max_total_records || bytes > LIMITS.max_total_bytes)
-    throw badRequest(`the batch has ${records} records and ${bytes} bytes, which exceeds the limit`, 'tooLarge');
 }

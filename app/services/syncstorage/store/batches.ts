@@ -7,58 +7,10 @@
  * - `discarded`: the background cleaner is deleting the batch.
  */
 
-import { randomBytes } from 'node:crypto';
 import type { DatabaseSync } from 'node:sqlite';
+import type { RecordChange, UserCollection } from '../ports.ts';
+import { BATCH_LIFETIME, type BatchSize, newBatchId, sizeOfChanges } from '../rules.ts';
 import { inTransaction, rowsForOneStep, type Steps } from './steps.ts';
-
-const ID_BYTES = 16;
-/** Time until an uncommitted batch expires: two hours, in hundredths of a second. */
-export const BATCH_LIFETIME = 2 * 360_000;
-
-/** Table and index overhead per record. It counts toward the quota, so that empty records cannot fill the disk. */
-export const RECORD_OVERHEAD_BYTES = 200;
-/** The id length that is included in `RECORD_OVERHEAD_BYTES`. The schema's triggers hard-code the same number. */
-export const SHORT_ID_BYTES = 16;
-/**
- * Disk bytes charged for each id byte beyond `SHORT_ID_BYTES`. An id is stored four times (in the table and three
- * indexes), in partly filled pages.
- */
-export const ID_BYTE_COST = 5;
-
-/** A partial update of a record. Undefined fields are left unchanged. */
-export interface RecordChange {
-  readonly id: string;
-  readonly payload: string | undefined;
-  readonly sortindex: number | undefined;
-  /** Time to live from now, in seconds. */
-  readonly ttl: number | undefined;
-}
-
-export interface UserCollection {
-  readonly uid: number;
-  readonly collection: string;
-}
-
-/** The size of a batch. A record that was sent twice counts twice. */
-export interface BatchSize {
-  readonly records: number;
-  /** Total payload size. */
-  readonly bytes: number;
-  /** The number of id bytes beyond `SHORT_ID_BYTES`, summed over all records. */
-  readonly idBytes: number;
-}
-
-export function sizeOfChanges(changes: readonly RecordChange[]): BatchSize {
-  return {
-    records: changes.length,
-    bytes: changes.reduce((sum, { payload = '' }) => sum + Buffer.byteLength(payload), 0),
-    idBytes: changes.reduce((sum, { id }) => sum + Math.max(0, id.length - SHORT_ID_BYTES), 0),
-  };
-}
-
-export function bytesOnDisk({ records, bytes, idBytes }: BatchSize): number {
-  return bytes + records * RECORD_OVERHEAD_BYTES + idBytes * ID_BYTE_COST;
-}
 
 export interface Batches {
   start(target: UserCollection): string;
@@ -95,7 +47,7 @@ export function createBatches(database: DatabaseSync, now: () => number): Batche
   };
   return {
     start: ({ uid, collection }) => {
-      const id = randomBytes(ID_BYTES).toString('base64url');
+      const id = newBatchId();
       insertBatch.run(id, uid, collection, now());
       return id;
     },

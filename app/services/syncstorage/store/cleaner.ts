@@ -3,10 +3,8 @@
  * requests.
  */
 
-import { performance } from 'node:perf_hooks';
 import type { DatabaseSync, SQLInputValue } from 'node:sqlite';
-import type { Log } from '../../../platform/log.ts';
-import { BATCH_LIFETIME, ID_BYTE_COST, RECORD_OVERHEAD_BYTES, SHORT_ID_BYTES } from './batches.ts';
+import { BATCH_LIFETIME, ID_BYTE_COST, RECORD_OVERHEAD_BYTES, SHORT_ID_BYTES } from '../rules.ts';
 import { checkpointIfSmall } from './checkpoints.ts';
 import { prepareCommitStep } from './commits.ts';
 import { inTransaction, rowsForOneStep, STEP_RECORDS, type Steps } from './steps.ts';
@@ -18,51 +16,12 @@ const VACUUM_PAGES_PER_STEP = 64;
  * blocks the event loop in proportion to their number.
  */
 const TRUNCATED_PAGES_MAX = 512;
-/** Delay between steps, which gives requests priority. */
-const PAUSE_MS = 20;
-const CLEANUP_INTERVAL_MS = 60_000;
-/**
- * Cleanup is postponed above this event loop utilization. Long requests pause so that other users can be served, and
- * cleanup must not fill those pauses.
- */
-const BUSY_UTILIZATION = 0.5;
-/** The maximum number of consecutive postponements, so that cleanup still progresses under constant load. */
-const POSTPONEMENTS_MAX = 25;
 
 export interface Cleaner {
   /** Runs one cleanup step. @returns whether more work may remain */
   clean(): boolean;
   /** Removes the records of a user's deleted collections until `bytes` bytes are freed or no such records remain. */
   reclaim(uid: number, bytes: number): Steps;
-}
-
-/** @param isBusy whether the event loop was busy since the last call */
-export function startCleaning(cleaner: Cleaner, log: Log, isBusy = createBusyCheck()): { stop(): void } {
-  let timer: NodeJS.Timeout;
-  let postponements = 0;
-  const tick = () => {
-    postponements = isBusy() && postponements < POSTPONEMENTS_MAX ? postponements + 1 : 0;
-    let pauseMs = CLEANUP_INTERVAL_MS;
-    try {
-      if (postponements > 0 || cleaner.clean()) pauseMs = PAUSE_MS;
-    } catch (error) {
-      log.error({ err: error }, 'failed to clean up deleted and expired records');
-    }
-    // Reset the measurement, so that this step's time does not count as load.
-    isBusy();
-    timer = setTimeout(tick, pauseMs);
-  };
-  timer = setTimeout(tick, CLEANUP_INTERVAL_MS);
-  return { stop: () => clearTimeout(timer) };
-}
-
-function createBusyCheck(): () => boolean {
-  let last = performance.eventLoopUtilization();
-  return () => {
-    const before = last;
-    last = performance.eventLoopUtilization();
-    return performance.eventLoopUtilization(last, before).utilization > BUSY_UTILIZATION;
-  };
 }
 
 /** @param now hundredths of a second since the epoch */

@@ -17,7 +17,7 @@ const PROBE_EVERY_MS = 5000;
 const DISK_ERRORS = [8, 10, 13];
 const PRIMARY_CODE_MASK = 0xff;
 
-export interface StorageHealth {
+interface StorageHealth {
   /** @throws an error whose `publicReason` says why uploads would fail */
   check(): void;
   /**

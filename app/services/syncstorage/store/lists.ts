@@ -4,49 +4,13 @@
  */
 
 import type { DatabaseSync, StatementSync } from 'node:sqlite';
+import type { Order, Page, PageOptions, Selection, StoredRecord } from '../ports.ts';
+import { isPastEnd } from '../rules.ts';
 
 /** Limits the size of a page, because collections are unbounded and one payload can be 2.5 MiB. */
 const PAGE_CHARACTERS = 262_144;
 /** Maximum index entries scanned per page, matching or not. A filter could otherwise skip millions. */
 const PAGE_ENTRIES = 2000;
-
-export interface StoredRecord {
-  readonly id: string;
-  readonly modified: number;
-  readonly sortindex: number | null;
-  readonly payload: string;
-}
-
-export const ORDERS = ['newest', 'oldest', 'index'] as const;
-export type Order = (typeof ORDERS)[number];
-
-/** A keyset cursor: the sort value, and the record id as a tiebreaker. */
-export type Position = readonly [value: number, id: string];
-
-/** The filter and sort order of a collection read. */
-export interface Selection {
-  readonly ids?: readonly string[];
-  readonly newer?: number;
-  readonly older?: number;
-  readonly order: Order;
-  readonly after?: Position;
-  /** The last position that belongs to the selection. */
-  readonly until?: Position;
-}
-
-export interface PageOptions {
-  /** At least 1. */
-  readonly limit: number;
-  /** If false, only ids are returned. */
-  readonly withPayloads: boolean;
-}
-
-export interface Page {
-  /** May be empty even if later pages have records. */
-  readonly records: readonly StoredRecord[];
-  /** Where the next page starts. Undefined when the selection is known to have no more records. */
-  readonly next: Position | undefined;
-}
 
 interface IndexEntry {
   readonly row: number;
@@ -136,10 +100,4 @@ export function preparePageReader(
     }
     return { records, next: undefined };
   };
-}
-
-/** Whether an entry sorts after `until`. Ids are ASCII, so JavaScript and SQLite order them the same way. */
-function isPastEnd({ value, id }: IndexEntry, { until, order }: Selection): boolean {
-  if (until === undefined || (value === until[0] && id === until[1])) return false;
-  return SORTS[order].isRising === (value === until[0] ? id > until[1] : value > until[0]);
 }

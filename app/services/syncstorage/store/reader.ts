@@ -1,23 +1,21 @@
 /** Read queries of the storage service. */
 
 import type { DatabaseSync } from 'node:sqlite';
-import {
-  ID_BYTE_COST,
-  RECORD_OVERHEAD_BYTES,
-  type RecordChange,
-  SHORT_ID_BYTES,
-  type UserCollection,
-} from './batches.ts';
-import { type Page, type PageOptions, preparePageReader, type Selection, type StoredRecord } from './lists.ts';
+import type {
+  CollectionState,
+  Page,
+  PageOptions,
+  Precondition,
+  RecordChange,
+  Selection,
+  StoredRecord,
+  UserCollection,
+} from '../ports.ts';
+import { ID_BYTE_COST, RECORD_OVERHEAD_BYTES, SHORT_ID_BYTES } from '../rules.ts';
+import { preparePageReader } from './lists.ts';
 
 /** Index entries that are counted in one step. */
 const COUNT_STEP_SIZE = 10_000;
-
-/** A collection's name and last-modified time. */
-export interface CollectionState {
-  readonly name: string;
-  readonly modified: number;
-}
 
 /** Timestamps are in hundredths of a second since the epoch, and are 0 for missing resources. */
 export interface StorageReader {
@@ -37,7 +35,7 @@ export interface StorageReader {
   /** The bytes that the changes and their batch would free by replacing stored records. */
   replacedBytes(target: UserCollection, changes: readonly RecordChange[], batch: string | undefined): number;
   /** Reads one page of matching records. A page can end before `limit` is reached, to keep the query short. */
-  page(target: UserCollection, selection: Selection, options: PageOptions): Page;
+  page(target: UserCollection, selection: Selection, options: PageOptions, check?: Precondition): Page;
 }
 
 const IS_LIVE = '(expires IS NULL OR expires > ?)';
@@ -100,6 +98,10 @@ export function createStorageReader(database: DatabaseSync, now: () => number): 
       const changesJson = JSON.stringify(changes.map(({ id, payload }) => [id, payload === undefined ? 0 : 1]));
       return Number(selectReplacedBytes.get(changesJson, batch, findCollectionId(target))?.['bytes']);
     },
-    page: (target, selection, options) => readPage(findCollectionId(target), selection, options),
+    page: (target, selection, options, check) => {
+      const found = selectCollection.get(target.uid, target.collection);
+      check?.(Number(found?.['modified'] ?? 0));
+      return readPage(Number(found?.['number'] ?? 0), selection, options);
+    },
   };
 }

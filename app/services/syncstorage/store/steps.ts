@@ -9,7 +9,7 @@ import type { DatabaseSync } from 'node:sqlite';
  * A generator that yields between steps, so that other users' requests can run. No transaction or statement may be open
  * at a `yield`.
  */
-export type Steps<Result = void> = Generator<void, Result, void>;
+export type Steps<Result = void> = Generator<undefined, Result, void>;
 
 /** The maximum number of records that one step writes or deletes. Each record can dirty a page in every index. */
 export const STEP_RECORDS = 250;

@@ -1,7 +1,8 @@
 /** Write operations of the storage service. Each is atomic and gets a timestamp that strictly increases per user. */
 
 import type { DatabaseSync } from 'node:sqlite';
-import { createBatches, prepareBatchUpsert, type RecordChange, type UserCollection } from './batches.ts';
+import type { RecordChange, UserCollection } from '../ports.ts';
+import { createBatches, prepareBatchUpsert } from './batches.ts';
 import { DELETION_TTL, prepareCommitStep, upsertSql } from './commits.ts';
 import { inTransaction, STEP_BYTES, type Steps } from './steps.ts';
 

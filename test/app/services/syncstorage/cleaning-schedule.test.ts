@@ -2,7 +2,7 @@
 
 import { expect, test } from '@jest/globals';
 import pino from 'pino';
-import { startCleaning } from '../../../../app/services/syncstorage/store/cleaner.ts';
+import { startCleaning } from '../../../../app/services/syncstorage/cleaning.ts';
 import { withFakeTimers } from '../../../support/fake-timers.ts';
 
 test.each([
@@ -10,7 +10,7 @@ test.each([
   ['a busy', true, 2],
 ])('on %s event loop (busy: %s), the cleaner does %d steps in 52 pauses', async (_name, isBusy, expected) => {
   let steps = 0;
-  const cleaner = { clean: () => ++steps > 0, *reclaim() {} };
+  const cleaner = { clean: async () => ++steps > 0 };
   await withFakeTimers(async (advance) => {
     const cleaning = startCleaning(cleaner, pino({ enabled: false }), () => isBusy);
     await advance(60_000);

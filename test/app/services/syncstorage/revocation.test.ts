@@ -2,23 +2,13 @@
 
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import type { FastifyRequest } from 'fastify';
 import { prepareRestoredRecords } from '../../../../app/cli/backup/records.ts';
 import { writeHawkHeader } from '../../../../app/platform/hawk/header.ts';
 import { hawkMac, hawkPayloadHash } from '../../../../app/platform/hawk/mac.ts';
-import { createAuthentication } from '../../../../app/services/syncstorage/authentication.ts';
 import { openRecords } from '../../../../app/services/syncstorage/store/database.ts';
 import { createRevokedUsers } from '../../../../app/services/syncstorage/store/revoked-users.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
-import {
-  authorizationOf,
-  NODE,
-  openStorageService,
-  SECRET,
-  START,
-  type StorageService,
-  tokenOf,
-} from './support/storage-service.ts';
+import { openStorageService, START, type StorageService, tokenOf } from './support/storage-service.ts';
 
 let service: StorageService;
 beforeEach(() => {
@@ -52,27 +42,19 @@ test('a header with a payload hash is valid for that body only, and one without 
 });
 
 test('a revoked uid can read and delete, but not upload', async () => {
-  const secrets = async () => [{ node: NODE, secret: SECRET }];
-  const revoked = revokedUsers();
-  const authenticate = createAuthentication({
-    secrets: { current: secrets, renewed: secrets },
-    revoked,
-    now: () => START,
-  });
-  const outcomes = (uid: number) =>
-    Promise.all(
-      ['GET', 'DELETE', 'PUT', 'POST'].map((method) => {
-        const url = `/1.5/${uid}/storage/forms`;
-        const headers = { authorization: authorizationOf(tokenOf({ uid }), { method, resource: url }) };
-        return authenticate({ headers, raw: { method, url } } as FastifyRequest).catch(({ statusCode }) => statusCode);
-      }),
-    );
-  expect(await outcomes(7)).toEqual([7, 7, 7, 7]);
-  revoked.add([7]);
-  expect([await outcomes(7), await outcomes(8)]).toEqual([
-    [7, 7, 401, 401],
-    [8, 8, 8, 8],
-  ]);
+  await service.admin.revokeUploads(7);
+  const statuses = async (uid: number) => {
+    const send = service.user(uid);
+    const responses = [
+      await send('GET', '/storage/forms'),
+      await send('DELETE', '/storage/forms'),
+      await send('PUT', '/storage/forms/a', { body: {} }),
+      await send('POST', '/storage/forms', { body: [] }),
+    ];
+    return responses.map(({ status }) => status);
+  };
+  expect(await statuses(7)).toEqual([200, 200, 401, 401]);
+  expect(await statuses(8)).toEqual([200, 200, 200, 200]);
 });
 
 test('a revocation frees the open batches of its uid, and is forgotten once no token can be left', async () => {

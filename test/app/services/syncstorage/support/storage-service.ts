@@ -5,16 +5,13 @@ import { createTokenSigner, type ServiceToken } from '../../../../../app/domain/
 import { writeHawkHeader } from '../../../../../app/platform/hawk/header.ts';
 import { hawkMac } from '../../../../../app/platform/hawk/mac.ts';
 import { createAuthentication } from '../../../../../app/services/syncstorage/authentication.ts';
+import type { RecordStore } from '../../../../../app/services/syncstorage/ports.ts';
 import { createStorageServer } from '../../../../../app/services/syncstorage/server.ts';
 import type { ServiceCalls } from '../../../../../app/services/syncstorage/service-calls.ts';
 import { saveCurrentAddress } from '../../../../../app/services/syncstorage/store/addresses.ts';
-import { createBatches } from '../../../../../app/services/syncstorage/store/batches.ts';
 import { createCleaner } from '../../../../../app/services/syncstorage/store/cleaner.ts';
 import { openRecords } from '../../../../../app/services/syncstorage/store/database.ts';
-import { createStorageHealth } from '../../../../../app/services/syncstorage/store/health.ts';
-import { createStorageReader } from '../../../../../app/services/syncstorage/store/reader.ts';
-import { createRevokedUsers } from '../../../../../app/services/syncstorage/store/revoked-users.ts';
-import { createStorageWriter } from '../../../../../app/services/syncstorage/store/writer.ts';
+import { createSqliteStore } from '../../../../../app/services/syncstorage/store/store.ts';
 
 export const NODE = 'http://storage.example.org:8000';
 export const SECRET = '0123456789abcdef0123456789abcdef';
@@ -51,47 +48,43 @@ interface ServiceOptions {
 }
 
 export function openStorageService(options: ServiceOptions = {}) {
-  const { quotaBytes, file = ':memory:', node = NODE, earlierNode = node, serviceCalls, lines } = options;
+  const { quotaBytes, file = ':memory:', node = NODE, earlierNode = node } = options;
   const database = openRecords(file, { finishesCommits: false });
   const clock = { ms: START };
-  const secrets = [SECRET];
-  saveCurrentAddress(database, earlierNode);
-  const addresses = saveCurrentAddress(database, node);
-  const nodeSecrets = async () => addresses.flatMap((address) => secrets.map((secret) => ({ node: address, secret })));
   const now = () => Math.floor(clock.ms / 10);
-  const cleaner = createCleaner(database, now);
-  const writer = createStorageWriter(database, now);
-  const revoked = createRevokedUsers(database, now);
+  saveCurrentAddress(database, earlierNode);
+  const store = createSqliteStore(database, { address: node, quotaBytes, now });
+  return {
+    ...serveStore(store, clock, options),
+    database,
+    writer: store.writer,
+    clean: createCleaner(database, now).clean,
+  };
+}
+
+function serveStore(store: RecordStore, clock: { ms: number }, { serviceCalls, lines }: ServiceOptions) {
+  const { addresses, admin } = store;
+  const secrets = [SECRET];
+  const nodeSecrets = async () => addresses.flatMap((address) => secrets.map((secret) => ({ node: address, secret })));
+  const now = () => clock.ms;
   const app = createStorageServer({
     log: lines === undefined ? pino({ enabled: false }) : pino({}, { write: (line) => void lines.push(line) }),
-    authenticate: createAuthentication({
-      secrets: { current: nodeSecrets, renewed: nodeSecrets },
-      revoked,
-      now: () => clock.ms,
-    }),
-    reader: createStorageReader(database, now),
-    writer,
-    batches: createBatches(database, now),
-    cleaner,
+    authenticate: createAuthentication({ secrets: { current: nodeSecrets, renewed: nodeSecrets }, now }),
+    store,
     boundGarbage: () => undefined,
-    health: createStorageHealth(database, { now: () => clock.ms }),
-    quotaBytes,
-    addresses,
-    serviceCalls: serviceCalls && { ...serviceCalls, revoked },
-    now: () => clock.ms,
+    serviceCalls,
+    now,
     drainMs: 0,
   });
   return {
     app,
     clock,
     secrets,
-    database,
-    writer,
-    clean: cleaner.clean,
+    admin,
     user: (uid: number, claims: object = {}): SendRequest => userOf(uid, claims, { app, clock }),
     close: async () => {
       await app.close();
-      database.close();
+      await admin.close();
     },
   };
 }

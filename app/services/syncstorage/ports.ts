@@ -1,0 +1,167 @@
+/**
+ * The interface between the Sync protocol and its database. Timestamps are in hundredths of a second since the epoch,
+ * and are 0 for missing resources.
+ */
+
+/**
+ * Asynchronous work, which the scheduler in turns.ts runs. It yields a promise to wait for it, or nothing to let other
+ * users' requests run. If the promise rejects, the task is not resumed. Unlike an async function, a task that never
+ * waits finishes synchronously, so a SQLite read is answered without ever being tracked as a waiting request.
+ */
+export type Task<Result = void> = Generator<Promise<unknown> | undefined, Result, void>;
+
+/** Receives the last-modified time of a resource, and throws to cancel the operation. */
+export type Precondition = (lastModified: number) => void;
+
+/** The holder of a verified token. */
+export interface Caller {
+  readonly uid: number;
+  /** When the token's credential was known to be valid, in ms since the epoch. */
+  readonly validAt: number;
+}
+
+/** A partial update of a record. Undefined fields are left unchanged. */
+export interface RecordChange {
+  readonly id: string;
+  readonly payload: string | undefined;
+  readonly sortindex: number | undefined;
+  /** Time to live from now, in seconds. */
+  readonly ttl: number | undefined;
+}
+
+export interface UserCollection {
+  readonly uid: number;
+  readonly collection: string;
+}
+
+export interface Target extends Caller, UserCollection {}
+
+/** A collection's name and last-modified time. */
+export interface CollectionState {
+  readonly name: string;
+  readonly modified: number;
+}
+
+export interface StoredRecord {
+  readonly id: string;
+  readonly modified: number;
+  readonly sortindex: number | null;
+  readonly payload: string;
+}
+
+export const ORDERS = ['newest', 'oldest', 'index'] as const;
+export type Order = (typeof ORDERS)[number];
+
+/** A keyset cursor: the sort value, and the record id as a tiebreaker. */
+export type Position = readonly [value: number, id: string];
+
+/** The filter and sort order of a collection read. */
+export interface Selection {
+  readonly ids?: readonly string[];
+  readonly newer?: number;
+  readonly older?: number;
+  readonly order: Order;
+  readonly after?: Position;
+  /** The last position that belongs to the selection. */
+  readonly until?: Position;
+}
+
+export interface PageOptions {
+  /** At least 1. */
+  readonly limit: number;
+  /** If false, only ids are returned. */
+  readonly withPayloads: boolean;
+}
+
+export interface Page {
+  /** May be empty even if later pages have records. */
+  readonly records: readonly StoredRecord[];
+  /** Where the next page starts. Undefined when the selection is known to have no more records. */
+  readonly next: Position | undefined;
+}
+
+export interface Upload {
+  readonly changes: readonly RecordChange[];
+  /** The batch id. Undefined if the upload starts a batch or is not batched. */
+  readonly batch: string | undefined;
+  /** Whether this request commits the records. False if more requests of the batch will follow. */
+  readonly isLast: boolean;
+  /** The record that `check` applies to. @default - the collection */
+  readonly recordId?: string;
+  readonly check: Precondition;
+}
+
+export interface UploadResult {
+  /** The collection's last-modified time after the upload. */
+  readonly modified: number;
+  /** The id of the batch, if it is still open. */
+  readonly batch?: string;
+}
+
+export interface Deletion extends Pick<Upload, 'recordId' | 'check'> {
+  /** Unknown ids are ignored. Undefined deletes the collection itself. */
+  readonly ids: readonly string[] | undefined;
+}
+
+/** A value, and the user's last-modified time when it was read. */
+export interface UserInfo<Value> {
+  readonly modified: number;
+  readonly value: Value;
+}
+
+export interface Usage {
+  /** Payload bytes per collection. Expired records count until they are cleaned up. */
+  readonly collections: ReadonlyMap<string, number>;
+  /** What counts toward the quota, including open batches. */
+  readonly storedBytes: number;
+}
+
+/**
+ * What clients can do. Each operation is one transaction, which includes its precondition and the checks in rules.ts.
+ * A read sees one snapshot. A user's writes are serialized, get strictly increasing timestamps, become visible in that
+ * order, and are durable on return.
+ *
+ * A process must run each user's tasks one at a time. They throw StorageRefused if nothing was changed. After any other
+ * error, a write has been applied either entirely or not at all.
+ */
+export interface UserOperations {
+  /** Omits the collections if the user's last-modified time is still `knownModified`. */
+  collections(caller: Caller, knownModified: number | undefined): Task<UserInfo<readonly CollectionState[]>>;
+  /** Counts the unexpired records of each collection. */
+  counts(caller: Caller, check: Precondition): Task<UserInfo<ReadonlyMap<string, number>>>;
+  usage(caller: Caller): Task<UserInfo<Usage>>;
+  record(target: Target, id: string): Task<StoredRecord | undefined>;
+  /** A page can end before `limit` is reached, to bound time and memory. `check` applies to the collection. */
+  page(target: Target, selection: Selection, options: PageOptions, check?: Precondition): Task<Page>;
+  upload(target: Target, upload: Upload): Task<UploadResult>;
+  /** @returns the timestamp of the deletion */
+  delete(target: Target, deletion: Deletion): Task<number>;
+  /** Deletes all collections. `check` applies to the user. @returns the timestamp of the deletion */
+  deleteAll(caller: Caller, check: Precondition): Task<number>;
+}
+
+/** What dbwriters and the service itself can do. These are idempotent, and may run beside a user's tasks. */
+export interface AdminOperations {
+  usageOf(uid: number): Promise<Usage['collections']>;
+  deleteData(uid: number): Promise<void>;
+  /** Rejects the uid's uploads until its tokens have expired, and expires its open batches. */
+  revokeUploads(uid: number): Promise<void>;
+  /** Rejects callers whose `validAt` is earlier than `before`. An earlier time than the stored one has no effect. */
+  revokeTokens(uid: number, before: number): Promise<void>;
+  /** Removes some expired and deleted data. @returns whether more may remain */
+  clean(): Promise<boolean>;
+  /** @throws if users cannot be served */
+  ping(): Promise<void>;
+  close(): Promise<void>;
+}
+
+export interface RecordStore {
+  readonly users: UserOperations;
+  readonly admin: AdminOperations;
+  /** This node's former URLs, followed by its current URL. */
+  readonly addresses: readonly string[];
+  /** The per-user quota, or undefined for no limit. */
+  readonly quotaBytes: number | undefined;
+  /** Receives the error of each failed request, which `ping` may take into account. */
+  noteFailure?(error: unknown): void;
+}

@@ -1,0 +1,161 @@
+/** The record store on SQLite. Operations are isolated because the only writer runs a user's tasks one at a time. */
+
+import type { DatabaseSync } from 'node:sqlite';
+import type { Caller, RecordStore, Target, Upload, UserOperations } from '../ports.ts';
+import { bytesOnDisk, checkQuota, checkToken, checkUpload, sizeOfChanges } from '../rules.ts';
+import { saveCurrentAddress } from './addresses.ts';
+import { type Batches, createBatches } from './batches.ts';
+import { type Cleaner, createCleaner } from './cleaner.ts';
+import { createStorageHealth } from './health.ts';
+import { createStorageReader, type StorageReader } from './reader.ts';
+import { createRevokedUsers, type RevokedUsers } from './revoked-users.ts';
+import type { Steps } from './steps.ts';
+import { createStorageWriter, type StorageWriter } from './writer.ts';
+
+interface SqliteOptions {
+  /** This node's URL. */
+  readonly address: string;
+  readonly quotaBytes: number | undefined;
+  /** Hundredths of a second since the epoch. */
+  readonly now: () => number;
+}
+
+interface Dependencies {
+  readonly reader: StorageReader;
+  readonly writer: StorageWriter;
+  readonly batches: Batches;
+  readonly cleaner: Cleaner;
+  readonly revoked: RevokedUsers;
+  readonly quotaBytes: number | undefined;
+}
+
+/** Closing the store closes the database. */
+export function createSqliteStore(
+  database: DatabaseSync,
+  { address, quotaBytes, now }: SqliteOptions,
+): RecordStore & Pick<Dependencies, 'writer'> {
+  const reader = createStorageReader(database, now);
+  const writer = createStorageWriter(database, now);
+  const batches = createBatches(database, now);
+  const cleaner = createCleaner(database, now);
+  const revoked = createRevokedUsers(database, now);
+  const health = createStorageHealth(database, { now: () => performance.now() });
+  return {
+    users: createUserOperations({ reader, writer, batches, cleaner, revoked, quotaBytes }),
+    admin: {
+      usageOf: async (uid) => reader.usage(uid),
+      deleteData: async (uid) => void writer.deleteCollections(uid),
+      revokeUploads: async (uid) => revoked.add([uid]),
+      revokeTokens: async (uid, before) => revoked.revokeTokens(uid, before),
+      clean: async () => cleaner.clean(),
+      ping: async () => {
+        reader.userModified(0);
+        health.check();
+      },
+      close: async () => database.close(),
+    },
+    addresses: saveCurrentAddress(database, address),
+    quotaBytes,
+    noteFailure: health.noteFailure,
+    writer,
+  };
+}
+
+function createUserOperations(deps: Dependencies): UserOperations {
+  const { reader, writer, batches, revoked } = deps;
+  /** Also finishes any batch commit that a crash or a full disk interrupted. */
+  const begin = (caller: Caller): Steps => {
+    checkToken(caller, revoked.revokedBefore(caller.uid));
+    return writer.finish(caller.uid);
+  };
+  return {
+    *collections(caller, knownModified) {
+      yield* begin(caller);
+      const modified = reader.userModified(caller.uid);
+      return { modified, value: modified === knownModified ? [] : reader.collections(caller.uid) };
+    },
+    *counts(caller, check) {
+      yield* begin(caller);
+      const modified = reader.userModified(caller.uid);
+      check(modified);
+      const counts = new Map<string, number>();
+      for (const [name, count] of reader.counts(caller.uid)) {
+        counts.set(name, (counts.get(name) ?? 0) + count);
+        yield;
+      }
+      return { modified, value: counts };
+    },
+    *usage(caller) {
+      yield* begin(caller);
+      const value = { collections: reader.usage(caller.uid), storedBytes: reader.storedBytes(caller.uid) };
+      return { modified: reader.userModified(caller.uid), value };
+    },
+    *record(target, id) {
+      yield* begin(target);
+      return reader.record(target, id);
+    },
+    *page(target, selection, options, check) {
+      yield* begin(target);
+      return reader.page(target, selection, options, check);
+    },
+    *upload(target, upload) {
+      yield* begin(target);
+      yield* admitUpload(deps, target, upload);
+      const { changes, batch, isLast } = upload;
+      if (!isLast) {
+        const id = batch ?? batches.start(target);
+        yield* batches.add(id, changes);
+        return { modified: reader.collectionModified(target), batch: id };
+      }
+      if (batch !== undefined) {
+        yield* batches.add(batch, changes);
+        yield;
+      }
+      const modified = batch === undefined ? writer.write(target, changes) : writer.commit(target, batch);
+      yield* writer.finish(target.uid);
+      return { modified };
+    },
+    *delete(target, { ids, recordId, check }) {
+      yield* begin(target);
+      const { uid, collection } = target;
+      check(
+        recordId === undefined ? reader.collectionModified(target) : (reader.record(target, recordId)?.modified ?? 0),
+      );
+      const time = ids === undefined ? writer.deleteCollections(uid, collection) : writer.deleteRecords(target, ids);
+      yield* writer.finish(uid);
+      return time;
+    },
+    *deleteAll(caller, check) {
+      yield* begin(caller);
+      check(reader.userModified(caller.uid));
+      return writer.deleteCollections(caller.uid);
+    },
+  };
+}
+
+/** Checks an upload, and reclaims disk space for it. */
+function admitUpload(deps: Dependencies, target: Target, upload: Upload): Steps {
+  const { reader, batches, cleaner, revoked, quotaBytes } = deps;
+  const { uid } = target;
+  const { changes, recordId } = upload;
+  const modified = reader.collectionModified(target);
+  const batch = upload.batch === undefined ? undefined : batches.sizeOf(upload.batch, target);
+  const added = sizeOfChanges(changes);
+  checkUpload(upload, {
+    isUidRevoked: revoked.has(uid),
+    lastModified: recordId === undefined ? modified : (reader.record(target, recordId)?.modified ?? 0),
+    batch,
+    added,
+    isNewCollection: modified === 0,
+    countCollections: () => reader.collections(uid).length,
+    countBatches: () => batches.count(uid),
+  });
+  const excessBytes = quotaBytes === undefined ? 0 : reader.storedBytes(uid) + bytesOnDisk(added) - quotaBytes;
+  if (excessBytes > 0) {
+    const replacedBytes = reader.replacedBytes(target, changes, upload.batch);
+    checkQuota(upload, { batch, added, excessBytes, replacedBytes });
+  }
+  // Deleting a collection frees quota immediately, but its records stay on disk until they are cleaned up. To bound
+  // disk use, each upload first cleans up as many bytes as it adds. The minimum of 1 makes empty uploads clean up too.
+  return cleaner.reclaim(uid, Math.max(bytesOnDisk(added), 1));
+}
