@@ -39,7 +39,13 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'loadtest/assertion-maker.ts',
   ],
   // Identifies users by their token only, so it needs no access to accounts.
-  'services/syncstorage': ['platform', 'domain/assignments'],
+  'services/syncstorage': [
+    ...['platform', 'domain/assignments', 'storage/completeness.ts', 'storage/lazy-store.ts'],
+    ...['connect', 'completeness', 'errors', 'fixes', 'login', 'migrate', 'roles', 'server-check', 'session'].map(
+      (name) => `storage/mysql/${name}.ts`,
+    ),
+    ...['dialect/dialect', 'dialect/mysql', 'migrate', 'schema', 'unavailable'].map((name) => `storage/sql/${name}.ts`),
+  ],
   'services/webhead': [
     'platform',
     'domain/accounts',
@@ -154,6 +160,7 @@ const PUBLIC_INTERFACE = [
 const LANES_BY_HELPER: Readonly<Record<string, readonly Lane[]>> = {
   'test/support/box.ts': ['system', 'ring'],
   'test/support/mysql.ts': ['system', 'ring'],
+  'test/app/services/syncstorage/support/mysql-records.ts': ['system'],
   'test/support/browser.ts': ['system'],
   'test/support/firefox.ts': ['system'],
   'tools/moto/moto.ts': ['system', 'rehearsal'],

@@ -12,6 +12,7 @@ import {
   secretReference,
   serviceSettings,
 } from '../../platform/config.ts';
+import { mysqlUrl } from '../../storage/mysql/login.ts';
 
 const SYNCSTORAGE_SETTINGS = z
   .strictObject({
@@ -19,7 +20,19 @@ const SYNCSTORAGE_SETTINGS = z
     SYNCSTORAGE_PUBLIC_URL: httpUrl.describe(
       'storage node URL as it appears in tokens; clients sign its host, port and path',
     ),
-    SYNCSTORAGE_SQLITE_FILE: absolutePath.describe("SQLite database with all users' records"),
+    SYNCSTORAGE_SQLITE_FILE: absolutePath.optional().describe("SQLite database with all users' records"),
+    SYNCSTORAGE_MYSQL_URL: mysqlUrl
+      .optional()
+      .describe('mysql://HOST:PORT/DATABASE of the writer endpoint, to store the records in MySQL instead'),
+    SYNCSTORAGE_MYSQL_ROLE_SECRET: secretReference
+      .optional()
+      .describe("secret with the service's MySQL username, password and authorityPem (CA certificate)"),
+    SYNCSTORAGE_MYSQL_CONNECTIONS_MAX: integerFrom(1, 256)
+      .default(10)
+      .describe('maximum MySQL connections per process'),
+    SYNCSTORAGE_MYSQL_REQUEST_MS_MAX: integerFrom(100, 60_000)
+      .default(10_000)
+      .describe('MySQL statement timeout; it must allow the commit of a 250 MiB batch'),
     SYNCSTORAGE_SIGNING_SECRET: secretReference.describe(
       "secrets that token servers share with storage nodes; only this node's are used",
     ),
@@ -30,13 +43,17 @@ const SYNCSTORAGE_SETTINGS = z
     SYNCSTORAGE_QUOTA_MIB: integerFrom(1, 1_000_000)
       .optional()
       .describe(
-        'quota per user, counting each record as its payload plus 200 bytes. Unlimited by default, because no client shows quota errors to the user',
+        'quota per user, counting each record as its payload plus 200 bytes. By default 1,000 on MySQL, and unlimited on SQLite, because no client shows quota errors to the user',
       ),
   })
   .check((payload) => {
     const { value } = payload;
     const report = createIssueReporter(payload);
     checkTlsFiles('SYNCSTORAGE', value, report);
+    if ((value.SYNCSTORAGE_SQLITE_FILE === undefined) === (value.SYNCSTORAGE_MYSQL_URL === undefined))
+      report('SYNCSTORAGE_SQLITE_FILE', 'exactly one of this and SYNCSTORAGE_MYSQL_URL');
+    if ((value.SYNCSTORAGE_MYSQL_URL === undefined) !== (value.SYNCSTORAGE_MYSQL_ROLE_SECRET === undefined))
+      report('SYNCSTORAGE_MYSQL_ROLE_SECRET', 'must be set together with SYNCSTORAGE_MYSQL_URL');
     if ((value.SYNCSTORAGE_URL === undefined) !== (value.SYNCSTORAGE_DBWRITER_SECRET === undefined))
       report('SYNCSTORAGE_URL', 'must be set together with SYNCSTORAGE_DBWRITER_SECRET');
   });

@@ -1,4 +1,4 @@
-/** Entry point of the storage service, which stores Firefox Sync data in SQLite. */
+/** Entry point of the storage service, which stores Firefox Sync data in SQLite or MySQL. */
 
 import { signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
 import { listeningPort, tlsFiles } from '../../platform/http-server.ts';
@@ -9,6 +9,7 @@ import { createAuthentication } from './authentication.ts';
 import { startCleaning } from './cleaning.ts';
 import { readSyncstorageConfig, type SyncstorageConfig } from './config.ts';
 import { createGcTrigger } from './garbage.ts';
+import { INTERNAL_LIMITS } from './limits.ts';
 import { createNodeSecrets } from './node-secrets.ts';
 import type { RecordStore } from './ports.ts';
 import { createStorageServer } from './server.ts';
@@ -18,13 +19,15 @@ import { createSqliteStore } from './store/store.ts';
 import { toSyncTime } from './times.ts';
 
 const MIB = 1_048_576;
+/** Bounds the rows that one statement counts, and what one user costs in a database that grows by itself. */
+const MYSQL_QUOTA_MIB = 1000;
 
 await runService({
   name: 'syncstorage',
   logLevel: process.env['SYNCSTORAGE_LOG_LEVEL'],
   start: async ({ log, environment }) => {
     const config = readSyncstorageConfig(environment);
-    const store = openSqliteStore(config.SYNCSTORAGE_SQLITE_FILE, config, log);
+    const store = await openStore(config, log);
     const secrets = createNodeSecrets({
       nodes: store.addresses,
       readSecret: () => readJsonSecret(config.SYNCSTORAGE_SIGNING_SECRET, signingSecretSchema),
@@ -55,6 +58,28 @@ await runService({
     };
   },
 });
+
+async function openStore(config: SyncstorageConfig, log: Log): Promise<RecordStore> {
+  const { SYNCSTORAGE_SQLITE_FILE: file, SYNCSTORAGE_MYSQL_URL: url, SYNCSTORAGE_MYSQL_ROLE_SECRET: secret } = config;
+  if (file !== undefined) return openSqliteStore(file, config, log);
+  if (url === undefined || secret === undefined)
+    throw new RangeError('unreachable: the config schema requires a store');
+  // Imported lazily, to save memory on SQLite.
+  const { openMysqlRecords } = await import('./mysql/store.ts');
+  return openMysqlRecords({
+    settings: {
+      STORE: 'mysql',
+      MYSQL_URL: url,
+      MYSQL_ROLE_SECRET: secret,
+      MYSQL_CONNECTIONS_MAX: config.SYNCSTORAGE_MYSQL_CONNECTIONS_MAX,
+      MYSQL_WAITING_MAX: INTERNAL_LIMITS.requests,
+      MYSQL_REQUEST_MS_MAX: config.SYNCSTORAGE_MYSQL_REQUEST_MS_MAX,
+    },
+    address: config.SYNCSTORAGE_PUBLIC_URL,
+    quotaBytes: (config.SYNCSTORAGE_QUOTA_MIB ?? MYSQL_QUOTA_MIB) * MIB,
+    log,
+  });
+}
 
 function openSqliteStore(file: string, config: SyncstorageConfig, log: Log): RecordStore {
   const quotaMib = config.SYNCSTORAGE_QUOTA_MIB;

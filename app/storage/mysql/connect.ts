@@ -10,7 +10,7 @@ import { ERRNO, hasErrno, type MysqlError } from './errors.ts';
 import { withFix } from './fixes.ts';
 import { type MysqlLogin, mysqlLoginSchema } from './login.ts';
 import { assertMysqlSchema } from './migrate.ts';
-import { createPool } from './pool.ts';
+import { createPool, type Pool } from './pool.ts';
 import { assertSupportedServer } from './server-check.ts';
 import { openSession, type Session } from './session.ts';
 
@@ -32,17 +32,7 @@ export async function connectMysql(
   settings: MysqlSettings,
   { readOnly }: { readOnly: boolean },
 ): Promise<SqlConnection> {
-  const { MYSQL_URL: url, MYSQL_REQUEST_MS_MAX: timeoutMs } = settings;
-  const waitTimeoutSeconds = WAIT_TIMEOUT_SECONDS[readOnly ? 'reader' : 'writer'];
-  const pool = createPool({
-    open: await withRotatingLogin(settings.MYSQL_ROLE_SECRET, (login) =>
-      openSession({ url, login, timeoutMs, waitTimeoutSeconds }),
-    ),
-    connectionsMax: settings.MYSQL_CONNECTIONS_MAX,
-    waitingMax: settings.MYSQL_WAITING_MAX,
-    maxWaitMs: timeoutMs / 2,
-    idleMs: (waitTimeoutSeconds * 1000) / 2,
-  });
+  const pool = await openServicePool(settings, { readOnly });
   const connection = openMysql(pool);
   try {
     await assertSupportedServer(connection.database);
@@ -52,6 +42,35 @@ export async function connectMysql(
     throw withFix(error);
   }
   return connection;
+}
+
+interface ServicePoolOptions {
+  readonly readOnly: boolean;
+  /** Throws if a new connection must not be used. @default - none is rejected */
+  readonly checkSession?: (session: Session) => Promise<void>;
+}
+
+/** Creates a service's pool, which connects on first use. @throws SecretUnavailable */
+export async function openServicePool(
+  settings: MysqlSettings,
+  { readOnly, checkSession }: ServicePoolOptions,
+): Promise<Pool> {
+  const { MYSQL_URL: url, MYSQL_REQUEST_MS_MAX: timeoutMs } = settings;
+  const waitTimeoutSeconds = WAIT_TIMEOUT_SECONDS[readOnly ? 'reader' : 'writer'];
+  return createPool({
+    open: await withRotatingLogin(settings.MYSQL_ROLE_SECRET, async (login) => {
+      const session = await openSession({ url, login, timeoutMs, waitTimeoutSeconds });
+      await checkSession?.(session).catch((error: unknown) => {
+        session.close();
+        throw error;
+      });
+      return session;
+    }),
+    connectionsMax: settings.MYSQL_CONNECTIONS_MAX,
+    waitingMax: settings.MYSQL_WAITING_MAX,
+    maxWaitMs: timeoutMs / 2,
+    idleMs: (waitTimeoutSeconds * 1000) / 2,
+  });
 }
 
 /** Opens a small pool for migrations and other operator commands. It connects on first use, and checks nothing. */

@@ -9,7 +9,7 @@ import { ERRNO, hasErrno } from './errors.ts';
 import { STATEMENTS as INITIAL_SCHEMA } from './migrations/0001-schema.ts';
 import { assertSupportedServer } from './server-check.ts';
 
-interface Migration {
+export interface Migration {
   readonly name: string;
   /** MySQL commits each DDL statement by itself, so each must be safe to repeat, also after later migrations. */
   readonly statements: readonly string[];
@@ -99,7 +99,7 @@ export async function recreateMissingTables(database: Database): Promise<void> {
   for (const { statements } of MIGRATIONS) await runStatements(database, statements);
 }
 
-async function runStatements(database: Database, statements: readonly string[]): Promise<void> {
+export async function runStatements(database: Database, statements: readonly string[]): Promise<void> {
   for (const statement of statements)
     await sql
       .raw(statement)

@@ -21,21 +21,29 @@ const WRITTEN_TABLES = [
   'replication',
 ];
 
-const GRANTS: Readonly<Record<MysqlRole, Readonly<Record<string, readonly string[]>>>> = {
+/** Tables by their privileges. */
+type Grants = Readonly<Record<string, readonly string[]>>;
+
+const GRANTS: Readonly<Record<MysqlRole, Grants>> = {
   webhead: { select: [...COMMON_TABLES, ...ACCOUNT_TABLES] },
   tokenserver: { select: [...COMMON_TABLES, ...ASSIGNMENT_TABLES] },
   dbwriter: { select: COMMON_TABLES, 'select, insert, update, delete': WRITTEN_TABLES },
 };
 
 /** Creates a role's user or sets its password, and grants its privileges. The schema must be current. Idempotent. */
-export async function ensureRole(
+export function ensureRole(database: Database, role: MysqlRole, login: MysqlLogin): Promise<void> {
+  return ensureUser(database, login, GRANTS[role]);
+}
+
+/** The same for any user. */
+export async function ensureUser(
   database: Database,
-  role: MysqlRole,
   { username, password }: MysqlLogin,
+  grants: Grants,
 ): Promise<void> {
   await sql`create user if not exists ${username} identified by ${password} require ssl`.execute(database);
   await sql`alter user ${username} identified by ${password}`.execute(database);
-  for (const [privileges, tables] of Object.entries(GRANTS[role]))
+  for (const [privileges, tables] of Object.entries(grants))
     for (const table of tables)
       await sql`grant ${sql.raw(privileges)} on ${sql.table(table)} to ${username}`.execute(database);
 }

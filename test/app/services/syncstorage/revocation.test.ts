@@ -41,22 +41,6 @@ test('a header with a payload hash is valid for that body only, and one without 
   expect(await put('{"payload":"other"}', undefined)).toBe(200);
 });
 
-test('a revoked uid can read and delete, but not upload', async () => {
-  await service.admin.revokeUploads(7);
-  const statuses = async (uid: number) => {
-    const send = service.user(uid);
-    const responses = [
-      await send('GET', '/storage/forms'),
-      await send('DELETE', '/storage/forms'),
-      await send('PUT', '/storage/forms/a', { body: {} }),
-      await send('POST', '/storage/forms', { body: [] }),
-    ];
-    return responses.map(({ status }) => status);
-  };
-  expect(await statuses(7)).toEqual([200, 200, 401, 401]);
-  expect(await statuses(8)).toEqual([200, 200, 200, 200]);
-});
-
 test('a revocation frees the open batches of its uid, and is forgotten once no token can be left', async () => {
   for (const uid of [7, 8])
     await service.user(uid)('POST', '/storage/forms?batch=true', { body: [{ id: 'a', payload: 'x' }] });

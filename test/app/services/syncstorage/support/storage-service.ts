@@ -1,5 +1,6 @@
 /** An in-process storage service with a fake clock, and helpers that send signed requests to it. */
 
+import type { FastifyInstance } from 'fastify';
 import { pino } from 'pino';
 import { createTokenSigner, type ServiceToken } from '../../../../../app/domain/assignments/service-token.ts';
 import { writeHawkHeader } from '../../../../../app/platform/hawk/header.ts';
@@ -17,6 +18,9 @@ export const NODE = 'http://storage.example.org:8000';
 export const SECRET = '0123456789abcdef0123456789abcdef';
 /** The initial time of the fake clock, in ms since the epoch. */
 export const START = 1_700_000_000_000;
+/** Selects the collections whose recorded size differs from their records. */
+export const WRONG_SIZES = `SELECT uid, name FROM collections c WHERE (c.records, c.bytes) !=
+  (SELECT count(*), ifnull(sum(octet_length(payload)), 0) FROM records WHERE collection = c.number)`;
 
 export interface StorageResponse {
   readonly status: number;
@@ -62,7 +66,16 @@ export function openStorageService(options: ServiceOptions = {}) {
   };
 }
 
-function serveStore(store: RecordStore, clock: { ms: number }, { serviceCalls, lines }: ServiceOptions) {
+/** A service on either store. */
+export interface ProtocolService extends ReturnType<typeof serveStore> {
+  /** Runs a statement that SQLite and MySQL both understand. */
+  sql(statement: string): Promise<readonly unknown[]>;
+}
+
+/** Opens a service on an empty database. */
+export type OpenService = (options?: Pick<ServiceOptions, 'quotaBytes' | 'lines'>) => Promise<ProtocolService>;
+
+export function serveStore(store: RecordStore, clock: { ms: number }, { serviceCalls, lines }: ServiceOptions) {
   const { addresses, admin } = store;
   const secrets = [SECRET];
   const nodeSecrets = async () => addresses.flatMap((address) => secrets.map((secret) => ({ node: address, secret })));
@@ -91,7 +104,11 @@ function serveStore(store: RecordStore, clock: { ms: number }, { serviceCalls, l
 
 export type StorageService = ReturnType<typeof openStorageService>;
 
-function userOf(uid: number, claims: object, { app, clock }: Pick<StorageService, 'app' | 'clock'>): SendRequest {
+function userOf(
+  uid: number,
+  claims: object,
+  { app, clock }: { app: FastifyInstance; clock: { ms: number } },
+): SendRequest {
   const token = tokenOf({ uid, ...claims });
   return async (method, path, { body, headers = {} } = {}) => {
     const url = `/1.5/${uid}${path}`;

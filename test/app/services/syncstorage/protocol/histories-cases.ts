@@ -1,11 +1,18 @@
 /** Model-based test that compares the service with a reference model on random request sequences from three devices. */
 
-import { afterAll, expect, test } from '@jest/globals';
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { HOUR_MS } from '../../../../app/platform/durations.ts';
-import { formatSyncTime, parseTime } from '../../../../app/services/syncstorage/times.ts';
-import { CHANGES, type Change, createModel, DELETIONS, type Model, type Request } from './support/model.ts';
-import { openStorageService, type SendRequest, START, type StorageResponse } from './support/storage-service.ts';
+import { HOUR_MS } from '../../../../../app/platform/durations.ts';
+import { formatSyncTime, parseTime } from '../../../../../app/services/syncstorage/times.ts';
+import { CHANGES, type Change, createModel, DELETIONS, type Model, type Request } from '../support/model.ts';
+import {
+  type OpenService,
+  type ProtocolService,
+  type SendRequest,
+  START,
+  type StorageResponse,
+  WRONG_SIZES,
+} from '../support/storage-service.ts';
 
 const RUNS = 40;
 const STEPS_MAX = 40;
@@ -13,9 +20,6 @@ const DEVICES = 3;
 /** Few collections and ids, so that devices often conflict. */
 const COLLECTIONS = ['bookmarks', 'tabs'] as const;
 const IDS = ['a', 'b', 'c'] as const;
-
-const service = openStorageService();
-afterAll(() => service.close());
 
 const change: fc.Arbitrary<Change> = fc.record({
   id: fc.constantFrom(...IDS),
@@ -52,6 +56,7 @@ interface Replica {
 }
 
 interface TestState {
+  readonly service: ProtocolService;
   readonly ask: SendRequest;
   readonly model: Model;
   /** Batches in creation order, which matches the model's numbering. */
@@ -61,33 +66,44 @@ interface TestState {
   readonly expiring: Set<string>;
 }
 
-test('the service matches the model, and devices never miss a change', async () => {
-  let uid = 0;
-  await fc.assert(
-    fc.asyncProperty(fc.array(choices, { minLength: 20, maxLength: STEPS_MAX, size: 'max' }), async (history) => {
-      uid += 1;
-      service.clock.ms = START;
-      const state: TestState = {
-        ask: service.user(uid),
-        model: createModel(() => Math.floor(service.clock.ms / 10)),
-        batches: [],
-        replicas: Array.from({ length: DEVICES }, () =>
-          Object.fromEntries(COLLECTIONS.map((name) => [name, { readUpTo: 0, records: new Map() }])),
-        ),
-        expiring: new Set(),
-      };
-      for (const choice of history) await applyChoice(state, choice);
-      await expectSameStore(state);
-    }),
-    { numRuns: RUNS },
-  );
-}, 60_000);
+export function historiesCases(open: OpenService): void {
+  let service: ProtocolService;
+  beforeAll(async () => {
+    service = await open();
+  });
+  afterAll(() => service.close());
+
+  test('the service matches the model, and devices never miss a change', async () => {
+    let uid = 0;
+    await fc.assert(
+      fc.asyncProperty(fc.array(choices, { minLength: 20, maxLength: STEPS_MAX, size: 'max' }), async (history) => {
+        uid += 1;
+        service.clock.ms = START;
+        const state: TestState = {
+          service,
+          ask: service.user(uid),
+          model: createModel(() => Math.floor(service.clock.ms / 10)),
+          batches: [],
+          replicas: Array.from({ length: DEVICES }, () =>
+            Object.fromEntries(COLLECTIONS.map((name) => [name, { readUpTo: 0, records: new Map() }])),
+          ),
+          expiring: new Set(),
+        };
+        for (const choice of history) await applyChoice(state, choice);
+        await expectSameStore(state);
+        expect(await service.sql(WRONG_SIZES)).toEqual([]);
+      }),
+      { numRuns: RUNS },
+    );
+  });
+}
 
 async function applyChoice(state: TestState, choice: Choice): Promise<void> {
+  const { service } = state;
   const { kind, device, collection } = choice;
   if (kind === 'clock') service.clock.ms += choice.clockMs;
   else if (kind === 'clean') {
-    while (service.clean());
+    while (await service.admin.clean());
     state.model.clean();
   } else if (kind === 'read') await read(state, { device, collection });
   else await write(state, requestOf(state, { ...choice, kind }));

@@ -1,0 +1,75 @@
+/** What the MySQL store's operations share: statements, the user's lock, and the size of a statement. */
+
+import { CompiledQuery } from 'kysely';
+import type { WorkQueue } from '../../../platform/work-queue.ts';
+import type { SqlConnection } from '../../../storage/sql/dialect/dialect.ts';
+import type { Database } from '../../../storage/sql/schema.ts';
+import { runTransaction } from '../../../storage/sql/unavailable.ts';
+import { ID_BYTE_COST, RECORD_OVERHEAD_BYTES } from '../rules.ts';
+
+/** These two limits keep a statement that copies or deletes records far below its timeout. */
+export const CHUNK_RECORDS = 1000;
+const CHUNK_BYTES = 8_388_608;
+/** More payload than this passes through `largeReads` or `largeWrites`. It is also the size of a page. */
+export const LARGE_BYTES = 262_144;
+
+const DISK_BYTES = `ifnull(sum(bytes + records * ${RECORD_OVERHEAD_BYTES} + idBytes * ${ID_BYTE_COST}), 0)`;
+/** The quota usage of the user `u`. */
+export const STORED_BYTES = `(select ${DISK_BYTES} from collections where uid = u.uid)
+  + (select ${DISK_BYTES} from batches where uid = u.uid)`;
+
+export interface Context {
+  readonly connection: SqlConnection;
+  readonly quotaBytes: number | undefined;
+  /** A SQL expression for the current time, in hundredths of a second since the epoch. */
+  readonly clock: () => string;
+  /**
+   * The driver makes several copies of a payload, which admission control does not count, so few large statements run
+   * at once. One queue would deadlock: a read holds its place while it waits for a connection, and a write the reverse.
+   */
+  readonly largeReads: WorkQueue;
+  readonly largeWrites: WorkQueue;
+}
+
+type Value = string | number | null;
+/** The driver expands an array to a list, and an array of arrays to rows. */
+export type Parameter = Value | readonly Value[] | readonly (readonly Value[])[];
+
+/** Skips kysely's query builder, which would allocate several nodes for each of an upload's 600 values. */
+export async function query<Row>(database: Database, text: string, parameters: Parameter[] = []): Promise<Row[]> {
+  return (await database.executeQuery<Row>(CompiledQuery.raw(text, parameters))).rows;
+}
+
+/**
+ * Runs a transaction that first locks the user's row, as every change to a user's data must. Its later statements see
+ * all earlier writes. It is repeated after a deadlock, but never after a commit whose outcome is unknown.
+ */
+export function withUserLock<Result>(
+  { connection }: Context,
+  uid: number,
+  work: (transaction: Database) => Promise<Result>,
+): Promise<Result> {
+  return runTransaction(connection, undefined, async (transaction) => {
+    await query(transaction, 'insert into users (uid) values (?) on duplicate key update uid = uid', [uid]);
+    return work(transaction);
+  });
+}
+
+/** Splits rows into non-empty groups whose payloads one statement can process. */
+export function chunksOf<Row>(rows: readonly Row[], bytesOf: (row: Row) => number): Row[][] {
+  const chunks: Row[][] = [];
+  let bytes = CHUNK_BYTES;
+  for (const row of rows) {
+    if (bytes >= CHUNK_BYTES) {
+      chunks.push([]);
+      bytes = 0;
+    }
+    chunks.at(-1)?.push(row);
+    bytes += bytesOf(row);
+  }
+  return chunks;
+}
+
+export function idsOf(rows: readonly { readonly id: string }[]): string[] {
+  return rows.map(({ id }) => id);
+}

@@ -1,0 +1,116 @@
+/** Creates and checks the schema and the login of the storage service's MySQL database. */
+
+import { sql } from 'kysely';
+import { DatabaseIncomplete, declaredColumns } from '../../../storage/completeness.ts';
+import { schemaGaps } from '../../../storage/mysql/completeness.ts';
+import { ERRNO, hasErrno } from '../../../storage/mysql/errors.ts';
+import type { MysqlLogin } from '../../../storage/mysql/login.ts';
+import { type Migration, runStatements } from '../../../storage/mysql/migrate.ts';
+import { ensureUser } from '../../../storage/mysql/roles.ts';
+import { assertSupportedServer, MysqlUnsupported } from '../../../storage/mysql/server-check.ts';
+import { MigrationRefused } from '../../../storage/sql/migrate.ts';
+import type { Database } from '../../../storage/sql/schema.ts';
+
+/** Escaping can double the size of the largest upload. */
+const PACKET_BYTES_MIN = 16_777_216;
+
+/**
+ * The tables mean the same as on SQLite (see store/database.ts), but transactions maintain the sizes, and revocations
+ * are in the user's row. `versions` is created first and dumped last, which tells an interrupted migration from an
+ * interrupted import. The names of later tables must sort before it.
+ */
+const INITIAL_TABLES = {
+  versions: 'name varchar(64) primary key, compatible tinyint not null',
+  users: `uid bigint primary key, modified bigint not null default 0,
+    revokedAt bigint not null default 0, revokedBefore bigint not null default 0`,
+  collections: `uid bigint, name varchar(32), number bigint not null auto_increment unique, modified bigint not null,
+    records bigint not null default 0, bytes bigint not null default 0, idBytes bigint not null default 0,
+    primary key (uid, name)`,
+  deletedCollections: 'number bigint primary key, uid bigint not null, index deletedCollectionsByUser (uid)',
+  records: `collection bigint, id varchar(64), modified bigint not null, sortindex integer, expires bigint,
+    payload mediumblob,
+    bytes integer as (ifnull(length(payload), 0)) stored not null,
+    ranking integer as (ifnull(sortindex, -1000000000)) stored not null,
+    primary key (collection, id),
+    index recordsByTime (collection, modified, id, expires, bytes),
+    index recordsByRank (collection, ranking, id, expires, modified, bytes),
+    index recordsByEnd (expires)`,
+  batches: `id varchar(22) primary key, uid bigint not null, collection varchar(32) not null, startedAt bigint not null,
+    records bigint not null, bytes bigint not null, idBytes bigint not null,
+    index batchesByStart (startedAt), index batchesByUser (uid)`,
+  batchRecords: `batch varchar(22), id varchar(64), sortindex integer, ttl integer, payload mediumblob,
+    bytes integer as (length(payload)) stored,
+    primary key (batch, id)`,
+};
+
+/** Never edit a migration that has run anywhere. Add one with the next number instead. */
+const MIGRATIONS: readonly Migration[] = [
+  {
+    name: '0001-records',
+    statements: Object.entries(INITIAL_TABLES).map(
+      ([name, body]) => `create table if not exists ${name} (${body}) engine = InnoDB`,
+    ),
+    compatible: false,
+  },
+];
+const STATEMENTS = MIGRATIONS.flatMap(({ statements }) => statements);
+
+/**
+ * Migrates an existing database, and creates the service's user or sets its password. Idempotent and resumable.
+ * @param database an administrator's connection
+ * @returns the names of the migrations that ran
+ * @throws MysqlUnsupported, MigrationRefused, DatabaseIncomplete or MysqlError
+ */
+export async function setUpRecordsDatabase(database: Database, login: MysqlLogin): Promise<readonly string[]> {
+  await assertServer(database);
+  const pending = await pendingMigrations(database);
+  for (const { name, statements, compatible } of pending) {
+    await runStatements(database, statements);
+    await sql`insert ignore into versions values (${name}, ${Number(compatible)})`.execute(database);
+  }
+  await assertComplete(database);
+  const written = [...declaredColumns(STATEMENTS).keys()].filter((table) => table !== 'versions');
+  await ensureUser(database, login, { select: ['versions'], 'select, insert, update, delete': written });
+  return pending.map(({ name }) => name);
+}
+
+/** @throws MysqlUnsupported, MigrationRefused, DatabaseIncomplete or MysqlError */
+export async function assertRecordsDatabase(database: Database): Promise<void> {
+  await assertServer(database);
+  const [pending] = await pendingMigrations(database);
+  if (pending !== undefined)
+    throw new MigrationRefused(`the Sync database lacks migration ${pending.name}: see docs/storage-mysql.md`);
+  await assertComplete(database);
+}
+
+async function assertServer(database: Database): Promise<void> {
+  await assertSupportedServer(database);
+  const { rows } = await sql<{ bytes: number }>`select @@global.max_allowed_packet as bytes`.execute(database);
+  const bytes = Number(rows[0]?.bytes);
+  if (bytes < PACKET_BYTES_MIN)
+    throw new MysqlUnsupported(
+      `max_allowed_packet: got ${bytes}, allowed: ${PACKET_BYTES_MIN} or more. Run: SET PERSIST max_allowed_packet = ${PACKET_BYTES_MIN}`,
+    );
+}
+
+async function pendingMigrations(database: Database): Promise<readonly Migration[]> {
+  const history = sql<{ name: string; compatible: number }>`select name, compatible from versions`;
+  const { rows } = await history.execute(database).catch(async (error: unknown) => {
+    if (!hasErrno(error, ERRNO.noSuchTable)) throw error;
+    if ((await sql`show tables`.execute(database)).rows.length > 0) throw incomplete(['table versions']);
+    return { rows: [] };
+  });
+  const blocking = rows.find((row) => row.compatible === 0 && !MIGRATIONS.some(({ name }) => name === row.name));
+  if (blocking !== undefined)
+    throw new MigrationRefused(`the Sync database has migration ${blocking.name}, which needs a newer release`);
+  return MIGRATIONS.filter(({ name }) => !rows.some((row) => row.name === name));
+}
+
+async function assertComplete(database: Database): Promise<void> {
+  const gaps = await schemaGaps(database, STATEMENTS);
+  if (gaps.length > 0) throw incomplete(gaps);
+}
+
+function incomplete(gaps: readonly string[]): DatabaseIncomplete {
+  return new DatabaseIncomplete('the Sync database', gaps, 'Use an empty database, or import the whole dump into one');
+}

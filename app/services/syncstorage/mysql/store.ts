@@ -1,0 +1,104 @@
+/** The record store on MySQL, which any number of instances can share. */
+
+import type { Log } from '../../../platform/log.ts';
+import { createWorkQueue } from '../../../platform/work-queue.ts';
+import { createLazyStore, openAtStart } from '../../../storage/lazy-store.ts';
+import { type MysqlSettings, openServicePool } from '../../../storage/mysql/connect.ts';
+import { withFix } from '../../../storage/mysql/fixes.ts';
+import type { Session } from '../../../storage/mysql/session.ts';
+import { openMysql } from '../../../storage/sql/dialect/mysql.ts';
+import type { RecordStore, Task } from '../ports.ts';
+import { clean } from './cleaner.ts';
+import type { Context } from './database.ts';
+import { createPageReader } from './lists.ts';
+import { createReader } from './reader.ts';
+import { assertRecordsDatabase } from './schema.ts';
+import { createWriter } from './writer.ts';
+
+/** `unix_timestamp(now(2))` is ambiguous when daylight saving time ends in the server's time zone. */
+const DATABASE_CLOCK = "(timestampdiff(microsecond, '1970-01-01', utc_timestamp(2)) div 10000)";
+/** Large reads, and large writes, that run at once. With two, one user cannot occupy a queue. */
+const LARGE_STATEMENTS_MAX = 2;
+
+interface MysqlOptions {
+  readonly settings: MysqlSettings;
+  /** This node's URL. */
+  readonly address: string;
+  readonly quotaBytes: number | undefined;
+  readonly log: Log;
+  /** Hundredths of a second since the epoch. @default - the database's clock, on which all instances agree */
+  readonly now?: () => number;
+}
+
+/** Also succeeds if the database is down or unusable. The store then logs why, and its operations fail until it is fixed. */
+export async function openMysqlRecords(options: MysqlOptions): Promise<RecordStore> {
+  const { address, quotaBytes, log } = options;
+  const store = createLazyStore(() => connect(options), { now: Date.now, log });
+  await openAtStart(store);
+  return {
+    users: {
+      collections: asTask(store.collections),
+      counts: asTask(store.counts),
+      usage: asTask(store.usage),
+      record: asTask(store.record),
+      page: asTask(store.page),
+      upload: asTask(store.upload),
+      delete: asTask(store.delete),
+      deleteAll: asTask(store.deleteAll),
+    },
+    admin: store,
+    addresses: [address],
+    quotaBytes,
+  };
+}
+
+async function connect({ settings, quotaBytes, now }: MysqlOptions) {
+  const pool = await openServicePool(settings, { readOnly: false, checkSession: assertWriter });
+  const connection = openMysql(pool);
+  await assertRecordsDatabase(connection.database).catch((error: unknown) => {
+    pool.close();
+    throw withFix(error);
+  });
+  const queueLimits = {
+    runningMax: LARGE_STATEMENTS_MAX,
+    waitingMax: settings.MYSQL_WAITING_MAX,
+    maxWaitMs: settings.MYSQL_REQUEST_MS_MAX / 2,
+  };
+  const context: Context = {
+    connection,
+    quotaBytes,
+    clock: () => String(now?.() ?? DATABASE_CLOCK),
+    largeReads: createWorkQueue(queueLimits),
+    largeWrites: createWorkQueue(queueLimits),
+  };
+  const reader = createReader(context);
+  return {
+    ...reader,
+    ...createWriter(context),
+    page: createPageReader(context),
+    clean: () => clean(context),
+    ping: async () => {
+      await pool.use(assertWriter);
+      await reader.record({ uid: 0, validAt: 0, collection: '' }, '');
+    },
+    close: connection.close,
+  };
+}
+
+/** A replica may lag, and a record that seems to be missing makes Firefox wipe the user's data. */
+async function assertWriter(session: Session): Promise<void> {
+  const rows = await session.query('select 1 from dual where @@read_only or @@innodb_read_only');
+  if (Array.isArray(rows) && rows.length === 0) return;
+  session.close();
+  throw new Error('the MySQL server is read-only: SYNCSTORAGE_MYSQL_URL must name the writer');
+}
+
+function asTask<Input extends unknown[], Result>(operation: (...input: Input) => Promise<Result>) {
+  return function* (...input: Input): Task<Result> {
+    let result: Result | undefined;
+    yield operation(...input).then((value) => {
+      result = value;
+    });
+    return result as Result;
+  };
+}

@@ -1,0 +1,87 @@
+/** Reads everything that a write must check with one statement, after the user's row is locked. */
+
+import { REVOCATION_RETENTION_MS } from '../../../domain/assignments/token-payload.ts';
+import type { Database } from '../../../storage/sql/schema.ts';
+import type { Target } from '../ports.ts';
+import { BATCH_LIFETIME, type BatchSize, checkToken } from '../rules.ts';
+import { toSyncTime } from '../times.ts';
+import { type Context, query, STORED_BYTES } from './database.ts';
+import type { SizedRecord } from './records.ts';
+
+interface RecordState extends SizedRecord {
+  readonly modified: number;
+  readonly expires: number | null;
+}
+
+interface StateRow {
+  readonly clock: number;
+  readonly userModified: number;
+  readonly revokedBefore: number;
+  readonly revokedAt: number;
+  readonly storedBytes: number;
+  readonly collectionCount: number;
+  readonly batchCount: number;
+  readonly hasDeletedCollections: 0 | 1;
+  /** The collection's number, or null if it does not exist. */
+  readonly collection: number | null;
+  readonly collectionModified: number;
+  readonly batch: BatchSize | null;
+  /** Those of the requested records that the collection has, including expired ones. */
+  readonly records: readonly RecordState[] | null;
+  /** Those that the batch has. */
+  readonly staged: readonly SizedRecord[] | null;
+}
+
+export interface WriteState extends StateRow {
+  /** The timestamp for this write. */
+  readonly time: number;
+  readonly isUidRevoked: boolean;
+  /** The last-modified time of `recordId` if there is one, and else of the collection. */
+  readonly lastModified: number;
+}
+
+interface StateRequest {
+  readonly target: Target;
+  readonly ids?: readonly string[];
+  /** One of `ids`. */
+  readonly recordId?: string;
+  readonly batch?: string;
+}
+
+/** @throws StorageRefused if the caller's token is revoked */
+export async function readWriteState(
+  { clock }: Context,
+  transaction: Database,
+  request: StateRequest,
+): Promise<WriteState> {
+  const { target, ids = [], recordId, batch = null } = request;
+  const { uid, collection } = target;
+  // SQL has no empty list. The subqueries do not refer to the outer tables, so that MySQL seeks to each id.
+  const idList = ids.length === 0 ? null : ids;
+  const [row] = await query<StateRow>(
+    transaction,
+    `select ${clock()} as clock, u.modified as userModified, u.revokedBefore, u.revokedAt,
+       c.number as collection, ifnull(c.modified, 0) as collectionModified, ${STORED_BYTES} as storedBytes,
+       (select count(*) from collections where uid = u.uid) as collectionCount,
+       (select count(*) from batches where uid = u.uid) as batchCount,
+       exists (select 1 from deletedCollections where uid = u.uid) as hasDeletedCollections,
+       (select json_object('records', records, 'bytes', bytes, 'idBytes', idBytes) from batches
+        where id = ? and uid = u.uid and collection = ? and startedAt > ${clock()} - ${BATCH_LIFETIME}) as batch,
+       (select json_arrayagg(json_object('id', id, 'bytes', r.bytes, 'modified', r.modified, 'expires', expires))
+        from collections own straight_join records r force index (primary)
+        where own.uid = ? and own.name = ? and r.collection = own.number and id in (?)) as records,
+       (select json_arrayagg(json_object('id', id, 'bytes', ifnull(bytes, 0))) from batchRecords
+        where batch = ? and id in (?)) as staged
+     from users u left join collections c on c.uid = u.uid and c.name = ? where u.uid = ?`,
+    [batch, collection, uid, collection, idList, batch, batch === null ? null : idList, collection, uid],
+  );
+  if (row === undefined) throw new Error("the user's locked row is missing");
+  checkToken(target, row.revokedBefore);
+  const record = row.records?.find(({ id, expires }) => id === recordId && (expires === null || expires > row.clock));
+  return {
+    ...row,
+    time: Math.max(row.clock, row.userModified + 1),
+    isUidRevoked: row.revokedAt > row.clock - toSyncTime(REVOCATION_RETENTION_MS),
+    lastModified: recordId === undefined ? row.collectionModified : (record?.modified ?? 0),
+  };
+}

@@ -1,0 +1,150 @@
+/** Writes to MySQL. An ordinary upload takes six round trips: begin, lock, read the state, records, sizes, commit. */
+
+import { sql } from 'kysely';
+import type { Database } from '../../../storage/sql/schema.ts';
+import type { Caller, Deletion, Precondition, RecordChange, Target, Upload, UploadResult } from '../ports.ts';
+import { type BatchSize, bytesOnDisk, checkQuota, checkUpload, newBatchId, sizeOfChanges } from '../rules.ts';
+import { applyBatch, growBatch, measureReplaced, type StagedChange, stageRecords } from './batches.ts';
+import { reclaim } from './cleaner.ts';
+import { type Context, idsOf, LARGE_BYTES, query, withUserLock } from './database.ts';
+import { deleteRecords, type Replacement, type Write, writeRecords } from './records.ts';
+import { readWriteState, type WriteState } from './write-state.ts';
+
+export function createWriter(context: Context) {
+  const deleteAll = ({ uid, validAt }: Caller, check?: Precondition) =>
+    withUserLock(context, uid, async (transaction) => {
+      const { userModified, time } = await readWriteState(context, transaction, {
+        target: { uid, validAt, collection: '' },
+      });
+      check?.(userModified);
+      await deleteCollections(transaction, { uid, name: null, time });
+      return time;
+    });
+  return {
+    upload: (target: Target, upload: Upload) =>
+      withUserLock(context, target.uid, (transaction) => storeUpload(context, { transaction, target, upload })),
+    delete: (target: Target, { ids, recordId, check }: Deletion) =>
+      withUserLock(context, target.uid, async (transaction) => {
+        const state = await readWriteState(context, transaction, { target, ids, recordId });
+        const { collection, clock, time } = state;
+        check(state.lastModified);
+        if (ids === undefined || collection === null) {
+          await deleteCollections(transaction, { uid: target.uid, name: target.collection, time });
+        } else {
+          const growth = await deleteRecords(transaction, collection, state.records ?? []);
+          await finishWrite({ transaction, collection, clock, time }, growth);
+        }
+        return time;
+      }),
+    deleteAll,
+    deleteData: async (uid: number) => void (await deleteAll({ uid, validAt: Number.POSITIVE_INFINITY })),
+    revokeUploads: (uid: number) =>
+      withUserLock(context, uid, async (transaction) => {
+        await query(transaction, `update users set revokedAt = ${context.clock()} where uid = ?`, [uid]);
+        await query(transaction, 'update batches set startedAt = 0 where uid = ?', [uid]);
+      }),
+    revokeTokens: (uid: number, before: number) =>
+      withUserLock(context, uid, async (transaction) => {
+        await query(transaction, 'update users set revokedBefore = greatest(revokedBefore, ?) where uid = ?', [
+          before,
+          uid,
+        ]);
+      }),
+  };
+}
+
+interface LockedUpload {
+  readonly transaction: Database;
+  readonly target: Target;
+  readonly upload: Upload;
+}
+
+async function storeUpload(context: Context, locked: LockedUpload): Promise<UploadResult> {
+  const { transaction, target, upload } = locked;
+  const { state, changes, added } = await admitUpload(context, locked);
+  const { clock, time } = state;
+  const send = <Result>(statements: () => Promise<Result>) =>
+    added.bytes > LARGE_BYTES ? context.largeWrites.run(statements) : statements();
+  if (!upload.isLast) {
+    const batch = upload.batch ?? newBatchId();
+    await growBatch(transaction, { batch, target, clock, added });
+    await send(() => stageRecords(transaction, batch, changes));
+    return { modified: state.collectionModified, batch };
+  }
+  const { batch } = upload;
+  const collection = state.collection ?? (await createCollection(transaction, target));
+  const write = { transaction, collection, clock, time };
+  if (batch === undefined) {
+    await finishWrite(write, await send(() => writeRecords(write, changes)));
+  } else {
+    await send(() => stageRecords(transaction, batch, changes));
+    await finishWrite(write, await applyBatch(write, batch));
+  }
+  return { modified: time };
+}
+
+/** Checks an upload, and reclaims disk space for it as the SQLite store does. */
+async function admitUpload(context: Context, { transaction, target, upload }: LockedUpload) {
+  const { quotaBytes = Number.POSITIVE_INFINITY } = context;
+  const state = await readWriteState(context, transaction, { ...upload, target, ids: idsOf(upload.changes) });
+  const { collection, isUidRevoked, lastModified } = state;
+  const batch = state.batch ?? undefined;
+  const added = sizeOfChanges(upload.changes);
+  checkUpload(upload, {
+    isUidRevoked,
+    lastModified,
+    batch,
+    added,
+    isNewCollection: collection === null,
+    countCollections: () => state.collectionCount,
+    countBatches: () => state.batchCount,
+  });
+  const changes = withStoredSizes(upload.changes, state);
+  const excessBytes = state.storedBytes + bytesOnDisk(added) - quotaBytes;
+  if (excessBytes > 0) {
+    const replacedBytes = await measureReplaced(transaction, changes, { batch: upload.batch, collection });
+    checkQuota(upload, { batch, added, excessBytes, replacedBytes });
+  }
+  if (state.hasDeletedCollections === 1) await reclaim(transaction, target.uid, Math.max(bytesOnDisk(added), 1));
+  return { state, changes, added };
+}
+
+function withStoredSizes(changes: readonly RecordChange[], state: WriteState): (StagedChange & Replacement)[] {
+  const stored = new Map(state.records?.map((record) => [record.id, record]));
+  const staged = new Map(state.staged?.map(({ id, bytes }) => [id, bytes]));
+  return changes.map(({ id, payload, sortindex, ttl }) => ({
+    id,
+    payload,
+    sortindex,
+    ttl,
+    newBytes: payload === undefined ? null : Buffer.byteLength(payload),
+    oldBytes: stored.get(id)?.bytes ?? null,
+    oldExpires: stored.get(id)?.expires ?? null,
+    stagedBytes: staged.get(id) ?? 0,
+  }));
+}
+
+async function createCollection(transaction: Database, { uid, collection }: Target): Promise<number> {
+  const insert = sql`insert into collections (uid, name, modified) values (${uid}, ${collection}, 0)`;
+  return Number((await insert.execute(transaction)).insertId);
+}
+
+async function finishWrite({ transaction, collection, time }: Write, growth: BatchSize): Promise<void> {
+  await query(
+    transaction,
+    `update collections c join users u on u.uid = c.uid set u.modified = ?, c.modified = ?,
+       records = records + ?, bytes = bytes + ?, idBytes = idBytes + ? where c.number = ?`,
+    [time, time, growth.records, growth.bytes, growth.idBytes, collection],
+  );
+}
+
+/** Leaves the records to the cleaner. A null name deletes all of the user's collections. */
+async function deleteCollections(
+  transaction: Database,
+  { uid, name, time }: { uid: number; name: string | null; time: number },
+): Promise<void> {
+  const source = 'from collections where uid = ? and name = ifnull(?, name)';
+  await query(transaction, `insert into deletedCollections (number, uid) select number, uid ${source}`, [uid, name]);
+  await query(transaction, `delete ${source}`, [uid, name]);
+  await query(transaction, 'update users set modified = ? where uid = ?', [time, uid]);
+}

@@ -1,0 +1,122 @@
+/** Runs the protocol suite on real MySQL, and tests what only that store does. */
+
+import { afterAll, expect, test } from '@jest/globals';
+import { openMysqlRecords } from '../../../../../app/services/syncstorage/mysql/store.ts';
+import type { RecordStore } from '../../../../../app/services/syncstorage/ports.ts';
+import { SILENT } from '../../../../support/store-fixture.ts';
+import { until } from '../../../../support/until.ts';
+import { useMysqlRecords } from '../support/mysql-records.ts';
+import { NODE, type OpenService, START, serveStore } from '../support/storage-service.ts';
+import { describeProtocol } from './suite.ts';
+
+const { sql, settings, setUp } = useMysqlRecords();
+const clock = { ms: START };
+const openStore = (quotaBytes?: number) =>
+  openMysqlRecords({
+    settings: settings(),
+    address: NODE,
+    quotaBytes,
+    log: SILENT,
+    now: () => Math.floor(clock.ms / 10),
+  });
+/** By quota. Stores hold no data, so tests share them to save connecting. */
+const stores = new Map<number | undefined, RecordStore>();
+afterAll(() => Promise.all([...stores.values()].map(({ admin }) => admin.close())));
+
+const open: OpenService = async (options = {}) => {
+  for (const found of (await sql('show tables')).flatMap(Object.values)) {
+    const table = found.replace('lost_', '');
+    if (table !== found) await sql(`alter table ${found} rename to ${table}`);
+    if (table !== 'versions') await sql(`delete from ${table}`);
+  }
+  clock.ms = START;
+  const store = stores.get(options.quotaBytes) ?? (await openStore(options.quotaBytes));
+  stores.set(options.quotaBytes, store);
+  const service = serveStore(store, clock, options);
+  return { ...service, sql, close: async () => void (await service.app.close()) };
+};
+
+describeProtocol(open);
+
+test.each([
+  [
+    'an interrupted import',
+    'alter table versions rename to gone',
+    'alter table gone rename to versions',
+    /lacks table versions/,
+  ],
+  [
+    'a missing table',
+    'alter table batches rename to gone',
+    'alter table gone rename to batches',
+    /lacks table batches/,
+  ],
+  [
+    'a newer schema',
+    "insert into versions values ('9', 0)",
+    "delete from versions where name = '9'",
+    /needs a newer release/,
+  ],
+  [
+    'small packets',
+    'set global max_allowed_packet = 4194304',
+    'set global max_allowed_packet = default',
+    /got 4194304/,
+  ],
+  ['a replica', 'set global super_read_only = on', 'set global read_only = off', /read-only/],
+])('%s is refused by the setup, and gets 503 until it is fixed', async (_name, damage, repair, message) => {
+  await sql(damage);
+  await using cleanup = new AsyncDisposableStack();
+  const service = cleanup.adopt(serveStore(await openStore(), clock, {}), ({ close }) => close());
+  const read = () => service.user(99)('GET', '/storage/meta/global');
+  try {
+    await expect(setUp()).rejects.toThrow(message);
+    expect(await read()).toMatchObject({ status: 503, headers: { 'retry-after': '10' } });
+  } finally {
+    await sql(repair);
+  }
+  await until('the store', async () => (await read()).status === 404);
+});
+
+test('an interrupted setup resumes, and a finished one changes nothing', async () => {
+  await sql('delete from versions');
+  await sql('drop table batchRecords');
+  expect([await setUp(), await setUp()]).toEqual([['0001-records'], []]);
+});
+
+test('requests take few statements, and do not scan a large collection', async () => {
+  await using cleanup = new AsyncDisposableStack();
+  const send = cleanup.adopt(await open(), ({ close }) => close()).user(7);
+  const body = Array.from({ length: 100 }, (_, index) => ({ id: `r${index}`, payload: 'x' }));
+  await send('POST', '/storage/tabs', { body });
+  await sql(`insert into records (collection, id, modified)
+    select a.collection, concat(a.id, b.id), a.modified from records a, records b`);
+  const counter = async (name: string) => Number((await sql(`show global status like '${name}'`))[0]?.['Value']);
+  const scanned = async () => (await counter('Handler_read_next')) + (await counter('Handler_read_prev'));
+  const statementsOf = async (...request: Parameters<typeof send>) => {
+    // Opens a connection if the idle ones have been closed.
+    await send('GET', '/info/collections');
+    const [rows, statements] = [await scanned(), await counter('Questions')];
+    expect((await send(...request)).status).toBeLessThan(300);
+    const count = (await counter('Questions')) - statements - 1;
+    const rowsRead = (await scanned()) - rows;
+    return rowsRead < 1000 ? count : `read ${rowsRead} rows`;
+  };
+  const middle = async (order: string) => {
+    const { headers } = await send('GET', `/storage/tabs?sort=${order}&limit=5000`);
+    return statementsOf(
+      'GET',
+      `/storage/tabs?full=1&newer=1&sort=${order}&limit=10&offset=${headers['x-weave-next-offset']}`,
+    );
+  };
+  expect({
+    info: await statementsOf('GET', '/info/collections'),
+    record: await statementsOf('GET', '/storage/tabs/r5'),
+    ids: await statementsOf('GET', '/storage/tabs?full=1&ids=r5,r6'),
+    pages: [await middle('oldest'), await middle('newest'), await middle('index')],
+    upload: await statementsOf('POST', '/storage/tabs', { body }),
+    staging: await statementsOf('POST', '/storage/tabs?batch=true', { body }),
+    poll: await statementsOf('GET', '/storage/tabs?full=1&newer=1700000000.00&limit=1000'),
+    deletion: await statementsOf('DELETE', '/storage/tabs?ids=r5,r6'),
+  }).toEqual({ info: 1, record: 1, ids: 1, pages: [2, 2, 2], upload: 6, staging: 6, poll: 1, deletion: 6 });
+});
