@@ -1,7 +1,7 @@
 /** Runs the storage service as a subprocess, so that tests can kill it or simulate a full disk. */
 
 import { type ChildProcess, execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { SigningSecret } from '../../../../../app/domain/assignments/signing-secret.ts';
@@ -15,6 +15,8 @@ export interface StorageProcess {
   readonly file: string;
   /** Returns a user's request function, which rejects if the service dies before responding. */
   user(uid: number): SendRequest;
+  /** The peak resident memory so far. */
+  peakMegabytes(): number;
   /** Kills the process with SIGKILL. */
   kill(): Promise<void>;
   /** Restarts the process after a kill. */
@@ -25,7 +27,8 @@ export interface StorageProcess {
   stop(): Promise<number | null>;
 }
 
-export async function startStorageProcess(): Promise<StorageProcess> {
+/** @param environment further variables. The store is SQLite unless they name a MySQL database. */
+export async function startStorageProcess(environment: NodeJS.ProcessEnv = {}): Promise<StorageProcess> {
   const folder = mkdtempSync(join(tmpdir(), 'picl-idp-syncstorage-'));
   const secret: SigningSecret = {
     metricsKey: SECRET,
@@ -36,10 +39,11 @@ export async function startStorageProcess(): Promise<StorageProcess> {
   const settings = {
     SYNCSTORAGE_PORT: '0',
     SYNCSTORAGE_PUBLIC_URL: NODE,
-    SYNCSTORAGE_SQLITE_FILE: file,
+    ...('SYNCSTORAGE_MYSQL_URL' in environment ? {} : { SYNCSTORAGE_SQLITE_FILE: file }),
     SYNCSTORAGE_SIGNING_SECRET: `file:${folder}/secret.json`,
     SYNCSTORAGE_DRAIN_MS: '0',
     SYNCSTORAGE_LOG_LEVEL: 'error',
+    ...environment,
   };
   let child: ChildProcess;
   let url = '';
@@ -53,6 +57,7 @@ export async function startStorageProcess(): Promise<StorageProcess> {
     user: (uid) => (method, path, options) => send(url, { uid, method, path, ...options }),
     kill: async () => void (await stopProcess(child, 'SIGKILL')),
     start,
+    peakMegabytes: () => Number(/VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${child.pid}/status`, 'utf8'))?.[1]) / 1024,
     limitFiles: (bytes) =>
       // Set only the soft limit, because raising the hard limit again would require root.
       void execFileSync('prlimit', ['--pid', String(child.pid), `--fsize=${bytes ?? 'unlimited'}:unlimited`]),
