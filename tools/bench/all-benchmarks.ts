@@ -13,7 +13,7 @@ import { mysqlCreate, mysqlStatusPoll } from './mysql/benchmarks.ts';
 import { pagesReady, pagesSize } from './pages-benchmarks.ts';
 import { storageDelay } from './storage/delay-benchmark.ts';
 import { storageFirstSync, storageMemory } from './storage/first-sync-benchmarks.ts';
-import { storageFlood } from './storage/flood-benchmark.ts';
+import { mysqlStorageFlood, storageFlood } from './storage/flood-benchmark.ts';
 import { storageList } from './storage/list-benchmark.ts';
 import { storageGrowth, storageRead, storageWrite } from './storage/throughput-benchmarks.ts';
 import { synthApp, synthCold, synthValidated } from './synth-benchmarks.ts';
@@ -65,5 +65,6 @@ export const BENCHMARKS: readonly Benchmark[] = [
   synthApp,
   mysqlStatusPoll,
   mysqlCreate,
+  mysqlStorageFlood,
   ...CASSANDRA_BENCHMARKS,
 ];

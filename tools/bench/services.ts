@@ -28,8 +28,8 @@ interface ServicesOptions {
   readonly folder?: string;
   /** Additional options for `npm start`. */
   readonly parameters?: readonly string[];
-  /** Overrides for the settings that `npm start` would use. */
-  readonly changes?: Readonly<Record<string, string>>;
+  /** Overrides for the settings that `npm start` would use. Undefined removes a setting. */
+  readonly changes?: Readonly<Record<string, string | undefined>>;
   /** The Cassandra cluster to use. @default SQLite */
   readonly ring?: CassandraConnection;
   /** The MySQL server to use. @default SQLite */
@@ -83,7 +83,8 @@ export async function startServices(bench: Workbench, options: ServicesOptions =
     .filter(({ name }) => roles.includes(name))
     .map((role) => {
       const program = join(release, `${role.name}.js`);
-      const settings = { ...commonSettings, ...role.settings, ...changes };
+      const merged = Object.entries<string | undefined>({ ...commonSettings, ...role.settings, ...changes });
+      const settings = Object.fromEntries(merged.filter((entry): entry is [string, string] => entry[1] !== undefined));
       const nodeFlags = preload === undefined ? role.nodeFlags : [...role.nodeFlags, `--import=${preload}`];
       const start = (output: number) => forkRole({ program, settings, nodeFlags, output });
       return { ...role, managed: manageProcess(bench, role.name, start) };

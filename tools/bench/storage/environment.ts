@@ -8,6 +8,8 @@ import { signingSecretSchema } from '../../../app/domain/assignments/signing-sec
 import { writeHawkHeader } from '../../../app/platform/hawk/header.ts';
 import { hawkMac } from '../../../app/platform/hawk/mac.ts';
 import { readJsonSecret } from '../../../app/platform/secrets.ts';
+import { setUpRecordsDatabase } from '../../../app/services/syncstorage/mysql/schema.ts';
+import { startMysqlServer } from '../../mysql/server.ts';
 import type { PresignedRequest } from '../generator.ts';
 import { LOOP_DELAY_MODULE } from '../read-loop-delay.ts';
 import { createDataFolder, type Services, startServices } from '../services.ts';
@@ -40,12 +42,14 @@ interface StorageOptions {
   readonly fill?: (file: string) => void;
   /** Whether the service reports its event loop delay, which costs it about 20 MB and a timer every millisecond. @default false */
   readonly reportsDelay?: boolean;
+  /** Whether the service uses an empty MySQL database instead of the seeded file. @default false */
+  readonly onMysql?: boolean;
 }
 
 /** Starts a storage service with seeded users, numbered from 1. */
 export async function startStorage(
   bench: Workbench,
-  { users, recordsEach, fill, reportsDelay = false }: StorageOptions,
+  { users, recordsEach, fill, reportsDelay = false, onMysql = false }: StorageOptions,
 ): Promise<StorageUnderTest> {
   const folder = await mkdtemp(join(bench.folder, 'storage-'));
   await createDataFolder(folder);
@@ -55,6 +59,7 @@ export async function startStorage(
   const services = await startServices(bench, {
     roles: ['syncstorage'],
     folder,
+    changes: onMysql ? await startDatabase(bench) : {},
     ...(reportsDelay ? { preload: LOOP_DELAY_MODULE } : {}),
   });
   const url = services.url('syncstorage');
@@ -75,5 +80,18 @@ export async function startStorage(
       const headers = `authorization: ${writeHawkHeader({ id: token.id, ts, nonce: NONCE, mac })}\r\n`;
       return { path: resource, headers, ...(body === undefined ? {} : { body }) };
     },
+  };
+}
+
+/** @returns the settings that make the service use a new MySQL server */
+async function startDatabase(bench: Workbench) {
+  const server = await startMysqlServer({ parent: bench.folder, migrate: false });
+  bench.addCleanup(server.stop);
+  // The server has no accounts, so the dbwriter's login is free.
+  await setUpRecordsDatabase(server.operator.database, server.logins.dbwriter);
+  return {
+    SYNCSTORAGE_SQLITE_FILE: undefined,
+    SYNCSTORAGE_MYSQL_URL: server.url,
+    SYNCSTORAGE_MYSQL_ROLE_SECRET: server.settings('dbwriter').MYSQL_ROLE_SECRET,
   };
 }

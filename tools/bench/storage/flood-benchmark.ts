@@ -20,12 +20,12 @@ const SETTLE_MS = 2000;
  * Runs the loads in order and leaves their connections open, so that the effects add up. After each load, an upload by
  * an unrelated user must still succeed.
  */
-export const storageFlood: Benchmark = {
-  name: 'storage.flood',
+const floodBenchmark = ({ onMysql }: { onMysql: boolean }): Benchmark => ({
+  name: onMysql ? 'mysql.storage.flood' : 'storage.flood',
   targetRatio: 200,
   lowerIsBetter: true,
   run: async (bench) => {
-    const service = await startStorage(bench, { users: 1, recordsEach: 1 });
+    const service = await startStorage(bench, { users: 1, recordsEach: 1, onMysql });
     const { pid } = service.services.process('syncstorage');
     const details = [`at the start: ${await readPeakMemory(pid)} MB`];
     for (const [name, load] of Object.entries(createLoads(bench, service))) {
@@ -38,7 +38,10 @@ export const storageFlood: Benchmark = {
     const value = await readPeakMemory(pid);
     return { value, baseline: 1, ratio: value, unit: 'MB', details };
   },
-};
+});
+
+export const storageFlood = floodBenchmark({ onMysql: false });
+export const mysqlStorageFlood = floodBenchmark({ onMysql: true });
 
 const largeUploadBody = (id: string) => JSON.stringify([{ id, payload: 'x'.repeat(PAYLOAD_BYTES) }]);
 
