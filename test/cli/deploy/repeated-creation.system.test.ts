@@ -52,10 +52,10 @@ test.each(['secrets', 'logs', 'data', 'mysql'])(
     await aws.stacks.deploy([stack]);
     expect(aws.statusOf(stack.name)).toBe('CREATE_COMPLETE');
     const deployed = STACKS.filter(({ name, region }) => region === stack.region && aws.statusOf(name) !== undefined);
-    const { Volumes } = await aws.call(stack.region, 'ec2:DescribeVolumes', {
-      Filters: [{ Name: 'tag-key', Values: ['picl-idp:volume'] }],
-    });
-    expect(asArray(Volumes)).toHaveLength(resourcesOf(deployed, 'AWS::EC2::Volume').length);
+    // A filtered listing omits new volumes at first.
+    const { Volumes } = await aws.call(stack.region, 'ec2:DescribeVolumes');
+    const dataVolumes = asArray(Volumes).filter((volume) => JSON.stringify(volume).includes('"picl-idp:volume"'));
+    expect(dataVolumes).toHaveLength(resourcesOf(deployed, 'AWS::EC2::Volume').length);
   },
   TEST_TIMEOUT_MS,
 );
