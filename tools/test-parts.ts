@@ -23,6 +23,7 @@ export const MOVED_FILES: Readonly<Record<string, Part>> = {
   'test/releases/store-move.system.test.ts': 'mysql',
   'test/app/storage/mysql/connections.system.test.ts': 'mysql',
   'test/app/services/syncstorage/instances.system.test.ts': 'mysql',
+  'test/e2e/interrupted/mysql.system.test.ts': 'mysql',
   'test/e2e/mysql.system.test.ts': 'mysql',
   'test/app/box/mysql-restarts.system.test.ts': 'mysql',
   'test/lib/mysql/aurora.system.test.ts': 'mysql',
