@@ -24,9 +24,9 @@ export class ConfigError extends Error {
 /** Settings whose values are omitted from error messages, so that a mistyped secret is not logged. */
 const SENSITIVE_NAME = /_(SECRET|PASSWORD|KEY|LOGIN|MYSQL_FILE)(_|$)/;
 
-/** Settings that restrict access. An empty value, as from an undefined shell variable, must not count as unset. */
+/** Settings that restrict access. An empty value gets a warning, because it may be an undefined shell variable. */
 const RESTRICTING_NAME =
-  /_(SIGN_UP|SIGN_UP_ALLOW|NEW_USERS|HAWK_SKEW_SECONDS|CORS_ORIGIN|CONDITIONS_URL|HTTPS|SMTP_TLS|TLS_CERTIFICATE_FILE)$/;
+  /_(NEW_USERS|HAWK_SKEW_SECONDS|CORS_ORIGIN|CONDITIONS_URL|HTTPS|SMTP_TLS|TLS_CERTIFICATE_FILE)$/;
 
 const TYPO_DISTANCE_MAX = 3;
 
@@ -45,9 +45,13 @@ export function readConfig<Settings extends z.ZodType>(
 ): Readonly<z.infer<Settings>> {
   const prefixed = Object.entries(environment).filter(
     ([name, value]) =>
-      name.startsWith(prefix) && value !== undefined && (value !== '' || isRestriction(name, environment)),
+      name.startsWith(prefix) && value !== undefined && (value !== '' || statesSignUpPolicy(name, environment)),
   );
   const knownNames = settingNames(settings);
+  for (const name of knownNames) {
+    if (environment[name] === '' && RESTRICTING_NAME.test(name))
+      process.emitWarning(`${name} is empty, so its default applies. Give it a value, or unset it`);
+  }
   // Report unknown names separately, so that a typo does not suppress the cross-field checks.
   const unknownNames = prefixed.map(([name]) => name).filter((name) => !knownNames.includes(name));
   const values = Object.fromEntries(prefixed.filter(([name]) => knownNames.includes(name)));
@@ -61,11 +65,10 @@ export function readConfig<Settings extends z.ZodType>(
   ]);
 }
 
-function isRestriction(name: string, environment: Environment): boolean {
-  // Either of the two sign-up settings states the policy, so the other one may be empty.
+/** An empty sign-up setting would open the server to anyone, so it counts as unset only if the other one is set. */
+function statesSignUpPolicy(name: string, environment: Environment): boolean {
   const [, policy] = /^(.*_SIGN_UP)(?:_ALLOW)?$/.exec(name) ?? [];
-  if (policy !== undefined && (environment[policy] || environment[`${policy}_ALLOW`])) return false;
-  return RESTRICTING_NAME.test(name);
+  return policy !== undefined && !environment[policy] && !environment[`${policy}_ALLOW`];
 }
 
 function formatIssue(issue: z.core.$ZodIssue, values: Readonly<Record<string, string | undefined>>): string {

@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { inspect } from 'node:util';
-import { expect, test } from '@jest/globals';
+import { expect, jest, test } from '@jest/globals';
 import { BOX_OPTIONS, readBoxConfig } from '../../../app/box/config.ts';
 import { loadBoxConfig, optionsTakenByNpm } from '../../../app/box/options.ts';
 import { readSecret } from '../../../app/platform/secrets.ts';
@@ -17,9 +17,19 @@ const SECRETS = [
 ];
 const read = (variables: object) => () => readBoxConfig({ ...REQUIRED, ...variables });
 
-test.each(['BOX_SIGN_UP', 'BOX_SIGN_UP_ALLOW', 'BOX_HAWK_SKEW_SECONDS', 'BOX_HTTPS'])('rejects an empty %s', (name) =>
+test.each(['BOX_SIGN_UP', 'BOX_SIGN_UP_ALLOW'])('rejects an empty %s', (name) =>
   expect(read({ [name]: '' })).toThrow(`${name}: got ""`),
 );
+
+test.each(['BOX_HAWK_SKEW_SECONDS', 'BOX_HTTPS'])('uses the default for an empty %s, with a warning', (name) => {
+  const warn = jest.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  try {
+    expect(read({ [name]: '' })()).toEqual(read({})());
+    expect(warn.mock.calls).toEqual([[`${name} is empty, so its default applies. Give it a value, or unset it`]]);
+  } finally {
+    warn.mockRestore();
+  }
+});
 
 test('accepts an empty allowlist if sign-up is closed', () => {
   expect(read({ BOX_SIGN_UP: 'closed', BOX_SIGN_UP_ALLOW: '' })().BOX_SIGN_UP).toBe('closed');
