@@ -116,7 +116,10 @@ export function lostResponseCases(on: OpenedPages): void {
 
       await lose('recoveryCodes', 'password/change/finish');
       await on.page.locator('#new-codes').click();
-      await submit({ code, password: PASSWORD });
+      await submit({ code: 'AAAAAAAAAAAA', password: PASSWORD });
+      await on.status('The code is incorrect');
+      // After a wrong code, the next one goes to a new session.
+      await Promise.all([on.page.waitForRequest(/\/v1\/account\/login/), submit({ code, password: PASSWORD })]);
       await tryAgain();
       const [newCode] = await shownSecrets();
       await on.page.locator('#saved').click();

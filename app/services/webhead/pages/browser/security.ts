@@ -119,10 +119,16 @@ export function runSecuritySettings(client: AccountsClient, { withSession, showA
   onSubmit('reauthenticate', (fields) =>
     withSession(async ({ email }) => {
       const credentials = { email, password: field(fields, 'password') };
+      const isNewSession = temporary === undefined;
       temporary ??= await withUnlockEmail(client, credentials, () => client.login(credentials));
       const session = temporary;
       try {
-        if (session.verificationMethod === 'totp-2fa') await passSecondFactor(session, field(fields, 'code'));
+        if (session.verificationMethod === 'totp-2fa')
+          await passSecondFactor(session, field(fields, 'code')).catch(async (error: unknown) => {
+            // By the time the user finds another code, this session could use it up and be too old for the change.
+            if (isNewSession && !isUncertain(error)) await endTemporarySession();
+            throw error;
+          });
         return await changes[chosen](session, credentials);
       } catch (error) {
         if (!isRejection(error, 'INVALID_TOKEN', 'STALE_SIGN_IN', 'SECOND_FACTOR_REQUIRED')) throw error;
