@@ -1,13 +1,12 @@
 /** The account page, where users sign in, sign up and manage their account. */
 
 import type { AccountsClient } from '../../../../client/client.ts';
-import { AccountsError } from '../../../../client/errors.ts';
 import { listClients } from './attached-clients.ts';
 import { findFirefox, notifySignedOut, sendPasswordChange } from './firefox.ts';
 import { element, field, newPassword, onPress, onSubmit, runAction, UserFacingError, withRetryAdvice } from './form.ts';
 import { withUnlockEmail } from './locked.ts';
 import { message } from './messages.ts';
-import { createPasswordChange, deleteAccount } from './retries.ts';
+import { createPasswordChange, deleteAccount, isRejection } from './retries.ts';
 import { clearSecrets, runSecuritySettings, showSecurity } from './security.ts';
 import { runSignIn, type SignedInUser } from './sign-in.ts';
 import { forgetSession, storeSession } from './stored-session.ts';
@@ -189,5 +188,5 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
 }
 
 function isSessionRevoked(error: unknown): boolean {
-  return error instanceof AccountsError && error.is('INVALID_TOKEN');
+  return isRejection(error, 'INVALID_TOKEN');
 }

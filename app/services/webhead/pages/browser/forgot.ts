@@ -1,10 +1,10 @@
 /** The forgot-password page. It requests the reset email and reports delivery failures. */
 
 import type { AccountsClient } from '../../../../client/client.ts';
-import { AccountsError } from '../../../../client/errors.ts';
 import { element, emailAddress, onSubmit, UserFacingError } from './form.ts';
 import { POLL_EVERY_MS, showMailStatus } from './mail-status.ts';
 import { message } from './messages.ts';
+import { isRejection } from './retries.ts';
 
 /** Long enough for the mail server to reject the email or time out. */
 const MAX_POLLS = 45;
@@ -29,9 +29,7 @@ export function runForgotPage(client: AccountsClient, query: URLSearchParams): v
     const { passwordForgotToken, mailFailedAt } = await client
       .sendForgotCode(emailAddress(fields))
       .catch((error: unknown) => {
-        throw error instanceof AccountsError && error.is('TOO_MANY_REQUESTS')
-          ? new UserFacingError(message('resetLimited'))
-          : error;
+        throw isRejection(error, 'TOO_MANY_REQUESTS') ? new UserFacingError(message('resetLimited')) : error;
       });
     void watchMail(passwordForgotToken);
     return message(mailFailedAt === undefined ? 'mailSent' : 'mailTriedAgain');

@@ -1,9 +1,8 @@
 /** Form helpers. They run one action at a time and show its result in a status line that screen readers announce. */
 
-import { AccountsError } from '../../../../client/errors.ts';
 import { isEmailAddress } from '../../../../domain/accounts/email-address.ts';
 import { failureMessage, message } from './messages.ts';
-import { isUncertain } from './retries.ts';
+import { isRejection, isUncertain } from './retries.ts';
 
 const LIST_TIMEOUT_MS = 30_000;
 const RUNS = '01234567890 09876543210 abcdefghijklmnopqrstuvwxyz';
@@ -120,9 +119,7 @@ export function withRetryAdvice<Result>(
 /** Awaits the check of a TOTP code or backup code. @throws UserFacingError if the code was not accepted */
 export async function requireCorrectCode(check: Promise<boolean>): Promise<void> {
   const isCorrect = await check.catch((error: unknown) => {
-    throw error instanceof AccountsError && error.is('TOO_MANY_REQUESTS')
-      ? new UserFacingError(message('tooManyCodes'))
-      : error;
+    throw isRejection(error, 'TOO_MANY_REQUESTS') ? new UserFacingError(message('tooManyCodes')) : error;
   });
   if (!isCorrect) throw new UserFacingError(message('wrongCode'));
 }

@@ -1,9 +1,9 @@
 /** Resends the unlock email when a user enters a password for a locked account. */
 
 import type { AccountsClient } from '../../../../client/client.ts';
-import { AccountsError } from '../../../../client/errors.ts';
 import { UserFacingError } from './form.ts';
 import { message } from './messages.ts';
+import { isRejection } from './retries.ts';
 
 /**
  * Runs a password-authenticated action. If the account is locked, resends the unlock link, because the original email
@@ -17,7 +17,7 @@ export async function withUnlockEmail<Result>(
   try {
     return await action();
   } catch (error) {
-    if (!(error instanceof AccountsError && error.is('ACCOUNT_LOCKED'))) throw error;
+    if (!isRejection(error, 'ACCOUNT_LOCKED')) throw error;
     const mailFailedAt = await resendUnlockLink(client, email);
     throw mailFailedAt === undefined ? error : new UserFacingError(message('lockedUnsent'));
   }
@@ -29,7 +29,7 @@ async function resendUnlockLink(client: AccountsClient, email: string): Promise<
     return (await client.sendUnlockCode(email)).mailFailedAt;
   } catch (error) {
     // The email limit is reached, so the mailbox already contains the link.
-    if (error instanceof AccountsError && error.is('TOO_MANY_REQUESTS')) return undefined;
+    if (isRejection(error, 'TOO_MANY_REQUESTS')) return undefined;
     throw error;
   }
 }

@@ -7,7 +7,6 @@
  */
 
 import type { AccountsClient, MailStatus } from '../../../../client/client.ts';
-import { AccountsError } from '../../../../client/errors.ts';
 import { DEVICES_MAX } from '../../../../domain/accounts/device-limit.ts';
 import {
   authorizeRelyingService,
@@ -21,6 +20,7 @@ import { element, emailAddress, field, newPassword, onPress, onSubmit, runAction
 import { withUnlockEmail } from './locked.ts';
 import { POLL_EVERY_MS, showMailStatus } from './mail-status.ts';
 import { message } from './messages.ts';
+import { isRejection } from './retries.ts';
 import { createSignInSteps } from './sign-in-steps.ts';
 import { forgetSession, type StoredSession, storedSession, storeSession } from './stored-session.ts';
 import { show } from './views.ts';
@@ -125,7 +125,7 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
       if (pendingVerification !== pending) return;
       showMailStatus(status as MailStatus);
       const isVerified = (status as { readonly verified?: boolean }).verified === true;
-      const shouldGiveUp = polls === MAX_POLLS || (status instanceof AccountsError && status.is('INVALID_TOKEN'));
+      const shouldGiveUp = polls === MAX_POLLS || isRejection(status, 'INVALID_TOKEN');
       if (!isVerified && !shouldGiveUp) continue;
       await runAction([], async () => {
         try {
@@ -228,7 +228,7 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
       return statusText;
     } catch (error) {
       showInitialForm();
-      if (!(error instanceof AccountsError && error.is('INVALID_TOKEN'))) throw error;
+      if (!isRejection(error, 'INVALID_TOKEN')) throw error;
       forgetSession();
       throw new UserFacingError(message('sessionEnded'));
     }
