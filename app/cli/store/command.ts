@@ -40,7 +40,7 @@ export function moveCommand(loadCheckout?: () => Promise<CheckoutStores>): Comma
     .description('Pauses writes, copies and verifies all data, marks the source as moved, and opens the target.')
     .requiredOption('--from <store>', 'the source', parseStoreName)
     .option('--to <store>', 'the target, which must be empty', parseStoreName)
-    .option('--data <folder>', "the box's data folder (default: data, if one of the stores is in a box)")
+    .option('--data <folder>', "the box's data folder (default: BOX_DATA_FOLDER or data, if a store is in a box)")
     .option('--no-open', 'stop after the verification; run again without this option to open the target')
     .option('--overwrite', 'erase a target that was the source of an earlier move', false)
     .addOption(new Option('--undo', 'reopen the source of an unfinished move').conflicts('open').default(false))
