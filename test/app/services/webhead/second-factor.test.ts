@@ -133,7 +133,7 @@ describe.each(STORES)('on $name', ({ open }) => {
         expect(await client.verifySessionCode(await login(), format(code))).toBe(true);
   });
 
-  test('key fetch tokens for the password alone stop working at enrolment, whatever the clocks say', async () => {
+  test('key fetch tokens for the password alone stop working at enrollment, whatever the clocks say', async () => {
     const user = await plainUser(service);
     user.clock.now += 1000;
     const session = await user.client.login(user.credentials);
