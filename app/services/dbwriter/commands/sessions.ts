@@ -123,11 +123,12 @@ export async function completePendingSession(
   { request, isRetry }: { readonly request: RequestContext; readonly isRetry: boolean },
 ): Promise<boolean> {
   const { store, now } = context;
-  const { kind, storedId, sealedHawkKey, createdAt, payload } = token;
+  const { kind, storedId, sealedHawkKey, payload } = token;
   const existing = isRetry ? await store.sessionWithAccount(storedId, request) : undefined;
   if (existing === undefined) {
     const events = await prepareSignIn(context, account, { service: payload ?? undefined, request });
-    const holder = { storedId, sealedHawkKey, createdAt, clientId: null, scope: null };
+    // The time for security changes starts now, so that a user who was slow to find the last backup code can replace it.
+    const holder = { storedId, sealedHawkKey, createdAt: now(), clientId: null, scope: null };
     await storeCredential(context, account, { holder, request, events });
   }
   // Take the token last, because the client needs it to retry after a failure.

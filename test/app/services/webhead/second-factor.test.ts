@@ -155,6 +155,14 @@ describe.each(STORES)('on $name', ({ open }) => {
     expect(await errnoOf(client.verifySessionCode(granted, '000000'))).toBe(164);
   });
 
+  test('a user who needs 14 minutes to find a backup code can still replace the codes', async () => {
+    const { client, login, clock, backupCodes } = await securedUser();
+    const session = await login();
+    clock.now += 840_000;
+    await client.verifySessionCode(session, backupCodes[0]);
+    expect(await errnoOf(client.replaceBackupCodes(session))).toBe('ok');
+  });
+
   test('the session of a new password inherits a recent code, but not an old one', async () => {
     const { client, email, owner, startReset, nextCode, login, clock } = await securedUser();
     const change = async (sessionToken: string) =>
