@@ -27,6 +27,8 @@ export interface SecondFactor {
   readonly lastStep: number;
   /** SHA-256 of each unused backup code. */
   readonly backupHashes: readonly Hex[];
+  /** The last backup code, if a reset has used it. It stays valid until the user shows that they have the app. */
+  readonly keptHash?: Hex;
   /** Wrong codes since the last correct one. */
   readonly failures: Partial<Record<CodeKind, { readonly count: number; readonly at: number }>>;
   /** The stored ids of the latest sessions and reset tokens that gave a correct code. */
@@ -90,7 +92,8 @@ function consumeTotpCode(factor: SecondFactor, code: string, now: number): Secon
   const lastStep = [current + 1, current, current - 1].find(
     (step) => step > factor.lastStep && timingSafeEqual(typed, Buffer.from(hotp(factor.secret, step))),
   );
-  return lastStep === undefined ? undefined : { ...factor, lastStep };
+  const backupHashes = factor.backupHashes.filter((backupHash) => backupHash !== factor.keptHash);
+  return lastStep === undefined ? undefined : { ...factor, lastStep, backupHashes };
 }
 
 /** @see RFC 4226, 5.3 */
@@ -103,9 +106,10 @@ function hotp(secret: Hex, counter: number): string {
 }
 
 function consumeBackupCode(factor: SecondFactor, { code, keepsLastCode }: CodeAttempt): SecondFactor | undefined {
-  const index = factor.backupHashes.indexOf(hashBackupCode(factor, code));
+  const backupHash = hashBackupCode(factor, code);
+  const index = factor.backupHashes.indexOf(backupHash);
   if (index < 0) return undefined;
-  if (keepsLastCode && factor.backupHashes.length === 1) return factor;
+  if (keepsLastCode && factor.backupHashes.length === 1) return { ...factor, keptHash: backupHash };
   return { ...factor, backupHashes: factor.backupHashes.toSpliced(index, 1) };
 }
 

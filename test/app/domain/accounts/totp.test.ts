@@ -2,7 +2,12 @@
 
 import { expect, test } from '@jest/globals';
 import { toBase32 } from '../../../../app/domain/accounts/base32.ts';
-import { codeBlockSeconds, newSecondFactor, tryCode } from '../../../../app/domain/accounts/totp.ts';
+import {
+  codeBlockSeconds,
+  newSecondFactor,
+  tryCode,
+  withNewBackupCodes,
+} from '../../../../app/domain/accounts/totp.ts';
 
 const SECRET = Buffer.from('12345678901234567890');
 const FACTOR = newSecondFactor(SECRET.toString('hex'), 0);
@@ -25,6 +30,14 @@ test('encodes a secret as authenticator apps expect', () => {
 test('tolerates one step of clock skew', () => {
   const results = [-60, -30, 30, 60].map((skew) => attempt('005924', 1234567890 + skew).isCorrect);
   expect(results).toEqual([false, true, true, false]);
+});
+
+test('keeps the last backup code after a reset only until a code from the app is accepted', () => {
+  const { factor, codes } = withNewBackupCodes(FACTOR, (length) => Buffer.alloc(length, 7));
+  const reset = { kind: 'backup', code: String(codes[0]), storedId: 'bb', now: 0, keepsLastCode: true } as const;
+  const afterReset = tryCode({ ...factor, backupHashes: factor.backupHashes.slice(0, 1) }, reset).factor;
+  expect(tryCode(afterReset, reset).isCorrect).toBe(true);
+  expect(tryCode(attempt('287082', 59, afterReset).factor, reset).isCorrect).toBe(false);
 });
 
 test('doubles the block from the fifth wrong code, up to a day', () => {
