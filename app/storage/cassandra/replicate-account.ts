@@ -23,7 +23,9 @@ export async function replicateAccount(
   // Blocking read repair writes the newest cells to each replica that was read, before the read returns.
   const everywhere = { confirmed: 'each-quorum' } as const;
   const key = { normalized_email: normalizedEmail };
-  const result = await catchUnavailable(client.read(STATEMENTS.readWholeAccount, key, everywhere));
+  const read = () => client.read(STATEMENTS.readWholeAccount, key, everywhere);
+  // If the link fails during the repair, a spare local replica can acknowledge it instead. The second read then fails.
+  const result = await catchUnavailable(read().then(read));
   if (!(result instanceof StoreUnavailable)) return [];
   if (others.length === 0 || findCassandraFailure(result)?.kind === 'busy') throw result;
 
