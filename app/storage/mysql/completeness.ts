@@ -63,7 +63,8 @@ export async function rowGaps(database: QueryExecutorProvider, usersMax: number)
   // One statement reads both numbers from the same snapshot.
   const counted = await sql<{ missing: number }>`select least(${assigned}, ${usersMax}) - count(*) as missing
     from (select 1 from users where replaced_at is null limit ${sql.lit(usersMax)}) as active`.execute(database);
-  return Number(counted.rows[0]?.missing) > 0 ? ['rows of users that nodes.current_load counts'] : [];
+  if (!(Number(counted.rows[0]?.missing) > 0)) return [];
+  return ['rows of users that nodes.current_load counts (if you imported nothing, first see docs/mysql.md)'];
 }
 
 async function probe(database: QueryExecutorProvider, table: string, columns: readonly string[]) {
