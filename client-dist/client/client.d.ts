@@ -42,6 +42,8 @@ export declare function createAccountsClient({ deriveCredentials, ...options }: 
         keyFetchToken: string;
         unwrapBkey: Uint8Array;
     }) => Promise<AccountKeys>;
+    /** Fetches the keys without another sign-in or code. It counts toward the rate limit for password changes. */
+    fetchKeysWithPassword: (action: PasswordAction) => Promise<AccountKeys>;
     accountExists: (email: string) => Promise<boolean>;
     accountStatus: (uid: string) => Promise<{
         exists: boolean;
@@ -94,8 +96,10 @@ export declare function createAccountsClient({ deriveCredentials, ...options }: 
     } & MailStatus>;
     /** @returns a token for one password reset */
     verifyForgotCode: (passwordForgotToken: string, code: string) => Promise<string>;
-    /** Like `verifyForgotCode`, and also returns what else the reset involves. */
-    startReset: (passwordForgotToken: string, code: string) => Promise<StartedReset>;
+    /** Like `verifyForgotCode`, and also returns what else the reset involves. With `keep`, it can be repeated. */
+    startReset: (passwordForgotToken: string, code: string, { keep }?: {
+        keep?: boolean | undefined;
+    }) => Promise<StartedReset>;
     /**
      * Resets the password. Without `recoveryKey`, this also replaces kB, from which the Sync encryption key is derived.
      * @returns a session if one was requested

@@ -50,9 +50,13 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
         const { kA, wrapKb } = openKeyBundle(token.bundleKey, bundle);
         return { kA: bytesToHex(kA), kB: bytesToHex(xor(wrapKb, unwrapBkey)) };
     };
-    const startReset = (passwordForgotToken, code) => {
+    const startPasswordChange = (credentials, sessionToken) => withStoredSpelling(credentials, async ({ email, authPW, unwrapBkey }) => {
+        const started = await post('/v1/password/change/start', { email, oldAuthPW: authPW }, optionalSession(sessionToken));
+        return { ...started, email, unwrapBkey };
+    });
+    const startReset = (passwordForgotToken, code, { keep = false } = {}) => {
         const token = deriveTokenKeys('passwordForgotToken', passwordForgotToken);
-        return post('/v1/password/forgot/verify_code', { code }, token);
+        return post(`/v1/password/forgot/verify_code${keep ? '?keep=true' : ''}`, { code }, token);
     };
     return {
         ...createSecurityMethods({ get, post }),
@@ -75,6 +79,8 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
         }),
         /** Fetches the account's keys; each key fetch token works once. */
         fetchKeys,
+        /** Fetches the keys without another sign-in or code. It counts toward the rate limit for password changes. */
+        fetchKeysWithPassword: async (action) => fetchKeys(await startPasswordChange(action, action.sessionToken)),
         accountExists: async (email) => (await post('/v1/account/status', { email })).exists,
         accountStatus: (uid) => get(`/v1/account/status?uid=${encodeURIComponent(uid)}`),
         profile: (sessionToken) => get('/v1/account/profile', sessionKeys(sessionToken)),
@@ -91,22 +97,13 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
         signCertificate: async (sessionToken, { publicKey, durationMs }) => (await post('/v1/certificate/sign', { publicKey, duration: durationMs }, sessionKeys(sessionToken))).cert,
         /** Changes the password and preserves the keys. @returns a replacement session if `sessionToken` was passed. */
         changePassword: async ({ email, oldPassword, newPassword, sessionToken, keys = false, }) => {
-            const started = await withStoredSpelling({ email, password: oldPassword }, async (credentials) => ({
-                ...(await post('/v1/password/change/start', {
-                    email: credentials.email,
-                    oldAuthPW: credentials.authPW,
-                }, optionalSession(sessionToken))),
-                credentials,
-            }));
-            const { kB } = await fetchKeys({
-                keyFetchToken: started.keyFetchToken,
-                unwrapBkey: started.credentials.unwrapBkey,
-            });
-            const { authPW, unwrapBkey } = await deriveCredentials(started.credentials.email, newPassword);
+            const started = await startPasswordChange({ email, password: oldPassword }, sessionToken);
+            const { kB } = await fetchKeys(started);
+            const { authPW, unwrapBkey } = await deriveCredentials(started.email, newPassword);
             const body = {
                 authPW,
                 wrapKb: bytesToHex(xor(hexToBytes(kB), unwrapBkey)),
-                email: started.credentials.email,
+                email: started.email,
                 sessionToken: optionalSession(sessionToken)?.id,
             };
             const token = deriveTokenKeys('passwordChangeToken', started.passwordChangeToken);
@@ -122,7 +119,7 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
         forgotStatus: (passwordForgotToken) => get('/v1/password/forgot/status', deriveTokenKeys('passwordForgotToken', passwordForgotToken)),
         /** @returns a token for one password reset */
         verifyForgotCode: async (passwordForgotToken, code) => (await startReset(passwordForgotToken, code)).accountResetToken,
-        /** Like `verifyForgotCode`, and also returns what else the reset involves. */
+        /** Like `verifyForgotCode`, and also returns what else the reset involves. With `keep`, it can be repeated. */
         startReset,
         /**
          * Resets the password. Without `recoveryKey`, this also replaces kB, from which the Sync encryption key is derived.

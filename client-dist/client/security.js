@@ -2,7 +2,7 @@
 import { hkdf } from '@noble/hashes/hkdf.js';
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, hexToBytes, randomBytes, utf8ToBytes } from '@noble/hashes/utils.js';
-import { normalizeBase32, toBase32 } from '../domain/accounts/base32.js';
+import { isTotpCode, normalizeBase32, toBase32 } from '../domain/accounts/base32.js';
 import { AccountsError } from './errors.js';
 import { deriveTokenKeys, xor } from './onepw.js';
 const RECOVERY_KEY_BYTES = 20;
@@ -12,7 +12,7 @@ const KB_BYTES = 32;
 export function createSecurityMethods({ get, post }) {
     const session = (token) => deriveTokenKeys('sessionToken', token);
     const verifyCode = async (token, code, paths) => {
-        if (/^\s*(\d\s*){6}$/.test(code))
+        if (isTotpCode(code))
             return (await post(paths.totp, { code }, token)).success;
         try {
             await post(paths.backup, { code }, token);

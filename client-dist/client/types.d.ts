@@ -35,6 +35,8 @@ export interface SecurityStatus {
 }
 export interface StartedReset {
     readonly accountResetToken: string;
+    /** The account's address. Older servers omit it. */
+    readonly email?: string;
     /** If set, call `verifyResetCode` before `resetAccount`. */
     readonly hasTotp?: boolean;
     readonly hasRecoveryKey?: boolean;
