@@ -9,7 +9,7 @@ const HASHED_ID_CHARACTERS = 32;
 /** How long a token server may still accept a revoked credential, including clock skew. */
 const REVOCATION_DELAY_MS = 300_000;
 /** The longest lifetime that a token server can be configured to give a token. */
-const TOKEN_LIFETIME_MS_MAX = 86_400_000;
+export const TOKEN_LIFETIME_MS_MAX = 86_400_000;
 /** After this time, no token from before a revocation is left. It allows two hours for clock skew. */
 export const REVOCATION_RETENTION_MS = TOKEN_LIFETIME_MS_MAX + 7_200_000;
 

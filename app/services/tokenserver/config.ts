@@ -1,6 +1,7 @@
 /** The token server's configuration schema. */
 
 import * as z from 'zod';
+import { TOKEN_LIFETIME_MS_MAX } from '../../domain/assignments/token-payload.ts';
 import { isLoopback } from '../../platform/addresses.ts';
 import {
   callSettings,
@@ -48,7 +49,7 @@ export const TOKENSERVER_SETTINGS = z
     TOKENSERVER_SIGNING_SECRET: secretReference.describe(
       'secrets shared with storage nodes, and the key that hashes user ids',
     ),
-    TOKENSERVER_TOKEN_SECONDS: integerFrom(60, 86_400)
+    TOKENSERVER_TOKEN_SECONDS: integerFrom(60, TOKEN_LIFETIME_MS_MAX / 1000)
       .default(3600)
       .describe('token lifetime, which is also how long a stolen node secret can stay useful after rotation'),
     TOKENSERVER_NEW_USERS: flag.default(true).describe('assign storage nodes to new users'),
