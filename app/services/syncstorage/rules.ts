@@ -32,8 +32,12 @@ export function sizeOfChanges(changes: readonly RecordChange[]): BatchSize {
   return {
     records: changes.length,
     bytes: changes.reduce((sum, { payload = '' }) => sum + Buffer.byteLength(payload), 0),
-    idBytes: changes.reduce((sum, { id }) => sum + Math.max(0, id.length - SHORT_ID_BYTES), 0),
+    idBytes: changes.reduce((sum, { id }) => sum + extraIdBytes(id), 0),
   };
+}
+
+export function extraIdBytes(id: string): number {
+  return Math.max(0, id.length - SHORT_ID_BYTES);
 }
 
 export function bytesOnDisk({ records, bytes, idBytes }: BatchSize): number {

@@ -2,7 +2,7 @@
 
 import type { Database } from '../../../storage/sql/schema.ts';
 import type { RecordChange } from '../ports.ts';
-import { type BatchSize, SHORT_ID_BYTES } from '../rules.ts';
+import { type BatchSize, extraIdBytes } from '../rules.ts';
 import { chunksOf, idsOf, query } from './database.ts';
 
 export const NO_GROWTH: BatchSize = { records: 0, bytes: 0, idBytes: 0 };
@@ -98,8 +98,4 @@ export function growthOf(changes: readonly Replacement[], clock: number, earlier
 
 export function touchedBytes({ newBytes, oldBytes }: Replacement): number {
   return (newBytes ?? 0) + (oldBytes ?? 0);
-}
-
-function extraIdBytes(id: string): number {
-  return Math.max(0, id.length - SHORT_ID_BYTES);
 }
