@@ -25,9 +25,11 @@ export async function catchUpAccounts(session: Session, onProgress: (rows: numbe
 }
 
 async function readPage(session: Session, cql: string, parameters: readonly unknown[]) {
+  const read = () => session.read(cql, parameters, { consistency: 'each-quorum' });
   for (let attempt = 1; ; attempt += 1) {
     try {
-      return await session.read(cql, parameters, { consistency: 'each-quorum' });
+      // If the link fails during the repair, a spare local replica can acknowledge it. The second read detects that.
+      return await read().then(read);
     } catch (error) {
       if (!(error instanceof StoreUnavailable)) throw error;
       if (attempt === ATTEMPTS_MAX)

@@ -77,12 +77,15 @@ test('without a global quorum, a lock names the unreachable region', async () =>
   expect(result).toEqual({ outcome: 'unreachable', regions: [WEST] });
 });
 
-test('the copy to a returning region continues after each full page', async () => {
-  const pages = [Array.from({ length: 200 }, (_, index) => ({ normalized_email: `${index}` })), []];
+test('the copy to a returning region reads each page twice, and continues after a full one', async () => {
+  const fullPage = Array.from({ length: 200 }, (_, index) => ({ normalized_email: `${index}` }));
+  const pages = [fullPage, fullPage];
   const calls: unknown[] = [];
   await catchUpAccounts({ read: async (_cql, ...rest) => pages[calls.push(rest) - 1] ?? [] }, () => undefined);
   expect(calls).toEqual([
     [[200], { consistency: 'each-quorum' }],
+    [[200], { consistency: 'each-quorum' }],
+    [['199', 200], { consistency: 'each-quorum' }],
     [['199', 200], { consistency: 'each-quorum' }],
   ]);
 });
