@@ -28,7 +28,6 @@ afterAll(async () => {
   rmSync(root, { recursive: true, force: true });
 });
 
-const [keysInit = '', clusterInit = ''] = documentedCommands('### 1. Add MySQL', 'docs/aurora.md');
 const [copy = '', open = ''] = documentedCommands('### 2. Move the accounts', 'docs/aurora.md');
 
 function addField(field: string): void {
@@ -37,17 +36,14 @@ function addField(field: string): void {
 }
 
 async function deploy(...options: string[]): Promise<void> {
-  const { code, stdout, stderr } = await rehearsal.console('deploy', '--cdk', ...options);
+  const { code, stdout, stderr } = await rehearsal.console('deploy', ...options);
   if (code !== 0) throw new Error(stdout + stderr);
 }
 
 test('MySQL is added while Cassandra serves', async () => {
   for (const region of [FIRST_REGION, SECOND_REGION]) users.push(await clients.signUp(region));
   addField(`mysql: ${JSON.stringify(mysqltest.shape.twoRegions.mysql)}`);
-  await deploy('--layer', 'secrets');
-  await inOperatorShell(rehearsal, keysInit);
   await deploy();
-  await inOperatorShell(rehearsal, clusterInit);
   users.push(await clients.signUp(FIRST_REGION));
 });
 
@@ -59,7 +55,7 @@ test('during the move, users keep syncing but cannot sign in', async () => {
   addField("store: 'mysql'");
   expect(await inOperatorShell(rehearsal, copy)).toContain('The copy is verified');
   await expectPaused();
-  await deploy();
+  await deploy('--cdk');
   await expectPaused();
 });
 
