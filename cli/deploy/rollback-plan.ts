@@ -54,8 +54,10 @@ function withDeployedData(archived: Template, deployed: Template): Template {
 function planStacks(before: readonly AssembledStack[], restored: readonly AssembledStack[]): RollbackPlan {
   const after = [...restored, ...before.filter((stack) => !restored.some(({ name }) => name === stack.name))];
   const verdict = judge(compareStacks({ before: before.map(asSnapshot), after: after.map(asSnapshot) }), []);
+  // A DNS name that the newer release added holds no data, and the older release does not serve it.
+  const losses = verdict.refused.filter(({ type }) => type !== 'AWS::Route53::RecordSet');
   const obstacles = [
-    ...verdict.refused.map(({ resource, fate }) => `${resource} ${fate}`),
+    ...losses.map(({ resource, fate }) => `${resource} ${fate}`),
     ...verdict.refusedByAws.flatMap(({ resource, what, isMatterOfOrder }) =>
       isMatterOfOrder ? [] : `${resource} ${what}`,
     ),

@@ -42,3 +42,15 @@ test('is refused if a secret is gone', () => {
   });
   expect(plan(deployed).obstacles).toEqual(['the secret or key picl-idp/prod/token-signing no longer exists']);
 });
+
+test('deletes a public DNS name that the newer release added', () => {
+  const deployed = changedStacks(NEWER, 'prod-us-east-1-services', (template) => {
+    template.Resources['AddedName'] = {
+      Type: 'AWS::Route53::RecordSet',
+      Properties: { HostedZoneId: 'Z0PROD789ABCDEFGHIJK', Name: 'added.idp.example.org', Type: 'A' },
+    };
+  });
+  const { stacks, obstacles } = plan(deployed);
+  expect(obstacles).toEqual([]);
+  expect(JSON.stringify(stacks)).not.toContain('AddedName');
+});
