@@ -44,6 +44,7 @@ interface TestFirefoxOptions {
    * directly.
    */
   readonly foundBy?: string | undefined;
+  readonly preferences?: Preferences;
 }
 
 export interface TestFirefox extends FirefoxInternals {
@@ -64,7 +65,7 @@ export async function startFirefox(options: TestFirefoxOptions): Promise<TestFir
   // Opening by command runs a script from this folder.
   const folder = await mkdtemp(join(dataFolder === undefined ? memoryTmpdir() : tmpdir(), 'picl-idp-firefox-'));
   const proxy = await startRefusingProxy();
-  const preferences = { ...AUTOMATION, ...QUIET, ...proxyPreferences(proxy.port) };
+  const preferences = { ...AUTOMATION, ...QUIET, ...proxyPreferences(proxy.port), ...options.preferences };
   const { child, said: readOutput } =
     dataFolder === undefined
       ? await launchDirectly(folder, preferences, options)
