@@ -45,6 +45,7 @@ interface LogMetric {
 const LOG_METRICS: readonly LogMetric[] = [
   { metric: 'ProcessesRestarted', fieldPattern: /^figures\.restarts\./ },
   { metric: 'ProcessesWithoutWriter', fieldPattern: /^figures\.mysql\.withoutWriter$/ },
+  { metric: 'SyncCleanupFailures', fieldPattern: /^figures\.sync\.cleanupFailures$/ },
   { metric: 'LinesLost', fieldPattern: /^lostLines$/, omitTimestamp: true },
   { metric: 'HintsNotKept', fieldPattern: /^figures\.hintsNotKept\./, omitTimestamp: true },
   { metric: 'VolumeUsedPercent', fieldPattern: /^figures\.volume\.usedPercent$/, byNode: true },
