@@ -50,7 +50,9 @@ export interface StorageClient {
 
 export function createStorageClient(caller: ServiceCaller): StorageClient {
   const call = async (path: string, users: readonly StorageUser[], before?: number) => {
-    const { statusCode, body } = await caller.call(path, { users, before });
+    // A late duplicate of a deletion could remove what the user has uploaded since.
+    const idempotent = path !== STORAGE_CALLS.deletion;
+    const { statusCode, body } = await caller.call(path, { users, before }, { idempotent });
     if (statusCode === WRONG_NODE_STATUS) return undefined;
     if (statusCode !== 200) throw new NeighbourUnavailable(`the storage service rejected ${path} with ${statusCode}`);
     return usageResponse.parse(body).collections;

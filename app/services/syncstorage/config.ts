@@ -13,8 +13,9 @@ import {
   serviceSettings,
 } from '../../platform/config.ts';
 import { mysqlUrl } from '../../storage/mysql/login.ts';
+import { INTERNAL_LIMITS, MIB } from './limits.ts';
 
-const SYNCSTORAGE_SETTINGS = z
+export const SYNCSTORAGE_SETTINGS = z
   .strictObject({
     ...serviceSettings('SYNCSTORAGE'),
     SYNCSTORAGE_PUBLIC_URL: httpUrl.describe(
@@ -40,6 +41,12 @@ const SYNCSTORAGE_SETTINGS = z
       .optional()
       .describe('URL that dbwriters call, whose host and port they sign; if unset, the internal API is disabled'),
     SYNCSTORAGE_DBWRITER_SECRET: secretReference.optional().describe('secret shared with the dbwriters'),
+    SYNCSTORAGE_CONNECTIONS_MAX: integerFrom(INTERNAL_LIMITS.connections, 16_384)
+      .default(INTERNAL_LIMITS.connections)
+      .describe('open connections, beyond which idle ones are closed; a load balancer may then respond with 502'),
+    SYNCSTORAGE_BUFFER_MIB: integerFrom(INTERNAL_LIMITS.bytes / MIB, 1024)
+      .default(INTERNAL_LIMITS.bytes / MIB)
+      .describe('total size of the request and response bodies in memory'),
     SYNCSTORAGE_QUOTA_MIB: integerFrom(1, 1_000_000)
       .optional()
       .describe(

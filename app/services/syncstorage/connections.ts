@@ -45,7 +45,11 @@ export interface Connections {
  * therefore cannot evict other clients before they send a request.
  * @param report logs why a connection was closed
  */
-export function limitConnections(server: Server, report: (reason: string) => void): Connections {
+export function limitConnections(
+  server: Server,
+  report: (reason: string) => void,
+  connectionsMax: number = INTERNAL_LIMITS.connections,
+): Connections {
   /**
    * Open connections, keyed by IP address and port. The socket cannot be the key: with TLS, the `connection` and
    * `request` events have different socket objects.
@@ -66,7 +70,7 @@ export function limitConnections(server: Server, report: (reason: string) => voi
   server.maxHeadersCount = HEADERS_MAX;
   server.timeout = INTERNAL_LIMITS.stalledMs;
   server.on('connection', (socket: Socket) => {
-    if (connections.size >= INTERNAL_LIMITS.connections) {
+    if (connections.size >= connectionsMax) {
       const idle = [...connections].filter(([, { admitted }]) => admitted === 0);
       idle.sort(([, a], [, b]) => a.lastUse - b.lastUse);
       const bySite = [...Map.groupBy(idle, ([, { site }]) => site).values()];
@@ -74,7 +78,7 @@ export function limitConnections(server: Server, report: (reason: string) => voi
         bySite.reduce((largest, group) => (group.length > largest.length ? group : largest), [])[0] ?? [];
       connections.delete(key);
       oldest?.socket.destroy();
-      report(`${INTERNAL_LIMITS.connections} connections are open: an idle one was closed`);
+      report(`${connectionsMax} connections are open: an idle one was closed`);
     }
     const key = keyOf(socket);
     connections.get(key)?.socket.destroy();

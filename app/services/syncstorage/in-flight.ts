@@ -52,7 +52,7 @@ interface Entry {
   isReleased: boolean;
 }
 
-export function createAdmission(): Admit {
+export function createAdmission(bytesMax = INTERNAL_LIMITS.bytes): Admit {
   const total: Usage = { requests: 0, bytes: 0 };
   const users = new Map<number, Usage>();
   /** Requests that are waiting for their client, oldest first. */
@@ -88,11 +88,11 @@ export function createAdmission(): Admit {
     if (bytes > SMALL_REQUEST_BYTES && extraBytes > 0) {
       if (entry.user.bytes + extraBytes > INTERNAL_LIMITS.userBytes)
         throw unavailable(`the user's requests in flight would hold more than ${INTERNAL_LIMITS.userBytes} bytes`);
-      while (total.bytes + extraBytes > INTERNAL_LIMITS.bytes)
+      while (total.bytes + extraBytes > bytesMax)
         evictOne(
           'bytes',
           [...waiting].filter((other) => other !== entry && other.bytes > SMALL_REQUEST_BYTES),
-          `requests in flight would hold more than ${INTERNAL_LIMITS.bytes} bytes`,
+          `requests in flight would hold more than ${bytesMax} bytes`,
         );
     }
     resize(entry, bytes);

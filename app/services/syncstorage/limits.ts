@@ -12,7 +12,9 @@ export const LIMITS = {
   max_total_records: 10_000,
 } as const;
 
-const MIB = 1_048_576;
+export const MIB = 1_048_576;
+/** Bounds the rows that one statement counts, and what one user costs in a database that grows by itself. */
+export const MYSQL_QUOTA_MIB = 1000;
 
 /**
  * Internal limits. They are not advertised, because a device has only one or two requests in flight and stays far below

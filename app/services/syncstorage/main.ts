@@ -9,7 +9,7 @@ import { createAuthentication } from './authentication.ts';
 import { startCleaning } from './cleaning.ts';
 import { readSyncstorageConfig, type SyncstorageConfig } from './config.ts';
 import { createGcTrigger } from './garbage.ts';
-import { INTERNAL_LIMITS } from './limits.ts';
+import { INTERNAL_LIMITS, MIB, MYSQL_QUOTA_MIB } from './limits.ts';
 import { createNodeSecrets } from './node-secrets.ts';
 import type { RecordStore } from './ports.ts';
 import { createStorageServer } from './server.ts';
@@ -17,10 +17,6 @@ import { startCheckpoints } from './store/checkpoints.ts';
 import { openRecords } from './store/database.ts';
 import { createSqliteStore } from './store/store.ts';
 import { toSyncTime } from './times.ts';
-
-const MIB = 1_048_576;
-/** Bounds the rows that one statement counts, and what one user costs in a database that grows by itself. */
-const MYSQL_QUOTA_MIB = 1000;
 
 await runService({
   name: 'syncstorage',
@@ -41,6 +37,8 @@ await runService({
       store,
       boundGarbage: createGcTrigger(),
       serviceCalls,
+      connectionsMax: config.SYNCSTORAGE_CONNECTIONS_MAX,
+      bufferBytesMax: config.SYNCSTORAGE_BUFFER_MIB * MIB,
       now: Date.now,
       drainMs: config.SYNCSTORAGE_DRAIN_MS,
       tls: tlsFiles(config.SYNCSTORAGE_TLS_CERTIFICATE_FILE, config.SYNCSTORAGE_TLS_PRIVATE_KEY_FILE),

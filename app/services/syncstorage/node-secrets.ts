@@ -4,11 +4,14 @@
 
 import { secretsOf } from '../../domain/assignments/node-secrets.ts';
 import type { SigningSecret } from '../../domain/assignments/signing-secret.ts';
+import { withTimeout } from '../../platform/bounded-calls.ts';
 import type { Log } from '../../platform/log.ts';
 
 const CACHE_TTL_MS = 10_000;
 /** Minimum interval between reloads triggered by unrecognized tokens. */
 const MIN_RELOAD_INTERVAL_MS = 1000;
+/** After this time, requests use the cached secrets, so that a slow Secrets Manager does not stall all of them. */
+const RELOAD_WAIT_MS = 250;
 
 /** A token signing secret and the node URL for which it is valid. */
 export interface NodeSecret {
@@ -36,6 +39,7 @@ export function createNodeSecrets({ nodes, readSecret, now, log }: NodeSecretsOp
   let cached: readonly NodeSecret[] | undefined;
   let readAt = Number.NEGATIVE_INFINITY;
   let reading: Promise<void> | undefined;
+  let briefWait: Promise<void> | undefined;
   const read = async () => {
     try {
       const { nodeSecrets } = await readSecret();
@@ -49,12 +53,18 @@ export function createNodeSecrets({ nodes, readSecret, now, log }: NodeSecretsOp
       reading = undefined;
     }
   };
-  const getSecrets = async (maxAgeMs: number) => {
+  const getSecrets = async (maxAgeMs: number, { mayBeStale = false } = {}) => {
     if (cached === undefined || now() - readAt >= maxAgeMs) {
-      reading ??= read();
-      await reading;
+      if (reading === undefined) {
+        reading = read();
+        briefWait = withTimeout(reading, RELOAD_WAIT_MS).catch(() => undefined);
+      }
+      await (mayBeStale && cached !== undefined ? briefWait : reading);
     }
     return cached ?? [];
   };
-  return { current: () => getSecrets(CACHE_TTL_MS), renewed: () => getSecrets(MIN_RELOAD_INTERVAL_MS) };
+  return {
+    current: () => getSecrets(CACHE_TTL_MS, { mayBeStale: true }),
+    renewed: () => getSecrets(MIN_RELOAD_INTERVAL_MS),
+  };
 }

@@ -43,6 +43,10 @@ interface ServerOptions {
   readonly now: () => number;
   /** Settings of the internal API, or undefined to disable it. */
   readonly serviceCalls?: ServiceCalls | undefined;
+  /** @default 512 */
+  readonly connectionsMax?: number;
+  /** Bytes of request and response bodies in memory. @default 16 MiB */
+  readonly bufferBytesMax?: number;
   readonly drainMs: number;
   readonly tls?: HttpServerOptions['tls'];
 }
@@ -62,7 +66,7 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
     },
     malformedResponse: { headers: () => ({ [TIMESTAMP]: serverTimestamp() }), body: '0' },
   });
-  const connections = limitConnections(app.server, (reason) => report({ reason }));
+  const connections = limitConnections(app.server, (reason) => report({ reason }), options.connectionsMax);
   const throttleBody = createBodyThrottle(collectGarbageIfNeeded);
   app.server.on('connection', collectGarbageIfNeeded);
   app.server.on('clientError', ({ code }: NodeJS.ErrnoException) => {

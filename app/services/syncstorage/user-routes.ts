@@ -47,6 +47,7 @@ export interface UserRouteOptions extends RouteOptions {
   /** Finds the user who signed a request. */
   readonly authenticate: (request: FastifyRequest) => Promise<Caller>;
   readonly connections: Connections;
+  readonly bufferBytesMax?: number;
   /** Triggers garbage collection if memory use has grown too much. */
   readonly boundGarbage: () => void;
   /** Limits how fast a request's body is read. */
@@ -95,11 +96,12 @@ async function authenticateUser(request: FastifyRequest, { authenticate }: UserR
 function createRequestHandler({
   authenticate,
   connections,
+  bufferBytesMax,
   report,
   boundGarbage: collectGarbageIfNeeded,
   paceBody: throttleBody,
 }: UserRouteOptions) {
-  const admit = createAdmission();
+  const admit = createAdmission(bufferBytesMax);
   const runUserTask = createUserScheduler(collectGarbageIfNeeded);
 
   /** Ends a request that was evicted or has timed out. */

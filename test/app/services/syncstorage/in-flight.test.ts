@@ -246,6 +246,16 @@ describe('on real connections', () => {
     },
   );
 
+  test('the limits on connections and buffered bytes can be configured', async () => {
+    await service.close();
+    service = openStorageService({ lines, limits: { connectionsMax: 2, bufferBytesMax: 100_000 } });
+    await service.app.listen({ host: '127.0.0.1', port: 0 });
+    const body = { payload: 'x'.repeat(200_000) };
+    expect((await service.user(7)('PUT', '/storage/tabs/a', { body })).status).toBe(503);
+    for (let index = 0; index < 3; index += 1) await open('');
+    await logs('2 connections are open');
+  });
+
   test('bytes that are not HTTP are logged', async () => {
     expect(await responseOf(await open('hello\r\n\r\n'))).toMatch('HTTP/1.1 400');
     await logs('malformed');

@@ -10,9 +10,15 @@ const [FIRST, SECOND] = ['1'.repeat(32), '2'.repeat(32)] as const;
 
 function open() {
   const clock = { ms: 0 };
-  const source = { secrets: [FIRST] as string[] | undefined, earlier: undefined as string | undefined, reads: 0 };
+  const source = {
+    secrets: [FIRST] as string[] | undefined,
+    earlier: undefined as string | undefined,
+    reads: 0,
+    hangs: false,
+  };
   const readSecret = async () => {
     source.reads += 1;
+    if (source.hangs) await new Promise(() => undefined);
     if (source.secrets === undefined) throw new Error('no such file');
     const known = source.secrets.map((secret, since) => ({ since, secret }));
     const others = {
@@ -76,5 +82,13 @@ test('throws until the first successful read, so that clients retry instead of g
   source.secrets = undefined;
   await expect(secrets.current()).rejects.toThrow('no such file');
   source.secrets = [FIRST];
+  expect(await secrets.current()).toEqual(byNode(FIRST));
+});
+
+test('serves the cached secrets while a reload hangs', async () => {
+  const { clock, source, secrets } = open();
+  await secrets.current();
+  source.hangs = true;
+  clock.ms = 60_000;
   expect(await secrets.current()).toEqual(byNode(FIRST));
 });

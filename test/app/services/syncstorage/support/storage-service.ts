@@ -47,6 +47,7 @@ interface ServiceOptions {
   readonly earlierNode?: string;
   /** Enables the internal API for dbwriters. */
   readonly serviceCalls?: ServiceCalls;
+  readonly limits?: { readonly connectionsMax: number; readonly bufferBytesMax: number };
   /** Receives the log lines. */
   readonly lines?: string[];
 }
@@ -75,7 +76,7 @@ export interface ProtocolService extends ReturnType<typeof serveStore> {
 /** Opens a service on an empty database. */
 export type OpenService = (options?: Pick<ServiceOptions, 'quotaBytes' | 'lines'>) => Promise<ProtocolService>;
 
-export function serveStore(store: RecordStore, clock: { ms: number }, { serviceCalls, lines }: ServiceOptions) {
+export function serveStore(store: RecordStore, clock: { ms: number }, { serviceCalls, lines, limits }: ServiceOptions) {
   const { addresses, admin } = store;
   const secrets = [SECRET];
   const nodeSecrets = async () => addresses.flatMap((address) => secrets.map((secret) => ({ node: address, secret })));
@@ -88,6 +89,7 @@ export function serveStore(store: RecordStore, clock: { ms: number }, { serviceC
     serviceCalls,
     now,
     drainMs: 0,
+    ...limits,
   });
   return {
     app,
