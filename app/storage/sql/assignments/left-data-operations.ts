@@ -13,11 +13,23 @@ const NO_NODE = 0;
 
 export function createLeftDataOperations({
   database,
+  dialect,
 }: SqlConnection): Pick<AssignmentStore, 'leftData' | 'forgetData'> {
+  /** Reads one index entry per node. Scanning past millions of purged rows instead would exceed MySQL's timeout. */
+  const oldestUnpurgedTime = async () => {
+    const nodes = await database
+      .selectFrom('users')
+      .select(['nodeid', sql<number | null>`min(replaced_at)`.as('oldest')])
+      .groupBy('nodeid')
+      .execute();
+    const times = nodes.flatMap(({ nodeid, oldest }) => (nodeid === NO_NODE || oldest === null ? [] : [oldest]));
+    return Math.min(Number.MAX_SAFE_INTEGER, ...times);
+  };
   return {
     leftData: (service, { leftBefore, after, rowsMax }) =>
       withStoreErrors(async () => {
         const [replacedAt = 0, uid = 0] = (after ?? '').split('-').map(Number);
+        const start = Math.max(replacedAt, dialect === 'mysql' ? await oldestUnpurgedTime() : 0);
         const rows = await database
           .selectFrom('users as u')
           .leftJoin('nodes as n', 'n.id', 'u.nodeid')
@@ -30,7 +42,7 @@ export function createLeftDataOperations({
           .where('u.replaced_at', '<', leftBefore)
           .where('u.nodeid', '!=', NO_NODE)
           // MySQL does not use an index for the tuple comparison alone.
-          .where('u.replaced_at', '>=', replacedAt)
+          .where('u.replaced_at', '>=', start)
           .where(({ eb, refTuple, tuple }) => eb(refTuple('u.replaced_at', 'u.uid'), '>', tuple(replacedAt, uid)))
           .orderBy('u.replaced_at')
           .orderBy('u.uid')
