@@ -74,6 +74,16 @@ export function nodesCommand(): Command {
       }),
   );
   nodes.addCommand(
+    subcommand('reset', 'Abandons all data on a node whose database was restored or lost. Clients upload theirs again.')
+      .argument('<node>', 'node URL', parseExistingNodeUrl)
+      .option('--lost', 'the node will not return: mark it as down, and move its users to other nodes', false)
+      .addHelpText('after', '\nThis cannot be undone. Data that no device holds is lost.')
+      .action(async (node: string, options) => {
+        const { resetNode } = await import('./reset.ts');
+        process.exitCode = await resetNode(node, options, console);
+      }),
+  );
+  nodes.addCommand(
     subcommand('remove', 'Removes a node permanently.')
       .argument('<node>', 'node URL', parseExistingNodeUrl)
       .option('--force', 'remove the node even if it holds user data', false)

@@ -88,7 +88,7 @@ export async function compromiseNode(node: string, options: ServiceOptions, outp
     `token servers stop issuing tokens for ${node} within ${NODE_CACHE_SECONDS} s; its users get other nodes at their next sign-in`,
   );
   output.log(
-    'the node accepts existing tokens until they expire or its secrets are replaced. The storage service of `npm start` replaces its secrets within 10 s; on any other node, do this now:',
+    'the node accepts existing tokens until they expire or its secrets are replaced. The built-in storage service replaces its secrets within 10 s; on any other node, do this now:',
   );
   if ('secretsLine' in renewed) {
     output.log(

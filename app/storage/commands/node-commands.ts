@@ -67,6 +67,11 @@ export const nodeCommands = {
     input: z.strictObject({ service, node: nodeAddress }),
     outcome: z.discriminatedUnion('outcome', [outcomeSchema('revoked', { revokedAt: nonNegativeInt }), unknownNode]),
   },
+  /** Invalidates all of a node's assignments at once, without closing it. A lost node is also marked as down. */
+  resetNode: {
+    input: z.strictObject({ service, node: nodeAddress, lost: z.boolean() }),
+    outcome: z.discriminatedUnion('outcome', [outcomeSchema('reset', {}), unknownNode]),
+  },
   removeNode: {
     input: z.strictObject({ service, node: nodeAddress }),
     outcome: z.discriminatedUnion('outcome', [outcomeSchema('removed', {}), unknownNode]),

@@ -2,6 +2,7 @@
 
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { addNode, removeNode } from '../../../app/cli/assignments/nodes.ts';
+import { resetNode } from '../../../app/cli/assignments/reset.ts';
 import { rotateSecret } from '../../../app/cli/assignments/secrets.ts';
 import { changeNodeSecrets, readSigningSecret } from '../../../app/cli/assignments/signing-secret-store.ts';
 import { migrateUser, pinUser, showUser } from '../../../app/cli/assignments/users.ts';
@@ -127,6 +128,16 @@ test('migrate changes nothing without another node, and pin forces a new upload'
   // A new uid means empty storage.
   await run((output) => pinUser({ email, node: node.url }, options, output));
   expect(await uid()).not.toBe(before);
+});
+
+test('reset needs a known node, and capacity elsewhere if the node is lost', async () => {
+  const reset = (url: string, lost: boolean) => run((output) => resetNode(url, { ...options, lost }, output));
+  expect(await reset('https://typo.example', false)).toEqual({
+    code: 1,
+    said: expect.stringContaining('unknown node'),
+  });
+  expect(await reset(node.url, true)).toEqual({ code: 1, said: expect.stringContaining('for 0: first add a node') });
+  expect(await reset(node.url, false)).toEqual({ code: 0, said: expect.stringContaining('new, empty storage') });
 });
 
 test('removing a node drops its pending secret and keeps its active ones', async () => {

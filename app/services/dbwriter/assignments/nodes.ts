@@ -37,6 +37,11 @@ export function createNodeCommands({
       const updated = await store.updateNode(service, { node, revokedAt, closed: true });
       return updated === 'updated' ? { outcome: 'revoked', revokedAt } : { outcome: updated };
     },
+    resetNode: async ({ service, node, lost }) => {
+      const revokedAt = now() + CLOCK_SKEW_MS;
+      const updated = await store.updateNode(service, { node, revokedAt, ...(lost && { down: true }) });
+      return { outcome: updated === 'updated' ? 'reset' : updated };
+    },
     removeNode: async ({ service, node }) => ({ outcome: await store.removeNode(service, node) }),
     unassignNode: async ({ service, ...page }) => ({
       outcome: 'unassigned',

@@ -26,16 +26,25 @@ interface SyncDataOptions {
   readonly accountsHost: string;
 }
 
+interface AccountUsers {
+  readonly current: StorageUser[];
+  /** Users who await a new uid, for example after `nodes reset`. Their last uid still has data and valid tokens. */
+  readonly unassigned: StorageUser[];
+}
+
 export function createSyncData({ reader, storage, accountsHost }: SyncDataOptions): SyncData {
-  const findStorageUsers = async (uid: string): Promise<readonly StorageUser[]> => {
+  const findStorageUsers = async (uid: string): Promise<AccountUsers> => {
     const firefoxUser = `${uid}@${accountsHost}`;
     const emails = [firefoxUser, thunderbirdUser(firefoxUser)];
     const lookups = await Promise.all(emails.map((email) => reader.findUser({ service: SYNC_SERVICE, email })));
-    return lookups.flatMap(({ user }) => (user?.hasNode === true ? [{ uid: user.uid, node: user.node }] : []));
+    const users: AccountUsers = { current: [], unassigned: [] };
+    for (const { user } of lookups)
+      if (user !== undefined) users[user.hasNode ? 'current' : 'unassigned'].push({ uid: user.uid, node: user.node });
+    return users;
   };
   const callStorage = async <Value>(
     uid: string,
-    call: (client: StorageClient, users: readonly StorageUser[]) => Promise<Value>,
+    call: (client: StorageClient, users: AccountUsers) => Promise<Value>,
   ): Promise<Value> => {
     const users = await findStorageUsers(uid);
     try {
@@ -45,12 +54,17 @@ export function createSyncData({ reader, storage, accountsHost }: SyncDataOption
     }
   };
   return {
-    measure: (uid) => callStorage(uid, (client, users) => client.usage(users)),
-    delete: (uid) => callStorage(uid, (client, users) => client.deleteData(users)),
+    measure: (uid) => callStorage(uid, (client, { current }) => client.usage(current)),
+    delete: (uid) =>
+      callStorage(uid, async (client, { current, unassigned }) => {
+        if (!(await client.deleteData(current))) return false;
+        for (const user of unassigned) await client.deleteData([user]);
+        return true;
+      }),
     revokeTokens: (uid, generation) =>
-      callStorage(uid, async (client, users) => {
+      callStorage(uid, async (client, { current, unassigned }) => {
         // One call each, because the service rejects a whole call that names a user of another node.
-        for (const user of users) await client.revokeTokens([user], generation);
+        for (const user of [...current, ...unassigned]) await client.revokeTokens([user], generation);
       }),
   };
 }

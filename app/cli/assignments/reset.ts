@@ -1,0 +1,39 @@
+/** `picl-idp nodes reset`: gives all users of a storage node new, empty storage, so that their devices upload again. */
+
+import { withDbwriters } from '../dbwriter-target.ts';
+import { EXIT_FAILURE, EXIT_OK, type Output } from '../options.ts';
+import { availableNodes, printOutcome, type ServiceOptions } from './outcomes.ts';
+
+interface ResetOptions extends ServiceOptions {
+  readonly lost: boolean;
+}
+
+/**
+ * Leaves the node's secret alone. Devices then switch as their tokens expire instead of all at once, and the command
+ * works while the region that owns the secret is down.
+ */
+export function resetNode(node: string, options: ResetOptions, output: Output): Promise<number> {
+  const { service, lost, json } = options;
+  const printOptions = { json, output, subject: node };
+  return withDbwriters(options, async (writer) => {
+    const { nodes } = await writer.listNodes({ service });
+    const record = nodes.find((candidate) => candidate.node === node);
+    if (record === undefined) return printOutcome({ outcome: 'unknown-node' }, 'reset', printOptions);
+    // Users keep their slots on an open node, even if it is full.
+    const mustMove = lost || record.closed || record.down;
+    const freeSlots = availableNodes(nodes, node).reduce((sum, { capacity, load }) => sum + capacity - load, 0);
+    if (mustMove && freeSlots < record.load) {
+      const fix = lost ? 'add a node' : `reopen it with picl-idp nodes update ${node} --no-closed --no-down`;
+      output.error(
+        `${node} has ${record.load} users, and the other nodes have capacity for ${freeSlots}: first ${fix}`,
+      );
+      return EXIT_FAILURE;
+    }
+    const result = await writer.resetNode({ service, node, lost });
+    if (json || result.outcome !== 'reset') return printOutcome(result, 'reset', printOptions);
+    output.log(
+      `about ${record.load} users of ${node} get new, empty storage. Each device uploads all its data once its token expires, by default within an hour`,
+    );
+    return EXIT_OK;
+  });
+}

@@ -1,0 +1,104 @@
+/** Two real Firefoxes diverge when their MySQL storage is restored, and converge after `picl-idp nodes reset`. */
+
+import { expect, test } from '@jest/globals';
+import { findPorts } from '../../../../app/box/ports.ts';
+import { startBox } from '../../../support/box.ts';
+import { piclIdp } from '../../../support/cli/picl-idp.ts';
+import { hasFirefox, type TestFirefox } from '../../../support/firefox.ts';
+import { signUp, startSyncingFirefox, syncs } from '../../../support/syncing-firefox.ts';
+import { eventually } from '../../../support/until.ts';
+import { dataOf } from './support/firefox-data.ts';
+import { useMysqlRecords } from './support/mysql-records.ts';
+import { startStorageProcess } from './support/storage-process.ts';
+
+declare const ChromeUtils: {
+  importESModule(name: string): { Weave: { Service: { identity: { _token: { expiration: number } } } } };
+};
+
+const ANA = { email: 'ana@example.org', password: 'a long password' };
+const BANK = { origin: 'https://bank.example', username: 'ana', password: 'a secret of the bank' };
+const { settings, sql } = useMysqlRecords();
+
+/** Runs inside Firefox, instead of waiting for an hour. */
+async function expireToken(): Promise<void> {
+  ChromeUtils.importESModule('resource://services-sync/main.sys.mjs').Weave.Service.identity._token.expiration = 0;
+}
+
+/** Copies all tables. @returns a function that puts the copies in their place */
+async function backUp(): Promise<() => Promise<unknown>> {
+  const tables = (await sql('show tables')).flatMap(Object.values);
+  for (const table of tables) {
+    const columns = await sql(`show columns from ${table} where extra not like '%generated%'`);
+    const names = columns.map((column) => column['Field']).join();
+    await sql(`create table backup_${table} like ${table}`);
+    await sql(`insert into backup_${table} (${names}) select ${names} from ${table}`);
+  }
+  return async () => {
+    for (const table of tables) {
+      await sql(`alter table ${table} rename to lost_${table}`);
+      await sql(`alter table backup_${table} rename to ${table}`);
+    }
+  };
+}
+
+async function addBookmark(firefox: TestFirefox, title: string): Promise<void> {
+  await firefox.addBookmark({ title, url: `https://test.example/${title}` });
+  await syncs(firefox);
+}
+
+async function syncedData(firefox: TestFirefox) {
+  await syncs(firefox);
+  const bookmarks = (await firefox.bookmarks()).filter(({ url }) => url.startsWith('https://test.example/'));
+  return {
+    bookmarks: bookmarks.map(({ title }) => title).sort(),
+    passwords: await dataOf(firefox).passwords(BANK.origin),
+  };
+}
+
+(hasFirefox() ? test : test.skip)(
+  'a reset recovers the changes that a restore lost, and those uploaded with an earlier token',
+  async () => {
+    await using stack = new AsyncDisposableStack();
+    const stopLater = <Started extends { stop(): Promise<unknown> }>(started: Started) =>
+      stack.adopt(started, async () => void (await started.stop()));
+    const { port } = await findPorts({ port: 0 });
+    const node = `http://127.0.0.1:${port}`;
+    const box = stopLater(await startBox({ parameters: ['--storage-node', node], isInMemory: true }));
+    const storage = stopLater(
+      await startStorageProcess({
+        SYNCSTORAGE_PORT: String(port),
+        SYNCSTORAGE_PUBLIC_URL: node,
+        SYNCSTORAGE_SIGNING_SECRET: `file:${box.dataFolder}/secrets/token-signing.json`,
+        SYNCSTORAGE_MYSQL_URL: settings().MYSQL_URL,
+        SYNCSTORAGE_MYSQL_ROLE_SECRET: settings().MYSQL_ROLE_SECRET,
+      }),
+    );
+    await signUp(box, ANA);
+    const first = stopLater(await startSyncingFirefox(box, ANA));
+    await addBookmark(first, 'backed-up');
+    const restore = await backUp();
+    await dataOf(first).saveLogin(BANK);
+    await addBookmark(first, 'lost');
+    // An earlier sync may have been running, and the changes must be acknowledged before the restore.
+    await syncs(first);
+    await storage.kill();
+    await restore();
+    await storage.start();
+
+    await syncs(first);
+    const second = stopLater(await startSyncingFirefox(box, ANA));
+    await eventually(async () => expect(await syncedData(second)).toEqual({ bookmarks: ['backed-up'], passwords: [] }));
+
+    expect(await piclIdp(['nodes', 'reset', node, '--data', box.dataFolder])).toMatchObject({ code: 0 });
+    await first.run(expireToken);
+    await eventually(async () => {
+      await syncs(first);
+      expect(await sql("select uid from collections where name = 'bookmarks'")).toHaveLength(2);
+    });
+    await addBookmark(second, 'old-token');
+    await second.run(expireToken);
+    const all = { bookmarks: ['backed-up', 'lost', 'old-token'], passwords: [BANK.password] };
+    await eventually(async () => expect([await syncedData(second), await syncedData(first)]).toEqual([all, all]));
+  },
+  600_000,
+);
