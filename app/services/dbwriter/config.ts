@@ -51,6 +51,11 @@ export const DBWRITER_SETTINGS = z
       .optional()
       .describe('internal URL of the built-in storage service; unset if the storage node is external'),
     DBWRITER_STORAGE_SECRET: secretReference.optional().describe('secret shared with the built-in storage service'),
+    DBWRITER_PURGE_DAILY: flag
+      .default(false)
+      .describe(
+        'share the deletion of abandoned Sync data with the other dbwriters, including a daily purge; the node is DBWRITER_STORAGE_NODE, or else DBWRITER_STORAGE_URL',
+      ),
     DBWRITER_PUBLIC_URL: httpUrl.describe('public URL of the webheads; client request MACs cover its host and port'),
     DBWRITER_SEALING_KEYRING_SECRET: secretReference,
     DBWRITER_WEBHEAD_SECRET: secretReference.describe('secret shared with the webheads'),
@@ -155,8 +160,11 @@ function checkStorage(value: DbwriterConfig, reportIssue: ReportIssue): void {
   const { DBWRITER_STORAGE_URL: url, DBWRITER_STORAGE_SECRET: secret } = value;
   if ((url === undefined) !== (secret === undefined))
     reportIssue('DBWRITER_STORAGE_URL', 'must be set together with DBWRITER_STORAGE_SECRET');
-  if (url !== undefined && value.DBWRITER_MYSQL_REPLICATED)
-    reportIssue('DBWRITER_STORAGE_URL', 'unset with DBWRITER_MYSQL_REPLICATED: the built-in storage serves one host');
+  if (url === undefined && value.DBWRITER_PURGE_DAILY)
+    reportIssue('DBWRITER_PURGE_DAILY', 'false unless DBWRITER_STORAGE_URL is set');
+  // The single-host sweeper would also run on standby.
+  if (url !== undefined && value.DBWRITER_MYSQL_REPLICATED && !value.DBWRITER_PURGE_DAILY)
+    reportIssue('DBWRITER_PURGE_DAILY', 'true with DBWRITER_STORAGE_URL and DBWRITER_MYSQL_REPLICATED');
 }
 
 function checkProduction(value: DbwriterConfig, reportIssue: ReportIssue): void {

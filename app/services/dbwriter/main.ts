@@ -23,6 +23,7 @@ import { openStore, type Store } from '../../storage/open.ts';
 import { storeOf } from '../../storage/settings.ts';
 import { createAccountLookup } from './assignments/accounts.ts';
 import { createAssignmentCommands } from './assignments/assign-user.ts';
+import { type CleanupOptions, reportCleanupFailure, startCleanup } from './assignments/cleanup.ts';
 import { createNodeCommands } from './assignments/nodes.ts';
 import { startSweeper } from './assignments/sweeper.ts';
 import { createSyncData, type SyncData } from './assignments/sync-data.ts';
@@ -73,8 +74,9 @@ await runService({
     const queue = createMailQueue({ store, mailer, keyring, limits, now, random: randomBytes, log });
     const storage = openStorageService(config);
     const syncData = storage && createSyncData({ ...storage, reader: store, accountsHost });
+    const isCluster = config.DBWRITER_PURGE_DAILY;
     const context: CommandContext = {
-      store: syncData ? withTokenRevocation(store, syncData, log) : store,
+      store: syncData ? withTokenRevocation(store, syncData, log, { inBackground: isCluster }) : store,
       keyring,
       limits,
       postMail: config.DBWRITER_MAIL_TRANSPORT === 'none' ? async () => undefined : queue.post,
@@ -89,9 +91,10 @@ await runService({
     };
     const commands = createCommands(context);
     const accountOf = createAccountLookup(store, accountsHost);
-    const node = config.DBWRITER_STORAGE_NODE;
+    const node = isCluster ? undefined : config.DBWRITER_STORAGE_NODE;
     const sweeper = startSweeper({ store, accountOf, storage: storage?.storage, node, now, log });
-    const startWork = () => startBackgroundWork(config, { store, queue, syncData, accountsHost, now, log });
+    const cleanup = isCluster && storage ? { ...storage, store, accountOf, now, log } : undefined;
+    const startWork = () => startBackgroundWork(config, { store, queue, syncData, cleanup, accountsHost, now, log });
     const role =
       settings.STORE === 'mysql' && config.DBWRITER_MYSQL_REPLICATED
         ? await startWriterRole({ settings, region: config.DBWRITER_REGION, startWork, log })
@@ -158,16 +161,19 @@ async function startBackgroundWork(
     store: Store;
     queue: ReturnType<typeof createMailQueue>;
     syncData: SyncData | undefined;
+    cleanup: CleanupOptions | undefined;
     accountsHost: string;
     now: () => number;
     log: Log;
   },
 ): Promise<() => Promise<unknown>> {
-  const { store, queue, syncData, accountsHost, now, log } = deps;
+  const { store, queue, syncData, cleanup, accountsHost, now, log } = deps;
   const stopRelay = await startRelay(config, { store, accountsHost, now, log });
   const { DBWRITER_JOURNAL: journal } = config;
   const stopJournal = journal === undefined ? undefined : startJournaling(openJournal(journal), { store, now, log });
-  const stopRevocations = syncData && startRevocationRelay(syncData, { store, now, log });
+  const stopCleanup = cleanup && startCleanup(cleanup);
+  const onError = cleanup && ((error: unknown) => reportCleanupFailure(log, 'token revocation', error));
+  const stopRevocations = syncData && startRevocationRelay(syncData, { store, now, log, onError });
   const stopMailRetries = startMailRetries({ store, queue, now, log });
   const stopPruning = startPruning({
     store,
@@ -202,6 +208,7 @@ async function startBackgroundWork(
       stopRelay?.(),
       stopJournal?.(),
       stopRevocations?.(),
+      stopCleanup?.(),
       bounces?.stop(),
     ]);
 }
@@ -224,7 +231,7 @@ function openStorageService(config: DbwriterConfig) {
   const { DBWRITER_STORAGE_URL: url, DBWRITER_STORAGE_SECRET: secret } = config;
   if (url === undefined || secret === undefined) return undefined;
   const { client, close } = openStorageClient({ url, secret });
-  return { storage: client, close };
+  return { storage: client, node: config.DBWRITER_STORAGE_NODE ?? url, close };
 }
 
 /**

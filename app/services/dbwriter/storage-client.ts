@@ -4,7 +4,8 @@ import { readPairSecrets } from '../../platform/secrets.ts';
 import type { ServiceCaller } from '../../platform/service-call/caller.ts';
 import type { StorageClient } from '../syncstorage/client.ts';
 
-const CONNECTIONS_MAX = 4;
+/** As many as `accounts list` uses at once. */
+const CONNECTIONS_MAX = 8;
 const CALLS_MAX = 32;
 /** Shorter than the timeout of the dbwriter's own callers. */
 const CALL_TIMEOUT_MS = 1500;

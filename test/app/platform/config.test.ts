@@ -135,3 +135,19 @@ test('an empty environment reports every required setting', () => {
     ...['STRETCHER_THREADS', 'REDIRECT_DOMAIN'],
   ]);
 });
+
+test('the daily purge needs a storage service, which needs the purge on replicated MySQL', () => {
+  expect(dbwriterErrors({ DBWRITER_PURGE_DAILY: 'true' })).toEqual([expect.stringContaining('DBWRITER_STORAGE_URL')]);
+  const cluster = {
+    DBWRITER_STORE: 'mysql',
+    DBWRITER_SQLITE_FILE: undefined,
+    DBWRITER_MIGRATE_AT_START: 'false',
+    DBWRITER_MYSQL_URL: 'mysql://127.0.0.1/picl',
+    DBWRITER_MYSQL_ROLE_SECRET: 'file:/role.json',
+    DBWRITER_MYSQL_REPLICATED: 'true',
+    DBWRITER_STORAGE_URL: 'https://sync.example.org',
+    DBWRITER_STORAGE_SECRET: 'file:/pair.json',
+  };
+  expect(dbwriterErrors(cluster)).toEqual([expect.stringContaining('DBWRITER_PURGE_DAILY')]);
+  expect(dbwriterErrors({ ...cluster, DBWRITER_PURGE_DAILY: 'true' })).toEqual([]);
+});

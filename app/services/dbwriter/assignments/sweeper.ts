@@ -1,5 +1,5 @@
 /**
- * A dbwriter background task that deletes abandoned Sync data.
+ * A dbwriter background task that deletes abandoned Sync data on a single host. Clusters use cleanup.ts instead.
  *
  * Sync data is stored under a numeric uid. When a user gets a new uid (for example after a password reset), the data
  * under the old uid stays on disk. Without cleanup, an account could use more disk space with each new uid.
@@ -22,7 +22,7 @@ const PAGE_SIZE = 100;
  * Entries younger than this are re-read on every sweep. Entries are sorted by the time at which their write started, so
  * a slow write can insert an entry before entries that were already read.
  */
-const REORDER_WINDOW_MS = 60_000;
+export const REORDER_WINDOW_MS = 60_000;
 /**
  * How long a command waits for its sweep, which then continues in the background. This must stay well below 1,700 ms,
  * when the command's caller times out.

@@ -5,6 +5,7 @@
 
 import { REVOCATION_RETENTION_MS } from '../../../domain/assignments/token-payload.ts';
 import { withTimeout } from '../../../platform/bounded-calls.ts';
+import { forEachConcurrent } from '../../../platform/for-each-concurrent.ts';
 import type { Log } from '../../../platform/log.ts';
 import type { AccountStore } from '../../../storage/ports.ts';
 import { type EventRelayOptions, startEventRelay } from '../events/relay.ts';
@@ -14,15 +15,27 @@ import type { SyncData } from './sync-data.ts';
 const WAIT_TIMEOUT_MS = 500;
 /** Each poll and each batch writes the lease, and few events need a call. */
 const RELAY = { reader: 'storage', everyMs: 10_000, batchSize: 200 } as const;
+/** Lets a batch of revocations reach another region within the lease. */
+const RELAY_CONCURRENCY = 4;
 
-/** Returns a view of the store whose `setPassword` also revokes storage tokens. A failure to revoke is only logged. */
-export function withTokenRevocation<Store extends AccountStore>(store: Store, syncData: SyncData, log: Log): Store {
+/**
+ * Returns a view of the store whose `setPassword` also revokes storage tokens. A failure to revoke is only logged.
+ * @param options.inBackground does not wait for the storage service. A write across regions has no time to spare.
+ */
+export function withTokenRevocation<Store extends AccountStore>(
+  store: Store,
+  syncData: SyncData,
+  log: Log,
+  { inBackground = false } = {},
+): Store {
   const setPassword: AccountStore['setPassword'] = async (account, change) => {
     const outcome = await store.setPassword(account, change);
     if (outcome !== 'set') return outcome;
-    await withTimeout(syncData.revokeTokens(account.uid, change.password.generation), WAIT_TIMEOUT_MS).catch((err) =>
-      log.warn({ err, uid: account.uid }, 'storage tokens are not revoked yet: will retry'),
-    );
+    const revocation = syncData.revokeTokens(account.uid, change.password.generation);
+    const warn = (err: unknown) =>
+      log.warn({ err, uid: account.uid }, 'storage tokens are not revoked yet: will retry');
+    if (inBackground) revocation.catch(warn);
+    else await withTimeout(revocation, WAIT_TIMEOUT_MS).catch(warn);
     return outcome;
   };
   // A lazy store is a proxy, whose methods cannot be spread.
@@ -32,15 +45,15 @@ export function withTokenRevocation<Store extends AccountStore>(store: Store, sy
 /** Safe to run on several dbwriters. @returns a stop function */
 export function startRevocationRelay(
   syncData: SyncData,
-  options: Pick<EventRelayOptions, 'store' | 'now' | 'log' | 'everyMs'>,
+  options: Pick<EventRelayOptions, 'store' | 'now' | 'log' | 'everyMs' | 'onError'>,
 ): () => Promise<void> {
   return startEventRelay({
     ...RELAY,
     ...options,
-    deliver: async (events) => {
-      for (const { kind, uid, at, details } of events)
+    deliver: (events) =>
+      forEachConcurrent(events, { atOnce: RELAY_CONCURRENCY }, async ({ kind, uid, at, details }) => {
         if ((kind === 'reset' || kind === 'passwordChange') && at > options.now() - REVOCATION_RETENTION_MS)
           await syncData.revokeTokens(uid, Number(details['generation']));
-    },
+      }),
   });
 }

@@ -20,28 +20,27 @@ const READ_CONCURRENCY = 8;
 export async function summarizeAll(context: CommandContext, keys: readonly string[]): Promise<AccountSummary[]> {
   const { store } = context;
   const summaries = new Map<string, AccountSummary>();
+  const measure = createMeasure(context);
   await forEachConcurrent(keys, { atOnce: READ_CONCURRENCY }, async (key) => {
     // Without the local read, each deleted account would cost a rate-limited read in all regions.
     const account =
       (await store.accountByEmail(key, 'unconfirmed')) && (await store.sealedAccountByEmail(key, OPERATOR));
-    if (account !== undefined) summaries.set(key, await summarize(context, account));
+    if (account !== undefined) summaries.set(key, await summarize(context, account, measure));
   });
   return keys.flatMap((key) => summaries.get(key) ?? []);
 }
 
 export async function summarize(
-  { store, keyring, syncData }: CommandContext,
+  context: CommandContext,
   account: SealedAccountRecord,
+  measure = createMeasure(context),
 ): Promise<AccountSummary> {
+  const { store, keyring } = context;
   const { uid, email, createdAt, generation } = account;
   const isDamaged = checkDecryption(account, keyring) !== 'complete';
   const security = isDamaged ? {} : openSecurity(account, keyring);
   const sessions = (await store.sessionsOf(account)).filter((session) => session.generation >= generation);
-  // Operators must be able to manage accounts while the storage service is down.
-  const usage = await syncData?.measure(uid).catch((error: unknown) => {
-    if (error instanceof StoreUnavailable) return undefined;
-    throw error;
-  });
+  const usage = await measure(uid);
   return {
     uid,
     email,
@@ -52,6 +51,22 @@ export async function summarize(
     lastUsedAt: sessions.length === 0 ? null : Math.max(...sessions.map(({ lastAccessAt }) => lastAccessAt)),
     devices: sessions.filter(({ deviceId }) => deviceId !== null).length,
     storageBytes: usage === undefined ? null : Object.values(usage).reduce((sum, bytes) => sum + bytes, 0),
+  };
+}
+
+/**
+ * Operators must be able to manage accounts while the storage service is down. The returned function gives up after
+ * the first failure, because one timeout per account would exceed the timeout of the whole page.
+ */
+function createMeasure({ syncData }: CommandContext) {
+  let isDown = false;
+  return async (uid: string) => {
+    if (isDown) return undefined;
+    return syncData?.measure(uid).catch((error: unknown) => {
+      if (!(error instanceof StoreUnavailable)) throw error;
+      isDown = true;
+      return undefined;
+    });
   };
 }
 

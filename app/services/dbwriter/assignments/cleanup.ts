@@ -1,0 +1,160 @@
+/**
+ * Deletes abandoned Sync data when many dbwriters share one storage service. Three jobs follow the store's queue of
+ * abandoned uids at different delays. Each has a lease and a stored cursor, so it handles an entry once, whatever the
+ * number of dbwriters and restarts. On Cassandra, leases are regional, and each region repeats the idempotent calls.
+ */
+
+import { LRUCache } from 'lru-cache';
+import { RETIRED_GENERATION } from '../../../domain/assignments/decide-user.ts';
+import { SYNC_SERVICE } from '../../../domain/assignments/services.ts';
+import { DAY_MS, MINUTE_MS } from '../../../platform/durations.ts';
+import type { Log } from '../../../platform/log.ts';
+import { processMetrics } from '../../../platform/metrics.ts';
+import type { LeftData } from '../../../storage/assignment-ports.ts';
+import type { Store } from '../../../storage/open.ts';
+import type { StorageClient } from '../../syncstorage/client.ts';
+import { type FeedConsumer, startFeedConsumer } from '../feed-consumer.ts';
+import type { AccountLookup } from './accounts.ts';
+import { REORDER_WINDOW_MS } from './sweeper.ts';
+
+const SWEEP_INTERVAL_MS = 10_000;
+/** The same as the default of `picl-idp purge`. */
+const PURGE_AFTER_DAYS = 7;
+/** Aurora's backups can bring purged data back for 35 more days, so it is deleted again before its entry is dropped. */
+const FORGET_AFTER_DAYS = 45;
+const PAGE_SIZE = 100;
+/** Each user takes one of a storage instance's ten MySQL connections. */
+const USERS_PER_CALL = 8;
+/** Enough for a page even if every call nearly times out. */
+const LEASE_MS = MINUTE_MS;
+/** About 10 MB. A uid that is evicted, or that only an earlier lease holder saw, is left to the purge. */
+const RETAINED_UIDS_MAX = 50_000;
+
+export interface CleanupOptions {
+  readonly store: Pick<Store, 'takeFeed' | 'leftData' | 'forgetData' | 'findUser'>;
+  readonly accountOf: AccountLookup;
+  readonly storage: () => Promise<StorageClient>;
+  /** The storage service's node URL. Data on other nodes is left to `picl-idp purge`. */
+  readonly node: string;
+  /** ms since the epoch */
+  readonly now: () => number;
+  readonly log: Log;
+  /** Overrides the polling interval of all jobs. */
+  readonly everyMs?: number;
+}
+
+interface Job extends Pick<FeedConsumer<LeftData>, 'reader' | 'everyMs' | 'deliver' | 'onCaughtUp'> {
+  /** Entries from before this time are due. */
+  readonly cutoff: () => number;
+}
+
+/** @returns a stop function */
+export function startCleanup(options: CleanupOptions): () => Promise<unknown> {
+  const { store, node, now, log } = options;
+  const stops = [sweepJob(options), purgeJob(options), forgetJob(options)].map((job) =>
+    startFeedConsumer<LeftData>({
+      ...job,
+      everyMs: options.everyMs ?? job.everyMs,
+      read: async (after, rowsMax) => {
+        const entries = await store.leftData(SYNC_SERVICE, { leftBefore: job.cutoff(), after, rowsMax });
+        return entries.some((entry) => entry.node === node && entry.isNodeDown) ? [] : entries;
+      },
+      onError: (error) => reportCleanupFailure(log, job.reader, error),
+      batchSize: PAGE_SIZE,
+      leaseMs: LEASE_MS,
+      store,
+      now,
+      log,
+    }),
+  );
+  return () => Promise.all(stops.map((stop) => stop()));
+}
+
+/** Logs a failure, and counts it for the alarm. */
+export function reportCleanupFailure(log: Log, job: string, err: unknown): void {
+  processMetrics.count('sync.cleanupFailures');
+  log.warn({ err, reason: job }, 'Sync cleanup failed: will retry');
+}
+
+/** Applies the rules of sweeper.ts: blocks uploads, and keeps only the last abandoned uid of an existing account. */
+function sweepJob(options: CleanupOptions): Job {
+  const { store, accountOf, node, now } = options;
+  const retainedUids = new LRUCache<string, number>({ max: RETAINED_UIDS_MAX });
+  // Deleting an account retires its users, so a local read saves most cross-region reads.
+  const isAccountDeleted = async (email: string) => {
+    const { user } = await store.findUser({ service: SYNC_SERVICE, email });
+    return user?.generation === RETIRED_GENERATION && (await accountOf(email)).state === 'deleted';
+  };
+  const deliver: Job['deliver'] = async (entries, signal) => {
+    await callStorage(options, { method: 'revoke', uids: uidsOn(node, entries), signal });
+    const latestUids = new Map<string, number>();
+    const obsoleteUids: number[] = [];
+    for (const { email, uid } of entries.filter((entry) => entry.node === node)) {
+      signal.throwIfAborted();
+      const previousUid = latestUids.get(email) ?? retainedUids.get(email);
+      // Cassandra may list a uid twice.
+      if (previousUid !== undefined && previousUid !== uid) obsoleteUids.push(previousUid);
+      if (await isAccountDeleted(email)) obsoleteUids.push(uid);
+      latestUids.set(email, uid);
+    }
+    await callStorage(options, { method: 'deleteData', uids: obsoleteUids, signal });
+    for (const [email, uid] of latestUids) retainedUids.set(email, uid);
+  };
+  return { reader: 'sync-sweep', everyMs: SWEEP_INTERVAL_MS, cutoff: () => now() - REORDER_WINDOW_MS, deliver };
+}
+
+function purgeJob(options: CleanupOptions): Job {
+  return {
+    reader: 'sync-purge',
+    everyMs: MINUTE_MS,
+    cutoff: () => midnightBefore(options.now() - PURGE_AFTER_DAYS * DAY_MS),
+    deliver: (entries, signal) =>
+      callStorage(options, { method: 'deleteData', uids: uidsOn(options.node, entries), signal }),
+  };
+}
+
+function forgetJob(options: CleanupOptions): Job {
+  const { store, node, now } = options;
+  const cutoff = () => midnightBefore(now() - FORGET_AFTER_DAYS * DAY_MS);
+  let compactedBefore: number | undefined;
+  return {
+    reader: 'sync-forget',
+    everyMs: MINUTE_MS,
+    cutoff,
+    deliver: async (entries, signal) => {
+      await callStorage(options, { method: 'deleteData', uids: uidsOn(node, entries), signal });
+      for (const entry of entries)
+        if (entry.node === node || entry.node === undefined) await store.forgetData(SYNC_SERVICE, entry);
+    },
+    // Cassandra drops the queue's finished partitions only during a listing that starts before them.
+    onCaughtUp: async () => {
+      const leftBefore = cutoff();
+      if (leftBefore !== compactedBefore) await store.leftData(SYNC_SERVICE, { leftBefore, rowsMax: 1 });
+      compactedBefore = leftBefore;
+    },
+  };
+}
+
+interface StorageCall {
+  readonly method: 'revoke' | 'deleteData';
+  readonly uids: readonly number[];
+  readonly signal: AbortSignal;
+}
+
+async function callStorage({ storage, node }: CleanupOptions, { method, uids, signal }: StorageCall): Promise<void> {
+  const users = [...new Set(uids)].map((uid) => ({ uid, node }));
+  for (let start = 0; start < users.length; start += USERS_PER_CALL) {
+    signal.throwIfAborted();
+    const client = await storage();
+    if (!(await client[method](users.slice(start, start + USERS_PER_CALL))))
+      throw new Error(`the storage service does not serve ${node}: check its SYNCSTORAGE_PUBLIC_URL`);
+  }
+}
+
+function uidsOn(node: string, entries: readonly LeftData[]): number[] {
+  return entries.filter((entry) => entry.node === node).map(({ uid }) => uid);
+}
+
+function midnightBefore(ms: number): number {
+  return ms - (ms % DAY_MS);
+}
