@@ -11,7 +11,7 @@ import { readUnit, serviceNames, UNITS_FOLDER } from '../../support/unit-file.ts
 const run = promisify(execFile);
 /** In tenths: a `systemd-analyze security` score of 3.0. */
 const EXPOSURE_MAX = '30';
-const ROLES = ['box', 'dbwriter', 'keysigner', 'log-router', 'mail-sink', 'tokenserver', 'webhead'];
+const ROLES = ['box', 'dbwriter', 'keysigner', 'log-router', 'mail-sink', 'syncstorage', 'tokenserver', 'webhead'];
 const ONESHOTS = ['picl-idp-attach.service', 'picl-idp-certificate.service', 'picl-idp-ring-identity.service'];
 const CASSANDRA = 'picl-idp-cassandra.service';
 const RING_NODE = 'picl-idp-ring-node.service';
@@ -87,8 +87,9 @@ describe.each(ROLES)('%s', (role) => {
   const unit = roleUnit(role);
 
   test('runs its release program as a dedicated user, with the settings from user data', () => {
+    const flags = role === 'syncstorage' ? ' --max-semi-space-size=2' : '';
     expect(first(unit, 'ExecStart')).toBe(
-      `/opt/picl-idp/node/bin/node --disable-warning=ExperimentalWarning /opt/picl-idp/release/${role}.js`,
+      `/opt/picl-idp/node/bin/node --disable-warning=ExperimentalWarning${flags} /opt/picl-idp/release/${role}.js`,
     );
     expect(first(unit, 'EnvironmentFile')).toBe(`/etc/picl-idp/${role}.env`);
     expect(first(unit, 'User')).toBe(`picl-idp-${role}`);
@@ -116,7 +117,7 @@ describe.each(ROLES)('%s', (role) => {
   });
 });
 
-test.each(['webhead', 'keysigner', 'dbwriter', 'tokenserver'])(
+test.each(['webhead', 'keysigner', 'dbwriter', 'tokenserver', 'syncstorage'])(
   '%s starts after the certificate, and may read its key',
   (role) => {
     const unit = roleUnit(role);
