@@ -68,6 +68,13 @@ export function auroraClusterName(environment: Pick<Environment, 'name'>, region
   return `${globalDatabaseName(environment)}-${region}`;
 }
 
+export const SYNC_DATABASE = 'picl_sync';
+
+/** The identifier of the Aurora cluster that holds Sync records. It belongs to no global database. */
+export function syncClusterName({ name }: Pick<Environment, 'name'>, region: string): string {
+  return `picl-idp-${name}-sync-${region}`;
+}
+
 /** Secret names, without the environment's prefix. */
 export type SecretName =
   | 'idp-key-set'
@@ -77,7 +84,10 @@ export type SecretName =
   | 'webhead-keysigner'
   | 'tokenserver-dbwriter'
   | 'operator-dbwriter'
+  | 'dbwriter-syncstorage'
   | 'token-signing'
+  | `sync-node/${string}`
+  | `sync-mysql-role/${'operator' | 'syncstorage'}`
   | `loadtest-key/${'private' | 'public'}`
   | `log-${'authority' | 'router' | 'agent'}`
   | `ring-authority/${'nodes' | 'clients'}`

@@ -1,12 +1,14 @@
 /** Values derived from an environment's definition, such as the role of each region and the AMIs that it needs. */
 
-import type { Environment, RecordedImages, Region, StoreKind, TwoRegions } from './schema.ts';
+import type { Environment, RecordedImages, Region, StoreKind, SyncSettings, TwoRegions } from './schema.ts';
 
 export type ImageKind = keyof RecordedImages;
 
 export const IMAGE_KINDS: readonly ImageKind[] = ['service', 'ring'];
 
 const MAX_SERVING_REGIONS = 2;
+/** Covers the fixed cost of the sample's Sync storage, and leaves about as much for data and traffic. */
+const SYNC_BUDGET_DOLLARS = 1000;
 
 /** Returns `shape.twoRegions`. @throws RangeError for a single-instance environment. */
 export function twoRegionsOf({ name, shape }: Environment): TwoRegions {
@@ -61,6 +63,33 @@ export function servingStore({ shape }: Environment): StoreKind | undefined {
 /** The serving region that is not `region`, if there is one. */
 export function otherServingRegion(environment: Environment, region: Pick<Region, 'name'>): Region | undefined {
   return servingRegions(environment).find(({ name }) => name !== region.name);
+}
+
+/** The `sync` settings with their region and budget resolved. */
+export interface Sync extends Omit<SyncSettings, 'region' | 'budgetDollarsAMonth'> {
+  readonly region: Region;
+  readonly nodeUrl: string;
+  readonly budgetDollarsAMonth: number;
+}
+
+/** The environment's Sync storage. Undefined without `sync`, or if its region does not serve, which a rule reports. */
+export function syncOf(environment: Environment): Sync | undefined {
+  const settings = 'twoRegions' in environment.shape ? environment.shape.twoRegions.sync : undefined;
+  if (settings === undefined) return undefined;
+  const regionName = settings.region ?? primaryRegion(environment).name;
+  const region = servingRegions(environment).find(({ name }) => name === regionName);
+  const { budgetDollarsAMonth = SYNC_BUDGET_DOLLARS } = settings;
+  return region && { ...settings, region, nodeUrl: syncNodeUrl(environment, regionName), budgetDollarsAMonth };
+}
+
+/** The public URL of a region's storage node, as it appears in tokens. */
+export function syncNodeUrl({ publicZone }: Pick<Environment, 'publicZone'>, regionName: string): string {
+  return `https://${regionName}.sync.${publicZone.name}`;
+}
+
+/** The monthly limit of the AWS budget, which covers the whole account: the environment's allowance plus Sync's. */
+export function totalBudgetDollars(environment: Environment): number {
+  return environment.budgetDollarsAMonth + (syncOf(environment)?.budgetDollarsAMonth ?? 0);
 }
 
 /** Whether the environment has load generators. */

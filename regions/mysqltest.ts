@@ -51,6 +51,13 @@ export const mysqltest = {
       // Has no effect without `ringNodes`.
       ring: { instanceType: 'r7g.large', volumeGiB: 50, replicationFactor: 3 },
       witness: { none: 'MySQL has a single writer, so there is no tie to break.' },
+      sync: {
+        instanceType: 't4g.small',
+        machinesMin: 2,
+        machinesMax: 4,
+        mysql: { instanceType: 'db.r7g.large', engineVersion: '8.4.mysql_aurora.8.4.7' },
+        budgetDollarsAMonth: 100,
+      },
       natGateways: 'one',
       endpointZones: 'one',
       search: { instanceType: 't3.small.search', machines: 1, volumeGiB: 50, daysKept: 3 },

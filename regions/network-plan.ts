@@ -21,6 +21,8 @@ const SUBNET_POSITIONS = {
   generator: 10,
   box: 11,
   mysql: 12,
+  syncstorage: 13,
+  syncdb: 14,
 } as const;
 
 export type SubnetKind = keyof typeof SUBNET_POSITIONS;

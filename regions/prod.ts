@@ -67,6 +67,14 @@ export const prod = {
       logRouters: { instanceType: 't4g.small', machines: 2 },
       ring: { instanceType: 'm7g.xlarge', volumeGiB: 200, replicationFactor: 3 },
       witness: { region: 'us-east-2', instanceType: 'r7g.large', volumeGiB: 50 },
+      // Sync storage, in the first region. See docs/sync-on-aws.md for its cost.
+      sync: {
+        instanceType: 'c7g.medium',
+        machinesMin: 3,
+        machinesMax: 9,
+        mysql: { instanceType: 'db.r7g.large', engineVersion: '8.4.mysql_aurora.8.4.7' },
+        budgetDollarsAMonth: 1000,
+      },
       natGateways: 'one-a-zone',
       endpointZones: 'all',
       search: { instanceType: 't3.medium.search', machines: 3, volumeGiB: 100, daysKept: 14 },

@@ -12,6 +12,7 @@ import { RING_RULES } from './rules/ring.ts';
 import type { Candidates, Rule, WithImages } from './rules/rule.ts';
 import { SIZE_RULES } from './rules/size.ts';
 import { STORE_RULES } from './rules/store.ts';
+import { SYNC_RULES } from './rules/sync.ts';
 
 /** The rules that do not depend on `recorded-images.json`, the list of built AMIs. */
 const DEFINITION_RULES: readonly Rule[] = [
@@ -19,6 +20,7 @@ const DEFINITION_RULES: readonly Rule[] = [
   ...NETWORK_RULES,
   ...SIZE_RULES,
   ...STORE_RULES,
+  ...SYNC_RULES,
   ...RING_RULES,
   ...KEY_RULES,
   ...IMAGE_SOURCE_RULES,

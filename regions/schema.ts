@@ -103,6 +103,26 @@ const mysql = z.strictObject({
   initialEngineVersion: auroraVersion.optional(),
 });
 
+/** One Sync storage node: a cluster of storage instances with its own Aurora cluster (docs/sync-on-aws.md). */
+const sync = z.strictObject({
+  /**
+   * The serving region that hosts the node. Changing it creates an empty node with another URL.
+   * @default - the first region
+   */
+  region: regionName.optional(),
+  ...clusterSize.shape,
+  mysql: mysql.pick({ instanceType: true, engineVersion: true }),
+  /** The allowance for Sync, which is added to the environment's budget. @default 1000 */
+  budgetDollarsAMonth: integerBetween(1, 100_000).optional(),
+  /** The quota per user. @default 1000 */
+  quotaMiB: integerBetween(1, 1_000_000).optional(),
+  /**
+   * The number of requests that one IP address may send to the node in five minutes before it gets 503.
+   * @default - the node has no web ACL
+   */
+  requestsPerAddressMax: integerBetween(100, 2_000_000).optional(),
+});
+
 const store = z.enum(['cassandra', 'mysql'], { error: 'cassandra or mysql' });
 
 /** Either a third region with one Cassandra node that breaks quorum ties, or the reason for having no such node. */
@@ -178,6 +198,8 @@ const twoRegions = z.strictObject({
   /** Has no effect if no region has `ringNodes`. */
   ring,
   mysql: mysql.optional(),
+  /** @default - no Sync storage: Firefox can sync only after an operator adds an external storage node */
+  sync: sync.optional(),
   witness,
   natGateways: z.enum(['one', 'one-a-zone'], { error: 'one or one-a-zone' }),
   endpointZones: z.enum(['one', 'all'], { error: 'one or all' }),
@@ -292,6 +314,7 @@ export type Region = Environment['regions'][number];
 export type Zone = Region['zones'][number];
 export type RingNode = Region['ringNodes'][number];
 export type TwoRegions = z.infer<typeof twoRegions>;
+export type SyncSettings = z.infer<typeof sync>;
 export type StoreKind = z.infer<typeof store>;
 export type OneMachine = z.infer<typeof oneMachine>;
 export type ClusterSize = z.infer<typeof clusterSize>;

@@ -6,7 +6,7 @@
 import { allowed, type PolicyStatement, policy } from '../../lib/machine/policy.ts';
 import { secretArn } from '../../lib/names.ts';
 import { type AssembledStack, asArray, asObject, resourcesOf } from '../assembly.ts';
-import { AURORA_CLUSTER, deployPolicyFile } from '../topology/stores.ts';
+import { AURORA_CLUSTER, deployPolicyFile, isSyncStack } from '../topology/stores.ts';
 
 type DeployStatement = Omit<PolicyStatement, 'Resource'> &
   Partial<Record<'Resource' | 'NotResource', PolicyStatement['Resource']>>;
@@ -197,14 +197,20 @@ function dataPlaneStatements(stacks: readonly AssembledStack[]): readonly Deploy
   const deny = { Sid: 'UseNothing', Effect: 'Deny', Action: DATA_PLANE_ACTIONS, Resource: '*' } as const;
   const masterSecrets = resourcesOf(stacks, AURORA_CLUSTER)
     .filter(({ resource }) => resource.Properties?.['MasterUserPassword'] !== undefined)
-    .map(({ stack: { environment: name = '', account, region } }) =>
-      secretArn({ name, account }, { name: region }, 'mysql-role/operator'),
-    );
+    .map(({ stack }) => masterSecretArn(stack));
   if (masterSecrets.length === 0) return [deny];
   return [
     { ...deny, Action: [...DATA_PLANE_ACTIONS.filter((action) => action !== READ_SECRET), ...RDS_DENIED_ACTIONS] },
     { Sid: 'ReadOnlyTheMasterPassword', Effect: 'Deny', Action: READ_SECRET, NotResource: masterSecrets },
   ];
+}
+
+function masterSecretArn(stack: AssembledStack): string {
+  const environment = { name: stack.environment ?? '', account: stack.account };
+  // Any replica is allowed, so that Sync storage can move to the other region without a change to IAM.
+  return isSyncStack(stack)
+    ? secretArn(environment, { name: '*' }, 'sync-mysql-role/operator')
+    : secretArn(environment, { name: stack.region }, 'mysql-role/operator');
 }
 
 /** Returns the text of each policy file that some account needs. */

@@ -11,12 +11,35 @@ import { accountItself, allowedTo, policy } from '../machine/policy.ts';
 const WINDOW_SECONDS = 300;
 /** Request logs identify users, so they are kept only long enough to investigate a recent attack. */
 const RETENTION_DAYS = 7;
-const TOO_MANY_REQUESTS = 429;
 const RETRY_AFTER_SECONDS = '300';
+
+const KNOWN_ATTACKERS: CfnWebACL.RuleProperty = {
+  name: 'known-attackers',
+  priority: 1,
+  overrideAction: { none: {} },
+  statement: {
+    managedRuleGroupStatement: { vendorName: 'AWS', name: 'AWSManagedRulesAmazonIpReputationList' },
+  },
+  visibilityConfig: metricsOnly('known-attackers'),
+};
+
+const PROFILES = {
+  accounts: {
+    status: 429,
+    body: '{"code":429,"errno":114,"error":"Too Many Requests"}',
+    exemptPaths: matchPath('EXACTLY', HEARTBEAT_PATH),
+    managedRules: [KNOWN_ATTACKERS],
+  },
+  // Firefox Sync obeys Retry-After only with 503, and managed rules respond with 403. The dbwriters' signed calls are
+  // exempt, because they share a few NAT addresses.
+  sync: { status: 503, body: '0', exemptPaths: matchPath('STARTS_WITH', '/v1/'), managedRules: [] },
+} as const;
 
 export interface FirewallProps {
   readonly environment: Environment;
   readonly region: Region;
+  /** What the load balancers serve. @default 'accounts' */
+  readonly purpose?: keyof typeof PROFILES;
   /** Load balancer ARNs, keyed by the construct ID of their association. */
   readonly balancerArns: Readonly<Record<string, string>>;
   /** The request limit per IP address in five minutes. */
@@ -27,7 +50,7 @@ export interface FirewallProps {
 
 /**
  * A web ACL for a region's public load balancers. It applies AWS's IP reputation list and a per-address rate limit,
- * from which health checks and load generators are exempt.
+ * from which health checks and load generators are exempt. For Sync storage, it applies only the rate limit.
  * Resources: the web ACL and its associations; a short-lived log of blocked requests with query strings and
  * Authorization headers redacted; a KMS key for that log.
  * Failure behavior: if WAF is unreachable, the load balancer returns 500, because `waf.fail_open.enabled` is not set.
@@ -38,8 +61,9 @@ export class Firewall extends Construct {
 
   constructor(scope: Construct, id: string, props: FirewallProps) {
     super(scope, id);
-    const { environment, region, balancerArns, requestsPerAddressMax, spared: exemptIps } = props;
-    this.aclName = `${environment.name}-accounts`;
+    const { environment, region, balancerArns, requestsPerAddressMax, spared: exemptIps, purpose = 'accounts' } = props;
+    const profile = PROFILES[purpose];
+    this.aclName = `${environment.name}-${purpose}`;
     const generatorMatches = exemptIps.length === 0 ? [] : [this.addGenerators(exemptIps)];
     const acl = new CfnWebACL(this, 'Acl', {
       name: this.aclName,
@@ -47,7 +71,7 @@ export class Firewall extends Construct {
       defaultAction: { allow: {} },
       visibilityConfig: metricsOnly(this.aclName),
       customResponseBodies: {
-        busy: { contentType: 'APPLICATION_JSON', content: '{"code":429,"errno":114,"error":"Too Many Requests"}' },
+        busy: { contentType: 'APPLICATION_JSON', content: profile.body },
       },
       rules: [
         {
@@ -56,7 +80,7 @@ export class Firewall extends Construct {
           action: {
             block: {
               customResponse: {
-                responseCode: TOO_MANY_REQUESTS,
+                responseCode: profile.status,
                 customResponseBodyKey: 'busy',
                 responseHeaders: [{ name: 'Retry-After', value: RETRY_AFTER_SECONDS }],
               },
@@ -67,20 +91,12 @@ export class Firewall extends Construct {
               aggregateKeyType: 'IP',
               evaluationWindowSec: WINDOW_SECONDS,
               limit: requestsPerAddressMax,
-              scopeDownStatement: noneOf([matchHealthCheckPath(), ...generatorMatches]),
+              scopeDownStatement: noneOf([profile.exemptPaths, ...generatorMatches]),
             },
           },
           visibilityConfig: metricsOnly('requests-per-address'),
         },
-        {
-          name: 'known-attackers',
-          priority: 1,
-          overrideAction: { none: {} },
-          statement: {
-            managedRuleGroupStatement: { vendorName: 'AWS', name: 'AWSManagedRulesAmazonIpReputationList' },
-          },
-          visibilityConfig: metricsOnly('known-attackers'),
-        },
+        ...profile.managedRules,
       ],
     });
     for (const [association, resourceArn] of Object.entries(balancerArns))
@@ -101,7 +117,7 @@ export class Firewall extends Construct {
   private addLog(environment: Environment, region: Region, resourceArn: string): void {
     const { name, account } = environment;
     // WAF requires the `aws-waf-logs-` prefix.
-    const logGroupName = `aws-waf-logs-${name}-accounts`;
+    const logGroupName = `aws-waf-logs-${this.aclName}`;
     const logGroupArn = `arn:aws:logs:${region.name}:${account}:log-group:${logGroupName}`;
     const key = new CfnKey(this, 'LogKey', {
       description: `requests that the firewall of ${name} blocked`,
@@ -137,12 +153,12 @@ export class Firewall extends Construct {
   }
 }
 
-function matchHealthCheckPath(): CfnWebACL.StatementProperty {
+function matchPath(positionalConstraint: 'EXACTLY' | 'STARTS_WITH', searchString: string): CfnWebACL.StatementProperty {
   return {
     byteMatchStatement: {
       fieldToMatch: { uriPath: {} },
-      positionalConstraint: 'EXACTLY',
-      searchString: HEARTBEAT_PATH,
+      positionalConstraint,
+      searchString,
       textTransformations: [{ priority: 0, type: 'NONE' }],
     },
   };

@@ -10,6 +10,7 @@ export type MachineRole =
   | 'keysigner'
   | 'dbwriter'
   | 'tokenserver'
+  | 'syncstorage'
   | 'ring-node'
   | 'log-router'
   | 'generator'

@@ -11,6 +11,7 @@ import { MAIL_SINK_SETTINGS } from '../../app/mail/sink/config.ts';
 import { DBWRITER_SETTINGS } from '../../app/services/dbwriter/config.ts';
 import { KEYSIGNER_SETTINGS } from '../../app/services/keysigner/config.ts';
 import { LOG_ROUTER_SETTINGS } from '../../app/services/log-router/config.ts';
+import { SYNCSTORAGE_SETTINGS } from '../../app/services/syncstorage/config.ts';
 import { TOKENSERVER_SETTINGS } from '../../app/services/tokenserver/config.ts';
 import { WEBHEAD_SETTINGS } from '../../app/services/webhead/config.ts';
 import type { KnownSettings, RecordedRelease } from '../../regions/schema.ts';
@@ -25,6 +26,7 @@ const SCHEMAS: Readonly<Record<string, z.ZodObject>> = {
   'log-router': LOG_ROUTER_SETTINGS,
   'mail-sink': MAIL_SINK_SETTINGS,
   'ring-node': RING_NODE_SETTINGS,
+  syncstorage: SYNCSTORAGE_SETTINGS,
   tokenserver: TOKENSERVER_SETTINGS,
   webhead: WEBHEAD_SETTINGS,
 };

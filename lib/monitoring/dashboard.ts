@@ -60,19 +60,29 @@ const MYSQL_ROWS: readonly Row[] = [
   },
 ];
 
+const SYNC_ROWS: readonly Row[] = [
+  {
+    title: 'MySQL volume size (bytes)',
+    expressions: [search('AWS/RDS,DBClusterIdentifier', 'VolumeBytesUsed', 'Average')],
+  },
+];
+
 export interface DashboardProps {
   readonly environmentName: string;
   readonly regionNames: readonly string[];
   /** @default false */
   readonly hasMysql?: boolean;
+  /** @default false */
+  readonly hasSync?: boolean;
 }
 
 /** Resources: one dashboard, in the primary region, that reads the metrics of every region. */
 export class Dashboard extends Construct {
-  constructor(scope: Construct, id: string, { environmentName, regionNames, hasMysql }: DashboardProps) {
+  constructor(scope: Construct, id: string, { environmentName, regionNames, hasMysql, hasSync }: DashboardProps) {
     super(scope, id);
     const width = Math.floor(COLUMNS / regionNames.length);
-    const widgets = [...ROWS, ...(hasMysql ? MYSQL_ROWS : [])].flatMap(({ title, expressions }, row) =>
+    const rows = [...ROWS, ...(hasMysql || hasSync ? MYSQL_ROWS : []), ...(hasSync ? SYNC_ROWS : [])];
+    const widgets = rows.flatMap(({ title, expressions }, row) =>
       regionNames.map((region, column) => ({
         type: 'metric',
         x: column * width,

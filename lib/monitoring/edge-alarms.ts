@@ -110,9 +110,13 @@ function queueMetric(queueName: string, metric: Pick<Metric, 'name' | 'statistic
 }
 
 /** An alarm for many blocked requests: a flood, or clients that the firewall blocks by mistake. */
-export function addFirewallAlarm(alarms: Alarms, { aclName, region }: { aclName: string; region: string }): void {
-  alarms.add('FirewallBlocks', {
+export function addFirewallAlarm(
+  alarms: Alarms,
+  { aclName, region, which }: { aclName: string; region: string; which?: string },
+): void {
+  alarms.add(`${which ?? ''}FirewallBlocks`, {
     article: 'WAF is blocking many requests',
+    ...(which === undefined ? {} : { which }),
     metric: {
       namespace: 'AWS/WAFV2',
       name: 'BlockedRequests',

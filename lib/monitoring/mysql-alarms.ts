@@ -5,7 +5,7 @@ import { MYSQL_CONNECTIONS_MAX } from '../../regions/rules/store.ts';
 import type { Environment } from '../../regions/schema.ts';
 import type { Aurora } from '../mysql/aurora.ts';
 import { metricsNamespace } from '../names.ts';
-import type { Alarms, Metric } from './alarms.ts';
+import type { AlarmProps, Alarms, Metric } from './alarms.ts';
 
 /** Writes get 503 once a reader is this far behind. */
 const LAG_MS_MAX = 1000;
@@ -40,45 +40,50 @@ export function addMysqlAlarms(alarms: Alarms, aurora: Aurora, environment: Envi
     periodSeconds: HOUR_SECONDS,
     missing: 'ignore',
   });
-  for (const [index, name] of aurora.instanceNames.entries()) addInstanceAlarms(alarms, `Mysql${index + 1}`, name);
+  for (const [index, name] of aurora.instanceNames.entries()) {
+    for (const [id, alarm] of Object.entries(instanceAlarms(name))) alarms.add(`Mysql${index + 1}${id}`, alarm);
+  }
 }
 
-function addInstanceAlarms(alarms: Alarms, id: string, which: string): void {
+/** The alarms of the DB instance named `which`, keyed by the suffix of their construct IDs. */
+export function instanceAlarms(which: string) {
   const metric = metricsOf({ DBInstanceIdentifier: which });
-  alarms.add(`${id}Lag`, { ...LAG_ALARM, which, metric: metric('AuroraReplicaLag') });
-  alarms.add(`${id}Down`, {
-    article: 'MySQL instance is down',
-    which,
-    metric: metric('EngineUptime'),
-    when: 'below',
-    threshold: 1,
-    periods: 5,
-    missing: 'breaching',
-  });
-  alarms.add(`${id}Cpu`, {
-    article: 'MySQL CPU is high',
-    which,
-    metric: metric('CPUUtilization'),
-    when: 'above',
-    threshold: CPU_PERCENT_MAX,
-    periods: 15,
-  });
-  alarms.add(`${id}Connections`, {
-    article: 'MySQL connection count is high',
-    which,
-    metric: metric('DatabaseConnections'),
-    when: 'above',
-    threshold: 0.8 * MYSQL_CONNECTIONS_MAX,
-    periods: 3,
-  });
-  alarms.add(`${id}LocalStorage`, {
-    article: 'MySQL storage usage is high',
-    which,
-    metric: metric('FreeLocalStorage'),
-    when: 'below',
-    threshold: LOCAL_BYTES_FREE_MIN,
-    periods: 5,
-  });
+  return {
+    Lag: { ...LAG_ALARM, which, metric: metric('AuroraReplicaLag') },
+    Down: {
+      article: 'MySQL instance is down',
+      which,
+      metric: metric('EngineUptime'),
+      when: 'below',
+      threshold: 1,
+      periods: 5,
+      missing: 'breaching',
+    },
+    Cpu: {
+      article: 'MySQL CPU is high',
+      which,
+      metric: metric('CPUUtilization'),
+      when: 'above',
+      threshold: CPU_PERCENT_MAX,
+      periods: 15,
+    },
+    Connections: {
+      article: 'MySQL connection count is high',
+      which,
+      metric: metric('DatabaseConnections'),
+      when: 'above',
+      threshold: 0.8 * MYSQL_CONNECTIONS_MAX,
+      periods: 3,
+    },
+    LocalStorage: {
+      article: 'MySQL storage usage is high',
+      which,
+      metric: metric('FreeLocalStorage'),
+      when: 'below',
+      threshold: LOCAL_BYTES_FREE_MIN,
+      periods: 5,
+    },
+  } satisfies Record<string, AlarmProps>;
 }
 
 function metricsOf(dimensions: Readonly<Record<string, string>>): (name: string) => Metric {

@@ -15,6 +15,8 @@ const P99_SECONDS_MAX: Readonly<Record<string, number>> = {
   keysigner: 0.25,
   dbwriter: 0.75,
   tokenserver: 1,
+  // The last request of a large batch commits thousands of records.
+  syncstorage: 2,
 };
 /** The services' display names. They must not change, because logical IDs are derived from them. */
 const DISPLAY_NAMES: Readonly<Record<string, string>> = {
@@ -22,6 +24,7 @@ const DISPLAY_NAMES: Readonly<Record<string, string>> = {
   keysigner: 'Keysigner',
   dbwriter: 'Dbwriter',
   tokenserver: 'Token server',
+  syncstorage: 'Sync storage server',
 };
 /** Above this CPU utilization, the remaining zones could not absorb a zone outage. */
 const CPU_PERCENT_MAX = 65;
@@ -31,11 +34,13 @@ const DAY_SECONDS = 86_400;
 interface ClusterAlarmsOptions {
   readonly zones: readonly Zone[];
   readonly size: ClusterSize;
+  /** Whether a web ACL responds with 503, which must not count as an error and roll back a release. @default false */
+  readonly throttlesWith503?: boolean;
 }
 
 /** Adds alarms on a cluster's responses, load balancer, instances and certificate. */
 export function addClusterAlarms(alarms: Alarms, cluster: Cluster, options: ClusterAlarmsOptions): void {
-  addResponseAlarms(alarms, cluster);
+  addResponseAlarms(alarms, cluster, options);
   addZoneAlarms(alarms, cluster, options);
   addCapacityAlarms(alarms, cluster, options.size);
   const { role } = cluster.plan;
@@ -69,7 +74,7 @@ export function addCertificateAlarm(
   });
 }
 
-function addResponseAlarms(alarms: Alarms, cluster: Cluster): void {
+function addResponseAlarms(alarms: Alarms, cluster: Cluster, { throttlesWith503 }: ClusterAlarmsOptions): void {
   const name = displayName(cluster);
   const { role } = cluster.plan;
   const metric = (metricName: string, statistic: string) => balancerMetric(cluster, metricName, statistic);
@@ -77,14 +82,18 @@ function addResponseAlarms(alarms: Alarms, cluster: Cluster): void {
   // requests.
   const clientMetric = (metricName: string) =>
     balancerMetric(cluster, metricName, 'Sum', { TargetGroup: cluster.balancer.targetGroupFullName });
+  const balancerErrors: Readonly<Record<string, Metric>> = throttlesWith503
+    ? { gateway: metric('HTTPCode_ELB_502_Count', 'Sum'), timeout: metric('HTTPCode_ELB_504_Count', 'Sum') }
+    : { balancer: metric('HTTPCode_ELB_5XX_Count', 'Sum') };
+  const errorCounts = ['target', ...Object.keys(balancerErrors)].map((id) => `FILL(${id}, 0)`);
   alarms.add(`${idPrefix(cluster)}Fail`, {
     article: `${name} 5xx rate is high`,
     metric: {
-      expression: '100 * (FILL(target, 0) + FILL(balancer, 0)) / requests',
+      expression: `100 * (${errorCounts.join(' + ')}) / requests`,
       label: '5xx responses (%)',
       of: {
         target: clientMetric('HTTPCode_Target_5XX_Count'),
-        balancer: metric('HTTPCode_ELB_5XX_Count', 'Sum'),
+        ...balancerErrors,
         requests: clientMetric('RequestCount'),
       },
     },

@@ -1,4 +1,4 @@
-/** One region's part of an Aurora MySQL global database. */
+/** An Aurora MySQL cluster: one region's part of the accounts' global database, or the regional Sync database. */
 
 import { SecretValue } from 'aws-cdk-lib';
 import { CfnKey } from 'aws-cdk-lib/aws-kms';
@@ -15,7 +15,7 @@ import { MYSQL_CONNECTIONS_MAX } from '../../regions/rules/store.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 import { acknowledge } from '../acknowledge.ts';
 import { accountDecides, policy } from '../machine/policy.ts';
-import { auroraClusterName, globalDatabaseName } from '../names.ts';
+import { auroraClusterName, globalDatabaseName, syncClusterName } from '../names.ts';
 import type { RegionNetwork } from '../network/region-network.ts';
 import { SecurityGroup } from '../network/security-group.ts';
 import { MYSQL_PORT } from '../ports.ts';
@@ -27,15 +27,26 @@ const INSTANCES = 2;
 /** Aurora's maximum and minimum. */
 const BACKUP_DAYS = { kept: 35, disposable: 1 };
 
+const PURPOSES = {
+  accounts: { label: 'MySQL', subnets: 'mysql', clusterName: auroraClusterName, isGlobal: true },
+  sync: { label: 'Sync database', subnets: 'syncdb', clusterName: syncClusterName, isGlobal: false },
+} as const;
+type Purpose = keyof typeof PURPOSES;
+
 export interface AuroraProps {
   readonly environment: Environment;
   readonly region: Region;
   readonly network: RegionNetwork;
+  /** What the cluster stores. Only the clusters for accounts join the global database. @default 'accounts' */
+  readonly purpose?: Purpose;
   readonly instanceType: string;
   readonly engineVersion: string;
   /** The version with which the global cluster was created. @default engineVersion */
   readonly initialEngineVersion?: string | undefined;
-  /** The secret with the master password. Only the primary region reads it, because RDS replicates the users. */
+  /**
+   * The ARN or name of the secret with the master password. In a global database, only the primary region reads it,
+   * because RDS replicates the users.
+   */
   readonly operatorSecretArn: string;
 }
 
@@ -50,7 +61,8 @@ export interface AuroraEndpoints {
 /**
  * Uses L1 constructs, because the CDK has no L2 for global databases.
  * Resources: a cluster with its KMS key, subnet group and parameter group, all retained if `keepsData` is set; a
- * security group; instances in two zones. The primary region also has the global cluster, even if it is the only region.
+ * security group; instances in two zones. For accounts, the primary region also has the global cluster, even if it is
+ * the only region.
  * Failure behavior: RDS fails over between a region's instances by itself. Only an operator moves the writer to the
  * other region. No property says which region has the writer, so the templates stay valid afterwards.
  */
@@ -63,9 +75,13 @@ export class Aurora extends Construct {
   constructor(scope: Construct, id: string, props: AuroraProps) {
     super(scope, id);
     const { environment, region, network, instanceType } = props;
-    this.clusterName = auroraClusterName(environment, region.name);
-    this.securityGroup = new SecurityGroup(this, 'SecurityGroup', { vpcId: network.vpcId, name: 'MySQL instances' });
-    const cluster = this.addCluster(props);
+    const purpose = PURPOSES[props.purpose ?? 'accounts'];
+    this.clusterName = purpose.clusterName(environment, region.name);
+    this.securityGroup = new SecurityGroup(this, 'SecurityGroup', {
+      vpcId: network.vpcId,
+      name: `${purpose.label} instances`,
+    });
+    const cluster = this.addCluster(props, purpose);
     const instances: CfnDBInstance[] = [];
     for (const [index, zone] of region.zones.slice(0, INSTANCES).entries()) {
       const instance = new CfnDBInstance(this, `Instance${index + 1}`, {
@@ -92,16 +108,18 @@ export class Aurora extends Construct {
     acknowledge(this, {
       'AwsSolutions-RDS6': 'Each service has its own password and table privileges, as on a self-managed server.',
       'AwsSolutions-RDS11': 'Only the services can reach the port, so another number would hide nothing.',
-      'AwsSolutions-RDS14': 'Global databases do not support Backtrack.',
+      'AwsSolutions-RDS14': purpose.isGlobal
+        ? 'Global databases do not support Backtrack.'
+        : 'Devices do not upload rewound changes again, so Backtrack would make them diverge.',
       'CloudFormation-Validate::W3010': 'The instances must be in different zones, which the configuration names.',
       ...(environment.keepsData ? {} : { 'AwsSolutions-RDS10': 'The data of this environment is disposable.' }),
     });
   }
 
-  private addCluster(props: AuroraProps): CfnDBCluster {
+  private addCluster(props: AuroraProps, purpose: (typeof PURPOSES)[Purpose]): CfnDBCluster {
     const { environment, region, network, engineVersion, operatorSecretArn } = props;
     const { keepsData } = environment;
-    const description = `MySQL data of ${environment.name} in ${region.name}`;
+    const description = `${purpose.label} data of ${environment.name} in ${region.name}`;
     const key = new CfnKey(this, 'Key', {
       description,
       enableKeyRotation: true,
@@ -110,7 +128,7 @@ export class Aurora extends Construct {
     });
     const subnets = new CfnDBSubnetGroup(this, 'Subnets', {
       dbSubnetGroupDescription: description,
-      subnetIds: network.subnetIds('mysql'),
+      subnetIds: network.subnetIds(purpose.subnets),
     });
     const parameters = new CfnDBClusterParameterGroup(this, 'Parameters', {
       description,
@@ -123,7 +141,7 @@ export class Aurora extends Construct {
       },
     });
     const shared = {
-      globalClusterIdentifier: globalDatabaseName(environment),
+      ...(purpose.isGlobal ? { globalClusterIdentifier: globalDatabaseName(environment) } : {}),
       engine: AURORA_ENGINE,
       engineVersion,
       storageEncrypted: true,
@@ -141,7 +159,13 @@ export class Aurora extends Construct {
       copyTagsToSnapshot: true,
     });
     for (const resource of [key, subnets, parameters, cluster]) retainWith(environment, resource);
-    if (!isPrimary(environment, region)) return cluster;
+    if (purpose.isGlobal && !isPrimary(environment, region)) return cluster;
+    // RDS does not manage the master password of a global database. The template holds only a dynamic reference.
+    cluster.masterUsername = 'operator';
+    cluster.masterUserPassword = SecretValue.secretsManager(operatorSecretArn, {
+      jsonField: 'password',
+    }).unsafeUnwrap();
+    if (!purpose.isGlobal) return cluster;
     // Both clusters join an empty global cluster, so each stack detaches its own cluster on deletion. With
     // `SourceDBClusterIdentifier`, neither stack could be deleted while the second region has the writer.
     const globalCluster = new CfnGlobalCluster(this, 'Global', {
@@ -150,11 +174,6 @@ export class Aurora extends Construct {
     });
     retainWith(environment, globalCluster);
     cluster.addResourceDependency(globalCluster);
-    // RDS does not manage the master password of a global database. The template holds only a dynamic reference.
-    cluster.masterUsername = 'operator';
-    cluster.masterUserPassword = SecretValue.secretsManager(operatorSecretArn, {
-      jsonField: 'password',
-    }).unsafeUnwrap();
     return cluster;
   }
 }

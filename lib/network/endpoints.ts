@@ -19,7 +19,17 @@ export const ENDPOINTS: readonly EndpointRow[] = [
   {
     service: 'secretsmanager',
     kind: 'Interface',
-    roles: ['webhead', 'keysigner', 'dbwriter', 'tokenserver', 'ring-node', 'log-router', 'generator', 'mail-sink'],
+    roles: [
+      'webhead',
+      'keysigner',
+      'dbwriter',
+      'tokenserver',
+      'syncstorage',
+      'ring-node',
+      'log-router',
+      'generator',
+      'mail-sink',
+    ],
     why: 'services read secrets at startup',
   },
   {
@@ -31,13 +41,13 @@ export const ENDPOINTS: readonly EndpointRow[] = [
   {
     service: 'ssm',
     kind: 'Interface',
-    roles: ['webhead', 'dbwriter', 'tokenserver', 'ring-node', 'log-router', 'generator', 'mail-sink'],
+    roles: ['webhead', 'dbwriter', 'tokenserver', 'syncstorage', 'ring-node', 'log-router', 'generator', 'mail-sink'],
     why: 'operators and State Manager',
   },
   {
     service: 'ssmmessages',
     kind: 'Interface',
-    roles: ['webhead', 'dbwriter', 'tokenserver', 'ring-node', 'log-router', 'generator', 'mail-sink'],
+    roles: ['webhead', 'dbwriter', 'tokenserver', 'syncstorage', 'ring-node', 'log-router', 'generator', 'mail-sink'],
     why: "operators' sessions and commands",
   },
   { service: 'monitoring', kind: 'Interface', roles: ['log-router'], why: 'log routers publish metrics' },

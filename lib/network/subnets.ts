@@ -3,7 +3,7 @@
  * they host: `ring` is Cassandra, `search` is OpenSearch, and `box` is the single-instance deployment.
  */
 
-import { hasGenerators, hasStore, isPrimary, isWitness } from '../../regions/derived.ts';
+import { hasGenerators, hasStore, isPrimary, isWitness, syncOf } from '../../regions/derived.ts';
 import { type SubnetKind, subnetsCidr } from '../../regions/network-plan.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 
@@ -24,6 +24,8 @@ const INTERNET_ACCESS: Readonly<Record<SubnetKind, Reach>> = {
   generator: 'nat',
   box: 'internet',
   mysql: 'none',
+  syncstorage: 'none',
+  syncdb: 'none',
 };
 
 const SERVING_REGION_KINDS: readonly SubnetKind[] = [
@@ -55,6 +57,7 @@ function clusteredKinds(environment: Environment, region: Region): readonly Subn
   const kinds = [
     ...SERVING_REGION_KINDS.filter((kind) => kind !== 'ring' || hasStore(environment, 'cassandra')),
     ...(hasStore(environment, 'mysql') ? (['mysql'] as const) : []),
+    ...(syncOf(environment)?.region.name === region.name ? (['syncstorage', 'syncdb'] as const) : []),
   ];
   if (!isPrimary(environment, region)) return kinds;
   return [...kinds, 'search', ...(hasGenerators(environment) ? (['generator'] as const) : [])];

@@ -6,9 +6,9 @@
  * encrypt. Webheads serve the public API, keysigners sign certificates and tokens, and dbwriters write accounts.
  */
 
-import { hasGenerators, hasStore, idpKeysInKms, servingRegions } from '../../regions/derived.ts';
+import { hasGenerators, hasStore, idpKeysInKms, servingRegions, syncOf } from '../../regions/derived.ts';
 import type { Environment, RingNode } from '../../regions/schema.ts';
-import type { SecretName } from '../names.ts';
+import { pascal, type SecretName } from '../names.ts';
 
 /**
  * The type of a secret's value, which determines how `keys init` generates it. A `pair` is a secret that a caller
@@ -26,7 +26,9 @@ export type SecretKind =
   | 'ring-authority'
   | 'ring-node'
   | 'ring-role'
-  | 'mysql-role';
+  | 'mysql-role'
+  | 'sync-mysql-role'
+  | 'sync-node';
 
 interface Declaration {
   readonly id: string;
@@ -147,6 +149,27 @@ const CASSANDRA_CA_SECRETS: readonly Declaration[] = [
   },
 ];
 
+const SYNC_SECRETS: readonly Declaration[] = [
+  {
+    id: 'DbwriterSyncstorage',
+    name: 'dbwriter-syncstorage',
+    kind: 'pair',
+    holds: 'the secret with which dbwriters sign their calls to storage instances',
+  },
+  {
+    id: 'SyncMysqlRoleOperator',
+    name: 'sync-mysql-role/operator',
+    kind: 'sync-mysql-role',
+    holds: 'the master login of the Sync database; no instance reads it',
+  },
+  {
+    id: 'SyncMysqlRoleSyncstorage',
+    name: 'sync-mysql-role/syncstorage',
+    kind: 'sync-mysql-role',
+    holds: 'the login with which storage instances connect to the Sync database',
+  },
+];
+
 const DATABASE_ROLES = {
   Operator: 'operator',
   Dbwriter: 'dbwriter',
@@ -162,9 +185,15 @@ export function secretDeclarations(environment: Environment): readonly SecretDec
   if ('oneMachine' in environment.shape) return [];
   const [, ...secondaryRegions] = environment.regions.map(({ name }) => name);
   const [, ...secondaryServingRegions] = servingRegions(environment).map(({ name }) => name);
+  const servingSecrets = [
+    ...serviceSecrets(environment),
+    ...LOG_ROUTER_SECRETS,
+    ...storeSecrets(environment),
+    ...syncSecrets(environment),
+  ];
   // The witness region, which has only a tie-breaking Cassandra node, gets only the node and log agent secrets.
   return [
-    ...[...serviceSecrets(environment), ...LOG_ROUTER_SECRETS, ...storeSecrets(environment)].map((declaration) => ({
+    ...servingSecrets.map((declaration) => ({
       ...declaration,
       replicaRegions: secondaryServingRegions,
     })),
@@ -187,6 +216,20 @@ function storeSecrets(environment: Environment): readonly Declaration[] {
     ...(hasStore(environment, 'cassandra') ? [...CASSANDRA_CA_SECRETS, ...cassandraRoleSecrets()] : []),
     ...(hasStore(environment, 'mysql') ? mysqlRoleSecrets() : []),
   ];
+}
+
+/** Each serving region has a node secret in advance, because no secret can be written while the primary region is down. */
+function syncSecrets(environment: Environment): readonly Declaration[] {
+  if (syncOf(environment) === undefined) return [];
+  const nodeSecrets = servingRegions(environment).map(
+    ({ name }): Declaration => ({
+      id: `SyncNode${pascal(name)}`,
+      name: `sync-node/${name}`,
+      kind: 'sync-node',
+      holds: `the token secrets of the storage node in ${name}; its instances read it`,
+    }),
+  );
+  return [...SYNC_SECRETS, ...nodeSecrets];
 }
 
 function mysqlRoleSecrets(): readonly Declaration[] {

@@ -4,7 +4,7 @@
  */
 
 import { readDbwriterConfig } from '../../app/services/dbwriter/config.ts';
-import { hasGenerators, twoRegionsOf } from '../../regions/derived.ts';
+import { hasGenerators, syncOf, twoRegionsOf } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 import type { ClusterPlan } from '../cluster/cluster.ts';
 import { allowed } from '../machine/policy.ts';
@@ -57,16 +57,19 @@ export function dbwriterPlan(
     DBWRITER_MAIL_SYNC_URL: `${publicUrl}/pages/connect`,
     DBWRITER_EVENT_TOPIC_ARN: eventTopicArn(environment, region),
     DBWRITER_JOURNAL: journalArn(environment, region),
+    ...storageSettings(environment),
   });
   const { machinesMin, machinesMax } = twoRegionsOf(environment).clusters.dbwriter;
   const requestSigningSecrets = ['webhead-dbwriter', 'tokenserver-dbwriter', 'operator-dbwriter'] as const;
   // A load test inserts its accounts from a dbwriter instance, and derives their credentials from this secret.
   const loadTestSecrets = hasGenerators(environment) ? (['loadtest-key/private'] as const) : [];
+  const storageSecrets = syncOf(environment) ? (['dbwriter-syncstorage'] as const) : [];
   const secrets = [
     'sealing-keyring',
     ...requestSigningSecrets,
     ...storeSecrets('dbwriter', environment),
     ...loadTestSecrets,
+    ...storageSecrets,
   ] as const;
   return {
     role: 'dbwriter',
@@ -88,6 +91,17 @@ export function dbwriterPlan(
     domainNames: [hostName],
     // Disable scaling for a fixed-size group. Otherwise, its "at maximum size" alarm would always fire.
     scalesWithLoad: machinesMax > machinesMin,
+  };
+}
+
+/** `DBWRITER_STORAGE_NODE` is not set, because `picl-idp sync init` registers the node only once it works. */
+function storageSettings(environment: Environment): Record<string, string | boolean> {
+  const sync = syncOf(environment);
+  if (sync === undefined) return {};
+  return {
+    DBWRITER_STORAGE_URL: sync.nodeUrl,
+    DBWRITER_STORAGE_SECRET: secretReference(environment, 'dbwriter-syncstorage'),
+    DBWRITER_PURGE_DAILY: true,
   };
 }
 

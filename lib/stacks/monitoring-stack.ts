@@ -1,7 +1,14 @@
 /** The stack with a region's alarms and SNS topic. In the primary region, it also has the dashboard and the budget. */
 
 import type { Construct } from 'constructs';
-import { hasStore, isPrimary, servingRegions, twoRegionsOf } from '../../regions/derived.ts';
+import {
+  hasStore,
+  isPrimary,
+  servingRegions,
+  syncOf,
+  totalBudgetDollars,
+  twoRegionsOf,
+} from '../../regions/derived.ts';
 import type { ImageSources } from '../image/start-image.ts';
 import { Alarms } from '../monitoring/alarms.ts';
 import { Budget } from '../monitoring/budget.ts';
@@ -13,6 +20,7 @@ import { OperatorsTopic } from '../monitoring/operators-topic.ts';
 import { addRegionAlarms } from '../monitoring/region-alarms.ts';
 import { addCertificateAlarm, addClusterAlarms } from '../monitoring/service-alarms.ts';
 import { addBackupAlarms, addLogRouterAlarms, addRingAlarms, addSearchAlarms } from '../monitoring/stateful-alarms.ts';
+import { addSyncCleanupAlarm, addSyncDatabaseAlarms } from '../monitoring/sync-alarms.ts';
 import type { Aurora } from '../mysql/aurora.ts';
 import {
   bounceQueueName,
@@ -27,12 +35,15 @@ import type { LogsStack } from './logs-stack.ts';
 import type { NetworkStack } from './network-stack.ts';
 import { RegionStack, type RegionStackProps } from './region-stack.ts';
 import type { ServicesStack } from './services-stack.ts';
+import type { SyncStack } from './sync-stacks.ts';
 
 export interface MonitoringStackProps extends RegionStackProps {
   readonly networkStack: NetworkStack;
   readonly dataStack: DataStack;
   /** @default - the region has no MySQL */
   readonly aurora?: Aurora | undefined;
+  /** @default - the region has no Sync storage */
+  readonly syncStack?: SyncStack | undefined;
   readonly images: ImageSources;
   /**
    * The stacks of a region that serves clients. Undefined in the region that has only the tie-breaking Cassandra node.
@@ -57,16 +68,33 @@ export class MonitoringStack extends RegionStack {
     }
     if (aurora !== undefined) addMysqlAlarms(alarms, aurora, environment);
     if (serving !== undefined) this.addServingAlarms(alarms, { ...props, serving });
+    this.addSyncAlarms(alarms, props);
     addNatAlarms(alarms, networkStack.network.natGateways);
     addRegionAlarms(this, alarms, { environment, region, ownCheckId: serving?.edgeStack.names.healthCheckId });
     if (!isPrimary(environment, region)) return;
     addSearchAlarms(alarms, { domainName: searchDomainName(environment), account });
-    new Budget(this, 'Budget', { environmentName: name, dollarsAMonth: environment.budgetDollarsAMonth, mailbox });
+    new Budget(this, 'Budget', { environmentName: name, dollarsAMonth: totalBudgetDollars(environment), mailbox });
     new Dashboard(this, 'Dashboard', {
       environmentName: name,
       regionNames: environment.regions.map((dashboardRegion) => dashboardRegion.name),
       hasMysql: aurora !== undefined,
+      hasSync: syncOf(environment) !== undefined,
     });
+  }
+
+  private addSyncAlarms(alarms: Alarms, { environment, region, serving, syncStack }: MonitoringStackProps): void {
+    const sync = syncOf(environment);
+    if (sync === undefined || serving === undefined) return;
+    addSyncCleanupAlarm(alarms, environment);
+    if (syncStack === undefined) return;
+    const { syncstorage, aurora, firewall } = syncStack;
+    addClusterAlarms(alarms, syncstorage, {
+      zones: region.zones,
+      size: sync,
+      throttlesWith503: firewall !== undefined,
+    });
+    addSyncDatabaseAlarms(alarms, aurora);
+    if (firewall) addFirewallAlarm(alarms, { aclName: firewall.aclName, region: region.name, which: 'Sync' });
   }
 
   private addServingAlarms(

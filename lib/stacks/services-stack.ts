@@ -5,7 +5,7 @@
  */
 
 import type { Construct } from 'constructs';
-import { hasStore, otherServingRegion, primaryRegion, twoRegionsOf } from '../../regions/derived.ts';
+import { hasStore, otherServingRegion, primaryRegion, syncOf, twoRegionsOf } from '../../regions/derived.ts';
 import { acknowledge } from '../acknowledge.ts';
 import type { Ring } from '../cassandra/ring.ts';
 import { Cluster, type ClusterPlan } from '../cluster/cluster.ts';
@@ -102,11 +102,14 @@ export class ServicesStack extends RegionStack {
       port: HTTPS_PORT,
       why: 'fetching public keys of token issuers and reading account events',
     });
-    // For publishing account events (SNS), sending email (SES) and reading bounces (SQS).
+    // For publishing account events (SNS), sending email (SES) and reading bounces (SQS). The storage node is called
+    // at its public URL from both regions.
     this.allowFrom(dbwriter, 'Internet', {
       to: INTERNET,
       port: HTTPS_PORT,
-      why: 'publishing account events, sending email and reading bounces',
+      why: syncOf(environment)
+        ? 'publishing account events, sending email, reading bounces and calling Sync storage'
+        : 'publishing account events, sending email and reading bounces',
     });
     if (environment.mail.via === 'sink') {
       const sink = { cidr: kindCidr(primaryRegion(environment), 'generator') };

@@ -10,6 +10,7 @@ import {
   isPrimary,
   primaryRegion,
   servingRegions,
+  syncOf,
   twoRegionsOf,
   witnessRegion,
 } from '../../regions/derived.ts';
@@ -29,6 +30,7 @@ import { createRegionAlarmsStacks } from './region-alarms-stack.ts';
 import type { RegionStack } from './region-stack.ts';
 import { SecretsStack } from './secrets-stack.ts';
 import { ServicesStack } from './services-stack.ts';
+import { SyncdbStack, SyncStack } from './sync-stacks.ts';
 
 export interface TwoRegionsOptions {
   readonly environment: Environment;
@@ -98,6 +100,9 @@ function createServingStacks(
   const servicesStack = new ServicesStack(scope, { ...commonProps, ...stores, logsStack, generatorAddresses });
   // Dbwriters need the journal, which they refer to by name.
   servicesStack.addStackDependency(dataStack);
+  const syncStacks = createSync(scope, options, logsStack);
+  const [, syncStack] = syncStacks;
+  if (syncStack !== undefined) addDependencies([secrets, ...imagesStacks], [syncStack]);
   const edgeStack = new EdgeStack(scope, { environment, region, servicesStack, generatorAddresses });
   const generatorsStacks =
     isPrimary(environment, region) && hasGenerators(environment)
@@ -105,7 +110,7 @@ function createServingStacks(
       : [];
   addDependencies([secrets, ...imagesStacks], [logsStack, dataStack, servicesStack, ...generatorsStacks]);
   const serving = { logsStack, servicesStack, edgeStack };
-  const monitoringStack = new MonitoringStack(scope, { ...commonProps, ...stores, images, serving });
+  const monitoringStack = new MonitoringStack(scope, { ...commonProps, ...stores, images, serving, syncStack });
   return {
     logsStack,
     mysqlStack,
@@ -115,6 +120,7 @@ function createServingStacks(
       dataStack,
       ...(mysqlStack ? [mysqlStack] : []),
       servicesStack,
+      ...syncStacks,
       edgeStack,
       ...generatorsStacks,
       monitoringStack,
@@ -132,6 +138,21 @@ function createMysql(
   // Importing the ARN keeps the nightly deletion from removing the secret while the cluster refers to it.
   const operatorSecretArn = secrets.secrets.arnOf('mysql-role/operator');
   return new MysqlStack(scope, { environment, region, network, operatorSecretArn, ...mysql });
+}
+
+/** Creates the stacks of Sync storage, if it is in this region. */
+function createSync(
+  scope: Construct,
+  options: RegionOptions,
+  logsStack: LogsStack,
+): readonly [] | readonly [SyncdbStack, SyncStack] {
+  const { environment, region, networks, secrets, images } = options;
+  const sync = syncOf(environment);
+  if (sync === undefined || sync.region.name !== region.name) return [];
+  const commonProps = { environment, region, sync, networkStack: networkOf(networks, region) };
+  const syncdbStack = new SyncdbStack(scope, { ...commonProps, secretsStack: secrets });
+  const image = serviceImage(images, options);
+  return [syncdbStack, new SyncStack(scope, { ...commonProps, logsStack, image, aurora: syncdbStack.aurora })];
 }
 
 /** Creates the witness region's stacks, except for network and peering. */

@@ -175,13 +175,10 @@ interface ClusterLocation {
 }
 
 function clusterLocations(candidates: Candidates): readonly ClusterLocation[] {
-  return twoRegionsLocations(candidates).flatMap(({ at, environment, twoRegions }) =>
-    Object.entries(twoRegions.clusters).map(([name, size]) => ({
-      at: `${at}.clusters.${name}`,
-      environment,
-      size,
-    })),
-  );
+  return twoRegionsLocations(candidates).flatMap(({ at, environment, twoRegions: { clusters, sync } }) => [
+    ...Object.entries(clusters).map(([name, size]) => ({ at: `${at}.clusters.${name}`, environment, size })),
+    ...(sync === undefined ? [] : [{ at: `${at}.sync`, environment, size: sync }]),
+  ]);
 }
 
 interface InstanceTypeLocation {

@@ -11,7 +11,7 @@ import { pageCommands, shellFunctions } from './support/page-commands.ts';
 
 const ACCOUNT = '333333333333';
 const STACKS = [
-  ...['data', 'edge', 'logs', 'services'].map((layer) => `prod-us-east-1-${layer}`),
+  ...['data', 'edge', 'logs', 'services', 'sync'].map((layer) => `prod-us-east-1-${layer}`),
   'loadtest-us-east-1-generators',
 ];
 /** Placeholders in the docs, and the values that this test substitutes. */

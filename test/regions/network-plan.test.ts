@@ -28,6 +28,8 @@ const FIRST_SUBNETS: Readonly<Record<SubnetKind, string>> = {
   generator: '10.20.80.0/24',
   box: '10.20.88.0/24',
   mysql: '10.20.96.0/24',
+  syncstorage: '10.20.104.0/24',
+  syncdb: '10.20.112.0/24',
 };
 const KINDS = Object.keys(FIRST_SUBNETS) as readonly SubnetKind[];
 const SLOTS = [0, 1, 2, 3, 4, 5, 6, 7];

@@ -17,6 +17,10 @@ const NEWEST_SERVICE_HASH = recordedImages.service[0]?.contentHash ?? '';
 
 const MYSQL = { instanceType: 'db.r7g.large', engineVersion: '8.4.mysql_aurora.8.4.7' };
 
+const SYNC = { instanceType: 't4g.small', machinesMin: 2, machinesMax: 4, mysql: MYSQL };
+/** Makes a storage node URL of 65 characters. */
+const LONG_ZONE = 'identity-for-all-of-our-people.example.org';
+
 const EXAMPLES: readonly Example[] = [
   {
     broken: 'environment-name-once',
@@ -306,6 +310,14 @@ const EXAMPLES: readonly Example[] = [
     ],
   },
   {
+    broken: 'machines-each-zone',
+    changes: { 'prod.shape.twoRegions.sync': { ...SYNC, instanceType: 't3.small' } },
+    faults: [
+      'prod.shape.twoRegions.sync.machinesMin: got 2, keepsData requires an instance of each service in every zone (at least 3)',
+      'prod.shape.twoRegions.sync.instanceType: got "t3.small", the instance type must be arm64, like the images (not x86_64)',
+    ],
+  },
+  {
     broken: 'log-routers-two',
     changes: { 'prod.shape.twoRegions.logRouters.machines': 1, 'loadtest.shape.twoRegions.logRouters.machines': 1 },
     faults: ['prod.shape.twoRegions.logRouters.machines: got 1, keepsData requires at least 2 log routers'],
@@ -385,6 +397,40 @@ const EXAMPLES: readonly Example[] = [
     changes: { 'prod.shape.twoRegions.mysql': MYSQL, 'prod.shape.twoRegions.clusters.webhead.machinesMax': 58 },
     faults: [
       'prod.shape.twoRegions.clusters: got 131, at most 130 processes in a region may connect to MySQL: one for each webhead vCPU, dbwriter and token server at machinesMax',
+    ],
+  },
+  {
+    broken: 'sync-region',
+    changes: { 'prod.shape.twoRegions.sync.region': 'us-east-2' },
+    faults: [
+      'prod.shape.twoRegions.sync.region: got "us-east-2", Sync storage must be in a serving region (us-east-1, us-west-2)',
+    ],
+  },
+  {
+    broken: 'sync-nightly-deletion',
+    changes: { 'loadtest.shape.twoRegions.sync': { ...SYNC, region: 'us-west-2' } },
+    faults: [
+      'loadtest.shape.twoRegions.sync.region: got "us-west-2", an environment with deletedAtHour must have Sync storage in its first region',
+    ],
+  },
+  {
+    broken: 'sync-url-length',
+    changes: {
+      'prod.publicZone.name': LONG_ZONE,
+      'prod.accountsName': `accounts.${LONG_ZONE}`,
+      'prod.tokensName': `tokens.${LONG_ZONE}`,
+      'prod.mail.sender': `accounts@${LONG_ZONE}`,
+    },
+    faults: ['us-east-1', 'us-west-2'].map(
+      (region) =>
+        `prod.publicZone.name: got "https://${region}.sync.${LONG_ZONE}", the storage node URL of each serving region must have at most 64 characters`,
+    ),
+  },
+  {
+    broken: 'sync-name-reserved',
+    changes: { 'prod.tokensName': 'sync.idp.example.org' },
+    faults: [
+      'prod.tokensName: got "sync.idp.example.org", the names sync.ZONE and REGION.sync.ZONE are reserved for Sync storage',
     ],
   },
   {

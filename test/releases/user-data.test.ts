@@ -11,13 +11,16 @@ import { dbwriterPlan } from '../../lib/services/dbwriter.ts';
 import { keysignerPlan } from '../../lib/services/keysigner.ts';
 import { tokenserverPlan } from '../../lib/services/tokenserver.ts';
 import { webheadPlan } from '../../lib/services/webhead.ts';
+import { twoRegionsOf } from '../../regions/derived.ts';
 import { LOADTEST, PROD, regionOf } from '../support/construct-stack.ts';
 import { tempDir } from '../support/temp-dir.ts';
 import { fileOf, RELEASES, readsOf, unpack } from './released.ts';
 
 const REGION = regionOf(PROD, 0);
+/** `sync` needs a bake, because these releases have no storage unit. */
+const PROD_WITHOUT_SYNC = { ...PROD, shape: { twoRegions: { ...twoRegionsOf(PROD), sync: undefined } } };
 const PLANS = [webheadPlan, keysignerPlan, dbwriterPlan, tokenserverPlan].flatMap((planOf) =>
-  [PROD, LOADTEST].map((environment) => {
+  [PROD_WITHOUT_SYNC, LOADTEST].map((environment) => {
     const plan = planOf(environment, regionOf(environment, 0));
     return { plan, title: `${plan.role} of ${environment.name}` };
   }),

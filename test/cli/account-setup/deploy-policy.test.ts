@@ -59,6 +59,7 @@ test('allows exactly the services that the templates use', () => {
     'imagebuilder',
     'kms',
     'logs',
+    'rds',
     'route53',
     's3',
     'scheduler',
@@ -70,6 +71,11 @@ test('allows exactly the services that the templates use', () => {
     'wafv2',
   ]);
 });
+
+test('the only readable secret is the master login of the Sync database', () =>
+  expect(statement('ReadOnlyTheMasterPassword').NotResource).toEqual([
+    'arn:aws:secretsmanager:*:333333333333:secret:picl-idp/prod/sync-mysql-role/operator-??????',
+  ]));
 
 test('throws for a resource type of an unknown service', () => {
   const [{ name } = { name: '' }] = stacks;

@@ -17,7 +17,9 @@ const PolicyArn = `arn:aws:iam::${ACCOUNT}:policy/picl-idp-deploy`;
 const OWN_POLICY = `arn:aws:iam::${ACCOUNT}:policy/own`;
 const READ_SECRET = 'secretsmanager:GetSecretValue';
 const region = 'us-east-1';
-const prod = stacksOf(sharedStacks(), 'prod');
+const prodWithSync = stacksOf(sharedStacks(), 'prod');
+/** Has no Aurora cluster. */
+const prod = prodWithSync.filter(({ layer }) => layer !== 'syncdb');
 const primary = prod.filter((stack) => stack.region === region);
 /** Moto has no policy simulator. */
 const simulate = jest.spyOn(IAM.prototype, 'simulatePrincipalPolicy');
@@ -79,7 +81,7 @@ test('an empty account gets one policy version that covers all of its stacks', a
 
 test.each(['a014994', '3c2abfa', '20e5f06'])('the policy of release %s is extended for Aurora', async (commit) => {
   await createDeployPolicy(execFileSync('git', ['show', `${commit}:docs/deploy-policy.json`], { encoding: 'utf8' }));
-  const stacks = [...prod, ...withAurora('small', 'eu-west-1')];
+  const stacks = [...prodWithSync, ...withAurora('small', 'eu-west-1')];
   expect((await read(stacks)).policy).toBe('outdated');
   await apply(stacks);
   expect((await read(stacks)).policy).toBe('current');

@@ -39,7 +39,7 @@ describe('with an empty record', () => {
   test('exactly the stacks with a launch template reject a deploy', () => {
     const launching = new Set(resourcesOf(stacks, 'AWS::EC2::LaunchTemplate').map(({ stack }) => stack.name));
     expect(rejected(stacks)).toEqual([...launching]);
-    expect(launching.size).toBe(7);
+    expect(launching.size).toBe(8);
     expect(rejected(baked)).toEqual([]);
   });
 
@@ -113,10 +113,12 @@ describe('an image counts as not baked', () => {
 });
 
 describe('a real record', () => {
+  const withoutSync = { 'prod.shape.twoRegions.sync': undefined };
   const settingsIn = (stacks: readonly AssembledStack[]) => JSON.stringify(stacks.map(({ template }) => template));
 
   test('of a014994, which names no release, gets only the settings that this release reads', () => {
     const changes = {
+      ...withoutSync,
       'recorded-images.service[0].release': undefined,
       'recorded-images.ring[0].release': undefined,
       releases: { [FIRST_RELEASE]: readReleaseFiles(process.cwd())[FIRST_RELEASE] },
@@ -126,8 +128,13 @@ describe('a real record', () => {
     expect(settingsIn(stacks)).not.toContain('DBWRITER_JOURNAL');
   });
 
+  test('of a release without the storage unit must be baked again before sync is added', () =>
+    expect(() => stacksAfter({ 'releases.aaaaaaaaaaaa': secondRelease }, 'prod')).toThrow(
+      /the release has no picl-idp-syncstorage\.service.*bake new images first/s,
+    ));
+
   test('of 3c2abfa is deployable', () => {
-    const stacks = stacksAfter({ 'releases.aaaaaaaaaaaa': secondRelease }, 'prod');
+    const stacks = stacksAfter({ ...withoutSync, 'releases.aaaaaaaaaaaa': secondRelease }, 'prod');
     expect(rejected(stacks)).toEqual([]);
     expect(settingsIn(stacks)).toContain('DBWRITER_JOURNAL');
   });

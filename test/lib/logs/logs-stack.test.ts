@@ -133,6 +133,7 @@ describe("the routers' security groups", () => {
       'in 2514 from prod-us-east-1-services keysigner instances',
       'in 2514 from prod-us-east-1-services tokenserver instances',
       'in 2514 from prod-us-east-1-services webhead instances',
+      'in 2514 from prod-us-east-1-sync syncstorage instances',
       'out 2514 to log router instances',
     ]);
     expect(rulesOf(prod, WEST, 'log router load balancer')).toEqual([

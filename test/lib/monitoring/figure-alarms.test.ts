@@ -11,7 +11,10 @@ import { stacksAfter } from '../../support/topology/synthesized.ts';
 function prodOnFirstRelease(kinds: readonly ('service' | 'ring')[]): readonly AssembledStack[] {
   const first = 'f'.repeat(12);
   const records = Object.fromEntries(kinds.map((kind) => [`recorded-images.${kind}[0].release`, first]));
-  return stacksAfter({ [`releases.${first}`]: readsOf('a014994'), ...records }, 'prod');
+  return stacksAfter(
+    { [`releases.${first}`]: readsOf('a014994'), ...records, 'prod.shape.twoRegions.sync': undefined },
+    'prod',
+  );
 }
 
 /** Returns a stack's alarms on custom metrics, keyed by name without the environment and region prefix. */
@@ -56,14 +59,18 @@ test('every alarm uses a metric and dimensions that routers publish', () => {
     repairs: { days: 1 },
     hintsNotKept: { '10.20.40.20': 1 },
   };
-  const fields = { well: true, lostLines: 1, figures: { ...ringNode, 'restarts.worker': 1 } };
+  const fields = {
+    well: true,
+    lostLines: 1,
+    figures: { ...ringNode, 'restarts.worker': 1, 'sync.cleanupFailures': 1 },
+  };
   figures.add({ id: '1', writtenAt: 0, members: fields });
   const sent = figures.data().map(({ MetricName, Dimensions }) => [MetricName, Dimensions?.map(({ Name }) => Name)]);
   const routerMetrics = [
     ['LinesRefused', ['Router']],
     ['OldestWait', ['Router', 'Reader']],
   ];
-  for (const alarm of alarmsIn('loadtest-us-west-2-monitoring', sharedStacks()).values()) {
+  for (const alarm of alarmsIn('prod-us-west-2-monitoring', sharedStacks()).values()) {
     const dimensions = asArray(alarm['Dimensions']).map((dimension) => asObject(dimension)['Name']);
     expect([...sent, ...routerMetrics]).toContainEqual([alarm['MetricName'], dimensions]);
   }

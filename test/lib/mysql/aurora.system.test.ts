@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import { deployPolicy, deployPolicyFiles } from '../../../cli/account-setup/deploy-policy.ts';
-import { type AssembledStack, resourcesOf, stacksOf } from '../../../cli/assembly.ts';
+import { type AssembledStack, resourcesOf } from '../../../cli/assembly.ts';
 import { priceEnvironment } from '../../../cli/cost/price-environment.ts';
 import { compareStacks } from '../../../cli/guard/compare.ts';
 import { isBlocking } from '../../../cli/guard/refusal.ts';
@@ -13,7 +13,7 @@ import { RDS_HANDLERS } from '../../../tools/trial/handlers/rds.ts';
 import { NO_SOURCES, ONE_FILE, reviewText, sectionsOf } from '../../cli/review/support/review-text.ts';
 import { expectSoundPlan } from '../../cli/review/support/sound-plan.ts';
 import { mysqltest } from '../../fixtures/regions/mysqltest.ts';
-import { sharedStacks, stackNamed } from '../../support/topology/assembly.ts';
+import { stackNamed } from '../../support/topology/assembly.ts';
 import { changedStacks, resourceIn } from '../../support/topology/changed.ts';
 import { stacksAfter } from '../../support/topology/synthesized.ts';
 
@@ -21,7 +21,9 @@ type Stacks = readonly AssembledStack[];
 
 const SHAPE = 'prod.shape.twoRegions';
 const { mysql, witness } = mysqltest.shape.twoRegions;
-const declared = { [`${SHAPE}.mysql`]: mysql };
+/** test/lib/stacks/sync.test.ts covers the Sync database. */
+const withoutSync = { [`${SHAPE}.sync`]: undefined };
+const declared = { ...withoutSync, [`${SHAPE}.mysql`]: mysql };
 const serving = { ...declared, [`${SHAPE}.store`]: 'mysql' };
 const alone = {
   ...serving,
@@ -31,13 +33,20 @@ const alone = {
   'prod.regions[1].ringNodes': [],
 };
 /** Prod at each stage of its move. */
-const CASSANDRA = stacksOf(sharedStacks(), 'prod');
+const CASSANDRA = stacksAfter(withoutSync, 'prod');
 const [DECLARED, SERVING, MYSQL] = [
   stacksAfter(declared, 'prod'),
   stacksAfter(serving, 'prod'),
   stacksAfter(alone, 'prod'),
 ];
-const ONE_REGION = stacksAfter({ mysqltest: { ...mysqltest, regions: [mysqltest.regions[0]] } }, 'mysqltest');
+const ONE_REGION = stacksAfter(
+  {
+    mysqltest: structuredClone(mysqltest),
+    'mysqltest.regions[1]': undefined,
+    'mysqltest.shape.twoRegions.sync': undefined,
+  },
+  'mysqltest',
+);
 
 const settingsOf = (stacks: Stacks, wanted: string) =>
   readTopology(stacks).machines.find(({ role, stack }) => role === wanted && stack.region === 'us-east-1')?.userData

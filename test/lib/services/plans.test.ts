@@ -109,7 +109,7 @@ describe('service settings', () => {
   test('refer to secrets by name and never contain their values', () => {
     const values = Object.values(PLANS).flatMap((plan) => Object.entries(plan(PROD, EAST).settings));
     const secrets = values.filter(([setting]) => setting.endsWith('_SECRET'));
-    expect(secrets).toHaveLength(14);
+    expect(secrets).toHaveLength(15);
     expect(secrets.filter(([, value]) => !value.startsWith('secretsmanager:picl-idp/prod/'))).toEqual([]);
   });
 
@@ -148,6 +148,7 @@ describe('service permissions', () => {
       'tokenserver-dbwriter',
       'operator-dbwriter',
       'ring-role/dbwriter',
+      'dbwriter-syncstorage',
     ]);
     expect(actionsOf('dbwriter')).toEqual([
       'logs:CreateLogStream',

@@ -40,7 +40,7 @@ describe('a single region', () => {
 
   test('has no peering stack', () =>
     expect(SINGLE_PROD.map(({ layer }) => layer).sort()).toEqual(
-      'data edge logs monitoring network secrets services'.split(' '),
+      'data edge logs monitoring network secrets services sync syncdb'.split(' '),
     ));
 
   test('names no other region, and has no empty list of IAM resources, backup copies or secret replicas', () => {

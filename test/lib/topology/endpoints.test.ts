@@ -152,7 +152,7 @@ describe('the checks detect', () => {
       resourceIn(template, 'AWS::EC2::VPCEndpoint', '.secretsmanager').Properties['ServiceName'] =
         'com.amazonaws.us-east-1.sts';
     });
-    const closed = ['keysigner', 'log-router', 'ring-node'];
+    const closed = ['keysigner', 'log-router', 'ring-node', 'syncstorage'];
     expect(unroutableCalls(bare)).toEqual(closed.map((role) => `${role} calls secretsmanager`));
     expect(unusedEndpoints(bare)).toHaveLength(1);
   });

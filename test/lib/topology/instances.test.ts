@@ -10,6 +10,7 @@ import type { Environment } from '../../../app/platform/config.ts';
 import { readDbwriterConfig } from '../../../app/services/dbwriter/config.ts';
 import { readKeysignerConfig } from '../../../app/services/keysigner/config.ts';
 import { readLogRouterConfig } from '../../../app/services/log-router/config.ts';
+import { readSyncstorageConfig } from '../../../app/services/syncstorage/config.ts';
 import { readTokenserverConfig } from '../../../app/services/tokenserver/config.ts';
 import { readWebheadConfig } from '../../../app/services/webhead/config.ts';
 import { asArray, asObject, keyOf, type Properties, resourcesOf, stacksOf } from '../../../cli/assembly.ts';
@@ -39,6 +40,7 @@ const READERS: Readonly<
   'log-router': { prefix: 'LOG_ROUTER_', read: readLogRouterConfig },
   'mail-sink': { prefix: 'MAIL_SINK_', read: readMailSinkConfig },
   'ring-node': { prefix: 'RING_NODE_', read: readCassandraNodeConfig },
+  syncstorage: { prefix: 'SYNCSTORAGE_', read: readSyncstorageConfig },
   tokenserver: { prefix: 'TOKENSERVER_', read: readTokenserverConfig },
   webhead: { prefix: 'WEBHEAD_', read: readWebheadConfig },
 };
@@ -62,10 +64,13 @@ const settingErrors = ({ machines }: Topology) =>
     }),
   );
 
-/** Simulates a deploy by replacing references to NAT gateway addresses with an IP address. */
+/** Simulates a deploy by replacing references to NAT gateway addresses and database endpoints with an IP address. */
 const deployed = (settings: Readonly<Record<string, string>>) =>
   Object.fromEntries(
-    Object.entries(settings).map(([name, value]) => [name, value.replace(/<[^>]+Nat\w+PublicIp\w+>/g, '192.0.2.1')]),
+    Object.entries(settings).map(([name, value]) => [
+      name,
+      value.replace(/<[^>]+(Nat\w+PublicIp|EndpointAddress)\w+>/g, '192.0.2.1'),
+    ]),
   );
 
 const errorsOf = (read: () => unknown, key: string) => {
@@ -203,7 +208,7 @@ describe.each(ENVIRONMENTS)('in %s', (environment) => {
     const policies = resourcesOf(stacks, 'AWS::AutoScaling::ScalingPolicy').map(({ resource }) =>
       JSON.stringify(resource.Properties?.['TargetTrackingConfiguration']),
     );
-    expect(policies).toHaveLength(environment === 'dev' ? 0 : 6);
+    expect(policies.length).toBe({ dev: 0, loadtest: 6, prod: 7 }[environment]);
     expect(policies.filter((policy) => !policy?.includes('ASGAverageCPUUtilization'))).toEqual([]);
     expect(resourcesOf(stacks, 'AWS::AutoScaling::LifecycleHook', 'AWS::AutoScaling::ScheduledAction')).toEqual([]);
   });

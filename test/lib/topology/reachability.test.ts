@@ -79,9 +79,10 @@ describe.each(TWO_REGIONS)('in %s', (environment) => {
   test('only log routers can reach OpenSearch', () =>
     expect(sourcesOf(topology, 443, 'OpenSearch domain')).toEqual(['log router instances']));
 
-  test('the internet can reach only the token server and webhead load balancers, on ports 443 and 80', () => {
+  test('the internet can reach only the load balancers of the public services, on ports 443 and 80', () => {
     const flows = topology.flows.filter(({ from }) => from === INTERNET);
-    expect(toNames(flows)).toEqual(['tokenserver load balancer', 'webhead load balancer']);
+    const storage = environment === 'prod' ? ['syncstorage load balancer'] : [];
+    expect(toNames(flows)).toEqual([...storage, 'tokenserver load balancer', 'webhead load balancer']);
     expect([...new Set(flows.map(({ fromPort, toPort }) => `${fromPort}-${toPort}`))].sort()).toEqual([
       '443-443',
       '80-80',

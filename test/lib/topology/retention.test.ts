@@ -16,7 +16,8 @@ const STATEFUL = [
   'AWS::EFS::FileSystem',
   'AWS::KMS::Key',
   'AWS::OpenSearchService::Domain',
-  'AWS::RDS::DBInstance',
+  // Aurora's data belongs to the cluster, not to its instances.
+  'AWS::RDS::DBCluster',
   'AWS::S3::Bucket',
   'AWS::SecretsManager::Secret',
 ];
@@ -49,10 +50,11 @@ describe('in prod', () => {
       'AWS::Backup::BackupVault': 2,
       'AWS::EC2::NetworkInterface': 7,
       'AWS::EC2::Volume': 11,
-      'AWS::KMS::Key': 3,
+      'AWS::KMS::Key': 4,
       'AWS::OpenSearchService::Domain': 1,
+      'AWS::RDS::DBCluster': 1,
       'AWS::S3::Bucket': 2,
-      'AWS::SecretsManager::Secret': 24,
+      'AWS::SecretsManager::Secret': 29,
     }));
 
   test('every stack has termination protection', () =>

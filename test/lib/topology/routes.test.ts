@@ -126,6 +126,8 @@ test('keysigner, Cassandra, log router, OpenSearch and endpoint subnets are isol
     ...closed,
     dbwriter: 'nat',
     public: 'internet',
+    syncdb: 'none',
+    syncstorage: 'none',
     tokenserver: 'nat',
     webhead: 'nat',
   });

@@ -57,6 +57,8 @@ test('the app has exactly the expected stacks', () =>
     'prod-us-east-1-peering',
     'prod-us-east-1-secrets',
     'prod-us-east-1-services',
+    'prod-us-east-1-sync',
+    'prod-us-east-1-syncdb',
     'prod-us-east-2-data',
     'prod-us-east-2-monitoring',
     'prod-us-east-2-network',

@@ -19,6 +19,8 @@ const RARE_LINES = [
   { service: 'ring-node', level: 30, figures: { hintsNotKept: { '10.20.40.21': 5 } }, msg: 'figures' },
   { service: 'ring-node', level: 40, msg: 'scheduled repair was incomplete: the next round retries' },
   { service: 'webhead', level: 40, process: 'worker', exitCode: 1, msg: 'a process ended and will be restarted' },
+  { service: 'syncstorage', level: 50, msg: 'a request failed' },
+  { service: 'dbwriter', level: 50, msg: 'Sync cleanup failed' },
   { service: 'keysigner', level: 50, lostLines: 12, msg: 'log lines were dropped because they could not be written' },
 ];
 

@@ -1,0 +1,103 @@
+/** The two stacks of Sync storage: its database, and the instances that serve it. Only `monitoring` depends on them. */
+
+import type { Construct } from 'constructs';
+import { isPrimary, type Sync } from '../../regions/derived.ts';
+import { Cluster } from '../cluster/cluster.ts';
+import { Firewall } from '../edge/firewall.ts';
+import type { StartImage } from '../image/start-image.ts';
+import { Aurora } from '../mysql/aurora.ts';
+import { secretName } from '../names.ts';
+import { addBalancerRecord } from '../network/records.ts';
+import { allow } from '../network/security-group.ts';
+import { LOG_PORT, MYSQL_PORT } from '../ports.ts';
+import { syncstoragePlan } from '../services/syncstorage.ts';
+import type { LogsStack } from './logs-stack.ts';
+import type { NetworkStack } from './network-stack.ts';
+import { RegionStack, type RegionStackProps } from './region-stack.ts';
+import type { SecretsStack } from './secrets-stack.ts';
+
+export interface SyncdbStackProps extends RegionStackProps {
+  readonly sync: Sync;
+  readonly networkStack: NetworkStack;
+  readonly secretsStack: SecretsStack;
+}
+
+export class SyncdbStack extends RegionStack {
+  readonly aurora: Aurora;
+
+  constructor(scope: Construct, props: SyncdbStackProps) {
+    const { environment, region, sync, networkStack, secretsStack } = props;
+    super(scope, 'syncdb', props, `The Sync database of ${environment.name} in ${region.name}.`);
+    // Importing the ARN keeps the nightly deletion from removing the secret first. The other region reads its replica
+    // by name, so that the stack can be created after the primary region is lost.
+    const operatorSecretArn = isPrimary(environment, region)
+      ? secretsStack.secrets.arnOf('sync-mysql-role/operator')
+      : secretName(environment, 'sync-mysql-role/operator');
+    this.addStackDependency(secretsStack);
+    this.aurora = new Aurora(this, 'Aurora', {
+      environment,
+      region,
+      network: networkStack.network,
+      purpose: 'sync',
+      operatorSecretArn,
+      ...sync.mysql,
+    });
+  }
+}
+
+export interface SyncStackProps extends RegionStackProps {
+  readonly sync: Sync;
+  readonly networkStack: NetworkStack;
+  readonly logsStack: LogsStack;
+  readonly aurora: Aurora;
+  readonly image: StartImage;
+}
+
+/**
+ * One storage node. Its DNS record has no health check or failover, because no other region has its data.
+ * Failure behavior: it survives the loss of a zone. While its region is down, Sync pauses and accounts keep working.
+ */
+export class SyncStack extends RegionStack {
+  readonly syncstorage: Cluster;
+  /** The database, which is in the `syncdb` stack. */
+  readonly aurora: Aurora;
+  readonly firewall: Firewall | undefined;
+
+  constructor(scope: Construct, props: SyncStackProps) {
+    const { environment, region, sync, networkStack, logsStack, aurora, image } = props;
+    super(scope, 'sync', props, `The Sync storage service of ${environment.name} in ${region.name}.`);
+    this.aurora = aurora;
+    this.syncstorage = new Cluster(this, 'Syncstorage', {
+      environment,
+      region,
+      network: networkStack.network,
+      endpoints: networkStack.endpoints.securityGroup,
+      image,
+      plan: syncstoragePlan(environment, sync, aurora.endpoints.writer),
+      size: sync,
+    });
+    const { machines, balancer, plan } = this.syncstorage;
+    allow(this.syncstorage, 'MachinesToLogs', {
+      from: machines,
+      to: logsStack.routers.balancerGroup,
+      port: LOG_PORT,
+      why: 'log shipping',
+    });
+    allow(this.syncstorage, 'MachinesToMysql', {
+      from: machines,
+      to: aurora.securityGroup,
+      port: MYSQL_PORT,
+      why: 'SQL reads and writes',
+    });
+    addBalancerRecord(this, 'Name', { zoneId: environment.publicZone.id, name: plan.domainNames[0], balancer });
+    if (sync.requestsPerAddressMax === undefined) return;
+    this.firewall = new Firewall(this, 'Firewall', {
+      environment,
+      region,
+      purpose: 'sync',
+      balancerArns: { OfBalancer: balancer.arn },
+      requestsPerAddressMax: sync.requestsPerAddressMax,
+      spared: [],
+    });
+  }
+}

@@ -1,0 +1,64 @@
+/** Validation rules for Sync storage. The rules in `size.ts` cover its instance type and counts. */
+
+import { servingRegions, syncNodeUrl } from '../derived.ts';
+import { type Candidates, type Rule, twoRegionsLocations } from './rule.ts';
+
+/** The token server's limit, from app/domain/assignments/node-secrets.ts. */
+const NODE_URL_LENGTH_MAX = 64;
+
+export const SYNC_RULES: readonly Rule[] = [
+  {
+    id: 'sync-region',
+    rule: 'Sync storage must be in a serving region',
+    check: (candidates) =>
+      syncLocations(candidates)
+        .filter(({ sync, regionNames }) => sync.region !== undefined && !regionNames.includes(sync.region))
+        .map(({ at, sync, regionNames }) => ({
+          path: `${at}.sync.region`,
+          got: sync.region,
+          allowed: regionNames.join(', '),
+        })),
+  },
+  {
+    // Only an import keeps the schedules from deleting the master secret before the cluster, and imports are regional.
+    id: 'sync-nightly-deletion',
+    rule: 'an environment with deletedAtHour must have Sync storage in its first region',
+    check: (candidates) =>
+      syncLocations(candidates)
+        .filter(({ environment: { lifetime } }) => lifetime !== undefined && 'deletedAtHour' in lifetime)
+        .filter(({ sync, regionNames }) => sync.region !== undefined && regionNames.indexOf(sync.region) > 0)
+        .map(({ at, sync }) => ({ path: `${at}.sync.region`, got: sync.region })),
+  },
+  {
+    id: 'sync-url-length',
+    rule: `the storage node URL of each serving region must have at most ${NODE_URL_LENGTH_MAX} characters`,
+    check: (candidates) =>
+      syncLocations(candidates).flatMap(({ label, environment, regionNames }) =>
+        regionNames
+          .map((name) => ({ path: `${label}.publicZone.name`, got: syncNodeUrl(environment, name) }))
+          .filter(({ got }) => got.length > NODE_URL_LENGTH_MAX),
+      ),
+  },
+  {
+    id: 'sync-name-reserved',
+    rule: 'the names sync.ZONE and REGION.sync.ZONE are reserved for Sync storage',
+    check: (candidates) =>
+      syncLocations(candidates).flatMap(({ label, environment, regionNames }) => {
+        // A service named sync.ZONE would have the node's name as its regional name.
+        const parent = `sync.${environment.publicZone.name}`;
+        const reserved = [parent, ...regionNames.map((name) => `${name}.${parent}`)];
+        return (['accountsName', 'tokensName'] as const)
+          .map((field) => ({ path: `${label}.${field}`, got: environment[field] }))
+          .filter(({ got }) => reserved.includes(got));
+      }),
+  },
+];
+
+/** Every environment with `sync`, and the names of its serving regions, any of which may have to host the node. */
+function syncLocations(candidates: Candidates) {
+  return twoRegionsLocations(candidates).flatMap((location) => {
+    const { sync } = location.twoRegions;
+    const regionNames = servingRegions(location.environment).map(({ name }) => name);
+    return sync === undefined ? [] : [{ ...location, sync, regionNames }];
+  });
+}
