@@ -1,7 +1,7 @@
 /** Reads from an environment's templates which stores it has, and which one its services use. */
 
 import type { StoreKind } from '../../regions/schema.ts';
-import { type AssembledStack, asObject, resourcesOf } from '../assembly.ts';
+import { type AssembledStack, asObject, resourcesOf, type StackResource } from '../assembly.ts';
 import { extractScript } from './user-data.ts';
 
 export const AURORA_CLUSTER = 'AWS::RDS::DBCluster';
@@ -12,16 +12,45 @@ export const DEPLOY_POLICY_FILES = {
   mysql: 'docs/deploy-policy-mysql.json',
 } as const;
 
+/** Whether the stack exists only because the environment has `sync`. */
+export function isSyncStack({ layer }: Pick<AssembledStack, 'layer'>): boolean {
+  return layer === 'sync' || layer === 'syncdb';
+}
+
+/** The Aurora clusters of the accounts store, one per region. */
+export function accountsClusters(stacks: readonly AssembledStack[]): readonly StackResource[] {
+  return resourcesOf(stacks, AURORA_CLUSTER).filter(({ stack }) => !isSyncStack(stack));
+}
+
+export function hasMysqlStore(stacks: readonly AssembledStack[]): boolean {
+  return accountsClusters(stacks).length > 0;
+}
+
+/** The Aurora cluster that holds an environment's Sync data. */
+export function syncCluster(stacks: readonly AssembledStack[]): StackResource | undefined {
+  return resourcesOf(stacks.filter(isSyncStack), AURORA_CLUSTER)[0];
+}
+
+/** Whether there is any Aurora cluster, for accounts or for Sync. */
 export function hasAurora(stacks: readonly AssembledStack[]): boolean {
   return resourcesOf(stacks, AURORA_CLUSTER).length > 0;
 }
 
 /** @returns undefined if the stacks have no dbwriter cluster. */
 export function storeInUse(stacks: readonly AssembledStack[]): StoreKind | undefined {
+  return /^DBWRITER_STORE=(cassandra|mysql)$/m.exec(userDataOf(stacks))?.[1] as StoreKind | undefined;
+}
+
+/** @returns the URL of the storage node that the stacks serve, or undefined if they have no `sync` stack. */
+export function syncNodeIn(stacks: readonly AssembledStack[]): string | undefined {
+  return /^SYNCSTORAGE_PUBLIC_URL=(.+)$/m.exec(userDataOf(stacks.filter(isSyncStack)))?.[1];
+}
+
+function userDataOf(stacks: readonly AssembledStack[]): string {
   const scripts = resourcesOf(stacks, 'AWS::EC2::LaunchTemplate').map(({ resource }) =>
     extractScript(asObject(resource.Properties?.['LaunchTemplateData'])['UserData']),
   );
-  return /^DBWRITER_STORE=(cassandra|mysql)$/m.exec(scripts.join('\n'))?.[1] as StoreKind | undefined;
+  return scripts.join('\n');
 }
 
 /** @param stacks the stacks of all environments. */
