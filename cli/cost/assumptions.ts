@@ -9,6 +9,10 @@ import { SECONDS_PER_MONTH } from './prices.ts';
 export const REQUESTS_PER_SECOND_PER_WEBHEAD = 3;
 /** Average request rate of a box (the single-host deployment). */
 export const REQUESTS_PER_SECOND_PER_BOX = 0.1;
+/** Two million users send about 900 requests a second to the account services, and 1,500 to Sync storage. */
+export const SYNC_REQUESTS_PER_REQUEST = 1500 / 900;
+/** Those users store about 3 MB each. */
+export const SYNC_GB_PER_REQUEST_PER_SECOND = 4;
 
 const RESPONSE_KB = 2;
 /** Cross-AZ traffic per request: load balancer to webhead, to keysigner or dbwriter, and to two more replicas. */
@@ -33,7 +37,7 @@ const KB_PER_GB = 1_000_000;
 
 /** Backup size as a fraction of volume size: the used blocks plus a few days of changes. */
 export const BACKUP_SIZE_RATIO = 0.5;
-/** The size of an Aurora cluster volume. Backups beyond the free first day are assumed to take as much again. */
+/** The size of the accounts' Aurora volume. Backups beyond the free first day are assumed to take as much again. */
 export const AURORA_GB = 100;
 /** Aurora I/Os in one region for each of its requests, including replicated writes. Most reads are cached. */
 export const AURORA_IOS_PER_REQUEST = 2;

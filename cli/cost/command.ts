@@ -13,7 +13,7 @@ export function costCommand(): Command {
     .argument('<environment>', 'for example prod')
     .option(
       '--requests-per-second <number>',
-      'override the assumed average request rate, across all regions',
+      'override the assumed average request rate of the account services, across all regions',
       parseRate,
     )
     .addOption(assemblyOption())

@@ -2,16 +2,21 @@
 
 import { type AssembledStack, resourcesOf, type StackResource, tagOf } from '../assembly.ts';
 import { type InstanceGroup, instanceGroups } from '../instance-groups.ts';
+import { isSyncStack } from '../topology/stores.ts';
 import {
+  AURORA_GB,
+  AURORA_IDLE_MILLION_IOS,
   estimateTraffic,
   REQUESTS_PER_SECOND_PER_BOX,
   REQUESTS_PER_SECOND_PER_WEBHEAD,
+  SYNC_GB_PER_REQUEST_PER_SECOND,
+  SYNC_REQUESTS_PER_REQUEST,
   type Traffic,
 } from './assumptions.ts';
 import { instanceCostLines } from './instance-lines.ts';
 import { type CostLine, mergeLines, monthlyCost, totalMonthlyCost } from './lines.ts';
-import { PRICES, UNKNOWN_PRICE } from './prices.ts';
-import { FREE, NOT_PRICED, PRICED } from './resource-lines.ts';
+import { HOURS_PER_MONTH, PRICES, UNKNOWN_PRICE } from './prices.ts';
+import { FREE, NOT_PRICED, PRICED, type PricingContext } from './resource-lines.ts';
 
 interface CostGroup {
   readonly group: string;
@@ -21,6 +26,7 @@ interface CostGroup {
 }
 
 export interface EnvironmentCost {
+  /** Includes Sync storage. */
   readonly dollarsAMonth: number;
   /** Most expensive first. */
   readonly groups: readonly CostGroup[];
@@ -32,6 +38,8 @@ export interface EnvironmentCost {
   readonly unknown: readonly { readonly type: string; readonly count: number }[];
 }
 
+/** The group with all costs of Sync storage, which has its own allowance. */
+export const SYNC_GROUP = 'Sync storage';
 const LOAD_BALANCER_TYPE = 'AWS::ElasticLoadBalancingV2::LoadBalancer';
 const TRAFFIC_CATEGORY = 'traffic';
 /** The tag by which AWS Backup selects volumes. */
@@ -52,13 +60,15 @@ export function priceEnvironment(
   const servingRegionCount = Math.max(1, webheads.length);
   const trafficPerRegion = estimateTraffic(requestsPerSecond / servingRegionCount);
   const resources = resourcesOf(stacks);
-  const context = { traffic: trafficPerRegion, backedUpGib: (region: string) => backedUpGib(resources, region) };
+  const context = {
+    traffic: trafficPerRegion,
+    backedUpGib: (region: string) => backedUpGib(resources, region),
+    aurora: { gb: AURORA_GB, idleMillionIos: AURORA_IDLE_MILLION_IOS },
+  };
   const allLines = mergeLines([
-    ...groups.flatMap(instanceCostLines),
-    ...resources.flatMap((stackResource) => {
-      const { Type: type, Properties: properties = {} } = stackResource.resource;
-      return PRICED[type]?.(properties, stackResource, context) ?? [];
-    }),
+    ...groups.filter((group) => !isForSync(group)).flatMap(instanceCostLines),
+    ...resources.filter((entry) => !isForSync(entry)).flatMap((entry) => resourceLines(entry, context)),
+    ...syncLines(stacks, estimateTraffic(requestsPerSecond * SYNC_REQUESTS_PER_REQUEST)),
     ...publicZoneLines(resources),
     ...trafficLines(resources, estimateTraffic(requestsPerSecond), servingRegionCount),
   ]).filter(({ quantity }) => quantity > 0);
@@ -72,6 +82,40 @@ export function priceEnvironment(
     notPriced,
     unknown: [...unknown, ...unpricedInstances.map(({ what: type, quantity: count }) => ({ type, count }))],
   };
+}
+
+/** Removes the resources of `SYNC_GROUP` before pricing, so that an unknown price among them does not matter. */
+export function withoutSync(stacks: readonly AssembledStack[]): readonly AssembledStack[] {
+  return stacks.map((stack) => {
+    const kept = Object.entries(stack.template.Resources).filter(([id]) => !isForSync({ stack, id }));
+    return { ...stack, template: { ...stack.template, Resources: Object.fromEntries(kept) } };
+  });
+}
+
+function resourceLines(entry: StackResource, context: PricingContext): readonly CostLine[] {
+  const { Type: type, Properties: properties = {} } = entry.resource;
+  return PRICED[type]?.(properties, entry, context) ?? [];
+}
+
+/** Sync's secrets and alarms are in shared stacks, where their logical ids identify them. */
+function isForSync({ stack, id }: Pick<StackResource, 'stack' | 'id'>): boolean {
+  return isSyncStack(stack) || id.includes('Sync');
+}
+
+/** @param traffic that of all users, because one region serves them. */
+function syncLines(stacks: readonly AssembledStack[], traffic: Traffic): readonly CostLine[] {
+  const resources = resourcesOf(stacks).filter(isForSync);
+  if (resources.length === 0) return [];
+  const aurora = { gb: traffic.requestsPerSecond * SYNC_GB_PER_REQUEST_PER_SECOND, idleMillionIos: 0 };
+  // The account services use up the free data transfer.
+  const internetGb = traffic.gbPerHour * HOURS_PER_MONTH;
+  const lines: readonly Omit<CostLine, 'group'>[] = [
+    ...instanceGroups(stacks).filter(isForSync).flatMap(instanceCostLines),
+    ...resources.flatMap((entry) => resourceLines(entry, { traffic, aurora, backedUpGib: () => 0 })),
+    { what: 'to the internet', quantity: internetGb, price: PRICES.toInternet, assumed: true },
+    { what: 'between zones', quantity: traffic.betweenZonesGb, price: PRICES.betweenZones, assumed: true },
+  ];
+  return lines.map((line) => ({ ...line, group: SYNC_GROUP }));
 }
 
 function assumedRequestRate(webheads: readonly InstanceGroup[]): number {

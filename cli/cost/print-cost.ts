@@ -1,14 +1,21 @@
 /** Prints the result of `picl-idp cost` as text or JSON. */
 
 import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/cli/options.ts';
+import { syncOf } from '../../regions/derived.ts';
+import { loadEnvironment } from '../../regions/environments.ts';
 import { readAssembly, stacksOf } from '../assembly.ts';
 import type { TemplatesOptions } from '../options.ts';
 import { type CostLine, groupTitle, monthlyCost } from './lines.ts';
-import { type EnvironmentCost, priceEnvironment } from './price-environment.ts';
+import { type EnvironmentCost, priceEnvironment, SYNC_GROUP } from './price-environment.ts';
 import { PRICES_REGION } from './prices.ts';
 
 export interface CostOptions extends TemplatesOptions {
   readonly requestsPerSecond?: number;
+}
+
+interface SyncCost {
+  readonly dollarsAMonth: number;
+  readonly budgetDollarsAMonth: number;
 }
 
 const LABEL_WIDTH = 56;
@@ -18,9 +25,20 @@ const DOLLARS_WIDTH = 12;
 export function printCost(environment: string, options: CostOptions, output: Output): number {
   const stacks = stacksOf(readAssembly(options.assembly), environment);
   const cost = priceEnvironment(stacks, options);
-  if (options.json) output.log(JSON.stringify({ environment, ...toJson(cost) }));
-  else for (const line of textLines(environment, cost)) output.log(line);
+  const sync = syncCost(environment, cost);
+  if (options.json) output.log(JSON.stringify({ environment, ...toJson(cost), sync }));
+  else for (const line of textLines(environment, cost, sync)) output.log(line);
   return cost.unknown.length === 0 ? EXIT_OK : EXIT_FAILURE;
+}
+
+/** The allowance comes from `regions/`, because the templates have only the account's total budget. */
+function syncCost(environment: string, { groups }: EnvironmentCost): SyncCost | undefined {
+  const priced = groups.find(({ group }) => group === SYNC_GROUP);
+  if (priced === undefined) return undefined;
+  const sync = syncOf(loadEnvironment(environment));
+  if (sync === undefined)
+    throw new Error(`assembly: ${environment} has Sync storage, but not in regions/; run "npm run synth" to update it`);
+  return { dollarsAMonth: roundToCents(priced.dollarsAMonth), budgetDollarsAMonth: sync.budgetDollarsAMonth };
 }
 
 function toJson(cost: EnvironmentCost) {
@@ -47,8 +65,13 @@ function toJson(cost: EnvironmentCost) {
   };
 }
 
-function* textLines(environment: string, cost: EnvironmentCost) {
+function* textLines(environment: string, cost: EnvironmentCost, sync: SyncCost | undefined) {
   yield `${environment}: $${formatDollars(cost.dollarsAMonth)} per month on demand, at an average of ${cost.requestsPerSecond} requests per second`;
+  if (sync !== undefined) {
+    const verdict = sync.dollarsAMonth > sync.budgetDollarsAMonth ? 'OVER' : 'within';
+    yield `  $${formatDollars(sync.dollarsAMonth)} for Sync storage, ${verdict} its allowance of $${formatDollars(sync.budgetDollarsAMonth)}`;
+    yield `  $${formatDollars(cost.dollarsAMonth - sync.dollarsAMonth)} for everything else`;
+  }
   for (const { group, dollarsAMonth, lines } of cost.groups) {
     yield '';
     yield `${groupTitle(group).padEnd(LABEL_WIDTH)}${formatDollars(dollarsAMonth).padStart(DOLLARS_WIDTH)}`;

@@ -7,8 +7,6 @@
 import { NODE_TAG } from '../../lib/names.ts';
 import { asArray, asObject, type Properties, type StackResource, tagOf } from '../assembly.ts';
 import {
-  AURORA_GB,
-  AURORA_IDLE_MILLION_IOS,
   AURORA_IOS_PER_REQUEST,
   BACKUP_SIZE_RATIO,
   CONNECTIONS_PER_CAPACITY_UNIT,
@@ -19,11 +17,13 @@ import { costCategoryForRole } from './instance-lines.ts';
 import type { CostLine } from './lines.ts';
 import { AURORA_INSTANCE_PRICES, OPENSEARCH_INSTANCE_PRICES, PRICES, type Price, UNKNOWN_PRICE } from './prices.ts';
 
-interface PricingContext {
+export interface PricingContext {
   /** Traffic in the resource's region. */
   readonly traffic: Traffic;
   /** Total size of the backed-up volumes in a region, in GiB. */
   readonly backedUpGib: (region: string) => number;
+  /** The size of an Aurora cluster, and its monthly I/Os without requests. */
+  readonly aurora: { readonly gb: number; readonly idleMillionIos: number };
 }
 
 type Pricer = (properties: Properties, stackResource: StackResource, context: PricingContext) => readonly CostLine[];
@@ -100,13 +100,13 @@ export const PRICED: Readonly<Record<string, Pricer>> = {
   'AWS::RDS::DBInstance': ({ DBInstanceClass: type }) => [
     singleItem('Aurora MySQL', String(type), AURORA_INSTANCE_PRICES[String(type)] ?? UNKNOWN_PRICE),
   ],
-  'AWS::RDS::DBCluster': ({ BackupRetentionPeriod: days }, _stackResource, { traffic }) => {
+  'AWS::RDS::DBCluster': ({ BackupRetentionPeriod: days }, _stackResource, { traffic, aurora }) => {
     const usage = { group: 'Aurora MySQL', assumed: true } as const;
-    const millionIos = AURORA_IDLE_MILLION_IOS + traffic.millionRequests * AURORA_IOS_PER_REQUEST;
+    const millionIos = aurora.idleMillionIos + traffic.millionRequests * AURORA_IOS_PER_REQUEST;
     return [
-      { ...usage, what: 'storage', quantity: AURORA_GB, price: PRICES.auroraStorage },
+      { ...usage, what: 'storage', quantity: aurora.gb, price: PRICES.auroraStorage },
       { ...usage, what: 'I/O', quantity: millionIos, price: PRICES.auroraIo },
-      { ...usage, what: 'backups', quantity: Number(days) > 1 ? AURORA_GB : 0, price: PRICES.auroraBackup },
+      { ...usage, what: 'backups', quantity: Number(days) > 1 ? aurora.gb : 0, price: PRICES.auroraBackup },
     ];
   },
   'AWS::Backup::BackupPlan': ({ BackupPlan: plan }, { stack }, { backedUpGib }) => {

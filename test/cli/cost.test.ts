@@ -243,7 +243,7 @@ describe('the fixture environments', () => {
   test.each([
     ['dev', 30],
     ['loadtest', 1400],
-    ['prod', 3200],
+    ['prod', 3900],
   ])('%s costs at most %i dollars per month', (environment, dollarsMax) => {
     const { dollarsAMonth } = priceEnvironment(stacksOf(stacks, environment));
     expect(dollarsAMonth).toBeGreaterThan(dollarsMax / 3);
@@ -289,6 +289,16 @@ test('JSON and text output report the same amounts', async () => {
   expect(actual[0]).toBe(`prod: $${cost.dollarsAMonth} per month on demand, at an average of 12 requests per second`);
   expect(actual).toContainEqual(expect.stringMatching(/^ {2}4 x c7g\.large +211\.70 {2}0\.0725 \$\/hour$/));
   expect(actual).toContainEqual(expect.stringMatching(/detailed monitoring +8\.40 .*\(price from memory\)$/));
+});
+
+test.each([
+  ['9', 'within'],
+  ['900', 'OVER'],
+])('at %s requests per second, Sync storage is %s its allowance', async (rate, verdict) => {
+  assembly = writeAssembly('333333333333', { 'prod-us-east-1-sync': (stack) => addInstances(stack, 'syncstorage') });
+  const { stdout } = await piclIdp(['cost', 'prod', '--assembly', assembly.folder, '--requests-per-second', rate]);
+  expect(stdout).toContain(`for Sync storage, ${verdict} its allowance of $1,000.00\n`);
+  expect(stdout).toMatch(/^Sync storage +[\d,.]+$/m);
 });
 
 test('the error for a missing assembly explains how to create one', async () => {

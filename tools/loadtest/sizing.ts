@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { explain } from '../../app/cli/explain.ts';
 import { readAssembly, stacksOf } from '../../cli/assembly.ts';
-import { priceEnvironment } from '../../cli/cost/price-environment.ts';
+import { priceEnvironment, withoutSync } from '../../cli/cost/price-environment.ts';
 import { instanceTypeFacts } from '../../regions/aws-facts.ts';
 import { criteriaOf } from '../../regions/criteria.ts';
 import { servingStore, twoRegionsOf } from '../../regions/derived.ts';
@@ -59,7 +59,7 @@ function productionClusters(): Partial<Record<string, ClusterSize>> {
 
 /**
  * Synthesizes the working tree's templates and estimates their cost. On failure, it returns the reason as a string
- * instead of throwing, so that the load test can continue.
+ * instead of throwing, so that the load test can continue. Sync storage is excluded, because it has its own allowance.
  * @param mysqlClass prices production on Aurora instances of this class, if it does not use MySQL already.
  */
 export async function priceProduction(mysqlClass?: string): Promise<Evidence['cost']> {
@@ -74,7 +74,7 @@ export async function priceProduction(mysqlClass?: string): Promise<Evidence['co
       mysqlClass === undefined || servingStore(loadEnvironment(environment)) === 'mysql'
         ? await promisify(execFile)(process.execPath, synthArgs).then(() => readAssembly(assembly))
         : (await import('./on-mysql.ts')).synthesizeOnMysql(environment, mysqlClass);
-    const price = priceEnvironment(stacksOf(stacks, environment), { requestsPerSecond });
+    const price = priceEnvironment(withoutSync(stacksOf(stacks, environment)), { requestsPerSecond });
     if (price.unknown.length > 0) return `no price is known for ${price.unknown.map(({ type }) => type).join(', ')}`;
     const groups = price.groups.map(({ group, dollarsAMonth }) => ({ group, dollarsAMonth }));
     return { dollarsAMonth: price.dollarsAMonth, budgetDollarsAMonth, requestsPerSecond, groups };
