@@ -11,7 +11,7 @@ import { reachDbwriters } from '../../../cli/remote/dbwriters.ts';
 import { accountsUrl, internalName, secretReference, tokensUrl } from '../../../lib/names.ts';
 import { INBOX_PORT } from '../../../lib/ports.ts';
 import { instanceTypeFacts } from '../../../regions/aws-facts.ts';
-import { primaryRegion, servingRegions, twoRegionsOf, witnessRegion } from '../../../regions/derived.ts';
+import { primaryRegion, servingRegions, syncOf, twoRegionsOf, witnessRegion } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import type { FaultName } from '../faults.ts';
 import { formatDuration } from '../options.ts';
@@ -124,7 +124,8 @@ async function openEnvironment(
   const secret = secretReference(environment, 'loadtest-key/private');
   const aurora = await readAuroraState(environment);
   const writerRegion = aurora?.writerRegion ?? primary;
-  await addStorageNode(environment, writerRegion.name);
+  // Next to a real node, the placeholder would be assigned users who then cannot sync.
+  if (syncOf(environment) === undefined) await addStorageNode(environment, writerRegion.name);
   const seedSecondsMax = Math.ceil(MARGIN_SECONDS + requirements.accounts * SEED_TIMEOUT_SECONDS_PER_ACCOUNT);
   await seed(
     storeProgram('dbwriter', writerRegion, seedSecondsMax),
