@@ -21,18 +21,13 @@ export function findDeletionBlocker(stacks: readonly AssembledStack[]): string |
   return `${protectedStacks.length} of ${stacks.length} stacks have termination protection because the environment retains its data. No picl-idp command disables it.`;
 }
 
-/** Returns one line per stateful resource type that would be deleted, with its count. */
+/** Returns one line per kind of stateful resource that would be deleted, with its count. */
 export function lostResources(stacks: readonly AssembledStack[]): readonly string[] {
-  const deletedResources = resourcesOf(stacks).filter(({ resource }) => !isRetained(resource));
-  return (
-    [...Map.groupBy(deletedResources, ({ resource }) => resource.Type)]
-      .flatMap(([type, entries]) => {
-        const lostData = dataLostWith(type);
-        return lostData === undefined ? [] : [`${entries.length} x ${type}: ${lostData}`];
-      })
-      // Sort by resource type, ignoring the leading count.
-      .sort((left, right) => (left.replace(/^\d+ x /, '') < right.replace(/^\d+ x /, '') ? -1 : 1))
-  );
+  const descriptions = resourcesOf(stacks).flatMap(({ resource, stack }) => {
+    const lostData = dataLostWith(resource.Type, stack.name);
+    return lostData === undefined || isRetained(resource) ? [] : [`${resource.Type}: ${lostData}`];
+  });
+  return [...Map.groupBy(descriptions.sort(), (text) => text)].map(([text, { length }]) => `${length} x ${text}`);
 }
 
 /** Returns one line per resource that survives or blocks the deletion. */

@@ -134,7 +134,7 @@ function findLoss(
 ): Loss | undefined {
   const type = change.oldResourceType ?? '';
   const replacementCauses = replacingProperties(type, change);
-  const lost = replacementCauses.length > 0 && staysReadable(type, change) ? undefined : dataLostWith(type);
+  const lost = replacementCauses.length > 0 && staysReadable(type, change) ? undefined : dataLostWith(type, stack);
   const droppedPolicies = lost === undefined ? [] : droppedRetainPolicies(change);
   const fate = fateOf(change, replacementCauses) ?? (droppedPolicies.length > 0 ? 'is retained no more' : undefined);
   if (fate === undefined) return undefined;

@@ -27,6 +27,7 @@ import { asSnapshot, type Snapshots } from './snapshot.ts';
 import { requireFreshSnapshots } from './stale-base.ts';
 import { dataLostWith } from './stateful.ts';
 import { refusedStoreChanges } from './store-change.ts';
+import { findSyncLosses } from './sync-node.ts';
 
 export interface ComparisonInput extends BeforeAfter {
   /** @default - OpenSearch's retention is read from the log routers' settings */
@@ -115,7 +116,7 @@ export function compareStacks(
   const { losses, stacks } = compareTemplates(templatesOf(stackSets.before), templatesOf(after));
   const retentionLosses = findRetentionLosses(stackSets, operatorSettings);
   const changes = {
-    losses: [...retentionLosses, ...losses],
+    losses: [...findSyncLosses(stackSets), ...retentionLosses, ...losses],
     stacks: [...stacks, ...findNonResourceChanges(stackSets, stacks)],
   };
   const refusals = [

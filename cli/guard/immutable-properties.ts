@@ -5,6 +5,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { asObject, isRetained, keyOf, type Properties, type TemplateValue } from '../assembly.ts';
+import { isSyncStack } from '../topology/stores.ts';
 import { type BeforeAfter, pairResources, type ResourcePair } from './before-after.ts';
 import type { Refusal } from './refusal.ts';
 import { immutableProperties } from './stateful.ts';
@@ -69,11 +70,18 @@ function immutableChanges(
     });
 }
 
+const ACCOUNTS_CLUSTER_REPLACED = {
+  why: 'CloudFormation would replace the cluster, or detach it from the global database, after which the regions diverge.',
+  way: 'Keep the old value. To move the writer or restore data, use the commands in docs/aurora.md.',
+};
+const SYNC_CLUSTER_REPLACED = {
+  why: 'CloudFormation would replace the cluster, and the new one would lack Sync data that devices have uploaded.',
+  way: 'Keep the old value. To restore data, see "Recover the Sync database" in docs/runbook.md.',
+};
+
 function auroraChanges(pair: ResourcePair): readonly Reason[] {
-  const replacements = immutableChanges(pair, {
-    why: 'CloudFormation would replace the cluster, or detach it from the global database, after which the regions diverge.',
-    way: 'Keep the old value. To move the writer or restore data, use the commands in docs/aurora.md.',
-  }).map((reason) => ({ ...reason, isBreaking: true as const }));
+  const advice = isSyncStack(pair.stack) ? SYNC_CLUSTER_REPLACED : ACCOUNTS_CLUSTER_REPLACED;
+  const replacements = immutableChanges(pair, advice).map((reason) => ({ ...reason, isBreaking: true as const }));
   const [from = '', to = ''] = [pair.old, pair.now].map(({ EngineVersion: version }) => String(version));
   const refuse = (why: string, way: string) => [
     ...replacements,

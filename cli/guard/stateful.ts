@@ -69,7 +69,9 @@ const STATEFUL: Readonly<Record<string, Stateful>> = {
 // above.
 
 /** Describes what is lost with a resource of this type, or returns undefined if the type is stateless. */
-export function dataLostWith(type: string): string | undefined {
+export function dataLostWith(type: string, stackName = ''): string | undefined {
+  if (type === 'AWS::RDS::DBCluster' && stackName.endsWith('-syncdb'))
+    return "all users' Sync data, and its automated backups";
   return STATEFUL[type]?.lost;
 }
 

@@ -2,7 +2,7 @@
 
 import type { StoreKind } from '../../regions/schema.ts';
 import type { AssembledStack } from '../assembly.ts';
-import { hasAurora, storeInUse } from '../topology/stores.ts';
+import { hasMysqlStore, storeInUse } from '../topology/stores.ts';
 import type { BeforeAfter } from './before-after.ts';
 import { listCassandraNodes } from './cassandra-nodes.ts';
 import type { Refusal } from './refusal.ts';
@@ -33,5 +33,5 @@ export function refusedStoreChanges(stackSets: BeforeAfter): readonly Refusal[] 
 }
 
 function hasBothStores(stacks: readonly AssembledStack[]): boolean {
-  return hasAurora(stacks) && listCassandraNodes(stacks).length > 0;
+  return hasMysqlStore(stacks) && listCassandraNodes(stacks).length > 0;
 }

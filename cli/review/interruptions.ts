@@ -1,12 +1,13 @@
 /** Finds the changes that interrupt service, for `npm run review` and `picl-idp deploy`. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { asObject, keyOf, type Properties, resourcesByKey, resourcesOf } from '../assembly.ts';
+import { type AssembledStack, asObject, keyOf, type Properties, resourcesByKey, resourcesOf } from '../assembly.ts';
 import { type BeforeAfter, environmentOf, filterByEnvironment, pairResources } from '../guard/before-after.ts';
 import { compareTemplates, templatesOf } from '../guard/changes.ts';
 import { storeChange } from '../guard/store-change.ts';
+import { retiredSyncNodes } from '../guard/sync-node.ts';
 import { instanceGroups } from '../instance-groups.ts';
-import { AURORA_CLUSTER, storeInUse } from '../topology/stores.ts';
+import { AURORA_CLUSTER, isSyncStack, storeInUse } from '../topology/stores.ts';
 import { isFirstBake } from './images.ts';
 import { formatNames } from './labels.ts';
 
@@ -43,6 +44,7 @@ const DYNAMIC_PARAMETERS = [
 ];
 const AURORA_RESTART =
   'While the writer restarts, users in every region get 503 for logins and other writes. While a reader restarts, reads in its region can fail.';
+const SYNC_PAUSES = 'Sync pauses for users in every region, and their devices retry later. Accounts are not affected.';
 const LOGS_DELAYED = 'Operators get logs and log-based alarms late. Users are not affected.';
 const REQUESTS_FAIL =
   "The region's users lose open connections, and their requests can fail until the new route works.";
@@ -71,10 +73,15 @@ const TRAFFIC_TYPES: Readonly<Record<string, readonly [label: string, effect: st
 export function findInterruptions(stackSets: BeforeAfter, options = { hasNewImages: false }): readonly Interruption[] {
   return [...new Set(stackSets.after.map(environmentOf))].flatMap((environment) => {
     const stacks = filterByEnvironment(stackSets, environment);
+    // While the accounts are on Cassandra, only Sync can have an Aurora cluster that is in use.
+    const auroraStacks =
+      storeInUse(stacks.before) === 'cassandra' ? { ...stacks, after: stacks.after.filter(isSyncStack) } : stacks;
     const findings = [
       ...servingChanges(stacks),
+      ...syncNodeChanges(stacks),
       ...singleInstanceReplacements(stacks, options.hasNewImages),
-      ...(storeInUse(stacks.before) === 'cassandra' ? [] : [...auroraRestarts(stacks), ...auroraReboots(stacks)]),
+      ...auroraRestarts(auroraStacks),
+      ...auroraReboots(auroraStacks),
       ...trafficChanges(stacks),
       ...openSearchRestarts(stacks),
     ];
@@ -105,6 +112,19 @@ function servingChanges(stackSets: BeforeAfter): readonly Finding[] {
   });
 }
 
+function syncNodeChanges(stackSets: BeforeAfter): readonly Finding[] {
+  return retiredSyncNodes(stackSets).map(({ stack: { region }, successor }) => {
+    const effect = `Its users cannot sync until they are moved to ${successor ?? 'another node'}, where their devices upload everything again. Accounts are not affected.`;
+    return { change: 'The Sync storage node stops serving', region, effect };
+  });
+}
+
+/** @param usual the effect in a stack that serves accounts. */
+function effectIn(stack: AssembledStack, usual: string): string {
+  if (isSyncStack(stack)) return SYNC_PAUSES;
+  return stack.layer === 'logs' ? LOGS_DELAYED : usual;
+}
+
 /** A box or a log router is terminated before its replacement starts, because only one can attach the volume. */
 function singleInstanceReplacements({ before, after }: BeforeAfter, hasNewImages: boolean): readonly Finding[] {
   const oldResources = resourcesByKey(before);
@@ -124,10 +144,14 @@ function singleInstanceReplacements({ before, after }: BeforeAfter, hasNewImages
 }
 
 function auroraRestarts(stackSets: BeforeAfter): readonly Finding[] {
-  return pairResources(stackSets, DB_INSTANCE, AURORA_CLUSTER).flatMap(({ old, now, stack: { region } }) =>
+  return pairResources(stackSets, DB_INSTANCE, AURORA_CLUSTER).flatMap(({ old, now, stack }) =>
     changedKeys(old, now)
       .filter((name) => RESTARTING_PROPERTIES.includes(name))
-      .map((name) => ({ change: `Aurora restarts to change its ${name}`, region, effect: AURORA_RESTART })),
+      .map((name) => ({
+        change: `Aurora restarts to change its ${name}`,
+        region: stack.region,
+        effect: effectIn(stack, AURORA_RESTART),
+      })),
   );
 }
 
@@ -142,7 +166,7 @@ function auroraReboots(stackSets: BeforeAfter): readonly Finding[] {
       ({ resource }) =>
         `\`aws rds reboot-db-instance --region ${region} --db-instance-identifier ${resource.Properties?.['DBInstanceIdentifier']}\``,
     );
-    const effect = `If RDS shows pending-reboot after the deploy, run ${commands.join(', wait until it is available, and run ')}. ${AURORA_RESTART}`;
+    const effect = `If RDS shows pending-reboot after the deploy, run ${commands.join(', wait until it is available, and run ')}. ${effectIn(stack, AURORA_RESTART)}`;
     return [{ change: `Aurora may need a reboot to apply ${names.join(', ')}`, region, effect }];
   });
 }
@@ -158,7 +182,7 @@ function trafficChanges({ before, after }: BeforeAfter): readonly Finding[] {
       const stack = oldResources.get(resource)?.stack;
       if (effect === undefined || stack === undefined || fate === 'may be replaced') return [];
       const change = `${label} of the ${stack.layer} stack ${movedTo === undefined ? fate : 'is replaced'}`;
-      return [{ change, region: stack.region, effect: stack.layer === 'logs' ? LOGS_DELAYED : effect }];
+      return [{ change, region: stack.region, effect: effectIn(stack, effect) }];
     },
   );
 }

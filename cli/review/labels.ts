@@ -123,7 +123,7 @@ function nameProperty({ Type: type, Properties: properties = {} }: Resource): st
 
 /** Formats a resource type for display: `AWS::EC2::Volume` becomes `EC2 Volume`. */
 export function typeText(type: string): string {
-  return type.split('::').slice(1).join(' ');
+  return type.replace(/^\w+::/, '').replaceAll('::', ' ');
 }
 
 /** Formats resource counts by type, most frequent first. */

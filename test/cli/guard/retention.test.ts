@@ -23,6 +23,7 @@ test.each([
   ['prod-us-east-1-logs', '{"Status":"Enabled"}', '{"Status":"Suspended"}', 'future overwritten versions'],
   ['prod-us-east-1-logs', /DAYS_KEPT=\d+/g, 'DAYS_KEPT=2', 'searchable logs older than 2 days'],
   ['prod-us-east-1-edge', '1209600', '86400', 'unread messages older than 1 day '],
+  ['prod-us-east-1-syncdb', 'RetentionPeriod":35', 'RetentionPeriod":7', 'restore points older than 7 days'],
   ['dev-us-east-1-box', '"RetentionInDays":30', '"RetentionInDays":7', 'log events older than 7 days'],
 ])('in %s, %s -> %s is a loss, and the reverse is none', (name, from, to, lost) => {
   const { before, after } = editedStack(name, from, to);

@@ -53,7 +53,8 @@ test('reports the capacity, quota and cost of a larger Auto Scaling group', () =
     '- **webhead** (prod, both regions): at least 3 -> 6 instances, at most 9 -> 12 instances.',
   ]);
   expect(sections['May fail']).toEqual([
-    "- prod, both regions: Instances may need up to 70 vCPUs per region (previously 64). Check the account's EC2 quota with `npx picl-idp doctor prod`.",
+    "- prod, us-east-1: Instances may need up to 79 vCPUs per region (previously 73). Check the account's EC2 quota with `npx picl-idp doctor prod`.",
+    "- prod, us-west-2: Instances may need up to 70 vCPUs per region (previously 64). Check the account's EC2 quota with `npx picl-idp doctor prod`.",
   ]);
   expect(sections['Monthly cost']?.at(-1)).toBe('| webheads: 6 c7g.large -> 12 c7g.large | 336 $ | 672 $ | +336 $ |');
   expect(sections['How to deploy it']).toEqual([
@@ -113,9 +114,11 @@ test('a new service AMI replaces service instances region by region, but no Cass
   expect(sections['Instances']).toEqual([
     '- **log-router-1, log-router-2** (prod, both regions): new AMI. The deploy terminates each instance before it launches the replacement.',
     `- **dbwriter, keysigner, tokenserver, webhead** (prod, both regions): new AMI. ${ROLLED}`,
+    `- **syncstorage** (prod, us-east-1): new AMI. ${ROLLED}`,
   ]);
   expect(sections['How to deploy it']?.slice(4, -1)).toEqual([
-    'npx cdk deploy --exclusively prod-us-east-1-logs prod-us-east-1-services',
+    'npx picl-idp sync migrate prod',
+    'npx cdk deploy --exclusively prod-us-east-1-logs prod-us-east-1-services prod-us-east-1-sync',
     ...gate('us-east-1'),
     'npx cdk deploy --exclusively prod-us-west-2-logs prod-us-west-2-services',
     ...gate('us-west-2'),
@@ -276,11 +279,11 @@ describe("a setting's default", () => {
 });
 
 test('a changed deploy policy is uploaded first', () => {
-  const sources = { ...NO_SOURCES, isDeployPolicyChanged: true };
+  const sources = { ...NO_SOURCES, isMysqlPolicyChanged: true };
   expect(sectionsOf(reviewText(PROD, SYNTHESIZED.moreWebheads, sources))['How to deploy it']?.slice(1, 5)).toEqual([
     '```sh',
     'npm run docs',
-    'aws iam create-policy-version --policy-arn arn:aws:iam::333333333333:policy/picl-idp-deploy --set-as-default --policy-document file://docs/deploy-policy.json',
+    'aws iam create-policy-version --policy-arn arn:aws:iam::333333333333:policy/picl-idp-deploy --set-as-default --policy-document file://docs/deploy-policy-mysql.json',
     'npm run synth',
   ]);
 });

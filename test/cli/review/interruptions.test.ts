@@ -31,6 +31,16 @@ test.each([
   expect(texts.join('\n')).toMatch(expected);
 });
 
+test.each([
+  ['prod-us-east-1-syncdb', 'db.r7g.large', 'db.r7g.xlarge'],
+  ['mysqltest-us-east-1-syncdb', /"EngineVersion":"[^"]+/g, '$&1'],
+  ['prod-us-east-1-syncdb', '"sql_mode"', '"binlog_format":"ROW","sql_mode"'],
+  ['prod-us-east-1-sync', 'internet-facing', 'internal'],
+])('in %s, %s -> %s interrupts only Sync', (name, from, to) => {
+  const effects = new Set(findInterruptions(editedStack(name, from, to)).map(({ effect }) => effect));
+  expect([...effects]).toEqual([expect.stringMatching(/Sync pauses .* Accounts are not affected\.$/)]);
+});
+
 test('a dynamic parameter, a rolling release and a first deploy interrupt nothing', () => {
   const prod = environmentStacks('prod');
   expect(findInterruptions(editedStack(MYSQL, /"max_connections":"\d+/g, '$&0'))).toEqual([]);
