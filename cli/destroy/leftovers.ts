@@ -128,10 +128,12 @@ async function inspectAddress({ id, region, resource }: Leftover): ReturnType<In
 async function inspectCluster({ id, region, resource }: Leftover, log: Log): ReturnType<Inspect> {
   const cluster = await readCluster(region, id);
   if (cluster === undefined) return undefined;
-  const globalName = String(resource.Properties?.['GlobalClusterIdentifier']);
+  // The Sync cluster belongs to no global database.
+  const globalName = resource.Properties?.['GlobalClusterIdentifier']?.toString();
   const instances = (cluster.DBClusterMembers ?? []).map(({ DBInstanceIdentifier }) => DBInstanceIdentifier);
+  const detach = `remove-from-global-cluster --global-cluster-identifier ${globalName} --db-cluster-identifier ${cluster.DBClusterArn}`;
   const commands = [
-    `remove-from-global-cluster --global-cluster-identifier ${globalName} --db-cluster-identifier ${cluster.DBClusterArn}`,
+    ...(globalName === undefined ? [] : [detach]),
     `wait db-cluster-available --db-cluster-identifier ${id}`,
     `modify-db-cluster --db-cluster-identifier ${id} --no-deletion-protection`,
     ...instances.map((instance) => `delete-db-instance --db-instance-identifier ${instance}`),
@@ -151,7 +153,7 @@ async function inspectCluster({ id, region, resource }: Leftover, log: Log): Ret
 }
 
 /** Takes the next step. @returns the reason to wait, or undefined once the cluster is gone. */
-async function advanceClusterDeletion(region: string, id: string, globalName: string): Promise<string | undefined> {
+async function advanceClusterDeletion(region: string, id: string, globalName?: string): Promise<string | undefined> {
   const cluster = await readCluster(region, id);
   if (cluster === undefined) return undefined;
   const isMember = (await readMembers(region, globalName)).some(
@@ -171,7 +173,8 @@ async function advanceClusterDeletion(region: string, id: string, globalName: st
   return isMember ? 'RDS is detaching it' : 'RDS is deleting it';
 }
 
-async function readMembers(region: string, globalName: string) {
+async function readMembers(region: string, globalName: string | undefined) {
+  if (globalName === undefined) return [];
   const found = await callRds(region, `describe the global database ${globalName}`, (rds) =>
     rds.describeGlobalClusters({ GlobalClusterIdentifier: globalName }, timeoutOptions()).catch(ignoreNotFound),
   );
