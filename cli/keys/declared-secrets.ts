@@ -5,7 +5,7 @@
 import type { CertificateIdentity } from '../../app/cli/keys/certificates.ts';
 import { internalName, logAgentHost, ringNodeHost, type SecretName, secretName, stackName } from '../../lib/names.ts';
 import { type SecretKind, secretDeclarations } from '../../lib/secrets/declarations.ts';
-import { primaryRegion } from '../../regions/derived.ts';
+import { primaryRegion, syncNodeUrl } from '../../regions/derived.ts';
 import type { Environment, RingNode } from '../../regions/schema.ts';
 
 export interface DeclaredSecret {
@@ -19,6 +19,8 @@ export interface DeclaredSecret {
   readonly replicaRegions: readonly string[];
   /** The subject of the secret's certificates, if it has any. */
   readonly identity: CertificateIdentity | undefined;
+  /** The storage node of a `sync-node` secret. */
+  readonly nodeUrl?: string;
 }
 
 /** A single-instance environment declares no secrets. */
@@ -26,7 +28,7 @@ export function declaredSecrets(environment: Environment): readonly DeclaredSecr
   const primary = primaryRegion(environment);
   return secretDeclarations(environment).map(({ name, kind, ringNode: cassandraNode, replicaRegions }) => ({
     name: secretName(environment, name),
-    shortName: name.slice(name.lastIndexOf('/') + 1),
+    shortName: shortNameOf(name),
     kind,
     stackName: stackName(environment, primary, 'secrets'),
     region: primary.name,
@@ -35,7 +37,24 @@ export function declaredSecrets(environment: Environment): readonly DeclaredSecr
       cassandraNode === undefined
         ? logCertificateIdentity(environment, name)
         : nodeCertificateIdentity(environment, cassandraNode),
+    ...(kind === 'sync-node' ? { nodeUrl: syncNodeUrl(environment, shortNameOf(name)) } : {}),
   }));
+}
+
+/** For kinds of which an environment has one secret. @throws Error if it has none. */
+export function secretOfKind(secrets: readonly DeclaredSecret[], kind: SecretKind): DeclaredSecret {
+  const match = secrets.find((secret) => secret.kind === kind);
+  if (match === undefined) throw new Error(`${kind}: the environment declares no such secret`);
+  return match;
+}
+
+/** The URLs that the environment's storage node can have, one per serving region. */
+export function declaredNodes(secrets: readonly DeclaredSecret[]): readonly string[] {
+  return secrets.flatMap(({ nodeUrl }) => nodeUrl ?? []);
+}
+
+function shortNameOf(name: SecretName): string {
+  return name.slice(name.lastIndexOf('/') + 1);
 }
 
 /** Log certificates carry only a DNS name: the load balancer's name for routers, and one shared name for all agents. */

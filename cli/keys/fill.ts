@@ -1,28 +1,30 @@
 /**
- * Generates the initial values of secrets for `picl-idp keys init`, and waits for their replication. Never overwrites a
- * value.
+ * Generates the initial values of secrets for `picl-idp keys init`, and waits for their replication. Never replaces a
+ * key or password.
  * Secret kinds that start with `ring-` belong to Cassandra.
  */
 
 import { randomBytes } from 'node:crypto';
 import { createCa, createNodeCertificate } from '../../app/cli/keys/certificates.ts';
 import { createLogCa, createLogCertificate } from '../../app/cli/keys/log-certificates.ts';
-import { createSigningSecret } from '../../app/domain/assignments/signing-secret.ts';
+import { createSigningSecret, nodeCopyOf, signingSecretSchema } from '../../app/domain/assignments/signing-secret.ts';
 import { createAssertionKey, generateDsaPrivateKeyHex, privateKeySchema } from '../../app/loadtest/assertion-maker.ts';
 import { createPairSecrets } from '../../app/platform/secrets.ts';
 import { createKeyring } from '../../app/services/dbwriter/keyring.ts';
 import { createKeySet } from '../../app/services/keysigner/key-set.ts';
+import { mysqlLoginSchema } from '../../app/storage/mysql/login.ts';
 import type { SecretKind } from '../../lib/secrets/declarations.ts';
-import { createAuroraLogin } from '../mysql/aurora/login.ts';
+import { createAuroraLogin, withRdsRoots } from '../mysql/aurora/login.ts';
 import { type CaSecret, caSecretSchema, trustedPem } from './ca-secret.ts';
-import type { DeclaredSecret } from './declared-secrets.ts';
+import { type DeclaredSecret, secretOfKind } from './declared-secrets.ts';
+import { reconcileNodeSecrets, withDeclaredNodes } from './node-secrets.ts';
 import type { ReplicaState, SecretState, SecretStore } from './secret-store.ts';
 
 /**
  * `made`: a value was created. `kept`: the secret already had a value. `would-make`: a dry run found the secret
- * empty.
+ * empty. `updated` and `would-update`: the value lacked something that Sync storage needs.
  */
-type FilledState = 'made' | 'kept' | 'would-make';
+type FilledState = 'made' | 'kept' | 'would-make' | 'updated' | 'would-update';
 
 export interface FilledSecret {
   readonly secret: DeclaredSecret;
@@ -57,6 +59,8 @@ const CREATION_ORDER: readonly SecretKind[] = [
   'ring-node',
   'ring-role',
   'mysql-role',
+  'sync-mysql-role',
+  'sync-node',
 ];
 const PASSWORD_BYTES = 32;
 
@@ -74,13 +78,33 @@ export async function fillSecrets(
   const ordered = [...secretStates].sort(
     ([left], [right]) => CREATION_ORDER.indexOf(left.kind) - CREATION_ORDER.indexOf(right.kind),
   );
+  // Updates come first, because a deploy runs this again only while some secret is empty.
+  const updated = await updateForSync(secretStates, options);
+  const updatedState = options.dryRun ? 'would-update' : 'updated';
   const filled: FilledSecret[] = [];
   for (const [secret, secretState] of ordered) {
-    const state = await fill(secret, secretState, { ...options, secrets });
+    const state = updated.includes(secret) ? updatedState : await fill(secret, secretState, { ...options, secrets });
     filled.push({ secret, state });
     options.onFilled({ secret, state });
   }
   return filled;
+}
+
+/** Adds the secrets of new nodes, and the RDS roots of new regions, to which Sync storage may later move. */
+async function updateForSync(
+  secretStates: ReadonlyMap<DeclaredSecret, SecretState>,
+  { store, dryRun }: FillOptions,
+): Promise<readonly DeclaredSecret[]> {
+  const updated = [...(await reconcileNodeSecrets([...secretStates.keys()], store, { dryRun }))];
+  for (const [secret, { currentVersion }] of secretStates) {
+    if (secret.kind !== 'sync-mysql-role' || currentVersion === undefined) continue;
+    const login = await store.read(secret, mysqlLoginSchema);
+    const completed = await withRdsRoots(secret, login);
+    if (completed === login) continue;
+    if (!dryRun) await store.replaceVersion(secret, currentVersion, completed);
+    updated.push(secret);
+  }
+  return updated;
 }
 
 async function readSecretStates(
@@ -129,13 +153,9 @@ export async function generateSecretValue(
     secrets,
   }: Pick<FillOptions, 'store' | 'environment' | 'now'> & { readonly secrets: readonly DeclaredSecret[] },
 ): Promise<unknown> {
-  const { kind, shortName, identity } = declared;
+  const { kind, shortName, identity, nodeUrl = '' } = declared;
   const readCassandraCa = (name: CaName) => readCa(name, { store, secrets });
-  const requireSecret = (wantedKind: SecretKind): DeclaredSecret => {
-    const match = secrets.find((secret) => secret.kind === wantedKind);
-    if (match === undefined) throw new Error(`${wantedKind}: the environment declares no such secret`);
-    return match;
-  };
+  const requireSecret = (wantedKind: SecretKind) => secretOfKind(secrets, wantedKind);
   switch (kind) {
     case 'key-set':
       return createKeySet(now());
@@ -144,7 +164,9 @@ export async function generateSecretValue(
     case 'pair':
       return createPairSecrets(shortName);
     case 'token-signing':
-      return createSigningSecret();
+      return withDeclaredNodes(createSigningSecret(), secrets);
+    case 'sync-node':
+      return nodeCopyOf(await store.read(requireSecret('token-signing'), signingSecretSchema), nodeUrl);
     case 'loadtest-key':
       return { x: generateDsaPrivateKeyHex() };
     case 'loadtest-public-key':
@@ -160,6 +182,7 @@ export async function generateSecretValue(
     case 'ring-authority':
       return createCa(`picl-idp ${environment} ring ${shortName}`, now());
     case 'mysql-role':
+    case 'sync-mysql-role':
       return createAuroraLogin(declared);
     case 'ring-role': {
       return {

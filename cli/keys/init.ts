@@ -8,6 +8,7 @@ import type { Environment } from '../../regions/schema.ts';
 import { requireAccount } from '../account.ts';
 import { declaredSecrets } from './declared-secrets.ts';
 import { type FilledSecret, fillSecrets, type ReplicatedSecret } from './fill.ts';
+import { sharesNodeSecrets } from './node-secrets.ts';
 import { areInSync, waitForReplicasAndPrint } from './replicas.ts';
 import { openSecretStore } from './secret-store.ts';
 
@@ -15,7 +16,11 @@ const STATE_TEXTS: Readonly<Record<FilledSecret['state'], string>> = {
   made: 'created',
   kept: 'unchanged, already has a value',
   'would-make': 'would be created',
+  updated: 'updated for Sync storage',
+  'would-update': 'would be updated for Sync storage',
 };
+const SHARED_SECRETS_WARNING =
+  'warning: token-signing gives all nodes the same secrets, so the storage instances could sign tokens for any node';
 
 export interface InitOptions {
   readonly json: boolean;
@@ -42,6 +47,7 @@ export async function initKeys(
       if (!json) output.log(`${secret.name}: ${STATE_TEXTS[state]}`);
     };
     const filled = await fillSecrets(secrets, { store, environment: name, now: Date.now, dryRun, onFilled });
+    if (!dryRun && (await sharesNodeSecrets(secrets, store))) output.error(SHARED_SECRETS_WARNING);
     const replicated = dryRun ? [] : await waitForReplicasAndPrint(secrets, { store, json, output });
     if (json) output.log(JSON.stringify({ environment: name, dryRun, secrets: toJson(filled, replicated) }));
     return areInSync(replicated) ? EXIT_OK : EXIT_FAILURE;

@@ -11,7 +11,7 @@ import { withDbwriters } from '../dbwriter-target.ts';
 import { EXIT_FAILURE, EXIT_OK, type Output, progressLine } from '../options.ts';
 import { printOutcome, type ServiceOptions } from './outcomes.ts';
 import { tryActivateSecret } from './rotation.ts';
-import { changeNodeSecrets, readSigningSecret } from './signing-secret-store.ts';
+import { changeNodeSecrets, findNodeCopy, readSigningSecret } from './signing-secret-store.ts';
 
 const POLL_INTERVAL_MS = 2000;
 /**
@@ -52,11 +52,13 @@ export function rotateSecret(node: string, options: RotateOptions, output: Outpu
     const isPending = pendingSecrets(updatedSecret).has(node);
     // The node may already have the secret from an earlier run of this command.
     const isAccepted = isPending && (await tryActivateSecret(reference, { node, service })) === undefined;
-    const rotation = { node, reference, ...(await readRotationState(reference, node)) };
+    const reloads = (await findNodeCopy(reference, node)) !== undefined;
+    const rotation = { node, reference, reloads, ...(await readRotationState(reference, node)) };
     if (isPending && !isAccepted) return waitForNode(rotation, options, output);
     const { signsFrom, line } = rotation;
     if (json) output.log(JSON.stringify({ node, signsFrom, secretsLine: line }));
     else if (isAccepted) output.log(acceptedMessage(node));
+    else if (reloads) output.log(`${reloadMessage(node)}; tokens are signed with it from ${signsFrom} on`);
     else printActivationTime(rotation, output);
     return EXIT_OK;
   });
@@ -73,6 +75,8 @@ interface Rotation {
   readonly node: string;
   /** Reference to the token servers' signing secret. */
   readonly reference: string;
+  /** Whether the node's instances read the new secret from Secrets Manager. */
+  readonly reloads: boolean;
   /** The activation time of the node's newest secret. */
   readonly signsFrom: string;
   /** The line for the node's secrets file. */
@@ -87,7 +91,7 @@ async function readRotationState(reference: string, node: string): Promise<Pick<
 
 /** Prints instructions for configuring the node. On a terminal, also waits until the node accepts the secret. */
 async function waitForNode(
-  { node, reference, line }: Rotation,
+  { node, reference, reloads, line }: Rotation,
   options: RotateOptions,
   output: Output,
 ): Promise<number> {
@@ -97,8 +101,11 @@ async function waitForNode(
     output.error(`give ${node} its new secret and restart it: until then, tokens are signed with the old one`);
     return EXIT_OK;
   }
-  output.log(`give ${node} its new secret and restart it now; ${INSTRUCTIONS}`);
-  output.log(line);
+  if (reloads) output.log(reloadMessage(node));
+  else {
+    output.log(`give ${node} its new secret and restart it now; ${INSTRUCTIONS}`);
+    output.log(line);
+  }
   output.log(
     'tokens are signed with the new secret as soon as the node accepts it; if this host cannot reach the node, run this command again with --in 0 after the restart',
   );
@@ -117,6 +124,10 @@ async function waitForNode(
     `${node} does not accept its new secret yet: tokens are signed with the old one. Run this command again`,
   );
   return EXIT_FAILURE;
+}
+
+function reloadMessage(node: string): string {
+  return `${node} loads its new secret without a restart`;
 }
 
 function acceptedMessage(node: string): string {

@@ -49,6 +49,17 @@ export function withNodeSecret(secret: SigningSecret, { node, now }: { node: str
 }
 
 /**
+ * Returns what a storage node may know: its own secrets, but no master secret, other node's secret or metrics key.
+ * @throws RangeError if the node has no secret.
+ */
+export function nodeCopyOf({ nodeSecrets }: SigningSecret, node: string): SigningSecret {
+  const secrets = [...datedSecrets(nodeSecrets, node)];
+  if (secrets.length === 0)
+    throw new RangeError(`the token servers have no secret for ${node}: run picl-idp keys init`);
+  return { metricsKey: 'unused', nodeSecrets: { kind: 'listed', nodes: { [node]: secrets } } };
+}
+
+/**
  * Updates the secrets after a node's URL changes. The secrets of its most recent listed URL move to the new URL `to`.
  * The entries for its other URLs are removed.
  * @param addresses all URLs that the node has had, most recently used last

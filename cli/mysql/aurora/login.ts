@@ -14,10 +14,15 @@ export async function createAuroraLogin(secret: DeclaredSecret): Promise<MysqlLo
 
 /** Adds the roots of new regions, and replaces the password. The master password stays, because every backup has it. */
 export async function renewAuroraLogin(secret: DeclaredSecret, login: MysqlLogin): Promise<MysqlLogin> {
+  const password = secret.shortName === 'operator' ? login.password : createPassword();
+  return { ...(await withRdsRoots(secret, login)), password };
+}
+
+/** Adds the roots of new regions. Returns `login` itself if none is missing. */
+export async function withRdsRoots(secret: DeclaredSecret, login: MysqlLogin): Promise<MysqlLogin> {
   const { authorityPem: trusted = '' } = login;
   const missing = (await rdsRootsOf(secret)).filter((root) => !trusted.includes(root));
-  const password = secret.shortName === 'operator' ? login.password : createPassword();
-  return { ...login, password, authorityPem: missing.join('') + trusted };
+  return missing.length === 0 ? login : { ...login, authorityPem: missing.join('') + trusted };
 }
 
 /** Returns the RDS root certificate of each region in which the secret can be read. */

@@ -18,6 +18,6 @@ export function smallEnvironment(name: string): Environment {
       { ...regionOf(PROD, 1), ringNodes: [] },
       regionOf(PROD, 2),
     ],
-    shape: { twoRegions: { ...twoRegions, ring: { ...twoRegions.ring, replicationFactor: 1 } } },
+    shape: { twoRegions: { ...twoRegions, sync: undefined, ring: { ...twoRegions.ring, replicationFactor: 1 } } },
   };
 }
