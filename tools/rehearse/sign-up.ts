@@ -5,7 +5,7 @@
 
 import { internalName } from '../../lib/names.ts';
 import { HTTPS_PORT, INBOX_PORT } from '../../lib/ports.ts';
-import { primaryRegion } from '../../regions/derived.ts';
+import { primaryRegion, syncNodeUrl, syncOf } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { type Credentials, signUpAndSync } from './journey.ts';
 import type { OperatorWorkstation } from './operator-workstation.ts';
@@ -29,6 +29,7 @@ export async function signUp(
   { environment, operator, writerRegion = primaryRegion(environment).name }: SignUpDeps,
   onStep: (line: string) => void,
 ): Promise<Credentials> {
+  const hasStorage = 'oneMachine' in environment.shape || syncOf(environment) !== undefined;
   const options = {
     accountsUrl: `https://${environment.accountsName}`,
     tokensUrl: `https://${environment.tokensName}/1.0/sync/1.5`,
@@ -36,14 +37,15 @@ export async function signUp(
       environment.mail.via === 'ses'
         ? `http://${INTERNET.mailboxes}`
         : `http://${await operator.session({ role: 'mail-sink', host: 'localhost', port: INBOX_PORT })}`,
-    // A single-instance environment already has its own storage service registered.
-    addStorageNode: async () =>
-      'oneMachine' in environment.shape ? undefined : addStorageNode(environment, operator, writerRegion),
+    addStorageNode: async () => (hasStorage ? undefined : addStorageNode(environment, operator, writerRegion)),
   };
   return signUpAndSync(options, (step, milliseconds) => onStep(`${step} (${milliseconds} ms)`));
 }
 
-/** Registers a storage node, which the token server needs before it can issue Sync tokens. */
+/**
+ * Registers the placeholder, because the token server needs a node before it can issue Sync tokens. If a deploy has
+ * added `sync` since the rehearsal started, closes the placeholder instead.
+ */
 async function addStorageNode(environment: Environment, operator: OperatorWorkstation, region: string): Promise<void> {
   const dbwriterHost = internalName(environment, 'dbwriter');
   const tunnelAddress = await operator.session({ role: 'tokenserver', region, host: dbwriterHost, port: HTTPS_PORT });
@@ -53,7 +55,11 @@ async function addStorageNode(environment: Environment, operator: OperatorWorkst
   ];
   const outputLines: string[] = [];
   await operator.runCli(['nodes', 'list', ...connectionOptions], (line) => outputLines.push(line), region);
-  if (outputLines.some((line) => line.includes(STORAGE_NODE))) return;
+  const isRegistered = (node: string) => outputLines.some((line) => line.includes(node));
+  const hasCluster = environment.regions.some(({ name }) => isRegistered(syncNodeUrl(environment, name)));
+  if (hasCluster && isRegistered(STORAGE_NODE))
+    await operator.runCli(['nodes', 'update', STORAGE_NODE, '--closed', ...connectionOptions], () => undefined, region);
+  if (hasCluster || isRegistered(STORAGE_NODE)) return;
   const secret = `secretsmanager:picl-idp/${environment.name}/token-signing`;
   await operator.runCli(
     ['nodes', 'add', STORAGE_NODE, '--capacity', '1000', ...connectionOptions, '--signing-secret', secret],

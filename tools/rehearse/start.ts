@@ -11,8 +11,9 @@ import { readAssembly, stacksOf } from '../../cli/assembly.ts';
 import { findMysqld } from '../../cli/mysql/mysqld.ts';
 import type { TemplatesOptions } from '../../cli/options.ts';
 import { hasAurora } from '../../cli/topology/stores.ts';
-import { primaryRegion } from '../../regions/derived.ts';
+import { primaryRegion, syncOf } from '../../regions/derived.ts';
 import { loadEnvironment } from '../../regions/environments.ts';
+import type { Environment } from '../../regions/schema.ts';
 import { installMoto } from '../moto/moto.ts';
 import { fetchOpenSearch } from '../opensearch/server.ts';
 import { lockRuntimeDirectory, RUNTIME_DIRECTORY, writePid } from './console/runtime-directory.ts';
@@ -39,9 +40,7 @@ export async function start({ environment, only, keep, assembly, json }: StartOp
   if (problems.length > 0) throw new Error(problems.join('\n'));
   await lockRuntimeDirectory();
   const stacks = stacksOf(readAssembly(assembly), environment);
-  const { name: primary } = primaryRegion(loadEnvironment(environment));
-  if (only !== undefined && only !== primary)
-    throw new RangeError(`--only: got "${only}", allowed: ${primary}, which hosts OpenSearch and the mail sink`);
+  checkOnlyRegion(loadEnvironment(environment), only);
   if (keep && hasAurora(stacks))
     throw new Error(`--keep: ${environment} has MySQL, whose data a rehearsal cannot keep`);
   const report = (line: string) => console.log(json ? JSON.stringify({ line }) : line);
@@ -74,6 +73,15 @@ export async function start({ environment, only, keep, assembly, json }: StartOp
   const [code] = await once(sandbox, 'close');
   if (!keep) rmSync(folder, { recursive: true, force: true });
   process.exitCode = Number(code ?? 1);
+}
+
+function checkOnlyRegion(environment: Environment, only: string | undefined): void {
+  if (only === undefined) return;
+  const { name: primary } = primaryRegion(environment);
+  if (only !== primary)
+    throw new RangeError(`--only: got "${only}", allowed: ${primary}, which hosts OpenSearch and the mail sink`);
+  const syncRegion = syncOf(environment)?.region.name ?? only;
+  if (syncRegion !== only) throw new RangeError(`--only: Sync storage is in ${syncRegion}, so both regions must boot`);
 }
 
 /**

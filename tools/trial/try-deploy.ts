@@ -45,9 +45,9 @@ export async function runTrialDeployment(
 }
 
 /** Stands in for `keys init`, because an Aurora cluster reads its master password during the deploy. */
-async function fillMysqlSecrets(moto: Moto, stack: AssembledStack): Promise<void> {
+export async function fillMysqlSecrets(moto: Moto, stack: AssembledStack): Promise<void> {
   for (const { resource } of resourcesOf([stack], 'AWS::SecretsManager::Secret')) {
-    if (tagOf(resource, 'picl-idp:secret') !== 'mysql-role') continue;
+    if (!tagOf(resource, 'picl-idp:secret')?.endsWith('mysql-role')) continue;
     const parameters = { SecretId: resource.Properties?.['Name'], SecretString: '{"password":"placeholder"}' };
     await moto.call({ service: 'secretsmanager', region: stack.region, operation: 'PutSecretValue', parameters });
   }

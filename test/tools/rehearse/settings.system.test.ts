@@ -4,9 +4,10 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { stacksOf } from '../../../cli/assembly.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../tools/moto/moto.ts';
 import { createDeployment, type Deployment, type ResourceFailure } from '../../../tools/trial/deploy.ts';
-import { prepareAccount } from '../../../tools/trial/try-deploy.ts';
+import { fillMysqlSecrets, prepareAccount } from '../../../tools/trial/try-deploy.ts';
 import { fixtureEnvironment } from '../../fixtures/environments.ts';
 import { sharedStacks } from '../../support/topology/assembly.ts';
+import { stacksAfter } from '../../support/topology/synthesized.ts';
 import { endpointsCalled } from './support/callers.ts';
 import {
   type Environment,
@@ -29,7 +30,12 @@ describe.each(['dev', 'loadtest', 'prod'])('in %s', (name) => {
     moto = await startMoto({ accountId: account, managedPolicies: true });
     await prepareAccount(moto, stacks, [publicZone]);
     deployment = createDeployment(moto);
-    faults = await deployment.deploy(stacks);
+    // Prod gets Sync storage by an update, as a deployment of an earlier release does.
+    const earlier = name === 'prod' ? stacksAfter({ 'prod.shape.twoRegions.sync': undefined }, name) : [];
+    faults = [
+      ...(await deployment.deploy(earlier)),
+      ...(await deployment.deploy(stacks, (stack) => fillMysqlSecrets(moto, stack))),
+    ];
     environment = readEnvironment(deployment.registry);
   }, MOTO_START_TIMEOUT_MS + DEPLOY_TIMEOUT_MS);
   afterAll(() => moto?.stop());

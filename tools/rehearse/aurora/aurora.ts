@@ -1,4 +1,4 @@
-/** Puts the emulated Aurora global database into the VPCs of a rehearsal, behind its security groups. */
+/** Puts the emulated Aurora clusters into the VPCs of a rehearsal, behind its security groups. */
 
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -11,12 +11,14 @@ import { createSerialQueue } from '../network/change-queue.ts';
 import { INTER_REGION_DELAY_MS } from '../network/network.ts';
 import type { EmulatedAccount, Network } from '../types.ts';
 import { type DeclaredCluster, readAuroraClusters } from './declared.ts';
-import { GlobalDatabase } from './global-database.ts';
+import { GlobalDatabase, type Member } from './global-database.ts';
 import { trustRehearsalCa } from './logins.ts';
 import { rdsOperations } from './operations.ts';
 
 export interface RehearsedAurora {
   readonly database: GlobalDatabase;
+  /** The regional clusters of Sync. Each is a writer that nothing replicates. */
+  readonly syncClusters: readonly Member[];
   readonly operations: Operations;
   /** Starts a server for each cluster that has been deployed since the last call. */
   follow(): Promise<void>;
@@ -35,19 +37,26 @@ export async function startAurora(
   { network, folder, onError }: AuroraOptions,
 ): Promise<RehearsedAurora> {
   const { certificate: certificatePem, privateKey: privateKeyPem } = emulator.authority;
-  const database = new GlobalDatabase({ ca: { certificatePem, privateKeyPem }, folder });
+  const ca = { certificatePem, privateKeyPem };
+  const database = new GlobalDatabase({ ca, folder });
+  // Used only to start and stop the Sync servers. Each has its own master user, so none becomes a replica.
+  const regional = new GlobalDatabase({ ca, folder });
   await database.setLink({ isCut: false, delayMs: INTER_REGION_DELAY_MS });
   const enqueue = createSerialQueue();
   const proxies: Haproxy[] = [];
   const start = async (cluster: DeclaredCluster) => {
-    if (cluster.master !== undefined) await trustRehearsalCa(emulator);
-    const { server } = await database.add(cluster);
+    const { isGlobal, master } = cluster;
+    const owner = isGlobal ? database : regional;
+    if (owner.members.some(({ arn }) => arn === cluster.arn)) return;
+    if (master !== undefined) await trustRehearsalCa(emulator, isGlobal ? 'mysql-role' : 'sync-mysql-role');
+    const { server } = await owner.add(cluster);
     raiseProcessPriority(Number(server.pid()));
     await network.addHost(auroraHost(cluster), cluster.links);
     proxies.push(await startProxy(cluster, server.port));
   };
   return {
     database,
+    syncClusters: regional.members,
     operations: {
       ...rdsOperations(database, onError),
       'rds:RestoreDBClusterToPointInTime': () => {
@@ -56,19 +65,19 @@ export async function startAurora(
     },
     follow: () =>
       enqueue(async () => {
-        for (const cluster of readAuroraClusters(emulator.registry))
-          if (!database.members.some(({ arn }) => arn === cluster.arn)) await start(cluster);
+        for (const cluster of readAuroraClusters(emulator.registry)) await start(cluster);
       }),
     close: async () => {
       for (const proxy of proxies) await proxy.stop();
       await database.close();
+      await regional.close();
     },
   };
 }
 
 /** The name of a cluster's network namespace. */
-export function auroraHost({ region }: DeclaredCluster): string {
-  return `mysql.${region}`;
+export function auroraHost({ region, isGlobal }: DeclaredCluster): string {
+  return `${isGlobal ? 'mysql' : 'syncdb'}.${region}`;
 }
 
 /** HAProxy listens in the cluster's namespace, and connects to the server in this process's namespace. */

@@ -11,6 +11,8 @@ import type { ClusterSpec } from './global-database.ts';
 const HOST_NUMBER = 100;
 
 export interface DeclaredCluster extends ClusterSpec {
+  /** True for the accounts' clusters, and false for that of Sync. */
+  readonly isGlobal: boolean;
   readonly links: readonly NetworkInterface[];
   /** The writer and reader endpoints have an entry for each instance. */
   readonly endpoints: readonly { readonly name: string; readonly address: string; readonly zone: string }[];
@@ -27,6 +29,7 @@ export function readAuroraClusters(registry: ResourceRegistry): readonly Declare
     return {
       region: stack.region,
       arn: String(attributes['DBClusterArn']),
+      isGlobal: declared['GlobalClusterIdentifier'] !== undefined,
       hostNames: [...shared, ...instances.map(({ hostName }) => hostName)],
       variables: asObject(parameters?.declared['Parameters']) as Record<string, string>,
       master: username === undefined ? undefined : { username: String(username), password: String(password) },

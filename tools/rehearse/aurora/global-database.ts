@@ -32,7 +32,7 @@ export interface ClusterSpec {
   readonly hostNames: readonly [string, ...string[]];
   /** From the cluster's parameter group. */
   readonly variables: Readonly<Record<string, string>>;
-  /** Only the first cluster has one. */
+  /** Undefined for a cluster that joins as a replica. */
   readonly master: { readonly username: string; readonly password: string } | undefined;
 }
 

@@ -16,6 +16,8 @@ const QUOTAS: Readonly<Record<string, readonly [string, number]>> = {
   'L-1216C47A': ['Running On-Demand Standard (A, C, D, H, I, M, R, T, Z) instances', 1024],
   'L-0263D0A3': ['EC2-VPC Elastic IPs', 20],
   'L-F678F1CE': ['VPCs per Region', 20],
+  'L-952B80B8': ['DB clusters', 40],
+  'L-7B6409FD': ['DB instances', 40],
 };
 
 const UBUNTU_AMI_PARAMETER_PREFIX = '/aws/service/canonical/';

@@ -29,7 +29,7 @@ export function createCommands({ rehearsal, environment, images, only, progress 
   // The injected network faults: a cut link between the regions, its latency, and the disconnected regions and
   // zones.
   const state = { isCut: false, delayMs: INTER_REGION_DELAY_MS, lost: new Set<string>() };
-  const { database } = rehearsal.aurora;
+  const { database, syncClusters } = rehearsal.aurora;
   // MySQL replicates outside the VPCs, so it needs the faults too.
   const updateReplication = () =>
     database.setLink({ ...state, isCut: state.isCut || database.members.some(({ region }) => state.lost.has(region)) });
@@ -52,6 +52,7 @@ export function createCommands({ rehearsal, environment, images, only, progress 
             isWriter: region === database.writer?.region,
             pid: server.pid(),
           })),
+          syncDatabases: syncClusters.map(({ region, server }) => ({ region, pid: server.pid() })),
           isCut: state.isCut,
           delayMs: state.delayMs,
           lost: [...state.lost],

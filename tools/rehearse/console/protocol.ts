@@ -52,12 +52,13 @@ export interface Status {
   /** The startup step that is running or has failed. */
   readonly step: string | undefined;
   readonly machines: readonly InstanceStatus[];
-  /** The MySQL server that stands in for each Aurora cluster. */
+  /** The MySQL server that stands in for each Aurora cluster of the accounts. */
   readonly databases: readonly {
     readonly region: string;
     readonly isWriter: boolean;
     readonly pid: number | undefined;
   }[];
+  readonly syncDatabases: readonly { readonly region: string; readonly pid: number | undefined }[];
   /** Whether the link between the regions is cut. */
   readonly isCut: boolean;
   /** The one-way latency between the regions. */

@@ -18,6 +18,7 @@ export function renderStatus(status: Status): readonly string[] {
     ...regions.flatMap(([region, regionInstances]) => ['', ...regionLines(region, regionInstances, lost)]),
     '',
     ...status.databases.map(({ region, isWriter }) => `MySQL in ${region}: ${isWriter ? 'writer' : 'replica'}`),
+    ...status.syncDatabases.map(({ region }) => `MySQL in ${region}: Sync storage`),
     `${HEALTH_SYMBOLS.healthy} healthy  ${HEALTH_SYMBOLS.initial} initializing  ${HEALTH_SYMBOLS.unhealthy} unhealthy  ${HEALTH_SYMBOLS.none} no load balancer`,
     ...(deniedCalls.length === 0
       ? []

@@ -67,7 +67,8 @@ export const RDS_HANDLERS: ResourceHandlers = {
     create: async (context, declared) => {
       // Moto accepts any name here.
       const globalName = declared['GlobalClusterIdentifier'];
-      if (!context.registry.ofType('AWS::RDS::GlobalCluster').some(({ physicalId }) => physicalId === globalName))
+      const globalClusters = context.registry.ofType('AWS::RDS::GlobalCluster');
+      if (globalName !== undefined && !globalClusters.some(({ physicalId }) => physicalId === globalName))
         throw new RangeError(`the global cluster ${globalName} does not exist`);
       const parameters = { ...declared, Tags: withStackTags(context, declared['Tags']) };
       const { physicalId, attributes } = await callForResource(context, 'rds:CreateDBCluster', parameters, {

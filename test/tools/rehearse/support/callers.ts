@@ -45,7 +45,7 @@ const ADVERTISED_ONLY = [
   /_CONTENT_URL$/,
   /_MAIL_SYNC_URL$/,
   /^WEBHEAD_TOKENS_URL$/,
-  /^(KEYSIGNER|DBWRITER)_URL$/,
+  /^(KEYSIGNER|DBWRITER|SYNCSTORAGE)_URL$/,
   /^KEYSIGNER_ISSUER$/,
   /^BOX_(TOKEN_)?URL$/,
   /_LISTEN_HOST$/,
@@ -121,9 +121,9 @@ function hostsIn(
   const portSetting = PORTS[setting];
   return value.split(',').flatMap((one) => {
     if (portSetting !== undefined) return { host: one, port: Number(settings[portSetting]) };
-    if (/^https?:\/\//.test(one)) {
+    if (/^(https?|mysql):\/\//.test(one)) {
       const { hostname, port, protocol } = new URL(one);
-      return { host: hostname, port: Number(port || (protocol === 'https:' ? HTTPS_PORT : 80)) };
+      return { host: hostname.toLowerCase(), port: Number(port || (protocol === 'https:' ? HTTPS_PORT : 80)) };
     }
     const [, host, port] = /^([a-z0-9.-]+):(\d+)$/.exec(one) ?? [];
     return host === undefined ? [] : { host, port: Number(port) };

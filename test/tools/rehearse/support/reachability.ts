@@ -3,6 +3,8 @@
  */
 
 import { covers, prefixLength } from '../../../../cli/topology/cidr.ts';
+import { MYSQL_PORT } from '../../../../lib/ports.ts';
+import { readAuroraClusters } from '../../../../tools/rehearse/aurora/declared.ts';
 import { type DnsConfig, readDnsConfig } from '../../../../tools/rehearse/dns/declared.ts';
 import { type RoutingState, resolveQuery } from '../../../../tools/rehearse/dns/resolver.ts';
 import { type LoadBalancer, readLoadBalancers } from '../../../../tools/rehearse/load-balancers/declared.ts';
@@ -66,6 +68,9 @@ export function readEnvironment(registry: ResourceRegistry): Environment {
         const { address, securityGroupIds: groupIds } = openSearchInterface(registry, domain);
         return { address, port: HTTPS_PORT, groupIds };
       }),
+      ...readAuroraClusters(registry).flatMap(({ links }) =>
+        links.map(({ address, securityGroupIds }) => ({ address, port: MYSQL_PORT, groupIds: securityGroupIds })),
+      ),
       ...callers.flatMap(({ own, settings }) =>
         own === undefined
           ? []
