@@ -5,6 +5,7 @@
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { usersOf } from './mysql/helpers.ts';
 import { openRehearsal, START_TIMEOUT_MS, type TestRehearsal } from './two-regions/rehearsal.ts';
 import { failures, signUpTestUser, withUserTraffic } from './two-regions/traffic.ts';
 
@@ -20,9 +21,11 @@ beforeAll(async () => {
 afterAll(() => rehearsal?.stop(), START_TIMEOUT_MS);
 
 test(
-  'an account and the TLS certificate survive the replacement of the instance',
+  'an account, a Sync record and the TLS certificate survive the replacement of the instance',
   async () => {
     const user = await signUpTestUser(rehearsal, 'dev.idp.example.org');
+    const clients = usersOf(rehearsal, 'dev');
+    const modified = await clients.storeRecord('us-east-1', user);
     const certificate = await certificateSerial();
     const before = await instanceId();
 
@@ -31,6 +34,7 @@ test(
     await waitForHeartbeat();
 
     expect(failures(await withUserTraffic(rehearsal, user, () => wait(1000)))).toEqual([]);
+    expect(await clients.readRecord('us-east-1', user)).toMatchObject({ payload: user.email, modified });
     // Public CAs limit the certificates per name and week, so the certificate must be reused.
     expect(await certificateSerial()).toBe(certificate);
   },

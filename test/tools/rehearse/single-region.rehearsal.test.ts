@@ -1,9 +1,11 @@
-/** Boots an environment with one serving region, and tests sign-up and scaling load generators up and down. */
+/** Boots an environment with one serving region, and tests sign-up, Sync, and scaling load generators up and down. */
 
 import { rmSync } from 'node:fs';
 import { setTimeout as wait } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { projectWith } from './two-regions/changed-release.ts';
+import { mysqltest } from '../../fixtures/regions/mysqltest.ts';
+import { usersOf } from './mysql/helpers.ts';
+import { addShapeField, projectWith } from './two-regions/changed-release.ts';
 import { inOperatorShell } from './two-regions/operator-shell.ts';
 import { START_TIMEOUT_MS, startRehearsal, type TestRehearsal } from './two-regions/rehearsal.ts';
 import { signUpTestUser } from './two-regions/traffic.ts';
@@ -22,6 +24,7 @@ let root = '';
 let rehearsal: TestRehearsal;
 beforeAll(async () => {
   root = projectWith('single');
+  addShapeField(root, 'single', `sync: ${JSON.stringify(mysqltest.shape.twoRegions.sync)}`);
   rehearsal = await startRehearsal('single', [], root);
 }, START_TIMEOUT_MS);
 afterAll(async () => {
@@ -30,9 +33,14 @@ afterAll(async () => {
 }, START_TIMEOUT_MS);
 
 test(
-  'a user signs up and gets a Sync token',
-  async () => expect((await signUpTestUser(rehearsal, ZONE)).email).toContain('@'),
-  STEP_MS_MAX,
+  'a user whose account is on Cassandra signs up, and stores and reads a Sync record',
+  async () => {
+    const user = await signUpTestUser(rehearsal, ZONE);
+    const clients = usersOf(rehearsal, 'single');
+    const modified = await clients.storeRecord('us-east-1', user);
+    expect(await clients.readRecord('us-east-1', user)).toMatchObject({ payload: user.email, modified });
+  },
+  3 * STEP_MS_MAX,
 );
 
 test(

@@ -1,12 +1,11 @@
 /** Moves a running loadtest from Cassandra to MySQL by the steps in docs/aurora.md. The tests run in order. */
 
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { rmSync } from 'node:fs';
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
 import { mysqltest } from '../../fixtures/regions/mysqltest.ts';
 import { documentedCommands, usersOf } from './mysql/helpers.ts';
 import type { SyncingUser } from './mysql/user.ts';
-import { projectWith } from './two-regions/changed-release.ts';
+import { addShapeField, projectWith } from './two-regions/changed-release.ts';
 import { FIRST_REGION, SECOND_REGION } from './two-regions/helpers.ts';
 import { inOperatorShell } from './two-regions/operator-shell.ts';
 import { START_TIMEOUT_MS, startRehearsal, type TestRehearsal } from './two-regions/rehearsal.ts';
@@ -30,10 +29,7 @@ afterAll(async () => {
 
 const [copy = '', open = ''] = documentedCommands('### 2. Move the accounts', 'docs/aurora.md');
 
-function addField(field: string): void {
-  const file = join(root, 'regions/loadtest.ts');
-  writeFileSync(file, readFileSync(file, 'utf8').replace('twoRegions: {', `$& ${field},`));
-}
+const addField = (field: string) => addShapeField(root, 'loadtest', field);
 
 async function deploy(...options: string[]): Promise<void> {
   const { code, stdout, stderr } = await rehearsal.console('deploy', ...options);

@@ -1,4 +1,4 @@
-/** Users and documented commands for the rehearsals with MySQL. */
+/** Users and documented commands for the rehearsals with MySQL or Sync storage. */
 
 import { resolve } from 'node:path';
 import { expect } from '@jest/globals';
@@ -7,10 +7,10 @@ import { eventually } from '../../../support/until.ts';
 import { runConsole } from '../two-regions/helpers.ts';
 import { shellAfter } from '../two-regions/operator-shell.ts';
 import type { TestRehearsal } from '../two-regions/rehearsal.ts';
-import type { SyncingUser } from './user.ts';
+import type { SyncingUser, UserAction } from './user.ts';
 
 /** A loaded host causes 503s. The pause keeps the retries below the rate limits. */
-const RETRIES = { timeoutMs: 300_000, everyMs: 10_000 };
+export const RETRIES = { timeoutMs: 300_000, everyMs: 10_000 };
 
 /** Returns the `picl-idp` commands of the shell block after the given words. Their progress goes to standard output. */
 export function documentedCommands(words: string, page?: string): readonly string[] {
@@ -19,18 +19,20 @@ export function documentedCommands(words: string, page?: string): readonly strin
 }
 
 export function usersOf(rehearsal: TestRehearsal, environment: string) {
-  const act = async (region: string, user: Credentials): Promise<SyncingUser> => {
+  const act = async (region: string, user: Credentials, action: UserAction = 'describe'): Promise<unknown> => {
     await runConsole(rehearsal, 'near', region);
     const program = [
       resolve('test/tools/rehearse/mysql/user.ts'),
       `${environment}.idp.example.org`,
       JSON.stringify(user),
+      action,
     ];
     const { code, stdout, stderr } = await rehearsal.exec('client', process.execPath, ...program);
     if (code !== 0) throw new Error(stderr);
     return JSON.parse(stdout);
   };
-  const signIn = (region: string, { email, password }: Credentials) => act(region, { email, password });
+  const signIn = (region: string, { email, password }: Credentials) =>
+    act(region, { email, password }) as Promise<SyncingUser>;
   const expectSyncing = async (region: string, user: SyncingUser) =>
     expect(await eventually(() => act(region, user), RETRIES)).toEqual(user);
   return {
@@ -40,6 +42,10 @@ export function usersOf(rehearsal: TestRehearsal, environment: string) {
       const [, email = '', password = ''] = /^(\S+@\S+) with the password (\S+) syncs$/m.exec(output) ?? [];
       return eventually(() => signIn(region, { email, password }), RETRIES);
     },
+    /** Stores a record whose payload is the user's email address. @returns its timestamp. */
+    storeRecord: (region: string, user: Credentials) => eventually(() => act(region, user, 'storeRecord'), RETRIES),
+    readRecord: (region: string, user: Credentials) => eventually(() => act(region, user, 'readRecord'), RETRIES),
+    deleteAccount: (region: string, user: Credentials) => eventually(() => act(region, user, 'deleteAccount'), RETRIES),
     /** Checks that the user's session still leads to the same Sync uid. This needs no write. */
     expectSyncing,
     /** Also checks that a new sign-in gets the same keys and Sync uid. */

@@ -1,12 +1,16 @@
 /**
- * Acts as an existing user of a rehearsal, in a process inside its sandbox: `user.ts ZONE USER_JSON`. It signs in unless
- * the user has a session, gets a Sync token with that session, and prints the user as JSON.
+ * Acts as an existing user of a rehearsal, in a process inside its sandbox: `user.ts ZONE USER_JSON [ACTION]`. It
+ * signs in unless the user has a session, and gets a Sync token with that session. It then prints the action's result,
+ * by default the user, as JSON.
  */
 
 import { makeBrowserIdKeyPair } from '../../../../app/client/browserid.ts';
 import { createAccountsClient } from '../../../../app/client/client.ts';
 import { HOUR_MS } from '../../../../app/platform/durations.ts';
 import { type Credentials, syncHeaders } from '../../../../tools/rehearse/journey.ts';
+import { callStorageNode } from '../../../support/storage-node.ts';
+
+export type UserAction = keyof typeof actions;
 
 export interface SyncingUser extends Credentials {
   readonly sessionToken: string;
@@ -14,7 +18,7 @@ export interface SyncingUser extends Credentials {
   readonly syncUid: number;
 }
 
-const [zone, json = ''] = process.argv.slice(2);
+const [zone, json = '', action = 'describe'] = process.argv.slice(2);
 const user: Credentials | SyncingUser = JSON.parse(json);
 const { email, password } = user;
 const tokensUrl = `https://tokens.${zone}/1.0/sync/1.5`;
@@ -26,8 +30,24 @@ const certificate = await client.signCertificate(sessionToken, { publicKey: keyP
 const headers = await syncHeaders(keyPair, { certificate, kB, tokensUrl, lifetimeMs: HOUR_MS });
 const response = await fetch(tokensUrl, { headers });
 if (!response.ok) throw new Error(`the token server returned ${response.status}: ${await response.text()}`);
-const { uid: syncUid } = (await response.json()) as { uid: number };
-console.log(JSON.stringify({ email, password, sessionToken, kB, syncUid }));
+const token = (await response.json()) as { uid: number; id: string; key: string; api_endpoint: string };
+const actions = {
+  describe: () => ({ email, password, sessionToken, kB, syncUid: token.uid }),
+  storeRecord: () => requestRecord({ method: 'PUT', body: JSON.stringify({ payload: email }) }),
+  readRecord: () => requestRecord({ method: 'GET' }),
+  deleteAccount: async () => {
+    await client.destroyAccount({ email, password, sessionToken });
+    return null;
+  },
+};
+console.log(JSON.stringify(await actions[action as UserAction]()));
+
+async function requestRecord(request: { readonly method: string; readonly body?: string }) {
+  const record = { path: '/storage/notes/first', headers: { 'content-type': 'application/json' } };
+  const { status, body } = await callStorageNode(token, { ...record, ...request });
+  if (status !== 200) throw new Error(`${token.api_endpoint} returned ${status}: ${JSON.stringify(body)}`);
+  return body;
+}
 
 async function signIn() {
   const session = await client.login({ email, password, keys: true });

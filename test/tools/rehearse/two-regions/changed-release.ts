@@ -38,6 +38,12 @@ export function projectWith(environment: string): string {
   return root;
 }
 
+/** Adds a field to `shape.twoRegions` of an environment in a copy of the project. */
+export function addShapeField(root: string, environment: string, field: string): void {
+  const file = join(root, `regions/${environment}.ts`);
+  writeFileSync(file, readFileSync(file, 'utf8').replace('twoRegions: {', `$& ${field},`));
+}
+
 export async function makeChangedRelease(place: keyof typeof PLACES, statement: string): Promise<ChangedRelease> {
   const { path, pattern } = PLACES[place];
   const source = readFileSync(path, 'utf8');
