@@ -199,7 +199,8 @@ describe('with the key in KMS', () => {
     const dollars = (what: string) =>
       groups.flatMap(({ lines }) => lines.filter((line) => line.what === what).map(monthlyCost));
     const keysOfOthers = resourcesOf(prod, 'AWS::KMS::Key').length - 2;
-    expect(dollars('key')).toEqual([keysOfOthers + 4]);
+    // The Sync database's key is listed with Sync storage.
+    expect(dollars('key')).toEqual([1, keysOfOthers - 1 + 4]);
     // Ten certificates per second is 26.28 million per month, at $0.03 per 10,000.
     expect(dollars('KMS signatures').map((sum) => sum.toFixed(2))).toEqual(['78.84']);
     expect(unknown).toEqual([]);

@@ -104,6 +104,7 @@ test('the review of the growth fills the new data center before its services sta
     "npx cdk deploy --exclusively 'prod-*-network' 'prod-*-peering'",
     "npx cdk deploy --exclusively 'prod-*-logs' 'prod-*-data'",
     'npx picl-idp ring add prod',
+    'npx picl-idp sync migrate prod',
     'npx cdk deploy --exclusively prod-us-east-1-monitoring',
     'npx picl-idp smoke-test prod --region us-east-1',
     'npx cdk deploy --exclusively prod-us-west-2-services prod-us-west-2-edge prod-us-west-2-monitoring',
