@@ -15,6 +15,8 @@ import { storageDelay } from './storage/delay-benchmark.ts';
 import { storageFirstSync, storageMemory } from './storage/first-sync-benchmarks.ts';
 import { mysqlStorageFlood, storageFlood } from './storage/flood-benchmark.ts';
 import { storageList } from './storage/list-benchmark.ts';
+import { mysqlStorageGrowth, mysqlStorageRead, mysqlStorageWrite } from './storage/mysql-benchmarks.ts';
+import { PEER_BENCHMARKS } from './storage/peer-benchmarks.ts';
 import { storageGrowth, storageRead, storageWrite } from './storage/throughput-benchmarks.ts';
 import { synthApp, synthCold, synthValidated } from './synth-benchmarks.ts';
 import {
@@ -65,6 +67,10 @@ export const BENCHMARKS: readonly Benchmark[] = [
   synthApp,
   mysqlStatusPoll,
   mysqlCreate,
+  mysqlStorageWrite,
+  mysqlStorageRead,
+  mysqlStorageGrowth,
   mysqlStorageFlood,
+  ...PEER_BENCHMARKS,
   ...CASSANDRA_BENCHMARKS,
 ];

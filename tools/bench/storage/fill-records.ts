@@ -1,6 +1,8 @@
 /** Bulk-loads Sync records of long-time users, for benchmarks of large databases. */
 
 import { openRecords } from '../../../app/services/syncstorage/store/database.ts';
+import type { StorageEndpoint } from './environment.ts';
+import { buildUploadBodies, uploadAll } from './first-sync.ts';
 import { COLLECTION_NAMES, generateRecords } from './records.ts';
 
 /** Each collection's share of a typical user's records. */
@@ -19,11 +21,13 @@ const USERS_PER_TRANSACTION = 50;
 const COMMIT_AND_FLUSH =
   'COMMIT; PRAGMA synchronous = FULL; INSERT OR REPLACE INTO probe (id, filler) VALUES (1, randomblob(16)); PRAGMA wal_checkpoint(TRUNCATE)';
 
+interface Population {
+  readonly users: number;
+  readonly recordsEach: number;
+}
+
 /** Adds users with about `recordsEach` records each. The data is not durable until this function returns. */
-export function fillRecords(
-  file: string,
-  { users, recordsEach }: { readonly users: number; readonly recordsEach: number },
-): void {
+export function fillRecords(file: string, { users, recordsEach }: Population): void {
   const database = openRecords(file);
   database.exec('PRAGMA synchronous = OFF; PRAGMA cache_size = -262144');
   const addUser = database.prepare('INSERT INTO users (uid, modified) VALUES (?, ?)');
@@ -39,7 +43,7 @@ export function fillRecords(
     for (const [index, name] of COLLECTION_NAMES.entries()) {
       const collectionId = user * COLLECTION_NAMES.length + index + 1;
       addCollection.run(collectionId, user + 1, name, nowCentiseconds);
-      const collectionRecords = records.slice(0, Math.max(1, Math.floor(recordsEach * (COLLECTION_SHARES[name] ?? 0))));
+      const collectionRecords = records.slice(0, collectionSize(name, recordsEach));
       for (const { id, sortindex, payload } of collectionRecords)
         addRecord.run(collectionId, id, nowCentiseconds, sortindex, payload);
     }
@@ -77,4 +81,18 @@ export function fillCollection(
       );
   }
   database.exec(COMMIT_AND_FLUSH);
+}
+
+/** Adds the same users as `fillRecords` through the protocol, which works with any server and database. */
+export async function uploadUsers(endpoint: StorageEndpoint, { users, recordsEach }: Population): Promise<void> {
+  const uploads = COLLECTION_NAMES.map((name) => ({
+    name,
+    bodies: buildUploadBodies(collectionSize(name, recordsEach)),
+  }));
+  for (let uid = 1; uid <= users; uid += 1)
+    for (const { name, bodies } of uploads) await uploadAll(endpoint, uid, bodies, name);
+}
+
+function collectionSize(name: string, userRecords: number): number {
+  return Math.max(1, Math.floor(userRecords * (COLLECTION_SHARES[name] ?? 0)));
 }

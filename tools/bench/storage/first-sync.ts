@@ -3,10 +3,13 @@
  */
 
 import { LIMITS } from '../../../app/services/syncstorage/limits.ts';
-import type { StorageUnderTest } from './environment.ts';
-import { generateRecords } from './records.ts';
+import type { StorageEndpoint } from './environment.ts';
+import { generateRecords, type SampleRecord } from './records.ts';
 
-const COLLECTION = '/storage/history';
+const COLLECTION = 'history';
+const PAGE_RECORDS = 1000;
+/** Ends a download from a server that returns offsets forever. */
+const PAGES_MAX = 100;
 
 /** Builds the request bodies that upload this many records. */
 export function buildUploadBodies(records: number): readonly string[] {
@@ -17,32 +20,50 @@ export function buildUploadBodies(records: number): readonly string[] {
 }
 
 /** Uploads the bodies in batches of the maximum size. */
-export async function uploadAll(service: StorageUnderTest, uid: number, bodies: readonly string[]): Promise<void> {
+export async function uploadAll(
+  service: StorageEndpoint,
+  uid: number,
+  bodies: readonly string[],
+  collection = COLLECTION,
+): Promise<void> {
   const uploadsInBatch = LIMITS.max_total_records / LIMITS.max_post_records;
   // `batch=true` starts a batch. The response contains the batch id for the following uploads.
   let batch = 'true';
   for (const [index, body] of bodies.entries()) {
     const isLastInBatch = (index + 1) % uploadsInBatch === 0 || index === bodies.length - 1;
-    const path = `${COLLECTION}?batch=${batch}${isLastInBatch ? '&commit=true' : ''}`;
-    const response = JSON.parse(await sendRequest(service, 'POST', { uid, path, body })) as {
-      batch: string;
-      success: string[];
-    };
-    if (response.success.length === 0) throw new Error('an upload was rejected');
+    const path = `/storage/${collection}?batch=${batch}${isLastInBatch ? '&commit=true' : ''}`;
+    const { text } = await sendRequest(service, 'POST', { uid, path, body });
+    const response = JSON.parse(text) as { batch: string; success: string[]; failed: object };
+    if (response.success.length === 0 || Object.keys(response.failed).length > 0)
+      throw new Error(`${service.url} rejected records: ${JSON.stringify(response.failed)}`);
     batch = isLastInBatch ? 'true' : encodeURIComponent(response.batch);
   }
 }
 
 /** Downloads all records in one response, as mobile clients do. @returns the response size */
-export async function readAll(service: StorageUnderTest, uid: number): Promise<number> {
-  return (await sendRequest(service, 'GET', { uid, path: `${COLLECTION}?full=1` })).length;
+export async function readAll(service: StorageEndpoint, uid: number): Promise<number> {
+  return (await sendRequest(service, 'GET', { uid, path: `/storage/${COLLECTION}?full=1` })).text.length;
 }
 
-async function sendRequest(
-  { url, request }: StorageUnderTest,
+/** Downloads all records in pages. */
+export async function readPages(service: StorageEndpoint, uid: number): Promise<SampleRecord[]> {
+  const records: SampleRecord[] = [];
+  const query = new URLSearchParams({ full: '1', sort: 'oldest', limit: String(PAGE_RECORDS) });
+  for (let page = 0; page < PAGES_MAX; page += 1) {
+    const { text, nextOffset } = await sendRequest(service, 'GET', { uid, path: `/storage/${COLLECTION}?${query}` });
+    records.push(...(JSON.parse(text) as SampleRecord[]));
+    if (nextOffset === null) return records;
+    query.set('offset', nextOffset);
+  }
+  throw new Error(`${service.url} returned more than ${PAGES_MAX} pages`);
+}
+
+/** @throws Error unless the request succeeds */
+export async function sendRequest(
+  { url, request }: StorageEndpoint,
   method: 'GET' | 'POST',
   { uid, path, body }: { readonly uid: number; readonly path: string; readonly body?: string },
-): Promise<string> {
+): Promise<{ text: string; nextOffset: string | null }> {
   const { path: resource, headers } = request(method, uid, path);
   // The signature comes as a raw header line, so strip the header name.
   const authorization = headers.slice(headers.indexOf(' ') + 1).trim();
@@ -52,6 +73,6 @@ async function sendRequest(
     body: body ?? null,
   });
   const text = await response.text();
-  if (!response.ok) throw new Error(`${method} ${path} responded with ${response.status} ${text}`);
-  return text;
+  if (!response.ok) throw new Error(`${method} ${url}${resource} responded with ${response.status} ${text}`);
+  return { text, nextOffset: response.headers.get('x-weave-next-offset') };
 }

@@ -10,6 +10,7 @@ import type { Benchmark } from '../benchmark.ts';
 import type { Workbench } from '../workbench.ts';
 import { send, sendOk } from './client.ts';
 import { type StorageUnderTest, startStorage } from './environment.ts';
+import { createDatabase } from './mysql-database.ts';
 
 const USERS = 40;
 const BYSTANDER_UID = 1000;
@@ -25,7 +26,8 @@ const floodBenchmark = ({ onMysql }: { onMysql: boolean }): Benchmark => ({
   targetRatio: 200,
   lowerIsBetter: true,
   run: async (bench) => {
-    const service = await startStorage(bench, { users: 1, recordsEach: 1, onMysql });
+    const mysql = onMysql ? await createDatabase(bench) : undefined;
+    const service = await startStorage(bench, { users: 1, recordsEach: 1, mysql });
     const { pid } = service.services.process('syncstorage');
     const details = [`at the start: ${await readPeakMemory(pid)} MB`];
     for (const [name, load] of Object.entries(createLoads(bench, service))) {

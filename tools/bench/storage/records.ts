@@ -44,6 +44,22 @@ export function generateRecords(from: number, count: number): readonly SampleRec
   return Array.from({ length: count }, (_, index) => generateRecord(from + index));
 }
 
+/** @throws Error unless the server at `url` returned exactly the expected records, in any order */
+export function assertSameRecords(
+  url: string,
+  received: readonly SampleRecord[],
+  expected: readonly SampleRecord[],
+): void {
+  if (received.length !== expected.length)
+    throw new Error(`${url} returned ${received.length} records, expected ${expected.length}`);
+  const byId = new Map(received.map((record) => [record.id, record]));
+  for (const { id, payload, sortindex } of expected) {
+    const record = byId.get(id);
+    if (record?.payload !== payload || record.sortindex !== sortindex)
+      throw new Error(`${url} did not return record ${id} as it was uploaded`);
+  }
+}
+
 function digest(text: string): Buffer {
   return createHash('sha512').update(text).digest();
 }

@@ -1,23 +1,25 @@
 /** Benchmarks of the Sync storage service's everyday reads and writes. */
 
-import { type Benchmark, type BenchResult, compareWithBaseline } from '../benchmark.ts';
-import { type CpuMeter, createCpuMeter } from '../cpu-time.ts';
-import type { PresignedRequest } from '../generator.ts';
+import { type Benchmark, compareWithBaseline } from '../benchmark.ts';
+import { createCpuMeter } from '../cpu-time.ts';
 import type { Workbench } from '../workbench.ts';
-import { checkedRate, startBaselineServer, startGenerator, startSqliteBaseline } from '../workers.ts';
-import { type StorageUnderTest, startStorage } from './environment.ts';
-import { generateRecords } from './records.ts';
+import { startBaselineServer, startSqliteBaseline } from '../workers.ts';
+import { startStorage } from './environment.ts';
+import {
+  BATCH_RECORDS,
+  compareWorkload,
+  INCREMENTAL_RECORDS,
+  measureRate,
+  ROUNDS,
+  readWorkload,
+  SAMPLE_MS,
+  USERS,
+  uploadWorkload,
+} from './workloads.ts';
 
-const USERS = 100;
-const BATCH_RECORDS = 100;
 const FEW_USERS = 10;
 const MANY_USERS = 1000;
 const RECORDS_PER_USER = 1000;
-/** The size of a typical incremental upload, after visiting a few pages. */
-const INCREMENTAL_RECORDS = 10;
-const CONNECTIONS = 10;
-const ROUNDS = 9;
-const SAMPLE_MS = 700;
 
 /** `bench.shared` caches by function identity, so benchmarks that share this service must pass the same function. */
 const startWithUsers = (bench: Workbench) =>
@@ -87,64 +89,3 @@ export const storageGrowth: Benchmark = {
     return { ...result, unit: 'requests/s', cpuMsPerRequest: large.meter.perRequest() };
   },
 };
-
-interface Workload {
-  readonly url: string;
-  readonly method: 'GET' | 'POST';
-  /** The pre-signed requests, which the load generator sends round-robin. */
-  readonly ready: readonly PresignedRequest[];
-}
-
-const userIds = (count: number) => Array.from({ length: count }, (_, index) => index + 1);
-
-function readWorkload(storage: StorageUnderTest, users: number): Workload & Pick<StorageUnderTest, 'services'> {
-  const signedRequests = userIds(users).map((uid) => storage.request('GET', uid, '/info/collections'));
-  return { ...storage, method: 'GET', ready: signedRequests };
-}
-
-function uploadWorkload(
-  storage: StorageUnderTest,
-  users: number,
-  records: number,
-): Workload & Pick<StorageUnderTest, 'services'> {
-  const signedRequests = userIds(users).map((uid) => {
-    const body = JSON.stringify(generateRecords(uid * records, records));
-    return storage.request('POST', uid, '/storage/history?batch=true&commit=true', body);
-  });
-  return { ...storage, method: 'POST', ready: signedRequests };
-}
-
-async function compareWorkload(
-  bench: Workbench,
-  measureBaseline: () => Promise<number>,
-  workload: Workload & Pick<StorageUnderTest, 'services'>,
-): Promise<Omit<BenchResult, 'unit'>> {
-  // Warm up the service.
-  await measureRate(bench, workload);
-  const meter = createCpuMeter(workload.services);
-  const result = await compareWithBaseline(bench, {
-    rounds: ROUNDS,
-    measureBaseline,
-    measure: () => measureRate(bench, workload, meter),
-  });
-  return { ...result, cpuMsPerRequest: meter.perRequest() };
-}
-
-/** @returns responses per second */
-async function measureRate(
-  bench: Workbench,
-  { url, method, ready: signedRequests }: Workload,
-  meter?: CpuMeter,
-): Promise<number> {
-  const generator = bench.shared(startGenerator);
-  const load = {
-    url,
-    method,
-    ready: signedRequests,
-    path: '',
-    signers: [],
-    connections: CONNECTIONS,
-    ms: bench.ms(SAMPLE_MS),
-  };
-  return checkedRate(await (meter === undefined ? generator.run(load) : meter.during(() => generator.run(load))));
-}
