@@ -11,6 +11,7 @@ import { deployCommand } from './deploy/command.ts';
 import { doctorCommand } from './doctor/command.ts';
 import { environmentKeysCommand } from './keys/command.ts';
 import { environmentLogsCommand } from './logs/command.ts';
+import { syncCommand } from './mysql/sync/command.ts';
 import { withEnvironmentOption } from './remote/environment-option.ts';
 import { smokeTestCommand } from './smoke-test/command.ts';
 import { storeCommand } from './store/command.ts';
@@ -26,6 +27,6 @@ await runCommandLine(
       storeCommand(),
       environmentLogsCommand(),
     ).map(withEnvironmentOption),
-    ...[costCommand(), doctorCommand(), deployCommand(), smokeTestCommand()],
+    ...[syncCommand(), costCommand(), doctorCommand(), deployCommand(), smokeTestCommand()],
   ],
 );

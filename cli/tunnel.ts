@@ -16,7 +16,7 @@ export interface TunnelOptions {
   readonly environment: string;
   readonly region: string;
   /** The roles whose instances can reach the host, in order of preference. */
-  readonly via: readonly ('dbwriter' | 'webhead' | 'tokenserver' | 'log router')[];
+  readonly via: readonly ('dbwriter' | 'webhead' | 'tokenserver' | 'syncstorage' | 'log router')[];
   readonly host: string;
   readonly remotePort: number;
 }

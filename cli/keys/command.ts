@@ -34,6 +34,7 @@ export function environmentKeysCommand(): Command {
 
 interface RenewCommandOptions extends RenewOptions, PasswordsOptions, StoreOptions {
   readonly passwords: boolean;
+  readonly sync?: boolean;
   /** The path of a file that describes a Cassandra cluster, used instead of an environment. */
   readonly ring?: string;
   readonly contact?: Endpoint;
@@ -47,6 +48,14 @@ function renewCommand(): Command {
     .option('--all', 'renew regardless of expiry, except certificates issued in the last hour', false)
     .addOption(new Option('--passwords', 'rotate the database passwords instead of certificates').conflicts('all'))
     .addOption(storeOption())
+    .addOption(
+      new Option('--sync', "rotate the Sync database's password instead of those of the accounts store").conflicts([
+        'all',
+        'store',
+        'ring',
+        'contact',
+      ]),
+    )
     .addOption(contactOption())
     .option('--dry-run', 'only print what would be renewed', false)
     .addOption(jsonOption())
@@ -60,6 +69,7 @@ Passwords: \`picl-idp cluster init\` applies them to Cassandra. Until then, clie
 MySQL gets them at once.`,
     )
     .action(async (environment: string | undefined, { passwords, ring, contact, ...options }: RenewCommandOptions) => {
+      if (options.sync) return renewSyncLogin(environment, options);
       const mysql = passwords && (await selectMysql(environment, { ...options, ring, contact }));
       if (mysql) return (await import('../mysql/aurora/setup.ts')).renewLoginsAndPrint(mysql, options, console);
       const { openKeysTarget } = await import('./target.ts');
@@ -78,9 +88,15 @@ MySQL gets them at once.`,
     });
 }
 
+async function renewSyncLogin(name: string | undefined, options: PasswordsOptions): Promise<void> {
+  if (name === undefined) throw new Error('--sync needs an environment, for example prod');
+  const environment = (await import('../../regions/environments.ts')).loadEnvironment(name);
+  await (await import('../mysql/sync/setup.ts')).renewSyncLoginAndPrint(environment, options, console);
+}
+
 function initCommand(): Command {
   return new Command('init')
-    .description("Generates the initial value of each of an environment's secrets. Never overwrites a value.")
+    .description("Generates the initial value of each of an environment's secrets. Never replaces a key or password.")
     .argument('<environment>', 'for example prod')
     .option('--dry-run', 'only print what would be created', false)
     .addOption(ignoredAssemblyOption())

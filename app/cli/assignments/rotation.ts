@@ -31,7 +31,7 @@ export async function tryActivateSecret(
   const secret = pendingSecrets(signingSecret).get(node);
   if (secret === undefined) return undefined;
   const { metricsKey } = signingSecret;
-  const failure = await probeNode({ service, secret, metricsKey, user: { ...PROBE_USER, node } });
+  const failure = await probeNode(node, { service, secret, metricsKey });
   if (failure === undefined) await activateSecret(reference, { node, secret });
   return failure;
 }
@@ -46,13 +46,16 @@ export async function activateSecret(
   );
 }
 
-async function probeNode(
-  request: Pick<NodeRequest, 'service' | 'secret' | 'metricsKey' | 'user'>,
+/** Reads from the node with a token signed by `secret`. @returns undefined if that works. */
+export async function probeNode(
+  node: string,
+  request: Pick<NodeRequest, 'service' | 'secret' | 'metricsKey'>,
 ): Promise<ProbeFailure | undefined> {
   const inconclusive = (text: string): ProbeFailure => ({ text, isRefusal: false });
   try {
     const { status, isStorage } = await requestStorageNode({
       ...request,
+      user: { ...PROBE_USER, node },
       method: 'GET',
       path: '/info/collections',
       timeoutMs: PROBE_TIMEOUT_MS,

@@ -44,7 +44,7 @@ const INITIAL_TABLES = {
 };
 
 /** Never edit a migration that has run anywhere. Add one with the next number instead. */
-const MIGRATIONS: readonly Migration[] = [
+export const MIGRATIONS: readonly Migration[] = [
   {
     name: '0001-records',
     statements: Object.entries(INITIAL_TABLES).map(

@@ -1,0 +1,24 @@
+/** Defines the `picl-idp sync` commands: `init` and `migrate`. */
+
+import { Command } from 'commander';
+import { jsonOption } from '../../../app/cli/options.ts';
+
+export function syncCommand(): Command {
+  return new Command('sync')
+    .description("Sets up an environment's Sync storage.")
+    .addCommand(subcommand('init', 'Creates the schema and the login, and registers the node once it works.'))
+    .addCommand(subcommand('migrate', 'Runs pending migrations of the Sync database.'));
+}
+
+function subcommand(verb: 'init' | 'migrate', description: string): Command {
+  return new Command(verb)
+    .description(description)
+    .argument('<environment>', 'for example prod')
+    .addOption(jsonOption())
+    .addHelpText('after', '\nSafe to run again. `picl-idp deploy` runs it when it is needed.')
+    .action(async (name: string, { json }: { readonly json: boolean }) => {
+      const environment = (await import('../../../regions/environments.ts')).loadEnvironment(name);
+      const { setUpSyncAndPrint } = await import('./setup.ts');
+      await setUpSyncAndPrint(environment, { json, registers: verb === 'init' }, console);
+    });
+}

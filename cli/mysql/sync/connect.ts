@@ -1,0 +1,66 @@
+/** Gives operator commands SQL access to an environment's Sync database, through a tunnel on a storage instance. */
+
+import { type MysqlLogin, mysqlLoginSchema } from '../../../app/storage/mysql/login.ts';
+import type { SqlConnection } from '../../../app/storage/sql/dialect/dialect.ts';
+import { SYNC_DATABASE, syncClusterName } from '../../../lib/names.ts';
+import { MYSQL_PORT } from '../../../lib/ports.ts';
+import { syncOf } from '../../../regions/derived.ts';
+import type { Environment } from '../../../regions/schema.ts';
+import { requireAccount } from '../../account.ts';
+import { declaredSecrets } from '../../keys/declared-secrets.ts';
+import { openSecretStore } from '../../keys/secret-store.ts';
+import { openTunnel } from '../../tunnel.ts';
+import { readCluster } from '../aurora/rds.ts';
+import { logInToWriter, type WriterEndpoint } from '../aurora/setup.ts';
+
+export interface SyncDatabase extends WriterEndpoint {
+  readonly region: string;
+  /** The URL of the storage node that serves this database. */
+  readonly node: string;
+  /** Reads the current login of the storage instances. */
+  serviceLogin(): Promise<MysqlLogin>;
+}
+
+/** Needs only the storage region. @param cleanup closes the tunnel. */
+export async function reachSyncDatabase(
+  environment: Environment,
+  cleanup: AsyncDisposableStack,
+): Promise<SyncDatabase> {
+  const { name, account } = environment;
+  const sync = syncOf(environment);
+  if (sync === undefined) throw new Error(`${name} has no sync setting in regions/: see docs/sync-on-aws.md`);
+  const region = sync.region.name;
+  await requireAccount({ account, region });
+  const clusterName = syncClusterName(environment, region);
+  const host = (await readCluster(region, clusterName))?.Endpoint;
+  if (host === undefined)
+    throw new Error(`the cluster ${clusterName} does not exist yet: run npx picl-idp deploy ${name}`);
+  const secrets = cleanup.adopt(await openSecretStore(), (store) => store.close());
+  const readLogin = (role: 'operator' | 'syncstorage') => {
+    const secret = declaredSecrets(environment).find(
+      ({ kind, shortName }) => kind === 'sync-mysql-role' && shortName === role,
+    );
+    if (secret === undefined) throw new RangeError(`${name} declares no secret for the Sync login ${role}`);
+    return secrets.read({ ...secret, region }, mysqlLoginSchema);
+  };
+  const operator = await readLogin('operator');
+  const tunnel = await openTunnel({ environment: name, region, via: ['syncstorage'], host, remotePort: MYSQL_PORT });
+  cleanup.defer(tunnel.close);
+  return {
+    name: `the Sync database ${clusterName}`,
+    url: `mysql://127.0.0.1:${tunnel.port}/${SYNC_DATABASE}`,
+    login: { ...operator, serverName: host },
+    initCommand: `picl-idp sync init ${name}`,
+    region,
+    node: sync.nodeUrl,
+    serviceLogin: () => readLogin('syncstorage'),
+  };
+}
+
+/** Logs in as the operator. @param cleanup closes the connection. @throws NotInitialized before `sync init`. */
+export async function connectToSyncDatabase(
+  environment: Environment,
+  cleanup: AsyncDisposableStack,
+): Promise<SqlConnection> {
+  return logInToWriter(await reachSyncDatabase(environment, cleanup), cleanup);
+}

@@ -1,0 +1,97 @@
+/** Runs `picl-idp sync init`, `sync migrate` and `keys renew --sync`. All are safe to repeat. */
+
+import { waitForCondition } from '../../../app/cassandra/admin/wait-for-condition.ts';
+import { probeNode } from '../../../app/cli/assignments/rotation.ts';
+import { withDbwriters } from '../../../app/cli/dbwriter-target.ts';
+import type { Output } from '../../../app/cli/options.ts';
+import { signingSecretOf } from '../../../app/domain/assignments/node-secrets.ts';
+import { SYNC_SERVICE } from '../../../app/domain/assignments/services.ts';
+import { signingSecretSchema } from '../../../app/domain/assignments/signing-secret.ts';
+import { setUpRecordsDatabase } from '../../../app/services/syncstorage/mysql/schema.ts';
+import { ensureUser } from '../../../app/storage/mysql/roles.ts';
+import { servingRegions } from '../../../regions/derived.ts';
+import type { Environment } from '../../../regions/schema.ts';
+import { declaredSecrets, secretOfKind } from '../../keys/declared-secrets.ts';
+import { openSecretStore } from '../../keys/secret-store.ts';
+import { reachDbwriters } from '../../remote/dbwriters.ts';
+import { systemClock } from '../../this-process.ts';
+import { createDatabase, logInToWriter, rotatePasswords, type SetupOptions } from '../aurora/setup.ts';
+import { reachSyncDatabase, type SyncDatabase } from './connect.ts';
+
+/** The most that `nodes update --capacity` accepts. Aurora's storage grows by itself, so the node is never full. */
+const NODE_CAPACITY = 999_999_999;
+/** Instances that started before the schema existed retry their connection within seconds. */
+const NODE_TIMEOUT_MS = 120_000;
+
+interface SyncSetupOptions {
+  readonly json: boolean;
+  /** A migration must not bring back a node that an operator has removed. */
+  readonly registers: boolean;
+}
+
+/** Writes no secret, so that it also works in the second region while the primary region is down. */
+export async function setUpSyncAndPrint(
+  environment: Environment,
+  { json, registers }: SyncSetupOptions,
+  output: Output,
+): Promise<void> {
+  await using cleanup = new AsyncDisposableStack();
+  const target = await reachSyncDatabase(environment, cleanup);
+  await createDatabase(target, cleanup);
+  const { database } = await logInToWriter(target, cleanup);
+  const steps = await setUpRecordsDatabase(database, await target.serviceLogin());
+  const { name } = environment;
+  if (!json) output.log(`${name}: ${steps.length === 0 ? 'the Sync schema is current' : `ran ${steps.join(', ')}`}`);
+  if (registers) await waitForNode(environment, target, output);
+  const state = registers ? await registerNode(environment, target) : undefined;
+  if (json) output.log(JSON.stringify({ environment: name, steps, node: target.node, state }));
+  else if (state !== undefined) output.log(`${name}: the node ${target.node} is registered and ${state}`);
+}
+
+/** Reads from the node's public URL, with a token such as the token servers will issue. */
+async function waitForNode(environment: Environment, { node, region }: SyncDatabase, output: Output): Promise<void> {
+  const source = { ...secretOfKind(declaredSecrets(environment), 'token-signing'), region };
+  const store = await openSecretStore();
+  const { nodeSecrets, metricsKey } = await store.read(source, signingSecretSchema).finally(() => store.close());
+  const secret = signingSecretOf(nodeSecrets, node, Date.now() / 1000);
+  const fix = `run npx picl-idp keys init ${environment.name}`;
+  if (secret === undefined) throw new Error(`${source.name} has no secret for ${node}: ${fix}`);
+  const onWaiting = (reason: string) => output.error(`Waiting for ${node}: ${reason}`);
+  await waitForCondition({ what: node, timeoutMs: NODE_TIMEOUT_MS, clock: systemClock, onWaiting }, async () => {
+    const failure = await probeNode(node, { service: SYNC_SERVICE, secret, metricsKey });
+    return failure?.isRefusal ? `it rejects the token servers' secret: ${fix}` : failure?.text;
+  });
+}
+
+/** A node that is already registered keeps its capacity and state. */
+async function registerNode(
+  environment: Environment,
+  { node, region }: SyncDatabase,
+): Promise<'open' | 'closed' | 'down'> {
+  const regions = new Set([region, ...servingRegions(environment).map(({ name }) => name)]);
+  const dbwriters = await reachDbwriters(environment, [...regions]);
+  const { nodes } = await withDbwriters(dbwriters.target, async (writer) => {
+    const { outcome } = await writer.addNode({ service: SYNC_SERVICE, node, capacity: NODE_CAPACITY });
+    if (outcome === 'unknown-service') throw new Error(`cannot register ${node}: the store lacks ${SYNC_SERVICE}`);
+    return writer.listNodes({ service: SYNC_SERVICE });
+  }).finally(dbwriters.close);
+  const registered = nodes.find((candidate) => candidate.node === node);
+  if (registered?.down) return 'down';
+  return registered?.closed ? 'closed' : 'open';
+}
+
+/** Replaces the password of the storage instances, which need no restart. */
+export async function renewSyncLoginAndPrint(
+  environment: Environment,
+  { json, dryRun = false }: SetupOptions,
+  output: Output,
+): Promise<void> {
+  await using cleanup = new AsyncDisposableStack();
+  const target = await reachSyncDatabase(environment, cleanup);
+  const { database } = await logInToWriter(target, cleanup);
+  const secrets = declaredSecrets(environment).filter(({ kind }) => kind === 'sync-mysql-role');
+  const apply = async () => ensureUser(database, await target.serviceLogin(), {});
+  if (!dryRun) await rotatePasswords(secrets, apply, { json, output });
+  const text = `${environment.name}: ${dryRun ? 'would replace' : 'replaced'} the MySQL password of syncstorage`;
+  output.log(json ? JSON.stringify({ environment: environment.name, dryRun, roles: ['syncstorage'] }) : text);
+}
