@@ -28,13 +28,16 @@ export class CheckError extends Error {
 }
 
 /** Connects to a region's load balancers. Requests keep the shared host name, which Hawk signatures cover. */
-export function regionalDispatcher({ shape, regions }: Environment, regionName: string): Dispatcher {
+export function regionalDispatcher(environment: Environment, regionName: string): Dispatcher {
+  const { shape, regions, accountsName, tokensName } = environment;
   const region = 'oneMachine' in shape ? undefined : regions.find(({ name }) => name === regionName);
+  // The storage node has only one name, from whichever region it is used.
+  const hostOf = (name: string) =>
+    region && [accountsName, tokensName].includes(name) ? regionalName(name, region) : name;
   const connect = buildConnector({ timeout: REQUEST_TIMEOUT_MS });
   return new Agent({
     maxResponseSize: RESPONSE_BYTES_MAX,
-    connect: (options, callback) =>
-      connect({ ...options, hostname: region ? regionalName(options.hostname, region) : options.hostname }, callback),
+    connect: (options, callback) => connect({ ...options, hostname: hostOf(options.hostname) }, callback),
   });
 }
 
@@ -59,7 +62,7 @@ export function checkedFetch(dispatcher: Dispatcher): typeof globalThis.fetch {
   };
 }
 
-export type Operator = Pick<OperatorWriter & NodeWriter, 'operatorInvite' | 'operatorDelete' | 'listNodes'>;
+export type Operator = Pick<OperatorWriter & NodeWriter, 'operatorInvite' | 'operatorDelete' | 'listNodes' | 'pinUser'>;
 
 /** Connects on first use. @param cleanup closes the tunnel. */
 export function createOperator(environment: Environment, region: string, cleanup: AsyncDisposableStack): Operator {
@@ -77,6 +80,7 @@ export function createOperator(environment: Environment, region: string, cleanup
     operatorInvite: (input) => call((writer) => writer.operatorInvite(input)),
     operatorDelete: (input) => call((writer) => writer.operatorDelete(input)),
     listNodes: (input) => call((writer) => writer.listNodes(input)),
+    pinUser: (input) => call((writer) => writer.pinUser(input)),
   };
 }
 
@@ -92,6 +96,7 @@ function boxOperator(environment: Environment): Operator {
     operatorInvite: ({ email }) => run('accounts', 'invite', email),
     operatorDelete: ({ account }) => run('accounts', 'delete', account, '--yes'),
     listNodes: async () => ({ outcome: 'listed', nodes: await run('nodes', 'list') }),
+    pinUser: ({ email, node }) => run('users', 'pin', email, node),
   };
 }
 

@@ -6,7 +6,7 @@ import { servingRegions } from '../../regions/derived.ts';
 
 export function smokeTestCommand(): Command {
   return new Command('smoke-test')
-    .description('Signs in with a temporary account, and requests keys, a certificate and tokens.')
+    .description('Signs in with a temporary account, requests keys, a certificate and tokens, and syncs a record.')
     .argument('<environment>', 'for example prod')
     .option('--region <region>', 'test only this region, instead of every serving region')
     .addOption(jsonOption())

@@ -1,19 +1,19 @@
 /** Tests one region of a deployed environment with a temporary account. */
 
 import { createPublicKey, randomBytes, verify } from 'node:crypto';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { decodeJwt } from 'jose';
 import { explain } from '../../app/cli/explain.ts';
 import { makeBrowserIdKeyPair } from '../../app/client/browserid.ts';
 import { type AccountsClient, createAccountsClient, type Session } from '../../app/client/client.ts';
 import { deriveSyncKey } from '../../app/client/scoped-keys.ts';
-import { SYNC_SERVICE } from '../../app/domain/assignments/services.ts';
 import type { PublishedKey } from '../../app/domain/browserid/support-document.ts';
 import { SYNC_SCOPE } from '../../app/domain/oauth/scopes.ts';
 import { MINUTE_MS } from '../../app/platform/durations.ts';
 import { accountsUrl, tokensUrl } from '../../lib/names.ts';
+import { syncOf } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
-import { CheckError, checkedFetch, createOperator, type Operator, regionalDispatcher } from './access.ts';
+import { CheckError, checkedFetch, createOperator, regionalDispatcher } from './access.ts';
+import { checkSyncRecord, checkSyncToken, type SyncTarget } from './sync.ts';
 
 export const SMOKE_CHECKS = [
   'accounts heartbeat',
@@ -24,6 +24,7 @@ export const SMOKE_CHECKS = [
   'certificate',
   'OAuth token',
   'Sync token',
+  'Sync record',
   'delete account',
 ] as const;
 
@@ -41,18 +42,12 @@ export interface SmokeResult {
   readonly checks: readonly SmokeCheck[];
 }
 
-export interface SmokeTarget {
+export interface SmokeTarget extends SyncTarget {
   readonly accountsUrl: string;
-  readonly tokensUrl: string;
   readonly email: string;
-  readonly fetch: typeof globalThis.fetch;
-  readonly operator: Operator;
 }
 
 const FIREFOX_SYNC = { clientId: '5882386c6d801776', scope: SYNC_SCOPE };
-/** A user's first Sync token needs several global LWTs, and a new run would start over with a new user. */
-const SYNC_TOKEN_ATTEMPTS = 3;
-const SYNC_TOKEN_RETRY_MS = 3000;
 
 /** Makes one attempt, in which every request has a timeout. Never throws. */
 export async function runSmokeTest(environment: Environment, region: string): Promise<SmokeResult> {
@@ -61,6 +56,7 @@ export async function runSmokeTest(environment: Environment, region: string): Pr
   return await runSmokeChecks({
     accountsUrl: accountsUrl(environment),
     tokensUrl: tokensUrl(environment),
+    storageUrl: 'oneMachine' in environment.shape ? tokensUrl(environment) : syncOf(environment)?.nodeUrl,
     // The SES mailbox simulator never bounces this address. It is fixed, so a run replaces what a killed run left.
     email: `success+picl-idp-smoke-${region}@simulator.amazonses.com`,
     fetch: checkedFetch(dispatcher),
@@ -106,13 +102,15 @@ export async function runSmokeChecks(target: SmokeTarget): Promise<SmokeResult> 
   const keys = await check('keys', () => client.fetchKeys({ keyFetchToken: '', ...session() }));
   await check('certificate', () => checkCertificate(client, session()));
   const oauth = await check('OAuth token', () => client.accessToken(session().sessionToken, FIREFOX_SYNC));
-  await check('Sync token', async () => {
+  const syncToken = await check('Sync token', async () => {
     const authorization = `Bearer ${oauth().access_token}`;
     const { kB } = keys();
     const keyData = await client.scopedKeyData(session().sessionToken, FIREFOX_SYNC);
     const { kid } = deriveSyncKey({ kB, keysChangedAt: keyData[SYNC_SCOPE]?.keyRotationTimestamp ?? 0 });
-    await checkSyncToken(target, { authorization, 'x-keyid': kid });
+    const syncUser = `${session().uid}@${new URL(target.accountsUrl).host}`;
+    return checkSyncToken(target, syncUser, { authorization, 'x-keyid': kid });
   });
+  await check('Sync record', () => checkSyncRecord(target, syncToken()));
   await check('delete account', async () => {
     await client.destroyAccount(user());
     leftoverUid = undefined;
@@ -144,19 +142,4 @@ async function checkCertificate(client: AccountsClient, { sessionToken, uid }: S
   if (!isSigned) throw new Error(`${subject} is not signed by a key in /.well-known/browserid`);
   const { principal } = decodeJwt<{ principal?: { email?: string } }>(certificate);
   if (!principal?.email?.startsWith(`${uid}@`)) throw new Error(`${subject} is for another user`);
-}
-
-async function checkSyncToken(target: SmokeTarget, headers: Readonly<Record<string, string>>): Promise<void> {
-  const { nodes } = await target.operator.listNodes({ service: SYNC_SERVICE });
-  if (!nodes.some(({ closed, down, load, capacity }) => !closed && !down && load < capacity))
-    throw new CheckError('skipped', 'no storage node accepts new users');
-  for (let attempt = 1; ; attempt += 1) {
-    try {
-      await target.fetch(`${target.tokensUrl}/1.0/sync/1.5`, { headers });
-      return;
-    } catch (error) {
-      if (attempt === SYNC_TOKEN_ATTEMPTS || !explain(error).includes('returned 503')) throw error;
-      await sleep(SYNC_TOKEN_RETRY_MS);
-    }
-  }
 }

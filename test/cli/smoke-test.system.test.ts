@@ -11,6 +11,7 @@ import { getGlobalDispatcher } from 'undici';
 import { findPorts } from '../../app/box/ports.ts';
 import { withDbwriters } from '../../app/cli/dbwriter-target.ts';
 import { createCa, createNodeCertificate } from '../../app/cli/keys/certificates.ts';
+import { SYNC_SERVICE } from '../../app/domain/assignments/services.ts';
 import { checkedFetch, type Operator } from '../../cli/smoke-test/access.ts';
 import { runSmokeChecks, runSmokeTest, SMOKE_CHECKS, type SmokeResult } from '../../cli/smoke-test/smoke-test.ts';
 import { type Environment, environmentSchema } from '../../regions/schema.ts';
@@ -42,9 +43,9 @@ beforeAll(async () => {
   const issued = await createNodeCertificate(ca, { address: '127.0.0.1', domainNames: ['localhost'] }, Date.now());
   const proxy = createServer({ cert: issued.certificatePem, key: issued.privateKeyPem }, (incoming, reply) => {
     const { method, url: path = '' } = incoming;
-    const fault = faults[new URL(path, url).pathname];
+    const fault = faults[new URL(path, url).pathname.replace(/^\/1\.5\/\d+/, '/1.5/UID')];
     if (fault !== undefined) return void reply.writeHead(fault[0]).end(fault[1]);
-    const port = path.startsWith('/1.0/') ? ports.tokens : ports.accounts;
+    const port = { '/1.0/': ports.tokens, '/1.5/': ports.storage }[path.slice(0, 5)] ?? ports.accounts;
     const headers = { ...incoming.headers, 'x-forwarded-for': '192.0.2.1' };
     const outgoing = request({ host: '127.0.0.1', port, method, path, headers }, (response) =>
       response.pipe(reply.writeHead(response.statusCode ?? 502, response.headers)),
@@ -65,11 +66,12 @@ beforeEach(() => {
 afterAll(() => cleanup.disposeAsync());
 
 /** Calls the dbwriter directly, which is faster than Run Command. */
-const run = (overrides: Partial<Operator> = {}) =>
+const run = (overrides: Partial<Operator> = {}, storageUrl = url) =>
   withDbwriters({ data: aws.dataFolder }, (writer) =>
     runSmokeChecks({
       accountsUrl: url,
       tokensUrl: url,
+      storageUrl,
       email: 'smoke@example.org',
       fetch: checkedFetch(getGlobalDispatcher()),
       operator: { ...writer, ...overrides },
@@ -96,7 +98,10 @@ test.each([
   faults = { '/v1/account/login': [status, 'no'] };
   expect(notPassed(await run())).toMatchObject([
     { name: 'sign in', verdict, detail: `POST /v1/account/login returned ${status} no` },
-    ...['keys', 'certificate', 'OAuth token', 'Sync token'].map((name) => ({ name, verdict: 'skipped' })),
+    ...['keys', 'certificate', 'OAuth token', 'Sync token', 'Sync record'].map((name) => ({
+      name,
+      verdict: 'skipped',
+    })),
   ]);
 });
 
@@ -104,6 +109,21 @@ test('a certificate with a wrong signature fails', async () => {
   faults = { '/v1/certificate/sign': [200, '{"cert":"e30.e30.AAAA"}'] };
   expect(notPassed(await run())).toMatchObject([{ verdict: 'failed', detail: expect.stringContaining('not signed') }]);
 });
+
+test.each([
+  [503, 'returned 503'],
+  [200, 'not the record that was stored'],
+])('storage that responds with %i and keeps nothing fails', async (status, detail) => {
+  faults = { '/1.5/UID/storage/smoke/test': [status, '0'] };
+  expect(notPassed(await run())).toEqual([
+    { name: 'Sync record', verdict: 'failed', detail: expect.stringContaining(detail) },
+  ]);
+});
+
+test('the record is skipped on an external node', async () =>
+  expect(notPassed(await run({}, 'https://us-east-1.sync.example.org'))).toEqual([
+    { name: 'Sync record', verdict: 'skipped', detail: `the account was assigned to the external node ${url}` },
+  ]));
 
 test('a run replaces a leftover account, and deletes its own even if the API cannot', async () => {
   faults = { '/v1/account/destroy': [500, ''] };
@@ -127,7 +147,24 @@ test('--environment runs a command on the box, and keeps its output from SSM', a
   expect(unknown).toMatchObject({ code: 1, stderr: expect.stringContaining('no such account') });
 });
 
+test("an account that is assigned to an external node is moved to the environment's own", async () => {
+  const external = 'https://127.0.0.1:1';
+  const data = ['--data', aws.dataFolder];
+  await piclIdp(['nodes', 'add', external, '--capacity', '10', ...data]);
+  await withDbwriters({ data: aws.dataFolder }, async (writer) => {
+    // This makes the external node the less utilized one.
+    await writer.pinUser({ service: SYNC_SERVICE, email: 'other@example.org', node: url });
+    const pinUser = jest.fn(writer.pinUser);
+    expect(notPassed(await run({ pinUser }))).toEqual([]);
+    expect(pinUser).toHaveBeenCalled();
+    await writer.removeNode({ service: SYNC_SERVICE, node: external });
+  });
+});
+
 test('the Sync token is skipped if no node accepts users', async () => {
   await piclIdp(['nodes', 'update', url, '--closed', '--environment', 'dev'], aws.env);
-  expect(notPassed(await run())).toMatchObject([{ name: 'Sync token', verdict: 'skipped' }]);
+  expect(notPassed(await run())).toMatchObject([
+    { name: 'Sync token', verdict: 'skipped' },
+    { name: 'Sync record', verdict: 'skipped' },
+  ]);
 });

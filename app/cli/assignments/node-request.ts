@@ -42,9 +42,22 @@ export async function requestStorageNode({
     { ...user, deviceId: undefined },
     { metricsKey, expiresAt: ts + TOKEN_TTL_SECONDS, salt: randomBytes(3).toString('hex'), validAt },
   );
-  const { id, key } = createTokenSigner(secret)(payload);
+  const token = createTokenSigner(secret)(payload);
   const url = new URL(endpointOf(SERVICE_PATTERNS[service] ?? '', { ...user, service }) + path);
-  const hawkFields = { ts, nonce: randomBytes(6).toString('hex') };
+  const { statusCode, headers, body } = await request(url, {
+    method,
+    headers: { authorization: storageAuthorization(token, method, url) },
+    signal: AbortSignal.timeout(timeoutMs),
+  });
+  await body.dump();
+  // Every storage server response has this header. The status is not enough, because a proxy whose backend is missing
+  // may return 404 or 200 for any request.
+  return { status: statusCode, isStorage: headers['x-weave-timestamp'] !== undefined };
+}
+
+/** Returns the Hawk header of a request that uses a storage token. */
+export function storageAuthorization({ id, key }: Record<'id' | 'key', string>, method: string, url: URL): string {
+  const hawkFields = { ts: Math.floor(Date.now() / 1000), nonce: randomBytes(6).toString('hex') };
   const mac = hawkMac(Buffer.from(key), {
     ...hawkFields,
     method,
@@ -52,13 +65,5 @@ export async function requestStorageNode({
     host: url.hostname,
     port: portOf(url),
   });
-  const { statusCode, headers, body } = await request(url, {
-    method,
-    headers: { authorization: writeHawkHeader({ id, ...hawkFields, mac }) },
-    signal: AbortSignal.timeout(timeoutMs),
-  });
-  await body.dump();
-  // Every storage server response has this header. The status is not enough, because a proxy whose backend is missing
-  // may return 404 or 200 for any request.
-  return { status: statusCode, isStorage: headers['x-weave-timestamp'] !== undefined };
+  return writeHawkHeader({ id, ...hawkFields, mac });
 }
