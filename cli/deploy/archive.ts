@@ -12,11 +12,18 @@ import { type Archive, bootstrapName, haveSameImages, serviceImagesOf } from './
 import type { SchemaState, SchemaVersions, Store } from './schema.ts';
 
 /** The layers that a rollback restores, most urgent first. Old AMIs are retained, so `images` is not among them. */
-export const RELEASE_LAYERS: readonly (string | undefined)[] = ['services', 'edge', 'logs', 'generators', 'box'];
+export const RELEASE_LAYERS: readonly (string | undefined)[] = [
+  'services',
+  'edge',
+  'sync',
+  'logs',
+  'generators',
+  'box',
+];
 /** The built service image of commit 20e5f06, the last release without a deploy record. */
 const UNRECORDED_RELEASE: { readonly contentHash: string; readonly schema: SchemaVersions } = {
   contentHash: '66191d32c6f573649c948dfbc0b70075b2d27ea9d723027da2946a96eb695cfb',
-  schema: { cassandra: 8, mysql: 2, sqlite: 12 },
+  schema: { cassandra: 8, mysql: 2, sync: 0, sqlite: 12 },
 };
 /** Any version of the cloud assembly schema that the pinned CDK CLI reads. */
 const ASSEMBLY_VERSION = '48.0.0';
@@ -36,15 +43,16 @@ export function fingerprintOf(stacks: readonly AssembledStack[]): string {
   return hashOf(releaseStacks.map((stack) => hashOf(asReturnedByAws(stack).template)).sort());
 }
 
-/** @param state the schema that the deployed release is using. */
+/** @param states the schemas that the deployed release is using. */
 export function archiveDeployed(
   stacks: readonly AssembledStack[],
   knownReleases: readonly (Archive | undefined)[],
-  state: SchemaState,
+  states: readonly SchemaState[],
 ): Archive {
   const known = knownReleases.find((archive) => archive && haveSameImages(archive.stacks, stacks));
   if (known !== undefined) return { ...known, stacks };
-  return { schema: { [state.store]: Math.max(state.required, inferSchemaVersion(stacks, state.store)) }, stacks };
+  const versions = states.map(({ store, required }) => [store, Math.max(required, inferSchemaVersion(stacks, store))]);
+  return { schema: Object.fromEntries(versions), stacks };
 }
 
 /** The lowest schema version that the stacks' release can have, judging by its images. */

@@ -1,11 +1,11 @@
 /** The options, dependencies and results that the modules of `picl-idp deploy` share. */
 
 import type { Clock } from '../../app/cassandra/admin/wait-for-condition.ts';
-import type { Environment, StoreKind } from '../../regions/schema.ts';
+import type { Environment } from '../../regions/schema.ts';
 import type { CheckContext } from '../doctor/finding.ts';
 import type { SmokeResult } from '../smoke-test/smoke-test.ts';
 import type { Reporter, Result } from './report.ts';
-import type { SchemaState } from './schema.ts';
+import type { RemoteStore, SchemaState } from './schema.ts';
 
 export interface DeployOptions {
   readonly json: boolean;
@@ -34,7 +34,7 @@ export interface Services extends Pick<CheckContext, 'resolveNs' | 'resolveCaa'>
   /** Runs a `picl-idp` command that opens a tunnel. */
   runCli(cliArguments: readonly string[], log: (line: string) => void): Promise<void>;
   /** @throws Error if the store is unreachable or not initialized. */
-  readSchema(environment: Environment, store: StoreKind): Promise<SchemaState>;
+  readSchema(environment: Environment, store: RemoteStore): Promise<SchemaState>;
   runSmokeTest(environment: Environment, region: string): Promise<SmokeResult>;
 }
 

@@ -18,6 +18,8 @@ export interface Health {
 
 /** The logical ids of the alarms on 5xx responses, latency, zones without a healthy instance, and crash loops. */
 const SERVICE_HEALTH_ALARM = /^Alarms(\w+s(Fail|Slow|GoneInSlot\d)|ProcessesEnd)[0-9A-F]{8}$/;
+/** The crash loop alarm covers all services. */
+const STORAGE_ALARM = /^Alarms(Sync|ProcessesEnd)/;
 /** A single failed request must neither roll back a release nor count as an existing outage. */
 const SMOKE_ATTEMPTS = 3;
 const RETRY_MS = 10_000;
@@ -53,14 +55,21 @@ export async function verifyRegion(context: Context, region: string, before?: He
   const regressions = before === undefined ? [] : findRegressions(before.checks, checks);
   if (regressions.length > 0)
     throw new BadRelease(`the smoke test failed in ${region}: ${regressions.map(checkText).join('; ')}`);
-  // Alarms lag, so an outage that began before the deploy can still set them off.
-  if (before !== undefined && !hasFailure(before.checks)) await watchAlarms(context, region, before.quietAlarms);
+  if (before !== undefined) await watchAlarms(context, region, alarmsToWatch(before));
   const problems = describe(checks);
   if (problems.length > 0 && !hasFailure(checks))
     throw new Error(`the smoke test could not finish in ${region}: ${problems.join('; ')}`);
   const passed = checks.filter(({ verdict }) => verdict === 'passed').map(({ name }) => name);
   context.reporter.log(`${region} passed: ${passed.join(', ') || 'no check'}`);
+  const skipped = checks.filter(({ verdict }) => verdict === 'skipped').map(checkText);
+  if (skipped.length > 0) context.reporter.log(`${region} skipped: ${skipped.join('; ')}`);
   return problems.map((problem) => `${region}: ${problem}`);
+}
+
+/** Alarms lag, so an outage that began before the deploy can still set them off. One of storage affects only its own. */
+export function alarmsToWatch({ checks, quietAlarms }: Health): readonly string[] {
+  if (hasFailure(checks.filter(({ name }) => name !== 'Sync record'))) return [];
+  return hasFailure(checks) ? quietAlarms.filter((id) => !STORAGE_ALARM.test(id)) : quietAlarms;
 }
 
 /** In a region that was already failing, only a check that used to pass counts against the release. */

@@ -24,8 +24,9 @@ export function findObjections(survey: Survey, options: DeployOptions): readonly
 }
 
 /** Why the release could not be rolled back once it is deployed. */
-export function rollbackObstacles({ from, sources, schema }: Survey): readonly string[] {
-  return from === undefined ? [] : planRollback(sources.stacks, from, afterMigrations(schema)).obstacles;
+export function rollbackObstacles({ from, sources, schema, syncSchema }: Survey): readonly string[] {
+  if (from === undefined) return [];
+  return planRollback(sources.stacks, from, afterMigrations(schema), afterMigrations(syncSchema)).obstacles;
 }
 
 function guardObjection({ comparison }: Survey, { accept = [] }: DeployOptions): string | undefined {
@@ -36,8 +37,10 @@ function guardObjection({ comparison }: Survey, { accept = [] }: DeployOptions):
   return message('the guard rejects this change to the deployed stacks.', findingLines(remaining));
 }
 
-function schemaObjection({ schema: { store, required }, deployed, sources }: Survey): string | undefined {
-  if (required <= SCHEMA_OF_SOURCES[store] || haveSameImages(deployed, sources.stacks)) return undefined;
+function schemaObjection({ schema, syncSchema, deployed, sources }: Survey): string | undefined {
+  const tooNew = [schema, syncSchema].find((state) => state.required > SCHEMA_OF_SOURCES[state.store]);
+  if (tooNew === undefined || haveSameImages(deployed, sources.stacks)) return undefined;
+  const { store, required } = tooNew;
   return `the ${store} schema needs a release with version ${required}, and these sources have ${SCHEMA_OF_SOURCES[store]}. Deploy newer sources`;
 }
 

@@ -54,6 +54,10 @@ export interface DeployRecord {
   readonly rejected?: { readonly release: string; readonly cause: string } | undefined;
   /** The last known schema, for when the store is unreachable. */
   readonly schema?: SchemaState | undefined;
+  /** The same for the Sync database. */
+  readonly syncSchema?: SchemaState | undefined;
+  /** The URL of the storage node for which `sync init` has finished. */
+  readonly syncNode?: string | undefined;
   /** What `logs init` applied last. */
   readonly logSetup?: { readonly hash: string; readonly settings: OperatorSettings } | undefined;
   /** The text of `regions/accepted-changes.txt` at the last deploy. Only lines added since then accept a change. */

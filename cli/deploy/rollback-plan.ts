@@ -11,6 +11,7 @@ import { storeChange } from '../guard/store-change.ts';
 import { judge } from '../guard/verdict.ts';
 import { servingRegionsIn } from '../plan/plan.ts';
 import { providedBy } from '../plan/stack-order.ts';
+import { syncNodeIn } from '../topology/stores.ts';
 import { RELEASE_LAYERS } from './archive.ts';
 import { asReturnedByAws } from './deployed-stacks.ts';
 import type { Archive } from './record.ts';
@@ -23,8 +24,16 @@ export interface RollbackPlan {
   readonly obstacles: readonly string[];
 }
 
-/** @param deployed the environment's stacks, primary region first. */
-export function planRollback(deployed: readonly AssembledStack[], target: Archive, schema: SchemaState): RollbackPlan {
+/**
+ * Stacks that the target lacks stay as they are, so Sync storage that a release has added keeps its users and data.
+ * @param deployed the environment's stacks, primary region first.
+ */
+export function planRollback(
+  deployed: readonly AssembledStack[],
+  target: Archive,
+  schema: SchemaState,
+  syncSchema: SchemaState,
+): RollbackPlan {
   const differing = deployed.flatMap((stack) => {
     const template = target.stacks.find(({ name }) => name === stack.name)?.template ?? stack.template;
     const restored = { ...stack, template: withDeployedData(template, stack.template) };
@@ -35,7 +44,14 @@ export function planRollback(deployed: readonly AssembledStack[], target: Archiv
   const plan = planStacks(deployed, release);
   // Newer alarms may import what the old templates lack.
   const { stacks, obstacles } = plan.obstacles.length === 0 ? plan : planStacks(deployed, [...release, ...monitoring]);
-  return { stacks, obstacles: [...dataObstacles(deployed, target, schema), ...obstacles] };
+  return {
+    stacks,
+    obstacles: [
+      ...dataObstacles(deployed, target, schema),
+      ...syncObstacles(deployed, target, syncSchema),
+      ...obstacles,
+    ],
+  };
 }
 
 /**
@@ -90,9 +106,18 @@ function dataObstacles(deployed: readonly AssembledStack[], target: Archive, sch
   const obstacles = secretNames(target.stacks)
     .filter((name) => !existingSecrets.includes(name))
     .map((name) => `the secret or key ${name} no longer exists`);
-  if ((target.schema[schema.store] ?? 0) < schema.required)
-    obstacles.push(
-      `the previous release is not known to support version ${schema.required} of the ${schema.store} schema`,
-    );
-  return obstacles;
+  return [...obstacles, ...schemaObstacles(target.schema[schema.store] ?? 0, schema)];
+}
+
+function syncObstacles(deployed: readonly AssembledStack[], target: Archive, schema: SchemaState): readonly string[] {
+  const node = syncNodeIn(target.stacks);
+  if (node === undefined) return [];
+  if (node !== syncNodeIn(deployed)) return [`the storage node ${node} no longer exists`];
+  // Every release with storage instances has the first migration.
+  return schemaObstacles(Math.max(1, target.schema.sync ?? 0), schema);
+}
+
+function schemaObstacles(supported: number, { store, required }: SchemaState): readonly string[] {
+  if (supported >= required) return [];
+  return [`the previous release is not known to support version ${required} of the ${store} schema`];
 }

@@ -11,6 +11,7 @@ import { stackMinutes } from '../plan/stack-queue.ts';
 import { imagesIn } from '../review/images.ts';
 import { findInterruptions } from '../review/interruptions.ts';
 import { readParameter } from '../ssm-parameter.ts';
+import { syncNodeIn } from '../topology/stores.ts';
 import { type AccountState, observeSchema, readAccountState, recordedSchema } from './account-state.ts';
 import { fingerprintOf, RELEASE_LAYERS, writeAssembly } from './archive.ts';
 import { confirm } from './confirm.ts';
@@ -20,6 +21,7 @@ import { type Archive, type DeployRecord, haveSameImages, rolloutWithoutRelease,
 import { planRollback, type RollbackPlan } from './rollback-plan.ts';
 import { SCHEMA_OF_SOURCES } from './schema.ts';
 import { cancelUpdate, deployStacks, makeDeployable } from './stack-operations.ts';
+import { syncSchemaForRollback } from './sync-state.ts';
 
 const REQUESTED = 'an operator ran --rollback';
 const AMI_PARAMETER = 'resolve:ssm:';
@@ -40,6 +42,7 @@ export async function rollBackOnRequest(context: Context, state: AccountState): 
     warnings: [
       ...(rollout?.from === undefined ? ['No release is being rolled out, so this undoes one that had finished.'] : []),
       `This returns to the release of ${target.commit?.slice(0, 12) ?? 'an unknown commit'}. Data, secrets and schema stay as they are.`,
+      ...syncWarnings(deployed, target),
       ...findInterruptions({ before: deployed, after }).map(({ what, effect }) => `${what} ${effect}`),
     ],
     steps: [
@@ -60,6 +63,13 @@ export async function rollBackOnRequest(context: Context, state: AccountState): 
   for (const stack of updated.filter(({ layer }) => RELEASE_LAYERS.includes(layer))) await cancelUpdate(stack);
   await rollBack(context, cause);
   return context.options.rollback ? { outcome: 'rolled-back' } : { outcome: 'rolled-back', cause };
+}
+
+function syncWarnings(deployed: readonly AssembledStack[], target: Archive): readonly string[] {
+  if (syncNodeIn(deployed) === syncNodeIn(target.stacks)) return [];
+  return [
+    'Sync storage stays, with its users and data. Until the next deploy, deleting an account does not delete its Sync data.',
+  ];
 }
 
 /** @param isCurrent whether the environment runs what the last finished deploy left. */
@@ -110,11 +120,8 @@ export async function rollBack(context: Context, cause: string): Promise<void> {
   });
 }
 
-async function checkRollback(
-  context: Context,
-  { deployed, record }: AccountState,
-  target: Archive,
-): Promise<RollbackPlan> {
+async function checkRollback(context: Context, state: AccountState, target: Archive): Promise<RollbackPlan> {
+  const { deployed, record } = state;
   const { schema, isReachable } = await observeSchema(context, recordedSchema(deployed, record.value));
   const { current, rollout } = record.value;
   let { required } = schema;
@@ -123,7 +130,8 @@ async function checkRollback(
     required = Math.max(required, SCHEMA_OF_SOURCES.sqlite);
   if (schema.store === 'cassandra' && !isReachable && !rollout?.from && schema.applied >= security.number)
     required = Math.max(required, security.number);
-  const { stacks, obstacles } = planRollback(deployed, target, { ...schema, required });
+  const syncSchema = await syncSchemaForRollback(context, state, target.stacks);
+  const { stacks, obstacles } = planRollback(deployed, target, { ...schema, required }, syncSchema);
   return { stacks, obstacles: [...obstacles, ...(await findDeletedImages(stacks))] };
 }
 

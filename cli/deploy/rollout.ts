@@ -5,6 +5,7 @@ import type { AssembledStack } from '../assembly.ts';
 import { servingRegionsIn } from '../plan/plan.ts';
 import { isServingStack } from '../plan/stack-queue.ts';
 import { type Action, type Step, stepsOfKind } from '../plan/step.ts';
+import { syncNodeIn } from '../topology/stores.ts';
 import { fingerprintOf } from './archive.ts';
 import { runCli } from './child.ts';
 import { BadRelease, type Context, type Outcome } from './context.ts';
@@ -18,6 +19,18 @@ import { deployStacks } from './stack-operations.ts';
 import type { Survey } from './survey.ts';
 
 const BOOT_RETRY_MS = 15_000;
+const ROLLOUT_ACTIONS = [
+  'deploy',
+  'delete',
+  'keys',
+  'migrate',
+  'sync-migrate',
+  'verify',
+  'init',
+  'logs',
+  'sync-init',
+  'verify-sync',
+] as const;
 
 export function followUpNotes(steps: readonly Step[]): readonly string[] {
   return stepsOfKind(steps, 'follow-up', 'restart').map(({ title, commands, afterwards }) =>
@@ -30,15 +43,17 @@ export async function rollOut(context: Context, survey: Survey): Promise<Outcome
   const { baseline, notes } = await reporter.step('record the deployed templates and their health', () =>
     startRollout(context, survey),
   );
-  const steps = stepsOfKind(survey.steps, 'deploy', 'delete', 'keys', 'migrate', 'verify', 'init', 'logs');
-  const failures: string[] = [];
+  const steps = stepsOfKind(survey.steps, ...ROLLOUT_ACTIONS);
+  // Only a region's last smoke test counts, because `sync init` can repair what an earlier one found.
+  const failuresByRegion = new Map<string, readonly string[]>();
   try {
     for (const { title, action } of steps) {
       await context.assertLockHeld();
       await reporter.step(title, async () => {
-        if (action.kind !== 'verify') return runAction(context, survey, action);
+        if (action.kind !== 'verify' && action.kind !== 'verify-sync') return runAction(context, survey, action);
         if (!isChecked(context, action.region)) return reporter.log('skipped, because of --smoke-test-regions');
-        failures.push(...(await verifyRegion(context, action.region, baseline[action.region])));
+        const before = action.kind === 'verify' ? baseline[action.region] : undefined;
+        failuresByRegion.set(action.region, await verifyRegion(context, action.region, before));
       });
     }
   } catch (error) {
@@ -50,6 +65,7 @@ export async function rollOut(context: Context, survey: Survey): Promise<Outcome
       (rollbackError: unknown) => ({ outcome: 'failed', cause: `${cause}\nThen: ${explain(rollbackError)}` }),
     );
   }
+  const failures = [...failuresByRegion.values()].flat();
   await finishRollout(context, survey, failures.length === 0);
   if (failures.length === 0) return { outcome: 'deployed', notes };
   const heading =
@@ -58,7 +74,7 @@ export async function rollOut(context: Context, survey: Survey): Promise<Outcome
 }
 
 async function startRollout(context: Context, survey: Survey): Promise<Rollout> {
-  const { record, sources, input, steps, from, deployed, schema } = survey;
+  const { record, sources, input, steps, from, deployed, schema, syncSchema } = survey;
   const baseline: Record<string, Health> = {};
   for (const region of input.isFirstDeploy ? [] : servingRegionsIn(deployed)) {
     const isVerified = steps.some(({ action }) => action.kind === 'verify' && action.region === region);
@@ -73,7 +89,8 @@ async function startRollout(context: Context, survey: Survey): Promise<Rollout> 
     newStores: input.newStores,
     notes: [...new Set([...(record.value.rollout?.notes ?? []), ...followUpNotes(steps)])],
   };
-  await record.update({ rollout, schema, rejected: undefined, stackId: dataStackId(deployed) });
+  const syncNode = input.needsSyncInit ? undefined : syncNodeIn(sources.stacks);
+  await record.update({ rollout, schema, syncSchema, syncNode, rejected: undefined, stackId: dataStackId(deployed) });
   return rollout;
 }
 
@@ -116,8 +133,9 @@ async function finishRollout(
 
 async function runAction(context: Context, survey: Survey, action: Action): Promise<void> {
   const { options, reporter, services } = context;
-  const { record, sources, schema } = survey;
+  const { record, sources, schema, syncSchema, input } = survey;
   const migrated = afterMigrations(schema);
+  const bootTimeoutMs = input.isFirstDeploy ? BOOT_TIMEOUT_MS : 0;
   switch (action.kind) {
     case 'deploy':
       // A box migrates as soon as its new instance starts.
@@ -133,12 +151,19 @@ async function runAction(context: Context, survey: Survey, action: Action): Prom
       await record.update({ schema: { ...schema, required: migrated.required } });
       await services.runCli(action.cliArguments, reporter.log);
       return record.update({ schema: migrated });
+    case 'sync-migrate':
+      await record.update({ syncSchema: { ...syncSchema, required: afterMigrations(syncSchema).required } });
+      await services.runCli(action.cliArguments, reporter.log);
+      return record.update({ syncSchema: afterMigrations(syncSchema) });
+    case 'sync-init':
+      await runOnceBooted(context, BOOT_TIMEOUT_MS, action.cliArguments);
+      return record.update({ syncSchema: afterMigrations(syncSchema), syncNode: syncNodeIn(sources.stacks) });
     case 'logs':
-      await runOnceBooted(context, survey, action.cliArguments);
+      await runOnceBooted(context, bootTimeoutMs, action.cliArguments);
       return record.update({ logSetup: sources.logSetup });
     case 'init': {
       const atOnce = options.atOnce && action.store === 'cassandra' ? ['--at-once', String(options.atOnce)] : [];
-      await runOnceBooted(context, survey, [...action.cliArguments, ...atOnce]);
+      await runOnceBooted(context, bootTimeoutMs, [...action.cliArguments, ...atOnce]);
       const { rollout } = record.value;
       return record.update({
         rollout: rollout && { ...rollout, newStores: rollout.newStores.filter((store) => store !== action.store) },
@@ -157,7 +182,7 @@ async function deployOrVerify(
   try {
     await deployStacks(context, sources.assembly, stacks);
   } catch (error) {
-    const region = stacks.find(isServingStack)?.region ?? '';
+    const region = stacks.find((stack) => isServingStack(stack) || stack.layer === 'sync')?.region ?? '';
     const before = record.value.rollout?.baseline[region];
     if (before === undefined || error instanceof BadRelease) throw error;
     await context.assertLockHeld();
@@ -166,13 +191,13 @@ async function deployOrVerify(
   }
 }
 
-/** In a first deploy, repeats an idempotent command while the instances that it connects through are still booting. */
+/** Repeats an idempotent command while the instances that it connects through are still booting. */
 async function runOnceBooted(
   { services, reporter }: Context,
-  { input }: Survey,
+  timeoutMs: number,
   cliArguments: readonly string[],
 ): Promise<void> {
-  const deadline = services.clock.now() + (input.isFirstDeploy ? BOOT_TIMEOUT_MS : 0);
+  const deadline = services.clock.now() + timeoutMs;
   for (;;) {
     try {
       return await services.runCli(cliArguments, reporter.log);

@@ -1,19 +1,23 @@
 /** Reads a store's schema version, and decides which releases can use that schema. */
 
 import { sql } from 'kysely';
-import { MIGRATIONS as SYNC_MIGRATIONS } from '../../app/services/syncstorage/store/database.ts';
+import { MIGRATIONS as SYNC_MYSQL_MIGRATIONS } from '../../app/services/syncstorage/mysql/schema.ts';
+import { MIGRATIONS as SYNC_SQLITE_MIGRATIONS } from '../../app/services/syncstorage/store/database.ts';
 import { MIGRATIONS as CASSANDRA_MIGRATIONS, migrationTitle } from '../../app/storage/cassandra/migrations/list.ts';
 import { recordedMigrations } from '../../app/storage/cassandra/schema-version.ts';
 import { MARKER_MIGRATION } from '../../app/storage/move-marker.ts';
-import { MIGRATIONS as MYSQL_MIGRATIONS } from '../../app/storage/mysql/migrate.ts';
+import { type Migration, MIGRATIONS as MYSQL_MIGRATIONS } from '../../app/storage/mysql/migrate.ts';
 import { MIGRATIONS as SQLITE_MIGRATIONS } from '../../app/storage/sql/migrate.ts';
 import type { Environment, StoreKind } from '../../regions/schema.ts';
 import { openTarget } from '../cassandra/cluster/open-target.ts';
 import { openSession } from '../cassandra/ring/session.ts';
 import { openAurora, reachWriter } from '../mysql/aurora/access.ts';
 import { logInToWriter } from '../mysql/aurora/setup.ts';
+import { reachSyncDatabase } from '../mysql/sync/connect.ts';
 
-export type Store = StoreKind | 'sqlite';
+/** The accounts stores, and the database of Sync storage. */
+export type RemoteStore = StoreKind | 'sync';
+export type Store = RemoteStore | 'sqlite';
 /** A version is a number of migrations. */
 export type SchemaVersions = Readonly<Record<Store, number>>;
 
@@ -25,12 +29,18 @@ export interface SchemaState {
   readonly required: number;
 }
 
+const withRequired = ({ name, compatible }: Migration, index: number) => ({
+  name,
+  required: compatible ? 0 : index + 1,
+});
+
 /** Each migration of these sources, with the version that a release needs once it has run. */
 const MIGRATIONS: Readonly<Record<Store, readonly { readonly name: string; readonly required: number }[]>> = {
   cassandra: CASSANDRA_MIGRATIONS.map((entry) => ({ name: migrationTitle(entry), required: entry.compatibleWith })),
-  mysql: MYSQL_MIGRATIONS.map(({ name, compatible }, index) => ({ name, required: compatible ? 0 : index + 1 })),
+  mysql: MYSQL_MIGRATIONS.map(withRequired),
+  sync: SYNC_MYSQL_MIGRATIONS.map(withRequired),
   // A box migrates both of its databases when it starts, and refuses any migration that it does not know.
-  sqlite: [...Object.keys(SQLITE_MIGRATIONS), ...SYNC_MIGRATIONS].map((_, index) => ({
+  sqlite: [...Object.keys(SQLITE_MIGRATIONS), ...SYNC_SQLITE_MIGRATIONS].map((_, index) => ({
     name: String(index + 1),
     required: index + 1,
   })),
@@ -39,6 +49,7 @@ const MIGRATIONS: Readonly<Record<Store, readonly { readonly name: string; reado
 export const SCHEMA_OF_SOURCES: SchemaVersions = {
   cassandra: MIGRATIONS.cassandra.length,
   mysql: MIGRATIONS.mysql.length,
+  sync: MIGRATIONS.sync.length,
   sqlite: MIGRATIONS.sqlite.length,
 };
 
@@ -61,11 +72,14 @@ export function afterMigrations({ store, applied, required }: SchemaState): Sche
 }
 
 /** Reads the state through a tunnel. @throws Error if the store is unreachable, or MySQL has no schema. */
-export async function readSchema(environment: Environment, store: StoreKind): Promise<SchemaState> {
+export async function readSchema(environment: Environment, store: RemoteStore): Promise<SchemaState> {
   await using cleanup = new AsyncDisposableStack();
-  if (store === 'mysql') {
-    const { database } = await logInToWriter(await reachWriter(await openAurora(environment, cleanup)), cleanup);
-    const { rows } = await sql<{ compatible: number }>`select compatible from migrations order by name`.execute(
+  if (store !== 'cassandra') {
+    const writer =
+      store === 'sync' ? reachSyncDatabase(environment, cleanup) : openAurora(environment, cleanup).then(reachWriter);
+    const { database } = await logInToWriter(await writer, cleanup);
+    const history = sql.table(store === 'sync' ? 'versions' : 'migrations');
+    const { rows } = await sql<{ compatible: number }>`select compatible from ${history} order by name`.execute(
       database,
     );
     return { store, applied: rows.length, required: rows.findLastIndex(({ compatible }) => compatible === 0) + 1 };

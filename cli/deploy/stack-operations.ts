@@ -17,7 +17,7 @@ const POLL_MS = 10_000;
 /** A blue/green update of a large OpenSearch domain, the slowest operation, can take hours. */
 const OPERATION_TIMEOUT_MS = 6 * 3_600_000;
 /** An update of these layers replaces instances, and waits until the new ones are healthy. */
-export const INSTANCE_LAYERS: readonly (string | undefined)[] = ['logs', 'services', 'generators', 'box'];
+export const INSTANCE_LAYERS: readonly (string | undefined)[] = ['logs', 'services', 'sync', 'generators', 'box'];
 
 /** @throws BadRelease if CloudFormation rolled back the update of a stack with instances. */
 export async function deployStacks(

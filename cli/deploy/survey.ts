@@ -21,12 +21,14 @@ import { asReturnedByAws, isDeployed, isUnusable, readStacks } from './deployed-
 import { type Archive, haveSameImages } from './record.ts';
 import { isMigrated, pendingMigrations, type SchemaState } from './schema.ts';
 import type { Sources } from './sources.ts';
+import { surveySync } from './sync-state.ts';
 
 export interface Survey extends AccountState {
   readonly sources: Sources;
   readonly setup: AccountSetup;
   readonly comparison: Comparison;
   readonly schema: SchemaState;
+  readonly syncSchema: SchemaState;
   /** The release that a rollback would restore. */
   readonly from: Archive | undefined;
   readonly input: PlanInput;
@@ -44,10 +46,12 @@ export async function surveyAccount(context: Context, state: AccountState, sourc
   const setup = await readAccountSetup([...stacks, ...pipelineStacks], allStacks);
   const comparison = await compareWithDeployed(state, sources);
   const { schema, defersPrivileges, ...storeNeeds } = await surveyStore(context, state, sources);
+  const { syncSchema, ...syncNeeds } = await surveySync(context, state, stacks);
   const releases = releasesInWorkingTree('.');
   const changed = stacks.filter((stack) => !isDeployed(stack, deployed));
   const input: PlanInput = {
     ...storeNeeds,
+    ...syncNeeds,
     name,
     before: deployed.map(comparable),
     after: stacks.map(comparable),
@@ -70,10 +74,11 @@ export async function surveyAccount(context: Context, state: AccountState, sourc
   };
   const replacesRelease = !input.isFirstDeploy && fingerprintOf(deployed) !== fingerprintOf(stacks);
   const knownReleases = [current, previous, { schema: sources.schema, stacks }];
-  const from = rollout?.from ?? (replacesRelease ? archiveDeployed(deployed, knownReleases, schema) : undefined);
+  const from =
+    rollout?.from ?? (replacesRelease ? archiveDeployed(deployed, knownReleases, [schema, syncSchema]) : undefined);
   const reminder = followUp('apply the MySQL privileges', `run npx picl-idp cluster migrate ${name} once MySQL is up`);
   const steps = [...planDeploy(input), ...(defersPrivileges ? [reminder] : [])];
-  return { ...state, sources, setup, comparison, schema, from, input, steps };
+  return { ...state, sources, setup, comparison, schema, syncSchema, from, input, steps };
 }
 
 function comparable(stack: AssembledStack): AssembledStack {

@@ -8,6 +8,13 @@ import { accountSteps, bakeSteps } from './setup-steps.ts';
 import { createStackQueue, isServingStack, type StackQueue } from './stack-queue.ts';
 import { commandStep, followUp, type PlanInput, type Step, WATCH_MINUTES } from './step.ts';
 import { auroraSteps, initSteps, migrationSteps, regionRemovalSteps, storeMoveSteps } from './store-steps.ts';
+import {
+  renamesSyncNode,
+  retainedSyncClusterSteps,
+  syncInitSteps,
+  syncMigrationSteps,
+  syncRetirementSteps,
+} from './sync-steps.ts';
 
 const SUBSCRIPTION = 'AWS::SNS::Subscription';
 /** A change to these layers cannot affect requests, so it needs no smoke test. */
@@ -25,6 +32,7 @@ export function planDeploy(input: PlanInput): readonly Step[] {
   };
   return [
     ...accountSteps(input.after, input.setup),
+    ...syncRetirementSteps(input).removal,
     ...regionRemovalSteps(input, queue),
     ...cassandraRemoveSteps(input),
     ...bakeSteps(input),
@@ -49,6 +57,7 @@ function firstDeploySteps(input: PlanInput, queue: StackQueue): readonly Step[] 
     ...queue.finish(),
     ...logsSteps(input),
     ...initSteps(input),
+    ...syncInitSteps(input),
     ...servingRegionsIn(input.after).map((region) => verifyStep(input, region)),
   ];
 }
@@ -64,6 +73,7 @@ function releaseSteps(input: PlanInput, queue: StackQueue): readonly Step[] {
   };
   // Writes fail until a store move is complete, so a smoke test between the regions would fail too.
   const isMoving = storeChange(input) !== undefined;
+  const syncMove = syncRetirementSteps(input).move;
   return [
     ...queue.deleteForRecreation(),
     ...queue.deployLayers('secrets'),
@@ -71,20 +81,40 @@ function releaseSteps(input: PlanInput, queue: StackQueue): readonly Step[] {
     // A migration needs all planned nodes, and a new region's services must not read from empty replicas.
     ...(joinSteps.length === 0 ? [] : [...queue.deployLayers('data'), ...joinSteps]),
     ...migrationSteps(input),
+    ...syncMigrationSteps(input),
     ...auroraSteps(input, queue),
     ...move.before,
     ...regions.flatMap((region) => [...queue.deployRegion(region), ...(isMoving ? [] : verifySteps(region))]),
+    // The new storage node takes over before the stacks of the old one are deleted.
+    ...(syncMove.length === 0 ? [] : [...newSyncNodeSteps(input), ...syncMove]),
+    ...retainedSyncClusterSteps(input),
     ...queue.finish(),
     ...move.after,
     ...(isMoving ? regions.flatMap(verifySteps) : []),
     ...initSteps(input),
     ...logsSteps(input),
+    ...(syncMove.length === 0 ? newSyncNodeSteps(input) : []),
   ];
 }
 
+/** A new node gets users only once the release has passed in all regions, and every dbwriter can delete data on it. */
+function newSyncNodeSteps(input: PlanInput): readonly Step[] {
+  if (!input.needsSyncInit) return [];
+  const checks = servingRegionsIn(input.after).map(
+    (region): Step => ({
+      title: `smoke-test ${region} with Sync storage`,
+      minutes: 1,
+      commands: verifyStep(input, region).commands,
+      action: { kind: 'verify-sync', region },
+    }),
+  );
+  return [...syncInitSteps(input), ...checks];
+}
+
 /** Inserts `keys init` directly after the secrets are declared, because instances need the values when they start. */
-function withKeys({ name, needsKeys }: PlanInput, steps: readonly Step[]): readonly Step[] {
-  if (!needsKeys) return steps;
+function withKeys(input: PlanInput, steps: readonly Step[]): readonly Step[] {
+  const { name, needsKeys } = input;
+  if (!needsKeys && !renamesSyncNode(input)) return steps;
   const secretsIndex = steps.findIndex(
     ({ action }) => action.kind === 'deploy' && action.stacks.some(({ layer }) => layer === 'secrets'),
   );

@@ -16,7 +16,9 @@ const LAYER_MINUTES: Readonly<Record<string, readonly [create: number, update: n
   images: [30, 30],
   logs: [25, 10],
   mysql: [20, 15],
+  syncdb: [20, 15],
   services: [8, 12],
+  sync: [8, 12],
   network: [5, 2],
 };
 const DEFAULT_MINUTES = [3, 2] as const;

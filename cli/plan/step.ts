@@ -34,6 +34,10 @@ export interface PlanInput extends BeforeAfter {
   readonly newStores: readonly StoreKind[];
   /** The migrations that the serving store may lack, or undefined if `cluster migrate` need not run. */
   readonly migrations: readonly string[] | undefined;
+  /** Whether the storage node may lack its schema or its registration. */
+  readonly needsSyncInit: boolean;
+  /** Whether `sync migrate` must run before the storage instances are replaced. */
+  readonly needsSyncMigration: boolean;
   readonly releases: ReleasesBeforeAfter;
   /** The commit of `before`, if it is known. */
   readonly base: string | undefined;
@@ -49,8 +53,13 @@ export interface SetupNeeds {
 export type Action =
   | { readonly kind: 'policy' | 'bake' | 'doctor' }
   | { readonly kind: 'bootstrap' | 'verify'; readonly region: string }
+  /** A smoke test of a new storage node. A rollback would leave that node as it is, so a failure causes none. */
+  | { readonly kind: 'verify-sync'; readonly region: string }
   | { readonly kind: 'deploy' | 'delete'; readonly stacks: readonly AssembledStack[] }
-  | { readonly kind: 'keys' | 'logs' | 'migrate'; readonly cliArguments: readonly string[] }
+  | {
+      readonly kind: 'keys' | 'logs' | 'migrate' | 'sync-init' | 'sync-migrate';
+      readonly cliArguments: readonly string[];
+    }
   | { readonly kind: 'init'; readonly cliArguments: readonly string[]; readonly store: StoreKind }
   /** `deploy` stops before any change. */
   | { readonly kind: 'manual' }

@@ -2,11 +2,11 @@
 
 import { auroraClusterName, globalDatabaseName } from '../../lib/names.ts';
 import type { StoreKind } from '../../regions/schema.ts';
-import { type AssembledStack, isRetained, resourcesOf, type StackResource } from '../assembly.ts';
+import { type AssembledStack, isRetained, type StackResource } from '../assembly.ts';
 import { pairResources } from '../guard/before-after.ts';
 import { listCassandraNodes } from '../guard/cassandra-nodes.ts';
 import { storeChange } from '../guard/store-change.ts';
-import { AURORA_CLUSTER, hasAurora, storeInUse } from '../topology/stores.ts';
+import { AURORA_CLUSTER, accountsClusters, hasMysqlStore, storeInUse } from '../topology/stores.ts';
 import type { StackQueue } from './stack-queue.ts';
 import { atCommit, commandStep, followUp, manualStep, type PlanInput, type Step } from './step.ts';
 
@@ -16,7 +16,7 @@ const MINUTES_PER_NODE = 2;
 /** Lists the stores that the stacks declare, whether or not the services use them. */
 export function storesIn(stacks: readonly AssembledStack[]): readonly StoreKind[] {
   const cassandra = listCassandraNodes(stacks).length > 0 ? (['cassandra'] as const) : [];
-  return hasAurora(stacks) ? [...cassandra, 'mysql'] : cassandra;
+  return hasMysqlStore(stacks) ? [...cassandra, 'mysql'] : cassandra;
 }
 
 export function initSteps(input: PlanInput): readonly Step[] {
@@ -38,14 +38,14 @@ export function migrationSteps(input: PlanInput): readonly Step[] {
 }
 
 function clusterArguments(verb: string, store: StoreKind, { name, after }: PlanInput): readonly string[] {
-  return ['cluster', verb, name, ...(hasAurora(after) ? ['--store', store] : [])];
+  return ['cluster', verb, name, ...(hasMysqlStore(after) ? ['--store', store] : [])];
 }
 
 /** Plans what a new region or engine version of Aurora needs before the services are deployed. */
 export function auroraSteps(input: PlanInput, queue: StackQueue): readonly Step[] {
   const { name, before, after } = input;
   const steps: Step[] = [];
-  if (hasAurora(before) && resourcesOf(after, AURORA_CLUSTER).length > resourcesOf(before, AURORA_CLUSTER).length) {
+  if (hasMysqlStore(before) && accountsClusters(after).length > accountsClusters(before).length) {
     const commands = [`npx picl-idp keys renew ${name} --passwords --store mysql`];
     const note = "the MySQL logins now trust the new region's RDS certificates";
     steps.push(manualStep('renew the MySQL passwords', commands, note));
@@ -89,7 +89,7 @@ export function regionRemovalSteps(input: PlanInput, queue: StackQueue): readonl
       ['monitoring', 'edge', 'services'].includes(stack.layer ?? ''),
   );
   const removedStacks = before.filter((old) => !after.some((stack) => stack.name === old.name));
-  const clusters = resourcesOf(removedStacks, AURORA_CLUSTER).filter(({ stack }) => stack.region !== primaryOf(after));
+  const clusters = accountsClusters(removedStacks).filter(({ stack }) => stack.region !== primaryOf(after));
   if (clusters.length === 0 || input.isFirstDeploy) return stopServing;
   const note = 'the MySQL writer is now in the primary region, even if it had been moved';
   return [

@@ -22,7 +22,8 @@ import {
   stepsOfKind,
 } from '../plan/step.ts';
 import { storesIn } from '../plan/store-steps.ts';
-import { DEPLOY_POLICY_FILES, deployPolicyFile, storeInUse } from '../topology/stores.ts';
+import { keepsSyncNode } from '../plan/sync-steps.ts';
+import { DEPLOY_POLICY_FILES, deployPolicyFile, storeInUse, syncNodeIn } from '../topology/stores.ts';
 import { hasPlaceholderAmi, imagesIn, isNeverBaked } from './images.ts';
 import { cassandraAmiReminderSteps } from './recorded-images.ts';
 import { refusalsIn } from './refused.ts';
@@ -93,6 +94,10 @@ function inferInput(name: string, stackSets: BeforeAfter, context: DeployContext
   };
   const hasUnknownLogSetup =
     sources.operatorSettings.before === undefined && resourcesOf(after, SEARCH_DOMAIN).length > 0;
+  const oldImages = imagesIn(before);
+  const hasOtherImage = imagesIn(after.filter(isServingStack)).some((image) => !oldImages.includes(image));
+  const hasNewRelease = buildsImages || bakesService || hasOtherImage;
+  const keepsNode = keepsSyncNode({ before, after });
   return {
     name,
     before,
@@ -108,22 +113,20 @@ function inferInput(name: string, stackSets: BeforeAfter, context: DeployContext
     needsKeys: hasNew(SECRET),
     needsLogsInit: hasNew(SEARCH_DOMAIN) || hasUnknownLogSetup || hasOpenSearchSetupChange(after, sources),
     newStores: storesIn(after).filter((store) => isFirstDeploy || !storesIn(before).includes(store)),
-    migrations: inferMigrations({ before, after }, bakesService, context),
+    migrations: inferMigrations({ before, after }, { bakesService, hasNewRelease }, context),
+    needsSyncInit: syncNodeIn(after) !== undefined && !keepsNode,
+    needsSyncMigration: keepsNode && hasNewRelease,
     releases: sources.releases,
   };
 }
 
 function inferMigrations(
   stackSets: BeforeAfter,
-  bakesService: boolean,
-  { sources, buildsImages }: DeployContext,
+  { bakesService, hasNewRelease }: Readonly<Record<'bakesService' | 'hasNewRelease', boolean>>,
+  { sources }: DeployContext,
 ): PlanInput['migrations'] {
-  if (storeInUse(stackSets.before) === 'mysql') {
-    // A release's record lists only Cassandra migrations. The command does nothing if none is pending.
-    const oldImages = imagesIn(stackSets.before);
-    const hasNewImage = imagesIn(stackSets.after.filter(isServingStack)).some((image) => !oldImages.includes(image));
-    return buildsImages || bakesService || hasNewImage ? [] : undefined;
-  }
+  // A release's record lists only Cassandra migrations. The command does nothing if none is pending.
+  if (storeInUse(stackSets.before) === 'mysql') return hasNewRelease ? [] : undefined;
   // The templates still name the old AMIs, but the bake will replace them.
   const releases = bakesService ? { ...sources.releases, after: () => RELEASE_OF_SOURCES } : sources.releases;
   const migrations = newMigrations(stackSets, releases);

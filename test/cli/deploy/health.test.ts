@@ -2,7 +2,7 @@
 
 import { expect, test } from '@jest/globals';
 import { BadRelease, type Context, DeployRefused } from '../../../cli/deploy/context.ts';
-import { readHealth, verifyRegion } from '../../../cli/deploy/health.ts';
+import { alarmsToWatch, readHealth, verifyRegion } from '../../../cli/deploy/health.ts';
 import type { SmokeCheck } from '../../../cli/smoke-test/smoke-test.ts';
 import { fixtureEnvironment } from '../../fixtures/environments.ts';
 
@@ -43,6 +43,14 @@ test('a partial fix is reported, and not rolled back', () =>
 
 test('a check that has recovered does not turn an inconclusive result into a rollback', () =>
   expect(verify('passed passed', 'failed skipped', 'passed inconclusive')).rejects.toThrow('could not finish'));
+
+test.each([
+  ['Sync record', ['AlarmsWebheadsFail']],
+  ['sign in', []],
+] as const)('if "%s" already failed, the watched alarms are %j', (name, watched) => {
+  const quietAlarms = ['AlarmsWebheadsFail', 'AlarmsSyncstorageserversFail'];
+  expect(alarmsToWatch({ checks: [{ name, verdict: 'failed' }], quietAlarms })).toEqual(watched);
+});
 
 test('a deploy that could not be checked does not start', () =>
   expect(readHealth(contextWith('inconclusive skipped'), 'us-east-1')).rejects.toThrow(DeployRefused));

@@ -60,7 +60,7 @@ describe('the first deploy', () => {
   test('is finished by the next run, after which a run changes nothing', async () => {
     const { result, commands, steps } = await project.deploy(['--yes', '--assembly', 'first']);
     expect(result).toEqual(DEPLOYED);
-    expect(commands).toEqual(['logs init prod', 'cluster init prod']);
+    expect(commands).toEqual(['logs init prod', 'cluster init prod', 'sync init prod']);
     expect(steps.slice(-2)).toEqual(['smoke-test us-east-1', 'smoke-test us-west-2']);
     expect(await project.deploy(['--assembly', 'first'])).toMatchObject({ result: UNCHANGED, writes: LOCK_WRITES });
   });
@@ -96,7 +96,8 @@ describe('a release', () => {
       'bake images in us-east-1, us-west-2',
       'check the account',
       'migrate the Cassandra schema',
-      'deploy logs, services in us-east-1',
+      'migrate the Sync schema',
+      'deploy logs, services, sync in us-east-1',
       'smoke-test us-east-1, and watch its alarms',
       'deploy logs, services in us-west-2',
       'smoke-test us-west-2, and watch its alarms',
@@ -107,8 +108,9 @@ describe('a release', () => {
 
   test('is not rolled back to one that the schema excludes', async () => {
     const readSchema = () => ({ store: 'cassandra' as const, applied: 99, required: 99 });
-    const { result, writes } = await project.deploy(['--rollback', '--yes'], { readSchema });
-    expect(result).toEqual(exits('refused', /version 99 of the cassandra schema/));
+    const readSyncSchema = () => ({ store: 'sync' as const, applied: 98, required: 98 });
+    const { result, writes } = await project.deploy(['--rollback', '--yes'], { readSchema, readSyncSchema });
+    expect(result).toEqual(exits('refused', /version 99 of the cassandra schema\n.*version 98 of the sync schema/));
     expect(writes).toEqual(LOCK_WRITES);
   });
 

@@ -13,7 +13,7 @@ test('stops before any change, and finds a region that regions/ no longer lists'
   project.edit('regions/mysqltest.ts', (source) => source.replace(/ {4}\{\n {6}name: 'us-west-2',.*?\n {4}\},\n/s, ''));
   expect(await project.deploy(['--yes'])).toMatchObject({
     result: DEPLOYED,
-    commands: ['logs init mysqltest', 'cluster init mysqltest --store mysql'],
+    commands: ['logs init mysqltest', 'cluster init mysqltest --store mysql', 'sync init mysqltest'],
   });
 
   const growth = await project.deploy(['--yes', ...bothRegions]);

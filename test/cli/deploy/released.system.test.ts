@@ -12,6 +12,7 @@ import { mysqltest } from '../../fixtures/regions/mysqltest.ts';
 import { DEPLOYED, openProject } from './support/project.ts';
 
 const OLD_HASH = 'abcdef0123456789';
+const WITHOUT_SYNC = 'delete mysqltest.shape.twoRegions.sync;\n';
 
 test.each([
   ['a014994', loadtest, { store: 'cassandra', applied: 3, required: 2 }, 'cluster migrate loadtest'],
@@ -41,7 +42,9 @@ test.each([
     // Aurora needs its master password at creation.
     if (schema.store === 'mysql') {
       const options = { cwd: project.root, env: project.account.env };
+      project.edit('regions/mysqltest.ts', (source) => source + WITHOUT_SYNC);
       await promisify(execFile)(process.execPath, ['cli/picl-idp.ts', 'keys', 'init', name], options);
+      project.edit('regions/mysqltest.ts', (source) => source.replace(WITHOUT_SYNC, ''));
     }
     await cdk('deploy', '--exclusively', ...stackNames, '--concurrency', '4');
     const runsOldImage = () =>
@@ -50,11 +53,14 @@ test.each([
 
     const { result, commands } = await project.deploy(['--yes', '--defer-restarts', ...project.assembly('current')]);
     expect(result).toEqual(DEPLOYED);
-    expect(commands).toEqual([migrate, `logs init ${name}`]);
+    const addsSync = 'sync' in definition.shape.twoRegions;
+    expect(commands).toEqual([migrate, `logs init ${name}`, ...(addsSync ? [`sync init ${name}`] : [])]);
     expect(runsOldImage()).toEqual([false, false]);
 
     expect((await project.deploy(['--rollback', '--yes'])).result).toEqual({ code: 0, outcome: 'rolled-back' });
     expect(runsOldImage()).toEqual([true, true]);
+    for (const layer of addsSync ? ['syncdb', 'sync'] : [])
+      expect(project.account.statusOf(`${name}-us-east-1-${layer}`)).toBe('CREATE_COMPLETE');
   },
   1_200_000,
 );

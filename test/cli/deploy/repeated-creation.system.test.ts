@@ -35,14 +35,14 @@ async function deployDependencies({ dependencies }: AssembledStack): Promise<voi
   }
 }
 
-test.each(['secrets', 'logs', 'data', 'mysql'])(
+test.each(['secrets', 'logs', 'data', 'mysql', 'syncdb'])(
   'the %s stack can be created after a failed attempt',
   async (layer) => {
     const stack = stackNamed(`prod-us-east-1-${layer}`, STACKS);
     await deployDependencies(stack);
-    if (layer === 'mysql')
+    if (layer === 'mysql' || layer === 'syncdb')
       await aws.call(stack.region, 'secretsmanager:PutSecretValue', {
-        SecretId: 'picl-idp/prod/mysql-role/operator',
+        SecretId: `picl-idp/prod/${layer === 'mysql' ? 'mysql-role' : 'sync-mysql-role'}/operator`,
         SecretString: '{"password":"0123456789"}',
       });
     aws.failNext(stack.name);

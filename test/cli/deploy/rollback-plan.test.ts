@@ -10,8 +10,13 @@ const PROD = stacksOf(sharedStacks(), 'prod');
 const replaced = (from: string | RegExp, to: string, stacks = PROD): AssembledStack[] =>
   JSON.parse(JSON.stringify(stacks).replaceAll(from, to));
 const NEWER = replaced(/"ImageId":"ami-\w+"/g, '"ImageId":"ami-0123456789abcdef0"');
-const plan = (deployed: readonly AssembledStack[], required = 8) =>
-  planRollback(deployed, { stacks: PROD, schema: { cassandra: 8 } }, { store: 'cassandra', applied: 9, required });
+const plan = (deployed: readonly AssembledStack[], required = 8, syncRequired = 1) =>
+  planRollback(
+    deployed,
+    { stacks: PROD, schema: { cassandra: 8 } },
+    { store: 'cassandra', applied: 9, required },
+    { store: 'sync', applied: 2, required: syncRequired },
+  );
 
 test('restores the last region first, and leaves Cassandra and grown volumes as they are', () => {
   const { stacks, obstacles } = plan(replaced(/"Size":\d+/g, '"Size":999', NEWER));
@@ -20,6 +25,7 @@ test('restores the last region first, and leaves Cassandra and grown volumes as 
     'prod-us-west-2-services',
     'prod-us-west-2-logs',
     'prod-us-east-1-services',
+    'prod-us-east-1-sync',
     'prod-us-east-1-logs',
   ]);
   expect(new Set(JSON.stringify(stacks).match(/"Size":\d+/g))).toEqual(new Set(['"Size":999']));
@@ -27,8 +33,9 @@ test('restores the last region first, and leaves Cassandra and grown volumes as 
 });
 
 test('is refused after an incompatible migration', () =>
-  expect(plan(NEWER, 9).obstacles).toEqual([
+  expect(plan(NEWER, 9, 2).obstacles).toEqual([
     'the previous release is not known to support version 9 of the cassandra schema',
+    'the previous release is not known to support version 2 of the sync schema',
   ]));
 
 test('is refused after a store move', () =>

@@ -176,7 +176,12 @@ describe('images that are not baked', () => {
     (id) => {
       expect(sectionsOf(reviewText(unbaked(id), PROD))['Instances']?.[0]).toMatch(/: the first baked image\.$/);
       expect(commands(unbaked(id), PROD)[1]).toBe('npx picl-idp doctor prod --prerequisites --fix');
-      expect(operatorCommands(unbaked(id), PROD)).toEqual(['keys init prod', 'logs init prod', 'cluster init prod']);
+      expect(operatorCommands(unbaked(id), PROD)).toEqual([
+        'keys init prod',
+        'logs init prod',
+        'cluster init prod',
+        'sync init prod',
+      ]);
     },
   );
 });

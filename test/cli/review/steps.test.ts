@@ -96,7 +96,8 @@ describe('application code changes', () => {
       'npm run synth',
       'npx picl-idp doctor prod --prerequisites --fix',
       MIGRATE('prod'),
-      'npx cdk deploy --exclusively prod-us-east-1-logs prod-us-east-1-services prod-us-east-1-monitoring',
+      'npx picl-idp sync migrate prod',
+      'npx cdk deploy --exclusively prod-us-east-1-logs prod-us-east-1-services prod-us-east-1-sync prod-us-east-1-monitoring',
       'npx picl-idp smoke-test prod --region us-east-1',
       'npx cdk deploy --exclusively prod-us-west-2-logs prod-us-west-2-services prod-us-west-2-monitoring',
       'npx picl-idp smoke-test prod --region us-west-2',
@@ -141,7 +142,8 @@ describe('a bake that changes only the recorded images', () => {
   test('runs a new migration before the deploy', () => {
     const steps = commands(['0001-accounts'], ['0001-accounts', '0002-notes']);
     expect(steps.indexOf(MIGRATE('prod'))).toBe(2);
-    expect(steps[3]).toMatch(/^npx cdk deploy --exclusively prod-us-east-1-/);
+    expect(steps[3]).toBe('npx picl-idp sync migrate prod');
+    expect(steps[4]).toMatch(/^npx cdk deploy --exclusively prod-us-east-1-/);
   });
 
   test('is not repeated, and the Cassandra nodes that keep an older image are named', () => {

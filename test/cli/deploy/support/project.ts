@@ -50,6 +50,7 @@ export async function openProject(environment: Environment) {
     resolveNs: (): unknown => asObject(zone['DelegationSet'])['NameServers'],
     runCli: (_command: string): unknown => undefined,
     readSchema: (store: Store): SchemaState => afterMigrations({ store, applied: 0, required: 0 }),
+    readSyncSchema: (): SchemaState => afterMigrations({ store: 'sync', applied: 0, required: 0 }),
     runSmokeTest: (_region: string): unknown => smokeResult('passed'),
   };
 

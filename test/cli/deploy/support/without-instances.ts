@@ -28,7 +28,7 @@ await runCommandLine('', [
     resolveCaa: async () => [],
     resolveNs: (name) => askParent('resolveNs', name),
     runCli: (cliArguments) => askParent('runCli', cliArguments.join(' ')),
-    readSchema: (_, store) => askParent('readSchema', store),
+    readSchema: (_, store) => askParent(store === 'sync' ? 'readSyncSchema' : 'readSchema', store),
     runSmokeTest: (_, region) => askParent('runSmokeTest', region),
   }),
 ]);
