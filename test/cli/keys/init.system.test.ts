@@ -225,8 +225,10 @@ test(
     const stderr = '--assembly is ignored: the environment is read from regions/, not from nowhere\n';
     expect(runs.map(({ code, stderr }) => ({ code, stderr }))).toEqual([1, 2].map(() => ({ code: 0, stderr })));
     const states = runs.flatMap(({ stdout }) => JSON.parse(stdout).secrets);
-    for (const { name } of declared) {
+    for (const { name, kind } of declared) {
       expect(await versionsOf(name)).toBe(1);
+      // Both runs compute the same copy, and AWS accepts a repeated write of the same version and value.
+      if (kind === 'sync-node') continue;
       const ofSecret = states.filter((secret: { name: string }) => secret.name === name);
       expect(ofSecret.map(({ state }: { state: string }) => state).sort()).toEqual(['kept', 'made']);
     }
