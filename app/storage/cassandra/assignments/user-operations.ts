@@ -85,11 +85,25 @@ export function createUserOperations(context: AssignmentContext): UserOperations
   };
 }
 
-/** Creates a uid allocator. It reserves one block at a time, so that no two dbwriters issue the same uid. */
-function createUidAllocator(context: StoreContext): (service: string) => Promise<number> {
-  const blocks = new Map<string, { readonly uids: number[]; refill: Promise<void> | undefined }>();
-  return async (service) => {
-    const block = blocks.get(service) ?? { uids: [], refill: undefined };
+type UidAllocator = (service: string, nodes: readonly ListedStorageNode[]) => Promise<number>;
+
+interface UidBlock {
+  readonly uids: number[];
+  /** The latest revocation of a storage node when the block was created. */
+  readonly revokedAt: number;
+  refill?: Promise<void> | undefined;
+}
+
+/**
+ * Creates a uid allocator. It reserves one block at a time, so that no two dbwriters issue the same uid. A node's
+ * revocation discards the block: `store move` relies on that, because the users that it imports may have those uids.
+ */
+function createUidAllocator(context: StoreContext): UidAllocator {
+  const blocks = new Map<string, UidBlock>();
+  return async (service, nodes) => {
+    const revokedAt = Math.max(0, ...nodes.map((node) => node.revokedAt));
+    const reserved = blocks.get(service);
+    const block: UidBlock = reserved?.revokedAt === revokedAt ? reserved : { uids: [], revokedAt };
     blocks.set(service, block);
     for (;;) {
       const uid = block.uids.pop();
@@ -112,7 +126,7 @@ function createUidAllocator(context: StoreContext): (service: string) => Promise
 async function assignUser(
   context: AssignmentContext,
   user: ServiceUser,
-  { seen, claims, node, nextUid }: Parameters<AssignUser>[1] & { nextUid: (service: string) => Promise<number> },
+  { seen, claims, node, nextUid }: Parameters<AssignUser>[1] & { nextUid: UidAllocator },
 ): ReturnType<AssignUser> {
   const { nodesOf } = context;
   const { service } = user;
@@ -134,7 +148,7 @@ async function assignUser(
   if (reservation === undefined) return { outcome: 'no-capacity' };
 
   const { place: storageNode, returnSlot } = reservation;
-  const uid = await nextUid(service).catch((error: unknown) => {
+  const uid = await nextUid(service, nodes).catch((error: unknown) => {
     returnSlot();
     throw error;
   });

@@ -8,6 +8,7 @@ import { ASSIGNMENT_STATEMENTS } from '../../../../app/storage/cassandra/assignm
 import type { CassandraClient } from '../../../../app/storage/cassandra/client.ts';
 import { createCassandraStore } from '../../../../app/storage/cassandra/store.ts';
 import { StoreUnavailable } from '../../../../app/storage/errors.ts';
+import { assignUser } from '../../../support/stores.ts';
 import { describeAssignments } from '../assignment-conformance.ts';
 import { simulatedCassandra } from './simulated-cassandra.ts';
 import { confirmationsOf } from './test-store.ts';
@@ -202,4 +203,15 @@ test('does not reuse uids after the cluster has lost its data', async () => {
   const before = await uidAt(Date.now());
   expect(before).toBeGreaterThan(0);
   expect(await uidAt(Date.now() + 3_600_000)).toBeGreaterThan(before);
+});
+
+test("a node's revocation discards the reserved uids", async () => {
+  const at = Date.now();
+  const store = openStore(simulatedCassandra(), () => at);
+  const [service, node] = ['sync-1.5', 'https://node.example.org'];
+  await store.addNode(service, { node, capacity: 10 });
+  const first = await assignUser(store, 'first', { node });
+  expect(await assignUser(store, 'second', { node })).toBe(first + 1);
+  await store.updateNode(service, { node, revokedAt: at + 1 });
+  expect(await assignUser(store, 'third', { node })).toBe(first + 100);
 });
