@@ -109,7 +109,8 @@ function checkAccess(database: string): void {
     if (existsSync(file)) accessSync(file, constants.R_OK | constants.W_OK);
 }
 
-function checkRecords(file: string): void {
+/** @throws DataFolderInvalid if the Sync records database was lost or is damaged. */
+export function checkRecords(file: string): void {
   if (hasContent(file)) {
     // Only checks that the database can be opened.
     query(file, () => undefined);

@@ -1,6 +1,7 @@
 /** The marker that `picl-idp store move` writes into its source and its target. A store in normal use has none. */
 
 import { sql } from 'kysely';
+import type { NodeRecord } from './assignment-ports.ts';
 import type { Database } from './sql/schema.ts';
 
 /** The marker's key: a setting in `dynamic_settings` on SQL, and a scope in `picl.fences` on Cassandra. */
@@ -20,6 +21,12 @@ export interface MoveMarker {
   readonly startedAt: number;
   /** Where the copy continues. */
   readonly progress?: { readonly kind: string; readonly after: string | undefined; readonly rows: number };
+  /** Where the copy of the Sync data continues. */
+  readonly syncProgress?: MoveMarker['progress'];
+  /** The target's own storage node, which stays registered although the target is cleared. */
+  readonly syncNode?: Omit<NodeRecord, 'load'> & { readonly service: string };
+  /** Identifies the state of the source's Sync data when the copy began. */
+  readonly syncVersion?: string;
   /** The marker that the target had from an earlier move. An undo restores it. */
   readonly previous?: MoveMarker | undefined;
 }

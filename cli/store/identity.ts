@@ -2,6 +2,7 @@
 
 import { IDENTITY_SECRETS, type Identity } from '../../app/cli/store/identity.ts';
 import type { Environment } from '../../regions/schema.ts';
+import { declaredNodes } from '../keys/declared-secrets.ts';
 import { environmentKeysTarget, type KeysTarget } from '../keys/target.ts';
 
 /** Lists the secrets that an environment declares. With signing keys in KMS, it has no `idp-key-set`. */
@@ -24,5 +25,5 @@ export async function readEnvironmentIdentity(environment: Environment, isTarget
     if (stale.length > 0)
       throw new Error(`${secret.name} is newer than the dbwriters ${stale.join(', ')}: run an instance refresh first`);
   }
-  return { owner: environment.name, host: environment.accountsName, secrets };
+  return { owner: environment.name, host: environment.accountsName, secrets, ownNodes: declaredNodes(keys.secrets) };
 }

@@ -3,8 +3,10 @@
 import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/cli/options.ts';
-import { assertSameHost, type Identity, readBoxIdentity } from '../../app/cli/store/identity.ts';
+import { assertSameHost, type Identity, readBoxIdentity, secretForTarget } from '../../app/cli/store/identity.ts';
 import type { Environment } from '../../regions/schema.ts';
+import { declaredNodes } from '../keys/declared-secrets.ts';
+import { reconcileNodeSecrets } from '../keys/node-secrets.ts';
 import { areInSync, waitForReplicasAndPrint } from '../keys/replicas.ts';
 import type { SecretStore } from '../keys/secret-store.ts';
 import { environmentKeysTarget, type KeysTarget } from '../keys/target.ts';
@@ -32,7 +34,8 @@ export async function importSecrets(
     if (state !== 'unchanged') await store.replace(secret, value);
     if (!json) output.log(`${secret.name}: ${state}`);
   }
-  const declared = plan.map(({ secret }) => secret);
+  const reconciled = await reconcileNodeSecrets(keys.secrets, store);
+  const declared = [...new Set([...plan.map(({ secret }) => secret), ...reconciled])];
   const replicated = await waitForReplicasAndPrint(declared, { store, json, output });
   const secrets = plan.map(({ secret: { name }, state }) => ({ name, state }));
   if (json) output.log(JSON.stringify({ environment: environment.name, secrets }));
@@ -49,8 +52,8 @@ async function planImport(
   for (const { secret, schema } of identitySecretsOf(keys)) {
     const stored = await store.stateOf(secret);
     if (stored === undefined) throw new Error(`${secret.name} does not exist: run npx cdk deploy ${secret.stackName}`);
-    const value = box.secrets.get(secret.shortName);
     const old = stored.currentVersion === undefined ? undefined : await store.read(secret, schema);
+    const value = secretForTarget(box.secrets.get(secret.shortName), old, declaredNodes(keys.secrets));
     const state = old === undefined ? 'imported' : isDeepStrictEqual(old, value) ? 'unchanged' : 'replaced';
     if (state === 'replaced' && !replace)
       throw new Error(

@@ -17,6 +17,7 @@ import { openAurora, reachWriter } from '../mysql/aurora/access.ts';
 import { logInToWriter } from '../mysql/aurora/setup.ts';
 import { findMysqld } from '../mysql/mysqld.ts';
 import { readEnvironmentIdentity } from './identity.ts';
+import { openSync } from './sync/open.ts';
 
 const folderOf = ({ sqliteFile }: DataFolder) => dirname(sqliteFile);
 const PROJECT_ROOT = join(import.meta.dirname, '../..');
@@ -26,6 +27,7 @@ export const CHECKOUT_STORES: CheckoutStores = {
   servingStore: (environment) => servingStore(loadEnvironment(environment)),
   readIdentity: (environment, isTarget) => readEnvironmentIdentity(loadEnvironment(environment), isTarget),
   open: openCheckoutStore,
+  openSync,
 };
 
 /** With two stores there is no default, because `store` changes during a move. */

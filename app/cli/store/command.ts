@@ -43,6 +43,7 @@ export function moveCommand(loadCheckout?: () => Promise<CheckoutStores>): Comma
     .option('--data <folder>', "the box's data folder (default: BOX_DATA_FOLDER or data, if a store is in a box)")
     .option('--no-open', 'stop after the verification; run again without this option to open the target')
     .option('--overwrite', 'erase a target that was the source of an earlier move', false)
+    .option('--overwrite-sync', "with --overwrite, also erase the Sync data of the target's former users", false)
     .addOption(new Option('--undo', 'reopen the source of an unfinished move').conflicts('open').default(false))
     .addOption(jsonOption())
     .addHelpText('after', MOVE_HELP)

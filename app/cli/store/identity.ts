@@ -23,6 +23,17 @@ export interface Identity {
   readonly owner: string;
   readonly host: string;
   readonly secrets: ReadonlyMap<string, unknown>;
+  /** The URLs of an environment's own storage nodes. */
+  readonly ownNodes?: readonly string[];
+}
+
+/** Returns a source's secret as the target must have it: the target's own storage nodes keep their secrets. */
+export function secretForTarget(ofSource: unknown, ofTarget: unknown, ownNodes: readonly string[] = []): unknown {
+  const [source, target] = [ofSource, ofTarget].map((value) => signingSecretSchema.safeParse(value).data);
+  if (source?.nodeSecrets.kind !== 'listed' || target?.nodeSecrets.kind !== 'listed') return ofSource;
+  const kept = Object.entries(target.nodeSecrets.nodes).filter(([node]) => ownNodes.includes(node));
+  const nodes = { ...source.nodeSecrets.nodes, ...Object.fromEntries(kept) };
+  return { ...source, nodeSecrets: { kind: 'listed', nodes } };
 }
 
 export async function readBoxIdentity(folder: string): Promise<Identity> {
@@ -47,8 +58,10 @@ export function assertSameHost(source: Identity, target: Omit<Identity, 'secrets
 /** @throws Error that names the secrets that differ. */
 export function assertSameIdentity(source: Identity, target: Identity): void {
   assertSameHost(source, target);
+  const isSame = (ofSource: unknown, ofTarget: unknown) =>
+    isDeepStrictEqual(secretForTarget(ofSource, ofTarget, target.ownNodes), ofTarget);
   const different = [...source.secrets]
-    .filter(([name, value]) => target.secrets.has(name) && !isDeepStrictEqual(value, target.secrets.get(name)))
+    .filter(([name, value]) => target.secrets.has(name) && !isSame(value, target.secrets.get(name)))
     .map(([name]) => name);
   if (different.length === 0) return;
   throw new Error(

@@ -7,7 +7,7 @@ import type { BoxMysql } from '../../box/mysql/open.ts';
 import { readMysqlFile } from '../../storage/mysql/connection-file.ts';
 import type { Endpoint } from '../options.ts';
 import type { Identity } from './identity.ts';
-import type { MovableStore } from './ports.ts';
+import type { MovableStore, SyncMove } from './ports.ts';
 import { openMysqlStore } from './sql/mysql.ts';
 import { openSqliteStore } from './sql/sqlite.ts';
 
@@ -36,6 +36,14 @@ export interface OpenedStore extends MovableStore {
   readonly mysql?: Pick<BoxMysql, 'url' | 'login' | 'mysqld'>;
 }
 
+/** The two stores of a move, and their names. */
+export interface MoveEnds {
+  readonly from: StoreName;
+  readonly to: StoreName;
+  readonly source: MovableStore;
+  readonly target: MovableStore;
+}
+
 /** The stores that need `regions/` or a downloaded database server. A release bundle has neither. */
 export interface CheckoutStores {
   /** Fills in the store of `env:NAME`. */
@@ -44,6 +52,8 @@ export interface CheckoutStores {
   servingStore(environment: string): StoreName['store'];
   readIdentity(environment: string, isTarget: boolean): Promise<Identity>;
   open(name: StoreName, options: OpenOptions): Promise<OpenedStore>;
+  /** Returns undefined unless the accounts enter an environment that has `sync`. */
+  openSync(ends: MoveEnds, options: Omit<OpenOptions, 'mustExist'>): Promise<SyncMove | undefined>;
 }
 
 function needsCheckout(): never {
@@ -57,6 +67,7 @@ export const NO_CHECKOUT: CheckoutStores = {
   servingStore: needsCheckout,
   readIdentity: needsCheckout,
   open: needsCheckout,
+  openSync: async () => undefined,
 };
 
 export async function openStoreByName(name: StoreName, options: OpenOptions): Promise<OpenedStore> {

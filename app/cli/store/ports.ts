@@ -5,6 +5,13 @@ import type { MoveMarker } from '../../storage/move-marker.ts';
 import type { Sequences } from '../../storage/sql/dialect/dialect.ts';
 import type { Kind, Records } from './records.ts';
 
+export type Progress =
+  | { readonly step: 'prepare' | 'pause' | 'open' }
+  | { readonly step: 'copy' | 'verify'; readonly kind: string; readonly rows: number; readonly total: number };
+
+/** What was verified, by kind. */
+export type Totals = Readonly<Record<string, { readonly count: number; readonly digest: string }>>;
+
 export interface Page<K extends Kind> {
   /** May be empty even if more pages follow. */
   readonly records: readonly Records[K][];
@@ -43,6 +50,27 @@ export interface MovableStore extends ExportPort, ImportPort {
   setMarker(marker: MoveMarker | undefined): Promise<void>;
   /** After `setMarker`, waits until the last writes of the services have reached every replica that `read` uses. */
   settle(): Promise<void>;
+}
+
+/** The additional steps for a target that has its own Sync storage. All are idempotent. */
+export interface SyncMove {
+  /** The URL of the target's storage node. */
+  readonly node: string;
+  /** Whether the source lists that node, as it does if its accounts came from the target. */
+  readonly isKnownToSource: boolean;
+  /** Changes whenever the source's Sync data does. */
+  readonly version: string;
+  /** Returns the target's node as it was before the move. @throws Error if it is not registered. */
+  nodeOf(marker: MoveMarker): Promise<Records['nodes']>;
+  /** Deletes the data and revokes the tokens of the target's users, because the source may use the same uids. */
+  eraseTargetUsers(): Promise<void>;
+  /** Returns a view of the source in which the target's node replaces the box's node. */
+  relocate(marker: MoveMarker): Promise<ExportPort>;
+  /** Stores its position in the target's marker. @throws Error if the copy differs. */
+  copyAndVerify(marker: MoveMarker, onProgress: (progress: Progress) => void): Promise<Totals>;
+  eraseCopy(): Promise<void>;
+  /** Registers the target's node again after an undo. */
+  restoreNode(marker: MoveMarker): Promise<void>;
 }
 
 /** Large enough to hide round trips. Messages have long payloads, and a page must fit into one MySQL packet. */

@@ -8,9 +8,9 @@ import { writeStoreFile } from '../../box/mysql/open.ts';
 import { trackNewFiles } from '../../platform/file-owner.ts';
 import { defaultDataFolder, type Endpoint, type Output, progressLine } from '../options.ts';
 import * as identities from './identity.ts';
-import { moveStore, type Progress, undoMove } from './move.ts';
+import { moveStore, undoMove } from './move.ts';
 import { type CheckoutStores, NO_CHECKOUT, type OpenedStore, openStoreByName, type StoreName } from './open.ts';
-import type { Totals } from './verify.ts';
+import type { Progress, SyncMove, Totals } from './ports.ts';
 
 export interface MoveCommandOptions {
   readonly from: StoreName;
@@ -18,6 +18,7 @@ export interface MoveCommandOptions {
   readonly data?: string;
   readonly open: boolean;
   readonly overwrite: boolean;
+  readonly overwriteSync?: boolean;
   readonly undo: boolean;
   readonly contact?: Endpoint;
   readonly json: boolean;
@@ -46,13 +47,18 @@ export async function moveAndPrint(options: MoveCommandOptions, output: Output, 
   const context = { data, contact, cleanup, checkout, onNotice: (text: string) => output.error(text) };
   const source = await openStoreByName(from, { ...context, mustExist: true });
   if (identity !== undefined) await identities.assertKeyringOpens(source, identity, context.onNotice);
-  const target = to && (await openStoreByName(to, { ...context, mustExist: undo }));
-  if (undo || to === undefined || target === undefined) return await undoAndPrint({ source, target, json }, output);
+  if (to === undefined) return await undoAndPrint({ source, json }, output);
+  const target = await openStoreByName(to, { ...context, mustExist: undo });
+  const sync = await checkout.openSync({ from, to, source, target }, context).catch((error: unknown) => {
+    if (undo) output.error('To reopen only the source, omit --to. Repeat the undo with --to later.');
+    throw error;
+  });
+  if (undo) return await undoAndPrint({ source, target, sync, json }, output);
 
   checkClusterHost(identity, target);
   const { onProgress, end } = createProgressPrinter(json, output);
   const accountsHost = identity?.host ?? source.accountsHost;
-  const move = moveStore({ ...options, source, target, accountsHost, now: Date.now, onProgress });
+  const move = moveStore({ ...options, source, target, sync, accountsHost, now: Date.now, onProgress });
   const { state, totals } = await move.finally(end).catch(async (error: unknown) => {
     if ((await source.readMarker().catch(() => undefined))?.state === 'paused')
       output.error(`${source.name} stays paused. Run the move again to resume it, or with --undo.`);
@@ -86,10 +92,10 @@ function checkOptions({ from, to, contact, undo, open }: MoveCommandOptions, che
 }
 
 async function undoAndPrint(
-  { source, target, json }: { source: OpenedStore; target: OpenedStore | undefined; json: boolean },
+  { source, target, sync, json }: { source: OpenedStore; target?: OpenedStore; sync?: SyncMove; json: boolean },
   output: Output,
 ): Promise<void> {
-  const state = (await undoMove(source, target)) ? 'undone' : 'unchanged';
+  const state = (await undoMove(source, target, sync)) ? 'undone' : 'unchanged';
   const text = state === 'undone' ? `The move is undone: ${source.name} is open.` : 'There is no move to undo.';
   output.log(json ? JSON.stringify({ from: source.name, to: target?.name, state }) : text);
 }
@@ -108,9 +114,10 @@ function describeResult({
   state,
   totals,
 }: Record<'from' | 'to' | 'state', string> & { totals: Totals }): string {
+  const width = Math.max(...Object.keys(totals).map(({ length }) => length));
   return [
     ...Object.entries(totals).map(
-      ([kind, { count, digest }]) => `${kind.padEnd(8)} ${String(count).padStart(10)}  ${digest}`,
+      ([kind, { count, digest }]) => `${kind.padEnd(width)} ${String(count).padStart(10)}  ${digest}`,
     ),
     state === 'verified'
       ? 'The copy is verified, and writes stay paused. Run this again without --no-open, or with --undo.'

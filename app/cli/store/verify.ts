@@ -2,10 +2,8 @@
 
 import { hash } from 'node:crypto';
 import { DAY_MS, MINUTE_MS } from '../../platform/durations.ts';
-import { type ExportPort, pagesOf } from './ports.ts';
+import { type ExportPort, pagesOf, type Totals } from './ports.ts';
 import { expiryOf, FIELDS, KINDS, type Kind } from './records.ts';
-
-export type Totals = Readonly<Partial<Record<Kind, { readonly count: number; readonly digest: string }>>>;
 
 /** Fields that a correct move may change. */
 const NOT_COMPARED: Readonly<Partial<Record<Kind, readonly string[]>>> = {
@@ -16,8 +14,11 @@ const NOT_COMPARED: Readonly<Partial<Record<Kind, readonly string[]>>> = {
   events: ['cursor'],
 };
 
-/** A Cassandra node whose clock is ahead expires rows early. */
-const CLOCK_SKEW_MS = MINUTE_MS;
+export const DIFFERENCE_ADVICE =
+  'The target stays closed. Run this command with --undo, check that nothing else writes to either store, and start again';
+
+/** A database whose clock is ahead expires rows early. */
+export const CLOCK_SKEW_MS = MINUTE_MS;
 /** Longer than reading one kind takes. Records that expire later share one subtotal, which bounds the memory. */
 const HORIZON_MS = 7 * DAY_MS;
 
@@ -43,7 +44,7 @@ export async function verify(source: ExportPort, target: ExportPort, { now, onRo
     const [expected, actual] = [sourceAt(instant), targetAt(instant)];
     if (expected.count !== actual.count || expected.digest !== actual.digest)
       throw new Error(
-        `the ${kind} differ: the source has ${expected.count} with digest ${expected.digest}, the target ${actual.count} with digest ${actual.digest}. The target stays closed. Run this command with --undo, check that nothing else writes to either store, and start again`,
+        `the ${kind} differ: the source has ${expected.count} with digest ${expected.digest}, the target ${actual.count} with digest ${actual.digest}. ${DIFFERENCE_ADVICE}`,
       );
     totals = { ...totals, [kind]: actual };
   }

@@ -7,10 +7,9 @@
 import { randomUUID } from 'node:crypto';
 import { explain } from '../../../app/cli/explain.ts';
 import { isEmpty, moveStore } from '../../../app/cli/store/move.ts';
-import type { MovableStore } from '../../../app/cli/store/ports.ts';
+import type { MovableStore, Totals } from '../../../app/cli/store/ports.ts';
 import { createProgressPrinter } from '../../../app/cli/store/run.ts';
 import { openMysqlStore } from '../../../app/cli/store/sql/mysql.ts';
-import type { Totals } from '../../../app/cli/store/verify.ts';
 import { describeMarker, isRestore, type MoveMarker } from '../../../app/storage/move-marker.ts';
 import { readMysqlMarker, recreateMissingTables } from '../../../app/storage/mysql/migrate.ts';
 import { journalArn } from '../../../lib/names.ts';

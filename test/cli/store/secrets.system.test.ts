@@ -1,8 +1,9 @@
 /** `picl-idp store import-secrets`, and the comparison of secrets before a move, against moto. */
 
-import { CreateSecretCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
+import { CreateSecretCommand, GetSecretValueCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { openDataFolder, writeOperatorsFile } from '../../../app/box/data-folder.ts';
+import { createSigningSecret } from '../../../app/domain/assignments/signing-secret.ts';
 import { environmentKeysTarget } from '../../../cli/keys/target.ts';
 import { identitySecretsOf } from '../../../cli/store/identity.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../tools/moto/moto.ts';
@@ -34,12 +35,20 @@ const moveError = async (box: string) => (await run(box, 'move', '--from', 'sqli
 test('a move needs the host and the secrets of the box, which are replaced only on request', async () => {
   const [box, other, elsewhere] = [await createBox(), await createBox(), await createBox('other.example')];
   expect((await run(box, 'import-secrets', 'prod')).stderr).toContain('does not exist: run npx cdk deploy');
-  for (const { secret } of identitySecretsOf(environmentKeysTarget(PROD))) {
-    const credentials = { accessKeyId: 'moto', secretAccessKey: 'moto' };
-    const client = new SecretsManagerClient({ endpoint: moto.url, credentials, region: secret.region });
+  const keys = environmentKeysTarget(PROD);
+  const nodeSecrets = keys.secrets.filter(({ kind }) => kind === 'sync-node');
+  const credentials = { accessKeyId: 'moto', secretAccessKey: 'moto' };
+  const client = new SecretsManagerClient({ endpoint: moto.url, credentials, region: 'us-east-1' });
+  using cleanup = new DisposableStack();
+  cleanup.defer(() => client.destroy());
+  const readNodes = async (name: string) => {
+    const { SecretString } = await client.send(new GetSecretValueCommand({ SecretId: `picl-idp/prod/${name}` }));
+    return JSON.parse(String(SecretString)).nodeSecrets.nodes;
+  };
+  for (const secret of [...identitySecretsOf(keys).map((identity) => identity.secret), ...nodeSecrets]) {
     const replicas = secret.replicaRegions.map((region) => ({ Region: region }));
-    await client.send(new CreateSecretCommand({ Name: secret.name, AddReplicaRegions: replicas }));
-    client.destroy();
+    const value = secret.kind === 'sync-node' ? JSON.stringify(createSigningSecret()) : undefined;
+    await client.send(new CreateSecretCommand({ Name: secret.name, SecretString: value, AddReplicaRegions: replicas }));
   }
   expect(await run(other, 'import-secrets', 'prod')).toMatchObject({
     code: 0,
@@ -51,7 +60,12 @@ test('a move needs the host and the secrets of the box, which are replaced only 
   );
   expect((await run(box, 'move', '--from', 'env:prod', '--to', 'sqlite')).stderr).toContain(`copy them to ${box},`);
   expect((await run(box, 'import-secrets', 'prod')).stderr).toContain('already has another value');
+  const ownNode = await readNodes('sync-node/us-east-1');
+  expect(Object.keys(ownNode)).toHaveLength(1);
   const { stdout } = await run(box, 'import-secrets', 'prod', '--replace', '--json');
   expect(JSON.parse(stdout).secrets).toMatchObject(Array(4).fill({ state: 'replaced' }));
+  expect(await readNodes('sync-node/us-east-1')).toEqual(ownNode);
+  expect(await readNodes('token-signing')).toMatchObject(ownNode);
+  expect((await run(box, 'import-secrets', 'prod')).stdout).toContain('token-signing: unchanged');
   expect(await moveError(box)).toContain('decrypts none of the accounts');
 }, 600_000);

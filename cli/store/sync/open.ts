@@ -1,0 +1,35 @@
+/** Decides what a move does with the Sync data, and connects to the target's Sync database. */
+
+import type { MoveEnds, OpenOptions, StoreName } from '../../../app/cli/store/open.ts';
+import type { SyncMove } from '../../../app/cli/store/ports.ts';
+import { MYSQL_QUOTA_MIB } from '../../../app/services/syncstorage/limits.ts';
+import { syncOf } from '../../../regions/derived.ts';
+import { loadEnvironment } from '../../../regions/environments.ts';
+import { connectToSyncDatabase } from '../../mysql/sync/connect.ts';
+import { openSyncMove } from './move.ts';
+
+export async function openSync(
+  { from, to, source, target }: MoveEnds,
+  { data, cleanup, onNotice }: Omit<OpenOptions, 'mustExist'>,
+): Promise<SyncMove | undefined> {
+  const [leaving, entering] = [syncStorageOf(from), syncStorageOf(to)];
+  // Both stores of an environment use the same Sync database.
+  if (leaving?.environment.name === entering?.environment.name) return undefined;
+  if (leaving !== undefined)
+    onNotice(`The Sync data stays on ${leaving.node}: keep that node running until you have drained it.`);
+  if (entering === undefined) return undefined;
+  const isFromBox = from.kind !== 'env';
+  if (isFromBox && data === undefined) throw new Error('--data is missing: name the box that has the Sync data');
+  const { environment, node, quotaMiB } = entering;
+  const connection = await connectToSyncDatabase(environment, cleanup);
+  const recordsFile = isFromBox ? data?.recordsFile : undefined;
+  return openSyncMove({ source, target, recordsFile, connection, node, quotaMiB, now: Date.now, onNotice }, cleanup);
+}
+
+function syncStorageOf({ kind, argument }: StoreName) {
+  if (kind !== 'env') return undefined;
+  const environment = loadEnvironment(argument);
+  const sync = syncOf(environment);
+  if (sync === undefined) return undefined;
+  return { environment, node: sync.nodeUrl, quotaMiB: sync.quotaMiB ?? MYSQL_QUOTA_MIB };
+}
