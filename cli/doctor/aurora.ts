@@ -8,7 +8,7 @@ import { pendingMysqlMigrations, readMysqlMarker } from '../../app/storage/mysql
 import { readReplicationRow } from '../../app/storage/mysql/replication/position.ts';
 import { AURORA_ENGINE } from '../../lib/mysql/engine.ts';
 import { auroraClusterName, journalArn } from '../../lib/names.ts';
-import { hasStore, primaryRegion, servingRegions, servingStore, twoRegionsOf } from '../../regions/derived.ts';
+import { hasStore, primaryRegion, servingRegions, servingStore } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { type AssembledStack, resourcesOf } from '../assembly.ts';
 import { summarizeJournal } from '../cassandra/ring/restore/journals.ts';
@@ -16,27 +16,24 @@ import { openAurora, reachWriter } from '../mysql/aurora/access.ts';
 import { callRds, type GlobalDatabase, readGlobalDatabase, readInstance } from '../mysql/aurora/rds.ts';
 import { logInToWriter, NotInitialized } from '../mysql/aurora/setup.ts';
 import { temporaryPrefix } from '../mysql/restore/temporary-cluster.ts';
-import { type Check, checkEach, type Finding } from './finding.ts';
-
-type Result = Omit<Finding, 'subject'>;
+import { AURORA_CLUSTER, isSyncStack } from '../topology/stores.ts';
+import { type Check, checkEach, type Finding, fault, ok, type Result } from './finding.ts';
 
 /** The states in which an instance accepts connections. */
 const SERVING_STATES = ['available', 'backing-up', 'storage-optimization'];
 
-const ok = (detail: string): Result => ({ verdict: 'ok', detail });
-const fault = (detail: string, remedy: string): Result => ({ verdict: 'fault', detail, remedy });
+const offeringSubject = (stack: AssembledStack) =>
+  `${isSyncStack(stack) ? 'Sync database' : 'MySQL'} version and class ${stack.region}`;
 
-const offeringSubject = ({ region }: { readonly region: string }) => `MySQL version and class ${region}`;
-
-/** The part of `auroraCheck` that needs no database. */
+/** The part of `auroraCheck` and `syncCheck` that needs no database. */
 export const auroraOfferingsCheck: Check = {
   name: 'MySQL',
-  run: ({ environment, stacks }) =>
+  run: ({ stacks }) =>
     checkEach(
-      stacks.filter(({ layer }) => layer === 'mysql'),
+      stacks.filter(({ layer }) => layer === 'mysql' || layer === 'syncdb'),
       {
         subject: offeringSubject,
-        find: async (stack) => ({ subject: offeringSubject(stack), ...(await checkOffering(environment, stack)) }),
+        find: async (stack) => ({ subject: offeringSubject(stack), ...(await checkOffering(stack)) }),
       },
     ),
 };
@@ -51,7 +48,7 @@ export const auroraCheck: Check = {
       findings.push({ subject, ...(await result.catch(resultOfError)) });
     };
     for (const stack of stacks.filter(({ layer }) => layer === 'mysql')) {
-      await add(offeringSubject(stack), checkOffering(environment, stack));
+      await add(offeringSubject(stack), checkOffering(stack));
       if (database !== undefined)
         await add(`MySQL cluster ${stack.region}`, checkCluster(environment, stack, database));
     }
@@ -69,19 +66,33 @@ function instanceProperty(stack: AssembledStack, name: string): readonly string[
   return resourcesOf([stack], 'AWS::RDS::DBInstance').map(({ resource }) => String(resource.Properties?.[name]));
 }
 
-async function checkOffering(environment: Environment, stack: AssembledStack): Promise<Result> {
-  const { instanceType, engineVersion } = twoRegionsOf(environment).mysql ?? {};
+async function checkOffering(stack: AssembledStack): Promise<Result> {
+  const [instanceType] = instanceProperty(stack, 'DBInstanceClass');
+  const engineVersion = String(resourcesOf([stack], AURORA_CLUSTER)[0]?.resource.Properties?.['EngineVersion']);
   const request = { Engine: AURORA_ENGINE, EngineVersion: engineVersion, DBInstanceClass: instanceType };
   const { OrderableDBInstanceOptions: options = [] } = await callRds(stack.region, 'list instance classes', (rds) =>
     rds.describeOrderableDBInstanceOptions(request, timeoutOptions()),
   );
-  const offered = options.flatMap((option) => (option.SupportsGlobalDatabases && option.AvailabilityZones) || []);
+  const offered = options
+    .filter((option) => isSyncStack(stack) || option.SupportsGlobalDatabases)
+    .flatMap((option) => option.AvailabilityZones ?? []);
   const missing = instanceProperty(stack, 'AvailabilityZone').filter(
     (zone) => !offered.some(({ Name }) => Name === zone),
   );
   const what = `${engineVersion} on ${instanceType}`;
   if (missing.length === 0) return ok(what);
+  if (isSyncStack(stack))
+    return fault(`${what} is not offered in ${missing.join(', ')}`, 'change sync.mysql in regions/');
   return fault(`${what} is not offered for global databases in ${missing.join(', ')}`, 'change mysql in regions/');
+}
+
+/** Describes the stack's first Aurora instance that accepts no connections. */
+export async function findInstanceProblem(stack: AssembledStack): Promise<string | undefined> {
+  for (const name of instanceProperty(stack, 'DBInstanceIdentifier')) {
+    const status = (await readInstance(stack.region, name))?.DBInstanceStatus ?? 'missing';
+    if (!SERVING_STATES.includes(status)) return `${name} is ${status}`;
+  }
+  return undefined;
 }
 
 async function checkCluster(
@@ -98,11 +109,8 @@ async function checkCluster(
     return { verdict: 'cannot-tell', detail: 'not deployed yet' };
   if (!database.regions.includes(region))
     return fault('it is not part of the global database', 'see "Promote the other region" in docs/runbook.md');
-  for (const name of instanceProperty(stack, 'DBInstanceIdentifier')) {
-    const status = (await readInstance(region, name))?.DBInstanceStatus ?? 'missing';
-    if (!SERVING_STATES.includes(status))
-      return fault(`${name} is ${status}`, 'see "MySQL instance is down" in docs/runbook.md');
-  }
+  const problem = await findInstanceProblem(stack);
+  if (problem !== undefined) return fault(problem, 'see "MySQL instance is down" in docs/runbook.md');
   const leftover = clusters.find(
     ({ DBClusterIdentifier: name, Status }) => name?.startsWith(temporaryPrefix(environment)) && Status !== 'deleting',
   );

@@ -25,6 +25,7 @@ import { orphanedResourcesCheck } from './orphaned-resources.ts';
 import { quotasCheck } from './quotas.ts';
 import { regionFactsCheck } from './region-facts.ts';
 import { sharedImagesCheck } from './shared-images.ts';
+import { syncCheck } from './sync.ts';
 import { titleOf } from './titles.ts';
 
 export interface DoctorOptions extends TemplatesOptions {
@@ -52,6 +53,7 @@ const CHECKS: readonly Check[] = [
   certificatesCheck,
   cassandraCheck,
   auroraCheck,
+  syncCheck,
 ];
 
 /** Leaves out GuardDuty's resources in a VPC, which only block its deletion. */

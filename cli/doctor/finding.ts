@@ -20,6 +20,11 @@ export interface Finding {
   readonly remedy?: string;
 }
 
+export type Result = Omit<Finding, 'subject'>;
+
+export const ok = (detail: string): Result => ({ verdict: 'ok', detail });
+export const fault = (detail: string, remedy: string): Result => ({ verdict: 'fault', detail, remedy });
+
 export type ResolveCaa = (name: string) => Promise<readonly CaaRecord[]>;
 
 export interface CheckContext {

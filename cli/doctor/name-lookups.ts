@@ -47,7 +47,7 @@ export const NAME_LOOKUPS: Readonly<Partial<Record<string, NameLookup>>> = {
   'AWS::RDS::DBCluster': {
     kind: 'Aurora cluster',
     property: 'DBClusterIdentifier',
-    remedy: 'if an earlier deploy of this environment left it, import it into the stack: it may still hold accounts',
+    remedy: 'if an earlier deploy of this environment left it, import it into the stack: it may still hold user data',
     exists: async ({ region, name }) => (await readCluster(region, name)) !== undefined,
   },
   'AWS::RDS::GlobalCluster': {
@@ -166,7 +166,7 @@ export const NAME_LOOKUPS: Readonly<Partial<Record<string, NameLookup>>> = {
   'AWS::Route53::RecordSet': {
     kind: 'DNS record',
     property: 'Name',
-    remedy: 'delete the record if nothing uses it; otherwise choose another accountsName or tokensName',
+    remedy: 'delete the record if nothing uses it; otherwise choose another accountsName, tokensName or publicZone',
     exists: hasConflictingRecord,
   },
 };

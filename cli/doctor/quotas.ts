@@ -1,9 +1,12 @@
 /** `picl-idp doctor` check that each region's service quotas cover the environment at maximum scale. */
 
 import type { _InstanceType, EC2Client } from '@aws-sdk/client-ec2';
+import type { DBClusterMessage, DBInstanceMessage } from '@aws-sdk/client-rds';
 import { timeoutOptions, withClient } from '../../app/cli/aws.ts';
 import { type AssembledStack, resourcesOf } from '../assembly.ts';
 import { type InstanceGroup, instanceGroups } from '../instance-groups.ts';
+import { callRds } from '../mysql/aurora/rds.ts';
+import { hasAurora } from '../topology/stores.ts';
 import { type Check, checkEach, type Finding, regionsOf } from './finding.ts';
 
 interface Quota {
@@ -20,6 +23,7 @@ interface Quota {
 
 interface QuotaContext {
   readonly client: EC2Client;
+  readonly region: string;
   readonly stacks: readonly AssembledStack[];
   /** The environment name, as in resource tags. */
   readonly environment: string;
@@ -70,16 +74,45 @@ const QUOTAS: readonly Quota[] = [
   },
 ];
 
+/** Checked only in regions with an Aurora cluster. */
+const RDS_QUOTAS = [
+  rdsQuota('DBCluster', 'DB clusters', 'L-952B80B8'),
+  rdsQuota('DBInstance', 'DB instances', 'L-7B6409FD'),
+];
+
+function rdsQuota(type: 'DBCluster' | 'DBInstance', label: string, code: string): Quota {
+  const used = ({ region, environment }: QuotaContext) =>
+    callRds(region, `list ${label}`, async (rds) => {
+      let count = 0;
+      let marker: string | undefined;
+      for (let page = 0; page < PAGES_MAX; page += 1) {
+        const response: DBClusterMessage & DBInstanceMessage =
+          type === 'DBCluster'
+            ? await rds.describeDBClusters({ Marker: marker }, timeoutOptions())
+            : await rds.describeDBInstances({ Marker: marker }, timeoutOptions());
+        const resources = response.DBClusters ?? response.DBInstances ?? [];
+        count += resources.filter(({ TagList = [] }) => isOutsideEnvironment({ Tags: TagList }, environment)).length;
+        marker = response.Marker;
+        if (!marker) return count;
+      }
+      throw new Error(`there are more than ${PAGES_MAX} pages`);
+    });
+  const needed = async ({ stacks }: QuotaContext) => resourcesOf(stacks, `AWS::RDS::${type}`).length;
+  return { label, service: 'rds', code, expectedName: label, needed, used };
+}
+
 export const quotasCheck: Check = {
   name: 'quotas',
   async run({ environment, stacks }) {
-    const pairs = regionsOf(stacks).flatMap((region) => QUOTAS.map((quota) => ({ region, quota })));
+    const pairs = regionsOf(stacks).flatMap((region) => {
+      const regionStacks = stacks.filter((stack) => stack.region === region);
+      const quotas = hasAurora(regionStacks) ? [...QUOTAS, ...RDS_QUOTAS] : QUOTAS;
+      return quotas.map((quota) => ({ region, quota, regionStacks }));
+    });
     return checkEach(pairs, {
       subject: ({ region, quota }) => findingSubject(region, quota),
-      find: ({ region, quota }) => {
-        const regionStacks = stacks.filter((stack) => stack.region === region);
-        return checkQuota(region, { quota, stacks: regionStacks, environment: environment.name });
-      },
+      find: ({ region, quota, regionStacks }) =>
+        checkQuota(region, { quota, stacks: regionStacks, environment: environment.name }),
     });
   },
 };
@@ -91,7 +124,7 @@ async function checkQuota(
   const subject = findingSubject(region, quota);
   const { EC2Client } = (await import('@aws-sdk/client-ec2')).default;
   return withClient(new EC2Client({ region }), async (client) => {
-    const context = { client, stacks, environment };
+    const context = { client, region, stacks, environment };
     const needed = await quota.needed(context);
     if (needed === 0) return { subject, verdict: 'ok', detail: 'not used by the templates' };
     const [used, limit] = await Promise.all([quota.used(context), readQuota(region, quota)]);

@@ -1,0 +1,134 @@
+/** `picl-idp doctor` checks of Sync storage: its Aurora cluster, its schema, its secrets, and the registration of its node. */
+
+import { withDbwriters } from '../../app/cli/dbwriter-target.ts';
+import { explain } from '../../app/cli/explain.ts';
+import { SYNC_SERVICE } from '../../app/domain/assignments/services.ts';
+import { assertRecordsDatabase } from '../../app/services/syncstorage/mysql/schema.ts';
+import { DatabaseIncomplete } from '../../app/storage/completeness.ts';
+import { MysqlUnsupported } from '../../app/storage/mysql/server-check.ts';
+import { MigrationRefused } from '../../app/storage/sql/migrate.ts';
+import { syncClusterName } from '../../lib/names.ts';
+import { syncNodeUrl } from '../../regions/derived.ts';
+import type { Environment } from '../../regions/schema.ts';
+import type { AssembledStack } from '../assembly.ts';
+import { declaredSecrets } from '../keys/declared-secrets.ts';
+import { reconcileNodeSecrets } from '../keys/node-secrets.ts';
+import { openSecretStore } from '../keys/secret-store.ts';
+import { readCluster } from '../mysql/aurora/rds.ts';
+import { NotInitialized } from '../mysql/aurora/setup.ts';
+import { connectToSyncDatabase } from '../mysql/sync/connect.ts';
+import { reachDbwriters } from '../remote/dbwriters.ts';
+import { syncCluster } from '../topology/stores.ts';
+import { auroraOfferingsCheck, findInstanceProblem } from './aurora.ts';
+import { type Check, checkEach, type Finding, fault, ok, type Result, regionsOf } from './finding.ts';
+
+interface RegisteredNode {
+  readonly node: string;
+  readonly load: number;
+  readonly capacity: number;
+  readonly closed: boolean;
+  readonly down: boolean;
+}
+
+const NOT_DEPLOYED: Result = { verdict: 'cannot-tell', detail: 'not deployed yet' };
+
+export const syncCheck: Check = {
+  name: 'Sync storage',
+  async run(context) {
+    const { environment, stacks } = context;
+    const stack = syncCluster(stacks)?.stack;
+    const otherRegions = regionsOf(
+      stacks.filter(({ layer, region }) => layer === 'services' && region !== stack?.region),
+    );
+    const findings = [...(await findOrphanedClusters(environment, otherRegions))];
+    if (stack === undefined) return findings;
+    findings.push(...(await auroraOfferingsCheck.run({ ...context, stacks: [stack] })));
+    const checks = {
+      'Sync database cluster': checkCluster,
+      'Sync schema': checkDatabase,
+      'Sync secrets': checkSecrets,
+      'Sync node': checkNode,
+    };
+    for (const [subject, check] of Object.entries(checks)) {
+      const result = await check(environment, stack).catch((error: unknown) => resultOfError(environment, error));
+      findings.push({ subject, ...result });
+      if (result === NOT_DEPLOYED) break;
+    }
+    return findings;
+  },
+};
+
+/** With `keepsData`, a cluster stays in the account after `sync` is removed or moved. */
+function findOrphanedClusters(environment: Environment, regions: readonly string[]): Promise<readonly Finding[]> {
+  const subject = (region: string) => `orphaned Sync cluster ${region}`;
+  return checkEach(regions, {
+    subject,
+    find: async (region) => {
+      const name = syncClusterName(environment, region);
+      const cluster = await readCluster(region, name);
+      if (cluster === undefined || cluster.Status === 'deleting') return [];
+      const detail = `${name} is in no template, but is billed and keeps the data of deleted accounts`;
+      const remedy = 'once its users have moved, delete its stacks, and then the cluster in the RDS console';
+      return { subject: subject(region), ...fault(detail, remedy) };
+    },
+  });
+}
+
+function resultOfError({ name }: Environment, error: unknown): Result {
+  const init = `npx picl-idp sync init ${name}`;
+  if (error instanceof NotInitialized) return fault('it is not initialized', init);
+  if (error instanceof MigrationRefused) return fault(error.message, `${init}, from the newest release`);
+  if (error instanceof DatabaseIncomplete)
+    return fault(error.problem, 'see "Recover the Sync database" in docs/runbook.md');
+  if (error instanceof MysqlUnsupported) return fault(error.message, "correct the cluster's parameter group");
+  return { verdict: 'cannot-tell', detail: explain(error) };
+}
+
+async function checkCluster(environment: Environment, stack: AssembledStack): Promise<Result> {
+  const name = syncClusterName(environment, stack.region);
+  if ((await readCluster(stack.region, name)) === undefined) return NOT_DEPLOYED;
+  const problem = await findInstanceProblem(stack);
+  if (problem === undefined) return ok(`all instances of ${name} are available`);
+  return fault(problem, 'see "Sync database instance is down" in docs/runbook.md');
+}
+
+async function checkDatabase(environment: Environment): Promise<Result> {
+  await using cleanup = new AsyncDisposableStack();
+  const { database } = await connectToSyncDatabase(environment, cleanup);
+  await assertRecordsDatabase(database);
+  return ok('the schema is current');
+}
+
+async function checkSecrets(environment: Environment): Promise<Result> {
+  await using cleanup = new AsyncDisposableStack();
+  const store = cleanup.adopt(await openSecretStore(), (opened) => opened.close());
+  const secrets = declaredSecrets(environment);
+  const stale = [...(await reconcileNodeSecrets(secrets, store, { dryRun: true }))];
+  for (const secret of secrets.filter(({ kind }) => kind === 'sync-node'))
+    if ((await store.stateOf(secret))?.currentVersion === undefined) stale.push(secret);
+  if (stale.length === 0) return ok('token servers and storage instances have the same node secrets');
+  const names = stale.map(({ name }) => name).join(', ');
+  return fault(`missing or out of date: ${names}`, `npx picl-idp keys init ${environment.name}`);
+}
+
+async function checkNode(environment: Environment, { region }: AssembledStack): Promise<Result> {
+  const { target, close } = await reachDbwriters(environment);
+  const { nodes } = await withDbwriters(target, (writer) => writer.listNodes({ service: SYNC_SERVICE })).finally(close);
+  return judgeNodes(environment, region, nodes);
+}
+
+/** @param region the region that has Sync storage. */
+export function judgeNodes(environment: Environment, region: string, nodes: readonly RegisteredNode[]): Result {
+  const url = syncNodeUrl(environment, region);
+  const command = (args: string) => `npx picl-idp nodes ${args} --environment ${environment.name}`;
+  const own = nodes.find(({ node }) => node === url);
+  if (own === undefined) return fault(`${url} is not registered`, `npx picl-idp sync init ${environment.name}`);
+  if (own.down) return fault(`${url} is marked down`, `once it works: ${command(`update ${url} --no-down`)}`);
+  const regionalUrls = environment.regions.map(({ name }) => syncNodeUrl(environment, name));
+  const former = nodes.find(({ node }) => node !== url && regionalUrls.includes(node))?.node;
+  if (former !== undefined)
+    return fault(`${former} is registered, but in no template`, `${command(`drain ${former}`)}, then remove the node`);
+  if (nodes.every(({ closed, down, load, capacity }) => closed || down || load >= capacity))
+    return fault('no node accepts new users', command(`update ${url} ${own.closed ? '--no-closed' : '--capacity N'}`));
+  return ok(`${url} has ${own.load} users`);
+}
