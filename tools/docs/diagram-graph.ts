@@ -7,14 +7,27 @@ import type { ResolvedInstanceGroup } from '../../cli/topology/instances.ts';
 import type { Topology } from '../../cli/topology/model.ts';
 import { internetAccessOf, type Subnet } from '../../cli/topology/network.ts';
 import { type Party, partyOf } from '../../cli/topology/parties.ts';
-import { AURORA_CLUSTER } from '../../cli/topology/stores.ts';
+import { accountsClusters } from '../../cli/topology/stores.ts';
 
 /**
  * The services that the diagram shows, in addition to the store and OpenSearch. Other resources, such as VPC endpoints,
  * are omitted.
  */
-const SERVICES = ['webhead', 'keysigner', 'dbwriter', 'tokenserver', 'log routers'] as const satisfies readonly Party[];
-const COMPONENTS = [...SERVICES, 'Cassandra', 'MySQL', 'OpenSearch'] as const satisfies readonly Party[];
+const SERVICES = [
+  'webhead',
+  'keysigner',
+  'dbwriter',
+  'tokenserver',
+  'syncstorage',
+  'log routers',
+] as const satisfies readonly Party[];
+const COMPONENTS = [
+  ...SERVICES,
+  'Cassandra',
+  'MySQL',
+  'Sync database',
+  'OpenSearch',
+] as const satisfies readonly Party[];
 
 type ComponentName = (typeof COMPONENTS)[number];
 
@@ -102,23 +115,21 @@ function findComponents(topology: Topology, region: string): readonly Component[
   ];
 }
 
-function mysqlComponents({ stacks, groups }: Topology, region: string): readonly Component[] {
-  const zones = resourcesOf(stacks, 'AWS::RDS::DBInstance')
-    .filter(({ stack }) => stack.region === region)
-    .map(({ resource }) => ({ zone: String(resource.Properties?.['AvailabilityZone']), things: [] }));
-  return groups
-    .filter(({ name, stack }) => partyOf(name) === 'MySQL' && stack.region === region)
-    .map(({ subnets }) => ({
-      name: 'MySQL',
-      lines: [`Aurora cluster, ${zones.length} instances`],
-      zones,
-      isClosed: isClosed(subnets),
+function mysqlComponents({ groups }: Topology, region: string): readonly Component[] {
+  return groups.flatMap((group) => {
+    const name = partyOf(group.name);
+    if (group.stack.region !== region || (name !== 'MySQL' && name !== 'Sync database')) return [];
+    const zones = resourcesOf([group.stack], 'AWS::RDS::DBInstance').map(({ resource }) => ({
+      zone: String(resource.Properties?.['AvailabilityZone']),
+      things: [],
     }));
+    return [{ name, lines: [`Aurora cluster, ${zones.length} instances`], zones, isClosed: isClosed(group.subnets) }];
+  });
 }
 
 /** RDS replicates storage outside the VPCs, so no security group shows this connection. */
 function auroraReplication({ stacks }: Topology): readonly Arrow[] {
-  const regions = resourcesOf(stacks, AURORA_CLUSTER).map(({ stack }) => stack.region);
+  const regions = accountsClusters(stacks).map(({ stack }) => stack.region);
   return regions.flatMap((fromRegion) =>
     regions
       .filter((toRegion) => toRegion !== fromRegion)

@@ -45,6 +45,7 @@ interface Layout {
 }
 
 const PART_WIDTH = 258;
+const LONG_TITLE_WIDTH = 280;
 const PART_HEIGHT = 88;
 const CASSANDRA_NODE_WIDTH = 104;
 const CASSANDRA_HEIGHT = 112;
@@ -65,6 +66,7 @@ const EDGE_LABELS: Readonly<Record<string, string>> = {
   'webhead MySQL': 'read',
   'tokenserver MySQL': 'read',
   'dbwriter MySQL': 'read and write',
+  'syncstorage Sync database': 'read and write',
   'MySQL MySQL': 'asynchronous storage replication by RDS, from the region that has the writer',
   'log routers OpenSearch': 'logs',
 };
@@ -98,13 +100,30 @@ export async function layOut({ regions, arrows }: DiagramGraph): Promise<Layout>
 
 type Engine = InstanceType<typeof elk.default>;
 
+/** Sync storage gets a column of its own on the outer side, where no cross-region arrow passes. */
 async function layOutRegion(engine: Engine, region: DiagramRegion, arrows: readonly Arrow[]): Promise<PlacedRegion> {
+  const syncParts = region.parts.filter(({ name }) => name === 'syncstorage' || name === 'Sync database');
+  const otherParts = region.parts.filter((component) => !syncParts.includes(component));
+  const main = await layOutParts(engine, { ...region, parts: otherParts }, arrows);
+  if (syncParts.length === 0) return main;
+  const sync = await layOutParts(engine, { ...region, parts: syncParts }, arrows);
+  const shift = <Placed extends Point>(placed: Placed): Placed => ({ ...placed, x: placed.x + sync.width });
+  const lines = main.lines.map((line) => ({ ...line, label: shift(line.label), points: line.points.map(shift) }));
+  return {
+    ...main,
+    width: sync.width + main.width,
+    parts: [...sync.parts, ...main.parts.map(shift)],
+    lines: [...sync.lines, ...lines],
+  };
+}
+
+async function layOutParts(engine: Engine, region: DiagramRegion, arrows: readonly Arrow[]): Promise<PlacedRegion> {
   const logSender = region.parts.some(({ name }) => name === 'Cassandra') ? 'Cassandra' : 'dbwriter';
   const localArrows = arrows.filter(
     ({ fromRegion, toRegion, from, to }) =>
       fromRegion === region.name &&
       toRegion === region.name &&
-      from !== 'internet' &&
+      [from, to].every((end) => region.parts.some(({ name }) => name === end)) &&
       !(to === 'log routers' && from !== logSender),
   );
   // An edge that is not drawn puts the log routers below MySQL, so that cross-region arrows pass through neither.
@@ -264,6 +283,7 @@ function labelOf({ from, to, ports, fromRegion, toRegion }: Arrow): string {
 }
 
 function sizeOf({ name, zones }: Component) {
+  if (name === 'Sync database') return { width: LONG_TITLE_WIDTH, height: PART_HEIGHT };
   if (name !== 'Cassandra') return { width: PART_WIDTH, height: PART_HEIGHT };
   return { width: Math.max(zones.length * (CASSANDRA_NODE_WIDTH + 10) + 14, 150), height: CASSANDRA_HEIGHT };
 }

@@ -1,7 +1,7 @@
 /** Renders docs/topology.svg, with light and dark color schemes. */
 
 import type { Topology } from '../../cli/topology/model.ts';
-import { storeInUse } from '../../cli/topology/stores.ts';
+import { storeInUse, syncCluster } from '../../cli/topology/stores.ts';
 import { diagramGraph } from './diagram-graph.ts';
 import { type Box, type Line, layOut, type PlacedComponent, type PlacedRegion, type Point } from './diagram-layout.ts';
 
@@ -24,7 +24,7 @@ const LEGEND = [
 ];
 const SERVICE_NOTES = [
   'Token servers assign users to storage nodes and sign their tokens.',
-  'Dbwriters perform all writes, on behalf of the other services.',
+  'Dbwriters perform all account writes for the other services.',
   'Only keysigners hold the signing keys. They have no internet access.',
 ];
 const MYSQL_NOTES = [
@@ -39,6 +39,7 @@ const CASSANDRA_NOTES = [
   'Each region can run without the other. Cassandra replicates the data.',
   'The witness breaks ties over which account owns an email address.',
 ];
+const SYNC_NOTE = 'Sync storage is in one region. Sync pauses while that region is down.';
 const FOOTER = 'Generated from the templates by npm run docs. docs/flow-matrix.md lists every allowed connection.';
 
 const STYLE = `
@@ -83,7 +84,7 @@ export async function topologyDiagram(topology: Topology): Promise<string> {
     ...regions.flatMap(drawRegion),
     ...regions.flatMap(drawIngress),
     ...lines.flatMap((line) => drawLine(line, 'behind')),
-    ...drawLegend(legendPosition(regions), notes),
+    ...drawLegend(legendPosition(regions), syncCluster(topology.stacks) ? [...notes, SYNC_NOTE] : notes),
     '</g>',
     text({ x: MARGIN, y: top + height + FOOTER_HEIGHT - 6 }, FOOTER, 'soft'),
     '</svg>',
@@ -150,7 +151,7 @@ function drawLine({ points, label, bothWays, arrow }: Line, labelBackgroundClass
 }
 
 /** The internet-facing services. */
-const PUBLIC_SERVICES: readonly string[] = ['webhead', 'tokenserver'];
+const PUBLIC_SERVICES: readonly string[] = ['webhead', 'tokenserver', 'syncstorage'];
 
 /** Draws the arrows from the internet to a region's public services. */
 function drawIngress({ parts, x, y }: PlacedRegion): readonly string[] {

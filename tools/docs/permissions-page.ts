@@ -21,6 +21,7 @@ const ORDER = [
   'keysigner',
   'dbwriter',
   'tokenserver',
+  'syncstorage',
   'Cassandra node',
   'log router',
   'load generator',

@@ -49,7 +49,15 @@ const ALLOWED = [
   'log router instances -> OpenSearch domain 443',
   'log router load balancer -> log router instances 2514',
 ];
-const ALLOWED_IN_PROD = ['log router instances -> S3 443'];
+const ALLOWED_IN_PROD = [
+  'log router instances -> S3 443',
+  'internet -> syncstorage load balancer 443',
+  'internet -> syncstorage load balancer 80',
+  'syncstorage load balancer -> syncstorage instances 8443',
+  'syncstorage instances -> Sync database instances 3306',
+  'syncstorage instances -> VPC endpoints 443',
+  'syncstorage instances -> log router load balancer 2514',
+];
 const ALLOWED_IN_LOADTEST = [
   'dbwriter instances -> mail sink load balancer 2525',
   'load generator instances -> VPC endpoints 443',
@@ -118,7 +126,7 @@ describe('the generated documents', () => {
 
   test('are deterministic', async () => {
     const written = await fixtureDocuments();
-    expect(Object.keys(written).sort()).toEqual(FILES);
+    expect(Object.keys(written).sort()).toEqual(['docs/deploy-policy-mysql.json', ...FILES]);
     expect(await generateDocuments(stacks)).toEqual(written);
   });
 
@@ -181,5 +189,9 @@ describe('the generated documents', () => {
     const nodes = ['ring-1', 'ring-2', 'ring-3', 'ring-4', 'ring-5', 'ring-6', 'ring-7'];
     expect(words).toEqual(expect.arrayContaining([...wanted, ...nodes]));
     expect(words[words.indexOf('keysigner') + 1]).toBe('no route to the internet');
+    expect(words.filter((word) => /^(syncstorage|Sync database|MySQL)$/.test(word ?? ''))).toEqual([
+      'syncstorage',
+      'Sync database',
+    ]);
   });
 });
