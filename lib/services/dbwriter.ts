@@ -101,7 +101,7 @@ function storageSettings(environment: Environment): Record<string, string | bool
   return {
     DBWRITER_STORAGE_URL: sync.nodeUrl,
     DBWRITER_STORAGE_SECRET: secretReference(environment, 'dbwriter-syncstorage'),
-    DBWRITER_PURGE_DAILY: true,
+    DBWRITER_STORAGE_CLUSTERED: true,
   };
 }
 

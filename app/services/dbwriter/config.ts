@@ -51,7 +51,7 @@ export const DBWRITER_SETTINGS = z
       .optional()
       .describe('internal URL of the built-in storage service; unset if the storage node is external'),
     DBWRITER_STORAGE_SECRET: secretReference.optional().describe('secret shared with the built-in storage service'),
-    DBWRITER_PURGE_DAILY: flag
+    DBWRITER_STORAGE_CLUSTERED: flag
       .default(false)
       .describe(
         'share the deletion of abandoned Sync data with the other dbwriters, including a daily purge; the node is DBWRITER_STORAGE_NODE, or else DBWRITER_STORAGE_URL',
@@ -160,11 +160,11 @@ function checkStorage(value: DbwriterConfig, reportIssue: ReportIssue): void {
   const { DBWRITER_STORAGE_URL: url, DBWRITER_STORAGE_SECRET: secret } = value;
   if ((url === undefined) !== (secret === undefined))
     reportIssue('DBWRITER_STORAGE_URL', 'must be set together with DBWRITER_STORAGE_SECRET');
-  if (url === undefined && value.DBWRITER_PURGE_DAILY)
-    reportIssue('DBWRITER_PURGE_DAILY', 'false unless DBWRITER_STORAGE_URL is set');
+  if (url === undefined && value.DBWRITER_STORAGE_CLUSTERED)
+    reportIssue('DBWRITER_STORAGE_CLUSTERED', 'false unless DBWRITER_STORAGE_URL is set');
   // The single-host sweeper would also run on standby.
-  if (url !== undefined && value.DBWRITER_MYSQL_REPLICATED && !value.DBWRITER_PURGE_DAILY)
-    reportIssue('DBWRITER_PURGE_DAILY', 'true with DBWRITER_STORAGE_URL and DBWRITER_MYSQL_REPLICATED');
+  if (url !== undefined && value.DBWRITER_MYSQL_REPLICATED && !value.DBWRITER_STORAGE_CLUSTERED)
+    reportIssue('DBWRITER_STORAGE_CLUSTERED', 'true with DBWRITER_STORAGE_URL and DBWRITER_MYSQL_REPLICATED');
 }
 
 function checkProduction(value: DbwriterConfig, reportIssue: ReportIssue): void {

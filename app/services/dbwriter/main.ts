@@ -74,7 +74,7 @@ await runService({
     const queue = createMailQueue({ store, mailer, keyring, limits, now, random: randomBytes, log });
     const storage = openStorageService(config);
     const syncData = storage && createSyncData({ ...storage, reader: store, accountsHost });
-    const isCluster = config.DBWRITER_PURGE_DAILY;
+    const isCluster = config.DBWRITER_STORAGE_CLUSTERED;
     const context: CommandContext = {
       store: syncData ? withTokenRevocation(store, syncData, log, { inBackground: isCluster }) : store,
       keyring,

@@ -137,7 +137,9 @@ test('an empty environment reports every required setting', () => {
 });
 
 test('the daily purge needs a storage service, which needs the purge on replicated MySQL', () => {
-  expect(dbwriterErrors({ DBWRITER_PURGE_DAILY: 'true' })).toEqual([expect.stringContaining('DBWRITER_STORAGE_URL')]);
+  expect(dbwriterErrors({ DBWRITER_STORAGE_CLUSTERED: 'true' })).toEqual([
+    expect.stringContaining('DBWRITER_STORAGE_URL'),
+  ]);
   const cluster = {
     DBWRITER_STORE: 'mysql',
     DBWRITER_SQLITE_FILE: undefined,
@@ -148,6 +150,6 @@ test('the daily purge needs a storage service, which needs the purge on replicat
     DBWRITER_STORAGE_URL: 'https://sync.example.org',
     DBWRITER_STORAGE_SECRET: 'file:/pair.json',
   };
-  expect(dbwriterErrors(cluster)).toEqual([expect.stringContaining('DBWRITER_PURGE_DAILY')]);
-  expect(dbwriterErrors({ ...cluster, DBWRITER_PURGE_DAILY: 'true' })).toEqual([]);
+  expect(dbwriterErrors(cluster)).toEqual([expect.stringContaining('DBWRITER_STORAGE_CLUSTERED')]);
+  expect(dbwriterErrors({ ...cluster, DBWRITER_STORAGE_CLUSTERED: 'true' })).toEqual([]);
 });

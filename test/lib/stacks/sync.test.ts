@@ -115,7 +115,7 @@ describe('in the second region, with every option', () => {
         SYNCSTORAGE_QUOTA_MIB: '50',
       },
     ]);
-    const dbwriter = { DBWRITER_STORAGE_URL: url, DBWRITER_PURGE_DAILY: 'true' };
+    const dbwriter = { DBWRITER_STORAGE_URL: url, DBWRITER_STORAGE_CLUSTERED: 'true' };
     expect(settingsOf(moved, 'dbwriter')).toMatchObject([dbwriter, dbwriter]);
     expect(propertiesOf([stackNamed('prod-us-west-2-sync', moved)], 'AWS::Route53::RecordSet')).toMatchObject([
       { Name: 'us-west-2.sync.idp.example.org' },
