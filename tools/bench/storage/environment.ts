@@ -1,36 +1,16 @@
-/** Starts the Sync storage service with a seeded database for a benchmark, and signs requests for its users. */
+/** Starts the Sync storage service with a seeded database for a benchmark. */
 
 import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { secretsOf } from '../../../app/domain/assignments/node-secrets.ts';
-import { createTokenSigner } from '../../../app/domain/assignments/service-token.ts';
 import { signingSecretSchema } from '../../../app/domain/assignments/signing-secret.ts';
-import { writeHawkHeader } from '../../../app/platform/hawk/header.ts';
-import { hawkMac } from '../../../app/platform/hawk/mac.ts';
 import { readJsonSecret } from '../../../app/platform/secrets.ts';
 import type { MysqlSettings } from '../../../app/storage/mysql/connect.ts';
-import type { PresignedRequest } from '../generator.ts';
 import { LOOP_DELAY_MODULE } from '../read-loop-delay.ts';
 import { createDataFolder, type Services, startServices } from '../services.ts';
 import type { Workbench } from '../workbench.ts';
+import { createEndpoint, type StorageEndpoint } from './endpoint.ts';
 import { fillRecords, uploadUsers } from './fill-records.ts';
-
-/** The token lifetime, which is longer than any benchmark. */
-const TOKEN_SECONDS = 86_400;
-const SALT = 'a1b2c3';
-const NONCE = 'j4h3g2';
-
-/** Any server of the Sync storage protocol. */
-export interface StorageEndpoint {
-  readonly url: string;
-  /** Signs a request. `path` is relative to the user's endpoint. */
-  request(
-    method: 'GET' | 'POST' | 'DELETE',
-    uid: number,
-    path: string,
-    body?: string,
-  ): PresignedRequest & { readonly path: string };
-}
 
 export interface StorageUnderTest extends StorageEndpoint {
   /** Path of the SQLite database. */
@@ -73,25 +53,6 @@ export async function startStorage(
   const endpoint = createEndpoint(url, secret);
   if (mysql !== undefined) await uploadUsers(endpoint, { users, recordsEach });
   return { ...endpoint, file, services, secret };
-}
-
-/** @param uidOffset is added to the uid of every request */
-export function createEndpoint(url: string, secret: string, uidOffset = 0): StorageEndpoint {
-  const address = new URL(url);
-  const sign = createTokenSigner(secret);
-  const ts = Math.floor(Date.now() / 1000);
-  return {
-    url,
-    request: (method, user, path, body) => {
-      const uid = user + uidOffset;
-      const token = sign({ node: url, uid, expires: ts + TOKEN_SECONDS, salt: SALT });
-      const resource = `/1.5/${uid}${path}`;
-      const macInput = { ts, nonce: NONCE, method, resource, host: address.hostname, port: address.port };
-      const mac = hawkMac(Buffer.from(token.key), macInput);
-      const headers = `authorization: ${writeHawkHeader({ id: token.id, ts, nonce: NONCE, mac })}\r\n`;
-      return { path: resource, headers, ...(body === undefined ? {} : { body }) };
-    },
-  };
 }
 
 function serviceSettings({ MYSQL_URL, MYSQL_ROLE_SECRET }: MysqlSettings) {

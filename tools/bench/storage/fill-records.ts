@@ -1,7 +1,7 @@
 /** Bulk-loads Sync records of long-time users, for benchmarks of large databases. */
 
 import { openRecords } from '../../../app/services/syncstorage/store/database.ts';
-import type { StorageEndpoint } from './environment.ts';
+import type { StorageEndpoint } from './endpoint.ts';
 import { buildUploadBodies, uploadAll } from './first-sync.ts';
 import { COLLECTION_NAMES, generateRecords } from './records.ts';
 

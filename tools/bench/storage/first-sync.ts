@@ -3,7 +3,7 @@
  */
 
 import { LIMITS } from '../../../app/services/syncstorage/limits.ts';
-import type { StorageEndpoint } from './environment.ts';
+import type { StorageEndpoint } from './endpoint.ts';
 import { generateRecords, type SampleRecord } from './records.ts';
 
 const COLLECTION = 'history';

@@ -5,7 +5,8 @@ import { type CpuMeter, createCpuMeter } from '../cpu-time.ts';
 import type { PresignedRequest } from '../generator.ts';
 import type { Workbench } from '../workbench.ts';
 import { checkedRate, startGenerator } from '../workers.ts';
-import type { StorageEndpoint, StorageUnderTest } from './environment.ts';
+import type { StorageEndpoint } from './endpoint.ts';
+import type { StorageUnderTest } from './environment.ts';
 import { uploadAll } from './first-sync.ts';
 import { generateRecords } from './records.ts';
 
