@@ -12,6 +12,7 @@ import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts'
 import { purgeDeletedAccount } from '../../../app/storage/cassandra/deleted-accounts.ts';
 import { DELETED_ACCOUNT_SECONDS } from '../../../app/storage/cassandra/lifetimes.ts';
 import { catchUnavailable } from '../../../app/storage/cassandra/lwt.ts';
+import { STATEMENTS } from '../../../app/storage/cassandra/statements.ts';
 import {
   bringOnline,
   compact,
@@ -42,6 +43,7 @@ import {
 import { createRandom } from '../workload/random.ts';
 import { createRecorder } from '../workload/recorder.ts';
 import { realClock, type Testbed } from '../workload/testbed.ts';
+import { withRetries } from '../workload/with-retries.ts';
 import { checkGuarantees, progressFindings } from './history-scenario.ts';
 
 const ACCOUNTS = 500;
@@ -105,12 +107,12 @@ export const zombie: Scenario = {
 
     const readFindings = await readWithStaleNodes(context, { testbed, freshNodes, operations: users.operations });
     progress('purging deleted accounts');
-    const purged = await users.purgeDeleted();
+    const unpurged = await users.purgeAndCountRemaining();
     const findings = [
       ...readFindings,
       ...(await checkFinalState(testbed, { operations: users.operations, when: 'after deleted accounts were purged' })),
       expectZero('deleted accounts that were purged while a replica had missed the deletion', purgedEarly),
-      expectZero('deleted accounts that were not purged once all replicas were up', users.deleted().length - purged),
+      expectZero('deleted accounts that were not purged once all replicas were up', unpurged),
     ];
     const resurrectedRows = await control.countResurrected();
     await control.drop();
@@ -154,17 +156,16 @@ function createPopulation(testbed: Testbed, { accounts, name, shortTtlStore }: P
     token: string;
   }[] = [];
   const kind = 'keyFetchToken';
+  // Purges pretend that twice the retention period has passed.
+  const now = Date.now() + 2000 * DELETED_ACCOUNT_SECONDS;
   const deleted = () => population.filter((_entry, index) => index % 4 === 0);
   return {
     operations: recorder.operations as readonly Operation[],
-    deleted,
     /**
      * Purges the deleted accounts, as the store's cleanup job does after the backup retention period.
      * @returns the number of purged accounts.
      */
     purgeDeleted: async () => {
-      // Pretend that twice the retention period has passed.
-      const now = Date.now() + 2000 * DELETED_ACCOUNT_SECONDS;
       let purgedCount = 0;
       await forEachConcurrent(deleted(), { atOnce: CONCURRENCY }, async ({ user, account: { normalizedEmail } }) => {
         const { client } = await shortTtlStore(user.region.name);
@@ -172,6 +173,20 @@ function createPopulation(testbed: Testbed, { accounts, name, shortTtlStore }: P
         if ((await catchUnavailable(purgeDeletedAccount(client, { normalizedEmail, now }))) === true) purgedCount += 1;
       });
       return purgedCount;
+    },
+    /** Like the cleanup job, repeats a purge that timed out. It may have been applied, so the rows decide. */
+    purgeAndCountRemaining: async () => {
+      let remaining = 0;
+      await forEachConcurrent(deleted(), { atOnce: CONCURRENCY }, async ({ user, account: { normalizedEmail } }) => {
+        const { client } = await shortTtlStore(user.region.name);
+        const purgeAndRead = async () => {
+          await purgeDeletedAccount(client, { normalizedEmail, now });
+          return client.read(STATEMENTS.readWholeAccount, { normalized_email: normalizedEmail }, { confirmed: 'all' });
+        };
+        const rows = await withRetries(purgeAndRead, { pause: testbed.clock.pause });
+        remaining += rows.length;
+      });
+      return remaining;
     },
     create: () =>
       forEachConcurrent(Array(accounts).keys(), { atOnce: CONCURRENCY }, async (index) => {
