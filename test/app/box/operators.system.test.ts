@@ -86,7 +86,7 @@ test(
     await operate('nodes', 'update', other.url, '--closed');
     const before = await store();
     expect(await operate('nodes', 'compromise', box.storageUrl)).toContain(
-      '`npm start` replaces its secrets within 10 s',
+      'The built-in storage service replaces its secrets within 10 s',
     );
     await untilRead(async () => (await callStorageNode(before)).status === 401);
     expect((await ana.requestToken()).status).toBe(503);
