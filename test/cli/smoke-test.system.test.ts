@@ -52,6 +52,8 @@ beforeAll(async () => {
     );
     incoming.pipe(outgoing).on('error', () => reply.destroy());
   });
+  // The forwarded `Keep-Alive` header promises more than Node's default.
+  proxy.keepAliveTimeout = 0;
   await once(proxy.listen(ports.proxy, '127.0.0.1'), 'listening');
   cleanup.defer(() => proxy.close().closeAllConnections());
   const options = `--production --no-mail --sign-up closed --processes 1 --url ${url} --port ${ports.accounts} --token-port ${ports.tokens} --storage-port ${ports.storage}`;

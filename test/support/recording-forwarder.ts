@@ -29,6 +29,8 @@ export async function startRecordingForwarder(): Promise<RecordingForwarder> {
     outgoing.on('error', () => reply.writeHead(502).end());
     outgoing.end(body);
   });
+  // The forwarded `Keep-Alive` header promises 75 s, so closing after Node's default of 5 s would race with requests.
+  server.keepAliveTimeout = 0;
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   return Object.assign(forwarder, {
