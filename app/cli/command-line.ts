@@ -2,6 +2,7 @@
 
 import { Command } from 'commander';
 import { redactArguments } from '../platform/redact.ts';
+import { readVersion } from '../platform/version.ts';
 import { explain } from './explain.ts';
 
 const PERMANENT_ERRORS = ['MysqlUnsupported', 'DatabaseIncomplete'];
@@ -10,6 +11,7 @@ const PERMANENT_ERRORS = ['MysqlUnsupported', 'DatabaseIncomplete'];
 export async function runCommandLine(description: string, commands: readonly Command[]): Promise<void> {
   const program = new Command('picl-idp')
     .description(description)
+    .version(readVersion())
     .showHelpAfterError('(picl-idp --help lists the commands)');
   for (const command of commands) program.addCommand(command);
   redactUsageErrors(program);

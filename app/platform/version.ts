@@ -23,6 +23,12 @@ export function readReleaseVersion(): ReleaseVersion {
   return { ...RELEASE_CONTENT, commit: readCommitFile(join(import.meta.dirname, 'commit')) };
 }
 
+/** Returns the semantic version, from the release or else from `package.json`. */
+export function readVersion(): string {
+  if (typeof RELEASE_CONTENT !== 'undefined') return RELEASE_CONTENT.version;
+  return JSON.parse(readFileSync(join(import.meta.dirname, '../../package.json'), 'utf8')).version;
+}
+
 /** Formats the `/__version__` response body. */
 export function versionText({ version, commit, source, release }: ReleaseVersion): string {
   return `${JSON.stringify({ version, commit, source, release }, null, 2)}\n`;

@@ -247,8 +247,9 @@ async function waitUntilServing(role: string, child: ChildProcess): Promise<Http
   }
 }
 
+const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
 const versionText = (commit: string) =>
-  `${JSON.stringify({ version: '0.1.0', commit, source: 'picl-idp', release: releaseId() }, null, 2)}\n`;
+  `${JSON.stringify({ version, commit, source: 'picl-idp', release: releaseId() }, null, 2)}\n`;
 const releaseId = () => JSON.parse(readFileSync(join(release, 'release.json'), 'utf8')).release;
 
 test('the release cannot resolve any node_modules directory', () => {
