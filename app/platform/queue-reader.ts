@@ -13,13 +13,15 @@ interface QueueReaderOptions {
   /** @default AWS_REGION */
   readonly region?: string;
   readonly log: Log;
+  /** The pause after an error. @default 5 s */
+  readonly retryMs?: number;
   /** A message is deleted only after this resolves. If it rejects, SQS redelivers the message. */
   readonly onMessage: (body: string) => Promise<void>;
 }
 
 /** Starts polling. Errors are logged, and polling resumes after a delay. */
 export async function readQueue(options: QueueReaderOptions): Promise<{ stop(): Promise<void> }> {
-  const { queueUrl: QueueUrl, region, log, onMessage } = options;
+  const { queueUrl: QueueUrl, region, log, onMessage, retryMs = RETRY_MS } = options;
   const { default: sqs } = await import('@aws-sdk/client-sqs');
   const { DeleteMessageCommand, ReceiveMessageCommand, SQSClient } = sqs;
   const client = new SQSClient(region === undefined ? {} : { region });
@@ -42,7 +44,7 @@ export async function readQueue(options: QueueReaderOptions): Promise<{ stop(): 
       } catch (error) {
         if (signal.aborted) return;
         log.error({ err: error, queueUrl: QueueUrl }, 'failed to receive or handle a queue message');
-        await wait(RETRY_MS, undefined, { signal }).catch(() => undefined);
+        await wait(retryMs, undefined, { signal }).catch(() => undefined);
       }
     }
   };

@@ -47,7 +47,7 @@ afterAll(() => rmSync(assemblies, { recursive: true }));
 export function emptyApp(outdir = mkdtempSync(join(assemblies, 'app-'))): App {
   // `npm run synth` already validates, and validation takes seconds per template.
   process.env['CDK_VALIDATION'] = 'false';
-  return new App({ context, outdir });
+  return new App({ context, outdir, stackTraces: false, treeMetadata: false, analyticsReporting: false });
 }
 
 /**

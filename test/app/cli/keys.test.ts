@@ -1,12 +1,14 @@
-/** Tests `picl-idp keys` through the real CLI. Takes a few seconds, because each step is a subprocess. */
+/** Tests `picl-idp keys` in process, and its refusals through the real CLI. */
 
 import { execFile } from 'node:child_process';
 import { chmod, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { keysCommand } from '../../../app/cli/keys/command.ts';
 import { DAY_MS } from '../../../app/platform/durations.ts';
 import { keySetSchema } from '../../../app/services/keysigner/key-set.ts';
+import { runInProcess } from '../../support/cli/picl-idp.ts';
 import { type TemporaryFile, temporaryFile } from '../storage/sql/temporary.ts';
 
 const run = promisify(execFile);
@@ -19,15 +21,16 @@ beforeEach(async () => {
 });
 afterEach(() => temporary.remove());
 
-const keys = (step: string, ...parameters: readonly string[]) =>
+const keysProcess = (step: string) =>
   run(process.execPath, [
     '--disable-warning=ExperimentalWarning',
     'cli/picl-idp.ts',
     'keys',
     step,
     ...['--file', file],
-    ...parameters,
   ]);
+const keys = (...parameters: readonly string[]) =>
+  runInProcess([keysCommand()], ['keys', ...parameters, '--file', file]);
 const keysJson = async (step: string) => JSON.parse((await keys(step, '--json')).stdout);
 const readSet = async () => keySetSchema.parse(JSON.parse(await readFile(file, 'utf8')));
 
@@ -44,22 +47,22 @@ test('creates, prepares, promotes and retires keys on schedule, without printing
   const prepared = await keysJson('prepare');
   expect(prepared).toEqual(['current', 'next'].map((state) => ({ kid: KID, state, since: expect.any(String) })));
   const early = expect.stringMatching(/^picl-idp: key \S+ may sign from \S+ on\n$/);
-  await expect(keys('promote')).rejects.toMatchObject({ code: 1, stderr: early, stdout: '' });
+  expect(await keys('promote')).toMatchObject({ code: 1, stderr: early, stdout: '' });
   await age(DAY_MS);
   const { stdout } = await keys('promote');
   expect(stdout).toMatch(/^previous {2}\S+ {2}since \S+\ncurrent {3}\S+ {2}since \S+\n$/);
-  await expect(keys('retire')).rejects.toMatchObject({ code: 1 });
+  expect(await keys('retire')).toMatchObject({ code: 1 });
   await age(2 * DAY_MS);
   expect(await keysJson('retire')).toEqual([{ kid: prepared[1].kid, state: 'current', since: expect.any(String) }]);
   expect((await stat(file)).mode & 0o777).toBe(0o600);
   expect((await keys('show')).stdout).toMatch(/^current {3}\S+ {2}since \S+\n$/);
   expect(await readdir(temporary.folder)).toEqual(['keys.json']);
-}, 60_000);
+});
 
 test('create never overwrites an existing key set', async () => {
   await keys('create');
   const before = await readFile(file, 'utf8');
-  await expect(keys('create')).rejects.toMatchObject({ code: 1, stderr: expect.stringContaining('EEXIST') });
+  expect(await keys('create')).toMatchObject({ code: 1, stderr: expect.stringContaining('EEXIST') });
   expect(await readFile(file, 'utf8')).toBe(before);
 });
 
@@ -67,7 +70,7 @@ test('rejects an invalid or world-readable file without printing or changing it'
   const refusal = async (text: string, mode: number) => {
     await writeFile(file, text);
     await chmod(file, mode);
-    const refused = await keys('prepare').then(
+    const refused = await keysProcess('prepare').then(
       () => undefined,
       (error: { code: number; stderr: string }) => error,
     );

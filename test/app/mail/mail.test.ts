@@ -392,6 +392,7 @@ describe('a bounce notification', () => {
       queueUrl: `${url}/queue`,
       region: 'us-east-1',
       log: SILENT,
+      retryMs: 10,
       onMessage: async (body) => {
         for (const { kind, email } of readBounceMessage(body) ?? []) {
           if (kind === 'complaint' && failures > 0) {

@@ -38,7 +38,10 @@ const frames = (...texts: string[]) => texts.map((text) => Buffer.from(text));
 async function readAll(reader: QueueReader) {
   const all = [];
   for (;;) {
-    const some = await reader.read(MIB);
+    const reading = reader.read(MIB);
+    // A drained reader would wait a second for more frames.
+    for (const queue of open) queue.wake();
+    const some = await reading;
     if (some.length === 0) return all;
     all.push(...some.map(({ frame, ...place }) => ({ ...place, text: frame.toString() })));
   }

@@ -27,7 +27,7 @@ function synthesize({ changes, environment }: (typeof CHANGED)[keyof typeof CHAN
   const own = read.environments.filter(({ name }) => name === environment);
   const outdir = mkdtempSync(join(tmpdir(), 'picl-idp-review-'));
   try {
-    const app = new App({ context, outdir, analyticsReporting: false });
+    const app = new App({ context, outdir, stackTraces: false, treeMetadata: false, analyticsReporting: false });
     createTopology(app, { ...read, environments: own }, { folder: 'regions', contentHash: '0'.repeat(64) });
     app.synth();
     return stacksOf(readAssembly(outdir), environment);
