@@ -1,7 +1,23 @@
-/** Which files run is for `tools/test.ts` to say. */
-export default {
+/** Runs the quick tests, or the lane that `tools/test.ts` selects. docs/development/testing.md describes the lanes. */
+
+import './cli/esbuild-without-thread.ts';
+import { join } from 'node:path';
+import { buildArgv } from 'jest';
+import { LANES, testMatchOf } from './tools/test-lanes.ts';
+
+// Tests spawn hundreds of processes, which would otherwise spend half of their startup time recompiling the same code.
+process.env.NODE_COMPILE_CACHE ??= join(import.meta.dirname, '.build/compile-cache');
+
+export default async () => {
+  const lane = process.env.TEST_LANE ?? 'plain';
+  const { _: paths, testPathPatterns = [], runTestsByPath } = await buildArgv();
+  const patterns = [...paths, ...testPathPatterns].map(String);
+  const testMatch = runTestsByPath ? ['**/*.test.ts'] : testMatchOf(lane, patterns);
+  return { ...COMMON, testMatch, maxWorkers: LANES[lane].workers };
+};
+
+const COMMON = {
   roots: ['<rootDir>/test'],
-  testMatch: ['**/*.test.ts'],
   moduleFileExtensions: ['ts', 'js', 'cjs', 'mjs', 'json'],
   runtime: '<rootDir>/test/support/worker-runtime.ts',
   testEnvironment: '<rootDir>/test/support/worker-environment.ts',

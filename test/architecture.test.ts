@@ -183,7 +183,7 @@ const IMPORT = /(?:\bfrom|\bimport\(|^import)\s*'([^']+)'/gm;
 /** Matches values only. A type may be exported just because it appears in an exported signature. */
 const EXPORT = /^export (?:async )?(?:function|const|class) (\w+)/gm;
 
-const sources = SOURCE_FOLDERS.flatMap(filesBelow).map(readSource);
+const sources = [...SOURCE_FOLDERS.flatMap(filesBelow), 'jest.config.js'].map(readSource);
 const appFiles = sources.filter(({ path }) => path.startsWith('app/'));
 
 describe('the modules of app/', () => {

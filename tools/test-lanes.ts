@@ -44,6 +44,34 @@ export const LANES: Readonly<Record<Lane, LaneDescription>> = {
   drill: { command: 'npm run test:drill', files: ['**/*.drill.test.ts'], workers: '1' },
 };
 
+/** Files of the `plain` lane that `npm test` runs only if they are named, by the part of CI that runs them. */
+export const NOT_QUICK = {
+  rigs: ['test/tools/*.test.ts', 'test/tools/{bench,loadtest,prove,rehearse,trial}/**', 'test/app/loadtest/**'],
+  slow: [
+    // These try many generated cases, or fill accounts to their limits.
+    'test/e2e/interrupted/embedded.test.ts',
+    'test/app/services/webhead/fuzz.test.ts',
+    'test/app/storage/credentials.test.ts',
+    // These synthesize or compare many versions of prod.
+    'test/cli/review/changes.test.ts',
+    'test/cli/review/operator-steps.test.ts',
+    'test/lib/image/not-baked.test.ts',
+    // These start a process for each case.
+    'test/app/cassandra/node/main.test.ts',
+    'test/app/cli/firefox.test.ts',
+    'test/cli/escrow/escrow.test.ts',
+    'test/releases/user-data.test.ts',
+  ],
+} as const;
+
+/** Returns Jest's `testMatch` for a lane's command. @param patterns the path patterns on the command line */
+export function testMatchOf(lane: Lane, patterns: readonly string[]): readonly string[] {
+  // A directory pattern must not pull in other lanes, which may need a six-node Cassandra cluster.
+  if (patterns.some((pattern) => /\.(system|ring|rehearsal|drill)\b/.test(pattern))) return ['**/*.test.ts'];
+  const omitted = lane === 'plain' && patterns.length === 0 ? Object.values(NOT_QUICK).flat() : [];
+  return [...LANES[lane].files, ...omitted.map((glob) => `!**/${glob}`)];
+}
+
 /** Returns a test file's lane. */
 export function laneOf(path: string): Lane {
   return NAMED.find((lane) => path.endsWith(`.${lane}.test.ts`)) ?? 'plain';

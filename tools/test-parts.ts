@@ -1,10 +1,11 @@
 /** The parts of CI: which commands and test files each runs. `.ci/run` runs the default parts, `.ci/run full` the others. */
 
 import { globSync } from 'node:fs';
+import { matchesGlob } from 'node:path';
 import { SCENARIOS } from './prove/scenarios/all.ts';
-import { type Lane, laneOf } from './test-lanes.ts';
+import { type Lane, laneOf, NOT_QUICK } from './test-lanes.ts';
 
-export const DEFAULT_PARTS = ['plain', 'system', 'cassandra-core'] as const;
+export const DEFAULT_PARTS = ['plain', 'slow', 'rigs', 'system', 'cassandra-core'] as const;
 export const FULL_PARTS = ['cassandra', 'mysql', 'container', 'benchmarks', 'proofs', 'rehearsal', 'drills'] as const;
 
 export type Part = (typeof DEFAULT_PARTS)[number] | (typeof FULL_PARTS)[number];
@@ -62,6 +63,14 @@ const PART_OF_LANE: Readonly<Record<Lane, Part>> = {
   drill: 'drills',
 };
 
+function partOf(path: string): Part {
+  const lane = laneOf(path);
+  const isIn = (globs: readonly string[]) => globs.some((glob) => matchesGlob(path, glob));
+  if (lane === 'plain' && isIn(NOT_QUICK.rigs)) return 'rigs';
+  if (lane === 'plain' && isIn(NOT_QUICK.slow)) return 'slow';
+  return MOVED_FILES[path] ?? PART_OF_LANE[lane];
+}
+
 const SHORT_PROOF = ['prove', '--', '--safety-only', '--scale', '0.01', '--seed', '1'];
 
 /** @returns the arguments of each `npm run` of a part, in order. */
@@ -72,10 +81,10 @@ export function commandsOf(part: Part): readonly (readonly string[])[] {
     return [[...SHORT_PROOF, '--only', ...rows]];
   }
   const files = globSync('test/**/*.test.ts')
-    .filter((path) => (MOVED_FILES[path] ?? PART_OF_LANE[laneOf(path)]) === part)
+    .filter((path) => partOf(path) === part)
     .sort();
   const tests = [...Map.groupBy(files, laneOf)].map(([lane, paths]) => [
-    `test:${lane}`,
+    lane === 'plain' ? 'test' : `test:${lane}`,
     '--',
     // A second worker would start more JVMs beside the shared cluster, and starve it.
     ...(lane === 'ring' ? ['--maxWorkers=1'] : []),

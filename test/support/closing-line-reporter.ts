@@ -7,7 +7,7 @@
 import { appendFileSync, writeSync } from 'node:fs';
 import { relative } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
-import { LANES, laneOf } from '../../tools/test-lanes.ts';
+import { LANES, laneOf, NOT_QUICK } from '../../tools/test-lanes.ts';
 
 const STANDARD_OUTPUT = 1;
 const SLOWEST_FILES = 10;
@@ -113,12 +113,12 @@ function skippedOf({ testResults }: Results, namePattern: RegExp): number {
     .filter(({ fullName, status }) => NOT_RUN.has(status) && namePattern.test(fullName)).length;
 }
 
-/** Returns the commands for the lanes in which no file ran. */
+/** Returns the commands for the lanes in which no file ran, and for the parts that the quick tests omit. */
 function commandsNotRun({ testResults }: Results): readonly string[] {
   const ran = new Set(testResults.map(({ testFilePath }) => laneOf(testFilePath)));
-  return Object.entries(LANES)
-    .filter(([lane]) => !ran.has(lane as keyof typeof LANES))
-    .map(([, { command }]) => command);
+  const lanes = Object.entries(LANES).filter(([lane]) => !ran.has(lane as keyof typeof LANES));
+  const parts = Object.keys(NOT_QUICK).map((part) => `npm run test:part -- ${part}`);
+  return [...parts, ...lanes.map(([, { command }]) => command)];
 }
 
 function print(line: string): void {

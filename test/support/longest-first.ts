@@ -23,7 +23,8 @@ const LONGEST = [
   'test/tools/rehearse/settings.system.test.ts',
   'test/app/box/operators.system.test.ts',
   'test/app/box/one-url.system.test.ts',
-  // One of the slowest files of `npm test`. By its size it would run last.
+  // The slowest files of the `slow` part. By their size they would run last.
+  'test/e2e/interrupted/embedded.test.ts',
   'test/app/storage/credentials.test.ts',
   // The first file starts and locks the shared Cassandra cluster. The others do not need it, so they can run in
   // parallel.

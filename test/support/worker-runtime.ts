@@ -32,7 +32,9 @@ export default class WorkerRuntime extends Runtime {
     super(...parameters);
     // Undo Jest's per-file override on the shared `process` object.
     process.getBuiltinModule = getBuiltinModule;
-    const { executor } = this as unknown as { executor: Executor };
+    const { executor } = this as unknown as { executor?: Executor };
+    // This is private to Jest. If a later version lacks it, the tests only run more slowly.
+    if (typeof executor?.compile !== 'function' || !Array.isArray(executor.injectedModuleParameters)) return;
     executor.compile = (source, filename) => {
       const known = compiled.get(filename);
       if (known?.source === source) return known.wrapper;

@@ -1,10 +1,10 @@
 /** `.ci/run` and its parts: every test runs in exactly one part, and a failure anywhere fails the run. */
 
-import { spawnSync } from 'node:child_process';
-import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { copyFileSync, globSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join, relative } from 'node:path';
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { laneOf } from '../../tools/test-lanes.ts';
+import { laneOf, NOT_QUICK } from '../../tools/test-lanes.ts';
 import { commandsOf, DEFAULT_PARTS, FULL_PARTS, MOVED_FILES } from '../../tools/test-parts.ts';
 import { tempDir } from '../support/temp-dir.ts';
 
@@ -12,19 +12,39 @@ const TEST_FILES = readdirSync('test', { recursive: true, encoding: 'utf8' })
   .filter((path) => path.endsWith('.test.ts'))
   .map((path) => `test/${path}`);
 
+const JEST = 'node_modules/jest/bin/jest.js';
+
+function listTests(...command: readonly string[]): readonly string[] {
+  const env = { ...process.env, TEST_LANE: undefined };
+  const paths: string[] = JSON.parse(
+    execFileSync(process.execPath, [...command, '--listTests', '--json'], { env, encoding: 'utf8' }),
+  );
+  return paths.map((path) => relative('.', path)).toSorted();
+}
+
 describe('the parts', () => {
   test('run every test file exactly once', () => {
-    const run = [...DEFAULT_PARTS, ...FULL_PARTS].flatMap(commandsOf).flatMap((command) =>
-      // `npm test` selects its files itself.
-      command.join(' ') === 'test'
-        ? TEST_FILES.filter((path) => laneOf(path) === 'plain')
-        : command.filter((word) => word.endsWith('.test.ts')),
-    );
+    const named = [...DEFAULT_PARTS, ...FULL_PARTS].flatMap(commandsOf).flat();
+    // `npm test` selects its files itself.
+    expect(commandsOf('plain')).toEqual([['test']]);
+    const run = [...listTests('tools/test.ts', 'plain'), ...named.filter((word) => word.endsWith('.test.ts'))];
     expect(run.toSorted()).toEqual(TEST_FILES.toSorted());
   });
 
+  test('leave to plain Jest the same files as to npm test', () => {
+    expect(listTests(JEST)).toEqual(listTests('tools/test.ts', 'plain'));
+  });
+
+  test('do not stop a pattern from selecting their files, in the lane of the command', () => {
+    const expected = TEST_FILES.filter((path) => path.startsWith('test/tools/trial/') && laneOf(path) === 'plain');
+    expect(expected).not.toEqual([]);
+    expect(listTests(JEST, 'test/tools/trial/')).toEqual(expected.toSorted());
+    expect(listTests('tools/test.ts', 'system', 'interrupted/')).toEqual(['test/e2e/interrupted/mysql.system.test.ts']);
+  });
+
   test('name only files that exist', () => {
-    expect(Object.keys(MOVED_FILES).filter((path) => !existsSync(path))).toEqual([]);
+    const globs = [...Object.keys(MOVED_FILES), ...Object.values(NOT_QUICK).flat()];
+    expect(globs.filter((glob) => globSync(glob).length === 0)).toEqual([]);
   });
 
   test.each([...DEFAULT_PARTS, ...FULL_PARTS])('%s runs npm scripts that exist, and is documented', (part) => {
@@ -86,7 +106,7 @@ describe('.ci/run', () => {
   test('runs each part once even after a failure, prints their times and failed tests, and fails', () => {
     const { status, stdout, parts } = run([], 'plain');
     expect({ status, parts }).toEqual({ status: 1, parts: ['check', ...DEFAULT_PARTS] });
-    expect(stdout).toMatch(/=== summary\n.*\n.*\nplain: FAILED in \d+ s\nsystem: passed in \d+ s\n/);
+    expect(stdout).toMatch(/=== summary\n.*\n.*\nplain: FAILED in \d+ s\nslow: passed in \d+ s\n/);
     expect(stdout).toContain('=== failed tests\na test of plain\n=== summary');
   });
 
