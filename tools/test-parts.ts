@@ -6,7 +6,16 @@ import { SCENARIOS } from './prove/scenarios/all.ts';
 import { type Lane, laneOf, NOT_QUICK } from './test-lanes.ts';
 
 export const DEFAULT_PARTS = ['plain', 'slow', 'rigs', 'system', 'cassandra-core'] as const;
-export const FULL_PARTS = ['cassandra', 'mysql', 'container', 'benchmarks', 'proofs', 'rehearsal', 'drills'] as const;
+export const FULL_PARTS = [
+  'system-extra',
+  'cassandra',
+  'mysql',
+  'container',
+  'benchmarks',
+  'proofs',
+  'rehearsal',
+  'drills',
+] as const;
 
 export type Part = (typeof DEFAULT_PARTS)[number] | (typeof FULL_PARTS)[number];
 
@@ -30,6 +39,9 @@ export const MOVED_FILES: Readonly<Record<string, Part>> = {
   'test/app/services/dbwriter/cleanup.system.test.ts': 'mysql',
   'test/e2e/interrupted/mysql.system.test.ts': 'mysql',
   'test/e2e/mysql.system.test.ts': 'mysql',
+  'test/app/box/mysql.system.test.ts': 'mysql',
+  'test/cli/store/mysql.system.test.ts': 'mysql',
+  'test/cli/store/pause.system.test.ts': 'mysql',
   'test/app/box/mysql-restarts.system.test.ts': 'mysql',
   'test/lib/mysql/aurora.system.test.ts': 'mysql',
   'test/cli/mysql/aurora.system.test.ts': 'mysql',
@@ -55,6 +67,28 @@ export const MOVED_FILES: Readonly<Record<string, Part>> = {
   'test/tools/bench/rows.ring.test.ts': 'benchmarks',
 };
 
+/** The system tests that the default parts have no time for. The main flows and the checks against data loss stay in `system`. */
+export const SYSTEM_EXTRA = [
+  'test/app/box/{health,move,one-url,operators,service-user}.system.test.ts',
+  'test/app/cassandra/node/identity/**',
+  'test/app/cli/{assertions,assignments}.system.test.ts',
+  'test/app/cli/backup/{backup,hosts}.system.test.ts',
+  'test/app/cli/log-search/**',
+  'test/app/host/log-agent/**',
+  'test/app/platform/process-cluster.system.test.ts',
+  'test/app/services/syncstorage/firefox.system.test.ts',
+  'test/cli/{backups,cassandra,destroy,images}/**',
+  'test/cli/deploy/{box,failed-creation}.system.test.ts',
+  'test/cli/doctor/{account,images,names,sync}.system.test.ts',
+  'test/cli/keys/renew.system.test.ts',
+  'test/cli/logs-session.system.test.ts',
+  'test/docs/**',
+  'test/e2e/chaos/neighbours.system.test.ts',
+  'test/e2e/logs/**',
+  'test/e2e/pages/states.system.test.ts',
+  'test/tools/**',
+];
+
 const PART_OF_LANE: Readonly<Record<Lane, Part>> = {
   plain: 'plain',
   system: 'system',
@@ -68,7 +102,7 @@ function partOf(path: string): Part {
   const isIn = (globs: readonly string[]) => globs.some((glob) => matchesGlob(path, glob));
   if (lane === 'plain' && isIn(NOT_QUICK.rigs)) return 'rigs';
   if (lane === 'plain' && isIn(NOT_QUICK.slow)) return 'slow';
-  return MOVED_FILES[path] ?? PART_OF_LANE[lane];
+  return MOVED_FILES[path] ?? (lane === 'system' && isIn(SYSTEM_EXTRA) ? 'system-extra' : PART_OF_LANE[lane]);
 }
 
 const SHORT_PROOF = ['prove', '--', '--safety-only', '--scale', '0.01', '--seed', '1'];
