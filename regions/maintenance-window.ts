@@ -9,9 +9,10 @@ const SLOT_MINUTES = 30;
 const DAY_MINUTES = 24 * 60;
 const WEEK_MINUTES = 7 * DAY_MINUTES;
 
-/** The start, in UTC, of the two hours in which RDS may patch and restart the database. */
 export const maintenanceWindow = z.strictObject({
+  /** The day of the week. */
   day: z.enum(DAYS, { error: DAYS.join(', ') }),
+  /** The hour, in UTC. */
   hour: z.int({ error: HOURS }).min(0, { error: HOURS }).max(23, { error: HOURS }),
 });
 

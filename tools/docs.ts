@@ -1,6 +1,6 @@
 /**
- * `npm run docs`: generates docs from the templates and the fault-injection scenarios. `--check` only verifies that
- * they are up to date.
+ * `npm run docs`: generates docs from the templates, the schemas and the fault-injection scenarios. `--check` only
+ * verifies that they are up to date.
  */
 
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -9,11 +9,13 @@ import { reportConfigErrors } from '../cli/report-errors.ts';
 import { DEPLOY_POLICY_FILES } from '../cli/topology/stores.ts';
 import { synthesizeWorkingTree } from '../cli/topology/synthesize-now.ts';
 import { generateDocuments } from './docs/documents.ts';
+import { referencePages } from './docs/reference-pages.ts';
 import { renderRegionFailuresPage } from './prove/cases-page.ts';
 
 await reportConfigErrors(async () => {
   const documents: Readonly<Record<string, string>> = {
     ...(await generateDocuments(synthesizeWorkingTree())),
+    ...referencePages(),
     'docs/operations/region-failures.md': renderRegionFailuresPage(),
   };
   // A policy that no account needs is removed, because it would still name the regions of earlier environments.

@@ -222,7 +222,7 @@ export const secretReference = text('file:/ABSOLUTE/PATH or secretsmanager:NAME'
   /^(file:\/.+|secretsmanager:[\w/+=.@:-]{1,512})$/.test(value),
 );
 
-export const logLevel = oneOf('debug', 'info', 'warn', 'error').default('info');
+export const logLevel = oneOf('debug', 'info', 'warn', 'error').default('info').describe('lowest level that is logged');
 
 /** Whether a public service runs in production or development mode. */
 export const developmentOrProduction = oneOf('development', 'production')
@@ -235,8 +235,10 @@ const COMMON_SERVICE_SETTINGS = {
     .default('127.0.0.1')
     .describe('listen address; loopback by default, so remote access must be enabled explicitly'),
   PORT: port.describe('TCP port that the load balancer forwards to; 0 picks a free one'),
-  TLS_CERTIFICATE_FILE: absolutePath.optional(),
-  TLS_PRIVATE_KEY_FILE: absolutePath.optional(),
+  TLS_CERTIFICATE_FILE: absolutePath
+    .optional()
+    .describe('PEM certificate for serving HTTPS; if unset, the service serves HTTP'),
+  TLS_PRIVATE_KEY_FILE: absolutePath.optional().describe('PEM private key of that certificate'),
   LOG_LEVEL: logLevel,
   DRAIN_MS: integerFrom(0, 20_000)
     .default(2000)

@@ -18,7 +18,7 @@ import { WEBHEAD_SETTINGS } from '../../app/services/webhead/config.ts';
 import type { KnownSettings, RecordedRelease } from '../../regions/schema.ts';
 
 /** The settings schema of each program, keyed by the name of its settings file. */
-const SCHEMAS: Readonly<Record<string, z.ZodObject>> = {
+export const SETTINGS_SCHEMAS: Readonly<Record<string, z.ZodObject>> = {
   attach: ATTACH_SETTINGS,
   box: BOX_SETTINGS,
   dbwriter: DBWRITER_SETTINGS,
@@ -34,7 +34,7 @@ const SCHEMAS: Readonly<Record<string, z.ZodObject>> = {
 };
 
 const SETTINGS: RecordedRelease['settings'] = Object.fromEntries(
-  Object.entries(SCHEMAS).map(([file, schema]) => [file, describeSettings(schema)]),
+  Object.entries(SETTINGS_SCHEMAS).map(([file, schema]) => [file, describeSettings(schema)]),
 );
 
 /** The service units in `app/host/units`. */

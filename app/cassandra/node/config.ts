@@ -41,7 +41,9 @@ export const REPAIR_DAYS_MAX = 6;
 /** The CDK app renders settings from this same schema, so a template cannot omit one or add an unknown one. */
 export const RING_NODE_SETTINGS = z
   .strictObject({
-    RING_NODE_NAME: text('ring-1, ring-2 and so on', (value) => /^ring-[1-9]\d?$/.test(value)),
+    RING_NODE_NAME: text('ring-1, ring-2 and so on', (value) => /^ring-[1-9]\d?$/.test(value)).describe(
+      "the node's name in its environment",
+    ),
     RING_NODE_ADDRESS: ipv4.describe("the node's IP address, on a network interface that outlives the instance"),
     RING_NODE_INTERFACE_TAG: tag.describe("the tag that identifies the node's network interface"),
     RING_NODE_CLUSTER: text('1 to 48 letters, digits and hyphens', (value) => /^[\w-]{1,48}$/.test(value)).describe(

@@ -14,7 +14,7 @@ const region = text('an AWS region, for example us-east-1', (value) => /^[a-z]{2
 
 /** The CDK app validates user data against this schema too. */
 export const ATTACH_SETTINGS = z.strictObject({
-  ATTACH_REGION: region,
+  ATTACH_REGION: region.describe("the instance's region"),
   ATTACH_VOLUME_TAG: tag.describe("the tag of the EBS volume to attach, in the instance's zone"),
   ATTACH_MOUNT_POINT: absolutePath.describe('the directory on which to mount the volume'),
   ATTACH_ADDRESS_ALLOCATION_TAG: tag.optional().describe('the tag of the Elastic IP to associate; none if unset'),

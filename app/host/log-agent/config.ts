@@ -22,7 +22,7 @@ const routers = text(
  */
 export const LOG_AGENT_SETTINGS = z.strictObject({
   LOG_AGENT_ROLE: role.describe('the instance role, added to every log line'),
-  LOG_AGENT_REGION: regionName,
+  LOG_AGENT_REGION: regionName.describe("the instance's region, added to every log line"),
   LOG_AGENT_ROUTERS: routers.describe('the log routers that receive the logs by RELP over TLS'),
   LOG_AGENT_CERTIFICATE: secretReference.describe(
     "the agent's certificate and key, and the logging CA that also signed the routers' certificate",

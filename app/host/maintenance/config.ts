@@ -14,10 +14,14 @@ const s3Url = text('a URL such as s3://BUCKET/KEY', (value) => /^s3:\/\/[a-z0-9.
 
 /** The CDK app validates user data against this schema too. */
 export const MAINTENANCE_SETTINGS = z.strictObject({
-  MAINTENANCE_REGION: text('an AWS region, for example us-east-1', (value) => /^[a-z]{2}(-[a-z]+)+-\d$/.test(value)),
+  MAINTENANCE_REGION: text('an AWS region, for example us-east-1', (value) =>
+    /^[a-z]{2}(-[a-z]+)+-\d$/.test(value),
+  ).describe("the box's region"),
   MAINTENANCE_DATA_FOLDER: absolutePath.describe("the box's data folder"),
   MAINTENANCE_HEARTBEAT_URL: text('an HTTP URL', (value) => URL.canParse(value)).describe("the box's health check"),
-  MAINTENANCE_METRICS_NAMESPACE: text('a CloudWatch namespace', (value) => /^[\w/-]{1,255}$/.test(value)),
+  MAINTENANCE_METRICS_NAMESPACE: text('a CloudWatch namespace', (value) => /^[\w/-]{1,255}$/.test(value)).describe(
+    'where the health and backup metrics are published',
+  ),
   MAINTENANCE_BACKUP_URL: s3Url.describe('the object that each backup overwrites, in a versioned bucket'),
   MAINTENANCE_COPY_URL: s3Url.optional().describe('the same in a second account; none if unset'),
 });

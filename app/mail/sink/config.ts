@@ -5,7 +5,7 @@ import { type Environment, hostname, logLevel, port, readConfig } from '../../pl
 
 /** The CDK app renders settings from this schema, so a template cannot omit a setting or add an unknown one. */
 export const MAIL_SINK_SETTINGS = z.strictObject({
-  MAIL_SINK_LISTEN_HOST: hostname,
+  MAIL_SINK_LISTEN_HOST: hostname.describe('listen address for SMTP and, by default, for the web inbox'),
   MAIL_SINK_HTTP_LISTEN_HOST: hostname
     .optional()
     .describe('listen address of the web inbox, if users need a different one from the SMTP listener'),

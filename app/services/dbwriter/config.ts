@@ -35,7 +35,7 @@ export const DBWRITER_SETTINGS = z
     DBWRITER_URL: httpUrl.describe(
       'URL that callers use for the dbwriters; request signatures cover its host and port',
     ),
-    DBWRITER_REGION: regionName,
+    DBWRITER_REGION: regionName.describe("this dbwriter's region, which owns its event feed and email queue"),
     ...storeSettings('DBWRITER'),
     DBWRITER_MYSQL_REPLICATED: mysqlReplicated,
     DBWRITER_MIGRATE_AT_START: flag
@@ -57,7 +57,7 @@ export const DBWRITER_SETTINGS = z
         'share the deletion of abandoned Sync data with the other dbwriters, including a daily purge; the node is DBWRITER_STORAGE_NODE, or else DBWRITER_STORAGE_URL',
       ),
     DBWRITER_PUBLIC_URL: httpUrl.describe('public URL of the webheads; client request MACs cover its host and port'),
-    DBWRITER_SEALING_KEYRING_SECRET: secretReference,
+    DBWRITER_SEALING_KEYRING_SECRET: secretReference.describe('keyring that encrypts account secrets'),
     DBWRITER_WEBHEAD_SECRET: secretReference.describe('secret shared with the webheads'),
     DBWRITER_TOKENSERVER_SECRET: secretReference.describe('secret shared with the token servers'),
     DBWRITER_OPERATOR_SECRET: secretReference.describe(
@@ -66,19 +66,19 @@ export const DBWRITER_SETTINGS = z
     DBWRITER_WRITES_MAX: integerFrom(1, 4096)
       .default(256)
       .describe('maximum concurrent writes; further requests get 503'),
-    DBWRITER_MAIL_TRANSPORT: oneOf('smtp', 'ses', 'none'),
-    DBWRITER_MAIL_SENDER: mailAddress,
-    DBWRITER_SMTP_HOST: hostname.optional(),
-    DBWRITER_SMTP_PORT: port.optional(),
+    DBWRITER_MAIL_TRANSPORT: oneOf('smtp', 'ses', 'none').describe('how email is sent'),
+    DBWRITER_MAIL_SENDER: mailAddress.describe('From address of outgoing email'),
+    DBWRITER_SMTP_HOST: hostname.optional().describe('mail server, for the smtp transport'),
+    DBWRITER_SMTP_PORT: port.optional().describe('port of that server'),
     DBWRITER_SMTP_TLS: flag.optional().describe('require TLS'),
     DBWRITER_SMTP_TLS_FIRST: flag.optional().describe('use implicit TLS, as on port 465'),
     DBWRITER_SMTP_LOGIN_SECRET: secretReference
       .optional()
       .describe('SMTP username and password, if the server requires them'),
-    DBWRITER_SES_REGION: regionName.optional(),
+    DBWRITER_SES_REGION: regionName.optional().describe('SES region, for the ses transport'),
     DBWRITER_SES_CONFIGURATION_SET: sesConfigurationSet
       .optional()
-      .describe("unset: the default of the sender's SES identity"),
+      .describe("SES configuration set; if unset, the default of the sender's SES identity"),
     DBWRITER_BOUNCE_QUEUE_URL: httpUrl
       .optional()
       .describe('SQS queue of SES bounces and complaints; if unset, they are not processed'),

@@ -41,14 +41,18 @@ export const KEYSIGNER_SETTINGS = z
     KEYSIGNER_URL: httpUrl.describe(
       'URL that callers use for the keysigners; request signatures cover its host and port',
     ),
-    KEYSIGNER_DOMAIN: z.string({ error: EXPECTED_DOMAIN }).max(255).refine(isHost, { error: EXPECTED_DOMAIN }),
+    KEYSIGNER_DOMAIN: z
+      .string({ error: EXPECTED_DOMAIN })
+      .max(255)
+      .refine(isHost, { error: EXPECTED_DOMAIN })
+      .describe('issuer of certificates, and the domain of the users that they name'),
     KEYSIGNER_ISSUER: httpUrl.describe('public URL of the accounts service, used as the issuer of access tokens'),
     KEYSIGNER_BACKEND: oneOf('memory', 'kms')
       .default('memory')
       .describe('where the certificate signing key is held; memory has no AWS dependency'),
     KEYSIGNER_KEY_SET_SECRET: secretReference.optional().describe('certificate key set for the memory backend'),
-    KEYSIGNER_KMS_KEY_IDS: kmsKeyIds.optional(),
-    KEYSIGNER_KMS_REGION: regionName.optional(),
+    KEYSIGNER_KMS_KEY_IDS: kmsKeyIds.optional().describe('certificate keys for the kms backend'),
+    KEYSIGNER_KMS_REGION: regionName.optional().describe('region of those keys'),
     KEYSIGNER_TOKEN_KEY_SET_SECRET: secretReference.describe(
       'key set that signs access tokens; held in memory with either backend',
     ),

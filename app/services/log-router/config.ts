@@ -34,7 +34,7 @@ const metricsNamespace = text('a CloudWatch namespace, for example picl-idp/prod
 /** Settings of a log router. The CDK app uses the same schema, so templates cannot omit or invent a setting. */
 export const LOG_ROUTER_SETTINGS = z.strictObject({
   LOG_ROUTER_NAME: name.describe("the router's name within its region, and its prefix in the archive bucket"),
-  LOG_ROUTER_REGION: regionName,
+  LOG_ROUTER_REGION: regionName.describe("the router's region, in which it calls S3 and CloudWatch"),
   LOG_ROUTER_PORT: port.describe('TCP port that receives logs by RELP over TLS'),
   LOG_ROUTER_LISTEN_HOST: hostname
     .default('127.0.0.1')

@@ -43,7 +43,7 @@ export const TOKENSERVER_SETTINGS = z
     TOKENSERVER_PUBLIC_URL: httpUrl.describe('URL that clients use; its origin is the required assertion audience'),
     ...storeSettings('TOKENSERVER'),
     ...replicaSettings('TOKENSERVER'),
-    TOKENSERVER_DBWRITER_URL: httpUrl,
+    TOKENSERVER_DBWRITER_URL: httpUrl.describe("URL of this region's dbwriters"),
     TOKENSERVER_DBWRITER_SECRET: secretReference.describe('secret shared with the dbwriters'),
     ...callSettings('TOKENSERVER'),
     TOKENSERVER_SIGNING_SECRET: secretReference.describe(
@@ -74,7 +74,7 @@ export const TOKENSERVER_SETTINGS = z
     TOKENSERVER_CRYPTO: oneOf('threads', 'libuv', 'inline')
       .default('threads')
       .describe('ignored, like TOKENSERVER_CRYPTO_THREADS: signatures are verified on the libuv thread pool'),
-    TOKENSERVER_CRYPTO_THREADS: integerFrom(1, 128).optional(),
+    TOKENSERVER_CRYPTO_THREADS: integerFrom(1, 128).optional().describe('ignored; accepted for compatibility'),
     TOKENSERVER_CRYPTO_WAITING_MAX: integerFrom(1, 100_000)
       .default(1000)
       .describe('maximum pending assertion verifications; further requests get 503'),

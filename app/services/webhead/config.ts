@@ -44,9 +44,9 @@ export const WEBHEAD_SETTINGS = z
     ...storeSettings('WEBHEAD'),
     ...replicaSettings('WEBHEAD'),
     ...withRolePrefix('WEBHEAD_MYSQL', CONFIRMATION_SETTINGS),
-    WEBHEAD_DBWRITER_URL: httpUrl,
+    WEBHEAD_DBWRITER_URL: httpUrl.describe("URL of this region's dbwriters"),
     WEBHEAD_DBWRITER_SECRET: secretReference.describe('secret shared with the dbwriters'),
-    WEBHEAD_KEYSIGNER_URL: httpUrl,
+    WEBHEAD_KEYSIGNER_URL: httpUrl.describe("URL of this region's keysigners"),
     WEBHEAD_KEYSIGNER_SECRET: secretReference.describe('secret shared with the keysigners'),
     ...callSettings('WEBHEAD'),
     WEBHEAD_VERIFIER_VERSION: oneOf('0', '1', '2')

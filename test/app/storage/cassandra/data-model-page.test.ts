@@ -1,25 +1,13 @@
-/** Checks that docs/design/data-model.md lists every table, and the measured cost of every request. */
+/** Checks that docs/design/data-model.md lists every table, and that the request costs cover every route. */
 
 import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
 import { MIGRATIONS } from '../../../../app/storage/cassandra/migrations/list.ts';
-import { REQUEST_COSTS } from './request-costs.ts';
+import { REQUEST_COSTS } from '../../../../tools/docs/request-costs.ts';
 
 const page = readFileSync('docs/design/data-model.md', 'utf8');
-const HEAD = [
-  '| request | reads | writes | local LWTs | cross-region reads | global LWTs |',
-  '|---|---|---|---|---|---|',
-];
 
-test('lists the Cassandra cost of each request', () => {
-  const rows = Object.entries(REQUEST_COSTS).map(
-    ([request, { reads, writes, regionalDecisions, confirmedReads, worldDecisions }]) =>
-      `| ${request} | ${[reads, writes, regionalDecisions, confirmedReads, worldDecisions].map(shown).join(' | ')} |`,
-  );
-  expect(page).toContain([...HEAD, ...rows].join('\n'));
-});
-
-test('covers every route of the API', () => {
+test('the request costs cover every route of the API', () => {
   const { paths } = JSON.parse(readFileSync('docs/openapi/accounts.json', 'utf8')) as { paths: Record<string, object> };
   const requests = Object.entries(paths).flatMap(([path, methods]) =>
     Object.keys(methods).map((method) => `${method.toUpperCase()} ${path}`),
@@ -38,7 +26,3 @@ test('has a complete overview row for each table', () => {
   // The migration runner and the operator lock create their tables outside the migrations.
   expect(rows.sort()).toEqual([...tables, 'picl_claims.schema_migrations', 'picl_claims.operator_turns'].sort());
 });
-
-function shown(count: number): string {
-  return count === 0 ? '' : String(count);
-}

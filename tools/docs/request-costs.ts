@@ -1,6 +1,4 @@
-/** The expected Cassandra statements per API request. Tests compare this table with the service and with the docs. */
-
-import type { Cost } from '../../../support/recording-client.ts';
+/** The Cassandra statements per API request. A test compares this table with the service, and the docs show it. */
 
 const cost = (
   reads: number,
@@ -8,13 +6,13 @@ const cost = (
   regionalDecisions: number,
   confirmedReads: number,
   worldDecisions: number,
-): Cost => ({ reads, writes, regionalDecisions, confirmedReads, worldDecisions });
+) => ({ reads, writes, regionalDecisions, confirmedReads, worldDecisions });
 
 /**
  * Measured with rate limits on, no replication lag, and a client that is not blocked. Includes background work after
  * the response, and excludes the hourly write to `event_hours`.
  */
-export const REQUEST_COSTS: Readonly<Record<string, Cost>> = {
+export const REQUEST_COSTS: Readonly<Record<string, ReturnType<typeof cost>>> = {
   'POST /v1/account/create': cost(11, 8, 3, 0, 1),
   'POST /v1/recovery_email/resend_code': cost(19, 4, 3, 0, 0),
   'POST /v1/recovery_email/verify_code': cost(8, 6, 0, 0, 1),

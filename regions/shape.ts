@@ -1,0 +1,189 @@
+/** The schemas of an environment's `shape`: one instance, or a cluster for each service. */
+
+import * as z from 'zod';
+import { integerBetween, listOf, regionName, sentence, stringMatching } from './fields.ts';
+import { maintenanceWindow } from './maintenance-window.ts';
+
+const instanceType = stringMatching('an instance type, for example c7g.large', /^[a-z][a-z0-9-]*\.[a-z0-9-]+$/);
+
+/** The instance type and the minimum and maximum instance counts of a stateless service. */
+const clusterSize = z.strictObject({
+  /** A Graviton type from `regions/aws-facts.ts`. A Sync storage instance runs one process, so one vCPU is enough. */
+  instanceType,
+  /** The minimum number of instances in each region that runs the service. */
+  machinesMin: integerBetween(1, 50),
+  /** The number of instances up to which the group may scale out, at 50 % CPU. */
+  machinesMax: integerBetween(1, 100),
+});
+
+const ring = z.strictObject({
+  /** A Graviton type with at least 8 GiB. The heap is capped at 8 GiB, and the rest serves as page cache. */
+  instanceType,
+  /** The size of each node's data volume. It can only grow. */
+  volumeGiB: integerBetween(10, 4000),
+  /** Replicas of each row in each region. */
+  replicationFactor: integerBetween(1, 5),
+});
+
+const auroraVersion = stringMatching(
+  'an Aurora MySQL 8.4 version, for example 8.4.mysql_aurora.8.4.7',
+  /^8\.4\.mysql_aurora\.8\.4(\.\d+)+$/,
+);
+
+const mysql = z.strictObject({
+  /** The class of the DB instances. A global database does not support burstable classes. */
+  instanceType: stringMatching(
+    'a memory-optimized Graviton DB instance class, for example db.r7g.large',
+    /^db\.r[678]g\.(large|(2|4|8|12|16)?xlarge)$/,
+  ),
+  /** The version to run. Raising it upgrades the database. */
+  engineVersion: auroraVersion,
+  /**
+   * The version of the first deploy. RDS upgrades each region's cluster, and rejects a new minor version for the global one.
+   * @default engineVersion
+   */
+  initialEngineVersion: auroraVersion.optional(),
+  /**
+   * The start, in UTC, of the two hours a week in which RDS may patch and restart the database.
+   * @default - RDS picks a random window for each cluster and instance
+   */
+  maintenanceWindow: maintenanceWindow.optional(),
+});
+
+/** One Sync storage node: a cluster of storage instances with its own Aurora cluster (docs/aws/sync-on-aws.md). */
+const sync = z.strictObject({
+  /**
+   * The serving region that hosts the node. Changing it creates an empty node with another URL.
+   * @default - the first region
+   */
+  region: regionName.optional(),
+  ...clusterSize.shape,
+  /** The node's Aurora cluster, with a writer and a standby. */
+  mysql: mysql.pick({ instanceType: true, engineVersion: true, maintenanceWindow: true }),
+  /** The allowance for Sync, which is added to the environment's budget. @default 1000 */
+  budgetDollarsAMonth: integerBetween(1, 100_000).optional(),
+  /** The quota per user. @default 1000 */
+  quotaMiB: integerBetween(1, 1_000_000).optional(),
+  /**
+   * The number of requests that one IP address may send to the node in five minutes before it gets 503. The dbwriters'
+   * API is exempt.
+   * @default - the node has no web ACL
+   */
+  requestsPerAddressMax: integerBetween(100, 2_000_000).optional(),
+});
+
+const store = z.enum(['cassandra', 'mysql'], { error: 'cassandra or mysql' });
+
+const witness = z.union(
+  [
+    z.strictObject({
+      /** The witness's region, which is the last entry of `regions`. */
+      region: regionName,
+      /** The witness's instance type. */
+      instanceType,
+      /** The size of its data volume. */
+      volumeGiB: integerBetween(10, 4000),
+    }),
+    z.strictObject({
+      /** The reason for having no witness. */
+      none: sentence,
+    }),
+  ],
+  { error: 'region, instanceType and volumeGiB, or none with a sentence' },
+);
+
+const idpKeyName = stringMatching('idp-1, idp-2 and so on', /^idp-[1-9]\d?$/);
+const idpKeyNames = (max: number) => listOf(idpKeyName, { min: 1, max, allowed: `from 1 to ${max} keys` });
+
+/** The keys that sign certificates, if they are in AWS KMS. lib/secrets/idp-keys.ts describes how to rotate them. */
+const idpKeysInKms = z.strictObject({
+  /** The keys to create in each serving region. Never reuse a name for another key. */
+  keys: idpKeyNames(8),
+  /** The keys that relying services use to verify certificates. The first one signs. */
+  published: idpKeyNames(4),
+});
+
+export const twoRegions = z.strictObject({
+  /** The size of each service. */
+  clusters: z.strictObject({
+    /** The public accounts API and pages. */
+    webhead: clusterSize,
+    /** The signing service, which does not scale out by itself. */
+    keysigner: clusterSize,
+    /** The service that writes to the store. */
+    dbwriter: clusterSize,
+    /** The Sync token servers. */
+    tokenserver: clusterSize,
+  }),
+  /** The instances that forward logs to OpenSearch, S3 and CloudWatch. */
+  logRouters: z.strictObject({
+    /** The instance type of the log routers. */
+    instanceType,
+    /** The number of log routers in each serving region. */
+    machines: integerBetween(1, 50),
+  }),
+  /**
+   * The store that the services use. An environment has `ringNodes`, `mysql`, or both during a move.
+   * @default 'cassandra'
+   */
+  store: store.optional(),
+  /** The size of the Cassandra nodes. Has no effect if no region has `ringNodes`. */
+  ring,
+  /** An Aurora MySQL global database for the accounts, with two instances in each serving region. @default - none */
+  mysql: mysql.optional(),
+  /**
+   * Sync storage, with its own Aurora cluster.
+   * @default - Firefox can sync only after an operator adds an external storage node
+   */
+  sync: sync.optional(),
+  /** A Cassandra node in a third region that breaks quorum ties. */
+  witness,
+  /** Whether each serving region has one NAT gateway, or one in every zone. */
+  natGateways: z.enum(['one', 'one-a-zone'], { error: 'one or one-a-zone' }),
+  /** Whether the VPC endpoints are in one of each region's zones, or in all. */
+  endpointZones: z.enum(['one', 'all'], { error: 'one or all' }),
+  /**
+   * Stores the certificate signing keys in KMS. Decide before the first deploy: a later change invalidates every
+   * certificate, because the new key was never published.
+   * @default - the signing service reads the key from a secret and holds it in memory
+   */
+  idpKeysInKms: idpKeysInKms.optional(),
+  /** The OpenSearch domain for logs, in the primary region. */
+  search: z.strictObject({
+    /** An OpenSearch type from `regions/aws-facts.ts`. */
+    instanceType: stringMatching(
+      'an OpenSearch instance type, for example t3.small.search',
+      /^[a-z0-9]+\.[a-z0-9]+\.search$/,
+    ),
+    /** The number of nodes. With 3 or 6, the domain survives the loss of a zone. */
+    machines: integerBetween(1, 9),
+    /** The size of each node's volume. */
+    volumeGiB: integerBetween(10, 3000),
+    /** The number of days for which logs can be searched. */
+    daysKept: integerBetween(1, 90),
+  }),
+  /** Load generators. None runs until a load test scales the group up. @default - none */
+  generators: z
+    .strictObject({
+      /** The instance type of the generators. */
+      instanceType,
+      /** The maximum number of generators. */
+      machinesMax: integerBetween(1, 50),
+    })
+    .optional(),
+  /** The number of requests that one IP address may send in five minutes before the firewall blocks it. */
+  requestsPerAddressMax: integerBetween(100, 2_000_000),
+});
+
+export const oneMachine = z.strictObject({
+  /** A Graviton type from `regions/aws-facts.ts`. */
+  instanceType,
+  /** The size of the data volume. It can only grow. */
+  volumeGiB: integerBetween(8, 500),
+});
+
+export type TwoRegions = z.infer<typeof twoRegions>;
+export type SyncSettings = z.infer<typeof sync>;
+export type StoreKind = z.infer<typeof store>;
+export type OneMachine = z.infer<typeof oneMachine>;
+export type ClusterSize = z.infer<typeof clusterSize>;
