@@ -1,6 +1,7 @@
 /** Extrapolates from a load test how many users the target serves, what limits that number, and what they cost. */
 
 import { explain } from '../../app/cli/explain.ts';
+import { TARGET_UTILIZATION } from '../../cli/cost/assumptions.ts';
 import { criteriaOf } from '../../regions/criteria.ts';
 import { MIXES, type MixName } from '../../regions/traffic.ts';
 import type { Capacity, JudgedCriterion } from './result.ts';
@@ -9,8 +10,6 @@ import { formatNumber } from './verdict/evidence.ts';
 
 /** The users whose busiest hour is the full load (scale 1), in either mix. */
 export const USERS_AT_FULL_LOAD = criteriaOf('accounts')[0]?.count ?? 0;
-/** The target CPU utilization of the services' Auto Scaling policies. */
-export const TARGET_UTILIZATION = 0.5;
 const TEST_ROLES = ['generator', 'mail-sink'];
 const ROUND_DOWN = new Intl.NumberFormat('en-US', { maximumSignificantDigits: 2, roundingMode: 'floor' });
 

@@ -4,6 +4,7 @@
  */
 
 import type { SliceError } from '../../app/loadtest/plan.ts';
+import type { MixName } from '../../regions/traffic.ts';
 
 /** `invalid`: the generator or the host was the bottleneck. `not-measurable`: this run could not test the criterion. */
 export type Verdict = 'pass' | 'fail' | 'invalid' | 'not-measurable';
@@ -96,7 +97,7 @@ export interface RoleCpu {
 
 /** How many users the target serves in their busiest hour. It is extrapolated from the sustained step. */
 export interface Capacity {
-  readonly mix: '2013' | 'today';
+  readonly mix: MixName;
   readonly usersSent: number;
   /** The users of the first limit. Null if `whyUnknown` gives a reason. */
   readonly users: number | null;

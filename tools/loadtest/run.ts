@@ -9,7 +9,7 @@ import type { GeneratorLine, HeldConnections, Plan, ReadyLine, SliceLine } from 
 import { tryGit } from '../../cli/git.ts';
 import { criteriaOf } from '../../regions/criteria.ts';
 import type { MixName } from '../../regions/traffic.ts';
-import { type CapacityRun, estimateCapacity, withPrice } from './capacity.ts';
+import { type CapacityRun, estimateCapacity, USERS_AT_FULL_LOAD, withPrice } from './capacity.ts';
 import { injectFaults, type PlannedFault } from './faults.ts';
 import { watchHost } from './host.ts';
 import { buildTimeline, createMeasurements, percentilesOf, splitIntoPeriods, summarizePeriod } from './measurements.ts';
@@ -57,7 +57,7 @@ export async function runLoadTest(target: Target, options: RunOptions, context: 
   const seconds = steps.reduce((sum, step) => sum + step.seconds, 0);
   checkFaults(target, faults, seconds);
   if (options.accounts !== undefined && target.accountsMax === 0) throw new Error('--accounts: a URL cannot be seeded');
-  const scaledAccountCount = Math.round((criteriaOf('accounts')[0]?.count ?? 0) * Math.min(1, scale));
+  const scaledAccountCount = Math.round(USERS_AT_FULL_LOAD * Math.min(1, scale));
   const accounts = options.accounts ?? Math.min(target.accountsMax, Math.max(ACCOUNTS_MIN, scaledAccountCount));
   const processes = Math.ceil(Math.max(...steps.map(({ rates }) => totalRate(rates))) / RATE_PER_PROCESS);
 
