@@ -11,7 +11,7 @@ import { checkEmailStatus } from './account-scenarios.ts';
 import type { Accounts } from './accounts.ts';
 import { REQUEST_TIMEOUT_MS } from './http.ts';
 import { type Clock, runScenario } from './open-loop.ts';
-import { IDLE_REQUEST, type Plan, SESSION_REQUEST } from './plan.ts';
+import { IDLE_REQUEST, type Plan, SESSION_REQUEST, totalSeconds } from './plan.ts';
 import type { Recorder } from './recorder.ts';
 import { classifyError, UnexpectedStatus } from './responses.ts';
 
@@ -44,7 +44,7 @@ export async function holdConnections(plan: Plan, { accounts, recorder, clock }:
   const { accountsUrl, connections, steps, process, processes } = plan;
   if (connections === undefined) return;
   const readyAt = Math.max(0, clock.now());
-  const endsAt = 1000 * steps.reduce((sum, { seconds }) => sum + seconds, 0);
+  const endsAt = 1000 * totalSeconds(steps);
 
   const holdOne = async ({ name, intervalSeconds, createRequest }: HoldOptions, offsetMs: number) => {
     const finalCheckAt = endsAt + offsetMs / FINAL_CHECK_SPEEDUP;

@@ -4,7 +4,7 @@
  */
 
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
-import { type Plan, SCENARIOS, type ScenarioName, type Step } from './plan.ts';
+import { type Plan, SCENARIOS, type ScenarioName, type Step, totalSeconds } from './plan.ts';
 import type { Recorder } from './recorder.ts';
 import { classifyError } from './responses.ts';
 
@@ -72,7 +72,7 @@ export async function runOpenLoop(schedule: Schedule, { scenarios, recorder, clo
     running.add(run);
   }
   await Promise.all(running);
-  const endsAt = 1000 * schedule.steps.reduce((sum, { seconds }) => sum + seconds, 0);
+  const endsAt = 1000 * totalSeconds(schedule.steps);
   // Wait until the last step has ended, so that the caller's next request is not counted in that step. The loop is
   // needed because a timer may fire early.
   while (clock.now() < endsAt) await clock.sleep(endsAt - clock.now());

@@ -54,6 +54,10 @@ export interface Step {
   readonly rates: Rates;
 }
 
+export function totalSeconds(steps: readonly Step[]): number {
+  return steps.reduce((sum, { seconds }) => sum + seconds, 0);
+}
+
 export interface Endpoints {
   readonly accountsUrl: string;
   /**

@@ -5,7 +5,14 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { explain } from '../../app/cli/explain.ts';
-import type { GeneratorLine, HeldConnections, Plan, ReadyLine, SliceLine } from '../../app/loadtest/plan.ts';
+import {
+  type GeneratorLine,
+  type HeldConnections,
+  type Plan,
+  type ReadyLine,
+  type SliceLine,
+  totalSeconds,
+} from '../../app/loadtest/plan.ts';
 import { tryGit } from '../../cli/git.ts';
 import { criteriaOf } from '../../regions/criteria.ts';
 import type { MixName } from '../../regions/traffic.ts';
@@ -54,7 +61,7 @@ export async function runLoadTest(target: Target, options: RunOptions, context: 
   const scale = options.scale ?? (await chooseScale(target, options));
   const [minRates, connections] = mix === undefined ? [target.minRates, planConnections(scale)] : [];
   const { steps, sliceSeconds } = planWithEnoughSamples({ ...options, scale, minRates });
-  const seconds = steps.reduce((sum, step) => sum + step.seconds, 0);
+  const seconds = totalSeconds(steps);
   checkFaults(target, faults, seconds);
   if (options.accounts !== undefined && target.accountsMax === 0) throw new Error('--accounts: a URL cannot be seeded');
   const scaledAccountCount = Math.round(USERS_AT_FULL_LOAD * Math.min(1, scale));
@@ -246,7 +253,7 @@ async function measureCpu(
   signal: AbortSignal,
 ) {
   const sustainedIndex = steps.findIndex(({ kind }) => kind === 'sustained');
-  const startSeconds = steps.slice(0, sustainedIndex).reduce((sum, { seconds }) => sum + seconds, 0);
+  const startSeconds = totalSeconds(steps.slice(0, sustainedIndex));
   const endSeconds = Math.min(
     startSeconds + (steps[sustainedIndex]?.seconds ?? 0),
     ...faults.map(({ atSeconds }) => atSeconds),

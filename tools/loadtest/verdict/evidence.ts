@@ -89,6 +89,10 @@ export function slicesOf(periods: readonly Period[]): readonly number[] {
   return periods.flatMap(({ slices }) => slices);
 }
 
+export function secondsOf(periods: readonly Period[], { measurements }: Evidence): number {
+  return slicesOf(periods).length * measurements.sliceSeconds;
+}
+
 /** Rounds to three significant digits below 100, and to a whole number otherwise. */
 export function formatNumber(value: number): string {
   return (Math.abs(value) < 100 ? SMALL_NUMBER_FORMAT : LARGE_NUMBER_FORMAT).format(value);

@@ -10,6 +10,7 @@ import {
   type Judgment,
   NO_FAULT_FREE_PERIOD,
   notMeasurable,
+  secondsOf,
   slicesOf,
 } from './evidence.ts';
 import { describeShortRun, samplesNeeded } from './samples.ts';
@@ -71,7 +72,7 @@ export function judgeLatency({ limits }: LatencyCriterion, evidence: Evidence): 
   const scryptText = hasScrypt ? [`scrypt ${formatNumber(scrypt.ms)} ms (mean of ${scrypt.count})`] : [];
   const measured = [...requests.map(({ text }) => text), ...scryptText].join(', ');
   const steps = [...new Set(evidence.periods.map(({ step }) => step))];
-  const shortRun = describeShortRun(steps, slicesOf(periods).length * measurements.sliceSeconds);
+  const shortRun = describeShortRun(steps, secondsOf(periods, evidence));
   const unjudged = checks.filter(({ ms }) => ms === undefined);
   if (unjudged.length === checks.length) return notMeasurable(shortRun || 'too few requests succeeded', measured);
 

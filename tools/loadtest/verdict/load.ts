@@ -17,6 +17,7 @@ import {
   type Judgment,
   NO_FAULT_FREE_PERIOD,
   notMeasurable,
+  secondsOf,
   slicesOf,
 } from './evidence.ts';
 import { samplesNeeded } from './samples.ts';
@@ -54,7 +55,7 @@ export function judgeRate(criterion: Requirement & { kind: 'rate' }, evidence: E
   if (scenarios.some((name) => skipped.includes(name))) return notMeasurable('the target does not have this service');
   const measure = (kind: 'sustained' | 'burst', required: { perSecond: number; minutes: number }) => {
     const periods = faultFreePeriods(evidence, kind);
-    const seconds = slicesOf(periods).length * measurements.sliceSeconds;
+    const seconds = secondsOf(periods, evidence);
     const totals = measurements.totals(slicesOf(periods));
     const { count, errors, errorPercent } = countRequests(totals, requests);
     // Count each sign-up once, without its `email` and `verify` requests.
@@ -140,7 +141,7 @@ export function judgeLag(limits: Requirement & { kind: 'lag' }, evidence: Eviden
     return notMeasurable('the probe has no samples without a fault in each direction');
   const periods = faultFreePeriods(evidence, 'sustained', 'burst');
   // Expect one sample per second. There are fewer if a deploy or a scale-in terminated the probe's instance.
-  const seconds = slicesOf(periods).length * evidence.measurements.sliceSeconds;
+  const seconds = secondsOf(periods, evidence);
   const probedSeconds = Math.min(...directions.map(({ samples }) => samples));
   const judged = LAG_PERCENTILES.filter(([, percentile]) => probedSeconds >= samplesNeeded(percentile));
   const unjudged = LAG_PERCENTILES.slice(judged.length).map(([, percentile]) => percentile);

@@ -1,6 +1,6 @@
 /** The rules for how many samples a load test needs before it judges a percentile. */
 
-import type { Step } from '../../../app/loadtest/plan.ts';
+import { type Step, totalSeconds } from '../../../app/loadtest/plan.ts';
 import { criteriaOf, type Traffic } from '../../../regions/criteria.ts';
 
 const MEDIAN_SAMPLES_MIN = 30;
@@ -30,6 +30,6 @@ export function describeShortRun(steps: readonly Step[], judgedSeconds?: number)
   const need = `${MEDIAN_SAMPLES_MIN} samples for each median need ${neededSeconds} s of sustained load`;
   if ((judgedSeconds ?? sustained.seconds) < sustained.seconds) return `${need} without a fault`;
   // The margin of 5 % covers the rounding of steps to whole slices.
-  const runSeconds = (1.05 * neededSeconds * steps.reduce((sum, { seconds }) => sum + seconds, 0)) / sustained.seconds;
+  const runSeconds = (1.05 * neededSeconds * totalSeconds(steps)) / sustained.seconds;
   return `${need} (--for ${runSeconds <= 120 ? `${Math.ceil(runSeconds)}s` : `${Math.ceil(runSeconds / 60)}m`})`;
 }

@@ -11,6 +11,7 @@ import {
   type Judgment,
   NO_FAULT_FREE_PERIOD,
   notMeasurable,
+  secondsOf,
   slicesOf,
 } from './evidence.ts';
 
@@ -45,7 +46,7 @@ export function judgeConcurrency(evidence: Evidence): Judgment {
     .join(', ');
   if (kinds.some(({ held, count }) => count < held))
     return notMeasurable('not every connection was checked under the full load without a fault', measured);
-  const seconds = slicesOf(periods).length * measurements.sliceSeconds;
+  const seconds = secondsOf(periods, evidence);
   return decideVerdict({
     measured,
     periods,
