@@ -116,7 +116,7 @@ function cachedToken<Token extends { readonly duration: number }>(fetchToken: ()
   let cached: { token: Token; until: number } | undefined;
   const renew = async () => {
     const token = await fetchToken();
-    cached = { token, until: Date.now() + 800 * token.duration };
+    cached = { token, until: Date.now() + 0.8 * 1000 * token.duration };
     return token;
   };
   return { renew, get: async () => (cached !== undefined && Date.now() < cached.until ? cached.token : renew()) };

@@ -28,8 +28,15 @@ export async function createFirefoxScenarios(
   const profileUrl = `${accountsUrl}/profile/v1/profile`;
   // The client library has no method for device commands.
   const transport = createTransport({
-    ...{ url: accountsUrl, fetch: http.fetch, timeoutMs: REQUEST_TIMEOUT_MS, now: Date.now, random: randomBytes },
-    ...{ retriesMax: 0, retryAfterMsMax: 0, pause: async () => undefined, language: undefined },
+    url: accountsUrl,
+    fetch: http.fetch,
+    timeoutMs: REQUEST_TIMEOUT_MS,
+    now: Date.now,
+    random: randomBytes,
+    retriesMax: 0,
+    retryAfterMsMax: 0,
+    pause: async () => undefined,
+    language: undefined,
   });
   let hasStorage = true;
   const signIn = async (account: Account) => {
