@@ -34,13 +34,13 @@ const box = stopLater(
     parameters: ['--public-url', accounts.url, '--token-url', tokens.url, '--storage-url', storage.url],
   }),
 );
-for (const [service, proxy] of Object.entries({
+for (const [service, forwarder] of Object.entries({
   'webhead-primary': accounts,
   tokenserver: tokens,
   syncstorage: storage,
 }))
-  proxy.target = `http://127.0.0.1:${new RegExp(`"service":"${service}".*"port":(\\d+)`).exec(box.logs())?.[1]}`;
-const proxies = [accounts, tokens, storage];
+  forwarder.target = `http://127.0.0.1:${new RegExp(`"service":"${service}".*"port":(\\d+)`).exec(box.logs())?.[1]}`;
+const forwarders = [accounts, tokens, storage];
 const events: Record<string, ReturnType<typeof summarize>> = {};
 
 await record('sign-up', () => signUp(box, USER));
@@ -112,7 +112,7 @@ function createPages(site: string, length: number) {
 /** Each event starts without connections, as it does after the load balancer's idle timeout. */
 async function record(name: string, trigger: () => Promise<unknown>): Promise<void> {
   await takeExchanges();
-  for (const proxy of proxies) proxy.closeIdleConnections();
+  for (const forwarder of forwarders) forwarder.closeIdleConnections();
   await sleep(100);
   await trigger();
   events[name] = summarize(await takeExchanges());
@@ -123,7 +123,7 @@ async function takeExchanges(): Promise<readonly Exchange[]> {
   const taken: Exchange[] = [];
   for (const deadline = Date.now() + EVENT_MS_MAX; Date.now() < deadline; ) {
     await sleep(QUIET_MS);
-    const latest = proxies.flatMap(({ exchanges }) => exchanges.splice(0));
+    const latest = forwarders.flatMap(({ exchanges }) => exchanges.splice(0));
     if (latest.length === 0) return taken;
     taken.push(...latest);
   }

@@ -24,7 +24,7 @@ const percentileColumns = <Row>(getPercentiles: (row: Row) => Percentiles | null
 
 /** The content of the page's `main` element. */
 export function sections(runs: Runs): Html {
-  return html`${sideBySide(runs, verdictBanner)}${[usersSection, criteriaSection, plotsSection, requestsSection, errorsSection, capacitySection, networkSection, costSection, setupSection].map((renderSection) => renderSection(runs))}`;
+  return html`${sideBySide(runs, verdictBanner)}${[capacitySection, criteriaSection, plotsSection, requestsSection, errorsSection, cpuSection, networkSection, costSection, setupSection].map((renderSection) => renderSection(runs))}`;
 }
 
 function verdictBanner(run: LoadTestResult): Html {
@@ -41,7 +41,7 @@ function verdictBanner(run: LoadTestResult): Html {
 <dl>${facts.map(([name, value]) => html`<div><dt>${name}</dt><dd>${value}</dd></div>`)}</dl></div>`;
 }
 
-function usersSection(runs: Runs): Html | null {
+function capacitySection(runs: Runs): Html | null {
   if (!runs.some(({ capacity }) => capacity)) return null;
   const answers = sideBySide(runs, ({ capacity }) => {
     const [answer = null, ...details] = capacity ? describeCapacity(capacity) : [];
@@ -125,7 +125,7 @@ function errorsSection(runs: Runs): Html {
   return section('Errors', [totals, ...timelines], 'No error was recorded.');
 }
 
-function capacitySection(runs: Runs): Html {
+function cpuSection(runs: Runs): Html {
   const rows = runs.map((run) => run.cpu);
   const tooFew = html`<b class="badge fail">too few</b>`;
   const content = table('CPU used in this test, and CPU that one prod region needs to serve the full load', rows, {
