@@ -7,6 +7,7 @@ import { StringDecoder } from 'node:string_decoder';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runCommand } from '../../../cli/run-command.ts';
 import { systemClock } from '../../../cli/this-process.ts';
+import { retry } from '../../waiting.ts';
 import type { Program, RunContext } from './target.ts';
 
 export const RELEASE_DIR = '/opt/picl-idp/release';
@@ -104,11 +105,9 @@ export async function retryFor<Result>(
   timeoutMs: number,
   signal: AbortSignal,
 ): Promise<Result> {
-  for (const deadline = Date.now() + timeoutMs; ; await sleep(POLL_INTERVAL_MS, undefined, { signal })) {
-    try {
-      return await attempt();
-    } catch (error) {
-      if (Date.now() > deadline) throw error;
-    }
-  }
+  const deadline = Date.now() + timeoutMs;
+  return retry(attempt, {
+    shouldRetry: () => Date.now() <= deadline,
+    pause: () => sleep(POLL_INTERVAL_MS, undefined, { signal }),
+  });
 }
