@@ -66,7 +66,7 @@ test('a dbwriter process in replicated mode is healthy without storage, and dele
     MYSQL_REPLICATED: true,
     STORAGE_URL: node,
     STORAGE_SECRET: `file:${folder}/pair`,
-    PURGE_DAILY: true,
+    STORAGE_CLUSTERED: true,
   });
   const dbwriter = forkService('app/services/dbwriter/main.ts', variables);
   stack.defer(async () => expect(await stopProcess(dbwriter, 'SIGTERM')).toBe(0));
