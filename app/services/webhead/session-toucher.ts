@@ -1,5 +1,6 @@
 /** Updates a session's last access time. Writes are throttled and run in the background. */
 
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { LRUCache } from 'lru-cache';
 import type { Log } from '../../platform/log.ts';
 import type { AccountWriter } from '../../storage/commands/table.ts';
@@ -55,8 +56,9 @@ export function createSessionToucher({
       writesInFlight += 1;
       touchedAt.set(token.storedId, now());
       if (isForSync) syncedAt.set(token.storedId, now());
-      writer
-        .touchSession({ proof, request: context, ...(isForSync ? { isForSync } : {}) })
+      // Let the caller send its response first.
+      nextIteration()
+        .then(() => writer.touchSession({ proof, request: context, ...(isForSync ? { isForSync } : {}) }))
         .catch((error: unknown) => log.warn({ err: error, uid: token.uid }, 'failed to update the session access time'))
         .finally(() => {
           writesInFlight -= 1;

@@ -95,9 +95,6 @@ function signCertificate({ keysigner, toucher }: WebheadService): Route {
       if (!account.verified) throw serviceError('UNVERIFIED_ACCOUNT');
       const missing = missingKeyField(publicKey);
       if (missing !== undefined) throw missingParameter(missing);
-      // Update the session's last access time. This counts as Sync activity, because certificates are used only with
-      // token servers.
-      toucher.touch({ token, account, proof, context, isForSync: true });
       const { uid, email, generation, keysChangedAt } = account;
       const lastAuthAt = Math.floor(token.createdAt / 1000);
       const certificateRequest = {
@@ -113,6 +110,9 @@ function signCertificate({ keysigner, toucher }: WebheadService): Route {
       // Load tests send `x-timing: hop` to measure network and load balancer latency between webhead and keysigner,
       // excluding signing time.
       const signed = await keysigner.signCertificate(certificateRequest, { isTimed: headers['x-timing'] === 'hop' });
+      // Update the session's last access time only now, so that the write does not compete with the signature. This
+      // counts as Sync activity, because certificates are used only with token servers.
+      toucher.touch({ token, account, proof, context, isForSync: true });
       switch (signed.outcome) {
         case 'signed':
           if (signed.hopMs !== undefined) setHeader('server-timing', `hop;dur=${signed.hopMs.toFixed(3)}`);

@@ -1,10 +1,11 @@
 /** Tests the details of the HTTP API that clients depend on. */
 
 import { generateKeyPairSync } from 'node:crypto';
-import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
+import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { type AccountsService, startAccountsService } from '../../../support/accounts-service.ts';
 import { address, authPW, bySession, type Signing, signedClient } from '../../../support/signed-client.ts';
 import { PUBLIC_URL } from '../../../support/store-fixture.ts';
+import { until } from '../../../support/until.ts';
 
 let accounts: AccountsService;
 let call: ReturnType<typeof signedClient>['call'];
@@ -311,6 +312,23 @@ describe('a certificate', () => {
       'fxa-tokenVerified': true,
       'fxa-keysChangedAt': clock.now,
     });
+  });
+
+  test("is signed before the write of its session's access time starts", async () => {
+    const { token } = await create();
+    const { keysigner } = accounts.service;
+    const { signCertificate } = keysigner;
+    const write = jest.spyOn(accounts.fixture.writer, 'touchSession');
+    let writesWhenSigned: number | undefined;
+    const signing = jest.spyOn(keysigner, 'signCertificate').mockImplementation((request) =>
+      signCertificate(request).finally(() => {
+        writesWhenSigned = write.mock.calls.length;
+      }),
+    );
+    expect((await sign(token, { publicKey: key, duration: 1000 })).status).toBe(200);
+    await until('the write', () => write.mock.calls.length === 1);
+    for (const spy of [write, signing]) spy.mockRestore();
+    expect(writesWhenSigned).toBe(0);
   });
 
   test('requires a signed payload hash', async () => {
