@@ -69,7 +69,7 @@ export function findBottlenecks(
       bottlenecks.add(`${role}: the peak needs the CPUs of ${needed} x ${instanceType}, the maximum is ${machinesMax}`);
   }
   const databaseVcpus = Math.ceil(averageVcpus('syncstorage', loads) * loads.sync.mix.peakToAverage);
-  const volumeGib = Math.ceil(storedGb(loads.sync) / GB_PER_GIB / BOX_VOLUME_USE_MAX);
+  const volumeGib = boxVolumeGib(storedGb(loads.sync));
   for (const { stack, resource } of resources) {
     const { DBInstanceClass: dbClass, Size: size } = resource.Properties ?? {};
     if (stack.layer === 'syncdb' && typeof dbClass === 'string' && databaseVcpus > auroraVcpus(dbClass))
@@ -78,6 +78,11 @@ export function findBottlenecks(
       bottlenecks.add(`box: the Sync data needs a volume of ${volumeGib} GiB, volumeGiB is ${size}`);
   }
   return [...bottlenecks];
+}
+
+/** The smallest volume on which a box can hold and back up this much Sync data. */
+export function boxVolumeGib(dataGb: number): number {
+  return Math.ceil(dataGb / GB_PER_GIB / BOX_VOLUME_USE_MAX);
 }
 
 /** For example 2 for `db.r7g.large`, 4 for `xlarge` and 8 for `2xlarge`. */

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type AssembledStack, readAssembly } from '../../cli/assembly.ts';
+import { boxVolumeGib } from '../../cli/cost/capacity.ts';
 import { priceEnvironment } from '../../cli/cost/price-environment.ts';
 import { synthesizeUnchecked } from '../../cli/topology/synthesize-unchecked.ts';
 import { INSTANCE_TYPES } from '../../regions/aws-facts.ts';
@@ -14,7 +15,7 @@ import { MIXES } from '../../regions/traffic.ts';
 import type { Capacity } from './result.ts';
 import type { Target } from './targets/target.ts';
 
-/** A box's volume keeps this much for the accounts and logs, and the schema allows 500 GiB. */
+/** The schema allows no larger volume. */
 const BOX_VOLUME_GIB = { min: 10, max: 500 };
 
 /** Prices the target for its users. A local box is priced as an EC2 instance with as many cores. */
@@ -33,7 +34,9 @@ function boxOnAws(cores: number, storedGb: number) {
   if (box === undefined) throw new Error('regions/ has no environment with the shape oneMachine');
   const types = Object.keys(INSTANCE_TYPES).filter((type) => type.startsWith('c7g.'));
   const instanceType = types.find((type) => (INSTANCE_TYPES[type]?.vcpus ?? 0) >= cores) ?? types.at(-1) ?? '';
-  const volumeGiB = Math.min(BOX_VOLUME_GIB.max, BOX_VOLUME_GIB.min + Math.ceil(storedGb));
+  const volumeGiB = Math.max(BOX_VOLUME_GIB.min, boxVolumeGib(storedGb));
+  if (volumeGiB > BOX_VOLUME_GIB.max)
+    throw new Error(`their Sync data needs a volume of ${volumeGiB} GiB, and a box has at most ${BOX_VOLUME_GIB.max}`);
   const environment = { ...box, shape: { oneMachine: { instanceType, volumeGiB } } };
   return { environment, of: `${box.name} on a ${instanceType} with ${volumeGiB} GiB` };
 }

@@ -8,6 +8,8 @@ import { MIXES } from '../../../regions/traffic.ts';
 import { type CapacityRun, describeCapacity, estimateCapacity } from '../../../tools/loadtest/capacity.ts';
 import { chooseMix } from '../../../tools/loadtest/profiles.ts';
 import type { Verdict } from '../../../tools/loadtest/result.ts';
+import { boxTarget } from '../../../tools/loadtest/targets/local.ts';
+import { priceUsers } from '../../../tools/loadtest/variants.ts';
 
 const criterion = (id: number, verdict: Verdict) => ({ id, verdict, name: '', measured: null, target: '', reason: '' });
 const RUN: CapacityRun = {
@@ -65,6 +67,13 @@ describe('the capacity', () => {
   ])('is unknown for %j', (change, reason) => {
     const { users, whyUnknown } = estimateCapacity({ ...RUN, ...change }, 2);
     expect([users, whyUnknown]).toEqual([null, expect.stringContaining(reason)]);
+  });
+
+  test('of a box is priced with a volume on which its Sync data can be backed up', () => {
+    const price = (storedGb: number) =>
+      priceUsers({ ...boxTarget(), hostCores: 2 }, { ...estimateCapacity(RUN, 2), users: 10_000, storedGb });
+    expect(price(50)?.of).toBe('dev on a c7g.large with 140 GiB');
+    expect(() => price(200)).toThrow('needs a volume of 559 GiB, and a box has at most 500');
   });
 
   test('names the requests that the target could not receive', () => {
