@@ -1,6 +1,6 @@
 /** Command-line options shared by several operator commands. */
 
-import { Option } from 'commander';
+import { InvalidArgumentError, Option } from 'commander';
 import { readEndpoint } from '../app/cli/options.ts';
 
 const ASSEMBLY_FOLDER = 'cdk.out';
@@ -32,6 +32,15 @@ export function contactOption(): Option {
     '--contact <host:port>',
     'connect to this Cassandra node, load balancer or forwarded port, instead of opening a tunnel',
   ).argParser(readEndpoint);
+}
+
+/** Parses `--users`, which may have separators between thousands. */
+export function usersUpTo(max: number): (text: string) => number {
+  return (text) => {
+    const digits = text.trim().replace(/[,_ ](?=\d{3}(\D|$))/g, '');
+    if (/^[1-9]\d*$/.test(digits) && Number(digits) <= max) return Number(digits);
+    throw new InvalidArgumentError(`got ${text}, allowed: a whole number from 1 to ${max}`);
+  };
 }
 
 /** Loads `regions/` only when a command runs, so that `--help` stays fast. */

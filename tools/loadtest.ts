@@ -7,6 +7,7 @@ import { explain } from '../app/cli/explain.ts';
 import { integerUpTo, parseServiceUrl } from '../app/cli/options.ts';
 import { escapeForTerminal } from '../app/platform/terminal-text.ts';
 import { decodeText, parseUserJson } from '../app/platform/user-json.ts';
+import { usersUpTo } from '../cli/options.ts';
 import { USERS_AT_FULL_LOAD } from './loadtest/capacity.ts';
 import { withRunContext } from './loadtest/context.ts';
 import { FAULTS, type PlannedFault } from './loadtest/faults.ts';
@@ -49,7 +50,7 @@ const options = new Command('npm run loadtest --')
   .option('--scale <share>', 'fraction of the full load to send (default: depends on the target)', parseScale)
   .addOption(
     new Option('--users <number>', 'send the busiest hour of this many users, instead of --scale')
-      .argParser(integerUpTo(20_000_000))
+      .argParser(usersUpTo(20_000_000))
       .conflicts('scale'),
   )
   .option('--mix <name>', 'the traffic: 2013, today, or a JSON file of scenarios per second', '2013')

@@ -2,7 +2,7 @@
 
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { jsonOption } from '../../app/cli/options.ts';
-import { assemblyOption } from '../options.ts';
+import { assemblyOption, usersUpTo } from '../options.ts';
 import type { CostOptions } from './print-cost.ts';
 
 const REQUESTS_PER_SECOND_MAX = 1_000_000;
@@ -14,7 +14,7 @@ export function costCommand(): Command {
     .argument('<environment>', 'for example prod')
     .addOption(
       new Option('--users <count>', "price this many users of today's Firefox, for example 50000")
-        .argParser(parseUsers)
+        .argParser(usersUpTo(USERS_MAX))
         .conflicts('requestsPerSecond'),
     )
     .option(
@@ -39,11 +39,4 @@ function parseRate(text: string): number {
   const rate = Number(text);
   if (rate > 0 && rate <= REQUESTS_PER_SECOND_MAX) return rate;
   throw new InvalidArgumentError(`got ${text}, allowed: a number above 0 and up to ${REQUESTS_PER_SECOND_MAX}`);
-}
-
-/** Accepts separators between thousands. */
-function parseUsers(text: string): number {
-  const digits = text.trim().replace(/[,_ ](?=\d{3}(\D|$))/g, '');
-  if (/^[1-9]\d*$/.test(digits) && Number(digits) <= USERS_MAX) return Number(digits);
-  throw new InvalidArgumentError(`got ${text}, allowed: a whole number from 1 to ${USERS_MAX}`);
 }

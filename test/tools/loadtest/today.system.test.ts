@@ -10,7 +10,7 @@ const folder = tempDir();
 test(
   "today's mix gets right responses, and no criterion is judged whose traffic it does not send",
   async () => {
-    const run = startLoadTest(folder, ['--target', 'box', '--mix', 'today', '--users', '1000', '--for', '10s']);
+    const run = startLoadTest(folder, ['--target', 'box', '--mix', 'today', '--users', '1,000', '--for', '10s']);
     await run.exitCode;
     const { steps, criteria, capacity } = run.result();
     const requests = steps.flatMap((step) => step.requests);
