@@ -14,6 +14,7 @@ import {
   AUDIT_REQUEST,
   FIREFOX_SCENARIOS,
   type GeneratorLine,
+  needsDevices,
   type Plan,
   SCENARIOS,
   type ScenarioName,
@@ -47,9 +48,9 @@ export async function runGenerator(plan: Plan, print: (line: GeneratorLine) => v
     tokensUrl === undefined
       ? undefined
       : await createSyncScenarios({ ...plan, tokensUrl }, { accounts, http, prepare });
-  const needsDevices = FIREFOX_SCENARIOS.some((name) => plan.steps.some(({ rates }) => (rates[name] ?? 0) > 0));
+  const hasDevices = needsDevices(plan.steps);
   const firefoxScenarios =
-    tokensUrl !== undefined && needsDevices
+    tokensUrl !== undefined && hasDevices
       ? await createFirefoxScenarios({ ...plan, tokensUrl }, { accounts, http, prepare })
       : {};
   const createdAccounts = createSample<Account>(AUDITED_ACCOUNTS_MAX);
@@ -67,7 +68,7 @@ export async function runGenerator(plan: Plan, print: (line: GeneratorLine) => v
   const scenarios = new Map(
     SCENARIOS.flatMap((name) => (scenariosByName[name] === undefined ? [] : [[name, scenariosByName[name]] as const])),
   );
-  const unused: readonly ScenarioName[] = needsDevices ? [] : FIREFOX_SCENARIOS;
+  const unused: readonly ScenarioName[] = hasDevices ? [] : FIREFOX_SCENARIOS;
   const skipped = SCENARIOS.filter((name) => !scenarios.has(name) && !unused.includes(name));
   print({ type: 'ready', ...cpuSpeed, skipped });
 

@@ -58,6 +58,11 @@ export function totalSeconds(steps: readonly Step[]): number {
   return steps.reduce((sum, { seconds }) => sum + seconds, 0);
 }
 
+/** Whether any step sends a request of today's Firefox, for which devices must sign in first. */
+export function needsDevices(steps: readonly Step[]): boolean {
+  return FIREFOX_SCENARIOS.some((name) => steps.some(({ rates }) => (rates[name] ?? 0) > 0));
+}
+
 export interface Endpoints {
   readonly accountsUrl: string;
   /**

@@ -8,6 +8,7 @@ import { explain } from '../../app/cli/explain.ts';
 import {
   type GeneratorLine,
   type HeldConnections,
+  needsDevices,
   type Plan,
   type ReadyLine,
   type SliceLine,
@@ -72,7 +73,7 @@ export async function runLoadTest(target: Target, options: RunOptions, context: 
   const shortRun = describeShortRun(steps);
   if (shortRun && !isToday) context.log(`this run is too short to judge all latencies: ${shortRun}`);
   const cost = isToday ? 'the budget applies to the 2013 mix' : await priceProduction(target.topology?.mysqlClass);
-  const runningTarget = await target.open({ accounts, processes, seconds, needsStorage: isToday }, context);
+  const runningTarget = await target.open({ accounts, processes, seconds, needsStorage: needsDevices(steps) }, context);
   const schedule = { steps, sliceSeconds, seconds, faults, connections, isLocal: target.isLocal };
   const observed = await applyLoad(runningTarget, schedule, context);
   const { measurements } = observed;

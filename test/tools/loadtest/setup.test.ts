@@ -5,6 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, jest, test } from '@jest/globals';
 import { explain } from '../../../app/cli/explain.ts';
+import { needsDevices } from '../../../app/loadtest/plan.ts';
 import { withRunContext } from '../../../tools/loadtest/context.ts';
 import { injectFaults } from '../../../tools/loadtest/faults.ts';
 import { parseDuration, parseFaults } from '../../../tools/loadtest/options.ts';
@@ -66,6 +67,14 @@ describe('profiles', () => {
       [54, 0.2, 5],
     ]);
   });
+
+  test.each([
+    [undefined, false],
+    [{ poll: 5, 'tabs-write': 0 }, false],
+    [{ poll: 5, 'tabs-write': 1 }, true],
+  ])('the mix %j needs signed-in devices: %s', (mix, expected) =>
+    expect(needsDevices(planSteps({ profile: 'smoke', scale: 1, mix }).steps)).toBe(expected),
+  );
 
   test('a duration shortens every step, and a mix and a scale set the rates', () => {
     const { steps } = planSteps({ profile: 'burst', scale: 0.5, seconds: 45, mix: { login: 4 } });
