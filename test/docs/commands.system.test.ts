@@ -89,7 +89,6 @@ test('covers every page that contains AWS CLI commands', () =>
     'operations/disaster-recovery.md',
     'operations/store-move.md',
     'runbook.md',
-    'self-hosting/self-hosting.md',
   ]));
 
 describe('clients', () => {

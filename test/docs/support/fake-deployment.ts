@@ -5,11 +5,9 @@ import { CloudFormationClient, CreateStackCommand, DescribeStackResourceCommand 
 import {
   CreateLaunchTemplateCommand,
   CreateTagsCommand,
-  CreateVolumeCommand,
   DescribeSubnetsCommand,
   EC2Client,
   RunInstancesCommand,
-  type TagSpecification,
 } from '@aws-sdk/client-ec2';
 import { CreateAliasCommand, CreateKeyCommand, KMSClient } from '@aws-sdk/client-kms';
 import { type AssembledStack, asArray, asObject, type Properties, resourcesOf, tagOf } from '../../../cli/assembly.ts';
@@ -53,8 +51,6 @@ export async function createFakeDeployment({ url, stacks, certificateArn }: Depl
       new RunInstancesCommand({ ...LaunchTemplateData, ...counts, TagSpecifications: [...TagSpecifications] }),
     );
   }
-  const box: TagSpecification = { ResourceType: 'volume', Tags: [{ Key: 'Name', Value: 'dev box' }] };
-  await ec2.send(new CreateVolumeCommand({ AvailabilityZone: 'us-east-1a', Size: 1, TagSpecifications: [box] }));
   const { KeyMetadata: key } = await kms.send(new CreateKeyCommand({}));
   await kms.send(new CreateAliasCommand({ AliasName: 'alias/picl-idp/prod/idp-1', TargetKeyId: key?.KeyId }));
   await createStacks(new CloudFormationClient(settings), { stacks, certificateArn, vpcId: subnet?.VpcId ?? '' });
