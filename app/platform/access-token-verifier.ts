@@ -33,11 +33,13 @@ export async function verifyAccessToken(token: string, { keys, issuer, now }: Ve
   const header = decodeObject(encodedHeader);
   if (typeof header?.['alg'] !== 'string') throw new errors.JWSInvalid('the token is not a JWT');
   if (header['alg'] !== 'RS256') throw new errors.JOSEAlgNotAllowed('"alg" must be RS256');
-  if ('crit' in header) throw new errors.JOSENotSupported(`"crit": got ${JSON.stringify(header['crit'])}, allowed: none`);
-  const key = KeyObject.from((await keys({ ...header, alg: 'RS256' }, { payload, signature })) as webcrypto.CryptoKey);
-  if ((key.asymmetricKeyDetails?.modulusLength ?? 0) < MODULUS_BITS_MIN)
+  if ('crit' in header)
+    throw new errors.JOSENotSupported(`"crit": got ${JSON.stringify(header['crit'])}, allowed: none`);
+  const key = (await keys({ ...header, alg: 'RS256' }, { payload, signature })) as webcrypto.CryptoKey;
+  if ((key.algorithm as webcrypto.RsaKeyAlgorithm).modulusLength < MODULUS_BITS_MIN)
     throw new errors.JWKSInvalid(`the signing key has fewer than ${MODULUS_BITS_MIN} bits`);
-  if (!verify('sha256', Buffer.from(`${encodedHeader}.${payload}`), key, Buffer.from(signature, 'base64url')))
+  const signed = Buffer.from(`${encodedHeader}.${payload}`);
+  if (!verify('sha256', signed, KeyObject.from(key), Buffer.from(signature, 'base64url')))
     throw new errors.JWSSignatureVerificationFailed();
   if (typeof header['typ'] !== 'string' || !ACCESS_TOKEN_TYPE.test(header['typ']))
     throw new errors.JWTInvalid('"typ" must be at+jwt');

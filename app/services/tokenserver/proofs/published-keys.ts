@@ -22,7 +22,8 @@ export function createPublishedKeys(oauthUrl: string): JWTVerifyGetKey {
   });
   let fetchedAt = Date.now();
   return async (header, token) => {
-    if (keys.jwks() !== undefined && Date.now() - fetchedAt > RELOAD_EVERY_MS) {
+    // The time is checked first, because `jwks` copies the whole key set.
+    if (Date.now() - fetchedAt > RELOAD_EVERY_MS && keys.jwks() !== undefined) {
       // Only the request that triggers the reload waits for it. Others use the cached keys.
       fetchedAt = Date.now();
       await keys.reload().catch(() => undefined);
