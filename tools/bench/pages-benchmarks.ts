@@ -1,6 +1,9 @@
 /** Benchmarks of the sign-in page in a browser with an empty cache. */
 
+import { once } from 'node:events';
 import { existsSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import type { Browser, Page } from 'playwright-core';
 import { EXECUTABLE, startBrowser } from '../../test/support/browser.ts';
 import { type Benchmark, median } from './benchmark.ts';
@@ -8,6 +11,9 @@ import { startServices } from './services.ts';
 import type { Workbench } from './workbench.ts';
 
 const ROUNDS = 15;
+const BARE_ROUNDS = 7;
+const BARE_PAGE = `<!doctype html><link rel="icon" href="data:,"><form id="sign-in"><input name="email"></form>
+<script>document.forms[0].email.focus()</script>`;
 const missing = () => (existsSync(EXECUTABLE) ? [] : [`a browser: ${EXECUTABLE}`]);
 
 /** The compressed transfer size of the page and its resources, including response headers. */
@@ -33,10 +39,24 @@ export const pagesReady: Benchmark = {
   run: async (bench) => {
     const times = await measureColdLoads(bench, { rounds: bench.rounds(ROUNDS), open: measureReadyMs });
     const value = median(times);
-    const details = [`slowest of ${times.length}: ${Math.max(...times).toFixed(1)} ms`];
+    const bareUrl = await serveBarePage(bench);
+    const open = (page: Page) => measureReadyMs(page, bareUrl);
+    const bareMs = median(await measureColdLoads(bench, { rounds: bench.rounds(BARE_ROUNDS), open }));
+    const details = [
+      `slowest of ${times.length}: ${Math.max(...times).toFixed(1)} ms`,
+      `a page with one field and no resources: ${bareMs.toFixed(1)} ms`,
+    ];
     return { value, baseline: 1, ratio: value, unit: 'ms', details };
   },
 };
+
+/** Serves a page that shows the browser's own share of the time. @returns its URL */
+async function serveBarePage(bench: Workbench): Promise<string> {
+  const server = createServer((_, response) => response.writeHead(200, { 'content-type': 'text/html' }).end(BARE_PAGE));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  bench.addCleanup(() => server.close());
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+}
 
 /** Opens the page `rounds` times, each in a fresh browser context. @returns each round's measurement */
 async function measureColdLoads<Sample>(
