@@ -5,6 +5,7 @@ import { accountsGrowth } from './accounts-growth.ts';
 import type { Benchmark } from './benchmark.ts';
 import { boxMemory, boxReady, boxUnavailable } from './box-benchmarks.ts';
 import { cassandraCreate, cassandraStatusPoll, clusterReady } from './cassandra/benchmarks.ts';
+import { boxDeviceDay } from './device-day.ts';
 import { keysignerSign } from './keysigner-sign.ts';
 import { login, loginCpu, loginFlood } from './login-benchmarks.ts';
 import { logsLag } from './logs/lag.ts';
@@ -65,6 +66,7 @@ export const BENCHMARKS: readonly Benchmark[] = [
   boxMemory,
   boxReady,
   boxUnavailable,
+  boxDeviceDay,
   pagesSize,
   pagesReady,
   synthCold,

@@ -104,13 +104,13 @@ interface Box {
   stop(): Promise<void>;
 }
 
-/** Runs `npm start` and waits for its ready line. */
-async function startBox(bench: Workbench): Promise<Box> {
+/** Runs `npm start` in a checkout, and waits for its ready line. */
+export async function startBox(bench: Workbench, cwd = process.cwd()): Promise<Box> {
   const startedAt = performance.now();
   const dataFolder = await mkdtemp(join(bench.folder, 'data-'));
   const args = ['start', '--', '--port', '0', '--mail-port', '0', '--data', dataFolder];
   const { pid, child, kill } = manageProcess(bench, 'npm start', (output) =>
-    spawn('npm', args, { stdio: ['ignore', 'pipe', output], env: { ...process.env, TMPDIR: bench.folder } }),
+    spawn('npm', args, { cwd, stdio: ['ignore', 'pipe', output], env: { ...process.env, TMPDIR: bench.folder } }),
   );
   let stdout = '';
   const url = await new Promise<string>((resolve) => {
