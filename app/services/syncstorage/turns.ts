@@ -105,20 +105,25 @@ function createEventLoopBudget() {
   const waiting: (() => void)[] = [];
   let spentMs = 0;
   let isScheduled = false;
+  // Waking only one task per iteration would turn a stall into an outage: a backlog makes iterations slow, and each
+  // write would need its own flush.
+  const wakeUntilFull = () => {
+    if (spentMs >= SLICE_MS || waiting.length === 0) return;
+    waiting.shift()?.();
+    // A tick that a microtask queues runs after all microtasks, so the woken task has spent its time by then.
+    queueMicrotask(() => process.nextTick(wakeUntilFull));
+  };
   const schedule = () => {
     if (isScheduled) return;
     isScheduled = true;
     setImmediate(() => {
       [spentMs, isScheduled] = [0, false];
-      waiting.shift()?.();
+      wakeUntilFull();
     });
   };
   return {
     isFull: () => spentMs >= SLICE_MS || waiting.length > 0,
-    /**
-     * Waits for a later iteration. One waiter is woken per iteration, in FIFO order. When that waiter calls `spend`,
-     * the next wake-up is scheduled.
-     */
+    /** Waits for a later iteration. Waiters are woken in FIFO order, and must then call `spend`. */
     nextIteration: () => new Promise<void>((start) => waiting.push(start)),
     spend: (ms: number) => {
       spentMs += ms;

@@ -1,5 +1,6 @@
-/** Tests how long the scheduler pauses a user after a long step. */
+/** Tests how the scheduler shares the event loop after a long step. */
 
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { afterEach, expect, jest, test } from '@jest/globals';
 import { createUserScheduler } from '../../../../app/services/syncstorage/turns.ts';
 
@@ -23,4 +24,28 @@ test('pauses are short for a lone user, and longer for two seconds after another
   const shared = await pauseAfter40Ms();
   now += 2000;
   expect([alone, shared, await pauseAfter40Ms()]).toEqual([2, 10, 2]);
+});
+
+test.each([
+  { taskMs: 0.125, perIteration: [1, 40, 40] },
+  { taskMs: 6, perIteration: [1, 1, 1] },
+])('each iteration after a stall spends its time slice on waiting tasks of $taskMs ms', async (example) => {
+  let now = 0;
+  jest.spyOn(performance, 'now').mockImplementation(() => now);
+  const run = createUserScheduler(() => undefined);
+  let started = 0;
+  function* work(ms: number) {
+    yield;
+    started += 1;
+    now += ms;
+  }
+  const backlog = Array.from({ length: 101 }, (_, uid) => run(uid, work(uid === 0 ? 100 : example.taskMs)));
+  const perIteration: number[] = [];
+  while (perIteration.length < 3) {
+    perIteration.push(started);
+    started = 0;
+    await nextIteration();
+  }
+  await Promise.all(backlog);
+  expect(perIteration).toEqual(example.perIteration);
 });
