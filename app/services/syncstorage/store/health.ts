@@ -18,8 +18,11 @@ const DISK_ERRORS = [8, 10, 13];
 const PRIMARY_CODE_MASK = 0xff;
 
 interface StorageHealth {
-  /** @throws an error whose `publicReason` says why uploads would fail */
-  check(): void;
+  /**
+   * @returns whether it made a test write, which the caller must flush
+   * @throws an error whose `publicReason` says why uploads would fail
+   */
+  check(): boolean;
   /**
    * Records an error from a request. After a disk error, `check` fails until a test write of the maximum upload size
    * succeeds.
@@ -45,7 +48,7 @@ export function createStorageHealth(database: DatabaseSync, options: HealthOptio
       const free = file === null ? Number.POSITIVE_INFINITY : freeBytes(dirname(file));
       if (free < FREE_BYTES_MIN)
         throw unhealthy('the disk is full', `${file}: ${free} bytes are free, ${FREE_BYTES_MIN} are required`);
-      if (!hasFailed && now() - probedAt < PROBE_EVERY_MS) return;
+      if (!hasFailed && now() - probedAt < PROBE_EVERY_MS) return false;
       try {
         // After a failure, test a full-size write, because free space does not reflect disk quotas or file size limits.
         if (hasFailed) writeProbe.run(LIMITS.max_request_bytes);
@@ -56,6 +59,7 @@ export function createStorageHealth(database: DatabaseSync, options: HealthOptio
         throw unhealthy('the records cannot be written', `${file}: a test write failed`, cause);
       }
       [hasFailed, probedAt] = [false, now()];
+      return true;
     },
     noteFailure: (error) => {
       const { errcode = 0 } = error as { readonly errcode?: number };

@@ -1,6 +1,7 @@
 /**
- * The record store on SQLite. Operations are isolated because the only writer runs a user's tasks one at a time. A task
- * that writes ends only after the flush, so no later task reads data that a host crash could undo.
+ * The record store on SQLite. Operations are isolated because the only writer runs a user's tasks one at a time. A write
+ * is acknowledged, and its user's next task starts, only after a successful flush. No client therefore sees data that a
+ * host crash could undo.
  */
 
 import type { DatabaseSync } from 'node:sqlite';
@@ -16,6 +17,9 @@ import { createRevokedUsers, type RevokedUsers } from './revoked-users.ts';
 import { journalStatementsInMemory, type Steps } from './steps.ts';
 import { withTimestampCache } from './timestamp-cache.ts';
 import { createStorageWriter, type StorageWriter } from './writer.ts';
+
+/** The health check reads and flushes under this uid, which no user has. */
+const PROBE_UID = 0;
 
 interface SqliteOptions {
   /** This node's URL. */
@@ -34,6 +38,7 @@ interface Dependencies {
   readonly cleaner: Cleaner;
   readonly revoked: RevokedUsers;
   readonly flush: Flusher['flush'];
+  readonly isFlushed: Flusher['isFlushed'];
   readonly quotaBytes: number | undefined;
 }
 
@@ -44,28 +49,28 @@ export function createSqliteStore(
 ): RecordStore & Pick<Dependencies, 'writer'> {
   journalStatementsInMemory(database);
   const addresses = saveCurrentAddress(database, address);
-  const { flush, close } = createFlusher(database, flushFile);
+  const { flush, isFlushed, close } = createFlusher(database, flushFile);
   const uncachedReader = createStorageReader(database, now);
   const { reader, writer } = withTimestampCache({ reader: uncachedReader, writer: createStorageWriter(database, now) });
-  const durably = async (write: () => unknown) => {
+  const durably = async (uid: number, write: () => unknown) => {
     write();
-    await flush();
+    await flush(uid);
   };
   const batches = createBatches(database, now);
   const cleaner = createCleaner(database, now);
   const revoked = createRevokedUsers(database, now);
   const health = createStorageHealth(database, { now: () => performance.now() });
   return {
-    users: createUserOperations({ reader, writer, batches, cleaner, revoked, flush, quotaBytes }),
+    users: createUserOperations({ reader, writer, batches, cleaner, revoked, flush, isFlushed, quotaBytes }),
     admin: {
       usageOf: async (uid) => reader.usage(uid),
-      deleteData: (uid) => durably(() => writer.deleteCollections(uid)),
-      revokeUploads: (uid) => durably(() => revoked.add([uid])),
-      revokeTokens: (uid, before) => durably(() => revoked.revokeTokens(uid, before)),
+      deleteData: (uid) => durably(uid, () => writer.deleteCollections(uid)),
+      revokeUploads: (uid) => durably(uid, () => revoked.add([uid])),
+      revokeTokens: (uid, before) => durably(uid, () => revoked.revokeTokens(uid, before)),
       clean: async () => cleaner.clean(),
       ping: async () => {
-        uncachedReader.userModified(0);
-        await durably(health.check);
+        uncachedReader.userModified(PROBE_UID);
+        if (health.check() || !isFlushed(PROBE_UID)) await flush(PROBE_UID);
       },
       close,
     },
@@ -77,15 +82,17 @@ export function createSqliteStore(
 }
 
 function createUserOperations(deps: Dependencies): UserOperations {
-  const { reader, writer, batches, revoked, flush } = deps;
+  const { reader, writer, batches, revoked, flush, isFlushed } = deps;
   /** Also finishes any batch commit that a crash or a full disk interrupted. */
-  const begin = (caller: Caller): Steps => {
+  function* begin(caller: Caller): Task {
+    // The flush of the user's last write may have failed, and administrative writes do not wait in the user's queue.
+    while (!isFlushed(caller.uid)) yield flush(caller.uid);
     checkToken(caller, revoked.revokedBefore(caller.uid));
-    return writer.finish(caller.uid);
-  };
+    yield* writer.finish(caller.uid);
+  }
   /** Completes a write. Applying a batch needs no flush, because it is repeated after a crash. */
   function* end(uid: number): Task {
-    yield flush();
+    yield flush(uid);
     yield* writer.finish(uid);
   }
   return {
@@ -129,7 +136,7 @@ function createUserOperations(deps: Dependencies): UserOperations {
       if (!isLast) {
         const id = batch ?? batches.start(target);
         yield* batches.add(id, changes);
-        yield flush();
+        yield flush(target.uid);
         return { modified: reader.collectionModified(target), batch: id };
       }
       if (batch !== undefined) {
@@ -154,7 +161,7 @@ function createUserOperations(deps: Dependencies): UserOperations {
       yield* begin(caller);
       check(reader.userModified(caller.uid));
       const time = writer.deleteCollections(caller.uid);
-      yield flush();
+      yield flush(caller.uid);
       return time;
     },
   };

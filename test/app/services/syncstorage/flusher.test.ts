@@ -3,7 +3,7 @@
 import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextIteration } from 'node:timers/promises';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { openRecords } from '../../../../app/services/syncstorage/store/database.ts';
 import { createSqliteStore } from '../../../../app/services/syncstorage/store/store.ts';
 import { memoryTmpdir } from '../../../support/memory-tmpdir.ts';
@@ -29,6 +29,7 @@ beforeEach(() => {
   service = serveStore(createSqliteStore(openRecords(join(folder, 'records.sqlite')), options), { ms: START }, {});
 });
 afterEach(async () => {
+  jest.restoreAllMocks();
   await service.close();
   rmSync(folder, { recursive: true });
 });
@@ -87,8 +88,46 @@ test('a failed flush gives 503, and the next write moves the whole log into the 
   const failing = put(7);
   (await reach(0)).reject(new Error('EIO'));
   expect((await failing).status).toBe(503);
-  const retry = put(7);
+  const later = put(8);
   (await reach(1)).resolve();
-  expect((await retry).status).toBe(200);
+  expect((await later).status).toBe(200);
   expect(statSync(join(folder, 'records.sqlite-wal')).size).toBe(0);
+});
+
+test('a write whose flush failed is not shown until a flush succeeds', async () => {
+  const read = () => service.user(7)('GET', '/storage/tabs');
+  const failing = put(7);
+  (await reach(0)).reject(new Error('EIO'));
+  await failing;
+  const refused = read();
+  (await reach(1)).reject(new Error('EIO'));
+  expect((await refused).status).toBe(503);
+  const served = read();
+  (await reach(2)).resolve();
+  expect((await served).json).toEqual(['a']);
+});
+
+test("a user's read waits for the flush of an administrative deletion", async () => {
+  const deleting = service.admin.deleteData(7);
+  const flush = await reach(0);
+  const reading = track('read', service.user(7)('GET', '/info/collections'));
+  await track('other user', service.user(8)('GET', '/info/collections'));
+  await reach(0);
+  expect(ended).toEqual(['other user']);
+  flush.resolve();
+  await deleting;
+  (await reach(1)).resolve();
+  expect((await reading).json).toEqual({});
+});
+
+test('health checks flush only for a test write, and fail until its flush succeeds', async () => {
+  jest.spyOn(performance, 'now').mockReturnValue(0);
+  const failing = expect(service.admin.ping()).rejects.toThrow('EIO');
+  (await reach(0)).reject(new Error('EIO'));
+  await failing;
+  const recovering = service.admin.ping();
+  (await reach(1)).resolve();
+  await recovering;
+  await service.admin.ping();
+  expect(flushes).toHaveLength(2);
 });
