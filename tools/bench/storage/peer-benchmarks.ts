@@ -50,7 +50,10 @@ const SETTINGS = z.strictObject({
 
 const COMPARISON = {
   targetRatio: 1.5,
-  missing: () => (process.env['BENCH_PEER_URL'] ? [] : ['a syncstorage-rs at BENCH_PEER_URL (see docs/benchmarks.md)']),
+  missing: () =>
+    process.env['BENCH_PEER_URL']
+      ? []
+      : ['a syncstorage-rs at BENCH_PEER_URL (see docs/development/peer-benchmarks.md)'],
 };
 
 const peerRead: Benchmark = {

@@ -29,7 +29,9 @@ export const peerToken: Benchmark = {
   name: 'peer.token',
   targetRatio: 1,
   missing: () =>
-    process.env['BENCH_PEER_TOKEN_URL'] ? [] : ['a syncstorage-rs at BENCH_PEER_TOKEN_URL (see docs/benchmarks.md)'],
+    process.env['BENCH_PEER_TOKEN_URL']
+      ? []
+      : ['a syncstorage-rs at BENCH_PEER_TOKEN_URL (see docs/development/peer-benchmarks.md)'],
   run: async (bench) => {
     const { settings, mysqlAdmin } = await readPeerSettings();
     const { BENCH_PEER_TOKEN_URL: otherUrl = '', BENCH_PEER_TOKEN_KEY: keyReference } = settings;
