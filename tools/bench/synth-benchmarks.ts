@@ -10,9 +10,9 @@ import { timeCommand } from './processes.ts';
 import type { Workbench } from './workbench.ts';
 
 const ROUNDS = 7;
-/** The app bundle that the command in `cdk.json` builds. */
+/** The app bundle that `bin/launch.cjs` builds. */
 const BUNDLE = '.build/idp.cjs';
-/** The compile cache that `cdk.json` uses. It applies to both the bundle and the baseline. */
+/** The compile cache that the launcher uses. It applies to both the bundle and the baseline. */
 const COMPILE_CACHE = { NODE_COMPILE_CACHE: '.build/compile-cache' };
 const WITHOUT_VALIDATION = { CDK_VALIDATION: 'false' };
 /** The baseline: loading aws-cdk-lib. The library loads its modules lazily, so every export is accessed. */

@@ -1,0 +1,40 @@
+/**
+ * `node bin/launch.cjs ENTRY [ARGUMENTS]`: runs a CDK app of the clone in the working directory. Every synthesis of a
+ * clone starts here.
+ */
+
+// See cli/esbuild-without-thread.ts.
+process.env.ESBUILD_WORKER_THREADS = '0';
+const { spawnSync } = require('node:child_process');
+const { renameSync } = require('node:fs');
+const { basename, resolve } = require('node:path');
+const { buildSync } = require('esbuild');
+
+/** Synthesis normally takes seconds. */
+const TIMEOUT_MS = 300_000;
+
+const [entry, ...args] = process.argv.slice(2);
+if (entry === undefined) throw new RangeError('got no entry point, allowed: ENTRY [ARGUMENTS]');
+const bundle = resolve('.build', `${basename(entry, '.ts')}.cjs`);
+const partFile = `${bundle}.${process.pid}`;
+try {
+  // CommonJS loads CDK modules lazily, which halves the synthesis time.
+  const options = { bundle: true, platform: 'node', target: 'node24', format: 'cjs', packages: 'external' };
+  buildSync({ ...options, entryPoints: [entry], outfile: partFile, logLevel: 'error' });
+} catch {
+  // esbuild has printed the errors.
+  process.exit(1);
+}
+// A concurrent synthesis must not read half a bundle.
+renameSync(partFile, bundle);
+
+// Node can hang on exit while V8's Maglev compiler waits for memory: https://github.com/nodejs/node/issues/54918
+const { status, signal, error } = spawnSync(process.execPath, ['--no-maglev', bundle, ...args], {
+  env: { NODE_COMPILE_CACHE: resolve('.build/compile-cache'), ...process.env },
+  stdio: 'inherit',
+  timeout: TIMEOUT_MS,
+  killSignal: 'SIGKILL',
+});
+if (error?.code === 'ETIMEDOUT') console.error(`${entry} did not finish within ${TIMEOUT_MS / 1000} s`);
+else if (status === null) console.error(`${entry} failed: ${error?.message ?? signal}`);
+process.exitCode = status ?? 1;
