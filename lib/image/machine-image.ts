@@ -5,6 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ImageKind } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
+import { PACKAGE_ROOT } from '../package-root.ts';
 import { componentDocument, type Step } from './component-document.ts';
 import { BASE_IMAGE, CASSANDRA, readNodePins } from './pins.ts';
 
@@ -48,16 +49,18 @@ export type Images = Readonly<Record<ImageKind, MachineImage>>;
  * Defines both images for a release. The `service` image contains every service, and user data selects which service
  * starts. The `ring` image is for Cassandra nodes, and contains Java, the Cassandra jars, Node and the release. There,
  * the release's code attaches the node's volume and IP address, configures Cassandra and reports its health.
+ * @param root the folder with the build steps and the Node pins.
  */
-export function imagesOf(release: Release, sharedWith: readonly string[] = []): Images {
-  return { service: machineImage('service', release, sharedWith), ring: machineImage('ring', release, sharedWith) };
+export function imagesOf(release: Release, sharedWith: readonly string[] = [], root = PACKAGE_ROOT): Images {
+  const imageOf = (kind: ImageKind) => machineImage(kind, release, sharedWith, root);
+  return { service: imageOf('service'), ring: imageOf('ring') };
 }
 
 /** The root volume size of the build instance, and therefore the minimum for instances launched from the image. */
 const DISK_GIB = 8;
 
-function machineImage(kind: ImageKind, release: Release, sharedWith: readonly string[]): MachineImage {
-  const components = listBuildSteps(kind).map((step) => {
+function machineImage(kind: ImageKind, release: Release, sharedWith: readonly string[], root: string): MachineImage {
+  const components = listBuildSteps(kind, root).map((step) => {
     const document = componentDocument(step);
     return { name: step.name, document, takesRelease: step.takesRelease, contentHash: sha256(document) };
   });
@@ -75,8 +78,12 @@ function machineImage(kind: ImageKind, release: Release, sharedWith: readonly st
 }
 
 /** Returns an image's steps in execution order. */
-function listBuildSteps(kind: ImageKind): readonly Step[] {
-  const { version, integrities } = readNodePins(process.cwd());
+function listBuildSteps(kind: ImageKind, root: string): readonly Step[] {
+  const step = (name: string, overrides: Partial<Step> = {}): Step => {
+    const script = readFileSync(join(root, 'lib/image/steps', `${name}.sh`), 'utf8');
+    return { name, script, variables: {}, phase: 'build', takesRelease: false, ...overrides };
+  };
+  const { version, integrities } = readNodePins(root);
   const nodeVariables = {
     NODE_VERSION: version,
     NODE_INTEGRITY_ARM64: integrities.arm64,
@@ -99,11 +106,6 @@ function listBuildSteps(kind: ImageKind): readonly Step[] {
       variables: kind === 'ring' ? { ...checkVariables, CASSANDRA_VERSION: CASSANDRA.version } : checkVariables,
     }),
   ];
-}
-
-function step(name: string, overrides: Partial<Step> = {}): Step {
-  const script = readFileSync(join(process.cwd(), 'lib/image/steps', `${name}.sh`), 'utf8');
-  return { name, script, variables: {}, phase: 'build', takesRelease: false, ...overrides };
 }
 
 function sha256(text: string): string {

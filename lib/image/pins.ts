@@ -3,8 +3,9 @@
  * installs the latest versions.
  */
 
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { BUILD_FILE } from '../package-root.ts';
 
 /**
  * The build date of Canonical's Ubuntu 24.04 LTS image. Choose a later date to get newer security updates. Synthesis is
@@ -35,12 +36,13 @@ interface Lockfile {
 }
 
 /**
- * Reads the pinned Node version from the lockfile.
- * @param root the project directory.
+ * Reads the pinned Node version from the lockfile, or from an installed package's copy of those entries.
+ * @param root the package root.
  * @throws RangeError if a Node package is missing, or if the packages have different versions.
  */
 export function readNodePins(root: string): NodePins {
-  const { packages } = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')) as Lockfile;
+  const file = existsSync(join(root, 'package-lock.json')) ? 'package-lock.json' : BUILD_FILE;
+  const { packages } = JSON.parse(readFileSync(join(root, file), 'utf8')) as Lockfile;
   const pinOf = (name: string) => {
     const { version, integrity } = packages[`node_modules/${name}`] ?? {};
     if (version === undefined || integrity === undefined)

@@ -16,6 +16,7 @@ import { SYNCSTORAGE_SETTINGS } from '../../app/services/syncstorage/config.ts';
 import { TOKENSERVER_SETTINGS } from '../../app/services/tokenserver/config.ts';
 import { WEBHEAD_SETTINGS } from '../../app/services/webhead/config.ts';
 import type { KnownSettings, RecordedRelease } from '../../regions/schema.ts';
+import { PACKAGE_ROOT } from '../package-root.ts';
 
 /** The settings schema of each program, keyed by the name of its settings file. */
 export const SETTINGS_SCHEMAS: Readonly<Record<string, z.ZodObject>> = {
@@ -37,18 +38,23 @@ const SETTINGS: RecordedRelease['settings'] = Object.fromEntries(
   Object.entries(SETTINGS_SCHEMAS).map(([file, schema]) => [file, describeSettings(schema)]),
 );
 
-/** The service units in `app/host/units`. */
-const UNITS = readdirSync(join(process.cwd(), 'app/host/units'))
-  .filter((name) => name.endsWith('.service'))
-  .sort();
-
-/** The Cassandra migrations, by file name. */
-const MIGRATIONS = readdirSync(join(process.cwd(), 'app/storage/cassandra/migrations'))
-  .flatMap((file) => /^(\d{4}-[a-z0-9-]+)\.ts$/.exec(file)?.[1] ?? [])
-  .sort();
-
-/** Describes this checkout in the format of the files in `regions/releases`, without the `commit` field. */
-export const RELEASE_OF_SOURCES: RecordedRelease = { units: UNITS, migrations: MIGRATIONS, settings: SETTINGS };
+/**
+ * Describes this checkout in the format of the files in `regions/releases`, without the `commit` field. The lists are
+ * getters, so that importing this module reads no file.
+ */
+export const RELEASE_OF_SOURCES: RecordedRelease = {
+  get units() {
+    return readdirSync(join(PACKAGE_ROOT, 'app/host/units'))
+      .filter((name) => name.endsWith('.service'))
+      .sort();
+  },
+  get migrations() {
+    return readdirSync(join(PACKAGE_ROOT, 'app/storage/cassandra/migrations'))
+      .flatMap((file) => /^(\d{4}-[a-z0-9-]+)\.ts$/.exec(file)?.[1] ?? [])
+      .sort();
+  },
+  settings: SETTINGS,
+};
 
 /**
  * Classifies each setting by parsing `undefined` with its schema. A required setting fails to parse, an optional

@@ -3,7 +3,7 @@
 import { execFileSync } from 'node:child_process';
 import { appendFileSync, cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { beforeAll, describe, expect, test } from '@jest/globals';
 import { componentDocument } from '../../../lib/image/component-document.ts';
 import { imagesOf } from '../../../lib/image/machine-image.ts';
 import { readNodePins } from '../../../lib/image/pins.ts';
@@ -108,16 +108,11 @@ test('a different release hash changes both image hashes', () => {
 describe('changing one byte', () => {
   /** A copy of the image inputs that tests can modify. */
   let folder: string;
-  const original = process.cwd();
   beforeAll(() => {
     folder = tempDir();
     mkdirSync(join(folder, 'lib/image'), { recursive: true });
     cpSync(STEPS_FOLDER, join(folder, STEPS_FOLDER), { recursive: true });
     cpSync('package-lock.json', join(folder, 'package-lock.json'));
-    process.chdir(folder);
-  });
-  afterAll(() => {
-    process.chdir(original);
   });
 
   test.each([
@@ -129,11 +124,11 @@ describe('changing one byte', () => {
     ['clean-up.sh', [true, true]],
     ['check.sh', [true, true]],
   ])('of %s changes the hashes of the images that use it', (name, changes) => {
-    const file = join(STEPS_FOLDER, name);
+    const file = join(folder, STEPS_FOLDER, name);
     const text = readFileSync(file, 'utf8');
     appendFileSync(file, '\n');
     try {
-      const changed = Object.values(imagesOf(RELEASE)).map(
+      const changed = Object.values(imagesOf(RELEASE, [], folder)).map(
         ({ contentHash }, index) => contentHash !== IMAGES[index]?.contentHash,
       );
       expect(changed).toEqual(changes);
@@ -143,13 +138,14 @@ describe('changing one byte', () => {
   });
 
   test("of Node's integrity hash changes both image hashes", () => {
-    const text = readFileSync('package-lock.json', 'utf8');
-    writeFileSync('package-lock.json', text.replace('"integrity": "sha512-FpJR', '"integrity": "sha512-FpJS'));
+    const lockfile = join(folder, 'package-lock.json');
+    const text = readFileSync(lockfile, 'utf8');
+    writeFileSync(lockfile, text.replace('"integrity": "sha512-FpJR', '"integrity": "sha512-FpJS'));
     try {
-      expect(imagesOf(RELEASE).service.contentHash).not.toBe(IMAGES[0]?.contentHash);
-      expect(imagesOf(RELEASE).ring.contentHash).not.toBe(IMAGES[1]?.contentHash);
+      expect(imagesOf(RELEASE, [], folder).service.contentHash).not.toBe(IMAGES[0]?.contentHash);
+      expect(imagesOf(RELEASE, [], folder).ring.contentHash).not.toBe(IMAGES[1]?.contentHash);
     } finally {
-      writeFileSync('package-lock.json', text);
+      writeFileSync(lockfile, text);
     }
   });
 });
