@@ -1,8 +1,9 @@
 /** Reads stacks, templates and resources from a synthesized cloud assembly (`cdk.out`). */
 
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import * as z from 'zod';
+import { STACK_LIST_FILE } from '../lib/cdk/protocol.ts';
 
 /** A JSON value in a CloudFormation template. It may contain intrinsic functions such as `Ref` or `Fn::GetAtt`. */
 export type TemplateValue =
@@ -88,13 +89,16 @@ const templateSchema = z.looseObject({
 });
 
 /**
- * Reads every stack of an assembly, in manifest order.
+ * Reads the stacks of an assembly in manifest order, except those that a dependent project has added.
  * @param folder the output directory of `cdk synth`, for example `cdk.out`.
  * @throws AssemblyRefused if the assembly is missing or malformed.
  */
 export function readAssembly(folder: string): readonly AssembledStack[] {
   const { artifacts } = readJson(folder, MANIFEST, manifestSchema);
-  const stacks = Object.entries(artifacts).filter(([, { type }]) => type === STACK_TYPE);
+  const ours = existsSync(join(folder, STACK_LIST_FILE))
+    ? readJson(folder, STACK_LIST_FILE, z.array(z.string()))
+    : Object.keys(artifacts);
+  const stacks = Object.entries(artifacts).filter(([id, { type }]) => type === STACK_TYPE && ours.includes(id));
   const stackIds = new Set(stacks.map(([id]) => id));
   return stacks.map(([id, artifact]) => {
     const { environment, dependencies, properties } = validate(stackArtifact, artifact, `${id} in ${MANIFEST}`);

@@ -54,14 +54,16 @@ export function loadEnvironments(): Environments {
  * @throws Error if the name is unknown, or EnvironmentsWrong that lists the environment's validation errors.
  */
 export function loadEnvironment(name: string): Environment {
-  const matches = ENVIRONMENTS.filter((environment) => environment.name === name);
-  const [candidate] = matches;
-  if (candidate === undefined)
-    throw new Error(
-      `environment: got "${name}", allowed: ${ENVIRONMENTS.map((environment) => environment.name).join(', ')}`,
-    );
+  return readEnvironment(ENVIRONMENTS, name);
+}
+
+/** Like `loadEnvironment`, for any list of definitions. */
+export function readEnvironment(candidates: readonly unknown[], name: string): Environment {
+  const matches = candidates.filter((candidate) => nameOf(candidate) === name);
+  if (matches.length === 0)
+    throw new Error(`environment: got "${name}", allowed: ${candidates.map(nameOf).join(', ')}`);
   throwIfInvalid(environmentFaults(matches));
-  return environmentSchema.parse(candidate);
+  return environmentSchema.parse(matches[0]);
 }
 
 /**
@@ -95,8 +97,13 @@ export function loadBakeLocations(): readonly BakeLocation[] {
  * @throws EnvironmentsWrong that lists all validation errors.
  */
 export function loadEnvironmentsWithoutImages(): readonly Environment[] {
-  throwIfInvalid(environmentFaults(ENVIRONMENTS));
-  return ENVIRONMENTS.map((environment) => environmentSchema.parse(environment));
+  return readEnvironmentsWithoutImages(ENVIRONMENTS);
+}
+
+/** Like `loadEnvironmentsWithoutImages`, for any list of definitions. */
+export function readEnvironmentsWithoutImages(candidates: readonly unknown[]): readonly Environment[] {
+  throwIfInvalid(environmentFaults(candidates));
+  return candidates.map((candidate) => environmentSchema.parse(candidate));
 }
 
 /**

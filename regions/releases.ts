@@ -3,11 +3,12 @@
  * and systemd units that the release supports.
  */
 
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { RecordedImages } from './schema.ts';
 
 export const RELEASES_FOLDER = 'regions/releases';
+export const RECORDED_IMAGES_FILE = 'regions/recorded-images.json';
 
 /**
  * The ID of the first release (commit a014994). That version recorded its AMIs without a release ID, so an AMI without
@@ -27,12 +28,21 @@ export function releaseIn({ release }: RecordedImages['service'][number]): strin
  * @throws Error if a file is not valid JSON.
  */
 export function readReleaseFiles(root: string): Readonly<Record<string, unknown>> {
+  if (!existsSync(join(root, RELEASES_FOLDER))) return {};
   const files = readdirSync(join(root, RELEASES_FOLDER)).filter((name) => name.endsWith('.json'));
-  return Object.fromEntries(files.sort().map((file) => [basename(file, '.json'), readJson(root, file)]));
+  return Object.fromEntries(
+    files.sort().map((file) => [basename(file, '.json'), readJson(root, join(RELEASES_FOLDER, file))]),
+  );
 }
 
-function readJson(root: string, file: string): unknown {
-  const path = join(RELEASES_FOLDER, file);
+/** Returns the unvalidated recorded images. A project has no such file before its first bake. */
+export function readImagesFile(root: string): unknown {
+  return existsSync(join(root, RECORDED_IMAGES_FILE))
+    ? readJson(root, RECORDED_IMAGES_FILE)
+    : { service: [], ring: [] };
+}
+
+function readJson(root: string, path: string): unknown {
   try {
     return JSON.parse(readFileSync(join(root, path), 'utf8'));
   } catch (cause) {

@@ -52,9 +52,10 @@ export const NOT_QUICK = {
     'test/e2e/interrupted/embedded.test.ts',
     'test/app/services/webhead/fuzz.test.ts',
     'test/app/storage/credentials.test.ts',
-    // These synthesize or compare many versions of prod.
+    // These synthesize or compare many versions of an environment.
     'test/cli/review/changes.test.ts',
     'test/cli/review/operator-steps.test.ts',
+    'test/lib/cdk/library.test.ts',
     'test/lib/image/not-baked.test.ts',
     // These start a process for each case.
     'test/app/cassandra/node/main.test.ts',

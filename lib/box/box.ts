@@ -45,10 +45,14 @@ export interface BoxProps {
  * IP. A zone outage takes the box down.
  */
 export class Box extends Construct {
+  /** The instance's security group. */
+  readonly machines: SecurityGroup;
+
   constructor(scope: Construct, id: string, props: BoxProps) {
     super(scope, id);
     const { environment, region, zone, network, image, size } = props;
     const securityGroup = new SecurityGroup(this, 'MachineGroup', { vpcId: network.vpcId, name: 'the box' });
+    this.machines = securityGroup;
     allow(this, 'HttpsFromInternet', {
       from: INTERNET,
       to: securityGroup,

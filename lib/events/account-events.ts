@@ -35,12 +35,15 @@ export interface AccountEventsProps {
  * servers are down, events stay in the queue for up to two weeks.
  */
 export class AccountEvents extends Construct {
+  readonly topicArn: string;
+
   constructor(scope: Construct, id: string, { environment, region }: AccountEventsProps) {
     super(scope, id);
     const topic = new CfnTopic(this, 'Topic', {
       topicName: eventTopicName(environment),
       kmsMasterKeyId: SNS_MANAGED_KEY,
     });
+    this.topicArn = topic.ref;
     new CfnTopicPolicy(this, 'TopicPolicy', {
       topics: [topic.ref],
       policyDocument: policy([onlyOverTls('sns:Publish', topic.ref)]),

@@ -38,6 +38,7 @@ export interface InstanceRoleProps {
 /** Resources: an IAM role with one inline policy, and its instance profile. */
 export class InstanceRole extends Construct {
   readonly arn: string;
+  readonly roleName: string;
   readonly profileArn: string;
 
   constructor(
@@ -61,6 +62,7 @@ export class InstanceRole extends Construct {
         'AwsSolutions-IAM5[Resource::*]': 'Session Manager actions have no resource-level permissions.',
       });
     this.arn = role.attrArn;
+    this.roleName = role.ref;
     this.profileArn = new CfnInstanceProfile(this, 'Profile', { roles: [role.ref] }).attrArn;
   }
 

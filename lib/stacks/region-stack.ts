@@ -1,11 +1,11 @@
 /** The base class for stacks, which are named after their environment, region and layer. */
 
-import { Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import type { Environment, Region } from '../../regions/schema.ts';
 import { applyAccessControls } from '../access-control.ts';
 import { stackName } from '../names.ts';
 import { applyTags } from '../tags.ts';
+import { BaseStack } from './base-stack.ts';
 
 /**
  * Layers group resources by how often they change and what their deletion would lose. A layer may depend only on
@@ -42,7 +42,7 @@ export interface StackPlacement {
 }
 
 /** A stack of one layer of one environment in one region. It only composes constructs. */
-export abstract class RegionStack extends Stack {
+export abstract class RegionStack extends BaseStack {
   readonly environmentName: string;
   private readonly layer: Layer;
 

@@ -3,7 +3,6 @@
  * belong to no environment and need no existing AMI, so they can be deployed even if the recorded AMIs are outdated.
  */
 
-import { Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import { accountsSharingImages, type BakeLocation, bakeLocations } from '../../regions/derived.ts';
 import { loadEnvironmentsWithoutImages } from '../../regions/environments.ts';
@@ -16,6 +15,7 @@ import { IMAGE_IDS } from '../image/image-names.ts';
 import { type Images, imagesOf, type Release } from '../image/machine-image.ts';
 import { SharedImageKey } from '../image/shared-image-key.ts';
 import { applyTags } from '../tags.ts';
+import { BaseStack } from './base-stack.ts';
 
 /**
  * @param release the release to install in the images.
@@ -49,7 +49,7 @@ function bakeTags(environments: readonly Environment[], { account }: BakeLocatio
 }
 
 /** One region's Image Builder pipelines. */
-class ReleaseStack extends Stack {
+class ReleaseStack extends BaseStack {
   constructor(
     scope: Construct,
     { place: { account, region, kinds }, images }: { readonly place: BakeLocation; readonly images: Images },

@@ -9,7 +9,7 @@ import { anchorOf } from '../../lib/monitoring/runbook.ts';
 const PAGES = globSync(['*.md', 'docs/**/*.md']).sort();
 const FOLDERS = 'app|bin|cli|docs|lib|regions|test|tools';
 /** Adopters add and delete environments, and create the list of accepted changes when they first need it. */
-const OPTIONAL_FILE = /^regions\/((dev|loadtest|mysqltest|staging|prod)\.ts|accepted-changes\.txt)$/;
+const OPTIONAL_FILE = /^regions\/((dev|loadtest|mysqltest|staging|prod|prod-environment)\.ts|accepted-changes\.txt)$/;
 /** `npm run docs` keeps only the policies that the environments need. */
 const POLICY_FILES: readonly string[] = Object.values(DEPLOY_POLICY_FILES);
 const exists = (path: string) => existsSync(path) || OPTIONAL_FILE.test(path) || POLICY_FILES.includes(path);
@@ -38,7 +38,9 @@ test.each(PAGES)('%s: every referenced path and npm script exists', (page) => {
 
 test('commands.md lists every npm script', () => {
   const text = textOf('docs/reference/commands.md');
-  expect(scripts.filter((script) => !new RegExp(`npm (run )?${script}\\b`).test(text))).toEqual([]);
+  const runByNpm = ['prepare', 'postpack'];
+  const commands = scripts.filter((script) => !runByNpm.includes(script));
+  expect(commands.filter((script) => !new RegExp(`npm (run )?${script}\\b`).test(text))).toEqual([]);
 });
 
 function textOf(page: string): string {

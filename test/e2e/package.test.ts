@@ -14,8 +14,13 @@ const manifest = readJson('package.json');
 /** Matches static imports, except type-only ones. */
 const STATIC_IMPORT = /^(?:import|export)(?! type\b)(?:[^;'"]*?\bfrom)? '([^']+)';/gm;
 const DYNAMIC_IMPORT = /\bimport\('([^']+)'\)/g;
-/** These need the CDK, a development dependency. Their callers load them lazily, and only in a checkout. */
-const CHECKOUT_ONLY = ['cli/backups/template.ts', 'cli/deploy/main.ts', 'cli/images/current-images.ts'];
+/** These need the CDK, an optional peer. Their callers load them lazily, and only in a project. */
+const CHECKOUT_ONLY = [
+  'cli/backups/template.ts',
+  'cli/deploy/main.ts',
+  'cli/images/current-images.ts',
+  'cli/init/estimate.ts',
+];
 
 /** Returns the files and non-builtin packages that the given files import transitively. */
 function loadedFrom(files: readonly string[], ...patterns: readonly RegExp[]) {
@@ -39,7 +44,7 @@ test('--help loads no package except commander', () => {
 });
 
 test('the package includes every file and dependency that it imports', () => {
-  // The other programs in cli/ are npm scripts, which run only in a checkout.
+  // The other programs in cli/ run only in a project, which has the CDK.
   const programs = [
     ...sourceFilesBelow('.', 'app').filter((file) => file.endsWith('.ts')),
     'cli/picl-idp.ts',
@@ -48,8 +53,8 @@ test('the package includes every file and dependency that it imports', () => {
   const { files, packages } = loadedFrom([...programs, manifest.main], STATIC_IMPORT, DYNAMIC_IMPORT);
   expect(files).toContain('cli/cassandra/jars.ts');
   const folders = new Set(files.map((file) => file.split('/')[0]));
-  // The executable and the docs are shipped but never imported.
-  expect([...folders, 'bin', 'docs'].sort()).toEqual(manifest.files);
+  // The executable, the construct library and the docs are shipped but never imported.
+  expect([...folders, 'bin', 'cdk-dist', 'docs'].sort()).toEqual(manifest.files);
   expect(packages).toContain('esbuild');
   expect(packages.filter((name) => !(name in manifest.dependencies))).toEqual([]);
 });

@@ -1,0 +1,104 @@
+/** `picl-idp/cdk`: adds the identity service's environments to any CDK app. Importing it reads no file. */
+
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { isAbsolute, join } from 'node:path';
+import { App, Stack } from 'aws-cdk-lib';
+import type { Construct } from 'constructs';
+import type * as z from 'zod';
+import { type Environments, readEnvironments, readEnvironmentsWithoutImages } from '../../regions/environments.ts';
+import { readImagesFile, readReleaseFiles } from '../../regions/releases.ts';
+import type { environmentSchema } from '../../regions/schema.ts';
+import { packagedRelease } from '../package-root.ts';
+import { BaseStack, useSeparateBootstrap } from '../stacks/base-stack.ts';
+import { RegionStack } from '../stacks/region-stack.ts';
+import { createTopology } from '../stacks/topology.ts';
+import { environmentsToSynthesize, REPORT_VARIABLE, STACK_LIST_FILE } from './protocol.ts';
+import { type EnvironmentResources, importResources } from './resources.ts';
+
+export type { EnvironmentResources, ServiceName } from './resources.ts';
+
+/** The definition of one environment: its account, regions, domain names and size. */
+export type EnvironmentConfig = z.input<typeof environmentSchema>;
+
+export interface IdentityServiceProps {
+  /** All environments of the project, because those with recorded images share the stacks that bake them. */
+  readonly environments: readonly EnvironmentConfig[];
+  /**
+   * The absolute path of the folder with `cdk.json`. Bakes record their AMIs in its `regions` folder.
+   * @default - none; required if an environment has `images: 'recorded'`
+   */
+  readonly projectRoot?: string;
+}
+
+export interface IdentityService {
+  /** The stacks of all environments, and the `release-*` stacks that bake recorded images. */
+  readonly stacks: readonly Stack[];
+  /** @throws RangeError if there is no such environment. */
+  stacksOf(environment: string): readonly Stack[];
+  /**
+   * Imports an environment's resources into one of your stacks, whose `env` selects the region.
+   * @throws RangeError if the environment has no stack in that account and region.
+   */
+  importResources(scope: Construct, environment: string): EnvironmentResources;
+}
+
+/**
+ * Adds the stacks to the app. Call it once. When a `picl-idp` command runs the app only to read the environments, the
+ * process exits here.
+ * @throws Error that lists every invalid field, or every setting that the recorded images do not support.
+ */
+export function addIdentityService(app: App, props: IdentityServiceProps): IdentityService {
+  checkArguments(app, props);
+  const reportFile = process.env[REPORT_VARIABLE];
+  if (reportFile !== undefined) {
+    writeFileSync(reportFile, JSON.stringify(props.environments));
+    process.exit(0);
+  }
+  const loaded = environmentsToSynthesize(
+    () => readWithImages(props),
+    () => readEnvironmentsWithoutImages(props.environments),
+  );
+  useSeparateBootstrap(app);
+  createTopology(app, loaded, packagedRelease());
+  const stacks = app.node.children.filter((child) => child instanceof BaseStack);
+  mkdirSync(app.outdir, { recursive: true });
+  writeFileSync(join(app.outdir, STACK_LIST_FILE), JSON.stringify(stacks.map(({ artifactId }) => artifactId)));
+
+  const environmentNamed = (name: string) => {
+    const found = loaded.environments.find((environment) => environment.name === name);
+    if (found !== undefined) return found;
+    const allowed = loaded.environments.map((environment) => environment.name).join(', ');
+    throw new RangeError(`environment: got "${name}", allowed: ${allowed}`);
+  };
+  const stacksOf = (name: string) => {
+    const environment = environmentNamed(name);
+    return stacks.filter((stack) => stack instanceof RegionStack && stack.environmentName === environment.name);
+  };
+  return {
+    stacks,
+    stacksOf,
+    importResources: (scope, name) => importResources(scope, environmentNamed(name), stacksOf(name)),
+  };
+}
+
+function checkArguments(app: App, props: IdentityServiceProps): void {
+  // Another scope would change the stack names, by which the commands find the stacks.
+  if (!App.isApp(app)) {
+    const scope = Stack.isStack(app) ? 'a stack' : 'another scope';
+    throw new TypeError(`addIdentityService: got ${scope}, allowed: the App itself`);
+  }
+  if (app.node.children.some((child) => child instanceof BaseStack))
+    throw new Error('addIdentityService was already called for this app: pass all environments in one call');
+  if (!Array.isArray(props?.environments) || props.environments.length === 0)
+    throw new TypeError(`environments: got ${JSON.stringify(props?.environments)}, allowed: a list of at least one`);
+}
+
+function readWithImages({ environments, projectRoot }: IdentityServiceProps): Environments {
+  if (!environments.some((environment) => environment?.images === 'recorded'))
+    return readEnvironments(environments, { service: [], ring: [] }, {});
+  if (projectRoot === undefined || !isAbsolute(projectRoot) || !existsSync(join(projectRoot, 'cdk.json')))
+    throw new RangeError(
+      `projectRoot: got ${projectRoot}, allowed: the absolute path of the folder with cdk.json, which images: 'recorded' needs`,
+    );
+  return readEnvironments(environments, readImagesFile(projectRoot), readReleaseFiles(projectRoot));
+}

@@ -1,0 +1,143 @@
+/** Tests `picl-idp/cdk` from its sources. `test/e2e/package` tests the built package. */
+
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, jest, test } from '@jest/globals';
+import { App, type AppProps, DefaultStackSynthesizer, Stack, Stage } from 'aws-cdk-lib';
+import { Template } from 'aws-cdk-lib/assertions';
+import { Port, SecurityGroup, SubnetType } from 'aws-cdk-lib/aws-ec2';
+import { SqsSubscription } from 'aws-cdk-lib/aws-sns-subscriptions';
+import { Queue } from 'aws-cdk-lib/aws-sqs';
+import { readAssembly } from '../../../cli/assembly.ts';
+import type { EnvironmentConfig } from '../../../lib/cdk/index.ts';
+import { dev } from '../../fixtures/regions/dev.ts';
+import { hardenedbox } from '../../fixtures/regions/hardened.ts';
+import { loadtest } from '../../fixtures/regions/loadtest.ts';
+import { prod } from '../../fixtures/regions/prod.ts';
+import { tempDir } from '../../support/temp-dir.ts';
+import { stackNamed } from '../../support/topology/assembly.ts';
+
+jest.doMock('../../../lib/package-root.ts', () => ({
+  ...jest.requireActual<object>('../../../lib/package-root.ts'),
+  packagedRelease: () => release,
+}));
+const release = { folder: 'app/host/units', contentHash: '0'.repeat(64) };
+const { addIdentityService } =
+  jest.requireActual<typeof import('../../../lib/cdk/index.ts')>('../../../lib/cdk/index.ts');
+const { createTopology } = jest.requireActual<typeof import('../../../lib/stacks/topology.ts')>(
+  '../../../lib/stacks/topology.ts',
+);
+const { readEnvironments } = jest.requireActual<typeof import('../../../regions/environments.ts')>(
+  '../../../regions/environments.ts',
+);
+
+const newApp = (props: AppProps = {}) => new App({ outdir: tempDir(), ...props });
+const envOf = ({ account, regions }: EnvironmentConfig) => ({ account, region: regions[0]?.name });
+
+function assemble(app: App) {
+  return readAssembly(app.synth({ skipValidation: true }).directory);
+}
+
+test("the stacks are a clone's, whatever the app's flags, metadata options, bootstrap and other stacks", () => {
+  const environments = [{ ...hardenedbox, tags: { team: 'identity' } }];
+  const clone = newApp({ context: JSON.parse(readFileSync('cdk.json', 'utf8')).context });
+  createTopology(clone, readEnvironments(environments, { service: [], ring: [] }, {}), release);
+  const context = {
+    '@aws-cdk/core:assetHashSalt': 'salt',
+    '@aws-cdk/core:bootstrapQualifier': 'acme',
+    '@aws-cdk/core:suppressTemplateIndentation': true,
+    'aws:cdk:enable-path-metadata': true,
+  };
+  const defaultStackSynthesizer = new DefaultStackSynthesizer({ qualifier: 'other' });
+  const app = newApp({ context, defaultStackSynthesizer, analyticsReporting: true });
+  new Queue(new Stack(app, 'Agnostic'), 'Queue');
+  addIdentityService(app, { environments });
+  expect(assemble(app)).toEqual(assemble(clone));
+});
+
+test('an imported role, security group, VPC and topic put their resources into the importing stack', () => {
+  const app = newApp({ context: { '@aws-cdk/core:defaultCrossStackReferences': 'strong' } });
+  const idp = addIdentityService(app, { environments: [loadtest] });
+  const stack = new Stack(app, 'Extras', { env: envOf(loadtest) });
+  const resources = idp.importResources(stack, 'loadtest');
+  const queue = new Queue(stack, 'Queue');
+  queue.grantSendMessages(resources.role('dbwriter'));
+  resources.accountEventsTopic.addSubscription(new SqsSubscription(queue));
+  const group = new SecurityGroup(stack, 'Group', { vpc: resources.vpc });
+  group.connections.allowFrom(idp.importResources(stack, 'loadtest').securityGroup('webhead'), Port.tcp(8443));
+  // Merely reading a member exports nothing.
+  expect(resources.alarmTopic.topicArn).toBeDefined();
+  expect(resources.securityGroup('endpoints').allowAllOutbound).toBe(false);
+  expect(resources.vpc.selectSubnets({ subnetGroupName: 'webhead' }).subnets.map((one) => one.ipv4CidrBlock)).toEqual([
+    '10.40.8.0/24',
+    '10.40.9.0/24',
+    '10.40.10.0/24',
+  ]);
+  expect(resources.vpc.selectSubnets({ subnetType: SubnetType.PUBLIC }).subnets).toHaveLength(3);
+
+  const ours = assemble(app);
+  const theirs = Template.fromJSON(JSON.parse(readFileSync(join(app.outdir, stack.templateFile), 'utf8')));
+  const imported = (name: string) => ({ 'Fn::ImportValue': expect.stringMatching(`^loadtest-us-east-1-${name}`) });
+  const propertiesOf = (type: string) => Object.values(theirs.findResources(type)).map(({ Properties }) => Properties);
+  expect(propertiesOf('AWS::IAM::Policy')).toMatchObject([{ Roles: [imported('services:.*DbwriterRole')] }]);
+  expect(propertiesOf('AWS::SNS::Subscription')).toMatchObject([{ TopicArn: imported('services:.*AccountEvents') }]);
+  expect(propertiesOf('AWS::EC2::SecurityGroup')).toMatchObject([{ VpcId: imported('network:.*Vpc') }]);
+  expect(propertiesOf('AWS::EC2::SecurityGroupEgress')).toMatchObject([
+    { GroupId: imported('services:.*WebheadMachinesGroup'), ToPort: 8443 },
+  ]);
+
+  expect(ours.map(({ name }) => name).sort()).toEqual(
+    idp
+      .stacksOf('loadtest')
+      .map(({ stackName }) => stackName)
+      .sort(),
+  );
+  const withNewOutputs: string[] = [];
+  for (const { name, template } of ours) {
+    const original = stackNamed(name).template;
+    expect(template.Resources).toEqual(original.Resources);
+    if (Object.keys(template.Outputs ?? {}).length > Object.keys(original.Outputs ?? {}).length)
+      withNewOutputs.push(name);
+  }
+  expect(withNewOutputs).toEqual(['loadtest-us-east-1-services']);
+});
+
+describe('rejected', () => {
+  test('a scope other than the app, no environment, an invalid field and a second call', () => {
+    const app = newApp();
+    expect(() => addIdentityService(new Stage(app, 'Stage') as App, { environments: [dev] })).toThrow(
+      'addIdentityService: got another scope, allowed: the App itself',
+    );
+    expect(() => addIdentityService(app, { environments: [] })).toThrow('environments: got [], allowed: a list');
+    expect(() => addIdentityService(app, { environments: [{ ...dev, account: '1' }] })).toThrow('dev.account: got');
+    addIdentityService(app, { environments: [dev] });
+    expect(() => addIdentityService(app, { environments: [dev] })).toThrow('pass all environments in one call');
+  });
+
+  test('recorded images without the project root, or with a damaged record', () => {
+    const projectRoot = tempDir();
+    for (const root of [undefined, '.', projectRoot])
+      expect(() => addIdentityService(newApp(), { environments: [prod], projectRoot: root })).toThrow(
+        `projectRoot: got ${root}, allowed: the absolute path of the folder with cdk.json`,
+      );
+    mkdirSync(join(projectRoot, 'regions'));
+    for (const file of ['cdk.json', 'regions/recorded-images.json']) writeFileSync(join(projectRoot, file), '{');
+    expect(() => addIdentityService(newApp(), { environments: [prod], projectRoot })).toThrow(
+      'regions/recorded-images.json is not valid JSON',
+    );
+  });
+
+  test('an import of an unknown environment, into another region, or of what a box lacks', () => {
+    const app = newApp();
+    const idp = addIdentityService(app, { environments: [dev] });
+    const stack = new Stack(app, 'Extras', { env: envOf(dev) });
+    expect(() => idp.importResources(stack, 'prod')).toThrow('environment: got "prod", allowed: dev');
+    expect(() => idp.importResources(new Stack(app, 'Agnostic'), 'dev')).toThrow(
+      'env of the stack Agnostic: got aws://unknown-account/unknown-region, allowed: aws://111111111111/us-east-1',
+    );
+    const resources = idp.importResources(stack, 'dev');
+    expect(resources.role('box')).toBe(resources.role('box'));
+    expect(() => resources.role('webhead')).toThrow('dev has no service "webhead" in us-east-1');
+    expect(() => resources.accountEventsTopic).toThrow('dev has no account events topic in us-east-1');
+  });
+});
