@@ -241,7 +241,7 @@ function readJson<Schema extends z.ZodType>(folder: string, file: string, schema
   try {
     text = readFileSync(path, 'utf8');
   } catch (cause) {
-    throw new AssemblyRefused(`assembly: cannot read ${path}; run "npm run synth" in a checkout to create it`, {
+    throw new AssemblyRefused(`assembly: cannot read ${path}; run "npx picl-idp synth" in the project to create it`, {
       cause,
     });
   }
@@ -249,7 +249,7 @@ function readJson<Schema extends z.ZodType>(folder: string, file: string, schema
   try {
     value = JSON.parse(text);
   } catch (cause) {
-    throw new AssemblyRefused(`assembly: ${path} is not JSON; run "npm run synth" in a checkout to recreate it`, {
+    throw new AssemblyRefused(`assembly: ${path} is not JSON; run "npx picl-idp synth" in the project to recreate it`, {
       cause,
     });
   }

@@ -18,7 +18,7 @@ interface Options {
   readonly dryRun: boolean;
 }
 
-await new Command('npm run destroy --')
+await new Command('picl-idp destroy')
   .description(
     'Lists what will be deleted and retained, then deletes all stacks of an environment in reverse dependency order.',
   )

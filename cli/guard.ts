@@ -20,9 +20,9 @@ interface Options {
   readonly json: boolean;
 }
 
-new Command('npm run guard --')
+new Command('picl-idp guard')
   .description(
-    "Compares the working tree's templates with the snapshots of a base commit. Exit codes: 0 safe to deploy, 1 data would be lost or the change is rejected, 2 the comparison could not run. `npm run review` gives the full report.",
+    "Compares the working tree's templates with the snapshots of a base commit. Exit codes: 0 safe to deploy, 1 data would be lost or the change is rejected, 2 the comparison could not run. `npx picl-idp review` gives the full report.",
   )
   .option(
     '--base <commit>',
@@ -34,7 +34,7 @@ new Command('npm run guard --')
     [],
   )
   .option('--json', 'print JSON', false)
-  .showHelpAfterError('(run npm run guard -- --help for usage)')
+  .showHelpAfterError('(run picl-idp guard --help for usage)')
   .action((options: Options) => {
     try {
       process.exitCode = guard(options);

@@ -11,7 +11,9 @@ export interface TemplatesOptions {
 }
 
 export function assemblyOption(): Option {
-  return new Option('--assembly <folder>', 'the cloud assembly written by `npm run synth`').default(ASSEMBLY_FOLDER);
+  return new Option('--assembly <folder>', 'the cloud assembly written by `npx picl-idp synth`').default(
+    ASSEMBLY_FOLDER,
+  );
 }
 
 /** Keeps old scripts working for commands that no longer read templates: `--assembly` only prints a warning. */
@@ -45,5 +47,5 @@ export function usersUpTo(max: number): (text: string) => number {
 
 /** Loads `regions/` only when a command runs, so that `--help` stays fast. */
 export async function importEnvironment(name: string) {
-  return (await import('../regions/environments.ts')).loadEnvironment(name);
+  return (await import('./project/environments.ts')).loadEnvironment(name);
 }

@@ -15,6 +15,7 @@ import { escrowCommand } from './escrow/command.ts';
 import { environmentKeysCommand } from './keys/command.ts';
 import { environmentLogsCommand } from './logs/command.ts';
 import { syncCommand } from './mysql/sync/command.ts';
+import { projectCommands } from './project/commands.ts';
 import { withEnvironmentOption } from './remote/environment-option.ts';
 import { smokeTestCommand } from './smoke-test/command.ts';
 import { storeCommand } from './store/command.ts';
@@ -39,6 +40,7 @@ await runCommandLine(
       deployCommand(),
       smokeTestCommand(),
       operatorPolicyCommand(),
+      ...projectCommands(),
     ],
   ],
 );

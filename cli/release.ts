@@ -1,20 +1,25 @@
 /** `npm run release`: builds a release from the working tree, with subcommands for AMIs. */
 
 import { readdirSync, statSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join, relative } from 'node:path';
 import { Command } from 'commander';
+import { RELEASE_ID_CHARACTERS } from '../lib/image/start-image.ts';
+import { PACKAGE_ROOT, packagedRelease } from '../lib/package-root.ts';
 import { addImageCommands } from './images/commands.ts';
+import { findDependentProject } from './project/root.ts';
 import { buildRelease } from './release/build.ts';
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
+const dependentRoot = findDependentProject();
+const root = dependentRoot ?? PACKAGE_ROOT;
 
-const program = new Command('npm run release --')
-  .description('Builds a release into dist/, unless it is up to date, and prints its folder.')
+const program = new Command('picl-idp release')
+  .description('Prints the folder of the release. A clone first builds it into dist/, unless it is up to date.')
   .option('--json', 'print JSON', false)
-  .showHelpAfterError('(run npm run release -- --help for usage)')
+  .showHelpAfterError('(run picl-idp release --help for usage)')
   .action(({ json }: { json: boolean }) => {
-    const { folder, id, contentHash } = buildRelease({ root, releases: join(root, 'dist') });
+    const { folder, contentHash } =
+      dependentRoot === undefined ? buildRelease({ root, releases: join(root, 'dist') }) : packagedRelease();
+    const id = contentHash.slice(0, RELEASE_ID_CHARACTERS);
     const bytes = directorySize(folder);
     const text = json
       ? JSON.stringify({ folder, id, contentHash, bytes })

@@ -10,13 +10,13 @@ import { readSourceChanges } from './review/sources.ts';
 
 const EXIT_NOT_COMPARED = 2;
 
-new Command('npm run review --')
+new Command('picl-idp review')
   .description(
     'Describes the effect of the changes since a base commit, as Markdown: changes that AWS rejects, data loss, replaced instances, settings, permissions, cost and deploy steps. Does not call AWS. Exits with code 0 regardless of the findings, or 2 if the comparison could not run.',
   )
   .argument('[base]', 'the commit to compare with (default: the merge base with main)')
   .option('--json', 'print JSON', false)
-  .showHelpAfterError('(run npm run review -- --help for usage)')
+  .showHelpAfterError('(run picl-idp review --help for usage)')
   .action((base: string | undefined, { json }: { json: boolean }) => {
     try {
       process.stdout.write(review(base, json));

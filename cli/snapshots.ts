@@ -1,41 +1,57 @@
-/** `npm run snapshots`: updates the template and settings snapshots after an intended change. */
+/** `picl-idp snapshots`: updates the template and settings snapshots after an intended change. */
 
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
 import { Command } from 'commander';
 import { RELEASE_OF_SOURCES } from '../lib/machine/readable-settings.ts';
-import { loadEnvironments } from '../regions/environments.ts';
 import { OPERATOR_SETTINGS_FILE, operatorSettingsText } from './guard/operator-settings.ts';
 import { createSnapshots, filesBelow, SNAPSHOTS } from './guard/snapshot.ts';
 import { releaseText, SETTINGS_SNAPSHOT } from './images/recorded-file.ts';
+import { loadEnvironments } from './project/environments.ts';
+import { installedReleaseSnapshot, RELEASE_SNAPSHOT } from './project/release-snapshot.ts';
+import { findDependentProject } from './project/root.ts';
 import { reportConfigErrors } from './report-errors.ts';
 import { synthesizeWorkingTree } from './topology/synthesize-now.ts';
 
-new Command('npm run snapshots --')
+await new Command('picl-idp snapshots')
   .description(
     `Writes the templates and stack settings of all environments to ${SNAPSHOTS}, and all settings with their defaults to ${SETTINGS_SNAPSHOT}.`,
   )
-  .action(() => reportConfigErrors(writeSnapshots))
-  .parse();
+  .option('--check', 'write nothing, and exit with code 1 if a snapshot is out of date', false)
+  .action((options: { check: boolean }) => reportConfigErrors(() => updateSnapshots(options)))
+  .parseAsync();
 
-function writeSnapshots(): void {
-  const newSnapshots = new Map(createSnapshots(synthesizeWorkingTree()));
-  newSnapshots.set(OPERATOR_SETTINGS_FILE, operatorSettingsText(loadEnvironments().environments));
-  const existingPaths = new Set(filesBelow(SNAPSHOTS));
-  for (const [path, text] of newSnapshots) {
-    if (existingPaths.has(path) && readFileSync(join(SNAPSHOTS, path), 'utf8') === text) continue;
-    mkdirSync(dirname(join(SNAPSHOTS, path)), { recursive: true });
-    writeFileSync(join(SNAPSHOTS, path), text);
-    console.log(`${existingPaths.has(path) ? 'changed' : 'new    '} ${path}`);
+function updateSnapshots({ check }: { readonly check: boolean }): void {
+  const wanted = currentSnapshots();
+  const existingPaths = filesBelow(SNAPSHOTS).map((path) => `${SNAPSHOTS}/${path}`);
+  let isCurrent = true;
+  for (const path of new Set([...wanted.keys(), ...existingPaths])) {
+    const [text, oldText] = [wanted.get(path), existsSync(path) ? readFileSync(path, 'utf8') : undefined];
+    if (text === oldText) continue;
+    isCurrent = false;
+    console.log(`${changeLabel(oldText, text)} ${path.replace(`${SNAPSHOTS}/`, '')}`);
+    if (check) continue;
+    mkdirSync(dirname(path), { recursive: true });
+    if (text === undefined) rmSync(path);
+    else writeFileSync(path, text);
   }
-  const settings = releaseText(RELEASE_OF_SOURCES);
-  if (!existsSync(SETTINGS_SNAPSHOT) || readFileSync(SETTINGS_SNAPSHOT, 'utf8') !== settings) {
-    writeFileSync(SETTINGS_SNAPSHOT, settings);
-    console.log(`changed ${SETTINGS_SNAPSHOT}`);
-  }
-  for (const path of existingPaths) {
-    if (newSnapshots.has(path)) continue;
-    rmSync(join(SNAPSHOTS, path));
-    console.log(`removed ${path}`);
-  }
+  if (!check || isCurrent) return;
+  console.error('The snapshots are out of date. Read `npx picl-idp review`, then run `npx picl-idp snapshots`.');
+  process.exitCode = 1;
+}
+
+function changeLabel(oldText: string | undefined, text: string | undefined): string {
+  if (text === undefined) return 'removed';
+  return oldText === undefined ? 'new    ' : 'changed';
+}
+
+/** @returns the text of each file, by its path in the project. */
+function currentSnapshots(): ReadonlyMap<string, string> {
+  const templates = [...createSnapshots(synthesizeWorkingTree())];
+  const files = new Map(templates.map(([path, text]) => [`${SNAPSHOTS}/${path}`, text]));
+  files.set(`${SNAPSHOTS}/${OPERATOR_SETTINGS_FILE}`, operatorSettingsText(loadEnvironments().environments));
+  files.set(SETTINGS_SNAPSHOT, releaseText(RELEASE_OF_SOURCES));
+  if (findDependentProject() !== undefined)
+    files.set(RELEASE_SNAPSHOT, `${JSON.stringify(installedReleaseSnapshot(), null, 2)}\n`);
+  return files;
 }

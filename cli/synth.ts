@@ -1,16 +1,13 @@
 /** `npm run synth`: synthesizes and validates the cloud assembly of all environments, then prints a summary. */
 
-import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { delimiter, join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
 import * as z from 'zod';
 import { type AssembledStack, readAssembly } from './assembly.ts';
 import { AssemblyInUse, replaceAssembly } from './assembly-folder.ts';
+import { runApp } from './project/app.ts';
 
-const root = join(import.meta.dirname, '..');
-
-const cdkJsonSchema = z.object({ app: z.string(), context: z.record(z.string(), z.unknown()) });
 /**
  * The CDK metadata type for validation findings that are acknowledged (suppressed). Its data maps each finding id to a
  * reason.
@@ -26,13 +23,13 @@ const metadataSchema = z.record(
   ),
 );
 
-new Command('npm run synth --')
+new Command('picl-idp synth')
   .description(
     'Synthesizes and validates the templates of all environments. Needs no AWS account, credentials or network.',
   )
   .option('--output <folder>', 'the output folder; an existing assembly is replaced', validateOutputFolder, 'cdk.out')
   .option('--acknowledged', 'list the acknowledged findings with their reasons', false)
-  .showHelpAfterError('(run npm run synth -- --help for usage)')
+  .showHelpAfterError('(run picl-idp synth --help for usage)')
   .action(({ output, acknowledged }: { output: string; acknowledged: boolean }) => {
     if (!writeAssembly(output)) return;
     const lines = acknowledged ? acknowledgedFindings(output) : resourceCountLines(readAssembly(output));
@@ -53,8 +50,10 @@ function validateOutputFolder(folder: string): string {
 function writeAssembly(output: string): boolean {
   try {
     return replaceAssembly(output, (folder) => {
-      process.exitCode = runApp(folder);
-      return process.exitCode === 0;
+      const { succeeded, messages } = runApp(process.cwd(), folder);
+      process.stderr.write(messages);
+      if (!succeeded) process.exitCode = 1;
+      return succeeded;
     });
   } catch (error) {
     if (!(error instanceof AssemblyInUse)) throw error;
@@ -62,26 +61,6 @@ function writeAssembly(output: string): boolean {
     process.exitCode = 1;
     return false;
   }
-}
-
-/**
- * Runs the app from `cdk.json` directly, because starting the CDK CLI takes longer than the synthesis itself.
- * @returns the exit code. Findings are printed to stderr.
- */
-function runApp(output: string): number {
-  const { app, context } = cdkJsonSchema.parse(JSON.parse(readFileSync(join(root, 'cdk.json'), 'utf8')));
-  const { status } = spawnSync(app, {
-    cwd: root,
-    shell: true,
-    stdio: ['ignore', 'ignore', 'inherit'],
-    env: {
-      ...process.env,
-      PATH: [join(root, 'node_modules/.bin'), process.env['PATH']].join(delimiter),
-      CDK_OUTDIR: resolve(output),
-      CDK_CONTEXT_JSON: JSON.stringify(context),
-    },
-  });
-  return status ?? 1;
 }
 
 /** Formats the resource counts by environment and stack. */

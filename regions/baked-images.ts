@@ -14,7 +14,7 @@ export const NOT_BAKED_IMAGE_ID = 'ami-00000000000000000';
 /** The ID of the CloudFormation rule that blocks the deploy of a stack with a placeholder AMI ID. */
 export const NOT_BAKED_RULE = 'ImageNotBaked';
 
-export const BAKE_COMMAND = "npm run cdk:release -- deploy 'release-*' && npm run release -- bake";
+export const BAKE_COMMAND = 'npx picl-idp release pipelines && npx picl-idp release bake';
 
 /**
  * All placeholder IDs, including the sample IDs that earlier releases shipped in `recorded-images.json` and `prod.ts`.

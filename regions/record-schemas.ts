@@ -48,6 +48,8 @@ const settingRequirement = z.union(
 const recordedRelease = z.strictObject({
   /** The source commit. Absent if the release was built from uncommitted changes. */
   commit: stringMatching('40 hexadecimal digits', /^[0-9a-f]{40}$/).optional(),
+  /** Present only in a project that installs the package, whose commits do not show it. */
+  cassandraVersion: stringMatching('a version, for example 5.0.9', /^\d+\.\d+\.\d+$/).optional(),
   units: listOf(unitName, { min: 1, max: 100, allowed: 'from 1 to 100 units' }),
   /** The Cassandra migrations that the release requires. Absent in older records. */
   migrations: listOf(migrationName, { min: 0, max: 1000, allowed: 'at most 1000 migrations' }).optional(),

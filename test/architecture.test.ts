@@ -151,12 +151,13 @@ const TOPOLOGY_MAY_IMPORT: Readonly<Record<string, RegExp>> = {
   bin: /^(bin|lib|regions)\/|^cli\/(release\/build|report-errors)\.ts$/,
 };
 
-/** The public API of the client library, whose exports need no importer in this repository. */
+/** The public API of the client and construct libraries, whose exports need no importer in this repository. */
 const PUBLIC_INTERFACE = [
   'app/client/browserid.ts',
   'app/client/client.ts',
   'app/client/errors.ts',
   'app/client/onepw.ts',
+  'lib/cdk/index.ts',
 ];
 
 /** Helpers that need more than `npm ci`, and the test lanes that may import them. */
@@ -235,6 +236,15 @@ describe('the other top-level folders', () => {
   test.each(files)('$path follows the import rules of its folder', ({ path, imports }) => {
     const allowed = TOPOLOGY_MAY_IMPORT[path.split('/')[0] ?? ''];
     expect(imports.filter((imported) => !allowed?.test(imported))).toEqual([]);
+  });
+
+  test("commands load the project's environments, which may not be those in regions/", () => {
+    const loading = files.filter(
+      ({ path, text }) =>
+        /^cli\/(?!project\/|init\/|topology\/synthesize-command)/.test(path) &&
+        /(?:\bload\w+ \} from |import\()'[./]+regions\/environments\.ts'/.test(text),
+    );
+    expect(loading.map(({ path }) => path)).toEqual([]);
   });
 
   test('stacks compose constructs and declare no resources themselves', () => {

@@ -1,10 +1,11 @@
 /** Reads the state of a region's CDK bootstrap, and builds the `cdk bootstrap` arguments that create or update it. */
 
-import { readFileSync } from 'node:fs';
 import type { Stack } from '@aws-sdk/client-cloudformation';
 import { withClient } from '../../app/cli/aws.ts';
+import { BOOTSTRAP_QUALIFIER } from '../../lib/cdk/protocol.ts';
 import type { AssembledStack } from '../assembly.ts';
 import { findStack } from '../deployed-stack.ts';
+import { findDependentProject, readOptionalJson } from '../project/root.ts';
 import { readParameter } from '../ssm-parameter.ts';
 import { deployPolicyArn, nameInArn, readAttachedPolicies } from './iam.ts';
 
@@ -27,9 +28,10 @@ export interface BootstrapState {
   readonly problem?: string;
 }
 
-/** Reads the qualifier, which is part of the names of the bootstrap's resources, from the working directory's cdk.json. */
+/** The qualifier is part of the names of the bootstrap's resources. A dependent project's own is for its other stacks. */
 export function bootstrapQualifier(): string {
-  return JSON.parse(readFileSync('cdk.json', 'utf8')).context['@aws-cdk/core:bootstrapQualifier'];
+  if (findDependentProject() !== undefined) return BOOTSTRAP_QUALIFIER;
+  return readOptionalJson('cdk.json').context?.['@aws-cdk/core:bootstrapQualifier'] ?? BOOTSTRAP_QUALIFIER;
 }
 
 /** @param stacks the stacks of one region. @returns undefined if they need no bootstrap. */
@@ -60,6 +62,9 @@ export async function readBootstrap(stacks: readonly AssembledStack[]): Promise<
 export function bootstrapArguments(state: BootstrapState): readonly string[] {
   const { account, region, stack } = state;
   const boundary = parameterOf(stack, 'InputPermissionsBoundary');
+  const stackName = stack?.StackName ?? TOOLKIT_STACK;
+  // Only a clone's cdk.json has the stack name and the qualifier.
+  const isDependent = findDependentProject() !== undefined;
   return [
     'bootstrap',
     `aws://${account}/${region}`,
@@ -67,7 +72,8 @@ export function bootstrapArguments(state: BootstrapState): readonly string[] {
     ...executionPolicies(state).flatMap((arn) => ['--cloudformation-execution-policies', arn]),
     ...(boundary === '' ? [] : ['--custom-permissions-boundary', boundary]),
     ...(stack?.Tags ?? []).flatMap(({ Key, Value }) => ['--tags', `${Key}=${Value}`]),
-    ...(stack?.StackName === DEFAULT_TOOLKIT_STACK ? ['--toolkit-stack-name', DEFAULT_TOOLKIT_STACK] : []),
+    ...(isDependent || stackName === DEFAULT_TOOLKIT_STACK ? ['--toolkit-stack-name', stackName] : []),
+    ...(isDependent ? ['--qualifier', BOOTSTRAP_QUALIFIER] : []),
   ];
 }
 

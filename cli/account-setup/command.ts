@@ -10,7 +10,7 @@ export function operatorPolicyCommand(): Command {
     .addHelpText('after', '\nSee docs/aws/access-control.md.')
     .action(async (name: string, { deploy }: { readonly deploy: boolean }) => {
       // Imported lazily to keep `--help` fast.
-      const { loadEnvironment } = await import('../../regions/environments.ts');
+      const { loadEnvironment } = await import('../project/environments.ts');
       const { bootstrapQualifier } = await import('./bootstrap.ts');
       const { operatorPolicy } = await import('./operator-policy.ts');
       const document = operatorPolicy(loadEnvironment(name), { deploys: deploy, qualifier: bootstrapQualifier() });

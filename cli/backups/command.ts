@@ -1,9 +1,9 @@
 /** Defines `picl-idp backups`: the copies of an environment's backups in a second account, and the restore of a box. */
 
-import { existsSync } from 'node:fs';
 import { Command } from 'commander';
 import { jsonOption } from '../../app/cli/options.ts';
 import { importEnvironment } from '../options.ts';
+import { requireProjectRoot } from '../project/root.ts';
 import type { BoxRestoreOptions } from './box.ts';
 import type { FetchOptions } from './fetch.ts';
 
@@ -22,9 +22,7 @@ function templateCommand(): Command {
     .description('Prints the CloudFormation template, as JSON, that prepares the account in backups.copyToAccount.')
     .argument('<environment>', 'for example prod')
     .action(async (name: string) => {
-      // The CDK is a development dependency.
-      if (!existsSync('bin/idp.ts'))
-        throw new Error(`backups template must run in the root folder of a picl-idp checkout, got ${process.cwd()}`);
+      requireProjectRoot('backups template');
       const environment = await importEnvironment(name);
       console.log((await import('./template.ts')).copiesTemplate(environment));
     });

@@ -2,9 +2,9 @@
 
 import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/cli/options.ts';
 import { syncOf } from '../../regions/derived.ts';
-import { loadEnvironment } from '../../regions/environments.ts';
 import { readAssembly, stacksOf } from '../assembly.ts';
 import type { TemplatesOptions } from '../options.ts';
+import { loadEnvironment } from '../project/environments.ts';
 import { type Alternatives, priceAlternatives } from './alternatives.ts';
 import { REUSED_CONNECTION_REQUESTS } from './assumptions.ts';
 import { type CostLine, groupTitle, monthlyCost } from './lines.ts';
@@ -60,7 +60,9 @@ function syncCost(environment: string, { groups }: EnvironmentCost): SyncCost | 
   if (priced === undefined) return undefined;
   const sync = syncOf(loadEnvironment(environment));
   if (sync === undefined)
-    throw new Error(`assembly: ${environment} has Sync storage, but not in regions/; run "npm run synth" to update it`);
+    throw new Error(
+      `assembly: ${environment} has Sync storage, but not in regions/; run "npx picl-idp synth" to update it`,
+    );
   return { dollarsAMonth: roundToCents(priced.dollarsAMonth), budgetDollarsAMonth: sync.budgetDollarsAMonth };
 }
 

@@ -3,8 +3,9 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createRequire } from 'node:module';
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
+import { PACKAGE_ROOT } from '../../lib/package-root.ts';
 
 type Log = (line: string) => void;
 
@@ -13,15 +14,16 @@ const ERROR_LINES = 5;
 
 export function runCdk(cdkArguments: readonly string[], log: Log): Promise<void> {
   const program = createRequire(resolve('package.json')).resolve('aws-cdk/bin/cdk');
-  return runNode(`cdk ${cdkArguments[0]}`, [program, ...cdkArguments, '--no-color'], log);
+  return runNode(`cdk ${cdkArguments[0]}`, [program, ...cdkArguments, '--no-color', '--no-notices'], log);
 }
 
-export function runCli(cliArguments: readonly string[], log: Log): Promise<void> {
-  return runNode(`picl-idp ${cliArguments.join(' ')}`, ['bin/picl-idp.cjs', ...cliArguments], log);
+export function runCli(cliArguments: readonly string[], log: Log, variables: NodeJS.ProcessEnv = {}): Promise<void> {
+  const program = join(PACKAGE_ROOT, 'bin/picl-idp.cjs');
+  return runNode(`picl-idp ${cliArguments.join(' ')}`, [program, ...cliArguments], log, variables);
 }
 
 /** @throws Error with the last lines of output, unless the program exits with 0. */
-export async function runNode(
+async function runNode(
   name: string,
   nodeArguments: readonly string[],
   log: Log,

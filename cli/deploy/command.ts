@@ -1,9 +1,9 @@
 /** Defines `picl-idp deploy`. */
 
-import { existsSync } from 'node:fs';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { integerUpTo, jsonOption } from '../../app/cli/options.ts';
 import { WATCH_MINUTES } from '../plan/step.ts';
+import { requireProjectRoot } from '../project/root.ts';
 import type { DeployOptions, Services } from './context.ts';
 
 const WATCH_SECONDS_MAX = 86_400;
@@ -35,13 +35,11 @@ export function deployCommand(overrides: Partial<Services> = {}): Command {
     )
     .option('--smoke-test-regions <regions...>', 'check only these regions, or "none" (default: all that serve)')
     .option('--at-once <nodes>', 'new Cassandra nodes to start concurrently', integerUpTo(CONCURRENT_STARTS_MAX))
-    .option('--assembly <folder>', 'deploy this output of `npm run synth`, and bake no recorded images')
+    .option('--assembly <folder>', 'deploy this output of `npx picl-idp synth`, and bake no recorded images')
     .addOption(jsonOption())
     .addHelpText('after', '\nIf it is interrupted or fails, run it again. See docs/aws/deploy.md.')
     .action(async (environment: string, options: DeployOptions) => {
-      // The CDK is a development dependency, and the sources to deploy are those of the working directory.
-      if (!existsSync('bin/idp.ts'))
-        throw new Error(`deploy must run in the root folder of a picl-idp checkout, got ${process.cwd()}`);
+      requireProjectRoot('deploy');
       const { runDeployCommand } = await import('./main.ts');
       process.exitCode = await runDeployCommand(environment, options, overrides);
     });

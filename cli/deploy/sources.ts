@@ -2,6 +2,7 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { BEFORE_BAKE_VARIABLE } from '../../lib/cdk/protocol.ts';
 import type { BakeLocation } from '../../regions/derived.ts';
 import { RELEASES_FOLDER } from '../../regions/releases.ts';
 import type { Environment } from '../../regions/schema.ts';
@@ -15,9 +16,10 @@ import { RECORDED_IMAGES_FILE, SETTINGS_SNAPSHOT } from '../images/recorded-file
 import { retentionPolicy } from '../logs/retention.ts';
 import { savedObjects } from '../logs/saved-objects.ts';
 import { logIndexTemplate } from '../logs/template.ts';
+import { RELEASE_SNAPSHOT } from '../project/release-snapshot.ts';
 import { hasPlaceholderAmi } from '../review/images.ts';
 import { hashOf } from './archive.ts';
-import { runNode } from './child.ts';
+import { runCli } from './child.ts';
 import { type Context, DeployRefused } from './context.ts';
 import type { Archive, DeployRecord } from './record.ts';
 import { SCHEMA_OF_SOURCES } from './schema.ts';
@@ -37,13 +39,14 @@ export async function readSources({ environment, options, reporter, workFolder }
   const assembly = resolve(options.assembly ?? join(workFolder, 'assembly'));
   const bakes = options.assembly === undefined ? neededBakes(process.cwd(), environment) : [];
   if (options.assembly === undefined) {
-    const variables = { PICL_IDP_BEFORE_BAKE: String(bakes.some(({ kinds }) => kinds.includes('service'))) };
+    const bakesService = bakes.some(({ kinds }) => kinds.includes('service'));
+    const variables = { [BEFORE_BAKE_VARIABLE]: bakesService ? 'service' : '' };
     const lines: string[] = [];
     await reporter
       .step('synthesize the templates', () =>
-        runNode('npm run synth', ['cli/synth.ts', '--output', assembly], (line) => lines.push(line), variables),
+        runCli(['synth', '--output', assembly], (line) => lines.push(line), variables),
       )
-      .catch(() => Promise.reject(new DeployRefused(['npm run synth fails:', ...lines].join('\n'))));
+      .catch(() => Promise.reject(new DeployRefused(['picl-idp synth fails:', ...lines].join('\n'))));
   }
   const allStacks = readAssembly(assembly);
   const stacks = stacksOf(allStacks, environment.name);
@@ -79,12 +82,12 @@ function logSetupOf(environment: Environment, stacks: readonly AssembledStack[])
 }
 
 export function writeSnapshots({ reporter }: Context): Promise<void> {
-  return runNode('npm run snapshots', ['cli/snapshots.ts'], reporter.log);
+  return runCli(['snapshots'], reporter.log);
 }
 
 /** Lists what this run's bake, or that of an interrupted run, has changed in the checkout. */
 export function uncommittedBakeFiles(): readonly string[] {
-  const paths = ['--', RECORDED_IMAGES_FILE, RELEASES_FOLDER, SNAPSHOTS, SETTINGS_SNAPSHOT];
+  const paths = ['--', RECORDED_IMAGES_FILE, RELEASES_FOLDER, SNAPSHOTS, SETTINGS_SNAPSHOT, RELEASE_SNAPSHOT];
   const changed = tryGit('.', 'diff', '--name-only', '--relative', '--no-renames', 'HEAD', ...paths) ?? '';
   const untracked = tryGit('.', 'ls-files', '--others', '--exclude-standard', ...paths) ?? '';
   const files = `${changed}\n${untracked}`.split('\n').filter((file) => file !== '');

@@ -21,7 +21,7 @@ export function doctorCommand(): Command {
       // Imported lazily to keep `--help` fast.
       const [{ examine }, { loadEnvironment }] = await Promise.all([
         import('./examine.ts'),
-        import('../../regions/environments.ts'),
+        import('../project/environments.ts'),
       ]);
       const environmentConfig = environment === undefined ? undefined : loadEnvironment(environment);
       process.exitCode = await examine(environmentConfig, options, { output: console, resolveNs });

@@ -39,7 +39,7 @@ async function checkZone(
   const zone = await readZone(id);
   if (zone === undefined) {
     const remedy =
-      "create the hosted zone or correct its id in the environment's configuration, then run npm run synth";
+      "create the hosted zone or correct its id in the environment's configuration, then run npx picl-idp synth";
     return { subject, verdict: 'fault', detail: 'the account has no public hosted zone with this id', remedy };
   }
   const { name, servers } = zone;

@@ -108,11 +108,12 @@ async function checkGuardDutyResources(stack: AssembledStack): Promise<readonly 
     const subject = networkSubject(stack);
     if (guardDutyIds.length === 0) return [{ subject, verdict: 'ok', detail: 'can be deleted with its stack' }];
     if (await hasInstances(client, vpcIds)) {
-      const monitoredDetail = 'GuardDuty monitors its instances; `npm run destroy` removes the GuardDuty resources';
+      const monitoredDetail =
+        'GuardDuty monitors its instances; `npx picl-idp destroy` removes the GuardDuty resources';
       return [{ subject, verdict: 'ok', detail: monitoredDetail }];
     }
     const detail = `the VPC cannot be deleted while it contains GuardDuty's ${guardDutyIds.join(', ')}`;
-    return [{ subject, verdict: 'fault', detail, remedy: `npm run destroy -- ${stack.environment} removes them` }];
+    return [{ subject, verdict: 'fault', detail, remedy: `npx picl-idp destroy ${stack.environment} removes them` }];
   });
 }
 

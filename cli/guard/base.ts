@@ -7,7 +7,7 @@ import { git, readFilesAt, tryGit } from '../git.ts';
 import { parseSnapshots, SNAPSHOTS, type Snapshots } from './snapshot.ts';
 
 /** Either may be ahead of the other, and either may have been deployed. */
-const MAIN_BRANCHES = ['origin/main', 'main'];
+const MAIN_BRANCHES = ['origin/main', 'main'] as const;
 /** Each comparison takes up to a few seconds. */
 const UNPUSHED_BASES_MAX = 20;
 const UNSHALLOW_HINT = 'Run `git fetch --unshallow`; in GitHub Actions, give actions/checkout `fetch-depth: 0`.';
@@ -49,8 +49,14 @@ export function findBase(revision: string | undefined, folder: string): string {
 }
 
 function newestMergeBase(folder: string): string | undefined {
-  const tips = MAIN_BRANCHES.flatMap((branch) => resolveCommit(branch, folder) ?? []);
+  const tips = mainBranches(folder).flatMap((branch) => resolveCommit(branch, folder) ?? []);
   return tryGit(folder, 'merge-base', 'HEAD', ...tips);
+}
+
+/** Falls back to `master`, which `git init` and so `cdk init` create by default. */
+function mainBranches(folder: string): readonly [remote: string, local: string] {
+  const hasMain = MAIN_BRANCHES.some((branch) => resolveCommit(branch, folder) !== undefined);
+  return hasMain ? MAIN_BRANCHES : ['origin/master', 'master'];
 }
 
 /**
@@ -59,7 +65,7 @@ function newestMergeBase(folder: string): string | undefined {
  */
 export function findEarlierBases(base: string, folder: string): readonly string[] {
   const newest = newestMergeBase(folder) ?? base;
-  const pushed = tryGit(folder, 'merge-base', 'HEAD', 'origin/main') ?? newest;
+  const pushed = tryGit(folder, 'merge-base', 'HEAD', mainBranches(folder)[0]) ?? newest;
   const unpushed = git(
     folder,
     'rev-list',
@@ -76,7 +82,7 @@ export function findEarlierBases(base: string, folder: string): readonly string[
 
 /** @throws BaseRefused if main has infrastructure changes that HEAD lacks, which a deploy of HEAD would revert. */
 export function requireUpToDate(folder: string): void {
-  for (const branch of MAIN_BRANCHES) {
+  for (const branch of mainBranches(folder)) {
     const mergeBase = tryGit(folder, 'merge-base', 'HEAD', branch);
     if (mergeBase === undefined || snapshotTree(mergeBase, folder) === snapshotTree(branch, folder)) continue;
     throw new BaseRefused(
@@ -105,7 +111,7 @@ function resolveCommit(name: string, folder: string): string | undefined {
 
 /** @throws BaseRefused if the commit's snapshots are missing or corrupt. */
 export function readBaseSnapshots(commit: string, folder: string): Snapshots {
-  const remedy = 'Pass another base commit, or run `npm run snapshots` and commit the result as the next base.';
+  const remedy = 'Pass another base commit, or run `npx picl-idp snapshots` and commit the result as the next base.';
   let snapshots: Snapshots;
   try {
     const files = [...readFilesAt(folder, commit, [SNAPSHOTS])];

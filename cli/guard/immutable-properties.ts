@@ -52,7 +52,7 @@ function shrinkingVolume({ former, old: oldProperties, now: newProperties, stack
         `Leave its size at ${from} GiB or more.`,
         ...(isRetained(former) || stack.environment === undefined
           ? []
-          : [`Or delete and redeploy the environment: \`npm run destroy -- ${stack.environment}\`.`]),
+          : [`Or delete and redeploy the environment: \`npx picl-idp destroy ${stack.environment}\`.`]),
       ],
     },
   ];

@@ -3,12 +3,14 @@
  * stale snapshots, it could miss a change that loses data.
  */
 
-import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { type AssembledStack, readAssembly } from '../assembly.ts';
-import { git, readFilesAt, tryGit } from '../git.ts';
+import type { AssembledStack } from '../assembly.ts';
+import { changedFiles, git, readFilesAt, tryGit } from '../git.ts';
+import { findDependentProject } from '../project/root.ts';
+import { synthesizeProject } from '../topology/synthesize-now.ts';
 import { BaseRefused } from './base.ts';
 import { createSnapshots, parseSnapshots, SNAPSHOTS, type Snapshots } from './snapshot.ts';
 
@@ -20,8 +22,8 @@ const LOCKFILE = 'package-lock.json';
  * `tools/`.
  */
 const SYNTHESIS_INPUTS = [...INFRASTRUCTURE_PATHS, 'app', 'cli', 'operator', 'tools', 'package.json', LOCKFILE];
-/** A generous limit, since synthesis normally takes seconds. */
-const SYNTHESIS_TIMEOUT_MS = 300_000;
+/** If one of these changed, a dependent project's installed packages may not be those of the commit. */
+const DEPENDENCY_FILES = ['package.json', LOCKFILE, 'yarn.lock', 'pnpm-lock.yaml'];
 
 /**
  * Checks that a commit's snapshots match its sources. To save time, the commit is synthesized only if its
@@ -30,8 +32,11 @@ const SYNTHESIS_TIMEOUT_MS = 300_000;
  */
 export function requireFreshSnapshots(commit: string, snapshots: Snapshots, folder: string): void {
   const lastSnapshotCommit = git(folder, 'rev-list', '-1', commit, '--', SNAPSHOTS);
-  if (git(folder, 'diff', '--name-only', lastSnapshotCommit, commit, '--', ...INFRASTRUCTURE_PATHS) === '') return;
-  const stacks = synthesizeCommit(commit, folder);
+  const isDependent = findDependentProject(folder) !== undefined;
+  // Any file of a dependent project can be part of its app.
+  const paths = isDependent ? ['.'] : INFRASTRUCTURE_PATHS;
+  if (git(folder, 'diff', '--name-only', lastSnapshotCommit, commit, '--', ...paths) === '') return;
+  const stacks = isDependent ? synthesizeDependent(commit, folder) : synthesizeClone(commit, folder);
   if (stacks === undefined) {
     console.error(
       `warning: the snapshots of ${commit.slice(0, 12)} are used unchecked: its sources do not synthesize with the installed packages`,
@@ -41,7 +46,7 @@ export function requireFreshSnapshots(commit: string, snapshots: Snapshots, fold
   const stale = staleStacks(snapshots, parseSnapshots(createSnapshots(stacks)));
   if (stale.length === 0) return;
   throw new BaseRefused(
-    `the snapshots of ${commit.slice(0, 12)} are stale: its sources synthesize ${stale.join(', ')} differently. Pass ${lastSnapshotCommit.slice(0, 12)} as the base commit, which last updated them. Always commit the result of \`npm run snapshots\` with a change.`,
+    `the snapshots of ${commit.slice(0, 12)} are stale: its sources synthesize ${stale.join(', ')} differently. Pass ${lastSnapshotCommit.slice(0, 12)} as the base commit, which last updated them. Always commit the result of \`npx picl-idp snapshots\` with a change.`,
   );
 }
 
@@ -53,29 +58,32 @@ function staleStacks(recorded: Snapshots, actual: Snapshots): readonly string[] 
   });
 }
 
-/**
- * Synthesizes a commit in a temporary directory.
- * @returns undefined if synthesis fails, or if the commit pins a different CDK version (which may produce different
- * templates).
- */
-function synthesizeCommit(commit: string, folder: string): readonly AssembledStack[] | undefined {
+/** @returns undefined if synthesis fails, or if the commit pins another CDK version, whose templates may differ. */
+function synthesizeClone(commit: string, folder: string): readonly AssembledStack[] | undefined {
   const lockfile = tryGit(folder, 'show', `${commit}:./${LOCKFILE}`) ?? '{}';
   if (cdkVersion(lockfile) !== cdkVersion(readFileSync(join(folder, LOCKFILE), 'utf8'))) return undefined;
-  // The directory is inside the project, so that Node resolves packages from the project's node_modules.
-  mkdirSync(join(folder, '.build'), { recursive: true });
-  const checkoutDir = mkdtempSync(join(folder, '.build', 'base-'));
+  return synthesizeFiles(readFilesAt(folder, commit, SYNTHESIS_INPUTS), folder);
+}
+
+function synthesizeDependent(commit: string, folder: string): readonly AssembledStack[] | undefined {
+  // Without node_modules in the project, as in a workspace, `npx` in the app's command would download its programs.
+  if (!existsSync(join(folder, 'node_modules/picl-idp'))) return undefined;
+  if (changedFiles(folder, commit, DEPENDENCY_FILES).length > 0) return undefined;
+  return synthesizeFiles(readFilesAt(folder, commit, ['.']), folder);
+}
+
+/** Synthesizes a commit's files in a temporary directory, with the packages that are installed in `folder`. */
+function synthesizeFiles(files: ReadonlyMap<string, Buffer>, folder: string): readonly AssembledStack[] | undefined {
+  const checkoutDir = mkdtempSync(join(tmpdir(), 'picl-idp-base-'));
   try {
-    for (const [path, content] of readFilesAt(folder, commit, SYNTHESIS_INPUTS)) {
+    symlinkSync(resolve(folder, 'node_modules'), join(checkoutDir, 'node_modules'));
+    for (const [path, content] of files) {
+      if (path.split('/')[0] === 'node_modules') continue;
       mkdirSync(dirname(join(checkoutDir, path)), { recursive: true });
       writeFileSync(join(checkoutDir, path), content);
     }
-    const program = `${existsSync(join(checkoutDir, 'cli')) ? 'cli' : 'tools'}/topology/synthesize-command.ts`;
-    const { status } = spawnSync(process.execPath, [program, 'assembly'], {
-      cwd: checkoutDir,
-      stdio: 'ignore',
-      timeout: SYNTHESIS_TIMEOUT_MS,
-    });
-    return status === 0 ? readAssembly(join(checkoutDir, 'assembly')) : undefined;
+    const entry = `${existsSync(join(checkoutDir, 'cli')) ? 'cli' : 'tools'}/topology/synthesize-command.ts`;
+    return synthesizeProject(checkoutDir, entry).stacks;
   } finally {
     rmSync(checkoutDir, { recursive: true, force: true });
   }

@@ -25,7 +25,7 @@ export function refusedStoreChanges(stackSets: BeforeAfter): readonly Refusal[] 
       why: 'The accounts cannot be moved in the same deploy, so the services would use an empty store.',
       way: [
         'Declare both `ringNodes` and `mysql`, and deploy.',
-        'Change `store` in a second change. `npm run review` then prints the steps of the move.',
+        'Change `store` in a second change. `npx picl-idp review` then prints the steps of the move.',
         'Remove the old store in a third change.',
       ],
       isBreaking: true,

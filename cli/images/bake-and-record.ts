@@ -5,7 +5,7 @@ import { ImagebuilderClient } from '@aws-sdk/client-imagebuilder';
 import { GetCallerIdentityCommand, STSClient } from '@aws-sdk/client-sts';
 import { timeoutOptions } from '../../app/cli/aws.ts';
 import { accountsSharingImages, type BakeLocation, IMAGE_KINDS, type ImageKind } from '../../regions/derived.ts';
-import { loadEnvironmentsWithoutImages } from '../../regions/environments.ts';
+import { loadEnvironmentsWithoutImages } from '../project/environments.ts';
 import { type BakeDeps, bakeImages, findBakedAmis } from './bake.ts';
 import { currentContentHashes } from './current-images.ts';
 import { type AmisByRegion, recordImages } from './record.ts';

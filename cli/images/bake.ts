@@ -101,7 +101,7 @@ async function bakeImage(deps: BakeDeps, job: BakeJob): Promise<void> {
   );
   const pipelineContentHash = imagePipeline?.tags?.[CONTENT_HASH_TAG] ?? 'none';
   if (pipelineContentHash !== contentHash) {
-    const remedy = "deploy it first: npm run cdk:release -- deploy 'release-*'";
+    const remedy = 'deploy it first: npx picl-idp release pipelines';
     throw new Error(`the pipeline must bake content ${contentHash}, got ${pipelineContentHash}; ${remedy}`);
   }
   const { imageBuildVersionArn } = await imageBuilder.send(

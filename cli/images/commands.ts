@@ -4,12 +4,24 @@
  * There are two kinds of image: `service` for the services, and `ring` for Cassandra.
  */
 
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { EC2Client } from '@aws-sdk/client-ec2';
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { BEFORE_BAKE_VARIABLE } from '../../lib/cdk/protocol.ts';
 import { BAKE_COMMAND, isPlaceholderImage, missingImages } from '../../regions/baked-images.ts';
-import { accountsSharingImages, bakeLocations, IMAGE_KINDS, type ImageKind } from '../../regions/derived.ts';
-import { loadEnvironment, loadEnvironmentsWithoutImages } from '../../regions/environments.ts';
+import {
+  accountsSharingImages,
+  type BakeLocation,
+  bakeLocations,
+  IMAGE_KINDS,
+  type ImageKind,
+} from '../../regions/derived.ts';
 import type { RecordedImages } from '../../regions/schema.ts';
+import { runCdk } from '../deploy/child.ts';
+import { runApp } from '../project/app.ts';
+import { loadEnvironment, loadEnvironmentsWithoutImages } from '../project/environments.ts';
 import { describeAmi, findAmiErrors } from './amis.ts';
 import { bakeImages, findBakedAmis } from './bake.ts';
 import { bakeAndRecord, bakeDeps, requireBakingAccount } from './bake-and-record.ts';
@@ -20,6 +32,13 @@ import { readRecordedImages } from './recorded-file.ts';
 
 /** @param root the project root, which must be the working directory. */
 export function addImageCommands(program: Command, root: string): void {
+  program
+    .command('pipelines')
+    .description(
+      'Deploys the release-* stacks, whose pipelines bake the AMIs. Works even if the recorded AMIs are outdated.',
+    )
+    .option('--region <region...>', 'deploy in these regions only')
+    .action(({ region }: { region?: readonly string[] }) => exitOnError(program, deployPipelines(root, region)));
   program
     .command('bake')
     .description('Bakes the AMIs in every release region, and records them once they exist in all regions.')
@@ -53,19 +72,39 @@ async function bakeEnvironment(root: string, name: string): Promise<void> {
   await bakeAndRecord(root, locations, printLine);
 }
 
-async function bake(root: string, regions: readonly string[] | undefined): Promise<void> {
-  const environments = loadEnvironmentsWithoutImages();
-  const locations = bakeLocations(environments);
+/** @returns the locations in `regions`, by default all. */
+function selectLocations(locations: readonly BakeLocation[], regions?: readonly string[]): readonly BakeLocation[] {
   if (locations.length === 0) throw new RangeError("nothing to bake: no environment has images: 'recorded'");
   const unknownRegions = (regions ?? []).filter((name) => !locations.some(({ region }) => region === name));
   if (unknownRegions.length > 0)
     throw new RangeError(
       `--region must be among ${locations.map(({ region }) => region).join(', ')}; got ${unknownRegions}`,
     );
+  return locations.filter(({ region }) => regions?.includes(region) ?? true);
+}
+
+async function deployPipelines(root: string, regions: readonly string[] | undefined): Promise<void> {
+  const locations = selectLocations(bakeLocations(loadEnvironmentsWithoutImages()), regions);
+  await requireBakingAccount(locations);
+  const assembly = mkdtempSync(join(tmpdir(), 'picl-idp-pipelines-'));
+  try {
+    printLine('synthesizing the templates');
+    const { succeeded, messages } = runApp(root, assembly, { [BEFORE_BAKE_VARIABLE]: 'all' });
+    if (!succeeded) throw new Error(`the templates could not be synthesized:\n${messages}`);
+    const stacks = locations.map(({ region }) => `release-${region}`);
+    await runCdk(['deploy', '--app', assembly, '--exclusively', ...stacks, '--require-approval', 'never'], printLine);
+  } finally {
+    rmSync(assembly, { recursive: true, force: true });
+  }
+}
+
+async function bake(root: string, regions: readonly string[] | undefined): Promise<void> {
+  const environments = loadEnvironmentsWithoutImages();
+  const locations = bakeLocations(environments);
+  const selectedLocations = selectLocations(locations, regions);
   await requireBakingAccount(locations);
   const contentHashes = currentContentHashes(root, accountsSharingImages(environments));
   const deps = bakeDeps(printLine);
-  const selectedLocations = locations.filter(({ region }) => regions?.includes(region) ?? true);
   const errors = await bakeImages(deps, { locations: selectedLocations, contentHashes });
   for (const message of errors) printLine(message);
   if (errors.length > 0) process.exitCode = 1;

@@ -1,9 +1,12 @@
 /** Computes the content hashes that identify the working tree's AMIs, without building a release. */
 
 import { imagesOf } from '../../lib/image/machine-image.ts';
+import { CASSANDRA } from '../../lib/image/pins.ts';
 import { RELEASE_ID_CHARACTERS } from '../../lib/image/start-image.ts';
 import { RELEASE_OF_SOURCES } from '../../lib/machine/readable-settings.ts';
+import { packagedRelease } from '../../lib/package-root.ts';
 import type { ImageKind } from '../../regions/derived.ts';
+import { findDependentProject } from '../project/root.ts';
 import { hashReleaseInputs } from '../release/inputs.ts';
 import { cleanSourceCommit } from './commits.ts';
 import type { BakedRelease } from './recorded-file.ts';
@@ -19,15 +22,19 @@ export function currentContentHashes(
 ): Readonly<Record<ImageKind, string>> {
   // `folder` can be empty: hashing needs only the release's hash, and only a deploy reads the release directory. `ring`
   // is the Cassandra image.
-  const { service, ring } = imagesOf({ folder: '', contentHash: hashReleaseInputs(root) }, sharedWith);
+  const { service, ring } = imagesOf({ folder: '', contentHash: releaseHash(root) }, sharedWith);
   return { service: service.contentHash, ring: ring.contentHash };
 }
 
 /** Describes the release that AMIs built from the working tree would contain. @param root the project root. */
 export function currentRelease(root: string): BakedRelease {
+  const id = releaseHash(root).slice(0, RELEASE_ID_CHARACTERS);
+  if (findDependentProject(root) !== undefined)
+    return { id, requirements: { cassandraVersion: CASSANDRA.version, ...RELEASE_OF_SOURCES } };
   const commit = cleanSourceCommit(root);
-  return {
-    id: hashReleaseInputs(root).slice(0, RELEASE_ID_CHARACTERS),
-    requirements: { ...(commit === undefined ? {} : { commit }), ...RELEASE_OF_SOURCES },
-  };
+  return { id, requirements: { ...(commit === undefined ? {} : { commit }), ...RELEASE_OF_SOURCES } };
+}
+
+function releaseHash(root: string): string {
+  return findDependentProject(root) === undefined ? hashReleaseInputs(root) : packagedRelease().contentHash;
 }

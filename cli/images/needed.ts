@@ -9,8 +9,8 @@ import {
   type ImageKind,
   imageKinds,
 } from '../../regions/derived.ts';
-import { loadEnvironmentsWithoutImages } from '../../regions/environments.ts';
 import type { Environment } from '../../regions/schema.ts';
+import { loadEnvironmentsWithoutImages } from '../project/environments.ts';
 import { currentContentHashes } from './current-images.ts';
 import { readRecordedImages } from './recorded-file.ts';
 

@@ -3,10 +3,17 @@
  * describe each AMI's release. The output is formatted for readable diffs.
  */
 
-import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { type RecordedImage, withoutPlaceholders } from '../../regions/baked-images.ts';
-import { FIRST_RELEASE, RELEASES_FOLDER, readReleaseFiles, releaseIn } from '../../regions/releases.ts';
+import {
+  FIRST_RELEASE,
+  RECORDED_IMAGES_FILE,
+  RELEASES_FOLDER,
+  readImagesFile,
+  readReleaseFiles,
+  releaseIn,
+} from '../../regions/releases.ts';
 import {
   type RecordedImages,
   type RecordedRelease,
@@ -14,7 +21,7 @@ import {
   recordedReleasesSchema,
 } from '../../regions/schema.ts';
 
-export const RECORDED_IMAGES_FILE = 'regions/recorded-images.json';
+export { RECORDED_IMAGES_FILE };
 /**
  * The path of the snapshot of the current release's settings. Templates omit default values, so reviewers see a changed
  * default only in this file.
@@ -26,9 +33,7 @@ const IMAGES_KEPT = 3;
 const LINE_WIDTH = 120;
 
 export function readRecordedImages(root: string): RecordedImages {
-  return withoutPlaceholders(
-    recordedImagesSchema.parse(JSON.parse(readFileSync(join(root, RECORDED_IMAGES_FILE), 'utf8'))),
-  );
+  return withoutPlaceholders(recordedImagesSchema.parse(readImagesFile(root)));
 }
 
 /** A release that is installed in an AMI. */
@@ -73,6 +78,7 @@ function releaseFile(root: string, id: string): string {
 
 /** Replaces a file atomically. */
 function replaceFile(file: string, text: string): void {
+  mkdirSync(dirname(file), { recursive: true });
   writeFileSync(`${file}.new`, text);
   renameSync(`${file}.new`, file);
 }

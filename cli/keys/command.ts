@@ -108,7 +108,7 @@ function initCommand(): Command {
     .action(async (environment: string, options: InitOptions) => {
       const [{ initKeys }, { loadEnvironment }] = await Promise.all([
         import('./init.ts'),
-        import('../../regions/environments.ts'),
+        import('../project/environments.ts'),
       ]);
       process.exitCode = await initKeys(loadEnvironment(environment), options, console);
     });

@@ -84,6 +84,6 @@ export function clusterSecrets(
 export async function openKeysTarget({ environment, ring }: Omit<TargetOptions, 'contact'>): Promise<KeysTarget> {
   requireSingleTarget({ environment, ring });
   if (ring !== undefined) return clusterFileKeysTarget(ring);
-  const { loadEnvironment } = await import('../../regions/environments.ts');
+  const { loadEnvironment } = await import('../project/environments.ts');
   return environmentKeysTarget(loadEnvironment(environment ?? ''));
 }

@@ -70,7 +70,7 @@ function initCommand(): Command {
     .action(async (name: string, options: InitOptions) => {
       const [{ initializeAndPrint }, { loadEnvironment }] = await Promise.all([
         import('./init.ts'),
-        import('../../regions/environments.ts'),
+        import('../project/environments.ts'),
       ]);
       await initializeAndPrint(loadEnvironment(name), options, console);
     });
@@ -104,7 +104,7 @@ async function openLogSource(name: string | undefined, options: SourceOptions): 
 async function connectToOpenSearch(name: string, url: string | undefined): Promise<SearchConnection> {
   const [{ connectTo, connectToEnvironment }, { loadEnvironment }] = await Promise.all([
     import('./connection.ts'),
-    import('../../regions/environments.ts'),
+    import('../project/environments.ts'),
   ]);
   if (url !== undefined) return connectTo(url);
   const environment = loadEnvironment(name);

@@ -27,7 +27,7 @@ export function planDeploy(input: PlanInput): readonly Step[] {
   const doctor: Step = {
     title: 'check the account',
     minutes: 1,
-    commands: ['npm run synth', `npx picl-idp doctor ${name} --prerequisites --fix`],
+    commands: ['npx picl-idp synth', `npx picl-idp doctor ${name} --prerequisites --fix`],
     action: { kind: 'doctor' },
   };
   return [

@@ -30,7 +30,7 @@ export function accountSteps(stacks: readonly AssembledStack[], setup: SetupNeed
       state === 'missing'
         ? ['create', `create-policy --policy-name ${nameInArn(arn)}`]
         : ['update', `create-policy-version --policy-arn ${arn} --set-as-default`];
-    const commands = ['npm run docs', `aws iam ${upload} --policy-document file://${file}`];
+    const commands = ['npx picl-idp deploy-policy', `aws iam ${upload} --policy-document file://${file}`];
     return [{ title: `${verb} the ${title}`, minutes: 1, commands, account, action: { kind } }];
   });
   const bootstraps = setup.bootstraps.map(
@@ -50,9 +50,9 @@ export function bakeSteps({ name, after, bakes }: PlanInput): readonly Step[] {
   if (first === undefined) return [];
   const title = `bake images in ${bakes.map(({ region }) => region).join(', ')}`;
   const commands = [
-    `npm run cdk:release -- deploy ${bakes.map(({ region }) => `release-${region}`).join(' ')}`,
-    `npm run release -- bake --environment ${name}`,
-    'npm run snapshots',
+    `npx picl-idp release pipelines --region ${bakes.map(({ region }) => region).join(' ')}`,
+    `npx picl-idp release bake --environment ${name}`,
+    'npx picl-idp snapshots',
   ];
   const afterwards = 'commit the recorded image ids and the snapshots';
   if (first.account === accountAndRegionOf(after).account)

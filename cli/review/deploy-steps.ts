@@ -7,7 +7,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { RELEASE_OF_SOURCES } from '../../lib/machine/readable-settings.ts';
 import { bootstrapCommand } from '../account-setup/bootstrap.ts';
 import { boundaryStatements } from '../account-setup/boundary.ts';
-import { covers } from '../account-setup/policy-document.ts';
+import { deployPolicy } from '../account-setup/deploy-policy.ts';
+import { covers, type Statement } from '../account-setup/policy-document.ts';
 import { type AssembledStack, accountAndRegionOf, keyOf, resourcesByKey, resourcesOf } from '../assembly.ts';
 import { type BeforeAfter, environmentOf, filterByEnvironment, RELEASES } from '../guard/before-after.ts';
 import type { Comparison } from '../guard/compare.ts';
@@ -145,10 +146,14 @@ function inferSetup(stacks: readonly AssembledStack[], { comparison, sources }: 
   const policyFile = deployPolicyFile(account, comparison.after);
   const boundary = inferBoundary(account, comparison);
   if (deployedRegions.size === 0) return { policy: 'missing', policyFile, boundary, bootstraps };
+  const isFileChanged =
+    policyFile === DEPLOY_POLICY_FILES.mysql ? sources.isMysqlPolicyChanged : sources.isDeployPolicyChanged;
+  const statementsOf = (all: readonly AssembledStack[]) =>
+    deployPolicy(all.filter((stack) => stack.account === account)).Statement as readonly Statement[];
   const isOutdated =
     newRegions.length > 0 ||
     policyFile !== deployPolicyFile(account, comparison.before) ||
-    (policyFile === DEPLOY_POLICY_FILES.mysql ? sources.isMysqlPolicyChanged : sources.isDeployPolicyChanged);
+    (isFileChanged ?? !covers(statementsOf(comparison.before), statementsOf(comparison.after)));
   return { policy: isOutdated ? 'outdated' : 'current', policyFile, boundary, bootstraps };
 }
 
@@ -174,7 +179,7 @@ function pipelineSteps({ before, after }: BeforeAfter, context: DeployContext): 
   const note = 'this affects no running instance, and can wait: picl-idp deploy does it before its next bake';
   return [
     ...accountSteps(after, inferSetup(after, context)),
-    manualStep('deploy the image pipelines', ["npm run cdk:release -- deploy 'release-*'"], note),
+    manualStep('deploy the image pipelines', ['npx picl-idp release pipelines'], note),
     ...deletionSteps(before.filter((stack) => !after.some(({ name }) => name === stack.name))),
   ];
 }
@@ -182,7 +187,7 @@ function pipelineSteps({ before, after }: BeforeAfter, context: DeployContext): 
 /** Steps for an environment that was removed from the app. Only the base commit still describes its resources. */
 function removalSteps(name: string, stacks: readonly AssembledStack[], base: string): readonly Step[] {
   if (stacks.some(({ terminationProtection }) => terminationProtection)) return deletionSteps(stacks);
-  const commands = ['npm run synth', `npm run destroy -- ${name}`];
+  const commands = ['npx picl-idp synth', `npx picl-idp destroy ${name}`];
   const note = `${REMOVED_STACK_NOTE}: until then ${name} runs and costs money`;
   return atCommit(base, manualStep(`destroy ${name}`, commands, note));
 }

@@ -225,7 +225,7 @@ function deployTexts(plans: readonly DeployPlan[]): readonly string[] {
 
 function planTexts({ environment, isRefused, command, steps }: DeployPlan, needsHeading: boolean): readonly string[] {
   const hasNoSteps = steps.length === 0;
-  const refused = `Fix the changes that cannot be deployed, then run \`npm run review\` again.${hasNoSteps ? '' : ' The remaining changes deploy as follows:'}`;
+  const refused = `Fix the changes that cannot be deployed, then run \`npx picl-idp review\` again.${hasNoSteps ? '' : ' The remaining changes deploy as follows:'}`;
   const paragraphs = [
     ...(needsHeading ? [[`### ${environment}`]] : []),
     [isRefused ? refused : commandText(command, steps)],

@@ -17,6 +17,7 @@ import type { AssembledStack } from '../assembly.ts';
 import { tryGit } from '../git.ts';
 import type { BeforeAfter } from '../guard/before-after.ts';
 import { RECORDED_IMAGES_FILE, SETTINGS_SNAPSHOT } from '../images/recorded-file.ts';
+import { releaseSnapshotAt } from '../project/release-snapshot.ts';
 import type { Topology } from '../topology/model.ts';
 import { imagesIn } from './images.ts';
 
@@ -57,7 +58,8 @@ export function releasesAt(commit: string, folder: string): ReleaseLookup {
     return text === undefined ? undefined : JSON.parse(text);
   };
   const releaseOfSources = withMigrations(read(SETTINGS_SNAPSHOT), commit, folder);
-  return releasesByImage({ ...releaseOfSources, cassandraVersion: cassandraVersionAt(commit, folder) }, read, folder);
+  const cassandraVersion = cassandraVersionAt(commit, folder) ?? releaseSnapshotAt(commit, folder)?.cassandraVersion;
+  return releasesByImage({ ...releaseOfSources, cassandraVersion }, read, folder);
 }
 
 function cassandraVersionAt(commit: string | undefined, folder: string): string | undefined {
@@ -106,7 +108,7 @@ function recordedRelease(record: unknown, currentRecord: unknown, folder: string
     commit,
     folder,
   );
-  return { ...release, cassandraVersion: cassandraVersionAt(commit, folder) };
+  return { ...release, cassandraVersion: release.cassandraVersion ?? cassandraVersionAt(commit, folder) };
 }
 
 /** Older records do not list migrations, so this reads them from the release's commit. */

@@ -1,10 +1,13 @@
 /** Finds changes to the application code for `npm run review`. Templates show such changes only as a different hash. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { type Environments, loadEnvironments } from '../../regions/environments.ts';
+import type { Environments } from '../../regions/environments.ts';
 import { changedFiles } from '../git.ts';
 import { type OperatorSettings, operatorSettingsOf } from '../guard/operator-settings.ts';
 import { type ReleaseLag, releaseLag } from '../images/release-lag.ts';
+import { loadEnvironments } from '../project/environments.ts';
+import { installedReleaseSnapshot, LOG_SCHEMA_FILES, releaseSnapshotAt } from '../project/release-snapshot.ts';
+import { findDependentProject } from '../project/root.ts';
 import { type ReleaseInputs, readReleaseInputs, readReleaseInputsAt } from '../release/inputs.ts';
 import { DEPLOY_POLICY_FILES } from '../topology/stores.ts';
 import { type RecordedState, readRecordedStates } from './recorded-images.ts';
@@ -15,10 +18,10 @@ export interface SourceChanges {
   readonly programs: CodeChanges;
   /** The settings and migrations that each release expects. */
   readonly releases: ReleasesBeforeAfter;
-  /** Whether the CloudFormation execution policy changed. */
-  readonly isDeployPolicyChanged: boolean;
+  /** Whether the CloudFormation execution policy changed. Undefined if the project need not commit it. */
+  readonly isDeployPolicyChanged: boolean | undefined;
   /** The same for the policy of accounts with Aurora. */
-  readonly isMysqlPolicyChanged: boolean;
+  readonly isMysqlPolicyChanged: boolean | undefined;
   /** Whether the index template, retention policy or dashboard that `logs init` writes has changed. */
   readonly isLogSchemaChanged: boolean;
   /** The settings that `picl-idp logs init` applies. `before` is undefined if the base commit does not record them. */
@@ -39,11 +42,6 @@ export interface CodeChanges {
   readonly packages: readonly string[];
 }
 
-const LOG_SCHEMA_FILES = [
-  'app/platform/log-fields.ts',
-  ...['retention', 'saved-objects', 'template', 'views'].map((name) => `cli/logs/${name}.ts`),
-];
-
 /** @param base the base commit. @param baseOperatorSettings the operator settings in that commit's snapshots. */
 export function readSourceChanges(
   base: string,
@@ -52,14 +50,34 @@ export function readSourceChanges(
 ): SourceChanges {
   const environments = loadEnvironments();
   return {
-    programs: diffReleaseInputs(readReleaseInputsAt(base, folder), readReleaseInputs(folder)),
+    ...(findDependentProject(folder) === undefined ? changesOfClone(base, folder) : changesOfPackage(base, folder)),
     releases: { before: releasesAt(base, folder), after: releasesInWorkingTree(folder) },
-    isDeployPolicyChanged: changedFiles(folder, base, [DEPLOY_POLICY_FILES.default]).length > 0,
-    isMysqlPolicyChanged: changedFiles(folder, base, [DEPLOY_POLICY_FILES.mysql]).length > 0,
-    isLogSchemaChanged: changedFiles(folder, base, LOG_SCHEMA_FILES).length > 0,
     operatorSettings: { before: baseOperatorSettings, after: operatorSettingsOf(environments.environments) },
     lags: readLags(environments, folder),
     recorded: readRecordedStates(environments, folder),
+  };
+}
+
+type CodeAndPolicyChanges = Omit<SourceChanges, 'releases' | 'operatorSettings' | 'lags' | 'recorded'>;
+
+function changesOfClone(base: string, folder: string): CodeAndPolicyChanges {
+  return {
+    programs: diffReleaseInputs(readReleaseInputsAt(base, folder), readReleaseInputs(folder)),
+    isDeployPolicyChanged: changedFiles(folder, base, [DEPLOY_POLICY_FILES.default]).length > 0,
+    isMysqlPolicyChanged: changedFiles(folder, base, [DEPLOY_POLICY_FILES.mysql]).length > 0,
+    isLogSchemaChanged: changedFiles(folder, base, LOG_SCHEMA_FILES).length > 0,
+  };
+}
+
+function changesOfPackage(base: string, folder: string): CodeAndPolicyChanges {
+  const [before, after] = [releaseSnapshotAt(base, folder), installedReleaseSnapshot()];
+  const from = before === undefined ? 'unknown' : `${before.version} (${before.release})`;
+  const packages = before?.release === after.release ? [] : [`picl-idp ${from} -> ${after.version} (${after.release})`];
+  return {
+    programs: { files: 0, packages },
+    isDeployPolicyChanged: undefined,
+    isMysqlPolicyChanged: undefined,
+    isLogSchemaChanged: before?.logSchema !== after.logSchema,
   };
 }
 

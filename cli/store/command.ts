@@ -18,7 +18,7 @@ export function storeCommand(): Command {
     .addOption(jsonOption())
     .action(async (environment: string, options: ImportOptions) => {
       const { importSecrets } = await import('./import-secrets.ts');
-      const { loadEnvironment } = await import('../../regions/environments.ts');
+      const { loadEnvironment } = await import('../project/environments.ts');
       process.exitCode = await importSecrets(loadEnvironment(environment), options, console);
     });
   return store;

@@ -1,39 +1,43 @@
-/** Synthesizes the working tree's stacks, for the tools that compare or document them. */
+/** Synthesizes the working tree's stacks without validation, for the tools that compare or document them. */
 
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { join, resolve } from 'node:path';
-import { buildSync } from 'esbuild';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { type AssembledStack, readAssembly } from '../assembly.ts';
+import { type AppResult, LAUNCHER, runApp } from '../project/app.ts';
+import { findDependentProject } from '../project/root.ts';
 import { SynthesisFailed } from '../report-errors.ts';
-
-const BUILD_FOLDER = '.build';
 
 /** @throws SynthesisFailed */
 export function synthesizeWorkingTree(): readonly AssembledStack[] {
-  mkdirSync(BUILD_FOLDER, { recursive: true });
-  const folder = mkdtempSync(join(BUILD_FOLDER, 'synth-'));
+  const { stacks, messages } = synthesizeProject('.');
+  if (stacks !== undefined) return stacks;
+  process.stderr.write(messages);
+  throw new SynthesisFailed('the templates could not be synthesized');
+}
+
+/**
+ * @param entry a clone's program that skips the release build.
+ * @returns no stacks if synthesis fails.
+ */
+export function synthesizeProject(
+  root: string,
+  entry = 'cli/topology/synthesize-command.ts',
+): { readonly stacks: readonly AssembledStack[] | undefined; readonly messages: string } {
+  const folder = mkdtempSync(join(tmpdir(), 'picl-idp-synth-'));
   try {
-    const program = join(folder, 'synthesize.cjs');
-    // Bundle the app as CommonJS, which loads CDK modules lazily and so halves the synthesis time.
-    buildSync({
-      entryPoints: ['cli/topology/synthesize-command.ts'],
-      outfile: program,
-      bundle: true,
-      platform: 'node',
-      target: 'node24',
-      format: 'cjs',
-      packages: 'external',
-      logLevel: 'error',
-    });
-    const assembly = join(folder, 'assembly');
-    const { status } = spawnSync(process.execPath, [program, assembly], {
-      env: { ...process.env, NODE_COMPILE_CACHE: resolve(BUILD_FOLDER, 'compile-cache') },
-      stdio: ['ignore', 'ignore', 'inherit'],
-    });
-    if (status !== 0) throw new SynthesisFailed('the templates could not be synthesized');
-    return readAssembly(assembly);
+    const { succeeded, messages } =
+      findDependentProject(root) === undefined
+        ? launch(root, entry, folder)
+        : runApp(root, folder, { CDK_VALIDATION: 'false' });
+    return { stacks: succeeded ? readAssembly(folder) : undefined, messages };
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
+}
+
+function launch(root: string, entry: string, output: string): AppResult {
+  const { status, stderr } = spawnSync(process.execPath, [LAUNCHER, entry, output], { cwd: root, encoding: 'utf8' });
+  return { succeeded: status === 0, messages: stderr };
 }

@@ -1,10 +1,12 @@
 /** Writes a CDK cloud assembly quickly for tools and tests, by skipping validation and the release build. */
 
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { App } from 'aws-cdk-lib';
+import { PACKAGE_ROOT } from '../../lib/package-root.ts';
 import { createTopology } from '../../lib/stacks/topology.ts';
 import type { Environments } from '../../regions/environments.ts';
+import { readOptionalJson } from '../project/root.ts';
 
 /** A placeholder release hash. No consumer of this assembly depends on the real one. */
 const PLACEHOLDER_HASH = '0'.repeat(64);
@@ -17,7 +19,7 @@ export function synthesizeUnchecked(environments: Environments, folder: string, 
   const release = join(folder, 'release');
   mkdirSync(release, { recursive: true });
   writeFileSync(join(release, 'release.json'), JSON.stringify({ contentHash }));
-  const { context } = JSON.parse(readFileSync('cdk.json', 'utf8')) as { context: Record<string, unknown> };
+  const { context } = readOptionalJson(join(PACKAGE_ROOT, 'cdk.json'));
   process.env['CDK_VALIDATION'] = 'false';
   const app = new App({ context, outdir: folder, analyticsReporting: false });
   createTopology(app, environments, { folder: release, contentHash });

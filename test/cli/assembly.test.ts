@@ -86,9 +86,11 @@ test('reports a missing or malformed assembly', () => {
     }
   };
   expect(() => readAssembly(folder)).toThrow(
-    `assembly: cannot read ${manifest}; run "npm run synth" in a checkout to create it`,
+    `assembly: cannot read ${manifest}; run "npx picl-idp synth" in the project to create it`,
   );
-  expect(errorFor('{')).toBe(`assembly: ${manifest} is not JSON; run "npm run synth" in a checkout to recreate it`);
+  expect(errorFor('{')).toBe(
+    `assembly: ${manifest} is not JSON; run "npx picl-idp synth" in the project to recreate it`,
+  );
   expect(errorFor('{"artifacts":[]}')).toBe(
     `assembly: ${manifest} is malformed: artifacts: Invalid input: expected record, received array`,
   );

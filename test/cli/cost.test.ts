@@ -393,6 +393,6 @@ test('the error for a missing assembly explains how to create one', async () => 
   const { code, stderr } = await piclIdp(['cost', 'prod', '--assembly', '/nonexistent']);
   expect(code).toBe(1);
   expect(stderr).toMatch(
-    /^picl-idp: assembly: cannot read \/nonexistent\/manifest.json; run "npm run synth" in a checkout to create it/,
+    /^picl-idp: assembly: cannot read \/nonexistent\/manifest.json; run "npx picl-idp synth" in the project to create it/,
   );
 });

@@ -18,7 +18,7 @@ test('reports outdated recorded images line by line, with the fix', async () => 
     [
       'the recorded images do not support the settings in these templates:',
       '  prod webhead, release 773a41798a71: WEBHEAD_COLOUR is not supported by the release',
-      "bake new images first: npm run cdk:release -- deploy 'release-*' && npm run release -- bake",
+      'bake new images first: npx picl-idp release pipelines && npx picl-idp release bake',
       '',
     ].join('\n'),
   ]);

@@ -128,7 +128,7 @@ test(
     }
     await expect(run(program, ['cost', 'prod'], options())).rejects.toMatchObject({
       code: 1,
-      stderr: expect.stringMatching(/^picl-idp: assembly: .*"npm run synth" in a checkout to create it.*\n$/),
+      stderr: expect.stringMatching(/^picl-idp: assembly: .*"npx picl-idp synth" in the project to create it.*\n$/),
     });
   },
   TEST_TIMEOUT_MS,

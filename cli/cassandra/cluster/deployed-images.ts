@@ -7,15 +7,17 @@ import { security } from '../../../app/storage/cassandra/migrations/0008-securit
 import { migrationTitle } from '../../../app/storage/cassandra/migrations/list.ts';
 import { stackName } from '../../../lib/names.ts';
 import { servingRegions } from '../../../regions/derived.ts';
-import { type Environments, loadEnvironments } from '../../../regions/environments.ts';
+import type { Environments } from '../../../regions/environments.ts';
 import { RELEASES_FOLDER, releaseIn } from '../../../regions/releases.ts';
 import type { Environment, Region } from '../../../regions/schema.ts';
 import { isStackNotFound } from '../../deployed-stack.ts';
+import { loadEnvironments } from '../../project/environments.ts';
+import { findDependentProject } from '../../project/root.ts';
 
 /** False also if the images cannot be identified, because enabling account security cannot be undone. */
 export async function imagesSupportSecurity(environment: Environment): Promise<boolean> {
-  // Images are identified by the sources and records of a checkout.
-  if (!existsSync(RELEASES_FOLDER)) return false;
+  // Images are identified by the sources and records of a project.
+  if (findDependentProject() === undefined && !existsSync(RELEASES_FOLDER)) return false;
   const { currentContentHashes } = await import('../../images/current-images.ts');
   const known = { ...loadEnvironments(), contentHash: currentContentHashes(process.cwd()).service };
   const templates = await Promise.all(servingRegions(environment).map((region) => readTemplate(environment, region)));

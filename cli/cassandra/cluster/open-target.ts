@@ -23,7 +23,7 @@ export async function openTarget(options: TargetOptions): Promise<ClusterTarget>
   }
   const [{ environmentTarget }, { loadEnvironment }] = await Promise.all([
     import('./environment-target.ts'),
-    import('../../../regions/environments.ts'),
+    import('../../project/environments.ts'),
   ]);
   return environmentTarget(loadEnvironment(environment ?? ''), connectionOptions);
 }

@@ -59,7 +59,7 @@ async function openTopology(
     return (await import('./self-managed.ts')).openSelfManaged(servers, print);
   if (servers !== undefined || environment === undefined)
     throw new Error('specify either --environment ENV or --servers FILE, but not both');
-  const { loadEnvironment } = await import('../../../regions/environments.ts');
+  const { loadEnvironment } = await import('../../project/environments.ts');
   return (await import('./aurora.ts')).openAuroraTopology(loadEnvironment(environment), region, {
     verb,
     detach,

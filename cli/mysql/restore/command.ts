@@ -23,7 +23,7 @@ export function restoreCommand(): Command {
     .action(async (name: string, options: RestoreOptions & { readonly json: boolean; readonly yes: boolean }) => {
       const [{ restore }, { loadEnvironment }, { promptOnTerminal }] = await Promise.all([
         import('./restore.ts'),
-        import('../../../regions/environments.ts'),
+        import('../../project/environments.ts'),
         import('../../this-process.ts'),
       ]);
       if (options.to === undefined && options.snapshot === undefined) {

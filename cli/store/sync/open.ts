@@ -4,9 +4,9 @@ import type { MoveEnds, OpenOptions, StoreName } from '../../../app/cli/store/op
 import type { SyncMove } from '../../../app/cli/store/ports.ts';
 import { MYSQL_QUOTA_MIB } from '../../../app/services/syncstorage/limits.ts';
 import { syncOf } from '../../../regions/derived.ts';
-import { loadEnvironment } from '../../../regions/environments.ts';
 import { logInToWriter } from '../../mysql/aurora/setup.ts';
 import { reachSyncDatabase } from '../../mysql/sync/connect.ts';
+import { loadEnvironment } from '../../project/environments.ts';
 import { openSyncMove } from './move.ts';
 
 export async function openSync(

@@ -209,7 +209,7 @@ describe('orphaned resources', () => {
       {
         subject: 'network of loadtest-us-east-1-network',
         verdict: 'ok',
-        detail: 'GuardDuty monitors its instances; `npm run destroy` removes the GuardDuty resources',
+        detail: 'GuardDuty monitors its instances; `npx picl-idp destroy` removes the GuardDuty resources',
       },
     ]);
     await ec2.send(new TerminateInstancesCommand({ InstanceIds: [machine?.InstanceId ?? ''] }));
@@ -219,7 +219,7 @@ describe('orphaned resources', () => {
         subject: 'network of loadtest-us-east-1-network',
         verdict: 'fault',
         detail: expect.stringMatching(/^the VPC cannot be deleted while it contains GuardDuty's vpce-\w+$/),
-        remedy: 'npm run destroy -- loadtest removes them',
+        remedy: 'npx picl-idp destroy loadtest removes them',
       },
     ]);
     expect(await found(orphanedResourcesCheck, [{ ...network, terminationProtection: true }])).toEqual([]);

@@ -9,7 +9,7 @@ import { examination, found } from '../../support/cli/checks.ts';
 import { PROD, regionOf } from '../../support/construct-stack.ts';
 import { stacksAfter } from '../../support/topology/synthesized.ts';
 
-const BAKE = "npm run cdk:release -- deploy 'release-*' && npm run release -- bake";
+const BAKE = 'npx picl-idp release pipelines && npx picl-idp release bake';
 
 let moto: Moto;
 beforeAll(async () => {
@@ -23,7 +23,7 @@ test('a region whose image is not baked fails, with the bake command', async () 
   expect(findings.find(({ subject }) => subject === 'machine images us-east-2')).toMatchObject({
     verdict: 'fault',
     detail: 'not baked yet',
-    remedy: `${BAKE}, then npm run synth`,
+    remedy: `${BAKE}, then npx picl-idp synth`,
   });
 });
 

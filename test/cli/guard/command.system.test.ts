@@ -42,7 +42,7 @@ describe('before there are snapshots', () => {
     ['review', 'HEAD'],
   ])('%s exits with 2 and prints the fix', (program, ...parameters) => {
     const { code, stdout, stderr } = run(program, ...parameters);
-    expect(stderr).toMatch(/^\w+: [0-9a-f]{12} has no snapshots in .* run `npm run snapshots` and commit/);
+    expect(stderr).toMatch(/^\w+: [0-9a-f]{12} has no snapshots in .* run `npx picl-idp snapshots` and commit/);
     expect({ code, stdout }).toEqual({ code: 2, stdout: '' });
   });
 

@@ -84,7 +84,7 @@ describe('a property with update restrictions', () => {
     ];
     expect(refusalsOf(stack(50), stack(20))[0]?.way).toEqual([
       'Leave its size at 50 GiB or more.',
-      'Or delete and redeploy the environment: `npm run destroy -- loadtest`.',
+      'Or delete and redeploy the environment: `npx picl-idp destroy loadtest`.',
     ]);
   });
 });

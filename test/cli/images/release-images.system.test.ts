@@ -106,7 +106,7 @@ test(
     const { code, stdout } = await release('bake', '--region', 'us-east-2');
     expect(code).toBe(1);
     expect(stdout).toContain(
-      `us-east-2 ring: the pipeline must bake content ${hashes.ring}, got ${'f'.repeat(64)}; deploy it first: npm run cdk:release -- deploy 'release-*'\n`,
+      `us-east-2 ring: the pipeline must bake content ${hashes.ring}, got ${'f'.repeat(64)}; deploy it first: npx picl-idp release pipelines\n`,
     );
     expect(imageBuilder.started).toEqual([]);
     expect(recorded()).toEqual(EXISTING);
@@ -183,7 +183,7 @@ test(
     const { code, stdout } = await release('verify');
     expect(code).toBe(1);
     expect(stdout).toBe(
-      `prod: not baked yet: service image in us-east-1, ring image in us-east-1, service image in us-west-2, ring image in us-west-2, ring image in us-east-2. Run: npm run cdk:release -- deploy 'release-*' && npm run release -- bake\n` +
+      `prod: not baked yet: service image in us-east-1, ring image in us-east-1, service image in us-west-2, ring image in us-west-2, ring image in us-east-2. Run: npx picl-idp release pipelines && npx picl-idp release bake\n` +
         `service[0].amis.us-east-1 ${ami}: owner must be 444444444444, got ${ACCOUNT}; ` +
         `tag picl-idp:image must be release-service, got release-ring; ` +
         `tag picl-idp:content-hash must be ${'a'.repeat(64)}, got ${'b'.repeat(64)}\n`,

@@ -33,5 +33,5 @@ test.each([
 ])('rejects %p with a usage hint', async (parameters, message) => {
   const refused = release(...parameters);
   await expect(refused).rejects.toMatchObject({ code: 1, stdout: '', stderr: expect.stringContaining(message) });
-  await expect(refused).rejects.toMatchObject({ stderr: expect.stringContaining('npm run release -- --help') });
+  await expect(refused).rejects.toMatchObject({ stderr: expect.stringContaining('picl-idp release --help') });
 });

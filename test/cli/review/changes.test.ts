@@ -72,7 +72,7 @@ test('reports the capacity, quota and cost of a larger Auto Scaling group', () =
   expect(sections['How to deploy it']).toEqual([
     '`npx picl-idp deploy prod` runs these steps in about 43 min:',
     '```sh',
-    'npm run synth',
+    'npx picl-idp synth',
     'npx picl-idp doctor prod --prerequisites --fix',
     'npx cdk deploy --exclusively prod-us-east-1-services prod-us-east-1-monitoring',
     ...gate('us-east-1'),
@@ -116,7 +116,7 @@ test('rejects reordered regions, which would move singleton resources', () => {
     /^- \*\*SecretsManager Secret .* and \d+ more\*\* \(prod, us-west-2\): reuses a name from `prod-us-east-1-secrets`\. .* Keep us-east-1 as the first region/,
   );
   expect(sections['How to deploy it']).toEqual([
-    'Fix the changes that cannot be deployed, then run `npm run review` again.',
+    'Fix the changes that cannot be deployed, then run `npx picl-idp review` again.',
   ]);
 });
 
@@ -294,8 +294,8 @@ test('a changed deploy policy is uploaded first', () => {
   const sources = { ...NO_SOURCES, isMysqlPolicyChanged: true };
   expect(sectionsOf(reviewText(PROD, SYNTHESIZED.moreWebheads, sources))['How to deploy it']?.slice(1, 5)).toEqual([
     '```sh',
-    'npm run docs',
+    'npx picl-idp deploy-policy',
     'aws iam create-policy-version --policy-arn arn:aws:iam::333333333333:policy/picl-idp-deploy --set-as-default --policy-document file://docs/deploy-policy-mysql.json',
-    'npm run synth',
+    'npx picl-idp synth',
   ]);
 });

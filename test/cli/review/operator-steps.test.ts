@@ -78,7 +78,7 @@ describe('Cassandra nodes', () => {
       'git switch --detach 453fd66f0a1b',
       'npx picl-idp ring remove prod --node ring-3',
       'git switch -',
-      'npm run synth',
+      'npx picl-idp synth',
     ]);
   });
 
@@ -142,9 +142,9 @@ describe('images that are not baked', () => {
   test('are baked before any deploy', () => {
     const steps = commands(withoutNodes(unbaked(), 3), unbaked(), NEEDS_BAKE);
     expect(steps.slice(0, 3)).toEqual([
-      'npm run cdk:release -- deploy release-us-east-1',
-      'npm run release -- bake --environment prod',
-      'npm run snapshots',
+      'npx picl-idp release pipelines --region us-east-1',
+      'npx picl-idp release bake --environment prod',
+      'npx picl-idp snapshots',
     ]);
     expect(steps).toContain('npx picl-idp cluster init prod');
   });
@@ -189,10 +189,10 @@ describe('images that are not baked', () => {
 describe('an environment in a new account', () => {
   const moved = DEV.map((stack) => ({ ...stack, account: '987654321098' }));
   const FIRST_DEPLOY = [
-    'npm run docs',
+    'npx picl-idp deploy-policy',
     'aws iam create-policy --policy-name picl-idp-deploy --policy-document file://docs/deploy-policy.json',
     'npx cdk bootstrap aws://987654321098/us-east-1 --termination-protection --cloudformation-execution-policies arn:aws:iam::987654321098:policy/picl-idp-deploy',
-    'npm run synth',
+    'npx picl-idp synth',
     'npx picl-idp doctor dev --prerequisites --fix',
     'npx cdk deploy --exclusively dev-us-east-1-box',
     'npx picl-idp smoke-test dev --region us-east-1',
@@ -215,7 +215,7 @@ describe('an environment in a new account', () => {
     const steps = commands([], [...moved, ...replaced(moved, /\bdev\b/g, 'qa')]);
     expect(steps).toEqual([
       ...FIRST_DEPLOY,
-      'npm run synth',
+      'npx picl-idp synth',
       'npx picl-idp doctor qa --prerequisites --fix',
       'npx cdk deploy --exclusively qa-us-east-1-box',
       'npx picl-idp smoke-test qa --region us-east-1',
@@ -228,7 +228,7 @@ test('a new region gets the deploy policy and a bootstrap before its witness joi
     PROD.filter(({ region }) => region !== 'us-east-2'),
     PROD,
   );
-  expect(steps[0]).toBe('npm run docs');
+  expect(steps[0]).toBe('npx picl-idp deploy-policy');
   expect(steps[1]).toMatch(/^aws iam create-policy-version /);
   expect(steps[2]).toMatch(/^npx cdk bootstrap aws:\/\/\d{12}\/us-east-2 /);
   expect(steps.slice(-3)).toEqual([

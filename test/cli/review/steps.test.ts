@@ -30,7 +30,7 @@ const BAKES_OF_PROD = ['us-east-1', 'us-west-2'].map((region) => ({
 }));
 const ROLL = 'npx picl-idp ring roll loadtest';
 const LOADTEST_RELEASE = [
-  'npm run synth',
+  'npx picl-idp synth',
   'npx picl-idp doctor loadtest --prerequisites --fix',
   "npx cdk deploy --exclusively 'loadtest-*-images'",
   MIGRATE('loadtest'),
@@ -80,7 +80,7 @@ describe('application code changes', () => {
     ]);
     expect(sections['How to deploy it']).toContain("npx cdk deploy --exclusively 'loadtest-*-images'");
     expect(sections['How to deploy it']?.join('\n')).toMatch(
-      /### prod\n`npx picl-idp deploy prod` runs these steps in about \d+ min:\n```sh\nnpm run cdk:release /,
+      /### prod\n`npx picl-idp deploy prod` runs these steps in about \d+ min:\n```sh\nnpx picl-idp release pipelines /,
     );
   });
 
@@ -90,10 +90,10 @@ describe('application code changes', () => {
     const sources = { ...NO_SOURCES, programs: ONE_FILE, recorded, releases: releasesWith(older, older) };
     const after = JSON.parse(JSON.stringify(PROD).replaceAll('"MaxSize":"9"', '"MaxSize":"12"'));
     expect(commandsIn(sectionsOf(reviewText(PROD, after, sources)))).toEqual([
-      'npm run cdk:release -- deploy release-us-east-1 release-us-west-2',
-      'npm run release -- bake --environment prod',
-      'npm run snapshots',
-      'npm run synth',
+      'npx picl-idp release pipelines --region us-east-1 us-west-2',
+      'npx picl-idp release bake --environment prod',
+      'npx picl-idp snapshots',
+      'npx picl-idp synth',
       'npx picl-idp doctor prod --prerequisites --fix',
       MIGRATE('prod'),
       'npx picl-idp sync migrate prod',
@@ -159,7 +159,7 @@ describe('a bake that changes only the recorded images', () => {
     const text = reviewText(PROD, baked, { ...NO_SOURCES, programs: ONE_FILE, recorded });
     expect(text).toContain('prod: the newest recorded images have this change.');
     expect(text).toContain('set `image` of ring-7 to ami-0b000003');
-    expect(text).not.toContain('npm run release -- bake');
+    expect(text).not.toContain('npx picl-idp release bake');
   });
 
   test('is not repeated on MySQL, which needs no Cassandra image', () => {
@@ -190,8 +190,8 @@ describe('a removed environment', () => {
     const sections = review('loadtest');
     expect(commandsIn(sections)).toEqual([
       'git switch --detach 453fd66f0a1b',
-      'npm run synth',
-      'npm run destroy -- loadtest',
+      'npx picl-idp synth',
+      'npx picl-idp destroy loadtest',
       'git switch -',
     ]);
     expect(sections['How to deploy it']?.at(-2)).toBe(

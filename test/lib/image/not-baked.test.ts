@@ -50,7 +50,7 @@ describe('with an empty record', () => {
           {
             Assert: { 'Fn::Equals': [{ Ref: 'AWS::Region' }, 'image-not-baked'] },
             AssertDescription:
-              "An image for prod-us-east-2-data is not baked yet. Run: npm run cdk:release -- deploy 'release-*' && npm run release -- bake",
+              'An image for prod-us-east-2-data is not baked yet. Run: npx picl-idp release pipelines && npx picl-idp release bake',
           },
         ],
       },

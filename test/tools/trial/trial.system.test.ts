@@ -25,7 +25,7 @@ test('a stack whose image is not baked is rejected, with the bake command', asyn
   const stack = stackWith('prod-us-east-1-data', {});
   const unbaked = { ...stack, template: { ...stack.template, Rules: { ImageNotBaked: {} } } };
   await expect(runTrialDeployment(moto, [unbaked], [])).rejects.toThrow(
-    /^images for prod-us-east-1-data are not baked yet.*npm run release -- bake/,
+    /^images for prod-us-east-1-data are not baked yet.*npx picl-idp release bake/,
   );
 });
 

@@ -1,0 +1,41 @@
+/** Runs a project's CDK app directly, because starting the CDK CLI takes longer than the synthesis itself. */
+
+import { spawnSync } from 'node:child_process';
+import { delimiter, dirname, join, resolve } from 'node:path';
+import { PACKAGE_ROOT } from '../../lib/package-root.ts';
+import { readOptionalJson } from './root.ts';
+
+/** Longer than the launcher's limit, so that the launcher stops a clone's app itself. */
+const TIMEOUT_MS = 330_000;
+const OUTPUT_BYTES_MAX = 64_000_000;
+
+export const LAUNCHER = join(PACKAGE_ROOT, 'bin/launch.cjs');
+
+export interface AppResult {
+  readonly succeeded: boolean;
+  /** The app's warnings and errors. After a failure this includes its stdout, where `tsc` reports. */
+  readonly messages: string;
+}
+
+/** Runs the `app` command of the cdk.json in `root`. @param output the folder for the cloud assembly. */
+export function runApp(root: string, output: string, variables: NodeJS.ProcessEnv = {}): AppResult {
+  const { app, context } = readOptionalJson(join(root, 'cdk.json'));
+  if (typeof app !== 'string')
+    return { succeeded: false, messages: `app in cdk.json: got ${JSON.stringify(app)}, allowed: a command\n` };
+  const { status, stdout, stderr, error } = spawnSync(app, {
+    cwd: root,
+    shell: true,
+    stdio: ['ignore', 'pipe', 'pipe'],
+    timeout: TIMEOUT_MS,
+    maxBuffer: OUTPUT_BYTES_MAX,
+    env: {
+      ...process.env,
+      ...variables,
+      PATH: [join(root, 'node_modules/.bin'), dirname(process.execPath), process.env['PATH']].join(delimiter),
+      CDK_OUTDIR: resolve(output),
+      CDK_CONTEXT_JSON: JSON.stringify({ ...readOptionalJson(join(root, 'cdk.context.json')), ...context }),
+    },
+  });
+  if (error !== undefined) return { succeeded: false, messages: `"${app}" did not finish: ${error.message}\n` };
+  return { succeeded: status === 0, messages: status === 0 ? String(stderr) : `${stdout}${stderr}` };
+}

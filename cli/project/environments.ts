@@ -1,0 +1,56 @@
+/**
+ * Loads the project's environments for the commands. Those of a dependent project are the ones that its app passes to
+ * `addIdentityService`. Anywhere else, they are the ones in this package's `regions/`.
+ */
+
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { REPORT_VARIABLE } from '../../lib/cdk/protocol.ts';
+import * as regions from '../../regions/environments.ts';
+import { readImagesFile, readReleaseFiles } from '../../regions/releases.ts';
+import type { Environment } from '../../regions/schema.ts';
+import { runApp } from './app.ts';
+import { findDependentProject, requireOwnPackage } from './root.ts';
+
+/** Running the app takes seconds, so a command does it once. */
+let reported: readonly unknown[] | undefined;
+
+/** Loads all environments and their recorded images. @throws EnvironmentsWrong */
+export function loadEnvironments(): regions.Environments {
+  const root = findDependentProject();
+  if (root === undefined) return regions.loadEnvironments();
+  return regions.readEnvironments(candidatesOf(root), readImagesFile(root), readReleaseFiles(root));
+}
+
+/** Loads one environment, ignoring errors in the others. @throws Error if it is unknown or invalid. */
+export function loadEnvironment(name: string): Environment {
+  const root = findDependentProject();
+  return root === undefined ? regions.loadEnvironment(name) : regions.readEnvironment(candidatesOf(root), name);
+}
+
+/** Loads all environments, even if the recorded images are invalid. @throws EnvironmentsWrong */
+export function loadEnvironmentsWithoutImages(): readonly Environment[] {
+  const root = findDependentProject();
+  if (root === undefined) return regions.loadEnvironmentsWithoutImages();
+  return regions.readEnvironmentsWithoutImages(candidatesOf(root));
+}
+
+function candidatesOf(root: string): readonly unknown[] {
+  reported ??= askApp(root);
+  return reported;
+}
+
+function askApp(root: string): readonly unknown[] {
+  requireOwnPackage(root);
+  const folder = mkdtempSync(join(tmpdir(), 'picl-idp-environments-'));
+  try {
+    const file = join(folder, 'environments.json');
+    const { succeeded, messages } = runApp(root, join(folder, 'assembly'), { [REPORT_VARIABLE]: file });
+    if (existsSync(file)) return JSON.parse(readFileSync(file, 'utf8'));
+    const reason = succeeded ? 'does not call addIdentityService of picl-idp/cdk' : `fails:\n${messages.trimEnd()}`;
+    throw new Error(`the environments are unknown, because the app in ${join(root, 'cdk.json')} ${reason}`);
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}

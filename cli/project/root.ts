@@ -1,0 +1,65 @@
+/**
+ * Finds the project that a command works on. It is either a clone of this repository, or a dependent project: a CDK app
+ * that has installed this package.
+ */
+
+import { existsSync, readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { dirname, join, resolve } from 'node:path';
+import { BUILD_FILE, PACKAGE_ROOT } from '../../lib/package-root.ts';
+import { isInstalled } from '../user-folders.ts';
+
+export function isClone(folder: string): boolean {
+  return existsSync(join(folder, 'lib/stacks/topology.ts'));
+}
+
+/** Returns the nearest folder with a cdk.json, if its package.json depends on this package. */
+export function findDependentProject(from = process.cwd()): string | undefined {
+  const folder = resolve(from);
+  if (!existsSync(join(folder, 'cdk.json')))
+    return dirname(folder) === folder ? undefined : findDependentProject(dirname(folder));
+  const { dependencies, devDependencies } = readOptionalJson(join(folder, 'package.json'));
+  return 'picl-idp' in { ...dependencies, ...devDependencies } ? folder : undefined;
+}
+
+/** @throws Error unless the working directory is the root of a project that this copy of the package can synthesize. */
+export function requireProjectRoot(command: string): void {
+  const folder = process.cwd();
+  const root = findDependentProject(folder);
+  if (root === folder) requireOwnPackage(root);
+  else if (root !== undefined) throw new Error(`${command} must run in ${root}, got ${folder}`);
+  else if (!isClone(folder) || isInstalled(PACKAGE_ROOT))
+    throw new Error(
+      `${command} must run in the root folder of a clone, or of a CDK app that depends on picl-idp, got ${folder}. "picl-idp init" creates such an app`,
+    );
+}
+
+/** @throws Error unless this is the project's copy of the package. Another copy may have another release. */
+export function requireOwnPackage(root: string): void {
+  let installed: string | undefined;
+  try {
+    installed = dirname(createRequire(join(root, 'package.json')).resolve('picl-idp/package.json'));
+  } catch (cause) {
+    throw new Error(`picl-idp is not installed in ${root}: run npm install there`, { cause });
+  }
+  if (installed !== PACKAGE_ROOT)
+    throw new Error(`this picl-idp is in ${PACKAGE_ROOT}, but the project uses ${installed}: run npx picl-idp`);
+  requireBuiltPackage();
+}
+
+/** @throws Error if the package was packed or installed without running `prepare`. */
+export function requireBuiltPackage(): void {
+  if (existsSync(join(PACKAGE_ROOT, BUILD_FILE))) return;
+  throw new Error(
+    'this copy of picl-idp lacks picl-idp/cdk, because its prepare script did not run. Install the tarball of "npm pack --ignore-scripts=false", or install the git URL with scripts enabled, on Linux or Node 24',
+  );
+}
+
+/** @returns `{}` if the file does not exist. */
+export function readOptionalJson(file: string) {
+  try {
+    return existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : {};
+  } catch (cause) {
+    throw new Error(`${file} is not valid JSON`, { cause });
+  }
+}
