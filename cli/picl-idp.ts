@@ -12,6 +12,7 @@ import { costCommand } from './cost/command.ts';
 import { deployCommand } from './deploy/command.ts';
 import { doctorCommand } from './doctor/command.ts';
 import { escrowCommand } from './escrow/command.ts';
+import { initCommand } from './init/command.ts';
 import { environmentKeysCommand } from './keys/command.ts';
 import { environmentLogsCommand } from './logs/command.ts';
 import { syncCommand } from './mysql/sync/command.ts';
@@ -32,6 +33,7 @@ await runCommandLine(
       environmentLogsCommand(),
     ).map(withEnvironmentOption),
     ...[
+      initCommand(),
       syncCommand(),
       backupsCommand(),
       escrowCommand(),

@@ -77,7 +77,7 @@ export const SYSTEM_EXTRA = [
   'test/app/host/log-agent/**',
   'test/app/platform/process-cluster.system.test.ts',
   'test/app/services/syncstorage/firefox.system.test.ts',
-  'test/cli/{backups,cassandra,destroy,images}/**',
+  'test/cli/{backups,cassandra,destroy,images,init}/**',
   'test/cli/deploy/{box,failed-creation}.system.test.ts',
   'test/cli/doctor/{account,images,names,sync}.system.test.ts',
   'test/cli/keys/renew.system.test.ts',

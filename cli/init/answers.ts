@@ -1,0 +1,93 @@
+/** Collects and validates the input of `picl-idp init`: options, replies on the terminal, and values from AWS. */
+
+import * as z from 'zod';
+import { REGIONS } from '../../regions/aws-facts.ts';
+import { type Environment, environmentSchema } from '../../regions/schema.ts';
+import { type AccountOptions, askAccount } from './account.ts';
+import type { Answers, Topology } from './environment.ts';
+import { domainName, lowerCase, oneOf, type Prompt, Questions, splitList } from './questions.ts';
+
+export interface InitOptions extends AccountOptions {
+  readonly name?: string | undefined;
+  readonly domain?: string;
+  readonly size?: string;
+  readonly store?: string;
+  readonly sync?: boolean;
+  readonly regions?: readonly string[];
+  readonly mailbox?: string;
+  readonly yes?: boolean;
+  readonly json?: boolean;
+}
+
+/**
+ * @param others the project's environments, without the samples.
+ * @returns the answers, and notes on the controls that could not be turned on.
+ * @throws Error that lists every missing or invalid value.
+ */
+export async function collectAnswers(options: InitOptions, others: readonly Environment[], prompt?: Prompt) {
+  const questions = new Questions(prompt);
+  const taken = ['release', ...others.map(({ name }) => name)];
+  const unused = environmentSchema.shape.name.refine(
+    (name) => !taken.includes(name),
+    `an unused name, not ${taken.join(', ')}`,
+  );
+  const name = await questions.ask('--name', options.name, {
+    text: 'Name of the environment',
+    schema: lowerCase.pipe(unused),
+    fallback: taken.includes('prod') ? undefined : 'prod',
+  });
+  const domain = await questions.ask('--domain', options.domain, {
+    text: 'Domain, for accounts.DOMAIN and tokens.DOMAIN',
+    schema: domainName,
+  });
+  const topology = await askTopology(questions, options);
+  const mailbox = await questions.ask('--mailbox', options.mailbox, {
+    text: 'Email address for alarms',
+    schema: lowerCase.regex(
+      /^[\w.%+-]{1,64}@([a-z0-9-]+\.)+[a-z0-9-]{2,}$/,
+      'an email address of letters, digits and _.%+-',
+    ),
+  });
+  const inAccount = await askAccount(questions, options, { domain, topology, others });
+  const { errors, notes } = questions;
+  if (errors.length > 0) throw new Error(['init wrote nothing:', ...errors, ...notes].join('\n  '));
+  // Without errors, every value is defined.
+  return { answers: { name, domain, mailbox, ...topology, ...inAccount } as Answers, notes };
+}
+
+async function askTopology(questions: Questions, options: InitOptions): Promise<Topology | undefined> {
+  const size = await questions.ask('--size', options.size, {
+    text: 'Size: box (one instance), one-region or two-regions',
+    schema: oneOf('box', 'one-region', 'two-regions'),
+    fallback: 'box',
+  });
+  const isBox = size === 'box';
+  if (isBox && options.sync === false)
+    questions.errors.push('--no-sync: needs another --size, as a box always has Sync');
+  const store = await questions.ask('--store', options.store ?? (isBox ? 'sqlite' : undefined), {
+    text: 'Store: cassandra or mysql',
+    schema: isBox
+      ? lowerCase.pipe(z.literal('sqlite', 'sqlite on a box; use another --size'))
+      : oneOf('cassandra', 'mysql'),
+    fallback: 'cassandra',
+  });
+  const hasSync = isBox || options.sync;
+  const sync = await questions.ask('--sync', hasSync === undefined ? undefined : String(hasSync), {
+    text: 'Include Sync storage, which Firefox needs',
+    schema: z.stringbool({ error: 'yes or no' }),
+    fallback: 'yes',
+  });
+  const twoRegions = store === 'mysql' ? 'two regions' : 'two regions, and preferably a third for the witness';
+  const wanted = size === 'two-regions' ? twoRegions : 'one region';
+  const counts = size === 'two-regions' ? [2, store === 'mysql' ? 2 : 3] : [1];
+  const regions = await questions.ask('--regions', options.regions?.join(), {
+    text: `AWS regions (${wanted})`,
+    schema: lowerCase
+      .transform((text) => [...new Set(splitList(text))])
+      .refine((names) => size === undefined || counts.includes(names.length), wanted)
+      .refine((names) => names.every((one) => Object.hasOwn(REGIONS, one)), `among ${Object.keys(REGIONS).join(', ')}`)
+      .refine(([first = '']) => REGIONS[first]?.hasBudgets !== false, 'a list whose first region supports AWS Budgets'),
+    fallback: size === 'two-regions' ? undefined : process.env['AWS_REGION'] || undefined,
+  });
+  return size && store && regions && { size, store, sync: sync === true, regions };
+}

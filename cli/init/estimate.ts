@@ -1,0 +1,28 @@
+/** Prices an environment that is not part of a project yet. */
+
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { readEnvironments } from '../../regions/environments.ts';
+import { readAssembly } from '../assembly.ts';
+import { priceEnvironment, SYNC_GROUP } from '../cost/price-environment.ts';
+import { synthesizeUnchecked } from '../topology/synthesize-unchecked.ts';
+import type { Estimate } from './environment.ts';
+
+/** @throws Error if the environment is invalid, does not synthesize, or has a resource without a price. */
+export function estimate(environment: unknown): Estimate {
+  const folder = mkdtempSync(join(tmpdir(), 'picl-idp-estimate-'));
+  try {
+    synthesizeUnchecked(readEnvironments([environment], { service: [], ring: [] }, {}), folder);
+    const cost = priceEnvironment(readAssembly(folder).filter((stack) => stack.environment !== undefined));
+    if (cost.unknown.length > 0) throw new Error(`no price is known for ${cost.unknown.map(({ type }) => type)}`);
+    const sync = cost.groups.find(({ group }) => group === SYNC_GROUP);
+    return {
+      dollarsAMonth: Math.round(cost.dollarsAMonth),
+      syncDollarsAMonth: Math.round(sync?.dollarsAMonth ?? 0),
+      users: Math.round(cost.users),
+    };
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
