@@ -11,6 +11,7 @@ export const FULL_PARTS = [
   'cassandra',
   'mysql',
   'container',
+  'package',
   'benchmarks',
   'proofs',
   'rehearsal',
@@ -50,6 +51,8 @@ export const MOVED_FILES: Readonly<Record<string, Part>> = {
   'test/cli/mysql/sync.system.test.ts': 'mysql',
   'test/cli/deploy/sync-plan.system.test.ts': 'mysql',
   'test/e2e/container/container.system.test.ts': 'container',
+  'test/e2e/package/cdk-app.system.test.ts': 'package',
+  'test/e2e/package/tarball.system.test.ts': 'package',
   // These test the AWS emulation, or deploy whole environments to it.
   'test/tools/moto.system.test.ts': 'rehearsal',
   'test/tools/rehearse/aws.system.test.ts': 'rehearsal',

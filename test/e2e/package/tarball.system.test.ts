@@ -1,0 +1,84 @@
+/** Follows a new user from a tarball and an empty folder to a deploy, and through an upgrade. The tests run in order. */
+
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, expect, jest, test } from '@jest/globals';
+import { git } from '../../../cli/git.ts';
+import { temporaryFolder } from '../../support/stacks/checkout.ts';
+import { cloneWorkingTree, commitAll, edit, openAccount, shellIn } from './support/adopter.ts';
+
+jest.setTimeout(900_000);
+
+const folder = temporaryFolder();
+const upstream = cloneWorkingTree(join(folder.path, 'upstream'));
+const project = join(folder.path, 'my project');
+const run = shellIn(project);
+let aws: Awaited<ReturnType<typeof openAccount>>;
+
+afterAll(async () => {
+  await aws?.account.close();
+  folder.remove();
+});
+
+async function installUpstream(): Promise<void> {
+  const file = await shellIn(upstream)('npm', 'pack', '--ignore-scripts=false', '--silent');
+  await run('npm', 'install', '--ignore-scripts', join(upstream, file.trim()));
+}
+
+const releaseHash = async (): Promise<string> => JSON.parse(await aws.piclIdp('release', '--json')).contentHash;
+const deployedTemplate = () =>
+  JSON.stringify(aws.account.stacks.stacks.findLast(({ name }) => name === 'prod-us-east-1-box')?.assembled.template);
+
+async function deploy(): Promise<string> {
+  const events = await aws.piclIdp('deploy', 'prod', '--yes', '--watch', '0', '--json');
+  return JSON.parse(events.trimEnd().split('\n').at(-1) ?? '').outcome;
+}
+
+test('the package installs without scripts and without the CDK, and keeps its released paths', async () => {
+  await installUpstream();
+  expect(
+    ['aws-cdk', 'aws-cdk-lib', 'constructs'].filter((name) => existsSync(join(project, 'node_modules', name))),
+  ).toEqual([]);
+  const paths = [
+    ...['package.json', 'client-dist/client/onepw.js', 'app/client/index.ts', 'lib/stacks/topology.ts'],
+    // Bundlers found these before the package had `exports`.
+    ...['client-dist/client', 'client-dist/client/onepw', 'app/client', 'app/client/onepw'],
+  ];
+  const script = `for (const path of ${JSON.stringify(paths)}) require.resolve('picl-idp/' + path);
+    import('picl-idp').then((client) => console.log(typeof client.createAccountsClient));`;
+  expect(await run('node', '--eval', script)).toBe('function\n');
+  await expect(run('npx', 'picl-idp', 'synth')).rejects.toThrow('"picl-idp init" creates such an app');
+});
+
+test('init creates a project whose test passes, and deploy deploys it', async () => {
+  const answers = [
+    ...['--domain', 'idp.example.org', '--mailbox', 'operators@example.org', '--regions', 'us-east-1', '--size', 'box'],
+    ...['--account', '111111111111', '--hosted-zone-id', 'Z0DEV6789ABCDEFGHIJK', '--zones', 'us-east-1a=use1-az1'],
+  ];
+  const { environment, dollarsAMonth } = JSON.parse(await run('npx', 'picl-idp', 'init', '--json', ...answers));
+  expect(dollarsAMonth).toBeGreaterThan(10);
+  await run('npm', 'test');
+  commitAll(project);
+  aws = await openAccount(project, environment);
+  expect(await deploy()).toBe('deployed');
+  expect(aws.account.statusOf('picl-idp-bootstrap')).toBe('CREATE_COMPLETE');
+  expect(deployedTemplate()).toContain(await releaseHash());
+  expect(git(project, 'status', '--porcelain')).toBe('');
+});
+
+test('after installing a newer build, review describes the upgrade, and deploy ships it', async () => {
+  const oldHash = await releaseHash();
+  const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
+  edit(join(upstream, 'package.json'), (text) => text.replace(`"version": "${version}"`, '"version": "99.0.0"'));
+  edit(join(upstream, 'app/services/webhead/main.ts'), (source) => `${source}process.title = 'newer';\n`);
+  await installUpstream();
+  const newHash = await releaseHash();
+  const review = await run('npx', 'picl-idp', 'review');
+  expect(review).toContain(`picl-idp ${version} (${oldHash.slice(0, 12)}) -> 99.0.0 (${newHash.slice(0, 12)})`);
+  expect(review).toContain('prod: the deploy bakes new images and replaces the instances.');
+  expect(review).toContain('`npx picl-idp deploy prod`');
+  expect(review).not.toContain('npm run');
+  expect(await deploy()).toBe('deployed');
+  expect(deployedTemplate()).toContain(newHash);
+  await expect(run('npx', 'picl-idp', 'snapshots', '--check')).rejects.toThrow('changed test/stacks/release.json');
+});
