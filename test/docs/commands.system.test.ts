@@ -86,6 +86,7 @@ test('covers every page that contains AWS CLI commands', () =>
   expect([...new Set(pageCommands().map(({ page }) => page))].sort()).toEqual([
     'aws.md',
     'aws/access-control.md',
+    'aws/topology.md',
     'operations/disaster-recovery.md',
     'operations/store-move.md',
     'runbook.md',
