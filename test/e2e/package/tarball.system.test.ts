@@ -4,6 +4,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, jest, test } from '@jest/globals';
 import { git } from '../../../cli/git.ts';
+import { imagesOf } from '../../../lib/image/machine-image.ts';
 import { temporaryFolder } from '../../support/stacks/checkout.ts';
 import { cloneWorkingTree, commitAll, edit, openAccount, shellIn } from './support/adopter.ts';
 
@@ -26,6 +27,8 @@ async function installUpstream(): Promise<void> {
 }
 
 const releaseHash = async (): Promise<string> => JSON.parse(await aws.piclIdp('release', '--json')).contentHash;
+/** A template names its release only through the hash of the image that contains it. */
+const imageHashOf = (contentHash: string) => imagesOf({ folder: '', contentHash }).service.contentHash;
 const deployedTemplate = () =>
   JSON.stringify(aws.account.stacks.stacks.findLast(({ name }) => name === 'prod-us-east-1-box')?.assembled.template);
 
@@ -62,7 +65,7 @@ test('init creates a project whose test passes, and deploy deploys it', async ()
   aws = await openAccount(project, environment);
   expect(await deploy()).toBe('deployed');
   expect(aws.account.statusOf('picl-idp-bootstrap')).toBe('CREATE_COMPLETE');
-  expect(deployedTemplate()).toContain(await releaseHash());
+  expect(deployedTemplate()).toContain(imageHashOf(await releaseHash()));
   expect(git(project, 'status', '--porcelain')).toBe('');
 });
 
@@ -79,6 +82,6 @@ test('after installing a newer build, review describes the upgrade, and deploy s
   expect(review).toContain('`npx picl-idp deploy prod`');
   expect(review).not.toContain('npm run');
   expect(await deploy()).toBe('deployed');
-  expect(deployedTemplate()).toContain(newHash);
+  expect(deployedTemplate()).toContain(imageHashOf(newHash));
   await expect(run('npx', 'picl-idp', 'snapshots', '--check')).rejects.toThrow('changed test/stacks/release.json');
 });
