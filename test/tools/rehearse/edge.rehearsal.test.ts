@@ -43,6 +43,11 @@ test('appends the client address to X-Forwarded-For and drops invalid headers', 
   expect(found['headers']).not.toHaveProperty('an_odd_name');
 });
 
+test('requests of different clients share the connections to the targets', () => {
+  // The 20 concurrent requests before these 50 opened at most 20.
+  expect(found['targetConnections']).toBeLessThanOrEqual(20);
+});
+
 test('a private name resolves only in its own VPC', () => {
   expect(found['private']).toEqual({ 'us-east-1': '10.40.40.20', 'us-west-2': 'ENOTFOUND', internet: 'ENOTFOUND' });
 });

@@ -96,6 +96,8 @@ export function renderHaproxyConfig(
       `mode ${isHttp ? 'http' : 'tcp'}`,
       'load-server-state-from-file global',
       'retries 0',
+      // An ALB shares its connections to a target between all clients.
+      ...(isHttp ? ['http-reuse always'] : []),
       `timeout connect ${CONNECT_TIMEOUT_SECONDS}s`,
       `timeout client ${idleTimeoutSeconds}s`,
       `timeout server ${idleTimeoutSeconds}s`,
@@ -243,6 +245,8 @@ export function serverOptions(
   return [
     `${address}:${port}`,
     ...(protocol === 'HTTPS' ? ['ssl verify none'] : []),
+    // Without these options, a server added at run time gets a new connection and TLS handshake for each request.
+    ...(protocol === 'TCP' ? [] : [`pool-max-conn ${CONNECTIONS_MAX} pool-purge-delay 30s`]),
     ...(hasHealthCheck
       ? [`check ${intervalOptions(check, timing)} rise ${check.healthyThreshold} fall ${check.unhealthyThreshold}`]
       : []),

@@ -13,6 +13,8 @@ const POLL_INTERVAL_MS = 50;
 const STOP_TIMEOUT_MS = 5_000;
 /** How much of the end of HAProxy's output to include in an error. */
 const LOG_TAIL_CHARACTERS = 2_000;
+/** A load balancer on AWS has its own CPUs, so requests must not wait for moto or OpenSearch in the same session. */
+const NICENESS = -15;
 
 export interface Haproxy {
   readonly pid: number | undefined;
@@ -40,8 +42,8 @@ export async function startHaproxy(
   const logDescriptor = openSync(logFile, 'a');
   const nsenterPrefix = namespace === undefined ? [] : ['nsenter', `--net=/run/netns/${namespace}`];
   const reloadArguments = previous === undefined ? [] : ['-x', control, '-sf', String(previous.pid)];
-  const [program = '', ...parameters] = [...nsenterPrefix, 'haproxy', '-db', '-f', configFile, ...reloadArguments];
-  const server = spawn(program, parameters, { stdio: ['ignore', logDescriptor, logDescriptor] });
+  const parameters = ['-n', String(NICENESS), ...nsenterPrefix, 'haproxy', '-db', '-f', configFile, ...reloadArguments];
+  const server = spawn('nice', parameters, { stdio: ['ignore', logDescriptor, logDescriptor] });
   closeSync(logDescriptor);
   const exited = Promise.race([once(server, 'exit'), once(server, 'error')]).then(() => 'ended' as const);
   // `once(server, 'exit')` rejects on an 'error' event, such as a failed spawn. Prevent an unhandled rejection.

@@ -92,6 +92,9 @@ const responses = await Promise.all(Array.from({ length: 20 }, () => send('/')))
 results['statuses'] = [...new Set(responses.map(({ status }) => status))];
 results['names'] = [...new Set(responses.map(({ name }) => name))].sort();
 results['headers'] = (await send('/', { 'x-forwarded-for': '192.0.2.1', an_odd_name: 'yes' })).headers;
+const clientPorts = new Set<unknown>();
+for (let sent = 0; sent < 50; sent += 1) clientPorts.add((await send('/')).clientPort);
+results['targetConnections'] = clientPorts.has(undefined) ? 'unknown' : clientPorts.size;
 
 // Resolve a private name from each network.
 const lookUp = (name: string) =>
@@ -179,7 +182,10 @@ function webheadGroup(): string | undefined {
 }
 
 /** Sends one request from the internet, verifying the certificate against the public name. */
-async function send(path: string, headers = {}): Promise<{ status: number; name?: string; headers?: object }> {
+async function send(
+  path: string,
+  headers = {},
+): Promise<{ status: number; name?: string; headers?: object; clientPort?: number }> {
   const [host] = await resolver.resolve4(ACCOUNTS);
   const request = get({
     host,

@@ -4,6 +4,7 @@ const { createServer } = require('node:https');
 
 const [, , name, pem] = process.argv;
 const tls = readFileSync(pem);
-createServer({ cert: tls, key: tls }, ({ url, headers }, response) => {
-  setTimeout(() => response.end(JSON.stringify({ name, headers })), url === '/slow' ? 10_000 : 0);
+createServer({ cert: tls, key: tls }, ({ url, headers, socket }, response) => {
+  const body = JSON.stringify({ name, headers, clientPort: socket.remotePort });
+  setTimeout(() => response.end(body), url === '/slow' ? 10_000 : 0);
 }).listen(8443);
