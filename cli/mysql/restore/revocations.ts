@@ -97,7 +97,7 @@ async function* entriesSince(
   }
 }
 
-/** `nodes revoke` writes no event. Node ids change in a move or restore, so nodes are matched by URL. */
+/** `nodes compromise` writes no event. Node ids change in a move or restore, so nodes are matched by URL. */
 async function copyNodeRevocations(live: Database, copy: Database): Promise<void> {
   const revoked = await query<{ node: string; at: number }>(
     live,
