@@ -19,9 +19,12 @@ export interface AppResult {
 
 /** Runs the `app` command of the cdk.json in `root`. @param output the folder for the cloud assembly. */
 export function runApp(root: string, output: string, variables: NodeJS.ProcessEnv = {}): AppResult {
-  const { app, context } = readOptionalJson(join(root, 'cdk.json'));
+  const { app, context, versionReporting = true } = readOptionalJson(join(root, 'cdk.json'));
   if (typeof app !== 'string')
     return { succeeded: false, messages: `app in cdk.json: got ${JSON.stringify(app)}, allowed: a command\n` };
+  // As with the CDK CLI, this adds a metadata resource. Without it, the empty stack of `cdk init` fails validation.
+  const cliContext = { 'aws:cdk:version-reporting': versionReporting };
+  const cachedContext = readOptionalJson(join(root, 'cdk.context.json'));
   const { status, stdout, stderr, error } = spawnSync(app, {
     cwd: root,
     shell: true,
@@ -33,7 +36,7 @@ export function runApp(root: string, output: string, variables: NodeJS.ProcessEn
       ...variables,
       PATH: [join(root, 'node_modules/.bin'), dirname(process.execPath), process.env['PATH']].join(delimiter),
       CDK_OUTDIR: resolve(output),
-      CDK_CONTEXT_JSON: JSON.stringify({ ...readOptionalJson(join(root, 'cdk.context.json')), ...context }),
+      CDK_CONTEXT_JSON: JSON.stringify({ ...cachedContext, ...context, ...cliContext }),
     },
   });
   if (error !== undefined) return { succeeded: false, messages: `"${app}" did not finish: ${error.message}\n` };
