@@ -1,6 +1,6 @@
 /** Installs the package from a git URL into the app of `cdk init`, and uses the manual's examples. The tests run in order. */
 
-import { appendFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
 import { git } from '../../../cli/git.ts';
@@ -88,7 +88,9 @@ test("the manual's example compiles, gives the bytes of a clone's template, and 
 test("the commands work beside the project's own stacks, and the guard stops a loss", async () => {
   appendFileSync(APP, `${ATTACHMENTS}\nnew Stack(app, 'Agnostic');\n`);
   expect(await piclIdp('synth')).toMatch(/^all: 1 stacks/m);
-  expect(readFileSync(join(project, 'cdk.out/Extras.template.json'), 'utf8')).toContain('"dev-us-east-1-box:Exports');
+  expect(readFileSync(join(project, 'cdk.out/Extras.template.json'), 'utf8')).toContain(
+    '"StackName": "dev-us-east-1-box"',
+  );
   expect(await piclIdp('cost', 'dev')).toMatch(/^dev: \$\d+/);
   expect(await piclIdp('deploy-policy')).toBe('wrote docs/deploy-policy.json\n');
   expect(await shellIn(join(project, 'lib'))('npx', 'picl-idp', 'operator-policy', 'dev')).toContain('cdk-piclidp-');
@@ -110,6 +112,8 @@ test("two regions give a clone's bytes too, and a bake is recorded in the projec
     APP,
     [...imports, "import { dirname } from 'node:path';", `addIdentityService(new App(), ${props});`].join('\n'),
   );
+  // The CDK CLI leaves the templates of removed stacks behind.
+  rmSync(join(project, 'cdk.out'), { recursive: true });
   await run('npx', 'cdk', 'synth', '--quiet', '--no-notices');
   expect(templatesIn(project)).toEqual(await templatesOfClone([unpinned]));
 
