@@ -24,7 +24,9 @@ function outline(before: Stacks, after: Stacks): readonly string[] {
   return (sectionsOf(reviewText(before, after))['How to deploy it'] ?? []).flatMap((line) => {
     const verb = /^(?:npx cdk|aws cloudformation) (deploy|delete)/.exec(line)?.[1];
     if (verb !== undefined) return (line.match(/\S+-sync(db)?\b/g) ?? []).map((stack) => `${verb} ${stack}`);
-    return /^npx picl-idp (?!doctor)(.*)/.exec(line)?.[1] ?? /^# now (delete \S+)/.exec(line)?.[1] ?? [];
+    return (
+      /^npx picl-idp (?!synth|deploy-policy|doctor)(.*)/.exec(line)?.[1] ?? /^# now (delete \S+)/.exec(line)?.[1] ?? []
+    );
   });
 }
 

@@ -40,7 +40,9 @@ function commands(...parameters: Parameters<typeof reviewText>): readonly string
 
 /** Leaves out the checks that every deploy has. */
 function operatorCommands(...parameters: Parameters<typeof reviewText>): readonly string[] {
-  return commands(...parameters).flatMap((line) => /^npx picl-idp (?!doctor|smoke-test)(.*)/.exec(line)?.[1] ?? []);
+  return commands(...parameters).flatMap(
+    (line) => /^npx picl-idp (?!synth|doctor|smoke-test)(.*)/.exec(line)?.[1] ?? [],
+  );
 }
 
 describe('Cassandra nodes', () => {
