@@ -39,7 +39,7 @@ let built: readonly Release[];
 beforeAll(() => {
   roots = ['here', 'else/where/deeper'].map((name) => {
     const root = join(folder, name);
-    for (const part of ['app', 'lib/image', 'cli', 'package.json', 'package-lock.json'])
+    for (const part of ['app', 'lib', 'cli', 'package.json', 'package-lock.json'])
       cpSync(join(process.cwd(), part), join(root, part), { recursive: true });
     symlinkSync(join(process.cwd(), 'node_modules'), join(root, 'node_modules'));
     return root;
