@@ -70,7 +70,7 @@ describe('snapshots', () => {
       mkdirSync(join(root, SNAPSHOTS, 'gone'));
       writeFileSync(join(root, SNAPSHOTS, 'gone/us-east-1.json'), '{}');
       expect(run('snapshots').stdout).toBe(
-        'changed prod/us-east-1-data.json\nnew     prod/us-west-2-data.json\nnew     operator-settings.json\nchanged test/stacks/settings.json\nremoved gone/us-east-1.json\n',
+        'changed prod/us-east-1-data.json\nnew     prod/us-west-2-data.json\nnew     operator-settings.json\nnew     test/stacks/settings.json\nremoved gone/us-east-1.json\n',
       );
       expect(filesBelow(join(root, SNAPSHOTS))).toEqual(['operator-settings.json', ...files]);
       expect(readFileSync(DATA, 'utf8')).toBe(text);
