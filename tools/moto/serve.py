@@ -32,6 +32,7 @@ from moto.core.botocore_stubber import MockRawResponse
 from moto.core.types import Base64EncodedString
 from moto.ec2.models.launch_templates import LaunchTemplate, LaunchTemplateVersion
 from moto.ec2.models import ec2_backends, elastic_ip_addresses
+from moto.ec2.models.vpcs import VPCBackend
 from moto.ec2.utils import random_public_ip
 from moto.iam.access_control import PermissionResult
 from moto.route53.models import HostedZoneIdentifier
@@ -71,6 +72,16 @@ def template_of(state: InstanceState) -> dict[str, str] | None:
 
 
 InstanceState.launch_template = property(template_of)  # type: ignore[assignment]
+
+apply_service_filters = VPCBackend._filter_endpoint_services
+
+
+def filter_endpoint_services(names: list[str], filters: list[dict[str, Any]], services: list[Any]) -> list[Any]:
+    """Moto parses a filter's values into "Values", and then looks for a service's name in "Value"."""
+    return apply_service_filters(names, [{"Value": one.get("Values", []), **one} for one in filters], services)
+
+
+VPCBackend._filter_endpoint_services = staticmethod(filter_endpoint_services)  # type: ignore[assignment]
 
 
 list_versions = SecretsManagerBackend.list_secret_version_ids
