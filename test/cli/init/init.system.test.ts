@@ -43,7 +43,8 @@ describe('the command in a clone with the samples dev and prod', () => {
   beforeAll(async () => {
     moto = await startMoto();
     const parameters = { Name: 'example.com', CallerReference: 'init' };
-    await moto.call({ service: 'route53', region: 'us-east-1', operation: 'CreateHostedZone', parameters });
+    const zoneId = 'Z0123456789ABCDEFGHIJ';
+    await moto.call({ service: 'route53', region: 'us-east-1', operation: 'CreateHostedZone', parameters, zoneId });
     checkout(root);
     for (const path of ['biome.json', '.gitignore', 'docs']) cpSync(path, join(root, path), { recursive: true });
     mkdirSync(join(root, 'test/stacks'), { recursive: true });
@@ -76,15 +77,15 @@ describe('the command in a clone with the samples dev and prod', () => {
     'adds prod beside the file of the sample, and leaves lint, snapshots and the guard passing',
     () => {
       const ran = piclIdp('init', ...OPTIONS, '--size', 'one-region', '--store', 'mysql', '--no-sync', '--json');
-      expect(ran).toMatchObject({ code: 0 });
+      expect(ran).toEqual(expect.objectContaining({ code: 0 }));
       const { file, environment, dollarsAMonth, next } = JSON.parse(ran.stdout);
       expect([file, next.at(-1)]).toEqual(['regions/prod-environment.ts', 'npx picl-idp deploy prod']);
       expect(environment).toMatchObject({ account: '123456789012', publicZone: { name: 'example.com' } });
       expect(environment.budgetDollarsAMonth * 0.8).toBeGreaterThan(dollarsAMonth);
-      expect(status()).toContain('docs/flow-matrix.md');
+      expect(status()).toContain('docs/reference/flow-matrix.md');
       expect(status()).not.toContain('regions/prod.ts');
       const lint = spawnSync('node_modules/.bin/biome', ['check', file, 'regions/environments.ts'], { cwd: root });
-      expect([lint.status, String(lint.stderr)]).toEqual([0, '']);
+      expect([lint.status, String(lint.stderr)]).toEqual([0, expect.stringMatching(/^Checked 2 files [^\n]*\n$/)]);
       expect(piclIdp('snapshots', '--check')).toMatchObject({ code: 0 });
       expect(piclIdp('guard')).toMatchObject({ code: 0 });
       const before = status();
