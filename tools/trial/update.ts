@@ -93,6 +93,7 @@ const UPDATE_RULES: Readonly<Record<string, UpdateRule>> = {
   'AWS::CloudWatch::Alarm': { allowed: 'all', replacedBy: ['AlarmName'] },
   'AWS::EC2::SecurityGroupIngress': { allowed: ['Description'], replacedBy: 'others' },
   'AWS::EC2::SecurityGroupEgress': { allowed: ['Description'], replacedBy: 'others' },
+  'AWS::EC2::VPCEndpoint': { allowed: ['PolicyDocument'] },
   'AWS::EC2::Volume': { allowed: ['Size', 'Iops', 'Throughput'] },
   'AWS::Logs::LogGroup': { allowed: ['RetentionInDays'], replacedBy: ['LogGroupName'] },
   'AWS::OpenSearchService::Domain': { allowed: ['ClusterConfig', 'VPCOptions'] },
