@@ -35,11 +35,12 @@ export function readReleaseFiles(root: string): Readonly<Record<string, unknown>
   );
 }
 
+/** The recorded images before the first bake. */
+export const NO_RECORDED_IMAGES: RecordedImages = { service: [], ring: [] };
+
 /** Returns the unvalidated recorded images. A project has no such file before its first bake. */
 export function readImagesFile(root: string): unknown {
-  return existsSync(join(root, RECORDED_IMAGES_FILE))
-    ? readJson(root, RECORDED_IMAGES_FILE)
-    : { service: [], ring: [] };
+  return existsSync(join(root, RECORDED_IMAGES_FILE)) ? readJson(root, RECORDED_IMAGES_FILE) : NO_RECORDED_IMAGES;
 }
 
 function readJson(root: string, path: string): unknown {

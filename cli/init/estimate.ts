@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { readEnvironments } from '../../regions/environments.ts';
+import { NO_RECORDED_IMAGES } from '../../regions/releases.ts';
 import { readAssembly } from '../assembly.ts';
 import { priceEnvironment, SYNC_GROUP } from '../cost/price-environment.ts';
 import { synthesizeUnchecked } from '../topology/synthesize-unchecked.ts';
@@ -13,7 +14,7 @@ import type { Estimate } from './environment.ts';
 export function estimate(environment: unknown): Estimate {
   const folder = mkdtempSync(join(tmpdir(), 'picl-idp-estimate-'));
   try {
-    synthesizeUnchecked(readEnvironments([environment], { service: [], ring: [] }, {}), folder);
+    synthesizeUnchecked(readEnvironments([environment], NO_RECORDED_IMAGES, {}), folder);
     const cost = priceEnvironment(readAssembly(folder).filter((stack) => stack.environment !== undefined));
     if (cost.unknown.length > 0) throw new Error(`no price is known for ${cost.unknown.map(({ type }) => type)}`);
     const sync = cost.groups.find(({ group }) => group === SYNC_GROUP);

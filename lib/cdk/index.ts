@@ -6,7 +6,7 @@ import { App, Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import type * as z from 'zod';
 import { type Environments, readEnvironments, readEnvironmentsWithoutImages } from '../../regions/environments.ts';
-import { readImagesFile, readReleaseFiles } from '../../regions/releases.ts';
+import { NO_RECORDED_IMAGES, readImagesFile, readReleaseFiles } from '../../regions/releases.ts';
 import type { environmentSchema } from '../../regions/schema.ts';
 import { packagedRelease } from '../package-root.ts';
 import { BaseStack, useSeparateBootstrap } from '../stacks/base-stack.ts';
@@ -95,7 +95,7 @@ function checkArguments(app: App, props: IdentityServiceProps): void {
 
 function readWithImages({ environments, projectRoot }: IdentityServiceProps): Environments {
   if (!environments.some((environment) => environment?.images === 'recorded'))
-    return readEnvironments(environments, { service: [], ring: [] }, {});
+    return readEnvironments(environments, NO_RECORDED_IMAGES, {});
   if (projectRoot === undefined || !isAbsolute(projectRoot) || !existsSync(join(projectRoot, 'cdk.json')))
     throw new RangeError(
       `projectRoot: got ${projectRoot}, allowed: the absolute path of the folder with cdk.json, which images: 'recorded' needs`,

@@ -1,6 +1,7 @@
 /** What the `picl-idp` commands and a project's CDK app agree on. It does not import the CDK. */
 
 import type { Environments } from '../../regions/environments.ts';
+import { NO_RECORDED_IMAGES } from '../../regions/releases.ts';
 import type { Environment } from '../../regions/schema.ts';
 
 /** Part of the names of the CDK bootstrap's resources. */
@@ -21,8 +22,7 @@ export function environmentsToSynthesize(
   loadWithoutImages: () => readonly Environment[],
 ): Environments {
   const ignored = process.env[BEFORE_BAKE_VARIABLE];
-  if (ignored === 'all')
-    return { environments: loadWithoutImages(), recordedImages: { service: [], ring: [] }, releases: {} };
+  if (ignored === 'all') return { environments: loadWithoutImages(), recordedImages: NO_RECORDED_IMAGES, releases: {} };
   const loaded = load();
   return ignored === 'service' ? { ...loaded, recordedImages: { ...loaded.recordedImages, service: [] } } : loaded;
 }

@@ -10,6 +10,7 @@ import { synthesizeUnchecked } from '../../cli/topology/synthesize-unchecked.ts'
 import { INSTANCE_TYPES } from '../../regions/aws-facts.ts';
 import { servingRegions, twoRegionsOf } from '../../regions/derived.ts';
 import { loadEnvironment, loadEnvironmentsWithoutImages, readEnvironments } from '../../regions/environments.ts';
+import { NO_RECORDED_IMAGES } from '../../regions/releases.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { MIXES } from '../../regions/traffic.ts';
 import type { Capacity } from './result.ts';
@@ -60,7 +61,7 @@ export function synthesizeOnMysql(name: string, instanceType: string): readonly 
 
 /** Ignores the origin of the images, which does not affect the price. */
 function synthesize({ imagesAccount: _, ...environment }: Omit<Environment, 'shape'> & { shape: object }) {
-  const environments = readEnvironments([environment], { service: [], ring: [] });
+  const environments = readEnvironments([environment], NO_RECORDED_IMAGES);
   const folder = mkdtempSync(join(tmpdir(), 'picl-idp-cost-'));
   try {
     synthesizeUnchecked(environments, folder);
