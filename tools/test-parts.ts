@@ -5,7 +5,7 @@ import { matchesGlob } from 'node:path';
 import { SCENARIOS } from './prove/scenarios/all.ts';
 import { type Lane, laneOf, NOT_QUICK } from './test-lanes.ts';
 
-export const DEFAULT_PARTS = ['plain', 'slow', 'rigs', 'system', 'cassandra-core'] as const;
+export const DEFAULT_PARTS = ['plain', 'slow', 'tools', 'system', 'cassandra-core'] as const;
 export const FULL_PARTS = [
   'system-extra',
   'cassandra',
@@ -20,77 +20,86 @@ export const FULL_PARTS = [
 
 export type Part = (typeof DEFAULT_PARTS)[number] | (typeof FULL_PARTS)[number];
 
-/** Files that belong to another part than the rest of their lane. */
-export const MOVED_FILES: Readonly<Record<string, Part>> = {
-  // These share one cluster, and start no other.
-  'test/app/storage/cassandra/unknown-outcomes.ring.test.ts': 'cassandra-core',
-  'test/app/storage/cassandra/races.ring.test.ts': 'cassandra-core',
-  'test/app/storage/cassandra/simulated-cassandra.ring.test.ts': 'cassandra-core',
-  'test/app/storage/cassandra/sealed-at-rest.ring.test.ts': 'cassandra-core',
-  'test/tools/prove/races.ring.test.ts': 'cassandra-core',
-  'test/cli/store/cassandra.system.test.ts': 'mysql',
-  'test/cli/store/secrets.system.test.ts': 'mysql',
-  'test/cli/store/sync.system.test.ts': 'mysql',
-  'test/cli/escrow/escrow.system.test.ts': 'mysql',
-  'test/releases/servers.system.test.ts': 'mysql',
-  'test/releases/store-move.system.test.ts': 'mysql',
-  'test/app/storage/mysql/connections.system.test.ts': 'mysql',
-  'test/app/services/syncstorage/instances.system.test.ts': 'mysql',
-  'test/app/services/syncstorage/reset.system.test.ts': 'mysql',
-  'test/app/services/dbwriter/cleanup.system.test.ts': 'mysql',
-  'test/e2e/interrupted/mysql.system.test.ts': 'mysql',
-  'test/e2e/mysql.system.test.ts': 'mysql',
-  'test/app/box/mysql.system.test.ts': 'mysql',
-  'test/cli/store/mysql.system.test.ts': 'mysql',
-  'test/cli/store/pause.system.test.ts': 'mysql',
-  'test/app/box/mysql-restarts.system.test.ts': 'mysql',
-  'test/lib/mysql/aurora.system.test.ts': 'mysql',
-  'test/cli/mysql/aurora.system.test.ts': 'mysql',
-  'test/cli/mysql/rebuild.system.test.ts': 'mysql',
-  'test/cli/mysql/region.system.test.ts': 'mysql',
-  'test/cli/mysql/sync.system.test.ts': 'mysql',
-  'test/cli/deploy/sync-plan.system.test.ts': 'mysql',
-  'test/e2e/container/container.system.test.ts': 'container',
-  'test/e2e/package/cdk-app.system.test.ts': 'package',
-  'test/e2e/package/tarball.system.test.ts': 'package',
-  // These test the AWS emulation, or deploy whole environments to it.
-  'test/tools/moto.system.test.ts': 'rehearsal',
-  'test/tools/rehearse/aws.system.test.ts': 'rehearsal',
-  'test/cli/deploy/access-control.system.test.ts': 'rehearsal',
-  'test/cli/deploy/released.system.test.ts': 'rehearsal',
-  'test/cli/deploy/regions.system.test.ts': 'rehearsal',
-  'test/cli/deploy/repeated-creation.system.test.ts': 'rehearsal',
-  'test/cli/backups/box.system.test.ts': 'rehearsal',
-  'test/tools/rehearse/cdk-cli.system.test.ts': 'rehearsal',
-  'test/tools/rehearse/deletion.system.test.ts': 'rehearsal',
-  'test/tools/rehearse/settings.system.test.ts': 'rehearsal',
-  'test/tools/loadtest/broken-box.system.test.ts': 'benchmarks',
-  'test/tools/loadtest/today.system.test.ts': 'benchmarks',
-  'test/tools/bench/rows.system.test.ts': 'benchmarks',
-  'test/tools/bench/rows.ring.test.ts': 'benchmarks',
+/** Globs of the files that belong to another part than the rest of their lane. The first match wins. */
+export const MOVED_FILES: Readonly<Record<Lane, Partial<Record<Part, readonly string[]>>>> = {
+  plain: NOT_QUICK,
+  system: {
+    mysql: [
+      'test/cli/store/cassandra.system.test.ts',
+      'test/cli/store/secrets.system.test.ts',
+      'test/cli/store/sync.system.test.ts',
+      'test/cli/escrow/escrow.system.test.ts',
+      'test/releases/servers.system.test.ts',
+      'test/releases/store-move.system.test.ts',
+      'test/app/storage/mysql/connections.system.test.ts',
+      'test/app/services/syncstorage/instances.system.test.ts',
+      'test/app/services/syncstorage/reset.system.test.ts',
+      'test/app/services/dbwriter/cleanup.system.test.ts',
+      'test/e2e/interrupted/mysql.system.test.ts',
+      'test/e2e/mysql.system.test.ts',
+      'test/app/box/mysql.system.test.ts',
+      'test/cli/store/mysql.system.test.ts',
+      'test/cli/store/pause.system.test.ts',
+      'test/app/box/mysql-restarts.system.test.ts',
+      'test/lib/mysql/aurora.system.test.ts',
+      'test/cli/mysql/aurora.system.test.ts',
+      'test/cli/mysql/rebuild.system.test.ts',
+      'test/cli/mysql/region.system.test.ts',
+      'test/cli/mysql/sync.system.test.ts',
+      'test/cli/deploy/sync-plan.system.test.ts',
+    ],
+    container: ['test/e2e/container/**'],
+    package: ['test/e2e/package/{cdk-app,tarball}.system.test.ts'],
+    // These test the AWS emulation, or deploy whole environments to it.
+    rehearsal: [
+      'test/tools/moto.system.test.ts',
+      'test/tools/rehearse/aws.system.test.ts',
+      'test/cli/deploy/access-control.system.test.ts',
+      'test/cli/deploy/released.system.test.ts',
+      'test/cli/deploy/regions.system.test.ts',
+      'test/cli/deploy/repeated-creation.system.test.ts',
+      'test/cli/backups/box.system.test.ts',
+      'test/tools/rehearse/cdk-cli.system.test.ts',
+      'test/tools/rehearse/deletion.system.test.ts',
+      'test/tools/rehearse/settings.system.test.ts',
+    ],
+    benchmarks: ['test/tools/loadtest/{broken-box,today}.system.test.ts', 'test/tools/bench/rows.system.test.ts'],
+    // The default parts have no time for these. The main flows and the checks against data loss stay in `system`.
+    'system-extra': [
+      'test/app/box/{health,move,one-url,operators,service-user}.system.test.ts',
+      'test/app/cassandra/node/identity/**',
+      'test/app/cli/{assertions,assignments}.system.test.ts',
+      'test/app/cli/backup/{backup,hosts}.system.test.ts',
+      'test/app/cli/log-search/**',
+      'test/app/host/log-agent/**',
+      'test/app/platform/process-cluster.system.test.ts',
+      'test/app/services/syncstorage/firefox.system.test.ts',
+      'test/cli/{backups,cassandra,destroy,images,init}/**',
+      'test/cli/deploy/{box,failed-creation}.system.test.ts',
+      'test/cli/doctor/{account,images,names,sync}.system.test.ts',
+      'test/cli/keys/renew.system.test.ts',
+      'test/cli/logs-session.system.test.ts',
+      'test/docs/**',
+      'test/e2e/chaos/neighbours.system.test.ts',
+      'test/e2e/logs/**',
+      'test/e2e/pages/states.system.test.ts',
+      'test/tools/**',
+    ],
+  },
+  ring: {
+    // These share one cluster, and start no other.
+    'cassandra-core': [
+      'test/app/storage/cassandra/unknown-outcomes.ring.test.ts',
+      'test/app/storage/cassandra/races.ring.test.ts',
+      'test/app/storage/cassandra/simulated-cassandra.ring.test.ts',
+      'test/app/storage/cassandra/sealed-at-rest.ring.test.ts',
+      'test/tools/prove/races.ring.test.ts',
+    ],
+    benchmarks: ['test/tools/bench/rows.ring.test.ts'],
+  },
+  rehearsal: {},
+  drill: {},
 };
-
-/** The system tests that the default parts have no time for. The main flows and the checks against data loss stay in `system`. */
-export const SYSTEM_EXTRA = [
-  'test/app/box/{health,move,one-url,operators,service-user}.system.test.ts',
-  'test/app/cassandra/node/identity/**',
-  'test/app/cli/{assertions,assignments}.system.test.ts',
-  'test/app/cli/backup/{backup,hosts}.system.test.ts',
-  'test/app/cli/log-search/**',
-  'test/app/host/log-agent/**',
-  'test/app/platform/process-cluster.system.test.ts',
-  'test/app/services/syncstorage/firefox.system.test.ts',
-  'test/cli/{backups,cassandra,destroy,images,init}/**',
-  'test/cli/deploy/{box,failed-creation}.system.test.ts',
-  'test/cli/doctor/{account,images,names,sync}.system.test.ts',
-  'test/cli/keys/renew.system.test.ts',
-  'test/cli/logs-session.system.test.ts',
-  'test/docs/**',
-  'test/e2e/chaos/neighbours.system.test.ts',
-  'test/e2e/logs/**',
-  'test/e2e/pages/states.system.test.ts',
-  'test/tools/**',
-];
 
 const PART_OF_LANE: Readonly<Record<Lane, Part>> = {
   plain: 'plain',
@@ -102,10 +111,8 @@ const PART_OF_LANE: Readonly<Record<Lane, Part>> = {
 
 function partOf(path: string): Part {
   const lane = laneOf(path);
-  const isIn = (globs: readonly string[]) => globs.some((glob) => matchesGlob(path, glob));
-  if (lane === 'plain' && isIn(NOT_QUICK.rigs)) return 'rigs';
-  if (lane === 'plain' && isIn(NOT_QUICK.slow)) return 'slow';
-  return MOVED_FILES[path] ?? (lane === 'system' && isIn(SYSTEM_EXTRA) ? 'system-extra' : PART_OF_LANE[lane]);
+  const moved = Object.entries(MOVED_FILES[lane]).find(([, globs]) => globs.some((glob) => matchesGlob(path, glob)));
+  return (moved?.[0] as Part | undefined) ?? PART_OF_LANE[lane];
 }
 
 const SHORT_PROOF = ['prove', '--', '--safety-only', '--scale', '0.01', '--seed', '1'];

@@ -1,4 +1,4 @@
-/** The polling and retry loops of the rigs. */
+/** Polling and retry loops for the test tools. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 

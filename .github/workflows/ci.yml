@@ -35,7 +35,7 @@ jobs:
       - run: npm run check
       - run: npm test
       - run: npm run test:part -- slow
-      - run: npm run test:part -- rigs
+      - run: npm run test:part -- tools
 
   review:
     runs-on: ubuntu-24.04

@@ -50,7 +50,7 @@ jobs:
       - run: npm ci
       - if: inputs.option != '--rollback'
         timeout-minutes: 20
-        run: npm run check && npm test
+        run: npm run check && npm test && npm run test:part -- slow
       - name: Install the Session Manager plugin
         working-directory: ${{ runner.temp }}
         run: |

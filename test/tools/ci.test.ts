@@ -4,8 +4,8 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { copyFileSync, globSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { laneOf, NOT_QUICK } from '../../tools/test-lanes.ts';
-import { commandsOf, DEFAULT_PARTS, FULL_PARTS, MOVED_FILES, SYSTEM_EXTRA } from '../../tools/test-parts.ts';
+import { laneOf } from '../../tools/test-lanes.ts';
+import { commandsOf, DEFAULT_PARTS, FULL_PARTS, MOVED_FILES } from '../../tools/test-parts.ts';
 import { tempDir } from '../support/temp-dir.ts';
 
 const TEST_FILES = readdirSync('test', { recursive: true, encoding: 'utf8' })
@@ -43,7 +43,7 @@ describe('the parts', () => {
   });
 
   test('name only files that exist', () => {
-    const globs = [...Object.keys(MOVED_FILES), ...SYSTEM_EXTRA, ...Object.values(NOT_QUICK).flat()];
+    const globs = Object.values(MOVED_FILES).flatMap((parts) => Object.values(parts).flat());
     expect(globs.filter((glob) => globSync(glob).length === 0)).toEqual([]);
   });
 
