@@ -6,7 +6,7 @@ import { type Environment, environmentSchema } from '../../regions/schema.ts';
 import { security } from '../../regions/security.ts';
 import { matchesRole } from '../account-setup/lock-out.ts';
 import { type RegionNeeds, regionNeeds, type Topology } from './environment.ts';
-import { findCaller, findHostedZone, findRole, findZones, hasTrail } from './lookups.ts';
+import { findCaller, findHostedZones, findRole, findZones, hasTrail } from './lookups.ts';
 import { domainName, lowerCase, oneOf, type Questions, splitList } from './questions.ts';
 
 export interface AccountOptions {
@@ -55,25 +55,41 @@ export async function askAccount(questions: Questions, options: AccountOptions, 
   const publicZone = await askHostedZone(context, domain ?? '');
   const { zones, lacksSes } = await askZones(context, topology ? regionNeeds(topology) : []);
   const isTrailKnown = others.some((other) => other.account === account && other.security?.trail !== undefined);
-  const isTrailed = isTrailKnown || (await lookUp('the trails', () => hasTrail(region)));
-  const givenTrail = options.trail ?? (isTrailed ? 'existing' : 'create');
-  const trail = await questions.check('--trail', givenTrail, oneOf('create', 'existing'));
+  const trail = await chooseTrail(context, region, isTrailKnown);
   // A box keeps its secrets on its volume, and runs its dbwriter beside the other services.
   if (topology === undefined || topology.size === 'box') return { account, publicZone, zones, security: { trail } };
   const roles = await chooseRoles(context);
   return { account, publicZone, zones, security: { trail, isolateDbwriters: !lacksSes, roles } };
 }
 
+async function chooseTrail({ questions, options, lookUp }: Context, region: string, isTrailKnown: boolean) {
+  const exists = isTrailKnown || (await lookUp('the trails', () => hasTrail(region)));
+  return questions.check('--trail', options.trail ?? (exists ? 'existing' : 'create'), oneOf('create', 'existing'));
+}
+
 async function askHostedZone({ questions, options, lookUp }: Context, domain: string) {
-  const givenId = options.hostedZoneId && hostedZoneId.parse(options.hostedZoneId);
-  const found = await lookUp('the hosted zone', () => findHostedZone(domain, givenId));
-  const id = await questions.ask('--hosted-zone-id', givenId ?? found?.id, {
-    text: 'Route 53 hosted zone id',
-    schema: hostedZoneId.pipe(FIELDS.publicZone.shape.id),
+  const found = await lookUp('the hosted zone', () => findHostedZones(domain));
+  if (found?.length === 0) {
+    questions.errors.push(`--domain: no public hosted zone of the account contains ${domain}; create one in Route 53`);
+    return undefined;
+  }
+  const [closest, next] = found ?? [];
+  const choices = found?.map((zone) => `${zone.id} (${zone.name})`).join(' or ');
+  const foundId = closest?.name === next?.name ? undefined : closest?.id;
+  const id = await questions.ask('--hosted-zone-id', options.hostedZoneId ?? foundId, {
+    text: `Route 53 hosted zone id${choices ? `: ${choices}` : ''}`,
+    schema: hostedZoneId
+      .refine((given) => found?.some((zone) => zone.id === given) ?? true, choices)
+      .pipe(FIELDS.publicZone.shape.id),
   });
   const parent = domainName.refine((zone) => `.${domain || zone}`.endsWith(`.${zone}`), `${domain} or a parent domain`);
-  const name = await questions.check('--hosted-zone-name', found?.name ?? options.hostedZoneName, parent);
-  return { id, name: name ?? domain };
+  const givenName = found?.find((zone) => zone.id === id)?.name ?? options.hostedZoneName;
+  const name = (await questions.check('--hosted-zone-name', givenName, parent)) ?? domain;
+  if (name !== domain)
+    questions.note(
+      `The environment uses all of the hosted zone ${name}: it sends email from that domain, and allows redirects to every host in it. To limit that, create a hosted zone for ${domain} first.`,
+    );
+  return { id, name };
 }
 
 async function askZones({ questions, options, lookUp }: Context, needs: readonly RegionNeeds[]) {
@@ -107,7 +123,8 @@ async function chooseRoles({ questions, options, lookUp }: Context) {
   if (operators === undefined) {
     if (deployers.length > 0 && !options.operatorRoles)
       questions.errors.push('--deployer-roles: needs --operator-roles');
-    return questions.note('The secrets have no resource policies until you set security.roles to your IAM roles.');
+    questions.note('The secrets have no resource policies until you set security.roles to your IAM roles.');
+    return undefined;
   }
   if (ownRole === undefined) questions.note('Only the roles in security.roles can deploy this environment.');
   else if (![...operators, ...deployers].some((role) => matchesRole(role, ownRole))) deployers.push(ownRole);

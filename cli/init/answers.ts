@@ -3,9 +3,10 @@
 import * as z from 'zod';
 import { REGIONS } from '../../regions/aws-facts.ts';
 import { type Environment, environmentSchema } from '../../regions/schema.ts';
+import type { Prompt } from '../this-process.ts';
 import { type AccountOptions, askAccount } from './account.ts';
 import type { Answers, Topology } from './environment.ts';
-import { domainName, lowerCase, oneOf, type Prompt, Questions, splitList } from './questions.ts';
+import { domainName, lowerCase, oneOf, Questions, splitList } from './questions.ts';
 
 export interface InitOptions extends AccountOptions {
   readonly name?: string | undefined;
@@ -64,6 +65,8 @@ async function askTopology(questions: Questions, options: InitOptions): Promise<
   const isBox = size === 'box';
   if (isBox && options.sync === false)
     questions.errors.push('--no-sync: needs another --size, as a box always has Sync');
+  if (isBox && (options.operatorRoles || options.deployerRoles))
+    questions.errors.push('--operator-roles, --deployer-roles: need another --size, as a box has no secret policies');
   const store = await questions.ask('--store', options.store ?? (isBox ? 'sqlite' : undefined), {
     text: 'Store: cassandra or mysql',
     schema: isBox

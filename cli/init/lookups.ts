@@ -14,7 +14,9 @@ import type { RegionNeeds, ZoneName } from './environment.ts';
 /** The interface endpoints of a serving region with all security controls, apart from the one for SES. */
 const ENDPOINT_SERVICES = [
   ...ENDPOINTS.filter(({ kind }) => kind === 'Interface').map(({ service }) => service),
-  ...['logs', 'sns', 'sqs'],
+  'logs',
+  'sns',
+  'sqs',
 ];
 
 export async function findCaller(region: string): Promise<{ readonly account: string; readonly arn: string }> {
@@ -31,12 +33,8 @@ export async function findRole(callerArn: string): Promise<string> {
   return arn.replace(/^.*?:role\//, '').replace(/(\/AWSReservedSSO_.+_)[0-9a-f]{16}$/, '$1*');
 }
 
-/**
- * Finds the public hosted zone with the longest name that contains the domain.
- * @param id considers only this zone.
- * @throws Error if there is none, or several have that name.
- */
-export async function findHostedZone(domain: string, id: string | undefined): Promise<Environment['publicZone']> {
+/** Lists the public hosted zones that contain the domain, the one with the longest name first. */
+export async function findHostedZones(domain: string): Promise<readonly Environment['publicZone'][]> {
   const zones: Environment['publicZone'][] = [];
   // Route 53 is a global service.
   await withClient(new Route53({ region: 'us-east-1' }), async (client) => {
@@ -45,15 +43,9 @@ export async function findHostedZone(domain: string, id: string | undefined): Pr
         if (!Config?.PrivateZone) zones.push({ id: Id.replace('/hostedzone/', ''), name: Name.replace(/\.$/, '') });
     }
   });
-  const [best, next] = zones
-    .filter((zone) => `.${domain}`.endsWith(`.${zone.name}`) && (id === undefined || zone.id === id))
+  return zones
+    .filter((zone) => `.${domain}`.endsWith(`.${zone.name}`))
     .sort((left, right) => right.name.length - left.name.length);
-  if (best === undefined)
-    throw new Error(
-      `no public hosted zone${id ? ` with the id ${id}` : ''} contains ${domain}; create one in Route 53`,
-    );
-  if (next?.name === best.name) throw new Error(`both ${best.id} and ${next.id} are named ${best.name}`);
-  return best;
 }
 
 /** Whether the account or its organization has a trail of all regions. `doctor` checks what it records. */
@@ -100,7 +92,10 @@ export async function findZones(needs: RegionNeeds): Promise<{ zones: readonly Z
   const ses = endpoint('email');
   const isSkipped = ({ id }: ZoneName) => ZONES_WITHOUT_SES_ENDPOINT.includes(id);
   const hasSes = (zone: ZoneName) => ses?.AvailabilityZones?.includes(zone.name) === true && !isSkipped(zone);
-  const rank = (zone: ZoneName) => [hasSes(zone), isSkipped(zone), true].indexOf(true);
+  const rank = (zone: ZoneName) => {
+    if (hasSes(zone)) return 0;
+    return isSkipped(zone) ? 1 : 2;
+  };
   const zones = usable
     .sort((left, right) => rank(left) - rank(right) || left.name.localeCompare(right.name))
     .slice(0, zoneCount);

@@ -4,6 +4,7 @@ import * as z from 'zod';
 import { awsErrorText } from '../../app/cli/aws.ts';
 import { faultLine } from '../../regions/faults.ts';
 import { environmentSchema } from '../../regions/schema.ts';
+import type { Prompt } from '../this-process.ts';
 
 const ATTEMPTS_MAX = 5;
 
@@ -14,8 +15,6 @@ export const domainName = lowerCase
 export const splitList = (text: string) => text.split(/[\s,]+/).filter(Boolean);
 export const oneOf = <const Value extends string>(...values: Value[]) =>
   lowerCase.pipe(z.enum(values, { error: values.join(' or ') }));
-
-export type Prompt = (question: string) => Promise<string | undefined>;
 
 interface Question<Value> {
   readonly text: string;

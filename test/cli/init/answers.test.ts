@@ -131,7 +131,9 @@ describe('with credentials', () => {
   test('uses a parent hosted zone, an existing trail, and avoids a zone without an endpoint', async () => {
     account.trails = [{ IsMultiRegionTrail: true }];
     account.endpoints['ssm'] = 'abdef';
-    const { publicZone, security, zones } = await answersTo({ ...CLUSTERS, domain: 'app.example.com' });
+    const { answers, notes } = await collectAnswers({ ...CLUSTERS, domain: 'app.example.com' }, []);
+    const { publicZone, security, zones } = answers;
+    expect(notes.join()).toContain('all of the hosted zone example.com');
     expect(publicZone).toEqual({ id: 'ZPARENT000', name: 'example.com' });
     expect(security.trail).toBe('existing');
     expect(zones.map(({ name }) => name)).toEqual(['us-east-1b', 'us-east-1d', 'us-east-1f']);
@@ -157,13 +159,19 @@ describe('with credentials', () => {
     account.withoutGraviton = ['use1-az6', 'use1-az1', 'use1-az2'];
     account.hostedZones.push(['ZSECOND000', 'idp.example.com', false]);
     expect((await errorsOf({ ...CLUSTERS, account: '999999999999' })).join('\n')).toMatch(
-      /--account: got "999999999999", must be 123456789012.*both ZPUBLIC000 and ZSECOND000.*in 2 zones, expected 3/s,
+      /--account: got "999999999999", must be 123456789012.*--hosted-zone-id: is missing, must be ZPUBLIC000 \S+ or ZSECOND000.*in 2 zones, expected 3/s,
     );
     expect(await errorsOf({ ...BASE, domain: 'example.net' })).toContain(
-      'Could not look up the hosted zone: no public hosted zone contains example.net; create one in Route 53',
+      '--domain: no public hosted zone of the account contains example.net; create one in Route 53',
     );
     expect((await answersTo({ ...BASE, hostedZoneId: 'ZSECOND000' })).publicZone.id).toBe('ZSECOND000');
   });
+
+  test.each(['ZMISTYPED0', 'ZPRIVATE00', 'ZLOOKALIKE'])('rejects the hosted zone %s', async (hostedZoneId) =>
+    expect(await errorsOf({ ...BASE, hostedZoneId })).toEqual([
+      `--hosted-zone-id: got "${hostedZoneId}", must be ZPUBLIC000 (idp.example.com) or ZPARENT000 (example.com)`,
+    ]),
+  );
 });
 
 describe('without credentials', () => {
@@ -209,6 +217,7 @@ describe('without credentials', () => {
     [{ regions: ['eu-north-1'] }, 'supports AWS Budgets'],
     [{ size: 'one-region', zones: ['us-east-1a=use1-az1'] }, '(3 in us-east-1)'],
     [{ hostedZoneName: 'example.net' }, 'must be idp.example.com or a parent domain'],
+    [{ operatorRoles: ['ops'] }, 'a box has no secret policies'],
     [{ size: 'one-region', deployerRoles: ['ci'] }, '--deployer-roles: needs --operator-roles'],
   ])('rejects %j', async (options, message) =>
     expect((await errorsOf({ ...BASE, ...options })).join('\n')).toContain(message),
