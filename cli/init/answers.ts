@@ -63,10 +63,7 @@ async function askTopology(questions: Questions, options: InitOptions): Promise<
     fallback: 'box',
   });
   const isBox = size === 'box';
-  if (isBox && options.sync === false)
-    questions.errors.push('--no-sync: needs another --size, as a box always has Sync');
-  if (isBox && (options.operatorRoles || options.deployerRoles))
-    questions.errors.push('--operator-roles, --deployer-roles: need another --size, as a box has no secret policies');
+  if (isBox) questions.errors.push(...errorsOnBox(options));
   const store = await questions.ask('--store', options.store ?? (isBox ? 'sqlite' : undefined), {
     text: 'Store: cassandra or mysql',
     schema: isBox
@@ -93,4 +90,11 @@ async function askTopology(questions: Questions, options: InitOptions): Promise<
     fallback: size === 'two-regions' ? undefined : process.env['AWS_REGION'] || undefined,
   });
   return size && store && regions && { size, store, sync: sync === true, regions };
+}
+
+function errorsOnBox({ sync, operatorRoles, deployerRoles }: InitOptions): readonly string[] {
+  const errors = sync === false ? ['--no-sync: needs another --size, as a box always has Sync'] : [];
+  if (operatorRoles || deployerRoles)
+    errors.push('--operator-roles, --deployer-roles: need another --size, as a box has no secret policies');
+  return errors;
 }

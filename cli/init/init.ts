@@ -8,21 +8,14 @@ import { totalBudgetDollars } from '../../regions/derived.ts';
 import { EnvironmentsWrong, environmentFaults } from '../../regions/environments.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { PRICES_REGION } from '../cost/prices.ts';
-import { loadEnvironmentsWithoutImages } from '../project/environments.ts';
+import { isSample, loadEnvironmentsWithoutImages } from '../project/environments.ts';
 import { findDependentProject, isClone } from '../project/root.ts';
 import { promptOnTerminal } from '../this-process.ts';
 import { collectAnswers, type InitOptions } from './answers.ts';
 import { buildEnvironment, type Estimate, withBudget } from './environment.ts';
 import { createProject, planProject } from './project.ts';
-import {
-  chooseNames,
-  conflictingSamples,
-  declareNeverDeployed,
-  isSample,
-  LIST_FILE,
-  readList,
-  withEnvironment,
-} from './register.ts';
+import { chooseNames, LIST_FILE, readList, withEnvironment } from './register.ts';
+import { conflictingSamples, declareNeverDeployed } from './samples.ts';
 import { environmentSource } from './source.ts';
 import { inTransaction, type Run, writeFile } from './transaction.ts';
 

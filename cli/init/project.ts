@@ -1,7 +1,7 @@
 /** Creates a CDK app that depends on this package, in an empty folder. */
 
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { cpSync, existsSync, readdirSync, readFileSync } from 'node:fs';
+import { basename, join, relative, resolve } from 'node:path';
 import { PACKAGE_ROOT } from '../../lib/package-root.ts';
 import { tryGit } from '../git.ts';
 import { isClone, readOptionalJson, requireBuiltPackage } from '../project/root.ts';
@@ -12,16 +12,26 @@ const WORKFLOW = '.github/workflows/picl-idp.yml';
 /** What `npm install`, `git init` and a new repository on GitHub leave in a folder. */
 const ALLOWED_ENTRY = /^(\..*|node_modules|package(-lock)?\.json|README.*|LICENSE.*|.*\.tgz)$/;
 const TOOLS = ['@types/node', 'aws-cdk', 'aws-cdk-lib', 'constructs', 'typescript'];
+/** `picl-idp start` keeps its keys and accounts in `data`. */
+const IGNORED = ['node_modules/', 'cdk.out/', '.cdk.out-*/', '/data/', '/.env'];
+const TARBALL = /^file:(.*\.tgz)$/;
 
 const json = (value: object) => `${JSON.stringify(value, null, 2)}\n`;
 const readPackage = (folder: string) => readOptionalJson(join(folder, 'package.json'));
 
 const FILES: Readonly<Record<string, string>> = {
-  'cdk.json': json({ app: 'node bin/app.ts' }),
+  // With V8's Maglev compiler, Node can hang on exit.
+  'cdk.json': json({ app: 'node --no-maglev bin/app.ts', context: { 'cli-telemetry': false } }),
   'tsconfig.json': json({
     compilerOptions: {
-      ...{ module: 'nodenext', target: 'es2024', types: ['node'], strict: true, skipLibCheck: true },
-      ...{ noEmit: true, allowImportingTsExtensions: true, erasableSyntaxOnly: true },
+      module: 'nodenext',
+      target: 'es2024',
+      types: ['node'],
+      strict: true,
+      skipLibCheck: true,
+      noEmit: true,
+      allowImportingTsExtensions: true,
+      erasableSyntaxOnly: true,
     },
     include: ['bin', 'regions', 'test'],
   }),
@@ -94,7 +104,7 @@ export function planProject(): readonly string[] {
 export async function createProject(run: Run): Promise<void> {
   for (const [path, text] of Object.entries(FILES)) writeFile(path, text);
   const ignored = existsSync('.gitignore') ? `${readFileSync('.gitignore', 'utf8').trimEnd()}\n` : '';
-  writeFile('.gitignore', `${ignored}node_modules/\ncdk.out/\n.cdk.out-*/\n`);
+  writeFile('.gitignore', `${ignored}${IGNORED.join('\n')}\n`);
   const existing = readPackage('.');
   const tested = readPackage(PACKAGE_ROOT).devDependencies;
   const missing = TOOLS.filter((name) => !existing.dependencies?.[name]).map((name) => [name, tested[name]]);
@@ -103,12 +113,22 @@ export async function createProject(run: Run): Promise<void> {
   // `npm init` writes a test script that only fails.
   if (!existing.scripts?.test || existing.scripts.test.includes('no test specified'))
     manifest.scripts = { ...existing.scripts, test: 'tsc && node --test' };
-  if (!existing.dependencies?.['picl-idp'] && !existing.devDependencies?.['picl-idp'])
-    manifest.dependencies = { ...existing.dependencies, 'picl-idp': await findOwnSpec(run) };
+  const field = existing.devDependencies?.['picl-idp'] ? 'devDependencies' : 'dependencies';
+  const spec = existing[field]?.['picl-idp'] ?? (await findOwnSpec(run));
+  manifest[field] = { ...manifest[field], 'picl-idp': withTarballInProject(spec) };
   writeFile('package.json', json(manifest));
   await run('Installing the dependencies', ['npm', 'install', '--no-audit', '--no-fund']);
   // Without git the project still deploys, and `review` says what it needs.
   if (tryGit('.', 'rev-parse', '--git-dir') === undefined) tryGit('.', 'init', '--initial-branch=main');
+}
+
+/** Copies a tarball from outside the project to `vendor`, so that `npm ci` finds it on other hosts. */
+function withTarballInProject(spec: string): string {
+  const tarball = TARBALL.exec(spec)?.[1];
+  if (tarball === undefined || !relative('.', tarball).startsWith('..')) return spec;
+  const copy = `vendor/${basename(tarball)}`;
+  cpSync(tarball, copy);
+  return `file:${copy}`;
 }
 
 /** Where npm can get this build of the package, which is in no registry. */

@@ -1,25 +1,13 @@
 /** Adds an environment's file to the list in `regions/environments.ts`. */
 
-import { appendFileSync, existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { Script } from 'node:vm';
-import { environmentFaults } from '../../regions/environments.ts';
-import type { Environment } from '../../regions/schema.ts';
+import { LINE_WIDTH } from './source.ts';
 
 export const LIST_FILE = 'regions/environments.ts';
 
 const LIST = /^((?:export )?const ENVIRONMENTS\b[^=]*= )\[([\w\s,]*)\];/m;
 const LOCAL_IMPORT = /^import [^;]+ from '(\.\/[^']+)'[^;]*;\r?\n/gm;
-const LINE_WIDTH = 120;
-
-/** The samples have made-up hosted zone ids, so they cannot have been deployed. */
-export function isSample({ publicZone }: Environment): boolean {
-  return /^Z0[A-Z0-9]{7}ABCDEFGHIJK$/.test(publicZone.id);
-}
-
-/** The samples that a rule does not allow beside the environment, for example because they have the same name. */
-export function conflictingSamples(environment: Environment, listed: readonly Environment[]): readonly Environment[] {
-  return listed.filter((other) => isSample(other) && environmentFaults([other, environment]).length > 0);
-}
 
 /** Returns the list file's text, or undefined if the project has no plain list of environments. */
 export function readList(): string | undefined {
@@ -58,13 +46,4 @@ export function withEnvironment(
     const oneLine = `${start}[${names.join(', ')}];`;
     return oneLine.length <= LINE_WIDTH ? oneLine : `${start}[\n  ${names.join(',\n  ')},\n];`;
   });
-}
-
-/** Tells the guard that no data is lost with these samples, nor with the stacks that would bake their images. */
-export function declareNeverDeployed(samples: readonly Environment[]): void {
-  if (samples.length === 0) return;
-  const names = samples.flatMap(({ name, images }) => (images === 'recorded' ? [name, 'releases'] : name));
-  const path = 'regions/accepted-changes.txt';
-  if (existsSync(path) && !readFileSync(path, 'utf8').endsWith('\n')) appendFileSync(path, '\n');
-  appendFileSync(path, `never-deployed ${names.join(' ')}\n`);
 }

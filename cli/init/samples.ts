@@ -1,0 +1,21 @@
+/** Removes a clone's sample environments if they conflict with a new one. */
+
+import { appendFileSync, existsSync, readFileSync } from 'node:fs';
+import { environmentFaults } from '../../regions/environments.ts';
+import type { Environment } from '../../regions/schema.ts';
+import { ACCEPTED_FILE } from '../guard/accepted.ts';
+import { isSample } from '../project/environments.ts';
+
+/** The samples that a rule does not allow beside the environment, for example because they have the same name. */
+export function conflictingSamples(environment: Environment, listed: readonly Environment[]): readonly Environment[] {
+  return listed.filter((other) => isSample(other) && environmentFaults([other, environment]).length > 0);
+}
+
+/** Tells the guard that no data is lost with these samples, nor with the stacks that would bake their images. */
+export function declareNeverDeployed(samples: readonly Environment[]): void {
+  if (samples.length === 0) return;
+  const names = samples.flatMap(({ name, images }) => (images === 'recorded' ? [name, 'releases'] : name));
+  if (existsSync(ACCEPTED_FILE) && !readFileSync(ACCEPTED_FILE, 'utf8').endsWith('\n'))
+    appendFileSync(ACCEPTED_FILE, '\n');
+  appendFileSync(ACCEPTED_FILE, `never-deployed ${names.join(' ')}\n`);
+}
