@@ -17,15 +17,16 @@ export interface AppResult {
   readonly messages: string;
 }
 
-/** Runs the `app` command of the cdk.json in `root`. @param output the folder for the cloud assembly. */
+/** Runs the `build` and `app` commands of the cdk.json in `root`. @param output the folder for the cloud assembly. */
 export function runApp(root: string, output: string, variables: NodeJS.ProcessEnv = {}): AppResult {
-  const { app, context, versionReporting = true } = readOptionalJson(join(root, 'cdk.json'));
+  const { app, build, context, versionReporting = true } = readOptionalJson(join(root, 'cdk.json'));
   if (typeof app !== 'string')
     return { succeeded: false, messages: `app in cdk.json: got ${JSON.stringify(app)}, allowed: a command\n` };
   // As with the CDK CLI, this adds a metadata resource. Without it, the empty stack of `cdk init` fails validation.
   const cliContext = { 'aws:cdk:version-reporting': versionReporting };
   const cachedContext = readOptionalJson(join(root, 'cdk.context.json'));
-  const { status, stdout, stderr, error } = spawnSync(app, {
+  const command = typeof build === 'string' ? `${build} && ${app}` : app;
+  const { status, stdout, stderr, error } = spawnSync(command, {
     cwd: root,
     shell: true,
     stdio: ['ignore', 'pipe', 'pipe'],
@@ -39,6 +40,6 @@ export function runApp(root: string, output: string, variables: NodeJS.ProcessEn
       CDK_CONTEXT_JSON: JSON.stringify({ ...cachedContext, ...context, ...cliContext }),
     },
   });
-  if (error !== undefined) return { succeeded: false, messages: `"${app}" did not finish: ${error.message}\n` };
+  if (error !== undefined) return { succeeded: false, messages: `"${command}" did not finish: ${error.message}\n` };
   return { succeeded: status === 0, messages: status === 0 ? String(stderr) : `${stdout}${stderr}` };
 }

@@ -7,9 +7,11 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { REPORT_VARIABLE } from '../../lib/cdk/protocol.ts';
+import { PACKAGE_ROOT } from '../../lib/package-root.ts';
 import * as regions from '../../regions/environments.ts';
 import { readImagesFile, readReleaseFiles } from '../../regions/releases.ts';
 import type { Environment } from '../../regions/schema.ts';
+import { isInstalled } from '../user-folders.ts';
 import { runApp } from './app.ts';
 import { findDependentProject, requireOwnPackage } from './root.ts';
 
@@ -26,7 +28,18 @@ export function loadEnvironments(): regions.Environments {
 /** Loads one environment, ignoring errors in the others. @throws Error if it is unknown or invalid. */
 export function loadEnvironment(name: string): Environment {
   const root = findDependentProject();
-  return root === undefined ? regions.loadEnvironment(name) : regions.readEnvironment(candidatesOf(root), name);
+  if (root !== undefined) return regions.readEnvironment(candidatesOf(root), name);
+  const environment = regions.loadEnvironment(name);
+  if (isInstalled(PACKAGE_ROOT) && isSample(environment))
+    console.error(
+      `warning: ${name} is only a sample of this package. Run the command in your project: the folder with cdk.json, whose package.json depends on picl-idp`,
+    );
+  return environment;
+}
+
+/** The samples have made-up hosted zone ids, so they cannot have been deployed. */
+export function isSample({ publicZone }: Environment): boolean {
+  return /^Z0[A-Z0-9]{7}ABCDEFGHIJK$/.test(publicZone.id);
 }
 
 /** Loads all environments, even if the recorded images are invalid. @throws EnvironmentsWrong */

@@ -69,6 +69,22 @@ test('importing picl-idp/cdk reads no file but modules, and works from any direc
   expect(await shellIn(folder.path)(process.execPath, '--eval', script)).toBe("[ 'addIdentityService' ]\n");
 });
 
+test('the client installs from the git URL without scripts', async () => {
+  const inClient = shellIn(join(folder.path, 'client'));
+  await inClient('npm', 'init', '--yes');
+  await inClient('npm', 'install', '--ignore-scripts', `git+file://${upstream}`);
+  const script = "import('picl-idp').then((client) => console.log(typeof client.createAccountsClient))";
+  expect(await inClient('node', '--eval', script)).toBe('function\n');
+});
+
+test("the commands run the build command of the app's cdk.json", async () => {
+  const config = join(project, 'cdk.json');
+  const original = readFileSync(config, 'utf8');
+  writeFileSync(config, JSON.stringify({ ...JSON.parse(original), build: 'echo the build failed && false' }));
+  await expect(piclIdp('operator-policy', 'dev')).rejects.toThrow('the build failed');
+  writeFileSync(config, original);
+});
+
 test('an app that does not use the library yet gets a clear error', async () => {
   await expect(piclIdp('operator-policy', 'dev')).rejects.toThrow('does not call addIdentityService of picl-idp/cdk');
 });

@@ -46,11 +46,13 @@ test('the package installs without scripts and without the CDK, and keeps its re
     ...['package.json', 'client-dist/client/onepw.js', 'app/client/index.ts', 'lib/stacks/topology.ts'],
     // Bundlers found these before the package had `exports`.
     ...['client-dist/client', 'client-dist/client/onepw', 'app/client', 'app/client/onepw'],
+    ...['lib/stacks/topology', 'regions/schema', 'regions/recorded-images.json'],
   ];
   const script = `for (const path of ${JSON.stringify(paths)}) require.resolve('picl-idp/' + path);
     import('picl-idp').then((client) => console.log(typeof client.createAccountsClient));`;
   expect(await run('node', '--eval', script)).toBe('function\n');
   await expect(run('npx', 'picl-idp', 'synth')).rejects.toThrow('"picl-idp init" creates such an app');
+  expect(await run('sh', '-c', 'npx picl-idp operator-policy prod 2>&1')).toContain('only a sample of this package');
 });
 
 test('init creates a project whose test passes, and deploy deploys it', async () => {
@@ -62,6 +64,9 @@ test('init creates a project whose test passes, and deploy deploys it', async ()
   expect(dollarsAMonth).toBeGreaterThan(10);
   await run('npm', 'test');
   commitAll(project);
+  expect(git(project, 'ls-files', 'vendor')).toMatch(/^vendor\/picl-idp-.*\.tgz$/);
+  expect(git(project, 'grep', '--count', 'file:vendor/', '--', '*.json')).toBe('package-lock.json:2\npackage.json:1');
+  expect(git(project, 'check-ignore', 'data/secrets')).toBe('data/secrets');
   aws = await openAccount(project, environment);
   expect(await deploy()).toBe('deployed');
   expect(aws.account.statusOf('picl-idp-bootstrap')).toBe('CREATE_COMPLETE');
