@@ -2,7 +2,6 @@
 
 import { get } from 'node:http';
 import { join } from 'node:path';
-import { setTimeout as wait } from 'node:timers/promises';
 import { resolveStorageNode } from '../../app/box/built-in-storage.ts';
 import type { CassandraConnection } from '../../app/box/cassandra/cluster.ts';
 import { type DataFolder, ensureStorageNodeSecret, openDataFolder } from '../../app/box/data-folder.ts';
@@ -11,6 +10,7 @@ import { findPorts } from '../../app/box/ports.ts';
 import { forkRole } from '../../app/box/role-process.ts';
 import { type MysqlAccess, planBox, type Role } from '../../app/box/roles.ts';
 import { buildRelease } from '../../cli/release/build.ts';
+import { waitWhile } from '../waiting.ts';
 import { COMPILE_CACHE, type ManagedProcess, manageProcess, pinToCore } from './processes.ts';
 import type { Workbench } from './workbench.ts';
 
@@ -111,11 +111,9 @@ async function waitUntilHealthy({
   heartbeatUrl,
   managed,
 }: Role & { readonly managed: ManagedProcess }): Promise<void> {
-  const deadline = Date.now() + READY_TIMEOUT_MS;
-  while (!(await isServing(heartbeatUrl))) {
-    if (Date.now() > deadline) throw new Error(`${name} did not become healthy${managed.outputTail()}`);
-    await wait(POLL_INTERVAL_MS);
-  }
+  await waitWhile({ timeoutMs: READY_TIMEOUT_MS, everyMs: POLL_INTERVAL_MS }, async () =>
+    (await isServing(heartbeatUrl)) ? undefined : `${name} did not become healthy${managed.outputTail()}`,
+  );
 }
 
 function isServing(url: string): Promise<boolean> {
