@@ -3,7 +3,10 @@
  * valid.
  */
 
-import { createLocalJWKSet, errors, type JWTVerifyGetKey } from 'jose';
+import { hash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
+import { createLocalJWKSet, errors } from 'jose';
+import { LRUCache } from 'lru-cache';
 import * as z from 'zod';
 import { serviceError } from '../../domain/accounts/service-errors.ts';
 import { parseScopes } from '../../domain/oauth/scopes.ts';
@@ -40,9 +43,18 @@ interface AccessTokensOptions {
 }
 
 const TOKEN_CHARACTERS_MAX = 4096;
+/** About 4 MB, which covers the active devices of the largest box. */
+const CACHED_TOKENS_MAX = 10_000;
 const BEARER = /^Bearer +([\w.-]+)$/i;
 
-const payloadSchema = z.object({ sub: z.string(), client_id: z.string(), scope: z.string(), sid: z.string() });
+const payloadSchema = z.object({
+  sub: z.string(),
+  client_id: z.string(),
+  scope: z.string(),
+  sid: z.string(),
+  exp: z.number(),
+});
+type Payload = z.infer<typeof payloadSchema>;
 
 /** Whether the header holds an OAuth access token. These are JWTs, the only bearer tokens that contain dots. */
 export function hasAccessToken(authorization: string | undefined): boolean {
@@ -50,13 +62,8 @@ export function hasAccessToken(authorization: string | undefined): boolean {
 }
 
 export function createAccessTokens(options: AccessTokensOptions): AccessTokens {
-  const { keysigner, reader, issuer, sessionIdleMs, now } = options;
-  let cached: { published: PublishedKeys; keys: JWTVerifyGetKey } | undefined;
-  const verify = async (token: string) => {
-    const published = await keysigner.publishedKeys();
-    if (cached?.published !== published) cached = { published, keys: createLocalJWKSet(jsonWebKeySet(published)) };
-    return payloadSchema.parse(await verifyAccessToken(token, { keys: cached.keys, issuer, now: now() }));
-  };
+  const { reader, sessionIdleMs, now } = options;
+  const verify = createCachingVerifier(options);
   const granted: AccessTokens['granted'] = async (token, requester) => {
     if (token.length > TOKEN_CHARACTERS_MAX) return undefined;
     const verified = await undefinedOnJoseError(verify(token));
@@ -80,6 +87,31 @@ export function createAccessTokens(options: AccessTokensOptions): AccessTokens {
       if (access === undefined) throw serviceError('INVALID_TOKEN');
       return access;
     },
+  };
+}
+
+/** Firefox uses one access token for hours, so its signature is checked once, and again when the keys change. */
+function createCachingVerifier({ keysigner, issuer, now }: AccessTokensOptions): (token: string) => Promise<Payload> {
+  const verifierFor = (published: PublishedKeys) => ({
+    published,
+    keys: createLocalJWKSet(jsonWebKeySet(published)),
+    // Keyed by token hash, so that the cache does not keep usable tokens in memory.
+    payloads: new LRUCache<string, Payload>({ max: CACHED_TOKENS_MAX }),
+  });
+  let current: ReturnType<typeof verifierFor> | undefined;
+  return async (token) => {
+    const published = await keysigner.publishedKeys();
+    if (current === undefined || !isDeepStrictEqual(current.published.tokenKeys, published.tokenKeys))
+      current = verifierFor(published);
+    // The next comparison is then one of identical objects.
+    current.published = published;
+    const { keys, payloads } = current;
+    const id = hash('sha256', token, 'base64');
+    const cached = payloads.get(id);
+    if (cached !== undefined && now() < cached.exp * 1000) return cached;
+    const payload = payloadSchema.parse(await verifyAccessToken(token, { keys, issuer, now: now() }));
+    payloads.set(id, payload);
+    return payload;
   };
 }
 

@@ -40,3 +40,37 @@ test('an access token with a wrong key, algorithm, issuer, type, expiry or user 
     await accounts.close();
   }
 });
+
+test('an access token that was accepted is rejected once its key is withdrawn, it expires or its session ends', async () => {
+  const accounts = await startAccountsService();
+  try {
+    const user = await signUp(accounts);
+    const { access_token: token } = await user.redeem(user.offline, user.owner);
+    const { keysigner, reader } = accounts.service;
+    const published = await keysigner.publishedKeys();
+    const { n = '' } = newKeys().publicKey.export({ format: 'jwk' });
+    const valid = { tokenKeys: published.tokenKeys, now: accounts.fixture.clock.now, hasSession: true };
+    let state = valid;
+    const { granted } = createAccessTokens({
+      ...accounts.service,
+      issuer: PUBLIC_URL,
+      now: () => state.now,
+      keysigner: { publishedKeys: async () => ({ ...published, tokenKeys: state.tokenKeys }) },
+      reader: {
+        sessionWithAccount: async (...args) => (state.hasSession ? reader.sessionWithAccount(...args) : undefined),
+      },
+    });
+    for (const change of [
+      { tokenKeys: published.tokenKeys.map((key) => ({ ...key, n })) },
+      { now: Number(decodeJwt(token).exp) * 1000 },
+      { hasSession: false },
+    ]) {
+      state = valid;
+      expect(await granted(token, CONTEXT)).toBeDefined();
+      state = { ...valid, ...change };
+      expect(await granted(token, CONTEXT)).toBeUndefined();
+    }
+  } finally {
+    await accounts.close();
+  }
+});
