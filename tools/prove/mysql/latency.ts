@@ -40,7 +40,7 @@ export const farLatency: Scenario<MysqlEnvironment> = {
   run: async ({ environment, scale, runName, progress }) => {
     const services = await environment.services();
     const { writer, replica } = environment.pair.roles();
-    const users = scaled(USERS, scale, { atLeast: 15 });
+    const users = scaled(USERS, scale, { atLeast: 30 });
     const methods = ['createAccount', 'login'] as const;
     const results: (RequestResult<unknown> & { method: string; region: string })[] = [];
     for (let index = 0; index < users; index += 1) {
