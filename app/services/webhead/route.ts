@@ -3,7 +3,7 @@
  * from a route's schemas.
  */
 
-import { createHash } from 'node:crypto';
+import { hash as digest } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import * as z from 'zod';
@@ -186,7 +186,7 @@ export function defineRoute<
 
 /** @see RFC 9110, 13.1.2 */
 function withEtag(responseBody: unknown, { request, reply }: { request: FastifyRequest; reply: FastifyReply }) {
-  const tag = `"${createHash('sha256').update(JSON.stringify(responseBody)).digest('base64url')}"`;
+  const tag = `"${digest('sha256', JSON.stringify(responseBody), 'base64url')}"`;
   reply.header('etag', tag);
   const clientTags = request.headers['if-none-match']?.split(',').map((entry) => entry.trim().replace(/^W\//, ''));
   return clientTags?.includes(tag) === true ? reply.code(304).send() : responseBody;

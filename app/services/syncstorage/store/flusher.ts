@@ -22,9 +22,10 @@ export interface Flusher {
 
 export type FlushFile = (descriptor: number, writes: number) => Promise<void>;
 
+const flushInThread = promisify(fdatasync);
 /** A busy service keeps serving during the flush. For a single write, the thread handoff would only cost CPU time. */
 const flushData: FlushFile = async (descriptor, writes) =>
-  writes > 1 ? promisify(fdatasync)(descriptor) : fdatasyncSync(descriptor);
+  writes > 1 ? flushInThread(descriptor) : fdatasyncSync(descriptor);
 
 /** Turns off SQLite's flush at each commit. SQLite still flushes around checkpoints, so a crash corrupts nothing. */
 export function createFlusher(database: DatabaseSync, flushFile: FlushFile = flushData): Flusher {

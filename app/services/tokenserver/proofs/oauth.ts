@@ -66,6 +66,7 @@ export function createOAuthAuthenticator(
   const cache = new LRUCache<string, TokenGrant>({ max: CACHE_SIZE, ttl: CACHE_TTL_MS });
   let inFlight = 0;
   const verifyRemotely = async (token: string): Promise<TokenGrant> => {
+    rejectDeepJwt(token);
     if (issuer !== undefined)
       throw new TokenRefused('INVALID_CREDENTIALS', {
         reason: 'the accounts service did not issue the token, or does not publish the key that signed it',
@@ -85,7 +86,6 @@ export function createOAuthAuthenticator(
     }
   };
   return async (token, keyId) => {
-    rejectDeepJwt(token);
     const grant = (await verifyJwt(token, { keys, issuer, now: now() })) ?? (await verifyRemotely(token));
     const { user: uid, scopes, generation, keysChangedAt } = grant;
     const email = USER.test(uid) ? userForScopes(scopes, `${uid}@${usersHost}`) : undefined;
