@@ -10,7 +10,8 @@ import type { Workbench } from '../workbench.ts';
 import { checkedRate, startGenerator, startMinimalTokenServer } from '../workers.ts';
 import { openTokenEnvironment, type TokenServer } from './environment.ts';
 
-const WARM_UP_MS = 3000;
+/** On two shared cores, V8 is still compiling the servers after ten seconds of load. */
+const WARM_UP_MS = 20_000;
 
 export const tokenOAuth: Benchmark = {
   name: 'token.oauth',
