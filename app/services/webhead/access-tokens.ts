@@ -43,7 +43,7 @@ interface AccessTokensOptions {
 }
 
 const TOKEN_CHARACTERS_MAX = 4096;
-/** About 4 MB, which covers the active devices of the largest box. */
+/** Bounds the cache to a few megabytes. An evicted token is verified again. */
 const CACHED_TOKENS_MAX = 10_000;
 const BEARER = /^Bearer +([\w.-]+)$/i;
 
