@@ -32,8 +32,9 @@ export type Requirement =
       readonly soak?: { readonly perSecond: number; readonly minutes: number };
     }
   /**
-   * Latency limits in ms, measured at the client. Those of login and sign-up include 200 ms for one scrypt. For a local
-   * target, the load test replaces that part with the time that it measures on the host.
+   * Latency limits in ms, measured at the client. Those of login and sign-up include 200 ms for one scrypt, and those
+   * of a certificate 1 ms for one RSA signature. For a local target, the load test replaces these parts with the times
+   * that it measures on the host.
    */
   | { readonly kind: 'latency'; readonly limits: Readonly<Partial<Record<Traffic, LatencyLimits>>> }
   | { readonly kind: 'errors'; readonly failedPercentMax: number }

@@ -1,6 +1,7 @@
 /**
  * Makes the services of a box misbehave, to check that the load test notices. Preload it with `NODE_OPTIONS=--require`.
- * By default it delays each login by 300 ms. `MISBEHAVE=broken` selects several independent faults instead.
+ * By default it delays each login by 300 ms and each certificate by 10 ms. `MISBEHAVE=broken` selects several
+ * independent faults instead.
  */
 
 const childProcess = require('node:child_process');
@@ -8,12 +9,13 @@ const { Server } = require('node:http');
 const { basename } = require('node:path');
 
 const { MISBEHAVE = 'slow' } = process.env;
+const DELAYS_MS = { '/v1/account/login': 300, '/v1/certificate/sign': 10 };
 const program = basename(process.argv[1] ?? '');
 const counts = new Map();
 
 function chooseFault({ url, socket }) {
   const path = url.split('?')[0];
-  if (MISBEHAVE === 'slow') return path === '/v1/account/login' ? { delayMs: 300 } : {};
+  if (MISBEHAVE === 'slow') return { delayMs: DELAYS_MS[path] };
   const count = (counts.get(path) ?? 0) + 1;
   counts.set(path, count);
   if (['/v1/account/create', '/v1/account/login', '/v1/certificate/sign'].includes(path)) return { status: 503 };

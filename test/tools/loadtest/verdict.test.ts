@@ -210,10 +210,14 @@ describe('without faults', () => {
 });
 
 describe('on a local target', () => {
-  /** The hash of the warm-up is not part of the reference. */
-  const hostWith = (scryptMs: number, busyPercent = 50) => ({
+  /** The samples of the warm-up are not part of the baselines. One signature was preempted. */
+  const hostWith = (scryptMs: number, busyPercent = 50, signatureMs = 1) => ({
     busyPercents: Array(60).fill(busyPercent),
     hashes: [1, 100, 200].map((at) => ({ at, cpuMs: at === 1 ? 2000 : scryptMs, elapsedMs: scryptMs + 100 })),
+    signatures: [1, 100, 150, 200].map((at) => {
+      const ms = at <= 100 ? 50 : signatureMs;
+      return { at, cpuMs: ms, elapsedMs: ms };
+    }),
   });
 
   test('a login that is slow only because scrypt is slow passes, although it would fail on AWS', () => {
@@ -241,6 +245,24 @@ describe('on a local target', () => {
     expect(judge({ ms, host: hostWith(100) }).of(7)).toMatchObject({
       verdict: 'fail',
       reason: expect.stringContaining('login p50, sign-up p50 over the limit'),
+    });
+  });
+
+  test('a certificate that is slow only because RSA is slow passes, although it would fail on AWS', () => {
+    const ms = { certificate: 12 };
+    expect(judge({ ms }).of(7)?.verdict).toBe('fail');
+    expect(judge({ ms, host: hostWith(200, 50, 4) }).of(7)).toMatchObject({
+      verdict: 'pass',
+      measured: expect.stringMatching(/certificate signature \+ 8(\.\d+)?\/.* signature 4 ms \(median of 3\), scrypt/),
+      target: expect.stringContaining('certificate signature + 9/39/99,'),
+      reason: expect.stringContaining('judged by what it adds to one RSA signature on this host'),
+    });
+  });
+
+  test('a slow signature does not hide what the service adds', () => {
+    expect(judge({ ms: { certificate: 15 }, host: hostWith(200, 50, 4) }).of(7)).toMatchObject({
+      verdict: 'fail',
+      reason: expect.stringContaining('certificate p50 over the limit'),
     });
   });
 
