@@ -17,29 +17,34 @@ const STALE_AFTER_MS = 3_600_000;
 export const OTHER_RELEASE = '1'.repeat(64);
 
 /** Returns the stacks of the fixture environments. @param contentHash the hash of the release that instances run. */
-export function sharedStacks(contentHash = '0'.repeat(64)): readonly AssembledStack[] {
-  return stacksWrittenBy('test/fixtures/synthesize.ts', contentHash);
+export function sharedStacks(contentHash?: string): readonly AssembledStack[] {
+  return readAssembly(sharedAssembly(contentHash));
+}
+
+/** Returns the folder of `sharedStacks`, for a command's `--assembly`. */
+export function sharedAssembly(contentHash = '0'.repeat(64)): string {
+  return assemblyWrittenBy('test/fixtures/synthesize.ts', contentHash);
 }
 
 /** Returns the stacks of the fixtures `hardened` and `hardenedbox`, which turn every optional control on. */
 export function hardenedStacks(): readonly AssembledStack[] {
-  return stacksWrittenBy('test/fixtures/synthesize-hardened.ts', '0'.repeat(64));
+  return readAssembly(assemblyWrittenBy('test/fixtures/synthesize-hardened.ts', '0'.repeat(64)));
 }
 
 /** Returns the stacks of regions/. Use only for assertions that hold for any adopter's configuration. */
 export function projectStacks(): readonly AssembledStack[] {
-  return stacksWrittenBy('cli/topology/synthesize-command.ts', '0'.repeat(64));
+  return readAssembly(assemblyWrittenBy('cli/topology/synthesize-command.ts', '0'.repeat(64)));
 }
 
 /** Computed once per test file, because it reads about a thousand files. */
 let sourcesHash: string | undefined;
 
-function stacksWrittenBy(program: string, contentHash: string): readonly AssembledStack[] {
+function assemblyWrittenBy(program: string, contentHash: string): string {
   sourcesHash ??= hashOfSources();
   const key = createHash('sha256').update(sourcesHash).update(program).update(contentHash).digest('hex');
   const folder = join(FOLDER, key.slice(0, 16));
   if (!existsSync(folder)) write(program, folder, contentHash);
-  return readAssembly(folder);
+  return folder;
 }
 
 /** @throws RangeError if there is no such stack. */

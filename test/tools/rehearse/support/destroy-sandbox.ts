@@ -16,7 +16,7 @@ import { createStacks } from '../../../../tools/rehearse/stacks.ts';
 import { createDeployment } from '../../../../tools/trial/deploy.ts';
 import { prepareAccount } from '../../../../tools/trial/try-deploy.ts';
 import { fixtureEnvironment } from '../../../fixtures/environments.ts';
-import { sharedStacks } from '../../../support/topology/assembly.ts';
+import { sharedAssembly, sharedStacks } from '../../../support/topology/assembly.ts';
 
 const LOADTEST = fixtureEnvironment('loadtest');
 /** The command polls its stacks every five seconds, so it takes about a minute. */
@@ -40,7 +40,8 @@ const { environment } = openOperatorWorkstation(world, { instances: NO_MACHINES,
 
 // Run it asynchronously, because this process serves its API calls.
 const ended = await new Promise<object>((resolve) => {
-  const parameters = ['--disable-warning=ExperimentalWarning', 'cli/destroy.ts', 'loadtest', '--yes'];
+  const command = ['cli/destroy.ts', 'loadtest', '--yes', '--assembly', sharedAssembly()];
+  const parameters = ['--disable-warning=ExperimentalWarning', ...command];
   const options = { env: { ...process.env, ...environment }, timeout: DESTROY_TIMEOUT_MS };
   execFile(process.execPath, parameters, options, (error, stdout, stderr) =>
     resolve({ code: error?.code ?? 0, stdout, stderr }),
