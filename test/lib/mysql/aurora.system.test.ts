@@ -61,7 +61,7 @@ const blocked = (before: Stacks, after: Stacks) => [
 ];
 const commands = (...parameters: Parameters<typeof reviewText>) =>
   (sectionsOf(reviewText(...parameters))['How to deploy it'] ?? []).filter((line) =>
-    /^(npx picl-idp (?!doctor)|npx cdk deploy|aws iam|aws rds remove|aws cloudformation delete)/.test(line),
+    /^(npx picl-idp (?!doctor|synth)|npx cdk deploy|aws iam|aws rds remove|aws cloudformation delete)/.test(line),
   );
 
 describe('the templates', () => {
@@ -193,6 +193,7 @@ describe('the guard', () => {
 describe('the review', () => {
   test('prepares the policy and the secrets before MySQL is deployed, and initializes it afterwards', () =>
     expect(commands(CASSANDRA, DECLARED)).toEqual([
+      'npx picl-idp deploy-policy',
       expect.stringMatching(/^aws iam create-policy-version .*deploy-policy-mysql.json$/),
       'npx cdk deploy --exclusively prod-us-east-1-secrets',
       'npx picl-idp keys init prod',
