@@ -1,5 +1,6 @@
 /** The interface of a benchmark in `npm run bench`, and the loop that compares a measurement with its baseline. */
 
+import { median } from '../loadtest/median.ts';
 import type { Workbench } from './workbench.ts';
 
 export interface BenchResult {
@@ -58,11 +59,4 @@ export async function compareWithBaseline(
     baseline: median(samples.map(({ baseline }) => baseline)),
     ratio: median(samples.map(({ ratio }) => ratio)),
   };
-}
-
-export function median(values: readonly number[]): number {
-  const sorted = [...values].sort((left, right) => left - right);
-  const middle = sorted.length >> 1;
-  const upper = sorted[middle] ?? Number.NaN;
-  return sorted.length % 2 === 1 ? upper : ((sorted[middle - 1] ?? Number.NaN) + upper) / 2;
 }

@@ -2,7 +2,8 @@
 
 import { availableParallelism } from 'node:os';
 import { deriveCredentials } from '../../app/client/onepw.ts';
-import { type Benchmark, compareWithBaseline, median } from './benchmark.ts';
+import { median } from '../loadtest/median.ts';
+import { type Benchmark, compareWithBaseline } from './benchmark.ts';
 import { createCpuMeter } from './cpu-time.ts';
 import { BENCH_PASSWORD, createHawkAccounts, createLoadAccounts, type HawkAccount } from './hawk-accounts.ts';
 import { startServices } from './services.ts';

@@ -6,7 +6,8 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Browser, Page } from 'playwright-core';
 import { EXECUTABLE, startBrowser } from '../../test/support/browser.ts';
-import { type Benchmark, median } from './benchmark.ts';
+import { median } from '../loadtest/median.ts';
+import type { Benchmark } from './benchmark.ts';
 import { startServices } from './services.ts';
 import type { Workbench } from './workbench.ts';
 

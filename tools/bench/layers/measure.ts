@@ -6,8 +6,8 @@
 
 import { join } from 'node:path';
 import { NODE_FLAGS } from '../../../app/box/roles.ts';
+import { median } from '../../loadtest/median.ts';
 import { SIGN_BODY } from '../accounts-benchmarks.ts';
-import { median } from '../benchmark.ts';
 import { createCpuMeter, readCpuMs } from '../cpu-time.ts';
 import type { Load } from '../generator.ts';
 import { createHawkAccounts } from '../hawk-accounts.ts';

@@ -1,7 +1,8 @@
 /** Benchmarks of a large first sync: its duration, its memory use, and the delay that it causes for other users. */
 
 import { setTimeout as wait } from 'node:timers/promises';
-import { type Benchmark, median } from '../benchmark.ts';
+import { median } from '../../loadtest/median.ts';
+import type { Benchmark } from '../benchmark.ts';
 import { measureTreeMemory } from '../memory.ts';
 import { readLoopDelay } from '../read-loop-delay.ts';
 import { startSqliteBaseline } from '../workers.ts';

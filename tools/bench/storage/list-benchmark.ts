@@ -1,6 +1,7 @@
 /** The `storage.list` benchmark: checks that the cost of listing a Sync collection grows linearly with its size. */
 
-import { type Benchmark, median } from '../benchmark.ts';
+import { median } from '../../loadtest/median.ts';
+import type { Benchmark } from '../benchmark.ts';
 import { readCpuMs } from '../cpu-time.ts';
 import { sendOk } from './client.ts';
 import { type StorageUnderTest, startStorage } from './environment.ts';

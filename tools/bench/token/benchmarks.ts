@@ -4,7 +4,8 @@
  */
 
 import { availableParallelism } from 'node:os';
-import { type Benchmark, type BenchResult, compareWithBaseline, median } from '../benchmark.ts';
+import { median } from '../../loadtest/median.ts';
+import { type Benchmark, type BenchResult, compareWithBaseline } from '../benchmark.ts';
 import { createCpuMeter } from '../cpu-time.ts';
 import type { Workbench } from '../workbench.ts';
 import { checkedRate, measureTotalRate, startGenerator, startVerificationBaseline } from '../workers.ts';

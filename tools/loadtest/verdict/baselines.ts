@@ -2,6 +2,7 @@
 
 import type { Traffic } from '../../../regions/criteria.ts';
 import type { Period } from '../measurements.ts';
+import { median } from '../median.ts';
 import { type Evidence, formatNumber, slicesOf } from './evidence.ts';
 
 interface Baseline {
@@ -52,10 +53,8 @@ export function measureBaseline(
   const time = topology === undefined ? 'elapsedMs' : 'cpuMs';
   const times = (host?.[samples] ?? [])
     .filter(({ at }) => slices.has(Math.floor(at / measurements.sliceSeconds)))
-    .map((sample) => sample[time])
-    .sort((left, right) => left - right);
-  const median = times[Math.floor(times.length / 2)];
-  if (median === undefined) return undefined;
-  const ms = statistic === 'median' ? median : times.reduce((sum, value) => sum + value, 0) / times.length;
+    .map((sample) => sample[time]);
+  if (times.length === 0) return undefined;
+  const ms = statistic === 'median' ? median(times) : times.reduce((sum, value) => sum + value, 0) / times.length;
   return { ms, text: `${name} ${formatNumber(ms)} ms (${statistic} of ${formatNumber(times.length)})` };
 }
