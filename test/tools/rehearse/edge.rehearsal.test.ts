@@ -10,7 +10,7 @@ import { fetchOpenSearch } from '../../../tools/opensearch/server.ts';
 import { sharedStacks } from '../../support/topology/assembly.ts';
 import { runInSandbox } from './support/run-in-sandbox.ts';
 
-/** The run takes about a minute on an idle host, plus the first download of OpenSearch. */
+/** The run takes about two minutes on an idle host, plus the first download of OpenSearch. */
 const SANDBOX_TIMEOUT_MS = 500_000;
 
 let folder: string;
@@ -46,6 +46,10 @@ test('appends the client address to X-Forwarded-For and drops invalid headers', 
 test('requests of different clients share the connections to the targets', () => {
   // The 20 concurrent requests before these 50 opened at most 20.
   expect(found['targetConnections']).toBeLessThanOrEqual(20);
+});
+
+test.each(['a', 'b'])('the loss of zone %s breaks no connection to a target in another zone', (zone) => {
+  expect(found[`withoutZone-${zone}`]).toEqual([200]);
 });
 
 test('a private name resolves only in its own VPC', () => {

@@ -44,6 +44,8 @@ export interface HaproxyFiles {
 export interface Target {
   readonly address: string;
   readonly port: number;
+  /** The load balancer's address in the target's zone. Idle connections from another zone would hang once that is lost. */
+  readonly source?: string | undefined;
 }
 
 /** Returns a target's HAProxy server name. Health checks send it as the Host header, as on AWS. */
@@ -238,7 +240,7 @@ function healthCheckDirectives({ protocol, path, codes }: HealthCheck): readonly
 /** Returns a target's address and options, for the configuration file and for the `add server` command. */
 export function serverOptions(
   { protocol, check }: TargetGroup,
-  { address, port }: Target,
+  { address, port, source }: Target,
   timing: HealthCheckTiming,
   hasHealthCheck: boolean,
 ): string {
@@ -247,6 +249,7 @@ export function serverOptions(
     ...(protocol === 'HTTPS' ? ['ssl verify none'] : []),
     // Without these options, a server added at run time gets a new connection and TLS handshake for each request.
     ...(protocol === 'TCP' ? [] : [`pool-max-conn ${CONNECTIONS_MAX} pool-purge-delay 30s`]),
+    ...(protocol === 'TCP' || source === undefined ? [] : [`source ${source}`]),
     ...(hasHealthCheck
       ? [`check ${intervalOptions(check, timing)} rise ${check.healthyThreshold} fall ${check.unhealthyThreshold}`]
       : []),

@@ -5,9 +5,11 @@
 
 import { join } from 'node:path';
 import { asArray, asObject } from '../../../cli/assembly.ts';
+import { covers } from '../../../cli/topology/cidr.ts';
 import type { Moto } from '../../moto/moto.ts';
 import { readInstances } from '../instances/instances.ts';
 import { createSerialQueue } from '../network/change-queue.ts';
+import { readRegionNetworks, type Subnet } from '../network/declared.ts';
 import type { EmulatedAccount, LoadBalancers, Network, TargetHealth } from '../types.ts';
 import { type LoadBalancer, readLoadBalancers, type TargetGroup } from './declared.ts';
 import type { HealthCheckTiming } from './haproxy-config.ts';
@@ -48,11 +50,12 @@ export async function startLoadBalancers(
       proxies.delete(name);
     }
     const targets = await readTargetsByRegion(emulator.moto, balancers);
+    const subnets = readRegionNetworks(emulator.registry).flatMap((vpc) => vpc.subnets);
     await Promise.all(
       balancers.map(async (balancer) => {
         const proxy = proxies.get(balancer.name) ?? (await start(balancer));
         proxies.set(balancer.name, proxy);
-        await proxy.update(balancer, targets.get(balancer.region) ?? new Map());
+        await proxy.update(balancer, withSources(targets.get(balancer.region) ?? new Map(), balancer, subnets));
       }),
     );
   };
@@ -78,6 +81,16 @@ export async function startLoadBalancers(
       });
     },
   };
+}
+
+/** Adds to each target the load balancer's address in the same zone. */
+function withSources(targets: TargetsByGroup, { links }: LoadBalancer, subnets: readonly Subnet[]): TargetsByGroup {
+  const zoneOf = (address: string) => subnets.find(({ range }) => covers(range, address))?.zone;
+  const withSource = (target: RegisteredTarget): RegisteredTarget => ({
+    ...target,
+    source: links.find(({ address }) => zoneOf(address) === zoneOf(target.address))?.address,
+  });
+  return new Map([...targets].map(([group, members]) => [group, members.map(withSource)]));
 }
 
 /** Returns the registered targets by region. */

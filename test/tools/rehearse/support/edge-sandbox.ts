@@ -96,6 +96,21 @@ const clientPorts = new Set<unknown>();
 for (let sent = 0; sent < 50; sent += 1) clientPorts.add((await send('/')).clientPort);
 results['targetConnections'] = clientPorts.has(undefined) ? 'unknown' : clientPorts.size;
 
+// Lose each target's zone while the load balancer has idle connections to both targets.
+for (const zone of ['a', 'b']) {
+  await Promise.all(Array.from({ length: 20 }, () => send('/')));
+  await network.lose(EAST + zone);
+  names.lose(EAST + zone);
+  await until('checks to fail', () => healthy().length === 2, SLOWLY);
+  const statuses = Array.from({ length: 20 }, () =>
+    Promise.race([send('/').then(({ status }) => status), wait(SLOWLY.timeoutMs, 'no response')]),
+  );
+  results[`withoutZone-${zone}`] = [...new Set(await Promise.all(statuses))];
+  await network.reconnect(EAST + zone);
+  names.reconnect(EAST + zone);
+  await until('the webheads', () => healthy().length === 4, SLOWLY);
+}
+
 // Resolve a private name from each network.
 const lookUp = (name: string) =>
   `${process.execPath} -e "const r = new (require('dns').promises.Resolver)(); r.setServers(['169.254.169.253']); r.resolve4('${name}').then(String, (e) => e.code).then(console.log)"`;
