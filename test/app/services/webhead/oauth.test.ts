@@ -1,32 +1,33 @@
-/** Tests the OAuth grants for public clients, their error cases, and device commands. */
+/** Tests the OAuth grants for public clients and their error cases. */
 
-import { createHash, randomBytes } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, beforeEach, expect, jest, test } from '@jest/globals';
 import { createRemoteJWKSet, jwtVerify } from 'jose';
-import { type AccountsClient, createAccountsClient } from '../../../../app/client/client.ts';
 import type { OAuthClient } from '../../../../app/domain/oauth/clients.ts';
-import { listeningPort } from '../../../../app/platform/http-server.ts';
 import { type AccountsService, startAccountsService } from '../../../support/accounts-service.ts';
-import { PUBLIC_URL, proofOf } from '../../../support/store-fixture.ts';
+import {
+  ANDROID,
+  AUTHORIZATION_REQUEST,
+  bearer,
+  challenge,
+  DESKTOP,
+  oauthClient,
+  redemption,
+  SYNC,
+  signedBy,
+} from '../../../support/oauth-client.ts';
+import { PUBLIC_URL } from '../../../support/store-fixture.ts';
 
-const DESKTOP = '5882386c6d801776';
-const ANDROID = 'a2270f727f45f648';
-const SYNC = 'https://identity.mozilla.com/apps/oldsync';
 const SESSION = 'https://identity.mozilla.com/tokens/session';
 const PASSWORD = 'a long password';
 
 let accounts: AccountsService;
-let url: string;
-let client: AccountsClient;
+let url: Awaited<ReturnType<typeof oauthClient>>['url'];
+let client: Awaited<ReturnType<typeof oauthClient>>['client'];
+let post: Awaited<ReturnType<typeof oauthClient>>['post'];
 beforeAll(async () => {
   accounts = await startAccountsService({ remote: true });
-  await accounts.app.listen({ host: '127.0.0.1', port: 0 });
-  url = `http://127.0.0.1:${listeningPort(accounts.app)}`;
-  client = createAccountsClient({
-    url: PUBLIC_URL,
-    fetch: (input, init) => fetch(String(input).replace(PUBLIC_URL, url), init),
-    now: () => accounts.fixture.clock.now,
-  });
+  ({ url, client, post } = await oauthClient(accounts));
 });
 afterAll(() => accounts.close());
 
@@ -38,51 +39,8 @@ beforeEach(async () => {
   ({ uid, sessionToken } = await client.createAccount({ email, password: PASSWORD, preVerified: true }));
 });
 
-const verifier = randomBytes(32).toString('base64url');
-const challenge = createHash('sha256').update(verifier).digest('base64url');
-const AUTHORIZATION_REQUEST = {
-  client_id: DESKTOP,
-  scope: `${SYNC} profile`,
-  state: 'the state',
-  access_type: 'offline',
-  code_challenge: challenge,
-  code_challenge_method: 'S256',
-  keys_jwe: 'aa..bb.cc.dd',
-};
-
-type CommandsResponse = {
-  readonly index: number;
-  readonly last: boolean;
-  readonly messages: readonly { readonly index: number }[];
-};
-type ApiResponse = Readonly<Record<string, unknown>> & { readonly status: number };
-async function post(
-  path: string,
-  body: object | URLSearchParams,
-  headers: Record<string, string> = {},
-): Promise<ApiResponse> {
-  const isForm = body instanceof URLSearchParams;
-  const response = await fetch(url + path, {
-    method: 'POST',
-    headers: { ...(isForm ? {} : { 'content-type': 'application/json' }), ...headers },
-    body: isForm ? body : JSON.stringify(body),
-  });
-  return { status: response.status, ...((await response.json()) as object) };
-}
-const get = async (path: string, headers: Record<string, string>) => (await fetch(url + path, { headers })).json();
 const codeOf = async (changes: object = {}) =>
   (await client.authorize(sessionToken, { ...AUTHORIZATION_REQUEST, ...changes })).code;
-const redemption = (code: string) => ({
-  grant_type: 'authorization_code',
-  client_id: DESKTOP,
-  code,
-  code_verifier: verifier,
-});
-const signedBy = (token: string, method: 'GET' | 'POST', path: string, payload?: string) => {
-  const { authorization } = proofOf('sessionToken', token, method, path, payload);
-  return { authorization };
-};
-const bearer = (token: unknown) => ({ authorization: `Bearer ${token}` });
 const profile = (token: unknown, headers = {}) =>
   fetch(`${url}/profile/v1/profile`, { headers: { ...bearer(token), ...headers } });
 
@@ -272,41 +230,6 @@ test('the key rotation timestamp is returned only for Sync scopes and survives a
   expect(await client.scopedKeyData(sessionToken, { clientId: DESKTOP, scope: 'profile' })).toEqual({});
 });
 
-test('all attached clients are listed and can be signed out', async () => {
-  const granted = await post('/v1/token', redemption(await codeOf()));
-  const other = await client.login({ email, password: PASSWORD });
-  await client.putDevice(other.sessionToken, { name: 'Laptop', type: 'desktop' });
-  const listed = await client.attachedClients(sessionToken);
-  expect(listed.map(({ name, isCurrentSession }) => [name, isCurrentSession]).sort()).toEqual(
-    [
-      ['Firefox', false],
-      ['Laptop', false],
-      [null, true],
-    ].sort(),
-  );
-  for (const one of listed.filter(({ isCurrentSession }) => !isCurrentSession))
-    await client.endAttachedClient(sessionToken, one);
-  expect(await client.attachedClients(sessionToken)).toHaveLength(1);
-  await expect(client.sessionStatus(other.sessionToken)).rejects.toMatchObject({ errno: 110 });
-  const refreshed = { grant_type: 'refresh_token', client_id: DESKTOP, refresh_token: granted['refresh_token'] };
-  expect(await post('/v1/token', refreshed)).toMatchObject({ status: 401, errno: 110 });
-});
-
-test('a mobile client updates its device without an id and always gets the full device back', async () => {
-  const { refresh_token: token } = await post('/v1/token', redemption(await codeOf()));
-  const put = (members: object) => post('/v1/account/device', members, bearer(token));
-  // Firefox for Android rejects a device that lacks any of these fields.
-  const whole = { name: 'Telephone', type: 'mobile', availableCommands: {}, pushEndpointExpired: false };
-  const { id, ...registered } = await put({ name: 'Telephone', type: 'mobile' });
-  expect(registered).toMatchObject({ status: 200, ...whole });
-  const availableCommands = { 'https://identity.mozilla.com/cmd/open-uri': 'its key' };
-  expect(await put({ availableCommands })).toMatchObject({ status: 200, ...whole, id, availableCommands });
-  expect(await put({ name: 'Phone' })).toMatchObject({ status: 200, ...whole, id, name: 'Phone', availableCommands });
-  expect(await put({ name: 'Telephone', type: 'mobile' })).toMatchObject({ status: 200, id, availableCommands });
-  const listed = await get('/v1/account/devices', bearer(token));
-  expect(listed).toMatchObject([{ ...whole, id, availableCommands, isCurrentDevice: true, location: {} }]);
-});
-
 test('a mobile client gets a refresh token for its new session after a password change', async () => {
   const newPassword = 'the next password';
   const changed = await client.changePassword({ email, oldPassword: PASSWORD, newPassword, sessionToken });
@@ -326,15 +249,6 @@ test('a mobile client gets a refresh token for its new session after a password 
   }
 });
 
-test('a refresh token without a Sync scope cannot manage devices', async () => {
-  const device = await client.putDevice(sessionToken, { name: 'Laptop', type: 'desktop' });
-  const granted = await post('/v1/token', redemption(await codeOf({ scope: 'profile' })));
-  const { refresh_token: token } = granted;
-  expect(await post('/v1/account/device/destroy', { id: device.id }, bearer(token))).toMatchObject({ errno: 110 });
-  expect(await post('/v1/account/device', { name: 'Notes', type: 'web' }, bearer(token))).toMatchObject({ errno: 110 });
-  expect(await client.devices(sessionToken)).toHaveLength(1);
-});
-
 test('requesting access tokens keeps a session from expiring', async () => {
   const day = 86_400_000;
   const touches = jest.spyOn(accounts.fixture.writer, 'touchSession');
@@ -346,57 +260,4 @@ test('requesting access tokens keeps a session from expiring', async () => {
   }
   touches.mockRestore();
   expect(await client.sessionStatus(sessionToken)).toMatchObject({ uid });
-});
-
-test('a supported device command is queued and can be fetched again', async () => {
-  const openUri = 'https://identity.mozilla.com/cmd/open-uri';
-  const device = async (name: string, availableCommands: object) => {
-    const { refresh_token: token } = await post('/v1/token', redemption(await codeOf()));
-    const { id } = await post('/v1/account/device', { name, type: 'mobile', availableCommands }, bearer(token));
-    return { token, id };
-  };
-  const [sender, receiver] = [await device('Telephone', {}), await device('Tablet', { [openUri]: 'its key' })];
-  const send = (target: unknown, command: string, payload: object) =>
-    post('/v1/account/devices/invoke_command', { target, command, payload }, bearer(sender.token));
-  const take = (query: string) => get(`/v1/account/device/commands${query}`, bearer(receiver.token));
-  expect(await take('?index=0')).toEqual({ index: 0, last: true, messages: [] });
-  for (const tab of ['one', 'two']) expect(await send(receiver.id, openUri, { tab })).toEqual({ status: 200 });
-  const told = (index: number, tab: string) => ({
-    index,
-    data: { command: openUri, payload: { tab }, sender: sender.id },
-  });
-  expect(await take('?index=0&limit=1')).toEqual({ index: 1, last: false, messages: [told(1, 'one')] });
-  expect(await take('?index=1')).toMatchObject({ last: true, messages: expect.arrayContaining([told(2, 'two')]) });
-  expect(await send(receiver.id, 'another command', {})).toMatchObject({ status: 400, errno: 157 });
-  expect(await send(sender.id, openUri, {})).toMatchObject({ status: 400, errno: 157 });
-  expect(await send('ab'.repeat(16), openUri, {})).toMatchObject({ status: 400, errno: 123 });
-});
-
-/** Registers a device that accepts commands. @returns its id */
-const addDevice = async (token: string) => {
-  const path = '/v1/account/device';
-  const device = { name: 'Laptop', type: 'desktop', availableCommands: { open: 'its key' } };
-  return String((await post(path, device, signedBy(token, 'POST', path)))['id']);
-};
-
-test('a large command queue is delivered over several responses', async () => {
-  const deviceId = await addDevice(sessionToken);
-  const payload = JSON.stringify({ text: '€'.repeat(15_000) });
-  const message = { uid, deviceId, command: 'open', payload, sender: null, createdAt: accounts.fixture.clock.now };
-  for (let sent = 0; sent < 40; sent += 1) await accounts.fixture.store.addDeviceCommand(message);
-  const received = new Set<number>();
-  for (let answer: CommandsResponse = { index: 0, last: false, messages: [] }; !answer.last; ) {
-    const path = `/v1/account/device/commands?index=${answer.index + 1}`;
-    answer = (await get(path, signedBy(sessionToken, 'GET', path))) as CommandsResponse;
-    for (const { index } of answer.messages) received.add(index);
-  }
-  expect(received.size).toBe(40);
-});
-
-test('an unverified account cannot send device commands', async () => {
-  const fresh = await client.createAccount({ email: `new-${email}`, password: PASSWORD });
-  const target = await addDevice(fresh.sessionToken);
-  const path = '/v1/account/devices/invoke_command';
-  const sent = await post(path, { target, command: 'open', payload: {} }, signedBy(fresh.sessionToken, 'POST', path));
-  expect(sent).toMatchObject({ errno: 104 });
 });
