@@ -19,7 +19,8 @@ export const address = () => `Some.${randomBytes(6).toString('hex')}@Example.org
 export type Signing = { kind: TokenKind; token: string; changes?: object; payload?: string; contentType?: string };
 export const bySession = (token: string): Signing => ({ kind: 'sessionToken', token });
 
-export function signedClient(accounts: AccountsService) {
+/** Takes a getter, so that a test file can create the client before `beforeAll` has started the service. */
+export function signedClient(accounts: () => AccountsService) {
   const authorization = (
     url: string,
     method: string,
@@ -28,7 +29,7 @@ export function signedClient(accounts: AccountsService) {
     const { tokenId, hawkKey } = deriveToken(kind, Buffer.from(token, 'hex'));
     // The library accepts the key as raw bytes.
     const credentials = { id: tokenId.toString('hex'), key: hawkKey, algorithm: 'sha256' };
-    const timestamp = Math.floor(accounts.fixture.clock.now / 1000);
+    const timestamp = Math.floor(accounts().fixture.clock.now / 1000);
     return hapiHawk.client.header(PUBLIC_URL + url, method, {
       credentials,
       timestamp,
@@ -43,7 +44,7 @@ export function signedClient(accounts: AccountsService) {
     { body, signed, headers = {} }: { body?: unknown; signed?: Signing; headers?: Record<string, string> } = {},
   ) => {
     const payload = typeof body === 'string' ? body : body === undefined ? undefined : JSON.stringify(body);
-    const response = await accounts.app.inject({
+    const response = await accounts().app.inject({
       method,
       url,
       headers: {

@@ -4,17 +4,15 @@ import { createHash } from 'node:crypto';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, describe, expect, test } from '@jest/globals';
-import { pino } from 'pino';
 import { openMailer } from '../../../app/mail/mailer.ts';
 import { renderMail } from '../../../app/mail/render.ts';
 import { openSesTransport } from '../../../app/mail/transport-ses.ts';
 import { readQueue } from '../../../app/platform/queue-reader.ts';
 import { readBounceMessage } from '../../../app/services/dbwriter/bounces.ts';
 import { withFakeTimers } from '../../support/fake-timers.ts';
+import { SILENT } from '../../support/store-fixture.ts';
 import { until } from '../../support/until.ts';
 import { CODE, ID, SETTINGS, TO, UID } from './fixture.ts';
-
-const SILENT = pino({ level: 'silent' });
 
 const closing: (() => unknown)[] = [];
 afterEach(async () => {

@@ -2,16 +2,14 @@
 
 import type { AddressInfo } from 'node:net';
 import { afterEach, describe, expect, test } from '@jest/globals';
-import { pino } from 'pino';
 import { SMTPServer } from 'smtp-server';
 import { MailFailed, openMailer } from '../../../app/mail/mailer.ts';
 import { renderMail } from '../../../app/mail/render.ts';
 import { createMailboxes } from '../../../app/mail/sink/mailboxes.ts';
 import { createSmtpSink } from '../../../app/mail/sink/smtp.ts';
 import { openSmtpTransport } from '../../../app/mail/transport-smtp.ts';
+import { SILENT } from '../../support/store-fixture.ts';
 import { CODE, context, ID, SETTINGS, TO, TOKEN, UID } from './fixture.ts';
-
-const SILENT = pino({ level: 'silent' });
 
 const closing: (() => unknown)[] = [];
 afterEach(async () => {

@@ -7,11 +7,9 @@ import { bySession, signedClient } from '../../../support/signed-client.ts';
 import { until } from '../../../support/until.ts';
 
 let accounts: AccountsService;
-let call: ReturnType<typeof signedClient>['call'];
-let create: ReturnType<typeof signedClient>['create'];
+const { call, create } = signedClient(() => accounts);
 beforeAll(async () => {
   accounts = await startAccountsService();
-  ({ call, create } = signedClient(accounts));
 });
 afterAll(async () => {
   await accounts.close();

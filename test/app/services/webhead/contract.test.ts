@@ -6,11 +6,9 @@ import { address, authPW, bySession, type Signing, signedClient } from '../../..
 import { PUBLIC_URL } from '../../../support/store-fixture.ts';
 
 let accounts: AccountsService;
-let call: ReturnType<typeof signedClient>['call'];
-let create: ReturnType<typeof signedClient>['create'];
+const { call, create } = signedClient(() => accounts);
 beforeAll(async () => {
   accounts = await startAccountsService();
-  ({ call, create } = signedClient(accounts));
 });
 afterAll(async () => {
   await accounts.close();

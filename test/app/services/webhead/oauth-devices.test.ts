@@ -1,36 +1,9 @@
 /** Tests attached clients, the devices of OAuth clients, and device commands. */
 
-import { randomBytes } from 'node:crypto';
-import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
-import { type AccountsService, startAccountsService } from '../../../support/accounts-service.ts';
-import {
-  AUTHORIZATION_REQUEST,
-  bearer,
-  DESKTOP,
-  oauthClient,
-  redemption,
-  signedBy,
-} from '../../../support/oauth-client.ts';
+import { expect, test } from '@jest/globals';
+import { bearer, DESKTOP, PASSWORD, redemption, signedBy, useOAuthClient } from '../../../support/oauth-client.ts';
 
-const PASSWORD = 'a long password';
-
-let accounts: AccountsService;
-let client: Awaited<ReturnType<typeof oauthClient>>['client'];
-let post: Awaited<ReturnType<typeof oauthClient>>['post'];
-let get: Awaited<ReturnType<typeof oauthClient>>['get'];
-beforeAll(async () => {
-  accounts = await startAccountsService({ remote: true });
-  ({ client, post, get } = await oauthClient(accounts));
-});
-afterAll(() => accounts.close());
-
-let email: string;
-let uid: string;
-let sessionToken: string;
-beforeEach(async () => {
-  email = `${randomBytes(6).toString('hex')}@example.org`;
-  ({ uid, sessionToken } = await client.createAccount({ email, password: PASSWORD, preVerified: true }));
-});
+const { accounts, client, user, post, get, codeOf } = useOAuthClient();
 
 type CommandsResponse = {
   readonly index: number;
@@ -38,14 +11,11 @@ type CommandsResponse = {
   readonly messages: readonly { readonly index: number }[];
 };
 
-const codeOf = async (changes: object = {}) =>
-  (await client.authorize(sessionToken, { ...AUTHORIZATION_REQUEST, ...changes })).code;
-
 test('all attached clients are listed and can be signed out', async () => {
   const granted = await post('/v1/token', redemption(await codeOf()));
-  const other = await client.login({ email, password: PASSWORD });
+  const other = await client.login({ email: user.email, password: PASSWORD });
   await client.putDevice(other.sessionToken, { name: 'Laptop', type: 'desktop' });
-  const listed = await client.attachedClients(sessionToken);
+  const listed = await client.attachedClients(user.sessionToken);
   expect(listed.map(({ name, isCurrentSession }) => [name, isCurrentSession]).sort()).toEqual(
     [
       ['Firefox', false],
@@ -54,8 +24,8 @@ test('all attached clients are listed and can be signed out', async () => {
     ].sort(),
   );
   for (const one of listed.filter(({ isCurrentSession }) => !isCurrentSession))
-    await client.endAttachedClient(sessionToken, one);
-  expect(await client.attachedClients(sessionToken)).toHaveLength(1);
+    await client.endAttachedClient(user.sessionToken, one);
+  expect(await client.attachedClients(user.sessionToken)).toHaveLength(1);
   await expect(client.sessionStatus(other.sessionToken)).rejects.toMatchObject({ errno: 110 });
   const refreshed = { grant_type: 'refresh_token', client_id: DESKTOP, refresh_token: granted['refresh_token'] };
   expect(await post('/v1/token', refreshed)).toMatchObject({ status: 401, errno: 110 });
@@ -77,12 +47,12 @@ test('a mobile client updates its device without an id and always gets the full 
 });
 
 test('a refresh token without a Sync scope cannot manage devices', async () => {
-  const device = await client.putDevice(sessionToken, { name: 'Laptop', type: 'desktop' });
+  const device = await client.putDevice(user.sessionToken, { name: 'Laptop', type: 'desktop' });
   const granted = await post('/v1/token', redemption(await codeOf({ scope: 'profile' })));
   const { refresh_token: token } = granted;
   expect(await post('/v1/account/device/destroy', { id: device.id }, bearer(token))).toMatchObject({ errno: 110 });
   expect(await post('/v1/account/device', { name: 'Notes', type: 'web' }, bearer(token))).toMatchObject({ errno: 110 });
-  expect(await client.devices(sessionToken)).toHaveLength(1);
+  expect(await client.devices(user.sessionToken)).toHaveLength(1);
 });
 
 test('a supported device command is queued and can be fetched again', async () => {
@@ -117,21 +87,28 @@ const addDevice = async (token: string) => {
 };
 
 test('a large command queue is delivered over several responses', async () => {
-  const deviceId = await addDevice(sessionToken);
+  const deviceId = await addDevice(user.sessionToken);
   const payload = JSON.stringify({ text: '€'.repeat(15_000) });
-  const message = { uid, deviceId, command: 'open', payload, sender: null, createdAt: accounts.fixture.clock.now };
-  for (let sent = 0; sent < 40; sent += 1) await accounts.fixture.store.addDeviceCommand(message);
+  const message = {
+    uid: user.uid,
+    deviceId,
+    command: 'open',
+    payload,
+    sender: null,
+    createdAt: accounts().fixture.clock.now,
+  };
+  for (let sent = 0; sent < 40; sent += 1) await accounts().fixture.store.addDeviceCommand(message);
   const received = new Set<number>();
   for (let answer: CommandsResponse = { index: 0, last: false, messages: [] }; !answer.last; ) {
     const path = `/v1/account/device/commands?index=${answer.index + 1}`;
-    answer = (await get(path, signedBy(sessionToken, 'GET', path))) as CommandsResponse;
+    answer = (await get(path, signedBy(user.sessionToken, 'GET', path))) as CommandsResponse;
     for (const { index } of answer.messages) received.add(index);
   }
   expect(received.size).toBe(40);
 });
 
 test('an unverified account cannot send device commands', async () => {
-  const fresh = await client.createAccount({ email: `new-${email}`, password: PASSWORD });
+  const fresh = await client.createAccount({ email: `new-${user.email}`, password: PASSWORD });
   const target = await addDevice(fresh.sessionToken);
   const path = '/v1/account/devices/invoke_command';
   const sent = await post(path, { target, command: 'open', payload: {} }, signedBy(fresh.sessionToken, 'POST', path));

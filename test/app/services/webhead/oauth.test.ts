@@ -1,48 +1,29 @@
 /** Tests the OAuth grants for public clients and their error cases. */
 
 import { randomBytes } from 'node:crypto';
-import { afterAll, beforeAll, beforeEach, expect, jest, test } from '@jest/globals';
+import { expect, jest, test } from '@jest/globals';
 import { createRemoteJWKSet, jwtVerify } from 'jose';
 import type { OAuthClient } from '../../../../app/domain/oauth/clients.ts';
-import { type AccountsService, startAccountsService } from '../../../support/accounts-service.ts';
 import {
-  ANDROID,
   AUTHORIZATION_REQUEST,
   bearer,
   challenge,
   DESKTOP,
-  oauthClient,
+  PASSWORD,
   redemption,
   SYNC,
   signedBy,
+  useOAuthClient,
 } from '../../../support/oauth-client.ts';
+import { ANDROID } from '../../../support/signed-in-clients.ts';
 import { PUBLIC_URL } from '../../../support/store-fixture.ts';
 
 const SESSION = 'https://identity.mozilla.com/tokens/session';
-const PASSWORD = 'a long password';
 
-let accounts: AccountsService;
-let url: Awaited<ReturnType<typeof oauthClient>>['url'];
-let client: Awaited<ReturnType<typeof oauthClient>>['client'];
-let post: Awaited<ReturnType<typeof oauthClient>>['post'];
-beforeAll(async () => {
-  accounts = await startAccountsService({ remote: true });
-  ({ url, client, post } = await oauthClient(accounts));
-});
-afterAll(() => accounts.close());
+const { accounts, url, client, user, post, codeOf } = useOAuthClient();
 
-let email: string;
-let uid: string;
-let sessionToken: string;
-beforeEach(async () => {
-  email = `${randomBytes(6).toString('hex')}@example.org`;
-  ({ uid, sessionToken } = await client.createAccount({ email, password: PASSWORD, preVerified: true }));
-});
-
-const codeOf = async (changes: object = {}) =>
-  (await client.authorize(sessionToken, { ...AUTHORIZATION_REQUEST, ...changes })).code;
 const profile = (token: unknown, headers = {}) =>
-  fetch(`${url}/profile/v1/profile`, { headers: { ...bearer(token), ...headers } });
+  fetch(`${url()}/profile/v1/profile`, { headers: { ...bearer(token), ...headers } });
 
 test('a code yields its scoped keys and tokens that verify with the JWKS', async () => {
   const granted = await post('/v1/oauth/token', redemption(await codeOf()));
@@ -53,14 +34,14 @@ test('a code yields its scoped keys and tokens that verify with the JWKS', async
     expires_in: 21_600,
     keys_jwe: 'aa..bb.cc.dd',
   });
-  const keys = createRemoteJWKSet(new URL(`${url}/v1/jwks`));
+  const keys = createRemoteJWKSet(new URL(`${url()}/v1/jwks`));
   const { payload } = await jwtVerify(String(granted['access_token']), keys, {
     issuer: PUBLIC_URL,
     typ: 'at+jwt',
     algorithms: ['RS256'],
-    currentDate: new Date(accounts.fixture.clock.now),
+    currentDate: new Date(accounts().fixture.clock.now),
   });
-  expect(payload).toMatchObject({ sub: uid, client_id: DESKTOP, scope: `${SYNC} profile` });
+  expect(payload).toMatchObject({ sub: user.uid, client_id: DESKTOP, scope: `${SYNC} profile` });
   expect(payload['fxa-keysChangedAt']).toBeGreaterThan(0);
 });
 
@@ -110,19 +91,19 @@ test('exactly one of ten concurrent redemptions succeeds', async () => {
 
 test('a code expires after ten minutes or with its session', async () => {
   const orphaned = await codeOf();
-  const { sessionToken: other } = await client.login({ email, password: PASSWORD });
-  await client.destroySession(sessionToken);
+  const { sessionToken: other } = await client.login({ email: user.email, password: PASSWORD });
+  await client.destroySession(user.sessionToken);
   expect(await post('/v1/oauth/token', redemption(orphaned))).toMatchObject({ errno: 172 });
-  sessionToken = other;
+  user.sessionToken = other;
   const [good, late] = [await codeOf(), await codeOf()];
-  accounts.fixture.clock.now += 9 * 60_000;
+  accounts().fixture.clock.now += 9 * 60_000;
   expect(await post('/v1/oauth/token', redemption(good))).toMatchObject({ status: 200 });
-  accounts.fixture.clock.now += 2 * 60_000;
+  accounts().fixture.clock.now += 2 * 60_000;
   expect(await post('/v1/oauth/token', redemption(late))).toMatchObject({ errno: 172 });
 });
 
 test('an unverified account gets no code', async () => {
-  const fresh = await client.createAccount({ email: `new-${email}`, password: PASSWORD });
+  const fresh = await client.createAccount({ email: `new-${user.email}`, password: PASSWORD });
   await expect(client.authorize(fresh.sessionToken, AUTHORIZATION_REQUEST)).rejects.toMatchObject({ errno: 104 });
 });
 
@@ -130,7 +111,7 @@ test('a refresh token issues access tokens within its scope until it is revoked'
   const asked = { client_id: ANDROID, scope: `${SYNC} profile ${SESSION}` };
   const granted = await post('/v1/token', { ...redemption(await codeOf(asked)), client_id: ANDROID });
   const { refresh_token: refreshToken, session_token: session } = granted;
-  expect((await client.sessionStatus(String(session))).uid).toBe(uid);
+  expect((await client.sessionStatus(String(session))).uid).toBe(user.uid);
   const refresh = (changes = {}) => {
     const fields = { grant_type: 'refresh_token', client_id: ANDROID, refresh_token: String(refreshToken), ...changes };
     return post('/v1/token', new URLSearchParams(fields));
@@ -145,14 +126,14 @@ test('a refresh token issues access tokens within its scope until it is revoked'
   // A refresh token can register a device, but cannot call session routes.
   const device = await post('/v1/account/device', { name: 'Telephone', type: 'mobile' }, bearer(refreshToken));
   expect(device).toMatchObject({ status: 200, name: 'Telephone' });
-  expect((await client.devices(sessionToken)).map(({ name }) => name)).toEqual(['Telephone']);
+  expect((await client.devices(user.sessionToken)).map(({ name }) => name)).toEqual(['Telephone']);
   expect(await post('/v1/session/destroy', {}, bearer(refreshToken))).toMatchObject({ status: 401 });
 
   expect(await post('/v1/introspect', { token: refreshToken })).toEqual({ status: 200, active: true });
   expect(await post('/v1/destroy', { token: refreshToken })).toEqual({ status: 200 });
   expect(await post('/v1/introspect', { token: refreshToken })).toEqual({ status: 200, active: false });
   expect(await refresh()).toMatchObject({ status: 401, errno: 110 });
-  expect(await client.devices(sessionToken)).toEqual([]);
+  expect(await client.devices(user.sessionToken)).toEqual([]);
   expect(await post('/v1/destroy', { token: refreshToken })).toEqual({ status: 200 });
   expect(await post('/v1/oauth/destroy', { client_id: DESKTOP })).toEqual({ status: 200 });
 });
@@ -163,11 +144,11 @@ test('withdrawing a client or scope also applies to existing grants', async () =
     client_id: ANDROID,
   });
   const code = await codeOf({ client_id: ANDROID });
-  const clients = accounts.service.clients as Map<string, OAuthClient>;
+  const clients = accounts().service.clients as Map<string, OAuthClient>;
   const android = clients.get(ANDROID) as OAuthClient;
   const refresh = (changes = {}) =>
     post('/v1/token', { grant_type: 'refresh_token', client_id: ANDROID, refresh_token: refreshToken, ...changes });
-  const devices = () => fetch(`${url}/v1/account/devices`, { headers: bearer(refreshToken) });
+  const devices = () => fetch(`${url()}/v1/account/devices`, { headers: bearer(refreshToken) });
   try {
     clients.set(ANDROID, { ...android, scope: 'profile' });
     expect(await refresh()).toMatchObject({ status: 200, scope: 'profile' });
@@ -188,27 +169,27 @@ test('an access token is rejected once its session is revoked or the password ch
   const tokenFor = async () =>
     String((await post('/v1/oauth/token', redemption(await codeOf({ access_type: 'online' }))))['access_token']);
   const [first, access] = [await tokenFor(), await tokenFor()];
-  expect(await post('/v1/verify', { token: access })).toMatchObject({ user: uid, scope: [SYNC, 'profile'] });
+  expect(await post('/v1/verify', { token: access })).toMatchObject({ user: user.uid, scope: [SYNC, 'profile'] });
   expect(await post('/v1/introspect', new URLSearchParams({ token: access }))).toEqual({
     status: 200,
     active: true,
   });
   const tampered = access.slice(0, -8) + (access.endsWith('AAAAAAAA') ? 'BBBBBBBB' : 'AAAAAAAA');
   expect(await post('/v1/verify', { token: tampered })).toMatchObject({ status: 401 });
-  const { sessionToken: other } = await client.login({ email, password: PASSWORD });
-  await client.destroySession(sessionToken);
+  const { sessionToken: other } = await client.login({ email: user.email, password: PASSWORD });
+  await client.destroySession(user.sessionToken);
   expect(await post('/v1/verify', { token: access })).toMatchObject({ status: 401, errno: 110 });
   expect(await post('/v1/introspect', { token: access })).toEqual({ status: 200, active: false });
-  sessionToken = other;
+  user.sessionToken = other;
   const next = await tokenFor();
-  await client.changePassword({ email, oldPassword: PASSWORD, newPassword: 'the next password' });
+  await client.changePassword({ email: user.email, oldPassword: PASSWORD, newPassword: 'the next password' });
   for (const token of [first, next]) expect((await profile(token)).status).toBe(401);
 });
 
 test('an unchanged profile returns 304', async () => {
   const token = (await post('/v1/oauth/token', redemption(await codeOf())))['access_token'];
   const told = await profile(token);
-  expect(await told.json()).toMatchObject({ uid, email, avatarDefault: true });
+  expect(await told.json()).toMatchObject({ uid: user.uid, email: user.email, avatarDefault: true });
   const tag = told.headers.get('etag') ?? '';
   const again = await profile(token, { 'if-none-match': tag });
   expect([again.status, await again.text()]).toEqual([304, '']);
@@ -216,23 +197,28 @@ test('an unchanged profile returns 304', async () => {
 
 test('the key rotation timestamp is returned only for Sync scopes and survives a password change', async () => {
   const age = async () =>
-    (await client.scopedKeyData(sessionToken, { clientId: DESKTOP, scope: `${SYNC} profile` }))[SYNC];
+    (await client.scopedKeyData(user.sessionToken, { clientId: DESKTOP, scope: `${SYNC} profile` }))[SYNC];
   const born = await age();
   expect(born?.keyRotationTimestamp).toBeGreaterThan(0);
   const changed = await client.changePassword({
-    email,
+    email: user.email,
     oldPassword: PASSWORD,
     newPassword: 'the next password',
-    sessionToken,
+    sessionToken: user.sessionToken,
   });
-  sessionToken = changed?.sessionToken ?? '';
+  user.sessionToken = changed?.sessionToken ?? '';
   expect(await age()).toEqual(born);
-  expect(await client.scopedKeyData(sessionToken, { clientId: DESKTOP, scope: 'profile' })).toEqual({});
+  expect(await client.scopedKeyData(user.sessionToken, { clientId: DESKTOP, scope: 'profile' })).toEqual({});
 });
 
 test('a mobile client gets a refresh token for its new session after a password change', async () => {
   const newPassword = 'the next password';
-  const changed = await client.changePassword({ email, oldPassword: PASSWORD, newPassword, sessionToken });
+  const changed = await client.changePassword({
+    email: user.email,
+    oldPassword: PASSWORD,
+    newPassword,
+    sessionToken: user.sessionToken,
+  });
   const session = String(changed?.sessionToken);
   const asked = { grant_type: 'fxa-credentials', client_id: ANDROID, scope: SYNC };
   const offline = { ...asked, access_type: 'offline' };
@@ -251,13 +237,13 @@ test('a mobile client gets a refresh token for its new session after a password 
 
 test('requesting access tokens keeps a session from expiring', async () => {
   const day = 86_400_000;
-  const touches = jest.spyOn(accounts.fixture.writer, 'touchSession');
+  const touches = jest.spyOn(accounts().fixture.writer, 'touchSession');
   for (let days = 0; days < 35; days += 7) {
-    await client.accessToken(sessionToken, { clientId: DESKTOP, scope: 'profile' });
+    await client.accessToken(user.sessionToken, { clientId: DESKTOP, scope: 'profile' });
     // The access time is written in the background.
     await Promise.all(touches.mock.results.map(({ value }) => value));
-    accounts.fixture.clock.now += 7 * day;
+    accounts().fixture.clock.now += 7 * day;
   }
   touches.mockRestore();
-  expect(await client.sessionStatus(sessionToken)).toMatchObject({ uid });
+  expect(await client.sessionStatus(user.sessionToken)).toMatchObject({ uid: user.uid });
 });

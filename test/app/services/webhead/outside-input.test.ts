@@ -11,7 +11,7 @@ beforeAll(async () => {
 afterAll(() => accounts.close());
 
 async function signUp() {
-  const { call, create } = signedClient(accounts);
+  const { call, create } = signedClient(() => accounts);
   const signed = bySession((await create()).token);
   return {
     get: (path: string) => call('GET', path, { signed }),

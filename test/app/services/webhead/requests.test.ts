@@ -5,12 +5,9 @@ import { type AccountsService, startAccountsService } from '../../../support/acc
 import { address, authPW, bySession, signedClient } from '../../../support/signed-client.ts';
 
 let accounts: AccountsService;
-let authorization: ReturnType<typeof signedClient>['authorization'];
-let call: ReturnType<typeof signedClient>['call'];
-let create: ReturnType<typeof signedClient>['create'];
+const { authorization, call, create } = signedClient(() => accounts);
 beforeAll(async () => {
   accounts = await startAccountsService();
-  ({ authorization, call, create } = signedClient(accounts));
 });
 afterAll(async () => {
   await accounts.close();
