@@ -1,5 +1,7 @@
 /** Process lifecycle of a service: startup, graceful shutdown on signals, and exit codes. */
 
+import { existsSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { ConfigError, type Environment } from './config.ts';
 import { createLogger, type Log } from './log.ts';
 import { logMetrics } from './metrics.ts';
@@ -43,10 +45,23 @@ export async function runService({
   process.on('uncaughtException', fail);
   process.on('unhandledRejection', fail);
   try {
+    reportRestart(name, log);
     stopOnSignals(await start({ log, environment: process.env }), log);
   } catch (error) {
     fail(error);
   }
+}
+
+/**
+ * Counts a restart by systemd for the crash loop alarm. The metric is logged at once, because this process may not live
+ * for a minute either. A child process is counted by its parent.
+ */
+function reportRestart(name: string, log: Log): void {
+  const folder = process.env['RUNTIME_DIRECTORY'];
+  if (!folder?.endsWith(`/picl-idp-${name}`) || process.send !== undefined) return;
+  const marker = join(folder, 'started');
+  if (existsSync(marker)) log.warn({ figures: { 'restarts.service': 1 } }, 'a process ended and was restarted');
+  else writeFileSync(marker, '');
 }
 
 function stopOnSignals(service: RunningService, log: Log): void {

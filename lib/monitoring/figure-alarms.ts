@@ -12,10 +12,11 @@ import { hasLogAgent } from '../machine/log-agent.ts';
 import { metricsNamespace, pascal } from '../names.ts';
 import type { Alarms, Metric } from './alarms.ts';
 
+const MINUTE_SECONDS = 60;
 const FIVE_MINUTES_SECONDS = 300;
 const HOUR_SECONDS = 3600;
-/** The threshold for restarts per five minutes across all instances. One crash-looping process causes about 30. */
-const RESTARTS_MAX = 10;
+/** The threshold for restarts per minute across all instances. One crash-looping process causes about six. */
+const RESTARTS_MAX = 2;
 const SEARCH_WAIT_SECONDS_MAX = 600;
 /** The threshold for the delay of log delivery to S3. It is long because the archive is written once an hour. */
 const ARCHIVE_WAIT_SECONDS_MAX = 3 * HOUR_SECONDS;
@@ -170,6 +171,8 @@ function addCountAlarms(alarms: Alarms, namespace: string, { ringNodes }: Region
     article: 'Service processes are crash-looping',
     ...counterAlarmProps('ProcessesRestarted'),
     threshold: RESTARTS_MAX,
+    // Short enough to fire while a deploy watches it, although this metric arrives up to three minutes late.
     periods: 3,
+    periodSeconds: MINUTE_SECONDS,
   });
 }

@@ -1,6 +1,9 @@
 /** Tests a service's shutdown behavior and exit codes. */
 
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
+import { tempDir } from '../../support/temp-dir.ts';
 import { runProgram } from './children/run-program.ts';
 
 test.each(['SIGTERM', 'SIGINT'] as const)('%s stops a service, which exits with 0', async (signal) => {
@@ -46,4 +49,16 @@ test.each([
   expect(await service.waitForExit()).toEqual({ code: 1, complaints: '' });
   const fatal = service.log.filter(({ level }) => level === 60);
   expect(fatal.map(({ err }) => err?.message)).toEqual([message]);
+});
+
+test('under systemd, each start after the first counts as a restart, even if it fails', async () => {
+  const RUNTIME_DIRECTORY = join(tempDir(), 'picl-idp-service');
+  mkdirSync(RUNTIME_DIRECTORY);
+  const restartLines = async () => {
+    const service = runProgram('service.ts', 'unable', { RUNTIME_DIRECTORY });
+    await service.waitForExit();
+    return service.log.filter((line) => 'figures' in line);
+  };
+  expect(await restartLines()).toEqual([]);
+  expect(await restartLines()).toMatchObject([{ figures: { 'restarts.service': 1 } }]);
 });

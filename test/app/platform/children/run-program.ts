@@ -23,9 +23,10 @@ export interface Program {
   waitForExit(): Promise<{ readonly code: number | null; readonly complaints: string }>;
 }
 
-export function runProgram(name: string, parameter: string): Program {
+export function runProgram(name: string, parameter: string, variables: NodeJS.ProcessEnv = {}): Program {
   const path = join(process.cwd(), 'test/app/platform/children', name);
   const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', path, parameter], {
+    env: { ...process.env, ...variables },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   const log: LogLine[] = [];
