@@ -293,6 +293,12 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
       post<{ id: string; createdAt?: number }>('/v1/account/device', { ...device }, sessionKeys(sessionToken)),
     devices: async (sessionToken: string) =>
       (await get<{ list: readonly Device[] }>('/v1/account/devices', sessionKeys(sessionToken))).list,
+    /** The commands that other devices have sent to this session's device, from `index` on. */
+    deviceCommands: (sessionToken: string, index = 0) =>
+      get<{ index: number; last: boolean; messages: readonly unknown[] }>(
+        `/v1/account/device/commands?index=${index}`,
+        sessionKeys(sessionToken),
+      ),
     destroyDevice: (sessionToken: string, id: string) =>
       post('/v1/account/device/destroy', { id }, sessionKeys(sessionToken)),
     attachedClients: async (sessionToken: string) =>

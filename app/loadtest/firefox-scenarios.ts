@@ -1,11 +1,9 @@
 /** Load test scenarios for the requests of today's Firefox. Each scenario sends one request, under its own name. */
 
-import { randomBytes, randomInt } from 'node:crypto';
-import { deriveTokenKeys } from '../client/onepw.ts';
-import { createTransport } from '../client/transport.ts';
+import { randomInt } from 'node:crypto';
 import type { Account, Accounts } from './accounts.ts';
 import { type Device, signInDevice } from './firefox-device.ts';
-import { type Http, REQUEST_TIMEOUT_MS } from './http.ts';
+import type { Http } from './http.ts';
 import type { Scenario, Timed } from './open-loop.ts';
 import type { FIREFOX_SCENARIOS, Plan } from './plan.ts';
 import { check } from './responses.ts';
@@ -26,18 +24,6 @@ export async function createFirefoxScenarios(
 ): Promise<Record<string, Scenario>> {
   const { client, pickAccount } = accounts;
   const profileUrl = `${accountsUrl}/profile/v1/profile`;
-  // The client library has no method for device commands.
-  const transport = createTransport({
-    url: accountsUrl,
-    fetch: http.fetch,
-    timeoutMs: REQUEST_TIMEOUT_MS,
-    now: Date.now,
-    random: randomBytes,
-    retriesMax: 0,
-    retryAfterMsMax: 0,
-    pause: async () => undefined,
-    language: undefined,
-  });
   let hasStorage = true;
   const signIn = async (account: Account) => {
     const device = await signInDevice(account, accounts, http, tokensUrl);
@@ -63,8 +49,7 @@ export async function createFirefoxScenarios(
     'device-update': (device) => device.register(),
     // These two draw from all accounts, so that sessions are read from the database and their access times are written.
     'device-commands': async () => {
-      const token = deriveTokenKeys('sessionToken', pickAccount().sessionToken);
-      const { messages } = await transport.send({ method: 'GET', path: '/v1/account/device/commands?index=0', token });
+      const { messages } = await client.deviceCommands(pickAccount().sessionToken);
       check(Array.isArray(messages) && messages.length === 0, 'the device has commands that were never sent');
     },
     'attached-clients': async () => {

@@ -54,7 +54,8 @@ export function checkedFetch(dispatcher: Dispatcher): typeof globalThis.fetch {
     const body = await response.text().catch(noResponse);
     const { status } = response;
     // The client corrects the operator's clock with `serverTime`, and retries.
-    if (status === 200 || (status === 401 && body.includes('"serverTime"'))) return new Response(body, { status });
+    if (status === 200 || status === 202 || (status === 401 && body.includes('"serverTime"')))
+      return new Response(body, { status });
     const excerpt = body.replace(/[^!-~]+/g, ' ').slice(0, DETAIL_CHARACTERS_MAX);
     // The service's own errors are JSON. The firewall blocks addresses with a bad reputation, such as shared CI runners.
     const isCallerBlocked = status === 429 || (status === 403 && !body.startsWith('{'));

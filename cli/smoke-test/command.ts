@@ -7,7 +7,7 @@ import { importEnvironment } from '../options.ts';
 
 export function smokeTestCommand(): Command {
   return new Command('smoke-test')
-    .description('Signs in with a temporary account, requests keys, a certificate and tokens, and syncs a record.')
+    .description('Signs in with a temporary account, and sends each kind of request that Firefox sends.')
     .argument('<environment>', 'for example prod')
     .option('--region <region>', 'test only this region, instead of every serving region')
     .addOption(jsonOption())

@@ -1,19 +1,16 @@
 /** Tests one region of a deployed environment with a temporary account. */
 
-import { createPublicKey, randomBytes, verify } from 'node:crypto';
-import { decodeJwt } from 'jose';
+import { randomBytes } from 'node:crypto';
 import { explain } from '../../app/cli/explain.ts';
-import { makeBrowserIdKeyPair } from '../../app/client/browserid.ts';
-import { type AccountsClient, createAccountsClient, type Session } from '../../app/client/client.ts';
+import { createAccountsClient } from '../../app/client/client.ts';
 import { deriveSyncKey } from '../../app/client/scoped-keys.ts';
-import type { PublishedKey } from '../../app/domain/browserid/support-document.ts';
 import { SYNC_SCOPE } from '../../app/domain/oauth/scopes.ts';
-import { MINUTE_MS } from '../../app/platform/durations.ts';
 import { accountsUrl, tokensUrl } from '../../lib/names.ts';
 import { syncOf } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { CheckError, checkedFetch, createOperator, regionalDispatcher } from './access.ts';
-import { checkSyncRecord, checkSyncToken, type SyncTarget } from './sync.ts';
+import { checkCertificate, checkDevices, checkProfile, FIREFOX_SYNC } from './account.ts';
+import { checkSyncRecord, checkSyncToken, checkSyncUploads, type SyncTarget } from './sync.ts';
 
 export const SMOKE_CHECKS = [
   'accounts heartbeat',
@@ -23,8 +20,11 @@ export const SMOKE_CHECKS = [
   'keys',
   'certificate',
   'OAuth token',
+  'profile',
+  'devices',
   'Sync token',
   'Sync record',
+  'Sync uploads',
   'delete account',
 ] as const;
 
@@ -46,8 +46,6 @@ export interface SmokeTarget extends SyncTarget {
   readonly accountsUrl: string;
   readonly email: string;
 }
-
-const FIREFOX_SYNC = { clientId: '5882386c6d801776', scope: SYNC_SCOPE };
 
 /** Makes one attempt, in which every request has a timeout. Never throws. */
 export async function runSmokeTest(environment: Environment, region: string): Promise<SmokeResult> {
@@ -102,6 +100,8 @@ export async function runSmokeChecks(target: SmokeTarget): Promise<SmokeResult> 
   const keys = await check('keys', () => client.fetchKeys({ keyFetchToken: '', ...session() }));
   await check('certificate', () => checkCertificate(client, session()));
   const oauth = await check('OAuth token', () => client.accessToken(session().sessionToken, FIREFOX_SYNC));
+  await check('profile', () => checkProfile(target, client, session()));
+  await check('devices', () => checkDevices(client, session()));
   const syncToken = await check('Sync token', async () => {
     const authorization = `Bearer ${oauth().access_token}`;
     const { kB } = keys();
@@ -111,6 +111,7 @@ export async function runSmokeChecks(target: SmokeTarget): Promise<SmokeResult> 
     return checkSyncToken(target, syncUser, { authorization, 'x-keyid': kid });
   });
   await check('Sync record', () => checkSyncRecord(target, syncToken()));
+  await check('Sync uploads', () => checkSyncUploads(target, syncToken()));
   await check('delete account', async () => {
     await client.destroyAccount(user());
     leftoverUid = undefined;
@@ -127,19 +128,4 @@ async function invite({ operator, email }: SmokeTarget): Promise<{ readonly uid:
   const second = await operator.operatorInvite({ email });
   if (second.outcome === 'link') return second;
   throw new CheckError('inconclusive', `cannot invite ${email} (${second.outcome}): another smoke test may be running`);
-}
-
-async function checkCertificate(client: AccountsClient, { sessionToken, uid }: Session): Promise<void> {
-  const { publicKey } = await makeBrowserIdKeyPair();
-  const certificate = await client.signCertificate(sessionToken, { publicKey, durationMs: MINUTE_MS });
-  const publishedKeys = (await client.supportDocument())['keys'] as readonly PublishedKey[];
-  const [header, payload, signature = ''] = certificate.split('.');
-  const isSigned = publishedKeys.some(({ n, e }) => {
-    const key = createPublicKey({ key: { kty: 'RSA', n, e }, format: 'jwk' });
-    return verify('sha256', Buffer.from(`${header}.${payload}`), key, Buffer.from(signature, 'base64url'));
-  });
-  const subject = 'POST /v1/certificate/sign returned 200, but the certificate';
-  if (!isSigned) throw new Error(`${subject} is not signed by a key in /.well-known/browserid`);
-  const { principal } = decodeJwt<{ principal?: { email?: string } }>(certificate);
-  if (!principal?.email?.startsWith(`${uid}@`)) throw new Error(`${subject} is for another user`);
 }

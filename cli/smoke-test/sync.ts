@@ -1,4 +1,4 @@
-/** The smoke test's Sync checks: getting a token, and storing and reading a record with it. */
+/** The smoke test's Sync checks: getting a token, and storing and reading records with it. */
 
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,10 +12,13 @@ import { CheckError, type Operator } from './access.ts';
 /** A user's first Sync token needs several global LWTs, and a new run would start over with a new user. */
 const SYNC_TOKEN_ATTEMPTS = 3;
 const SYNC_TOKEN_RETRY_MS = 3000;
-/** Deleting the account deletes the record. The TTL covers a run that does not get that far. */
+/** Deleting the account deletes the records. The TTL covers a run that does not get that far. */
 const RECORD_TTL_SECONDS = 600;
 
 const syncTokenSchema = z.object({ id: z.string(), key: z.string(), api_endpoint: z.string() });
+const limitsSchema = z.object({ max_post_records: z.number().positive() });
+const batchSchema = z.object({ batch: z.string() });
+const recordsSchema = z.array(z.object({ id: z.string(), payload: z.string() }));
 type SyncToken = z.infer<typeof syncTokenSchema>;
 type RequestHeaders = Readonly<Record<string, string>>;
 
@@ -54,18 +57,53 @@ async function requestToken(target: SyncTarget, headers: RequestHeaders): Promis
   }
 }
 
-export async function checkSyncRecord({ storageUrl, fetch }: SyncTarget, token: SyncToken): Promise<void> {
-  const url = new URL(`${token.api_endpoint}/storage/smoke/test`);
-  // An external node's outage must not roll back a release.
-  if (url.origin !== storageUrl)
-    throw new CheckError('skipped', `the account was assigned to the external node ${url.origin}`);
-  const send = (method: string, body: string | null) => {
-    const authorization = storageAuthorization(token, method, url);
-    return fetch(url, { method, body, headers: { authorization, 'content-type': 'application/json' } });
-  };
-  const payload = randomBytes(16).toString('hex');
-  await send('PUT', JSON.stringify({ payload, ttl: RECORD_TTL_SECONDS }));
-  const record = tryParseJson(await (await send('GET', null)).text());
+export async function checkSyncRecord(target: SyncTarget, token: SyncToken): Promise<void> {
+  const send = connectToStorage(target, token);
+  const { payload, ttl } = newRecord();
+  await send('PUT', '/storage/smoke/test', { payload, ttl });
+  const record = await send('GET', '/storage/smoke/test');
   if (!z.object({ payload: z.literal(payload) }).safeParse(record).success)
-    throw new Error(`GET ${url.pathname} returned 200, but not the record that was stored`);
+    throw new Error('GET /storage/smoke/test returned 200, but not the record that was stored');
+}
+
+/** Syncs as Firefox does, which uploads only with `POST`, and in batches of one or more requests. */
+export async function checkSyncUploads(target: SyncTarget, token: SyncToken): Promise<void> {
+  const send = connectToStorage(target, token);
+  if (!limitsSchema.safeParse(await send('GET', '/info/configuration')).success)
+    throw new Error('GET /info/configuration returned 200, but no limits');
+  const uploads = { clients: [newRecord()], tabs: [newRecord()], history: [newRecord(), newRecord()] };
+  await send('POST', '/storage/clients', uploads.clients);
+  await send('POST', '/storage/tabs?batch=true&commit=true', uploads.tabs);
+  const started = batchSchema.safeParse(await send('POST', '/storage/history?batch=true', uploads.history.slice(0, 1)));
+  if (!started.success) throw new Error('POST /storage/history started no batch');
+  const commit = `/storage/history?batch=${encodeURIComponent(started.data.batch)}&commit=true`;
+  await send('POST', commit, uploads.history.slice(1));
+  const listed = Object(await send('GET', '/info/collections'));
+  for (const [collection, records] of Object.entries(uploads)) {
+    if (!(collection in listed)) throw new Error(`GET /info/collections returned 200, but lacks ${collection}`);
+    const stored = recordsSchema.safeParse(await send('GET', `/storage/${collection}?newer=0&full=1&limit=1000`)).data;
+    if (!records.every(({ id, payload }) => stored?.some((record) => record.id === id && record.payload === payload)))
+      throw new Error(`GET /storage/${collection} returned 200, but not the records that were uploaded`);
+  }
+}
+
+function newRecord(): { readonly id: string; readonly payload: string; readonly ttl: number } {
+  return { id: randomBytes(6).toString('hex'), payload: randomBytes(16).toString('hex'), ttl: RECORD_TTL_SECONDS };
+}
+
+/** @returns a function that sends a request for a path below the user's endpoint, and parses the response. */
+function connectToStorage({ storageUrl, fetch }: SyncTarget, token: SyncToken) {
+  const { origin } = new URL(token.api_endpoint);
+  // An external node's outage must not roll back a release.
+  if (origin !== storageUrl) throw new CheckError('skipped', `the account was assigned to the external node ${origin}`);
+  return async (method: string, path: string, content?: object): Promise<unknown> => {
+    const url = new URL(token.api_endpoint + path);
+    const headers = { authorization: storageAuthorization(token, method, url), 'content-type': 'application/json' };
+    const response = await fetch(url, {
+      method,
+      headers,
+      body: content === undefined ? null : JSON.stringify(content),
+    });
+    return tryParseJson(await response.text());
+  };
 }

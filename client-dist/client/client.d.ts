@@ -117,6 +117,12 @@ export declare function createAccountsClient({ deriveCredentials, ...options }: 
         createdAt?: number;
     }>;
     devices: (sessionToken: string) => Promise<readonly Device[]>;
+    /** The commands that other devices have sent to this session's device, from `index` on. */
+    deviceCommands: (sessionToken: string, index?: number) => Promise<{
+        index: number;
+        last: boolean;
+        messages: readonly unknown[];
+    }>;
     destroyDevice: (sessionToken: string, id: string) => Promise<Record<string, never>>;
     attachedClients: (sessionToken: string) => Promise<readonly AttachedClient[]>;
     /** Signs out one of the attached clients. */

@@ -134,6 +134,8 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
         },
         putDevice: (sessionToken, device) => post('/v1/account/device', { ...device }, sessionKeys(sessionToken)),
         devices: async (sessionToken) => (await get('/v1/account/devices', sessionKeys(sessionToken))).list,
+        /** The commands that other devices have sent to this session's device, from `index` on. */
+        deviceCommands: (sessionToken, index = 0) => get(`/v1/account/device/commands?index=${index}`, sessionKeys(sessionToken)),
         destroyDevice: (sessionToken, id) => post('/v1/account/device/destroy', { id }, sessionKeys(sessionToken)),
         attachedClients: async (sessionToken) => (await get('/v1/account/attached_clients', sessionKeys(sessionToken))).list,
         /** Signs out one of the attached clients. */

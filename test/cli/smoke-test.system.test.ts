@@ -15,6 +15,7 @@ import { SYNC_SERVICE } from '../../app/domain/assignments/services.ts';
 import { checkedFetch, type Operator } from '../../cli/smoke-test/access.ts';
 import { runSmokeChecks, runSmokeTest, SMOKE_CHECKS, type SmokeResult } from '../../cli/smoke-test/smoke-test.ts';
 import { type Environment, environmentSchema } from '../../regions/schema.ts';
+import { MIXES } from '../../regions/traffic.ts';
 import { dev } from '../fixtures/regions/dev.ts';
 import { startBox } from '../support/box.ts';
 import { piclIdp } from '../support/cli/picl-idp.ts';
@@ -26,8 +27,9 @@ const cleanup = new AsyncDisposableStack();
 let aws: Awaited<ReturnType<typeof startSsmAccount>>;
 let environment: Environment;
 let url: string;
-/** The proxy's own responses, by path. */
+/** The proxy's own responses, by path or by method and path. */
 let faults: Record<string, readonly [number, string]> = {};
+let requests: string[] = [];
 
 beforeAll(async () => {
   const ports = await findPorts({ proxy: 0, accounts: 0, tokens: 0, storage: 0 });
@@ -43,7 +45,10 @@ beforeAll(async () => {
   const issued = await createNodeCertificate(ca, { address: '127.0.0.1', domainNames: ['localhost'] }, Date.now());
   const proxy = createServer({ cert: issued.certificatePem, key: issued.privateKeyPem }, (incoming, reply) => {
     const { method, url: path = '' } = incoming;
-    const fault = faults[new URL(path, url).pathname.replace(/^\/1\.5\/\d+/, '/1.5/UID')];
+    const route = path.replace(/^\/1\.5\/\d+/, '/1.5/UID');
+    requests.push(`${method} ${route}`);
+    const [routePath = ''] = route.split('?');
+    const fault = faults[`${method} ${routePath}`] ?? faults[routePath];
     if (fault !== undefined) return void reply.writeHead(fault[0]).end(fault[1]);
     const port = { '/1.0/': ports.tokens, '/1.5/': ports.storage }[path.slice(0, 5)] ?? ports.accounts;
     const headers = { ...incoming.headers, 'x-forwarded-for': '192.0.2.1' };
@@ -63,6 +68,7 @@ beforeAll(async () => {
 });
 beforeEach(() => {
   faults = {};
+  requests = [];
   aws.instances = ['i-online'];
 });
 afterAll(() => cleanup.disposeAsync());
@@ -100,10 +106,12 @@ test.each([
   faults = { '/v1/account/login': [status, 'no'] };
   expect(notPassed(await run())).toMatchObject([
     { name: 'sign in', verdict, detail: `POST /v1/account/login returned ${status} no` },
-    ...['keys', 'certificate', 'OAuth token', 'Sync token', 'Sync record'].map((name) => ({
-      name,
-      verdict: 'skipped',
-    })),
+    ...['keys', 'certificate', 'OAuth token', 'profile', 'devices', 'Sync token', 'Sync record', 'Sync uploads'].map(
+      (name) => ({
+        name,
+        verdict: 'skipped',
+      }),
+    ),
   ]);
 });
 
@@ -122,10 +130,48 @@ test.each([
   ]);
 });
 
-test('the record is skipped on an external node', async () =>
+test.each([
+  ['POST /1.5/UID/storage/tabs', 500, 'returned 500'],
+  ['POST /1.5/UID/storage/clients', 200, 'lacks clients'],
+  ['POST /1.5/UID/storage/history', 200, 'started no batch'],
+  ['GET /1.5/UID/storage/history', 200, 'not the records that were uploaded'],
+])('if only %s returns %i and does nothing, the uploads fail', async (route, status, detail) => {
+  faults = { [route]: [status, '[]'] };
+  expect(notPassed(await run())).toEqual([
+    { name: 'Sync uploads', verdict: 'failed', detail: expect.stringContaining(detail) },
+  ]);
+});
+
+test("it sends a batch, and each kind of request in today's traffic except sign-up", async () => {
+  const routes: Record<string, string> = {
+    profile: 'GET /profile/v1/profile',
+    'access-token': 'POST /v1/oauth/token',
+    devices: 'GET /v1/account/devices',
+    'device-update': 'POST /v1/account/device$',
+    'device-commands': 'GET /v1/account/device/commands',
+    'attached-clients': 'GET /v1/account/attached_clients',
+    'sync-token': 'GET /1.0/sync/1.5',
+    collections: 'GET /1.5/UID/info/collections',
+    configuration: 'GET /1.5/UID/info/configuration',
+    'clients-read': 'GET /1.5/UID/storage/clients.*full=1',
+    'tabs-write': 'POST /1.5/UID/storage/tabs.batch=true&commit=true',
+    'tabs-read': 'GET /1.5/UID/storage/tabs.*full=1',
+    'history-write': 'POST /1.5/UID/storage/history.batch=(?!true).*&commit=true',
+    'history-read': 'GET /1.5/UID/storage/history.newer=',
+    login: 'POST /v1/account/login',
+  };
+  expect(notPassed(await run())).toEqual([]);
+  const isSent = (kind: string) => kind in routes && requests.some((sent) => sent.match(`^${routes[kind]}`));
+  expect(Object.keys(MIXES.today.requests).filter((kind) => !isSent(kind))).toEqual(['sign-up']);
+});
+
+test('storage is skipped on an external node', async () => {
+  const skipped = { verdict: 'skipped', detail: `the account was assigned to the external node ${url}` };
   expect(notPassed(await run({}, 'https://us-east-1.sync.example.org'))).toEqual([
-    { name: 'Sync record', verdict: 'skipped', detail: `the account was assigned to the external node ${url}` },
-  ]));
+    { name: 'Sync record', ...skipped },
+    { name: 'Sync uploads', ...skipped },
+  ]);
+});
 
 test('a run replaces a leftover account, and deletes its own even if the API cannot', async () => {
   faults = { '/v1/account/destroy': [500, ''] };
@@ -168,5 +214,6 @@ test('the Sync token is skipped if no node accepts users', async () => {
   expect(notPassed(await run())).toMatchObject([
     { name: 'Sync token', verdict: 'skipped' },
     { name: 'Sync record', verdict: 'skipped' },
+    { name: 'Sync uploads', verdict: 'skipped' },
   ]);
 });

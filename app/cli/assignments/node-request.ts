@@ -59,7 +59,7 @@ export function storageAuthorization({ id, key }: Record<'id' | 'key', string>, 
   const mac = hawkMac(Buffer.from(key), {
     ...hawkFields,
     method,
-    resource: url.pathname,
+    resource: url.pathname + url.search,
     host: url.hostname,
     port: portOf(url),
   });

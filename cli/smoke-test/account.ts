@@ -1,0 +1,54 @@
+/** The smoke test's checks of what a signed-in Firefox asks of the accounts service. */
+
+import { createPublicKey, randomBytes, verify } from 'node:crypto';
+import { decodeJwt } from 'jose';
+import { makeBrowserIdKeyPair } from '../../app/client/browserid.ts';
+import type { AccountsClient, Session } from '../../app/client/client.ts';
+import type { PublishedKey } from '../../app/domain/browserid/support-document.ts';
+import { SYNC_SCOPE } from '../../app/domain/oauth/scopes.ts';
+import { MINUTE_MS } from '../../app/platform/durations.ts';
+
+export const FIREFOX_SYNC = { clientId: '5882386c6d801776', scope: SYNC_SCOPE };
+
+interface AccountsTarget {
+  readonly accountsUrl: string;
+  readonly fetch: typeof globalThis.fetch;
+}
+
+export async function checkCertificate(client: AccountsClient, { sessionToken, uid }: Session): Promise<void> {
+  const { publicKey } = await makeBrowserIdKeyPair();
+  const certificate = await client.signCertificate(sessionToken, { publicKey, durationMs: MINUTE_MS });
+  const publishedKeys = (await client.supportDocument())['keys'] as readonly PublishedKey[];
+  const [header, payload, signature = ''] = certificate.split('.');
+  const isSigned = publishedKeys.some(({ n, e }) => {
+    const key = createPublicKey({ key: { kty: 'RSA', n, e }, format: 'jwk' });
+    return verify('sha256', Buffer.from(`${header}.${payload}`), key, Buffer.from(signature, 'base64url'));
+  });
+  const subject = 'POST /v1/certificate/sign returned 200, but the certificate';
+  if (!isSigned) throw new Error(`${subject} is not signed by a key in /.well-known/browserid`);
+  const { principal } = decodeJwt<{ principal?: { email?: string } }>(certificate);
+  if (!principal?.email?.startsWith(`${uid}@`)) throw new Error(`${subject} is for another user`);
+}
+
+export async function checkProfile(
+  { accountsUrl, fetch }: AccountsTarget,
+  client: AccountsClient,
+  { sessionToken, uid }: Session,
+): Promise<void> {
+  const token = await client.accessToken(sessionToken, { ...FIREFOX_SYNC, scope: 'profile' });
+  const headers = { authorization: `Bearer ${token.access_token}` };
+  const profile = await (await fetch(`${accountsUrl}/profile/v1/profile`, { headers })).json();
+  if (Object(profile).uid !== uid) throw new Error("GET /profile/v1/profile returned 200, but not this user's profile");
+}
+
+export async function checkDevices(client: AccountsClient, { sessionToken }: Session): Promise<void> {
+  const availableCommands = { 'https://identity.mozilla.com/cmd/open-uri': randomBytes(16).toString('hex') };
+  const fields = { name: 'Smoke test', availableCommands };
+  const { id } = await client.putDevice(sessionToken, { ...fields, type: 'desktop' });
+  await client.putDevice(sessionToken, { ...fields, id });
+  if (!(await client.devices(sessionToken)).some((device) => device.id === id))
+    throw new Error('GET /v1/account/devices returned 200, but not the registered device');
+  if (!(await client.attachedClients(sessionToken)).some(({ isCurrentSession }) => isCurrentSession))
+    throw new Error('GET /v1/account/attached_clients returned 200, but not this session');
+  await client.deviceCommands(sessionToken);
+}
