@@ -19,6 +19,14 @@ export function tryGit(folder: string, ...args: readonly string[]): string | und
   }
 }
 
+/** @param preferred wins over the remote's default branch, if it exists */
+export function defaultBranch(folder: string, preferred?: string): string | undefined {
+  const exists = (branch: string) =>
+    tryGit(folder, 'for-each-ref', `refs/heads/${branch}`, `refs/remotes/origin/${branch}`)?.length;
+  const remoteDefault = tryGit(folder, 'symbolic-ref', '--short', 'refs/remotes/origin/HEAD')?.replace('origin/', '');
+  return [preferred, remoteDefault, 'main', 'master'].find((branch) => branch !== undefined && exists(branch));
+}
+
 /** Lists the files under `paths` that differ from a commit, including uncommitted changes. */
 export function changedFiles(folder: string, commit: string, paths: readonly string[]): readonly string[] {
   return git(folder, 'diff', '--name-only', commit, '--', ...paths)

@@ -3,11 +3,9 @@
  * snapshots.
  */
 
-import { git, readFilesAt, tryGit } from '../git.ts';
+import { defaultBranch, git, readFilesAt, tryGit } from '../git.ts';
 import { parseSnapshots, SNAPSHOTS, type Snapshots } from './snapshot.ts';
 
-/** Either may be ahead of the other, and either may have been deployed. */
-const MAIN_BRANCHES = ['origin/main', 'main'] as const;
 /** Each comparison takes up to a few seconds. */
 const UNPUSHED_BASES_MAX = 20;
 const UNSHALLOW_HINT = 'Run `git fetch --unshallow`; in GitHub Actions, give actions/checkout `fetch-depth: 0`.';
@@ -36,8 +34,9 @@ export function findBase(revision: string | undefined, folder: string): string {
   if (isShallow) throw new BaseRefused(`this clone is shallow, so the base commit is unknown. ${UNSHALLOW_HINT}`);
   const mergeBase = newestMergeBase(folder);
   if (mergeBase === undefined) {
+    const [remote, local] = mainBranches(folder);
     throw new BaseRefused(
-      `HEAD shares no history with ${MAIN_BRANCHES.join(' or ')}. Run \`git fetch origin main:refs/remotes/origin/main\`. If the main branch has another name, pass the base commit: \`git merge-base HEAD origin/BRANCH\` prints it.`,
+      `HEAD shares no history with ${remote} or ${local}. Run \`git fetch origin ${local}:refs/remotes/${remote}\`. If the main branch has another name, pass the base commit: \`git merge-base HEAD origin/BRANCH\` prints it.`,
     );
   }
   if (mergeBase !== head || tryGit(folder, 'status', '--porcelain', '--untracked-files=no') !== '') return mergeBase;
@@ -53,10 +52,10 @@ function newestMergeBase(folder: string): string | undefined {
   return tryGit(folder, 'merge-base', 'HEAD', ...tips);
 }
 
-/** Falls back to `master`, which `git init` and so `cdk init` create by default. */
+/** Either may be ahead of the other, and either may have been deployed. */
 function mainBranches(folder: string): readonly [remote: string, local: string] {
-  const hasMain = MAIN_BRANCHES.some((branch) => resolveCommit(branch, folder) !== undefined);
-  return hasMain ? MAIN_BRANCHES : ['origin/master', 'master'];
+  const branch = defaultBranch(folder, 'main') ?? 'main';
+  return [`origin/${branch}`, branch];
 }
 
 /**

@@ -15,13 +15,16 @@ export function estimate(environment: unknown): Estimate {
   const folder = mkdtempSync(join(tmpdir(), 'picl-idp-estimate-'));
   try {
     synthesizeUnchecked(readEnvironments([environment], NO_RECORDED_IMAGES, {}), folder);
-    const cost = priceEnvironment(readAssembly(folder).filter((stack) => stack.environment !== undefined));
+    const stacks = readAssembly(folder).filter((stack) => stack.environment !== undefined);
+    // An exact number would read like a limit.
+    const users = Number(priceEnvironment(stacks).users.toPrecision(1));
+    const cost = priceEnvironment(stacks, { users });
     if (cost.unknown.length > 0) throw new Error(`no price is known for ${cost.unknown.map(({ type }) => type)}`);
     const sync = cost.groups.find(({ group }) => group === SYNC_GROUP);
     return {
       dollarsAMonth: Math.round(cost.dollarsAMonth),
       syncDollarsAMonth: Math.round(sync?.dollarsAMonth ?? 0),
-      users: Math.round(cost.users),
+      users,
     };
   } finally {
     rmSync(folder, { recursive: true, force: true });

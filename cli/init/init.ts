@@ -9,12 +9,13 @@ import { EnvironmentsWrong, environmentFaults } from '../../regions/environments
 import type { Environment } from '../../regions/schema.ts';
 import { PRICES_REGION } from '../cost/prices.ts';
 import { isSample, loadEnvironmentsWithoutImages } from '../project/environments.ts';
-import { findDependentProject, isClone } from '../project/root.ts';
+import { findDependentProject, findInstalledPackage, isClone } from '../project/root.ts';
 import { promptOnTerminal } from '../this-process.ts';
 import { collectAnswers, type InitOptions } from './answers.ts';
 import { buildEnvironment, type Estimate, withBudget } from './environment.ts';
 import { createProject, planProject } from './project.ts';
 import { chooseNames, LIST_FILE, readList, withEnvironment } from './register.ts';
+import { readRepository } from './repository.ts';
 import { conflictingSamples, declareNeverDeployed } from './samples.ts';
 import { environmentSource } from './source.ts';
 import { inTransaction, type Run, writeFile } from './transaction.ts';
@@ -23,7 +24,8 @@ type Place = 'clone' | 'project' | 'empty';
 
 export async function init(options: InitOptions, output: Output): Promise<void> {
   const place = findPlace();
-  const paths = ['regions', ...(place === 'empty' ? ['test', ...planProject()] : ['test/stacks'])];
+  const repository = place === 'empty' ? readRepository() : undefined;
+  const paths = ['regions', ...(repository ? ['test', ...planProject(repository)] : ['test/stacks'])];
   if (place === 'clone') paths.push('docs');
   const listed = place === 'empty' ? [] : loadListed(output);
   const own = listed.filter((other) => !isSample(other));
@@ -34,7 +36,10 @@ export async function init(options: InitOptions, output: Output): Promise<void> 
   if (errors.length > 0) throw new EnvironmentsWrong(errors);
   const samples = conflictingSamples(draft, listed);
 
-  const written = await inTransaction(paths, (run) => write(draft, { place, samples, run }));
+  const written = await inTransaction(paths, async (run) => {
+    if (repository) notes.push(...(await createProject(run, repository)));
+    return write(draft, { place, samples, run });
+  });
   const { file, environment, cost, isListed } = written;
   for (const { name } of samples)
     notes.push(`The sample ${name} conflicts with it, so ${LIST_FILE} no longer lists it.`);
@@ -47,7 +52,7 @@ export async function init(options: InitOptions, output: Output): Promise<void> 
   const lines = [
     `Wrote ${file}${place === 'empty' ? ', in a new project with a snapshot test and a GitHub workflow' : ''}.`,
     ...notes,
-    `${name} costs about ${dollars(cost.dollarsAMonth)} a month for ${cost.users.toLocaleString('en-US')} users, at ${PRICES_REGION} prices. Its budget is ${dollars(budget)}.`,
+    `${name} costs about ${dollars(cost.dollarsAMonth)} a month at ${PRICES_REGION} prices, with ${cost.users.toLocaleString('en-US')} users as an example. Its budget is ${dollars(budget)}.`,
     `Anyone can sign up at https://${environment.accountsName}/pages/ unless you change signUp.`,
     '\nRead the file, then run:',
     ...next.map((command) => `  ${command}`),
@@ -79,11 +84,10 @@ interface WriteOptions {
 }
 
 async function write(draft: Environment, { place, samples, run }: WriteOptions) {
-  if (place === 'empty') await createProject(run);
   // Only the project's own copy of the package is sure to find the CDK.
   const piclIdp = [
     process.execPath,
-    join(place === 'empty' ? 'node_modules/picl-idp' : PACKAGE_ROOT, 'bin/picl-idp.cjs'),
+    join(place === 'empty' ? findInstalledPackage('.') : PACKAGE_ROOT, 'bin/picl-idp.cjs'),
   ];
   const priced = await run('Estimating the cost', [...piclIdp, 'init', '--estimate', JSON.stringify(draft)]);
   const cost: Estimate = JSON.parse(priced);

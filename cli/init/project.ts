@@ -1,20 +1,23 @@
 /** Creates a CDK app that depends on this package, in an empty folder. */
 
 import { cpSync, existsSync, readdirSync, readFileSync } from 'node:fs';
-import { basename, join, relative, resolve } from 'node:path';
+import { basename, dirname, isAbsolute, join, normalize, relative, resolve } from 'node:path';
 import { PACKAGE_ROOT } from '../../lib/package-root.ts';
 import { tryGit } from '../git.ts';
 import { isClone, readOptionalJson, requireBuiltPackage } from '../project/root.ts';
 import { LIST_FILE } from './register.ts';
+import { PACKAGE_MANAGERS, type Repository } from './repository.ts';
 import { type Run, writeFile } from './transaction.ts';
+import { workflowPath, workflowSource } from './workflow.ts';
 
-const WORKFLOW = '.github/workflows/picl-idp.yml';
-/** What `npm install`, `git init` and a new repository on GitHub leave in a folder. */
-const ALLOWED_ENTRY = /^(\..*|node_modules|package(-lock)?\.json|README.*|LICENSE.*|.*\.tgz)$/;
+/** What installing the package, `git init` and a new repository on GitHub leave in a folder. */
+const ALLOWED_ENTRY = /^(\..*|node_modules|vendor|package\.json|bunfig\.toml|README.*|LICENSE.*|.*\.tgz)$/;
+const LOCKFILES = PACKAGE_MANAGERS.flatMap(({ lockfiles }) => lockfiles);
 const TOOLS = ['@types/node', 'aws-cdk', 'aws-cdk-lib', 'constructs', 'typescript'];
 /** `picl-idp start` keeps its keys and accounts in `data`. */
 const IGNORED = ['node_modules/', 'cdk.out/', '.cdk.out-*/', '/data/', '/.env'];
-const TARBALL = /^file:(.*\.tgz)$/;
+/** Yarn and Bun omit the prefix. */
+const TARBALL = /^(?:file:)?([^:]*\.tgz)$/;
 
 const json = (value: object) => `${JSON.stringify(value, null, 2)}\n`;
 const readPackage = (folder: string) => readOptionalJson(join(folder, 'package.json'));
@@ -55,56 +58,32 @@ test('the templates match test/stacks/snapshots: npx picl-idp snapshots updates 
   execSync('npx picl-idp snapshots --check', { stdio: 'inherit' });
 });
 `,
-  [WORKFLOW]: `# Tests the snapshots, describes what a pull request changes on AWS, and rejects changes that lose data.
-name: picl-idp
-
-on:
-  pull_request:
-  push:
-    branches: [main]
-
-permissions:
-  contents: read
-
-jobs:
-  test:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 20
-    steps:
-      - uses: actions/checkout@v5
-        with:
-          fetch-depth: 0
-          persist-credentials: false
-      - uses: actions/setup-node@v5
-        with:
-          node-version: 24
-      - run: npm ci
-      - run: npm test
-      # HEAD is GitHub's test merge, whose first parent is the tip of the target branch.
-      - if: github.event_name == 'pull_request'
-        run: npx picl-idp review HEAD^1 >> "$GITHUB_STEP_SUMMARY"
-      - if: \${{ !cancelled() && github.event_name == 'pull_request' }}
-        run: npx picl-idp guard --base HEAD^1
-`,
 };
 
 /**
  * @returns the paths that `createProject` creates or changes.
  * @throws Error if the folder is not empty, or this copy of the package lacks the library.
  */
-export function planProject(): readonly string[] {
-  const others = [...readdirSync('.').filter((name) => !ALLOWED_ENTRY.test(name)), ...[WORKFLOW].filter(existsSync)];
-  if (others.length > 0)
-    throw new Error(`${resolve()} has ${others[0]}: run init in an empty folder, or in the root of a clone or project`);
+export function planProject(repository: Repository): readonly string[] {
+  const workflow = workflowPath(repository);
+  const isAllowed = (name: string) => ALLOWED_ENTRY.test(name) || LOCKFILES.includes(name);
+  const [other] = readdirSync('.').filter((name) => !isAllowed(name));
+  if (other !== undefined)
+    throw new Error(`${resolve()} has ${other}: run init in an empty folder, or in the root of a clone or project`);
+  if (existsSync(workflow)) throw new Error(`${resolve(workflow)} exists, and init would replace it: rename it first`);
   if (!isClone(PACKAGE_ROOT)) requireBuiltPackage();
-  const created = ['node_modules', '.git', '.github', 'cdk.out'].filter((path) => !existsSync(path));
-  return [...created, ...Object.keys(FILES), 'bin', 'vendor', 'package.json', 'package-lock.json', '.gitignore'];
+  const folders = ['node_modules', '.git', 'cdk.out', dirname(workflow), dirname(dirname(workflow))];
+  const lockfiles = LOCKFILES.map((name) => join(repository.lockfileFolder, name));
+  const files = [...Object.keys(FILES), workflow, 'package.json', ...lockfiles, '.gitignore'];
+  return [...folders.filter((path) => !existsSync(path)), ...files, 'bin', 'vendor'];
 }
 
-export async function createProject(run: Run): Promise<void> {
+/** @returns what the user must know about the workflow. */
+export async function createProject(run: Run, repository: Repository): Promise<readonly string[]> {
+  const workflow = workflowPath(repository);
   for (const [path, text] of Object.entries(FILES)) writeFile(path, text);
-  const ignored = existsSync('.gitignore') ? `${readFileSync('.gitignore', 'utf8').trimEnd()}\n` : '';
-  writeFile('.gitignore', `${ignored}${IGNORED.join('\n')}\n`);
+  writeFile(workflow, workflowSource(repository));
+  addToGitignore(IGNORED);
   const existing = readPackage('.');
   const tested = readPackage(PACKAGE_ROOT).devDependencies;
   const missing = TOOLS.filter((name) => !existing.dependencies?.[name]).map((name) => [name, tested[name]]);
@@ -114,20 +93,40 @@ export async function createProject(run: Run): Promise<void> {
   if (!existing.scripts?.test || existing.scripts.test.includes('no test specified'))
     manifest.scripts = { ...existing.scripts, test: 'tsc && node --test' };
   const field = existing.devDependencies?.['picl-idp'] ? 'devDependencies' : 'dependencies';
-  const spec = existing[field]?.['picl-idp'] ?? (await findOwnSpec(run));
-  manifest[field] = { ...manifest[field], 'picl-idp': withTarballInProject(spec) };
+  const spec = withTarballInProject(existing[field]?.['picl-idp'] ?? (await findOwnSpec(run)));
+  manifest[field] = { ...manifest[field], 'picl-idp': spec };
   writeFile('package.json', json(manifest));
-  await run('Installing the dependencies', ['npm', 'install', '--no-audit', '--no-fund']);
+  await run('Installing the dependencies', repository.packageManager.install);
   // Without git the project still deploys, and `review` says what it needs.
-  if (tryGit('.', 'rev-parse', '--git-dir') === undefined) tryGit('.', 'init', '--initial-branch=main');
+  if (repository.root === undefined) tryGit('.', 'init', `--initial-branch=${repository.branch}`);
+  const tarball = TARBALL.exec(spec)?.[1];
+  keepInGit([...Object.keys(FILES), ...LOCKFILES.filter(existsSync), ...(tarball ? [normalize(tarball)] : [])]);
+  return [
+    `${workflow} checks pull requests, and pushes to ${repository.branch}.`,
+    ...(tarball === undefined
+      ? [`It installs picl-idp from ${spec}. If GitHub's runners cannot reach that, install a tarball instead.`]
+      : []),
+  ];
+}
+
+function addToGitignore(lines: readonly string[]): void {
+  const existing = existsSync('.gitignore') ? `${readFileSync('.gitignore', 'utf8').trimEnd()}\n` : '';
+  writeFile('.gitignore', `${existing}${lines.join('\n')}\n`);
+}
+
+/** Adds exceptions to patterns such as `*.tgz`, `vendor/` or `bin/`, without which no other checkout could be built. */
+function keepInGit(files: readonly string[]): void {
+  // Git does not look into an ignored folder, so a folder comes before its file.
+  for (const path of new Set(files.flatMap((file) => [dirname(file), file])))
+    if (path !== '.' && tryGit('.', 'check-ignore', path) !== undefined) addToGitignore([`!/${path}`]);
 }
 
 /** Copies a tarball from outside the project to `vendor`, so that `npm ci` finds it on other hosts. */
 function withTarballInProject(spec: string): string {
   const tarball = TARBALL.exec(spec)?.[1];
-  if (tarball === undefined || !relative('.', tarball).startsWith('..')) return spec;
+  if (tarball === undefined || (!isAbsolute(tarball) && !relative('.', tarball).startsWith('..'))) return spec;
   const copy = `vendor/${basename(tarball)}`;
-  cpSync(tarball, copy);
+  if (resolve(tarball) !== resolve(copy)) cpSync(tarball, copy);
   return `file:${copy}`;
 }
 
@@ -140,7 +139,8 @@ async function findOwnSpec(run: Run): Promise<string> {
   }
   // For example the folder in which `npx` installed it.
   const installedIn = resolve(PACKAGE_ROOT, '../..');
-  const spec: string | undefined = readPackage(installedIn).dependencies?.['picl-idp'];
+  const { dependencies, devDependencies } = readPackage(installedIn);
+  const spec: string | undefined = dependencies?.['picl-idp'] ?? devDependencies?.['picl-idp'];
   if (spec === undefined) throw new Error('first install picl-idp in this folder: npm install TARBALL_OR_GIT_URL');
   return spec.startsWith('file:') ? `file:${resolve(installedIn, spec.slice('file:'.length))}` : spec;
 }

@@ -10,7 +10,7 @@ const ATTEMPTS_MAX = 5;
 
 export const lowerCase = z.string().toLowerCase();
 export const domainName = lowerCase
-  .overwrite((text) => text.replace(/\.$/, ''))
+  .overwrite((text) => text.replace(/^https?:\/\//, '').replace(/\.?\/?$/, ''))
   .pipe(environmentSchema.shape.accountsName);
 export const splitList = (text: string) => text.split(/[\s,]+/).filter(Boolean);
 export const oneOf = <const Value extends string>(...values: Value[]) =>

@@ -34,14 +34,18 @@ export function requireProjectRoot(command: string): void {
     );
 }
 
+/** A workspace has its packages in a folder further up. @throws Error if there is none. */
+export function findInstalledPackage(root: string): string {
+  try {
+    return dirname(createRequire(resolve(root, 'package.json')).resolve('picl-idp/package.json'));
+  } catch (cause) {
+    throw new Error(`picl-idp is not in the node_modules of ${resolve(root)}: run npm install there`, { cause });
+  }
+}
+
 /** @throws Error unless this is the project's copy of the package. Another copy may have another release. */
 export function requireOwnPackage(root: string): void {
-  let installed: string | undefined;
-  try {
-    installed = dirname(createRequire(join(root, 'package.json')).resolve('picl-idp/package.json'));
-  } catch (cause) {
-    throw new Error(`picl-idp is not installed in ${root}: run npm install there`, { cause });
-  }
+  const installed = findInstalledPackage(root);
   if (installed !== PACKAGE_ROOT)
     throw new Error(`this picl-idp is in ${PACKAGE_ROOT}, but the project uses ${installed}: run npx picl-idp`);
   requireBuiltPackage();

@@ -183,7 +183,7 @@ describe('without credentials', () => {
     const answers = await answersTo({
       ...{
         name: ' Team ',
-        domain: 'IDP.Example.com.',
+        domain: 'https://IDP.Example.com./',
         size: 'Box',
         regions: ['US-EAST-1,'],
         mailbox: 'Ops@example.com',

@@ -1,0 +1,106 @@
+/** Tests how a new project fits into the repository around it, with real git. No package is installed. */
+
+import { execFileSync } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
+import { delimiter, join, resolve } from 'node:path';
+import { beforeEach, expect, test } from '@jest/globals';
+import { git } from '../../../cli/git.ts';
+import { writeFile } from '../../../cli/init/transaction.ts';
+import { tempDir } from '../../support/temp-dir.ts';
+
+const PROGRAM = `const { readRepository } = await import('${resolve('cli/init/repository.ts')}');
+  const { createProject, planProject } = await import('${resolve('cli/init/project.ts')}');
+  const [repository, commands] = [readRepository(), []];
+  planProject(repository);
+  const notes = await createProject(async (_, command) => commands.push(command.join(' ')), repository);
+  console.log(JSON.stringify({ notes, commands }));`;
+let root: string;
+let programs: string;
+
+const put = (path: string, content: string | object = '') =>
+  writeFile(join(root, path), typeof content === 'string' ? content : JSON.stringify(content));
+const read = (path: string) => readFileSync(join(root, path), 'utf8');
+const run = (folder: string, [program = '', ...args]: string[], variables = {}) => {
+  const env = { ...process.env, PATH: `${programs}${delimiter}${process.env['PATH']}`, ...variables };
+  return String(execFileSync(program, args, { cwd: join(root, folder), env, stdio: 'pipe' }));
+};
+const createIn = (folder: string, spec = 'file:vendor/picl-idp.tgz') => {
+  put(join(folder, 'package.json'), { dependencies: { 'picl-idp': spec } });
+  put(join(folder, 'vendor/picl-idp.tgz'));
+  return JSON.parse(run(folder, [process.execPath, '--no-warnings', '--input-type=module', '--eval', PROGRAM]));
+};
+const addProgram = (name: string, script: string) => {
+  writeFile(join(programs, name), `#!/bin/sh\n${script}\n`);
+  execFileSync('chmod', ['+x', join(programs, name)]);
+};
+const commit = () => {
+  git(root, 'add', '--all');
+  git(root, '-c', 'user.name=x', '-c', 'user.email=x@localhost', 'commit', '--allow-empty', '--message', 'change');
+};
+
+beforeEach(() => {
+  [root, programs] = [tempDir(), tempDir()];
+  git(root, 'init', '--initial-branch=trunk');
+});
+
+test("in a subfolder, the workflow is at the repository's root, and follows its branch", () => {
+  const { notes } = createIn('infra/idp');
+  expect(notes).toEqual(['../../.github/workflows/picl-idp-idp.yml checks pull requests, and pushes to trunk.']);
+  expect(read('.github/workflows/picl-idp-idp.yml')).toMatch(
+    /branches: \["trunk"\].*working-directory: "infra\/idp".*npm ci\n +working-directory: "infra\/idp"/s,
+  );
+  expect(existsSync(join(root, 'infra/idp/.github'))).toBe(false);
+});
+
+test.each([
+  ['npm', 'package.json', { workspaces: ['packages/*'] }, 'npm ci'],
+  ['pnpm', 'pnpm-workspace.yaml', "packages:\n  - 'packages/*'\n", 'pnpm install --frozen-lockfile'],
+])('in a workspace of %s, the workflow installs at the root', (program, file, content, install) => {
+  addProgram('pnpm', '');
+  put(file, content);
+  expect(createIn('packages/idp').commands).toEqual([expect.stringMatching(`^${program} install`)]);
+  expect(read('.github/workflows/picl-idp-idp.yml')).toContain(`${install}\n        working-directory: "."`);
+});
+
+test.each([
+  ['yarn', 'yarn.lock'],
+  ['bun', 'bun.lockb'],
+])('a project of %s keeps its package manager', (program, lockfile) => {
+  addProgram(program, '');
+  put(lockfile);
+  expect(createIn('.').commands).toEqual([`${program} install`]);
+});
+
+test('files that the repository would ignore are committed, but no others', () => {
+  put('.gitignore', '*.tgz\nvendor/\nbin/\npackage-lock.json\n');
+  for (const path of ['idp/package-lock.json', 'other/bin/tool']) put(path);
+  createIn('idp');
+  commit();
+  const files = git(root, 'ls-files').split('\n');
+  expect(files).toEqual(expect.arrayContaining(['idp/vendor/picl-idp.tgz', 'idp/bin/app.ts', 'idp/package-lock.json']));
+  expect(files).not.toContain('other/bin/tool');
+});
+
+test('a folder that the repository ignores gets a repository of its own', () => {
+  put('.gitignore', '*\n');
+  createIn('idp');
+  expect(read('idp/.github/workflows/picl-idp.yml')).toContain('branches: ["main"]');
+  expect(existsSync(join(root, 'idp/.git'))).toBe(true);
+});
+
+test("a git URL comes with a note, because GitHub's runners may not reach it", () =>
+  expect(createIn('.', 'git+ssh://git@git.example.org/picl-idp.git').notes[1]).toContain('runners cannot reach'));
+
+test('the workflow passes on the commit that adds the project, and guards each later one', () => {
+  addProgram('npx', 'echo "$@"');
+  commit();
+  createIn('idp');
+  put('idp/test/stacks/snapshots/prod/us-east-1-box.json');
+  commit();
+  const [, script = ''] = read('.github/workflows/picl-idp-idp.yml').split('run: |\n');
+  const guard = (BASE: string) =>
+    run('idp', ['bash', '-ec', script], { BASE, GITHUB_STEP_SUMMARY: join(programs, 'summary') });
+  for (const base of ['HEAD^1', '0'.repeat(40)]) expect(guard(base)).toContain('Nothing was compared');
+  commit();
+  expect(guard('HEAD^1')).toBe('picl-idp guard --base HEAD^1\n');
+});
