@@ -4,25 +4,22 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import { App, Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import type * as z from 'zod';
 import { type Environments, readEnvironments, readEnvironmentsWithoutImages } from '../../regions/environments.ts';
 import { NO_RECORDED_IMAGES, readImagesFile, readReleaseFiles } from '../../regions/releases.ts';
-import type { environmentSchema } from '../../regions/schema.ts';
 import { packagedRelease } from '../package-root.ts';
 import { BaseStack, useSeparateBootstrap } from '../stacks/base-stack.ts';
 import { RegionStack } from '../stacks/region-stack.ts';
 import { createTopology } from '../stacks/topology.ts';
+import { type EnvironmentProps, withDefaults } from './defaults.ts';
 import { environmentsToSynthesize, REPORT_VARIABLE, STACK_LIST_FILE } from './protocol.ts';
 import { type EnvironmentResources, importResources } from './resources.ts';
 
+export type { EnvironmentConfig, EnvironmentProps, RegionProps, ZoneProps } from './defaults.ts';
 export type { EnvironmentResources, ServiceName } from './resources.ts';
-
-/** The definition of one environment: its account, regions, domain names and size. */
-export type EnvironmentConfig = z.input<typeof environmentSchema>;
 
 export interface IdentityServiceProps {
   /** All environments of the project, because those with recorded images share the stacks that bake them. */
-  readonly environments: readonly EnvironmentConfig[];
+  readonly environments: readonly EnvironmentProps[];
   /**
    * The absolute path of the folder with `cdk.json`. Bakes record their AMIs in its `regions` folder.
    * @default - none; required if an environment has `images: 'recorded'`
@@ -49,14 +46,15 @@ export interface IdentityService {
  */
 export function addIdentityService(app: App, props: IdentityServiceProps): IdentityService {
   checkArguments(app, props);
+  const environments = props.environments.map(withDefaults);
   const reportFile = process.env[REPORT_VARIABLE];
   if (reportFile !== undefined) {
-    writeFileSync(reportFile, JSON.stringify(props.environments));
+    writeFileSync(reportFile, JSON.stringify(environments));
     process.exit(0);
   }
   const loaded = environmentsToSynthesize(
-    () => readWithImages(props),
-    () => readEnvironmentsWithoutImages(props.environments),
+    () => readWithImages(environments, props.projectRoot),
+    () => readEnvironmentsWithoutImages(environments),
   );
   useSeparateBootstrap(app);
   createTopology(app, loaded, packagedRelease());
@@ -93,8 +91,8 @@ function checkArguments(app: App, props: IdentityServiceProps): void {
     throw new TypeError(`environments: got ${JSON.stringify(props?.environments)}, allowed: a list of at least one`);
 }
 
-function readWithImages({ environments, projectRoot }: IdentityServiceProps): Environments {
-  if (!environments.some((environment) => environment?.images === 'recorded'))
+function readWithImages(environments: readonly unknown[], projectRoot: string | undefined): Environments {
+  if (!environments.some((environment) => Object(environment).images === 'recorded'))
     return readEnvironments(environments, NO_RECORDED_IMAGES, {});
   if (projectRoot === undefined || !isAbsolute(projectRoot) || !existsSync(join(projectRoot, 'cdk.json')))
     throw new RangeError(

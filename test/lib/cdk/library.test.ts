@@ -55,6 +55,30 @@ test("the stacks are a clone's, whatever the app's flags, metadata options, boot
   expect(assemble(app)).toEqual(assemble(clone));
 });
 
+test('a box needs six fields, and gets the templates of its complete definition', () => {
+  const { name, account, publicZone, operatorsMailbox, shape } = dev;
+  const zone = { name: 'us-east-1d', id: 'use1-az4' };
+  const short = { name, account, publicZone, operatorsMailbox, shape, regions: [{ name: 'us-east-1', zones: [zone] }] };
+  // A deployed network would be replaced if this address range or slot ever changed.
+  const regions = [{ name: 'us-east-1', cidr: '10.144.0.0/16', zones: [{ ...zone, slot: 3 }], ringNodes: [] }];
+  const complete = { ...dev, regions, keepsData: true, budgetDollarsAMonth: 50 };
+  const [shortApp, completeApp] = [newApp(), newApp()];
+  addIdentityService(shortApp, { environments: [short] });
+  addIdentityService(completeApp, { environments: [complete] });
+  expect(assemble(shortApp)).toEqual(assemble(completeApp));
+});
+
+test('a cluster still needs its budget, and an invalid field is named', () => {
+  const { budgetDollarsAMonth: _, ...withoutBudget } = loadtest;
+  expect(() => addIdentityService(newApp(), { environments: [withoutBudget] })).toThrow(
+    'loadtest.budgetDollarsAMonth: is missing',
+  );
+  const invalid = { ...dev, mail: null, regions: [{ name: 'us-east-1', zones: [null] }, null] } as never;
+  expect(() => addIdentityService(newApp(), { environments: [invalid] })).toThrow(
+    /dev.regions\[0\].zones\[0\].name: is missing/,
+  );
+});
+
 test('an imported role, security group, VPC and topic put their resources into the importing stack', () => {
   const app = newApp({ context: { '@aws-cdk/core:defaultCrossStackReferences': 'strong' } });
   const idp = addIdentityService(app, { environments: [loadtest] });
