@@ -1,21 +1,26 @@
-/** `npm run destroy -- ENV`: lists what will be deleted and retained, then deletes all of an environment's stacks. */
+/** `picl-idp destroy ENV`: lists what will be deleted and retained, then deletes all of an environment's stacks. */
 
 import { createInterface } from 'node:readline/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
+import { explain } from '../app/cli/explain.ts';
 import { EXIT_FAILURE, EXIT_OK } from '../app/cli/options.ts';
-import { requireAccount } from './account.ts';
+import { requireAccount, WrongAccount } from './account.ts';
 import { type AssembledStack, accountAndRegionOf, readAssembly, resourcesOf, stacksOf } from './assembly.ts';
+import { DeployRefused } from './deploy/context.ts';
+import { findStacks, requireNamedRegions, requireTags, searchOtherRegions } from './deploy/environment-stacks.ts';
+import { acquireLock, type Lock } from './deploy/lock.ts';
 import { requireWriterInPrimary } from './destroy/aurora.ts';
 import { deleteStacks } from './destroy/delete-stacks.ts';
 import { removeLogGroups } from './destroy/log-groups.ts';
-import { findDeletionBlocker, lostResources, retainedResources } from './destroy/plan.ts';
-import { assemblyOption } from './options.ts';
+import { findDeletionBlocker, lostResources, retainedResources, stacksToDelete } from './destroy/plan.ts';
+import { synthesizeWorkingTree } from './topology/synthesize-now.ts';
 
 interface Options {
-  readonly assembly: string;
+  readonly assembly?: string;
   readonly yes: boolean;
   readonly dryRun: boolean;
+  readonly unlock: boolean;
 }
 
 await new Command('picl-idp destroy')
@@ -25,46 +30,91 @@ await new Command('picl-idp destroy')
   .argument('<environment>', 'for example loadtest')
   .option('--yes', 'skip the confirmation prompt', false)
   .option('--dry-run', 'only list what would be deleted and retained', false)
-  .addOption(assemblyOption())
+  .option('--unlock', 'take over the lock of a deploy or destroy that was killed', false)
+  .option('--assembly <folder>', 'use this output of `npx picl-idp synth` instead of the current sources')
   .addHelpText(
     'after',
-    '\nSafe to run again after an interruption or a partial failure. Exits with code 0 once all stacks are deleted.',
+    '\nSafe to run again after an interruption or a partial failure. Exits with code 0 once no stack is left.',
   )
   .action(async (environment: string, options: Options) => {
     process.exitCode = await destroy(environment, options).catch((error: unknown) => {
-      console.error(`destroy: ${formatErrorChain(error)}`);
+      console.error(
+        `destroy: ${error instanceof DeployRefused ? `cannot delete ${environment}: ` : ''}${explain(error)}`,
+      );
       return EXIT_FAILURE;
     });
   })
   .parseAsync();
 
-async function destroy(environment: string, { assembly, yes, dryRun }: Options): Promise<number> {
-  const stacks = stacksOf(readAssembly(assembly), environment);
-  const protectionReason = findDeletionBlocker(stacks);
-  if (protectionReason !== undefined && !dryRun) {
-    console.error(`destroy: cannot delete ${environment}: ${protectionReason}`);
-    return EXIT_FAILURE;
-  }
-  printPlan(environment, stacks);
-  if (dryRun) return EXIT_OK;
-  if (!yes && (await promptLine(`Type ${environment} to delete it: `)) !== environment) {
-    console.error(`destroy: nothing was deleted, since "${environment}" was not typed`);
-    return EXIT_FAILURE;
-  }
-  await requireAccount(accountAndRegionOf(stacks));
-  await requireWriterInPrimary(environment, stacks);
-  const remaining = await deleteStacks({ stacks, log: console.log, sleep, now: Date.now });
-  if (remaining.length === 0) {
-    await removeLogGroups(stacks, console.log);
-    console.log(`${environment} is deleted`);
-    return EXIT_OK;
-  }
-  console.error(`destroy: ${remaining.length} of ${stacks.length} stacks were not deleted: ${remaining.join(', ')}`);
-  return EXIT_FAILURE;
+async function destroy(environment: string, { assembly, yes, dryRun, unlock }: Options): Promise<number> {
+  const sources = stacksOf(assembly === undefined ? synthesizeWorkingTree() : readAssembly(assembly), environment);
+  if (dryRun) return previewDeletion(environment, sources);
+  requireUnprotected(sources);
+  await requireAccount(accountAndRegionOf(sources));
+  // The lock is in the primary region.
+  const { region } = sources.find(({ layer }) => layer === 'secrets') ?? accountAndRegionOf(sources);
+  await using cleanup = new AsyncDisposableStack();
+  const lock = cleanup.adopt(await acquireLock(environment, region, unlock), (held) => held.release());
+  releaseOnSignals(lock);
+  const deployed = await readDeployed(environment, sources);
+  requireUnprotected(deployed);
+  printPlan(environment, sources, deployed);
+  if (!yes && (await promptLine(`Type ${environment} to delete it: `)) !== environment)
+    throw new Error(`nothing was deleted, since "${environment}" was not typed`);
+  await requireWriterInPrimary(environment, deployed);
+  await lock.assertHeld();
+  const stacks = stacksToDelete(sources, deployed);
+  const sleepWhileLocked = (ms: number) => sleep(ms).then(lock.assertHeld);
+  const failed = await deleteStacks({ stacks, log: console.log, sleep: sleepWhileLocked, now: Date.now });
+  const remaining = failed.length > 0 ? failed : (await readDeployed(environment, sources)).map(({ name }) => name);
+  if (remaining.length > 0)
+    throw new Error(`${remaining.length} of ${stacks.length} stacks were not deleted: ${remaining.join(', ')}`);
+  await removeLogGroups(stacks, console.log);
+  console.log(`${environment} is deleted`);
+  return EXIT_OK;
 }
 
-function printPlan(environment: string, stacks: readonly AssembledStack[]): void {
-  const { account } = accountAndRegionOf(stacks);
+async function previewDeletion(environment: string, sources: readonly AssembledStack[]): Promise<number> {
+  try {
+    await requireAccount(accountAndRegionOf(sources));
+  } catch (error) {
+    if (!(error instanceof WrongAccount)) throw error;
+    console.error(`warning: this lists the sources instead of the account: ${explain(error)}`);
+    printPlan(environment, sources, sources);
+    return EXIT_OK;
+  }
+  printPlan(environment, sources, await readDeployed(environment, sources));
+  return EXIT_OK;
+}
+
+/** @throws DeployRefused if a stack lacks its tag, or is in a region that the sources do not name. */
+async function readDeployed(
+  environment: string,
+  sources: readonly AssembledStack[],
+): Promise<readonly AssembledStack[]> {
+  const regions = sources.map(({ region }) => region);
+  const found = await findStacks(environment, regions, sources);
+  requireTags(found, sources);
+  requireNamedRegions(found.stacks, sources);
+  for (const warning of await searchOtherRegions(environment, regions, found)) console.error(`warning: ${warning}`);
+  return found.stacks;
+}
+
+function requireUnprotected(stacks: readonly AssembledStack[]): void {
+  const blocker = findDeletionBlocker(stacks);
+  if (blocker !== undefined) throw new DeployRefused(blocker);
+}
+
+function releaseOnSignals(lock: Lock): void {
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'])
+    process.once(signal, () => {
+      console.error(`destroy: stopped by ${signal}. Deletions go on in AWS, so run this again to finish`);
+      void lock.release().finally(() => process.exit(EXIT_FAILURE));
+    });
+}
+
+function printPlan(environment: string, sources: readonly AssembledStack[], stacks: readonly AssembledStack[]): void {
+  const { account } = accountAndRegionOf(sources);
   console.log(`${environment} in account ${account}: ${stacks.length} stacks, ${resourcesOf(stacks).length} resources`);
   console.log(['Permanently deleted:', ...lostResources(stacks).map((line) => `  ${line}`)].join('\n'));
   console.log(['Retained:', ...retainedResources(stacks).map((line) => `  ${line}`), ''].join('\n'));
@@ -79,10 +129,4 @@ async function promptLine(question: string): Promise<string | undefined> {
   } finally {
     terminal.close();
   }
-}
-
-/** Joins the messages of an error and its causes. */
-function formatErrorChain(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  return error.cause === undefined ? error.message : `${error.message}: ${formatErrorChain(error.cause)}`;
 }

@@ -4,7 +4,7 @@
 
 import type { CloudWatchLogsClient } from '@aws-sdk/client-cloudwatch-logs';
 import { timeoutOptions } from '../app/cli/aws.ts';
-import { type AssembledStack, asArray, asObject, resourcesOf, type TemplateValue } from './assembly.ts';
+import { type AssembledStack, asArray, asObject, isRetained, resourcesOf, type TemplateValue } from './assembly.ts';
 
 /** A log group's full name, or only its prefix if the suffix is generated when the stack is created. */
 export interface LogGroupName {
@@ -12,9 +12,12 @@ export interface LogGroupName {
   readonly isFullName: boolean;
 }
 
-export function logGroupNames(stacks: readonly AssembledStack[]): readonly LogGroupName[] {
+export function logGroupNames(
+  stacks: readonly AssembledStack[],
+  { skipRetained = false } = {},
+): readonly LogGroupName[] {
   return resourcesOf(stacks, 'AWS::Logs::LogGroup').flatMap(({ resource }) =>
-    parseLogGroupName(resource.Properties?.['LogGroupName']),
+    skipRetained && isRetained(resource) ? [] : parseLogGroupName(resource.Properties?.['LogGroupName']),
   );
 }
 

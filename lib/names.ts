@@ -7,6 +7,28 @@
 import { primaryRegion } from '../regions/derived.ts';
 import type { Environment, Region, RingNode } from '../regions/schema.ts';
 
+/**
+ * Layers group resources by how often they change and what their deletion would lose. A layer may depend only on
+ * earlier layers.
+ */
+export const LAYERS = [
+  'lifetime',
+  'network',
+  'secrets',
+  'peering',
+  'images',
+  'logs',
+  'data',
+  'mysql',
+  'syncdb',
+  'services',
+  'sync',
+  'edge',
+  'generators',
+  'monitoring',
+  'box',
+] as const;
+
 /** For example `prod-us-east-1-data`. */
 export function stackName({ name }: Environment, region: Pick<Region, 'name'>, layer: string): string {
   return `${name}-${region.name}-${layer}`;
@@ -276,3 +298,5 @@ export const BACKUP_TAG = 'picl-idp:backup';
 export function backupTagValue({ name }: Environment): string {
   return `${name}/ring`;
 }
+
+export const ENVIRONMENT_TAG = 'picl-idp:environment';

@@ -76,7 +76,7 @@ export const MOVED_FILES: Readonly<Record<Lane, Partial<Record<Part, readonly st
       'test/app/platform/process-cluster.system.test.ts',
       'test/app/services/syncstorage/firefox.system.test.ts',
       'test/cli/{backups,cassandra,destroy,images,init}/**',
-      'test/cli/deploy/{box,failed-creation,refusals}.system.test.ts',
+      'test/cli/deploy/{account-picture,box,failed-creation,refusals}.system.test.ts',
       'test/cli/doctor/{account,images,names,sync}.system.test.ts',
       'test/cli/keys/renew.system.test.ts',
       'test/cli/logs-session.system.test.ts',

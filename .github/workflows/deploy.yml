@@ -9,7 +9,7 @@ on:
       option:
         description: An option for picl-idp deploy
         type: choice
-        options: [none, --plan, --rollback, --retry]
+        options: [none, --plan, --rollback, --retry, --allow-older]
       unlock:
         description: Take over the lock of a deploy that was killed
         type: boolean

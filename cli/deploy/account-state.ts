@@ -4,7 +4,8 @@ import { explain } from '../../app/cli/explain.ts';
 import type { AssembledStack } from '../assembly.ts';
 import { storeInUse } from '../topology/stores.ts';
 import type { Context } from './context.ts';
-import { type DeployedStack, isInProgress, isUnusable, readEnvironmentStacks } from './deployed-stacks.ts';
+import { type DeployedStack, isInProgress, isUnusable } from './deployed-stacks.ts';
+import { type FoundStacks, findStacks, requireTags, searchOtherRegions } from './environment-stacks.ts';
 import { type DeployRecord, openRecord, type RecordStore } from './record.ts';
 import type { SchemaState } from './schema.ts';
 import { INSTANCE_LAYERS, updateFailure, waitUntilSettled } from './stack-operations.ts';
@@ -12,12 +13,14 @@ import { INSTANCE_LAYERS, updateFailure, waitUntilSettled } from './stack-operat
 /** Route 53 publishes its metrics only here, so every environment with clusters has alarms in this region. */
 const ROUTE_53_REGION = 'us-east-1';
 
-export interface AccountState {
+export interface AccountState extends Pick<FoundStacks, 'untagged'> {
   /** Primary region first. */
   readonly deployed: readonly DeployedStack[];
   /** Stacks whose first creation failed. */
   readonly failed: readonly DeployedStack[];
   readonly record: RecordStore;
+  /** What could not be read. */
+  readonly warnings: readonly string[];
 }
 
 /** @param waits whether to wait for operations in progress, which continue after a deploy is killed. */
@@ -27,10 +30,13 @@ export async function readAccountState(
 ): Promise<AccountState> {
   const { name, regions, shape } = context.environment;
   const regionNames = [...regions.map((region) => region.name), ...('twoRegions' in shape ? [ROUTE_53_REGION] : [])];
-  let stacks = await readEnvironmentStacks(name, regionNames);
-  const busy = waits ? stacks.filter(({ status }) => isInProgress(status)) : [];
+  let found = await findStacks(name, regionNames);
+  requireTags(found, []);
+  const warnings = await searchOtherRegions(name, regionNames, found);
+  const busy = waits ? found.stacks.filter(({ status }) => isInProgress(status)) : [];
   for (const stack of busy) await waitUntilSettled(context, stack);
-  if (busy.length > 0) stacks = await readEnvironmentStacks(name, regionNames);
+  if (busy.length > 0) found = await findStacks(name, regionNames);
+  const { stacks, untagged } = found;
   const record = await openRecord(context, stacks);
   const { rollout } = record.value;
   const reverted = stacks.find(
@@ -43,7 +49,9 @@ export async function readAccountState(
   return {
     deployed: stacks.filter(({ status }) => !isUnusable(status)),
     failed: stacks.filter(({ status }) => isUnusable(status)),
+    untagged,
     record,
+    warnings,
   };
 }
 

@@ -7,9 +7,11 @@ import { readReleaseFiles, releaseIn } from '../../regions/releases.ts';
 import { recordedReleasesSchema } from '../../regions/schema.ts';
 import type { AssembledStack } from '../assembly.ts';
 import { readRecordedImages } from '../images/recorded-file.ts';
+import { isServingStack } from '../plan/stack-queue.ts';
 import { asReturnedByAws } from './deployed-stacks.ts';
-import { type Archive, bootstrapName, haveSameImages, serviceImagesOf } from './record.ts';
+import { type Archive, bootstrapName, type DeployRecord, haveSameImages, serviceImagesOf } from './record.ts';
 import type { SchemaState, SchemaVersions, Store } from './schema.ts';
+import type { SourceVersion } from './source-version.ts';
 
 /** The layers that a rollback restores, most urgent first. Old AMIs are retained, so `images` is not among them. */
 export const RELEASE_LAYERS: readonly (string | undefined)[] = [
@@ -49,10 +51,25 @@ export function archiveDeployed(
   knownReleases: readonly (Archive | undefined)[],
   states: readonly SchemaState[],
 ): Archive {
+  const same = knownReleases.find((archive) => archive && fingerprintOf(archive.stacks) === fingerprintOf(stacks));
+  if (same !== undefined) return { ...same, stacks };
+  // The CDK CLI has changed the settings since, from sources that were not recorded.
   const known = knownReleases.find((archive) => archive && haveSameImages(archive.stacks, stacks));
-  if (known !== undefined) return { ...known, stacks };
+  if (known !== undefined) return { ...known, stacks, hasUncommittedChanges: undefined };
   const versions = states.map(({ store, required }) => [store, Math.max(required, inferSchemaVersion(stacks, store))]);
   return { schema: Object.fromEntries(versions), stacks };
+}
+
+/** @returns no fields if the CDK CLI deployed the running release, and undefined if none runs. */
+export function deployedVersion(
+  deployed: readonly AssembledStack[],
+  { current, rollout }: DeployRecord,
+): SourceVersion | undefined {
+  if (!deployed.some(isServingStack)) return undefined;
+  // An unfinished deploy has replaced it at least in part.
+  if (rollout?.sources !== undefined && rollout.rollbackCause === undefined) return rollout.sources;
+  if (rollout?.from !== undefined) return rollout.from;
+  return current !== undefined && fingerprintOf(current.stacks) === fingerprintOf(deployed) ? current : {};
 }
 
 /** The lowest schema version that the stacks' release can have, judging by its images. */

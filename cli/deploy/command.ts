@@ -20,9 +20,10 @@ export function deployCommand(overrides: Partial<Services> = {}): Command {
     .argument('<environment>', 'for example prod')
     .addOption(new Option('--plan', 'print the plan, and change nothing').conflicts('unlock'))
     .option('--yes', 'do not ask for confirmation')
-    .addOption(rollback.conflicts(['accept', 'retry', 'allowIrreversible', 'deferRestarts']))
+    .addOption(rollback.conflicts(['accept', 'retry', 'allowOlder', 'allowIrreversible', 'deferRestarts']))
     .option('--unlock', 'take over the lock of a deploy that was killed')
     .option('--retry', 'deploy a release again although it was rolled back')
+    .option('--allow-older', 'deploy sources that are older than the deployed release')
     .option('--allow-irreversible', 'deploy a release that cannot be rolled back')
     .option('--defer-restarts', 'deploy although Cassandra nodes need a restart, which you run afterwards')
     .option('--accept <names...>', 'findings of the guard to accept: STACK/LOGICAL-ID or STACK')
@@ -35,7 +36,7 @@ export function deployCommand(overrides: Partial<Services> = {}): Command {
     )
     .option(
       '--update-timeout <minutes>',
-      'cancel an update whose instances are not replaced by then',
+      'cancel an update whose instances are not replaced by then, even if it makes progress',
       integerUpTo(UPDATE_TIMEOUT_MINUTES_MAX),
       UPDATE_TIMEOUT_MINUTES,
     )

@@ -14,6 +14,7 @@ export interface DeployOptions {
   readonly rollback?: boolean;
   readonly unlock?: boolean;
   readonly retry?: boolean;
+  readonly allowOlder?: boolean;
   readonly allowIrreversible?: boolean;
   readonly deferRestarts?: boolean;
   readonly accept?: readonly string[];
@@ -51,7 +52,7 @@ export interface Context {
   assertLockHeld(): Promise<void>;
 }
 
-export type Outcome = Pick<Result, 'outcome' | 'cause' | 'notes'>;
+export type Outcome = Pick<Result, 'outcome' | 'summary' | 'cause' | 'notes'>;
 
 /** The command stops before it changes a stack. The message says how to go on. */
 export class DeployRefused extends Error {

@@ -6,17 +6,18 @@ import { printedStep, type Step, stepsOfKind } from '../plan/step.ts';
 import { updatedSecrets } from '../review/conditions.ts';
 import { findInterruptions } from '../review/interruptions.ts';
 import { type AccountState, readAccountState } from './account-state.ts';
-import { fingerprintOf } from './archive.ts';
+import { deployedVersion, fingerprintOf } from './archive.ts';
 import { runCdk } from './child.ts';
 import { confirm } from './confirm.ts';
 import { type Context, DeployRefused, type Outcome } from './context.ts';
 import { isInProgress } from './deployed-stacks.ts';
+import { reportUnchanged } from './health.ts';
 import { findObjections, rollbackObstacles } from './objections.ts';
 import { checkAccount, findManualTasks } from './prerequisites.ts';
 import { rollBackOnRequest } from './rollback.ts';
 import { followUpNotes, rollOut } from './rollout.ts';
 import { readSources, type Sources, uncommittedBakeFiles, writeSnapshots } from './sources.ts';
-import { deployStacks, makeDeployable } from './stack-operations.ts';
+import { deployStacks, ignoredTagWarnings, makeDeployable } from './stack-operations.ts';
 import { type Survey, surveyAccount } from './survey.ts';
 
 export async function deploy(context: Context, state: AccountState): Promise<Outcome> {
@@ -24,7 +25,12 @@ export async function deploy(context: Context, state: AccountState): Promise<Out
   const sources = await readSources(context);
   if (isBeingRolledBack(context, state, sources)) return rollBackOnRequest(context, state);
   let survey = await surveyAccount(context, state, sources);
-  if (survey.steps.length === 0) return { outcome: 'unchanged' };
+  if (survey.steps.length === 0)
+    return reportUnchanged(
+      context,
+      survey,
+      'is up to date with the templates of these sources (manual changes are not detected)',
+    );
   await presentPlan(context, survey);
   if (options.plan) return { outcome: 'planned' };
   await confirm(context, 'Deploy');
@@ -53,7 +59,7 @@ function isBeingRolledBack({ options }: Context, { record }: AccountState, { sta
 
 /** @throws DeployRefused if the plan cannot run. */
 async function presentPlan(context: Context, survey: Survey): Promise<void> {
-  const { input, steps, comparison, deployed, failed } = survey;
+  const { input, steps, comparison, deployed, failed, regression } = survey;
   const { dns, mail } = await findManualTasks(context, survey);
   const interruptions = input.isFirstDeploy ? [] : findInterruptions(input, { hasNewImages: input.buildsImages });
   const isIrreversible = context.options.allowIrreversible && rollbackObstacles(survey).length > 0;
@@ -61,8 +67,12 @@ async function presentPlan(context: Context, survey: Survey): Promise<void> {
   const hasCheckStep = stepsOfKind(steps, 'doctor').length > 0;
   const account = hasCheckStep ? await checkAccount(context, survey, 'plan') : { objections: [], warnings: [] };
   context.reporter.plan({
+    releases: { deployed: deployedVersion(deployed, survey.record.value), next: survey.sources },
     tasks: [...dns, ...mail, ...followUpNotes(steps).map((note) => `afterwards, ${note}`)],
     warnings: [
+      ...survey.warnings,
+      ...ignoredTagWarnings(),
+      ...(regression ? [`These sources may be older than the deployed release: ${regression.reason}.`] : []),
       ...account.warnings,
       ...comparison.changes.losses.flatMap(({ resource, fate, lost }) => (lost ? `${resource} ${fate}.` : [])),
       ...interruptions.map(({ what, effect }) => `${what} ${effect}`),

@@ -1,7 +1,13 @@
 /** Reads the stacks that exist in the account, with their templates. */
 
-import { CloudFormation, paginateDescribeStacks } from '@aws-sdk/client-cloudformation';
+import {
+  CloudFormation,
+  paginateDescribeStacks,
+  paginateListStackResources,
+  type StackResourceSummary,
+} from '@aws-sdk/client-cloudformation';
 import { timeoutOptions, withClient } from '../../app/cli/aws.ts';
+import { LAYERS } from '../../lib/names.ts';
 import { type AssembledStack, parseStackName, resourcesOf, type Template } from '../assembly.ts';
 import { isSameStack } from '../guard/before-after.ts';
 import { readReferences } from '../guard/stack-references.ts';
@@ -29,7 +35,7 @@ export function withCloudFormation<Value>(
   );
 }
 
-/** Reads an environment's stacks, also in regions that `regions/` no longer lists. */
+/** Reads the stacks that are named after an environment, also in regions that those stacks peer with. */
 export async function readEnvironmentStacks(
   name: string,
   regions: readonly string[],
@@ -37,13 +43,16 @@ export async function readEnvironmentStacks(
   const stacks: DeployedStack[] = [];
   const regionsToRead = new Set(regions);
   for (const region of regionsToRead) {
-    const named = await readStacks(region, (stackName) => parseStackName(stackName, region).environment === name);
-    // Another app in the account may use a similar name.
-    const own = named.filter(({ tags }) => tags['picl-idp:environment'] === name);
-    stacks.push(...own);
-    for (const peer of peerRegions(own)) regionsToRead.add(peer);
+    const named = await readStacks(region, (stackName) => isStackOf(name, stackName, region));
+    stacks.push(...named);
+    for (const peer of peerRegions(named)) regionsToRead.add(peer);
   }
   return stacks;
+}
+
+export function isStackOf(environment: string, stackName: string, region: string): boolean {
+  const parsed = parseStackName(stackName, region);
+  return parsed.environment === environment && LAYERS.some((layer) => layer === parsed.layer);
 }
 
 /** The regions that these stacks peer with, or read outputs from. */
@@ -94,6 +103,18 @@ async function readStack(client: CloudFormation, id: string): Promise<DeployedSt
 export async function readTemplate(client: CloudFormation, StackName: string): Promise<Template> {
   const { TemplateBody: body = '' } = await client.getTemplate({ StackName }, timeoutOptions());
   return body.trimStart().startsWith('{') ? JSON.parse(body) : { Resources: {} };
+}
+
+export function readResources(
+  { name, region }: Pick<AssembledStack, 'name' | 'region'>,
+  type: string,
+): Promise<readonly StackResourceSummary[]> {
+  return withCloudFormation(region, async (client) => {
+    const resources: StackResourceSummary[] = [];
+    for await (const page of paginateListStackResources({ client }, { StackName: name }))
+      resources.push(...(page.StackResourceSummaries ?? []));
+    return resources.filter(({ ResourceType }) => ResourceType === type);
+  });
 }
 
 export function isInProgress(status: string): boolean {

@@ -1,12 +1,15 @@
-/** Decides whether a region is healthy after a deploy, by comparing its smoke test and alarms with those before. */
+/** Decides whether a region is healthy after a deploy, by comparing its smoke test, log routers and alarms with before. */
 
 import { CloudWatch } from '@aws-sdk/client-cloudwatch';
 import { timeoutOptions, withClient } from '../../app/cli/aws.ts';
+import { explain } from '../../app/cli/explain.ts';
 import { stackName } from '../../lib/names.ts';
-import { resourcesOf } from '../assembly.ts';
+import { type AssembledStack, resourcesOf } from '../assembly.ts';
+import { servingRegionsIn } from '../plan/plan.ts';
 import type { SmokeResult } from '../smoke-test/smoke-test.ts';
-import { BadRelease, type Context, DeployRefused } from './context.ts';
+import { BadRelease, type Context, DeployRefused, type Outcome } from './context.ts';
 import { readStacks } from './deployed-stacks.ts';
+import { countUnhealthyRouters, ROUTER_BOOT_MS } from './log-routers.ts';
 
 type Checks = SmokeResult['checks'];
 
@@ -14,12 +17,15 @@ export interface Health {
   readonly checks: Checks;
   /** The logical ids of the service-health alarms that were not firing. Unlike names, these ids never change. */
   readonly quietAlarms: readonly string[];
+  /** Absent if their health could not be read. */
+  readonly unhealthyRouters?: number | undefined;
 }
 
 /** The logical ids of the alarms on 5xx responses, latency, zones without a healthy instance, and crash loops. */
-const SERVICE_HEALTH_ALARM = /^Alarms(\w+s(Fail|Slow|GoneInSlot\d)|ProcessesEnd)[0-9A-F]{8}$/;
+export const SERVICE_HEALTH_ALARM = /^Alarms(\w+s(Fail|Slow|GoneInSlot\d)|ProcessesEnd)[0-9A-F]{8}$/;
 /** The crash loop alarm covers all services. */
 const STORAGE_ALARM = /^Alarms(Sync|ProcessesEnd)/;
+const STORAGE_CHECKS: readonly string[] = ['Sync record', 'Sync uploads'];
 /** A single failed request must neither roll back a release nor count as an existing outage. */
 const SMOKE_ATTEMPTS = 3;
 const RETRY_MS = 10_000;
@@ -40,8 +46,10 @@ export async function readHealth(context: Context, region: string): Promise<Heal
     );
   const alarms = await readAlarms(region, await readAlarmNames(context, region));
   const problems = [...describe(checks), ...alarms.filter(({ isFiring }) => isFiring).map(({ name }) => name)];
+  const unhealthyRouters = await countUnhealthyRouters(context, region).catch(warnAboutRouters(context));
+  if (unhealthyRouters) problems.push(routersText(unhealthyRouters));
   for (const problem of problems) context.reporter.log(`${region}, before the deploy: ${problem}`);
-  return { checks, quietAlarms: alarms.filter(({ isFiring }) => !isFiring).map(({ id }) => id) };
+  return { checks, unhealthyRouters, quietAlarms: alarms.filter(({ isFiring }) => !isFiring).map(({ id }) => id) };
 }
 
 /**
@@ -55,7 +63,12 @@ export async function verifyRegion(context: Context, region: string, before?: He
   const regressions = before === undefined ? [] : findRegressions(before.checks, checks);
   if (regressions.length > 0)
     throw new BadRelease(`the smoke test failed in ${region}: ${regressions.map(checkText).join('; ')}`);
-  if (before !== undefined) await watchAlarms(context, region, alarmsToWatch(before));
+  if (before !== undefined) {
+    // The routers publish the metric of crash loops, so they must work throughout the watch.
+    await requireRouters(context, region, before);
+    await watchAlarms(context, region, alarmsToWatch(before));
+    await requireRouters(context, region, before);
+  }
   const problems = describe(checks);
   if (problems.length > 0 && !hasFailure(checks))
     throw new Error(`the smoke test could not finish in ${region}: ${problems.join('; ')}`);
@@ -66,9 +79,55 @@ export async function verifyRegion(context: Context, region: string, before?: He
   return problems.map((problem) => `${region}: ${problem}`);
 }
 
+/** Tests an environment that needs no change, because matching templates do not show that it serves. */
+export async function reportUnchanged(
+  context: Context,
+  { deployed }: { readonly deployed: readonly AssembledStack[] },
+  summary: string,
+): Promise<Outcome> {
+  const regions = context.options.plan ? [] : servingRegionsIn(deployed).filter((region) => isChecked(context, region));
+  const failures: string[] = [];
+  const notes: string[] = [];
+  for (const region of regions) {
+    const checks = await context.reporter.step(`smoke-test ${region}`, () => smokeTest(context, region, 0));
+    const problems = describe(checks).map((problem) => `${region}: ${problem}`);
+    if (hasFailure(checks)) failures.push(...problems);
+    else notes.push(...problems.map((problem) => `repeat the smoke test, which could not finish in ${problem}`));
+    failures.push(...(await checkRouters(context, region)));
+  }
+  if (failures.length > 0)
+    return { outcome: 'unchanged', summary: `${summary}. It is not healthy`, cause: failures.join('; '), notes };
+  const isTested = regions.length > 0 && notes.length === 0;
+  const tested = isTested ? `It passed the smoke test in ${regions.join(', ')}` : 'Its health was not tested';
+  return { outcome: 'unchanged', summary: `${summary}. ${tested}`, notes };
+}
+
+/** For a region without earlier health to compare with. @returns the failure, if there is one. */
+export async function checkRouters(context: Context, region: string, waitMs = 0): Promise<readonly string[]> {
+  const unhealthy = await countUnhealthyRouters(context, region, { waitMs }).catch(warnAboutRouters(context));
+  return unhealthy ? [`${region}: ${routersText(unhealthy)}`] : [];
+}
+
+/** @throws BadRelease if more log routers are unhealthy than before. */
+async function requireRouters(context: Context, region: string, { unhealthyRouters }: Health): Promise<void> {
+  if (unhealthyRouters === undefined) return;
+  const options = { tolerated: unhealthyRouters, waitMs: ROUTER_BOOT_MS };
+  const unhealthy = await countUnhealthyRouters(context, region, options);
+  if (unhealthy > unhealthyRouters) throw new BadRelease(`${routersText(unhealthy)} in ${region}`);
+}
+
+function routersText(unhealthy: number): string {
+  return unhealthy === 1 ? '1 log router is not healthy' : `${unhealthy} log routers are not healthy`;
+}
+
+/** The roles of earlier versions may lack the permission. */
+function warnAboutRouters({ reporter }: Context): (error: unknown) => undefined {
+  return (error) => void reporter.log(`warning: cannot check the log routers: ${explain(error)}`);
+}
+
 /** Alarms lag, so an outage that began before the deploy can still set them off. One of storage affects only its own. */
 export function alarmsToWatch({ checks, quietAlarms }: Health): readonly string[] {
-  if (hasFailure(checks.filter(({ name }) => name !== 'Sync record'))) return [];
+  if (hasFailure(checks.filter(({ name }) => !STORAGE_CHECKS.includes(name)))) return [];
   return hasFailure(checks) ? quietAlarms.filter((id) => !STORAGE_ALARM.test(id)) : quietAlarms;
 }
 

@@ -1,12 +1,29 @@
-/** Waits for and cancels the instance refreshes of Auto Scaling groups. */
+/** Watches and cancels the instance refreshes of Auto Scaling groups. */
 
-import { AutoScaling } from '@aws-sdk/client-auto-scaling';
+import { AutoScaling, type InstanceRefresh } from '@aws-sdk/client-auto-scaling';
 import { timeoutOptions, withClient } from '../../app/cli/aws.ts';
 import { explain } from '../../app/cli/explain.ts';
 import type { Context } from './context.ts';
 
 const POLL_MS = 10_000;
 const ACTIVE_STATES = ['Pending', 'InProgress', 'Baking', 'Cancelling', 'RollbackInProgress'];
+/** A healthy instance boots, passes its checks and warms up in about five minutes. */
+export const STALL_MINUTES = 15;
+
+/** The highest percentage of each refresh that this run has seen, and since when. AWS does not report that time. */
+const progressById = new Map<string | undefined, { readonly percentage: number; readonly since: number }>();
+let hasWarned = false;
+
+/** Call this regularly. @param now in ms since the epoch. */
+export function isStalled(
+  { InstanceRefreshId, PercentageComplete = 0, StartTime }: InstanceRefresh,
+  now: number,
+): boolean {
+  let progress = progressById.get(InstanceRefreshId) ?? { percentage: 0, since: StartTime?.getTime() ?? now };
+  if (PercentageComplete > progress.percentage) progress = { percentage: PercentageComplete, since: now };
+  progressById.set(InstanceRefreshId, progress);
+  return now - progress.since >= STALL_MINUTES * 60_000;
+}
 
 /**
  * Waits for a refresh that an operator has started. It could fail the stack's update, for which the release would then
@@ -17,7 +34,7 @@ export async function waitForRefresh(context: Context, region: string, group: st
   const { options, reporter, services } = context;
   const deadline = services.clock.now() + options.updateTimeout * 60_000;
   const cancel = `aws autoscaling cancel-instance-refresh --region ${region} --auto-scaling-group-name ${group}`;
-  for (let polls = 0; await isRefreshing(context, region, group); polls += 1) {
+  for (let polls = 0; await readActiveRefresh(context, region, group); polls += 1) {
     if (polls === 0) reporter.log(`waiting for the instance refresh of ${group}. If it is stuck, run ${cancel}`);
     if (services.clock.now() > deadline)
       throw new Error(`the instance refresh of ${group} is still running: wait for it or cancel it, and deploy again`);
@@ -25,21 +42,29 @@ export async function waitForRefresh(context: Context, region: string, group: st
   }
 }
 
-/** @throws Error if the group has no active refresh. */
-export async function cancelRefresh(region: string, AutoScalingGroupName: string): Promise<void> {
+/** The API cancels whichever refresh is active, so this does nothing if another one has started since. */
+export async function cancelRefresh(context: Context, region: string, refresh: InstanceRefresh): Promise<void> {
+  const { AutoScalingGroupName = '', InstanceRefreshId } = refresh;
+  if ((await readActiveRefresh(context, region, AutoScalingGroupName))?.InstanceRefreshId !== InstanceRefreshId) return;
   await withClient(new AutoScaling({ region }), (client) =>
     client.cancelInstanceRefresh({ AutoScalingGroupName }, timeoutOptions()),
   );
 }
 
-async function isRefreshing({ reporter }: Context, region: string, AutoScalingGroupName: string): Promise<boolean> {
+/** Logs a warning instead of failing, because the roles of earlier versions may lack the permission. */
+export async function readActiveRefresh(
+  { reporter }: Context,
+  region: string,
+  AutoScalingGroupName: string,
+): Promise<InstanceRefresh | undefined> {
   try {
     const { InstanceRefreshes: [newest] = [] } = await withClient(new AutoScaling({ region }), (client) =>
       client.describeInstanceRefreshes({ AutoScalingGroupName }, timeoutOptions()),
     );
-    return ACTIVE_STATES.includes(newest?.Status ?? '');
+    return ACTIVE_STATES.includes(newest?.Status ?? '') ? newest : undefined;
   } catch (error) {
-    reporter.log(`warning: cannot list instance refreshes: ${explain(error)}`);
-    return false;
+    if (!hasWarned) reporter.log(`warning: cannot list instance refreshes: ${explain(error)}`);
+    hasWarned = true;
+    return undefined;
   }
 }

@@ -1,10 +1,8 @@
-/** The lock that keeps two deploys of an environment apart. It is an SSM parameter, which needs no bootstrap. */
+/** The lock that `deploy` and `destroy` hold on an environment. It is an SSM parameter, which needs no bootstrap. */
 
 import { SSM } from '@aws-sdk/client-ssm';
 import { STS } from '@aws-sdk/client-sts';
 import { isAwsError, timeoutOptions, withClient } from '../../app/cli/aws.ts';
-import { primaryRegion } from '../../regions/derived.ts';
-import type { Environment } from '../../regions/schema.ts';
 import { readParameter } from '../ssm-parameter.ts';
 import { processLabel } from '../this-process.ts';
 import { DeployRefused } from './context.ts';
@@ -18,12 +16,12 @@ export interface Lock {
 
 /**
  * SSM has no compare-and-swap, so a lock never expires: two deploys could both find it expired.
+ * @param region the environment's primary region.
  * @param takeOver replaces another holder, which stops before its next step.
  * @throws DeployRefused that names the holder.
  */
-export async function acquireLock(environment: Environment, takeOver: boolean): Promise<Lock> {
-  const region = primaryRegion(environment).name;
-  const Name = `/picl-idp/${environment.name}/deploy-lock`;
+export async function acquireLock(environment: string, region: string, takeOver: boolean): Promise<Lock> {
+  const Name = `/picl-idp/${environment}/deploy-lock`;
   const { Arn: caller } = await withClient(new STS({ region }), (sts) => sts.getCallerIdentity({}, timeoutOptions()));
   const holder = `${caller} (${processLabel()}) since ${new Date().toISOString()}`;
   await withClient(new SSM({ region }), (ssm) =>

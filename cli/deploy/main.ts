@@ -25,6 +25,9 @@ import { rollBackOnRequest } from './rollback.ts';
 import { readSchema } from './schema.ts';
 import { uncommittedBakeFiles } from './sources.ts';
 
+const RESUME_HINT = 'Stack operations go on in AWS unchecked, so run this again to finish';
+const EXPIRED_CREDENTIALS = /ExpiredToken|token\b.* expired|session has expired/i;
+
 const SERVICES: Services = {
   clock: systemClock,
   requireTunnels: requireSessionPlugin,
@@ -49,23 +52,23 @@ export async function runDeployCommand(
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'])
     process.on(signal, () => {
       isInterrupted = true;
-      interrupted.reject(new Error(`stopped by ${signal}. Stack operations go on in AWS, so run this again to finish`));
+      interrupted.reject(new Error(`stopped by ${signal}. ${RESUME_HINT}`));
     });
   const run = async (): Promise<Outcome> => {
     const environment = loadEnvironment(name);
     checkOptions(environment, options);
     await requireAccount({ account: environment.account, region: primaryRegion(environment).name });
     if (!options.plan && 'twoRegions' in environment.shape) services.requireTunnels();
-    if (!options.plan) lock = await acquireLock(environment, options.unlock === true);
+    if (!options.plan) lock = await acquireLock(name, primaryRegion(environment).name, options.unlock === true);
     const assertLockHeld = async () => (isInterrupted ? interrupted.promise : lock?.assertHeld());
     return deployOrRollBack({ environment, options, services, reporter, workFolder, assertLockHeld });
   };
-  const outcome = await Promise.race([run(), interrupted.promise]).catch(
-    (error: unknown): Outcome => ({
-      outcome: error instanceof DeployRefused ? 'refused' : 'failed',
-      cause: explain(error),
-    }),
-  );
+  const outcome = await Promise.race([run(), interrupted.promise]).catch((error: unknown): Outcome => {
+    const cause = explain(error);
+    if (error instanceof DeployRefused) return { outcome: 'refused', cause };
+    const isUnchecked = lock !== undefined && EXPIRED_CREDENTIALS.test(cause);
+    return { outcome: 'failed', cause: isUnchecked ? `${cause}\nRenew your credentials. ${RESUME_HINT}` : cause };
+  });
   await lock?.release().catch((error: unknown) => reporter.log(`the next deploy needs --unlock: ${explain(error)}`));
   rmSync(workFolder, { recursive: true, force: true });
   reporter.result({ ...outcome, filesToCommit: uncommittedBakeFiles() });

@@ -1,11 +1,13 @@
 /** Finds the reasons for which a deploy stops before it changes anything. */
 
+import type { AssembledStack } from '../assembly.ts';
 import { findingLines } from '../guard/report.ts';
 import { isPassing, judge } from '../guard/verdict.ts';
 import { scriptLines, stepsOfKind } from '../plan/step.ts';
 import { explainViolations } from '../topology/api-rules.ts';
 import { fingerprintOf } from './archive.ts';
 import type { DeployOptions } from './context.ts';
+import { namedRegions } from './environment-stacks.ts';
 import { haveSameImages } from './record.ts';
 import { planRollback } from './rollback-plan.ts';
 import { afterMigrations, SCHEMA_OF_SOURCES } from './schema.ts';
@@ -13,14 +15,20 @@ import type { Survey } from './survey.ts';
 
 /** @returns one message for each reason, with the way to go on. */
 export function findObjections(survey: Survey, options: DeployOptions): readonly string[] {
-  // Steps for a change that the guard rejects would invite the operator to deploy it by hand.
+  const older = options.allowOlder ? undefined : olderObjection(survey);
+  // Steps for a change that is refused for another reason would invite the operator to deploy it by hand.
+  const manual = manualObjection(survey);
   const decisive =
-    lockOutObjection(survey) ?? guardObjection(survey, options) ?? schemaObjection(survey) ?? manualObjection(survey);
+    lockOutObjection(survey) ??
+    guardObjection(survey, options) ??
+    schemaObjection(survey) ??
+    (manual && (older ?? manual));
   if (decisive !== undefined) return [decisive];
   return [
     apiRuleObjection(survey, options),
     setupObjection(survey),
     boundaryObjection(survey),
+    older,
     options.retry ? undefined : rejectedObjection(survey),
     options.deferRestarts ? undefined : restartObjection(survey),
     options.allowIrreversible ? undefined : irreversibleObjection(survey),
@@ -53,7 +61,11 @@ function schemaObjection({ schema, syncSchema, deployed, sources }: Survey): str
 }
 
 function manualObjection({ steps, input }: Survey): string | undefined {
-  const manual = stepsOfKind(steps, 'manual');
+  const isInRemovedRegion = ({ region, layer }: AssembledStack) =>
+    layer !== 'monitoring' && !namedRegions(input.after).includes(region);
+  const manual = steps.filter(
+    ({ action }) => action.kind === 'manual' || (action.kind === 'delete' && action.stacks.some(isInRemovedRegion)),
+  );
   if (manual.length === 0) return undefined;
   const titles = manual.map(({ title }) => title).join('; ');
   // After a bake in another account, this command can do the rest.
@@ -76,6 +88,11 @@ function lockOutObjection({ setup: { lockedOut } }: Survey): string | undefined 
 function boundaryObjection({ setup: { unboundedStacks } }: Survey): string | undefined {
   if (unboundedStacks.length === 0) return undefined;
   return `the deploy policy requires the permissions boundary, which the roles of ${unboundedStacks.join(', ')} lack. Set security.permissionsBoundary, or see "Turn the boundary off" in docs/aws/access-control.md`;
+}
+
+function olderObjection({ regression }: Survey): string | undefined {
+  if (regression?.verdict !== 'older') return undefined;
+  return `it would go back to an older release: ${regression.reason}. Update the checkout, or pass --allow-older`;
 }
 
 function rejectedObjection({ record, sources }: Survey): string | undefined {

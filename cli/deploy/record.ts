@@ -17,10 +17,10 @@ import type { Context } from './context.ts';
 import type { DeployedStack } from './deployed-stacks.ts';
 import type { Health } from './health.ts';
 import type { SchemaState, SchemaVersions } from './schema.ts';
+import type { SourceVersion } from './source-version.ts';
 
 /** A release as it was deployed. */
-export interface Archive {
-  readonly commit?: string | undefined;
+export interface Archive extends SourceVersion {
   /** The newest migrations that the release is known to have. */
   readonly schema: Partial<SchemaVersions>;
   readonly stacks: readonly AssembledStack[];
@@ -30,6 +30,8 @@ export interface Archive {
 export interface Rollout {
   /** The fingerprint of the release that is being deployed. */
   readonly release: string;
+  /** Its sources. Absent in records of version 0.4.0. */
+  readonly sources?: SourceVersion | undefined;
   /** The service images that may be running. Any other one shows that someone has since deployed by hand. */
   readonly images: readonly string[];
   /** The target of a rollback. Absent unless a running release is being replaced. */
@@ -137,7 +139,12 @@ export async function openRecord(context: Context, deployed: readonly DeployedSt
       await context.assertLockHeld();
       const Body = gzipSync(JSON.stringify({ format: FORMAT, ...value, ...changes }));
       await withClient(new S3({ region }), (s3) => s3.putObject({ ...object, Body }, timeoutOptions())).catch(
-        (error: unknown) => Promise.reject(wrapAwsError(`cannot write the deploy record ${url}`, error)),
+        (error: unknown) => {
+          if (!isAwsError(error, 'NoSuchBucket')) throw wrapAwsError(`cannot write the deploy record ${url}`, error);
+          throw new Error(
+            `the bootstrap bucket has been deleted. As an administrator, run aws s3 mb s3://${object.Bucket} --region ${region}, and deploy again`,
+          );
+        },
       );
       value = { ...value, ...changes };
     },

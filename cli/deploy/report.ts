@@ -2,8 +2,11 @@
 
 import type { Output } from '../../app/cli/options.ts';
 import { type PrintedStep, totalMinutes } from '../plan/step.ts';
+import { describeVersion, type SourceVersion, versionOf } from './source-version.ts';
 
 export interface PrintedPlan {
+  /** `deployed` is absent before a first deploy. */
+  readonly releases: { readonly deployed: SourceVersion | undefined; readonly next: SourceVersion };
   /** What only a person can do. */
   readonly tasks: readonly string[];
   readonly warnings: readonly string[];
@@ -12,6 +15,8 @@ export interface PrintedPlan {
 
 export interface Result {
   readonly outcome: 'deployed' | 'unchanged' | 'planned' | 'rolled-back' | 'refused' | 'failed';
+  /** For the outcome `unchanged`: what was compared and tested. */
+  readonly summary?: string;
   /** Set if the command exits with 1. */
   readonly cause?: string;
   /** What is left for the operator. */
@@ -29,7 +34,7 @@ export interface Reporter {
 
 const OUTCOME_TEXTS: Readonly<Record<Result['outcome'], string>> = {
   deployed: 'is deployed',
-  unchanged: 'is up to date: nothing was changed',
+  unchanged: 'was not changed',
   planned: 'was not changed, because of --plan',
   'rolled-back': 'was rolled back to the previous release',
   refused: 'was not deployed',
@@ -45,7 +50,11 @@ export function createReporter(environment: string, json: boolean, output: Outpu
       const steps = plan.steps.map(
         (step, index) => `${index + 1}. ${step.title} (${step.minutes ? `${step.minutes} min` : 'manual'})`,
       );
-      emit({ event: 'plan', environment, minutes, ...plan }, [
+      const { deployed, next } = plan.releases;
+      const releases = { deployed: deployed && versionOf(deployed), next: versionOf(next) };
+      emit({ event: 'plan', environment, minutes, ...plan, releases }, [
+        `Deployed: ${deployed === undefined ? 'nothing' : describeVersion(deployed)}`,
+        `Next: ${describeVersion(next)}`,
         ...section('What only you can do', plan.tasks),
         ...section('Warnings', plan.warnings),
         ...section(`Plan for ${environment}, about ${minutes} min`, steps),
@@ -61,9 +70,9 @@ export function createReporter(environment: string, json: boolean, output: Outpu
     },
     log: (line) => emit({ event: 'log', line }, [`    ${line}`]),
     result: (result) => {
-      const { outcome, cause, notes = [], filesToCommit } = result;
+      const { outcome, summary = OUTCOME_TEXTS[outcome], cause, notes = [], filesToCommit } = result;
       const lines = [
-        `${environment} ${OUTCOME_TEXTS[outcome]}${cause === undefined ? '.' : `: ${cause}`}`,
+        `${environment} ${summary}${cause === undefined ? '.' : `: ${cause}`}`,
         ...section('Still to do', notes),
         ...section('Commit these files, which record the baked images', filesToCommit),
       ];

@@ -17,10 +17,11 @@ import { findInterruptions } from '../review/interruptions.ts';
 import { readParameter } from '../ssm-parameter.ts';
 import { syncNodeIn } from '../topology/stores.ts';
 import { type AccountState, observeSchema, readAccountState, recordedSchema } from './account-state.ts';
-import { fingerprintOf, RELEASE_LAYERS, writeAssembly } from './archive.ts';
+import { deployedVersion, fingerprintOf, RELEASE_LAYERS, writeAssembly } from './archive.ts';
 import { confirm } from './confirm.ts';
 import { type Context, DeployRefused, type Outcome } from './context.ts';
-import { isChecked, verifyRegion } from './health.ts';
+import { checkRouters, isChecked, reportUnchanged, verifyRegion } from './health.ts';
+import { ROUTER_BOOT_MS } from './log-routers.ts';
 import { type Archive, type DeployRecord, haveSameImages, rolloutWithoutRelease, serviceImagesOf } from './record.ts';
 import { planRollback, type RollbackPlan } from './rollback-plan.ts';
 import { SCHEMA_OF_SOURCES } from './schema.ts';
@@ -35,16 +36,18 @@ export async function rollBackOnRequest(context: Context, state: AccountState): 
   const { rollout, current, rejected } = record.value;
   const isCurrent = current !== undefined && fingerprintOf(current.stacks) === fingerprintOf(deployed);
   // Repeating a rollback must not go back another release.
-  if (rollout?.from === undefined && isCurrent && rejected !== undefined) return { outcome: 'unchanged' };
+  if (rollout?.from === undefined && isCurrent && rejected !== undefined)
+    return reportUnchanged(context, state, 'was not changed, because its last release is already rolled back');
   const target = findTarget(record.value, isCurrent);
   const { stacks, obstacles } = await checkRollback(context, state, target);
   if (obstacles.length > 0) throw new DeployRefused(impossible(obstacles));
   const after = deployed.map((stack) => stacks.find(({ name }) => name === stack.name) ?? stack);
   context.reporter.plan({
+    releases: { deployed: rollout?.from ? {} : deployedVersion(deployed, record.value), next: target },
     tasks: [],
     warnings: [
       ...(rollout?.from === undefined ? ['No release is being rolled out, so this undoes one that had finished.'] : []),
-      `This returns to the release of ${target.commit?.slice(0, 12) ?? 'an unknown commit'}. Data, secrets and schema stay as they are.`,
+      'Data, secrets and schema stay as they are.',
       ...syncWarnings(deployed, target),
       ...findInterruptions({ before: deployed, after }).map(({ what, effect }) => `${what} ${effect}`),
     ],
@@ -63,7 +66,7 @@ export async function rollBackOnRequest(context: Context, state: AccountState): 
   await record.update({ rollout: { ...undone, images: [...new Set(images)], from: target, rollbackCause: cause } });
   // An update that an interrupted rollback has started must go on.
   const updated = rollout?.rollbackCause === undefined ? deployed : stacks;
-  for (const stack of updated.filter(({ layer }) => RELEASE_LAYERS.includes(layer))) await cancelUpdate(stack);
+  for (const stack of updated.filter(({ layer }) => RELEASE_LAYERS.includes(layer))) await cancelUpdate(context, stack);
   await rollBack(context, cause);
   return context.options.rollback ? { outcome: 'rolled-back' } : { outcome: 'rolled-back', cause };
 }
@@ -116,8 +119,11 @@ export async function rollBack(context: Context, cause: string): Promise<void> {
   });
   await reporter.step('smoke-test the restored release', async () => {
     const failures: string[] = [];
-    for (const region of servingRegionsIn(deployed))
-      if (isChecked(context, region)) failures.push(...(await verifyRegion(context, region)));
+    for (const region of servingRegionsIn(deployed).filter((candidate) => isChecked(context, candidate))) {
+      failures.push(...(await verifyRegion(context, region)));
+      if (rollout.baseline[region]?.unhealthyRouters === 0)
+        failures.push(...(await checkRouters(context, region, ROUTER_BOOT_MS)));
+    }
     if (failures.length > 0)
       throw new Error(`the previous release is restored, but it fails the smoke test: ${failures.join('; ')}`);
   });

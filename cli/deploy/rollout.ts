@@ -9,12 +9,15 @@ import { syncNodeIn } from '../topology/stores.ts';
 import { fingerprintOf } from './archive.ts';
 import { runCli } from './child.ts';
 import { BadRelease, type Context, type Outcome } from './context.ts';
-import { isDeployed, readEnvironmentStacks } from './deployed-stacks.ts';
+import { isDeployed } from './deployed-stacks.ts';
+import { findStacks } from './environment-stacks.ts';
 import { deleteStack } from './failed-creation.ts';
-import { BOOT_TIMEOUT_MS, type Health, isChecked, readHealth, verifyRegion } from './health.ts';
+import { BOOT_TIMEOUT_MS, checkRouters, type Health, isChecked, readHealth, verifyRegion } from './health.ts';
+import { ROUTER_BOOT_MS } from './log-routers.ts';
 import { dataStackId, type Rollout, rolloutWithoutRelease, serviceImagesOf } from './record.ts';
 import { rollBack } from './rollback.ts';
 import { afterMigrations } from './schema.ts';
+import { versionOf } from './source-version.ts';
 import { deployStacks, waitForRefreshes } from './stack-operations.ts';
 import type { Survey } from './survey.ts';
 
@@ -53,7 +56,10 @@ export async function rollOut(context: Context, survey: Survey): Promise<Outcome
         if (action.kind !== 'verify' && action.kind !== 'verify-sync') return runAction(context, survey, action);
         if (!isChecked(context, action.region)) return reporter.log('skipped, because of --smoke-test-regions');
         const before = action.kind === 'verify' ? baseline[action.region] : undefined;
-        failuresByRegion.set(action.region, await verifyRegion(context, action.region, before));
+        const failures = await verifyRegion(context, action.region, before);
+        const isNew = baseline[action.region] === undefined;
+        const routers = isNew ? await checkRouters(context, action.region, ROUTER_BOOT_MS) : [];
+        failuresByRegion.set(action.region, [...failures, ...routers]);
       });
     }
   } catch (error) {
@@ -83,6 +89,7 @@ async function startRollout(context: Context, survey: Survey): Promise<Rollout> 
   }
   const rollout: Rollout = {
     release: fingerprintOf(sources.stacks),
+    sources: versionOf(sources),
     images: serviceImagesOf([...(from?.stacks ?? []), ...deployed, ...sources.stacks]),
     from,
     baseline,
@@ -106,7 +113,9 @@ async function findBaseline(context: Context, survey: Survey, region: string): P
   if (release === fingerprintOf(sources.stacks)) return earlier;
   // These sources are a fix. Alarms that the unfinished release has set off take minutes to clear.
   const health = await readHealth(context, region);
-  return from === undefined ? health : { ...health, checks: earlier.checks };
+  return from === undefined
+    ? health
+    : { ...health, checks: earlier.checks, unhealthyRouters: earlier.unhealthyRouters };
 }
 
 /** @param isHealthy if false, the next run repeats the smoke tests instead of reporting that all is done. */
@@ -115,12 +124,12 @@ async function finishRollout(
   { record, sources, from }: Survey,
   isHealthy: boolean,
 ): Promise<void> {
-  const { commit, schema, stacks, acceptedChanges } = sources;
+  const { schema, stacks, acceptedChanges } = sources;
   const { current, previous, stackId } = record.value;
   const release = fingerprintOf(stacks);
   await record.update({
-    stackId: stackId ?? dataStackId(await readEnvironmentStacks(environment.name, servingRegionsIn(stacks))),
-    current: { commit, schema, stacks },
+    stackId: stackId ?? dataStackId((await findStacks(environment.name, servingRegionsIn(stacks))).stacks),
+    current: { ...versionOf(sources), schema, stacks },
     previous: [from, current, previous].find((archive) => archive && fingerprintOf(archive.stacks) !== release),
     rollout: isHealthy ? undefined : rolloutWithoutRelease(),
     // A migration is recorded before it runs. A box that serves shows which ones really have.

@@ -4,19 +4,16 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { BEFORE_BAKE_VARIABLE } from '../../lib/cdk/protocol.ts';
 import type { BakeLocation } from '../../regions/derived.ts';
-import { RELEASES_FOLDER } from '../../regions/releases.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { type AssembledStack, accountAndRegionOf, readAssembly, resourcesOf, stacksOf } from '../assembly.ts';
 import { tryGit } from '../git.ts';
 import { ACCEPTED_FILE } from '../guard/accepted.ts';
 import { operatorSettingsOf } from '../guard/operator-settings.ts';
-import { SNAPSHOTS } from '../guard/snapshot.ts';
 import { neededBakes } from '../images/needed.ts';
-import { RECORDED_IMAGES_FILE, SETTINGS_SNAPSHOT } from '../images/recorded-file.ts';
+import { RECORDED_IMAGES_FILE } from '../images/recorded-file.ts';
 import { retentionPolicy } from '../logs/retention.ts';
 import { savedObjects } from '../logs/saved-objects.ts';
 import { logIndexTemplate } from '../logs/template.ts';
-import { RELEASE_SNAPSHOT } from '../project/release-snapshot.ts';
 import { hasPlaceholderAmi } from '../review/images.ts';
 import { API_RULE_NAMES } from '../topology/api-rules.ts';
 import { hashOf } from './archive.ts';
@@ -24,6 +21,7 @@ import { runCli } from './child.ts';
 import { type Context, DeployRefused } from './context.ts';
 import type { Archive, DeployRecord } from './record.ts';
 import { SCHEMA_OF_SOURCES } from './schema.ts';
+import { BAKE_FILES, readSourceVersion } from './source-version.ts';
 
 /** Until the bake, `stacks` have placeholder AMI ids. */
 export interface Sources extends Archive, Pick<DeployRecord, 'logSetup'> {
@@ -64,7 +62,7 @@ export async function readSources({ environment, options, reporter, workFolder }
     stacks,
     bakes,
     pipelineStacks: allStacks.filter(isPipelineStack),
-    commit: tryGit('.', 'rev-parse', 'HEAD'),
+    ...readSourceVersion('.'),
     schema: SCHEMA_OF_SOURCES,
     logSetup: logSetupOf(environment, stacks),
     acceptedChanges: existsSync(ACCEPTED_FILE) ? readFileSync(ACCEPTED_FILE, 'utf8') : '',
@@ -88,7 +86,7 @@ export function writeSnapshots({ reporter }: Context): Promise<void> {
 
 /** Lists what this run's bake, or that of an interrupted run, has changed in the checkout. */
 export function uncommittedBakeFiles(): readonly string[] {
-  const paths = ['--', RECORDED_IMAGES_FILE, RELEASES_FOLDER, SNAPSHOTS, SETTINGS_SNAPSHOT, RELEASE_SNAPSHOT];
+  const paths = ['--', ...BAKE_FILES];
   const changed = tryGit('.', 'diff', '--name-only', '--relative', '--no-renames', 'HEAD', ...paths) ?? '';
   const untracked = tryGit('.', 'ls-files', '--others', '--exclude-standard', ...paths) ?? '';
   const files = `${changed}\n${untracked}`.split('\n').filter((file) => file !== '');

@@ -1,16 +1,20 @@
 /** Deploys stacks with the CDK CLI, and handles the operations that stall, fail or outlive a killed deploy. */
 
-import { paginateListStackResources, type Stack, type StackResourceSummary } from '@aws-sdk/client-cloudformation';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import type { InstanceRefresh } from '@aws-sdk/client-auto-scaling';
+import type { Stack } from '@aws-sdk/client-cloudformation';
 import { isAwsError, timeoutOptions } from '../../app/cli/aws.ts';
 import { explain } from '../../app/cli/explain.ts';
 import type { AssembledStack } from '../assembly.ts';
 import { findStack } from '../deployed-stack.ts';
 import { AUTO_SCALING_GROUP } from '../instance-groups.ts';
+import { readOptionalJson } from '../project/root.ts';
 import { runCdk } from './child.ts';
 import { BadRelease, type Context } from './context.ts';
-import { isInProgress, isUnusable, withCloudFormation } from './deployed-stacks.ts';
+import { isInProgress, isUnusable, readResources, withCloudFormation } from './deployed-stacks.ts';
 import { clearFailedCreation } from './failed-creation.ts';
-import { cancelRefresh, waitForRefresh } from './instance-refreshes.ts';
+import { cancelRefresh, isStalled, readActiveRefresh, STALL_MINUTES, waitForRefresh } from './instance-refreshes.ts';
 
 type StackLocation = Pick<AssembledStack, 'name' | 'region'> & Partial<Pick<AssembledStack, 'layer'>>;
 
@@ -21,6 +25,17 @@ const OPERATION_TIMEOUT_MS = 6 * 3_600_000;
 export const INSTANCE_LAYERS: readonly (string | undefined)[] = ['logs', 'services', 'sync', 'generators', 'box'];
 /** For this long, `DescribeStacks` may still return the status from before a request. */
 const STALE_STATUS_MS = 30_000;
+/** An empty `--tags` overrides the CDK's setting, which would replace the tags by which the stacks are found. */
+const CDK_OPTIONS = ['--require-approval', 'never', '--concurrency', '4', '--tags', ''];
+
+export function ignoredTagWarnings(): readonly string[] {
+  return ['cdk.json', join(homedir(), '.cdk.json')]
+    .filter((file) => readOptionalJson(file).tags?.length > 0)
+    .map(
+      (file) =>
+        `The tags in ${file} are not applied to these stacks. Move them to the environment's field "tags", because \`cdk deploy\` would replace the stacks' own tags with them.`,
+    );
+}
 
 /**
  * @param options.force whether to update a stack whose template is unchanged.
@@ -49,7 +64,7 @@ export async function deployStacks(
   ];
   let firstFailure: string | undefined;
   try {
-    await runCdk(['deploy', ...selection, '--require-approval', 'never', '--concurrency', '4'], (line) => {
+    await runCdk(['deploy', ...selection, ...CDK_OPTIONS], (line) => {
       if (/AWS::CloudFormation::Stack|_FAILED|deploying\.\.\.|[✅❌]/.test(line)) log(line.trim());
       if (/\| (CREATE|UPDATE)_FAILED/.test(line)) firstFailure ??= line.trim().replaceAll(/ +/g, ' ');
     });
@@ -101,43 +116,58 @@ export async function waitUntilSettled(context: Context, stack: StackLocation): 
 
 export async function waitForRefreshes(context: Context, stack: StackLocation): Promise<void> {
   if (!INSTANCE_LAYERS.includes(stack.layer)) return;
-  for (const { PhysicalResourceId: group = '' } of await resourcesOfType(stack, AUTO_SCALING_GROUP))
-    await waitForRefresh(context, stack.region, group);
+  for (const group of await groupsOf(stack)) await waitForRefresh(context, stack.region, group);
 }
 
 /** Does nothing unless the stack is being updated. */
-export async function cancelUpdate(stack: StackLocation): Promise<void> {
+export async function cancelUpdate(context: Context, stack: StackLocation): Promise<void> {
   const { name, region } = stack;
-  const groups = await resourcesOfType(stack, AUTO_SCALING_GROUP);
+  // CloudFormation rolls back with new refreshes, which must go on. Those that run before it accepts the cancellation
+  // belong to the update.
+  const refreshes = await activeRefreshes(context, stack);
   try {
     await withCloudFormation(region, (client) => client.cancelUpdateStack({ StackName: name }, timeoutOptions()));
   } catch (error) {
     if (isAwsError(error, 'ValidationError')) return;
     throw error;
   }
-  // CloudFormation may keep waiting for an instance refresh.
-  // The call fails for each group that has no refresh. After any other failure, the rollback only takes longer.
-  await Promise.allSettled(groups.map(({ PhysicalResourceId: group = '' }) => cancelRefresh(region, group)));
+  // CloudFormation may keep waiting for a refresh. If it cannot be canceled, the rollback only takes longer.
+  await Promise.allSettled(refreshes.map((refresh) => cancelRefresh(context, region, refresh)));
 }
 
-function resourcesOfType({ name, region }: StackLocation, type: string): Promise<readonly StackResourceSummary[]> {
-  return withCloudFormation(region, async (client) => {
-    const resources: StackResourceSummary[] = [];
-    for await (const page of paginateListStackResources({ client }, { StackName: name }))
-      resources.push(...(page.StackResourceSummaries ?? []));
-    return resources.filter(({ ResourceType }) => ResourceType === type);
-  });
+async function groupsOf(stack: StackLocation): Promise<readonly string[]> {
+  return (await readResources(stack, AUTO_SCALING_GROUP)).flatMap(({ PhysicalResourceId }) => PhysicalResourceId || []);
 }
 
-/** An instance refresh keeps launching instances that never become healthy. OpenSearch's update time does not count. */
-async function cancelIfStalled({ options, reporter, services }: Context, stack: StackLocation): Promise<void> {
+async function activeRefreshes(context: Context, stack: StackLocation): Promise<readonly InstanceRefresh[]> {
+  const refreshes: InstanceRefresh[] = [];
+  for (const group of await groupsOf(stack)) {
+    const refresh = await readActiveRefresh(context, stack.region, group);
+    if (refresh !== undefined) refreshes.push(refresh);
+  }
+  return refreshes;
+}
+
+async function cancelIfStalled(context: Context, stack: StackLocation): Promise<void> {
   const { StackStatus: status, LastUpdatedTime: startedAt } = (await describe(stack)) ?? {};
-  const isRecent = (time?: Date) => services.clock.now() - (time?.getTime() ?? 0) < options.updateTimeout * 60_000;
-  if (status !== 'UPDATE_IN_PROGRESS' || isRecent(startedAt)) return;
-  const [domain] = await resourcesOfType(stack, 'AWS::OpenSearchService::Domain');
-  if (isInProgress(domain?.ResourceStatus ?? '') || isRecent(domain?.LastUpdatedTimestamp)) return;
-  reporter.log(`canceling the update of ${stack.name} after ${options.updateTimeout} min (--update-timeout)`);
-  await cancelUpdate(stack);
+  const reason = status === 'UPDATE_IN_PROGRESS' ? await findStall(context, stack, startedAt) : undefined;
+  if (reason === undefined) return;
+  context.reporter.log(`canceling the update of ${stack.name}, because ${reason}`);
+  await cancelUpdate(context, stack);
+}
+
+/** For an hour, a refresh keeps launching instances that never become healthy. OpenSearch's update time does not count. */
+async function findStall(context: Context, stack: StackLocation, startedAt?: Date): Promise<string | undefined> {
+  const { updateTimeout } = context.options;
+  const now = context.services.clock.now();
+  const stalled = (await activeRefreshes(context, stack)).find((refresh) => isStalled(refresh, now));
+  if (stalled !== undefined)
+    return `no new instance of ${stalled.AutoScalingGroupName} has become healthy for ${STALL_MINUTES} min`;
+  const isRecent = (time?: Date) => now - (time?.getTime() ?? 0) < updateTimeout * 60_000;
+  if (isRecent(startedAt)) return undefined;
+  const [domain] = await readResources(stack, 'AWS::OpenSearchService::Domain');
+  if (isInProgress(domain?.ResourceStatus ?? '') || isRecent(domain?.LastUpdatedTimestamp)) return undefined;
+  return `it has taken ${updateTimeout} min (--update-timeout)`;
 }
 
 function describe({ name, region }: StackLocation): Promise<Stack | undefined> {

@@ -18,8 +18,10 @@ import { type AccountState, observeSchema, recordedSchema } from './account-stat
 import { archiveDeployed, fingerprintOf, inferSchemaVersion } from './archive.ts';
 import { type Context, DeployRefused } from './context.ts';
 import { asReturnedByAws, isDeployed, isUnusable, readStacks, readsStaleOutputs } from './deployed-stacks.ts';
+import { requireTags } from './environment-stacks.ts';
 import { type Archive, haveSameImages } from './record.ts';
 import { isMigrated, pendingMigrations, type SchemaState } from './schema.ts';
+import { findRegression, type Regression } from './source-version.ts';
 import type { Sources } from './sources.ts';
 import { surveySync } from './sync-state.ts';
 
@@ -31,6 +33,8 @@ export interface Survey extends AccountState {
   readonly syncSchema: SchemaState;
   /** The release that a rollback would restore. */
   readonly from: Archive | undefined;
+  /** Set if this deploy may go back to older sources. */
+  readonly regression: Regression | undefined;
   readonly input: PlanInput;
   readonly steps: readonly Step[];
 }
@@ -43,6 +47,7 @@ export async function surveyAccount(context: Context, state: AccountState, sourc
   const { deployed } = state;
   const { current, previous, rollout, logSetup } = state.record.value;
   const { stacks, pipelineStacks, allStacks } = sources;
+  requireTags(state, stacks);
   const setup = await readAccountSetup([...stacks, ...pipelineStacks], allStacks);
   const comparison = await compareWithDeployed(state, sources);
   const { schema, defersPrivileges, ...storeNeeds } = await surveyStore(context, state, sources);
@@ -80,7 +85,9 @@ export async function surveyAccount(context: Context, state: AccountState, sourc
     rollout?.from ?? (replacesRelease ? archiveDeployed(deployed, knownReleases, [schema, syncSchema]) : undefined);
   const reminder = followUp('apply the MySQL privileges', `run npx picl-idp cluster migrate ${name} once MySQL is up`);
   const steps = [...planDeploy(input), ...(defersPrivileges ? [reminder] : [])];
-  return { ...state, sources, setup, comparison, schema, syncSchema, from, input, steps };
+  const newest = (rollout?.rollbackCause === undefined && rollout?.sources) || current;
+  const regression = newest && changed.length > 0 ? findRegression(newest, sources, '.') : undefined;
+  return { ...state, sources, setup, comparison, schema, syncSchema, from, regression, input, steps };
 }
 
 function comparable(stack: AssembledStack): AssembledStack {

@@ -1,5 +1,5 @@
 /**
- * Deletes leftover log groups for `npm run destroy`. An AWS service can recreate a log group by writing to it after its
+ * Deletes leftover log groups for `picl-idp destroy`. An AWS service can recreate a log group by writing to it after its
  * stack is deleted.
  */
 
@@ -15,7 +15,10 @@ import { existingLogGroups, logGroupNames } from '../log-groups.ts';
 export async function removeLogGroups(stacks: readonly AssembledStack[], log: (line: string) => void): Promise<void> {
   for (const region of new Set(stacks.map((stack) => stack.region))) {
     await withClient(new CloudWatchLogsClient({ region }), async (client) => {
-      for (const name of logGroupNames(stacks.filter((stack) => stack.region === region))) {
+      for (const name of logGroupNames(
+        stacks.filter((stack) => stack.region === region),
+        { skipRetained: true },
+      )) {
         for (const logGroupName of await existingLogGroups(client, name)) {
           await client.send(new DeleteLogGroupCommand({ logGroupName }), timeoutOptions());
           log(`deleted recreated log group ${logGroupName} in ${region}`);

@@ -1,5 +1,5 @@
 /**
- * Builds the plan for `npm run destroy` from the templates: which resources are deleted, which are retained, and
+ * Builds the plan for `picl-idp destroy` from the templates: which resources are deleted, which are retained, and
  * whether deletion is allowed.
  */
 
@@ -12,13 +12,35 @@ import {
   resourcesOf,
   type StackResource,
 } from '../assembly.ts';
+import { readReferences } from '../guard/stack-references.ts';
 import { dataLostWith } from '../guard/stateful.ts';
+import { providedBy } from '../plan/stack-order.ts';
 
 /** Returns the reason that the environment cannot be deleted, or undefined if it can. */
 export function findDeletionBlocker(stacks: readonly AssembledStack[]): string | undefined {
   const protectedStacks = stacks.filter(({ terminationProtection }) => terminationProtection);
   if (protectedStacks.length === 0) return undefined;
-  return `${protectedStacks.length} of ${stacks.length} stacks have termination protection because the environment retains its data. No picl-idp command disables it.`;
+  return `${protectedStacks.length} of ${stacks.length} stacks have termination protection because the environment retains its data. No picl-idp command disables it. See "Remove an environment" in docs/aws.md.`;
+}
+
+/** The stacks of the account and of the sources. Each depends on the stacks whose outputs it uses in either. */
+export function stacksToDelete(
+  sources: readonly AssembledStack[],
+  deployed: readonly AssembledStack[],
+): readonly AssembledStack[] {
+  const references = readReferences(deployed);
+  const producersOf = ({ name }: AssembledStack) => {
+    const { imports = [], reads = [] } = references.get(name) ?? {};
+    const used = new Set([...imports, ...reads]);
+    return deployed.flatMap((other) =>
+      providedBy(references.get(other.name)).some((value) => used.has(value)) ? other.name : [],
+    );
+  };
+  const existing = deployed.map((stack) => {
+    const declared = sources.find(({ name }) => name === stack.name)?.dependencies ?? [];
+    return { ...stack, dependencies: [...declared, ...producersOf(stack)] };
+  });
+  return [...existing, ...sources.filter(({ name }) => !references.has(name))];
 }
 
 /** Returns one line per kind of stateful resource that would be deleted, with its count. */

@@ -4,6 +4,7 @@ import type { _InstanceType, EC2Client } from '@aws-sdk/client-ec2';
 import type { DBClusterMessage, DBInstanceMessage } from '@aws-sdk/client-rds';
 import { isAwsError, timeoutOptions, withClient } from '../../app/cli/aws.ts';
 import { BAKE_TAG } from '../../lib/image/image-names.ts';
+import { ENVIRONMENT_TAG } from '../../lib/names.ts';
 import { type AssembledStack, asArray, asObject, resourcesOf, tagOf } from '../assembly.ts';
 import { type InstanceGroup, instanceGroups, steadyStateInstances } from '../instance-groups.ts';
 import { callRds } from '../mysql/aurora/rds.ts';
@@ -38,7 +39,6 @@ interface QuotaContext {
   readonly environment: string;
 }
 
-const ENVIRONMENT_TAG = 'picl-idp:environment';
 const PAGES_MAX = 20;
 const PAGE_SIZE = 500;
 /** Instance families that count toward the On-Demand Standard vCPU quota. */

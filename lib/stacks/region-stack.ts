@@ -3,31 +3,10 @@
 import type { Construct } from 'constructs';
 import type { Environment, Region } from '../../regions/schema.ts';
 import { applyAccessControls } from '../access-control.ts';
-import { stackName } from '../names.ts';
+import { LAYERS, stackName } from '../names.ts';
 import { applyTags } from '../tags.ts';
 import { BaseStack } from './base-stack.ts';
 
-/**
- * Layers group resources by how often they change and what their deletion would lose. A layer may depend only on
- * earlier layers.
- */
-const LAYERS = [
-  'lifetime',
-  'network',
-  'secrets',
-  'peering',
-  'images',
-  'logs',
-  'data',
-  'mysql',
-  'syncdb',
-  'services',
-  'sync',
-  'edge',
-  'generators',
-  'monitoring',
-  'box',
-] as const;
 type Layer = (typeof LAYERS)[number];
 
 export interface RegionStackProps {

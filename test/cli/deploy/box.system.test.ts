@@ -1,6 +1,7 @@
 /** Deploys a box with the real CDK CLI. The tests run in order. */
 
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
+import { AwsApiError } from '../../../tools/rehearse/aws/response.ts';
 import { fixtureEnvironment } from '../../fixtures/environments.ts';
 import { DEPLOYED, LOCK_WRITES, openProject, type Project, smokeResult } from './support/project.ts';
 
@@ -52,6 +53,34 @@ test('an update that stalls is canceled', async () => {
     cause: expect.stringContaining(`the update of ${BOX} failed`),
   });
   expect(project.templateOf(BOX)).not.toContain('t4g.large');
+});
+
+test.each([
+  ['is canceled', 'first', ['first']],
+  ['is not confused with the one that restores the service', 'restoring', []],
+])('a refresh without progress for 15 minutes ends the update, and %s', async (_, idAfterwards, expected) => {
+  const { operations } = project.account;
+  const original = { ...operations };
+  const StartTime = new Date(Date.now() - 16 * 60_000).toISOString();
+  const canceled: string[] = [];
+  let activeId: string | undefined;
+  void project.account.holdNext(BOX).reached.then(() => {
+    activeId = 'first';
+  });
+  operations['cloudformation:CancelUpdateStack'] = (call, caller) => {
+    activeId = idAfterwards;
+    return original['cloudformation:CancelUpdateStack']?.(call, caller);
+  };
+  operations['autoscaling:DescribeInstanceRefreshes'] = () => ({
+    InstanceRefreshes: { member: activeId ? [{ InstanceRefreshId: activeId, Status: 'InProgress', StartTime }] : [] },
+  });
+  operations['autoscaling:CancelInstanceRefresh'] = () => {
+    canceled.push(String(activeId));
+    throw new AwsApiError('LimitExceeded', 'this failure changes nothing');
+  };
+  const { result } = await project.deploy([...larger(), '--retry']).finally(() => Object.assign(operations, original));
+  expect(result).toMatchObject({ code: 1, outcome: 'rolled-back' });
+  expect(canceled).toEqual(expected);
 });
 
 test('a smoke test that cannot run fails the deploy without a rollback', async () => {

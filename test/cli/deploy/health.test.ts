@@ -1,10 +1,14 @@
 /** Tests which smoke test results count against a release. */
 
 import { expect, test } from '@jest/globals';
+import { objectsIn, resourcesOf } from '../../../cli/assembly.ts';
 import { BadRelease, type Context, DeployRefused } from '../../../cli/deploy/context.ts';
-import { alarmsToWatch, readHealth, verifyRegion } from '../../../cli/deploy/health.ts';
+import { alarmsToWatch, readHealth, SERVICE_HEALTH_ALARM, verifyRegion } from '../../../cli/deploy/health.ts';
+import { isStalled } from '../../../cli/deploy/instance-refreshes.ts';
+import { WATCH_MINUTES } from '../../../cli/plan/step.ts';
 import type { SmokeCheck } from '../../../cli/smoke-test/smoke-test.ts';
 import { fixtureEnvironment } from '../../fixtures/environments.ts';
+import { sharedStacks } from '../../support/topology/assembly.ts';
 
 /** @param verdicts those of `create account` and `sign in`. */
 const checksOf = (verdicts: string) =>
@@ -54,3 +58,23 @@ test.each([
 
 test('a deploy that could not be checked does not start', () =>
   expect(readHealth(contextWith('inconclusive skipped'), 'us-east-1')).rejects.toThrow(DeployRefused));
+
+test('the watch lasts as long as the slowest watched alarm needs, with the delay of its metric', () => {
+  const watched = resourcesOf(sharedStacks(), 'AWS::CloudWatch::Alarm').filter(({ id }) =>
+    SERVICE_HEALTH_ALARM.test(id),
+  );
+  const minutes = watched.map(({ resource: { Properties = {} } }) => {
+    const period = Math.max(...objectsIn(Properties).map((part) => Number(part['Period'] ?? 0)));
+    // Our own metrics also wait up to a minute in the service, and another in the log router.
+    const delay = JSON.stringify(Properties).includes('"AWS/') ? 1 : 3;
+    return (Number(Properties['EvaluationPeriods']) * period) / 60 + delay;
+  });
+  expect(watched.map(({ id }) => id)).toContainEqual(expect.stringMatching(/^AlarmsProcessesEnd/));
+  expect(Math.max(...minutes)).toBe(WATCH_MINUTES);
+});
+
+test('a refresh is stalled 15 minutes after its percentage last grew', () => {
+  const at = (minute: number, PercentageComplete: number) =>
+    isStalled({ InstanceRefreshId: 'id', StartTime: new Date(0), PercentageComplete }, minute * 60_000);
+  expect([at(14, 0), at(20, 34), at(30, 0), at(34, 34), at(35, 34)]).toEqual([false, false, false, false, true]);
+});

@@ -150,6 +150,16 @@ describe('a release', () => {
     expect(running()).toEqual([undefined, undefined]);
   });
 
+  test('whose log routers do not start is rolled back before the second region', async () => {
+    const { operations } = project.account;
+    const unhealthy = { TargetHealthDescriptions: { member: [{ TargetHealth: { State: 'unhealthy' } }] } };
+    operations['elasticloadbalancing:DescribeTargetHealth'] = () =>
+      releaseOf(EAST) === 'mute' ? unhealthy : undefined;
+    const { result, steps } = await project.deploy(release('mute'));
+    expect(result).toEqual(exits('rolled-back', /^2 log routers are not healthy in us-east-1$/));
+    expect(steps.filter((title) => title.startsWith('restore '))).toEqual([`restore ${EAST}`]);
+  });
+
   test('is neither blocked nor rolled back by a failure that existed before', async () => {
     const runSmokeTest = (region: string) => smokeResult(region === 'us-east-1' ? 'failed' : 'passed');
     const { result } = await project.deploy(release('fix'), { runSmokeTest });

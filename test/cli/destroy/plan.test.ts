@@ -2,7 +2,7 @@
 
 import { expect, test } from '@jest/globals';
 import { type AssembledStack, stacksOf } from '../../../cli/assembly.ts';
-import { findDeletionBlocker, lostResources, retainedResources } from '../../../cli/destroy/plan.ts';
+import { findDeletionBlocker, lostResources, retainedResources, stacksToDelete } from '../../../cli/destroy/plan.ts';
 import { sharedStacks } from '../../support/topology/assembly.ts';
 
 const loadtest = stacksOf(sharedStacks(), 'loadtest');
@@ -37,7 +37,7 @@ test('image parameters, certificate validation records and recoverable KMS keys 
 
 test('prod cannot be destroyed, because it keeps data', () => {
   expect(findDeletionBlocker(stacksOf(sharedStacks(), 'prod'))).toMatch(
-    /^(\d+) of \1 stacks have termination protection because the environment retains its data\. No picl-idp command disables it\.$/,
+    /^(\d+) of \1 stacks have termination protection because the environment retains its data\. No picl-idp command disables it\. See "Remove an environment"/,
   );
 });
 
@@ -55,4 +55,13 @@ test('buckets and vaults that could block the deletion are reported', () => {
     'one/Safe (AWS::Backup::BackupVault): cannot be deleted while it contains backups',
     'one/Kept (AWS::S3::Bucket): retained',
   ]);
+});
+
+test('a stack that the sources no longer have is deleted before those whose outputs it uses', () => {
+  const deployed = loadtest.map((stack) => ({ ...stack, dependencies: [] }));
+  const sources = loadtest.filter(({ layer }) => layer !== 'generators');
+  const generators = stacksToDelete(sources, deployed).find(({ layer }) => layer === 'generators');
+  expect(generators?.dependencies).toEqual(
+    expect.arrayContaining(['loadtest-us-east-1-network', 'loadtest-us-east-1-logs']),
+  );
 });

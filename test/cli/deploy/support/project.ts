@@ -29,7 +29,7 @@ export async function openProject(environment: Environment) {
     writeFileSync(join(root, path), change(readFileSync(join(root, path), 'utf8')));
   edit(`regions/${environment.name}.ts`, (source) => source.replaceAll(/image: '[^']+',?/g, ''));
   const commit = () => {
-    git(root, 'add', 'regions', 'test');
+    git(root, 'add', 'regions', 'test', 'cdk.json');
     git(root, '-c', 'user.name=x', '-c', 'user.email=x@localhost', 'commit', '--message', 'change');
   };
   git(root, 'init');
@@ -72,11 +72,11 @@ export async function openProject(environment: Environment) {
     const streams = [child.stdout, child.stderr].map((stream) => (stream === null ? '' : text(stream)));
     const finished = Promise.all([once(child, 'exit'), ...streams]).then(([[code], stdout = '', stderr]) => {
       const events = stdout.split('\n').flatMap((line) => (line === '' ? [] : JSON.parse(line)));
-      const { outcome, cause = outcome ? undefined : stderr, notes, filesToCommit } = events.at(-1) ?? {};
+      const { outcome, cause = outcome ? undefined : stderr, summary, notes, filesToCommit } = events.at(-1) ?? {};
       const calls = account.calls.filter((call) => !earlierCalls.has(call));
       return {
         result: { code, outcome, cause },
-        ...{ notes, filesToCommit, commands },
+        ...{ summary, notes, filesToCommit, commands },
         plan: events.find(({ event }) => event === 'plan'),
         steps: events.filter(({ state }) => state === 'started').map(({ title }): string => title),
         writes: calls.map(({ operation }) => operation).filter((operation) => !READS.test(operation)),
