@@ -37,7 +37,11 @@ const { store, json, only, safetyOnly, scale, seed } = new Command('npm run prov
     '--only <names...>',
     `run only these scenarios: ${NAMES.cassandra.join(', ')}; with MySQL: ${NAMES.mysql.join(', ')}`,
   )
-  .option('--safety-only', 'print missed latency and availability thresholds, but do not fail on them', false)
+  .option(
+    '--safety-only',
+    'print missed latency and failure rate thresholds, but fail only on an outage or a broken guarantee',
+    false,
+  )
   .option('--scale <number>', 'workload size, where 1 is full scale', parseScale, 1)
   .option('--seed <number>', 'random seed, to reproduce an earlier run', Number, randomInt(2 ** 31))
   .parse()

@@ -54,6 +54,11 @@ test.each<[string, RequestOutcome[], FindingKind[]]>([
   ['one timeout', ['served', 'unreachable'], []],
   ['many timeouts', ['served', 'unavailable', 'unavailable', 'unreachable', 'unreachable'], ['performance']],
   ['one rejected request', ['served', 'refused'], ['safety']],
+  [
+    'an outage between served requests',
+    ['served', ...Array<RequestOutcome>(36).fill('unavailable'), 'served'],
+    ['safety', 'performance'],
+  ],
   ['no served request', ['unavailable'], ['safety']],
 ])('findings broken by a load with %s', (_what, endings, kinds) => {
   const request = { kind: 'poll', home: 'east', targetRegion: 'east', errno: undefined, ms: 1, sentAt: 1 } as const;

@@ -1,4 +1,4 @@
-/** Deploys good and bad releases under user traffic. With `REHEARSAL_RUNS=mysqltest`, it uses that rehearsal. */
+/** Deploys good and bad releases to mysqltest under user traffic. `REHEARSAL_RUNS=loadtest` uses that rehearsal instead. */
 
 import { rmSync } from 'node:fs';
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
@@ -6,13 +6,13 @@ import { readAssembly, stacksOf } from '../../../cli/assembly.ts';
 import { prepareImages } from '../../../tools/rehearse/images/images.ts';
 import { IMAGE_CACHE } from '../../../tools/rehearse/start.ts';
 import { until } from '../../support/until.ts';
-import { makeChangedRelease } from './two-regions/changed-release.ts';
+import { makeChangedRelease, type PLACES } from './two-regions/changed-release.ts';
 import { FIRST_REGION, SECOND_REGION, shell } from './two-regions/helpers.ts';
 import { inOperatorShell, shellAfter } from './two-regions/operator-shell.ts';
 import { openRehearsal, START_TIMEOUT_MS, type TestRehearsal } from './two-regions/rehearsal.ts';
 import { failures, signUpTestUser, type TestUser, withUserTraffic } from './two-regions/traffic.ts';
 
-const ENVIRONMENT = process.env['REHEARSAL_RUNS'] === 'mysqltest' ? 'mysqltest' : 'loadtest';
+const ENVIRONMENT = process.env['REHEARSAL_RUNS']?.match(/^(1|loadtest)$/) ? 'loadtest' : 'mysqltest';
 const SLOWLY = { timeoutMs: 600_000, everyMs: 2000 };
 
 jest.setTimeout(2 * START_TIMEOUT_MS);
@@ -31,7 +31,7 @@ afterAll(async () => {
 });
 
 /** Builds the images before the traffic starts, which would leave the build almost no CPU time. */
-async function buildRelease(place: 'start' | 'login', statement: string): Promise<string> {
+async function buildRelease(place: keyof typeof PLACES, statement: string): Promise<string> {
   const { root, assembly } = await makeChangedRelease(place, statement);
   projectCopies.push(root);
   const stacks = stacksOf(readAssembly(assembly), ENVIRONMENT);
@@ -45,12 +45,20 @@ const operate = (commands: string) => inOperatorShell(rehearsal, `E=${ENVIRONMEN
 
 /** Returns the release of each webhead in a region. */
 async function releasesIn(region: string): Promise<readonly string[]> {
-  const webheads = (await rehearsal.status()).machines.filter((one) => one.role === 'webhead' && one.region === region);
+  const listWebheads = async () =>
+    (await rehearsal.status()).machines.filter((one) => one.role === 'webhead' && one.region === region);
+  // A cancelled refresh terminates its instances after the stack's rollback has ended.
+  await until(
+    'only healthy webheads',
+    async () => (await listWebheads()).every(({ health }) => health === 'healthy'),
+    SLOWLY,
+  );
+  const webheads = await listWebheads();
   const request = 'curl --silent --insecure https://localhost:8443/__version__';
   return Promise.all(webheads.map(async ({ name }) => JSON.parse(await shell(rehearsal, name, request)).release));
 }
 
-test('a good release replaces the instances of both regions without failing any request', async () => {
+test('a good release replaces the instances of both regions without an outage', async () => {
   const before = await releasesIn(FIRST_REGION);
   const good = await buildRelease('start', "process.title = 'the next webhead';");
   const outcomes = await withUserTraffic(rehearsal, user, async () =>
@@ -63,27 +71,56 @@ test('a good release replaces the instances of both regions without failing any 
   expect(await releasesIn(SECOND_REGION)).toEqual(after);
 });
 
-test('a release whose logins return 500 is rolled back, and never reaches the second region', async () => {
-  const readSecondRegion = () =>
-    operate(`aws cloudformation describe-stacks --region ${SECOND_REGION} --stack-name $E-${SECOND_REGION}-services`);
-  const [before, secondRegionBefore] = [await releasesIn(FIRST_REGION), await readSecondRegion()];
-  const bad = await buildRelease('login', "if (process.pid > 0) throw new Error('a bad release');");
-  const outcomes = await withUserTraffic(rehearsal, user, async () => {
-    const cause = /was rolled back to the previous release: the smoke test failed in us-east-1: sign in/;
-    expect(await deploy(bad, '--retry')).toMatchObject({ code: 1, stderr: expect.stringMatching(cause) });
-  });
-  const { 'sign-in': signIn, ...otherRequests } = outcomes;
-  expect(signIn?.isServing).toBe(true);
-  expect(failures(otherRequests)).toEqual([]);
-  expect(await releasesIn(FIRST_REGION)).toEqual(before);
-  // The description includes the time of the last update.
-  expect(await readSecondRegion()).toBe(secondRegionBefore);
-});
+/** Fails only under systemd, so that the image's own test still passes. */
+const EXITS_AT_START = "if (process.env['INVOCATION_ID'] !== undefined) process.exit(78);";
+const THROWS = "if (process.pid > 0) throw new Error('a bad release');";
+const BAD_RELEASES = [
+  {
+    name: 'logins return 500',
+    place: 'login',
+    statement: THROWS,
+    broken: 'sign-in',
+    cause: 'the smoke test failed in us-east-1: sign in',
+  },
+  {
+    name: 'Sync uploads return 500',
+    place: 'upload',
+    statement: THROWS,
+    broken: 'Sync upload',
+    cause: 'the smoke test failed in us-east-1: Sync uploads',
+  },
+  {
+    name: 'log router cannot start',
+    place: 'router',
+    statement: EXITS_AT_START,
+    broken: undefined,
+    cause: '\\d log routers? (is|are) not healthy in us-east-1',
+  },
+] as const;
+
+// Only mysqltest has Sync storage.
+test.each(BAD_RELEASES.filter(({ place }) => place !== 'upload' || ENVIRONMENT === 'mysqltest'))(
+  'a release whose $name is rolled back without another outage, and never reaches the second region',
+  async ({ place, statement, broken, cause }) => {
+    const readSecondRegion = () =>
+      operate(`aws cloudformation describe-stacks --region ${SECOND_REGION} --stack-name $E-${SECOND_REGION}-services`);
+    const [before, secondRegionBefore] = [await releasesIn(FIRST_REGION), await readSecondRegion()];
+    const bad = await buildRelease(place, statement);
+    const outcomes = await withUserTraffic(rehearsal, user, async () => {
+      const stderr = expect.stringMatching(`was rolled back to the previous release: ${cause}`);
+      expect(await deploy(bad, '--retry')).toMatchObject({ code: 1, stderr });
+    });
+    if (broken !== undefined) expect(outcomes[broken]?.isServing).toBe(true);
+    expect(failures(Object.fromEntries(Object.entries(outcomes).filter(([name]) => name !== broken)))).toEqual([]);
+    expect(await releasesIn(FIRST_REGION)).toEqual(before);
+    // The description includes the time of the last update.
+    expect(await readSecondRegion()).toBe(secondRegionBefore);
+  },
+);
 
 test('a release that never starts stalls `cdk deploy`, leaves the old instances serving, and can be cancelled with the runbook', async () => {
   const before = await releasesIn(FIRST_REGION);
-  // Fail only under systemd, so that the image's own test still passes.
-  const broken = await buildRelease('start', "if (process.env['INVOCATION_ID'] !== undefined) process.exit(78);");
+  const broken = await buildRelease('start', EXITS_AT_START);
   const outcomes = await withUserTraffic(rehearsal, user, async () => {
     const deployed = deploy(broken, '--region', FIRST_REGION);
     const stack = `aws cloudformation describe-stacks --region $R --stack-name $E-$R-services --query 'Stacks[0].StackStatus' --output text`;
@@ -91,8 +128,11 @@ test('a release that never starts stalls `cdk deploy`, leaves the old instances 
     expect(await operate(stack)).toBe('UPDATE_IN_PROGRESS');
     expect(await operate('did webhead')).toMatch(/Launching a new EC2 instance/);
 
-    for (const command of shellAfter('#### Cancel a stuck deploy').match(/^aws \S+ cancel-.*/gm) ?? [])
-      await operate(command);
+    const cancel = `exec 2>&1\n${shellAfter('#### Cancel a stuck deploy')}`;
+    await operate(cancel);
+    // An operator who repeats the steps must not cancel the refresh that restores the service.
+    await until('the rollback', async () => (await operate(stack)).startsWith('UPDATE_ROLLBACK'), SLOWLY);
+    await operate(cancel);
     expect(await deployed).toMatchObject({ code: 1 });
     expect(await operate(stack)).toBe('UPDATE_ROLLBACK_COMPLETE');
   });

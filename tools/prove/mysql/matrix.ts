@@ -3,7 +3,7 @@
 import { expectedMysqlResult } from '../cases.ts';
 import { type Finding, resultFromFindings, type Scenario, type ScenarioContext } from '../scenario.ts';
 import { msUntil } from '../scenarios/lag.ts';
-import { checkNoRejections } from '../scenarios/load-findings.ts';
+import { checkNoOutage, checkNoRejections } from '../scenarios/load-findings.ts';
 import { cellFindings, prepareCases, testCaseInRegion } from '../scenarios/matrix-cells.ts';
 import { startLoad } from '../services/load.ts';
 import { realClock } from '../workload/testbed.ts';
@@ -36,8 +36,13 @@ export const cut: Scenario<MysqlEnvironment> = {
     } finally {
       await load.stop();
     }
-    for (const region of regions)
-      findings.push(checkNoRejections(load, { from, to: realClock.now() }, { region, when: 'cut' }));
+    const interval = { from, to: realClock.now() };
+    // A login needs the writer.
+    const promised = { results: load.results.filter(({ home, kind }) => home === writer || kind !== 'login') };
+    for (const region of regions) {
+      const scope = { region, when: 'cut' };
+      findings.push(checkNoRejections(load, interval, scope), checkNoOutage(promised, interval, scope));
+    }
     return { tried: 'the regions partitioned under load, then healed', ...resultFromFindings(findings), details: {} };
   },
 };

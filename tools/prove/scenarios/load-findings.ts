@@ -4,7 +4,7 @@
  */
 
 import type { Finding } from '../scenario.ts';
-import { type Load, MAX_FAILED_SHARE, summarizeLoad } from '../services/load.ts';
+import { failureRuns, type Load, MAX_FAILED_SHARE, summarizeLoad } from '../services/load.ts';
 
 /**
  * The number of failed requests that is always tolerated. In a small sample, a single failure would exceed the allowed
@@ -28,25 +28,34 @@ interface Scope {
  * Checks that some requests succeeded and none was rejected. The load uses only valid credentials, so a request may
  * time out but must never be rejected.
  */
-export function checkNoRejections(
-  { results }: Pick<Load, 'results'>,
-  interval: Interval,
-  { region, when }: Scope,
-): Finding {
-  const regionResults = results.filter(
-    ({ home, sentAt }) => home === region && sentAt >= interval.from && sentAt < interval.to,
-  );
-  const served = regionResults.filter(({ outcome }) => outcome === 'served').length;
-  const rejected = regionResults.filter(({ outcome }) => outcome === 'refused').length;
+export function checkNoRejections(load: Pick<Load, 'results'>, interval: Interval, scope: Scope): Finding {
+  const results = resultsIn(load, interval, scope);
+  const served = results.filter(({ outcome }) => outcome === 'served').length;
+  const rejected = results.filter(({ outcome }) => outcome === 'refused').length;
   return {
     kind: 'safety',
-    what: `valid requests of clients of ${region} during "${when}"`,
+    what: `valid requests of clients of ${scope.region} during "${scope.when}"`,
     found: `${served} served, ${rejected} rejected`,
     holds: served > 0 && rejected === 0,
   };
 }
 
-/** Checks that no request was rejected, and that the share of failed requests is within the threshold. */
+/** Checks that no kind of request kept failing. This counts requests, so it holds on a slow host too. */
+export function checkNoOutage(load: Pick<Load, 'results'>, interval: Interval, scope: Scope): Finding {
+  const runs = failureRuns(resultsIn(load, interval, scope));
+  return {
+    kind: 'safety',
+    what: `consecutive failures of clients of ${scope.region} during "${scope.when}"`,
+    found: runs.map(({ kind, length, limit }) => `${kind} ${length} (at most ${limit})`).join(', '),
+    holds: runs.every(({ length, limit }) => length <= limit),
+  };
+}
+
+function resultsIn({ results }: Pick<Load, 'results'>, { from, to }: Interval, { region }: Scope): Load['results'] {
+  return results.filter(({ home, sentAt }) => home === region && sentAt >= from && sentAt < to);
+}
+
+/** Checks that there was no rejection and no outage, and that the share of failed requests is within the threshold. */
 export function checkLoad(load: Load, interval: Interval, { region, when }: Scope): readonly Finding[] {
   const {
     asked: requestCount,
@@ -57,6 +66,7 @@ export function checkLoad(load: Load, interval: Interval, { region, when }: Scop
   const failureDescriptions = Object.entries(failuresByOutcome).map(([outcome, count]) => `${count} ${outcome}`);
   return [
     checkNoRejections(load, interval, { region, when }),
+    checkNoOutage(load, interval, { region, when }),
     {
       kind: 'performance',
       what: `polls, logins and signs in ${region} that failed during "${when}"`,

@@ -13,7 +13,7 @@ import { type Scenario, scaled } from '../scenario.ts';
 import { type Load, type LoadSummary, startLoad, summarizeLoad } from '../services/load.ts';
 import { realClock } from '../workload/testbed.ts';
 import { waitForConvergence } from './convergence.ts';
-import { checkNoRejections } from './load-findings.ts';
+import { checkNoOutage, checkNoRejections } from './load-findings.ts';
 import { cellFindings, type MatrixCell, prepareCases, testCaseInRegions } from './matrix-cells.ts';
 
 const WARMUP_MS = 5000;
@@ -71,6 +71,7 @@ export const regionLost: Scenario = {
       findings: [
         ...cellFindings(cells),
         ...regions.map((region) => checkNoRejections(load, faultInterval, { region, when: 'region lost' })),
+        ...regions.map((region) => checkNoOutage(load, faultInterval, { region, when: 'region lost' })),
         {
           kind: 'performance',
           what: `first successful response to a client of ${lostRegion}`,

@@ -16,6 +16,7 @@ import { createRandom } from '../workload/random.ts';
 import { createRecorder } from '../workload/recorder.ts';
 import { realClock } from '../workload/testbed.ts';
 import { checkGuarantees, progressFindings } from './history-scenario.ts';
+import { checkNoOutage } from './load-findings.ts';
 
 const UNREAD_ACCOUNTS = 1000;
 const CONCURRENCY = 8;
@@ -87,7 +88,8 @@ export async function runUnderLoad(
     { operations, final, maxLagMs: MAX_LAG_MS },
     { 'acknowledged writes that were lost': ['lost-write'], 'stale reads': ['dead-token-alive', 'generation-fell'] },
   );
-  const requests = summarizeLoad(load, { from, to: realClock.now() });
+  const interval = { from, to: realClock.now() };
+  const requests = summarizeLoad(load, interval);
   const rejectedCount = load.results.filter(({ outcome }) => outcome === 'refused').length;
   return {
     tried: `${description}, during ${operations.length} operations and ${requests.asked} requests, of which ${requests.failed} failed`,
@@ -96,6 +98,7 @@ export async function runUnderLoad(
       ...progressFindings(operations),
       ...findings,
       expectZero('valid passwords and sessions that were rejected', rejectedCount),
+      ...environment.regions.map((region) => checkNoOutage(load, interval, { region, when: description })),
     ],
     value: violations.length + rejectedCount,
     unit: 'objections',

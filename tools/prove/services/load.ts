@@ -132,6 +132,29 @@ export function storedIdOf(kind: 'sessionToken' | 'keyFetchToken', token: string
   return storedTokenId(deriveTokenKeys(kind, token).id);
 }
 
+/**
+ * Finds the longest run of consecutive failures of each kind of request. Its limit is what one stall of a busy host can
+ * fail: that kind's share of the requests in flight.
+ */
+export function failureRuns(results: readonly LoadResult[]): readonly FailureRun[] {
+  const inOrder = results.toSorted((left, right) => left.sentAt - right.sentAt);
+  return [...Map.groupBy(inOrder, ({ kind }) => kind)].map(([kind, ofKind]) => {
+    let [run, length] = [0, 0];
+    for (const { outcome } of ofKind) {
+      run = outcome === 'served' ? 0 : run + 1;
+      length = Math.max(length, run);
+    }
+    const share = REQUEST_MIX.filter((one) => one === kind).length / REQUEST_MIX.length;
+    return { kind, length, limit: share * MAX_IN_FLIGHT };
+  });
+}
+
+export interface FailureRun {
+  readonly kind: LoadResult['kind'];
+  readonly length: number;
+  readonly limit: number;
+}
+
 export interface LoadSummary {
   /** The number of requests sent. */
   readonly asked: number;

@@ -23,6 +23,8 @@ interface GroupOptions {
   readonly warmUpSeconds: number;
   /** Whether to keep instances that already use the current launch template. */
   readonly skipMatching: boolean;
+  /** Whether a running instance counts as healthy, whatever its load balancer says. @default false */
+  readonly ignoresHealth?: boolean;
 }
 
 export interface RefreshedGroup {
@@ -38,7 +40,7 @@ export interface RefreshedGroup {
 }
 
 export function createGroup(emulator: Pick<EmulatedAccount, 'moto'>, options: GroupOptions): RefreshedGroup {
-  const { region, groupName, balancers, network, warmUpSeconds, skipMatching } = options;
+  const { region, groupName, balancers, network, warmUpSeconds, skipMatching, ignoresHealth } = options;
   const { moto } = emulator;
   /** When each instance was first seen healthy, in ms since the epoch. */
   const healthySince = new Map<string, number>();
@@ -56,6 +58,7 @@ export function createGroup(emulator: Pick<EmulatedAccount, 'moto'>, options: Gr
     return { group, instances };
   };
   const isHealthy = (instance: Instance, targetGroupArns: readonly string[]) => {
+    if (ignoresHealth) return true;
     const targets = targetHealthOf(instance, balancers);
     return targetGroupArns.every((arn) =>
       targets.some((target) => target.targetGroupArn === arn && target.state === 'healthy'),

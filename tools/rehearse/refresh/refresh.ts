@@ -16,7 +16,7 @@ const POLL_INTERVAL_MS = 1000;
 const WARM_UP_SPEEDUP = 10;
 
 const percentage = z.coerce.number();
-/** A rolling update is emulated as a refresh that terminates first, which is how our templates use it. */
+/** A rolling update is emulated as a refresh that terminates first and ignores health checks, as our templates use it. */
 const policySchema = z.union([
   z
     .object({
@@ -39,13 +39,20 @@ const policySchema = z.union([
     .object({
       AutoScalingRollingUpdate: z.object({ MinInstancesInService: z.literal(0), PauseTime: z.literal('PT1M') }),
     })
-    .transform(() => ({ minHealthyPercentage: 0, maxHealthyPercentage: 100, warmUpSeconds: 60, skipMatching: true })),
+    .transform(() => ({
+      minHealthyPercentage: 0,
+      maxHealthyPercentage: 100,
+      warmUpSeconds: 60,
+      skipMatching: true,
+      ignoresHealth: true,
+    })),
 ]);
 
 interface RefreshPreferences extends Preferences {
   readonly warmUpSeconds: number;
   /** Whether to keep instances that already use the current launch template. */
   readonly skipMatching: boolean;
+  readonly ignoresHealth?: boolean;
 }
 
 export interface Refresh {

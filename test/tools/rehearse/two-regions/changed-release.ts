@@ -8,8 +8,10 @@ import { promisify } from 'node:util';
 import { copyFixtureRegions } from '../../../fixtures/copy-regions.ts';
 
 const COPIED_PATHS = ['app', 'bin', 'lib', 'cli', 'regions', 'tools', 'cdk.json', 'package.json', 'package-lock.json'];
-/** The places in the webhead where a release can get another statement, which is inserted after the match. */
-const PLACES = {
+/** The places where a release can get another statement, which is inserted after the match. */
+export const PLACES = {
+  upload: { path: 'app/services/syncstorage/routes/writing.ts', pattern: /\*'POST \/storage\/:collection'.*\n/ },
+  router: { path: 'app/services/log-router/main.ts', pattern: /^(?=await runService\()/m },
   start: { path: 'app/services/webhead/main.ts', pattern: /^(?=await runService\()/m },
   login: { path: 'app/services/webhead/routes/account.ts', pattern: /path: '\/v1\/account\/login',.*?handle: .*?\n/s },
 };

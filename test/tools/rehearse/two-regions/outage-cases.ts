@@ -58,7 +58,7 @@ export function outageCases(rehearsal: () => TestRehearsal): void {
     }, STEP_TIMEOUT_MS);
 
     test(
-      'a webhead: only in-flight requests fail, and Auto Scaling replaces it',
+      'a webhead: there is no outage, and Auto Scaling replaces it',
       async () => {
         const [lost] = await instancesOf(rehearsal(), 'webhead');
         const outcomes = await trafficAround(20, () => runConsole(rehearsal(), 'kill', String(lost?.name)));
@@ -72,7 +72,7 @@ export function outageCases(rehearsal: () => TestRehearsal): void {
     );
 
     test(
-      'a Cassandra instance: no request fails, and the replacement has the same volume and address',
+      'a Cassandra instance: there is no outage, and the replacement has the same volume and address',
       async () => {
         const before = await describeNode('ring-2');
         expect(before.kept).toMatch(/^10\.40\.41\.20\n[0-9a-f-]{36}\n$/);

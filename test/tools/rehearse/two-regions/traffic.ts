@@ -8,6 +8,9 @@ import { CHECKS_THRESHOLDS } from '../support/thresholds.ts';
 import type { TestRehearsal } from './rehearsal.ts';
 import type { Outcome } from './users.ts';
 
+/** A client sends one request at a time, so a busy host fails one or two. A longer run is an outage. */
+const FAILURES_IN_A_ROW_MAX = 3;
+
 export type Outcomes = Readonly<Record<string, Outcome>>;
 
 export interface TestUser extends Credentials {
@@ -48,13 +51,16 @@ export async function withUserTraffic(
 }
 
 /**
- * Returns the failures that are unacceptable on any host: request types that do not recover, rejected requests and
- * broken connections. With REHEARSAL_THRESHOLDS=true, timeouts and 503s also count.
+ * Returns the failures that are unacceptable on any host: outages, rejected requests and broken connections. With
+ * REHEARSAL_THRESHOLDS=true, single timeouts and 503s also count.
  * @param options.exceptInFlight set if an instance was killed, which breaks its connections. The threshold is then one
  * failure per request type.
  */
 export function failures(outcomes: Outcomes, { exceptInFlight = false } = {}): readonly string[] {
-  return Object.entries(outcomes).flatMap(([request, { isServing, failed }]) => [
+  return Object.entries(outcomes).flatMap(([request, { isServing, failuresInARowMax, failed }]) => [
+    ...(failuresInARowMax <= FAILURES_IN_A_ROW_MAX
+      ? []
+      : [`${request} had an outage of ${failuresInARowMax} requests: ${failed.at(-1)?.said}`]),
     ...(isServing ? [] : [`${request} did not recover: ${failed.at(-1)?.said}`]),
     ...failed
       .filter(({ kind }, index) => {

@@ -5,6 +5,7 @@
  */
 
 import { setTimeout as wait } from 'node:timers/promises';
+import { storageAuthorization } from '../../../../app/cli/assignments/node-request.ts';
 import { makeBrowserIdKeyPair } from '../../../../app/client/browserid.ts';
 import { createAccountsClient } from '../../../../app/client/client.ts';
 import { HOUR_MS } from '../../../../app/platform/durations.ts';
@@ -28,6 +29,8 @@ export interface Outcome {
   answered: number;
   /** Whether the last request succeeded. */
   isServing: boolean;
+  /** The longest run of consecutive failures. */
+  failuresInARowMax: number;
   /** Each failure with its start time and duration in ms, and its error message. */
   readonly failed: { readonly at: number; readonly took: number; readonly said: string; readonly kind: FailureKind }[];
 }
@@ -39,29 +42,43 @@ const { sessionToken, ...keys } = await client.login({ email, password, keys: tr
 const { kB } = await client.fetchKeys({ keyFetchToken: '', ...keys });
 const sign = () => client.signCertificate(sessionToken, { publicKey: keyPair.publicKey, durationMs: HOUR_MS });
 const headers = await syncHeaders(keyPair, { certificate: await sign(), kB, tokensUrl, lifetimeMs: HOUR_MS });
+const requestToken = () => send(tokensUrl, { headers });
+let token = await requestToken();
 console.log('begun');
 await Promise.all([
-  repeat('page', () => get(`${url}/pages/`)),
-  repeat('fresh connection', () => get(`${url}/__version__`, { connection: 'close' })),
+  repeat('page', () => send(`${url}/pages/`)),
+  repeat('fresh connection', () => send(`${url}/__version__`, { headers: { connection: 'close' } })),
   repeat('sign-in', async () => client.destroySession((await client.login({ email, password })).sessionToken)),
   repeat('certificate', sign),
   repeat('account status', () => client.emailStatus(sessionToken)),
-  repeat('Sync token', () => get(tokensUrl, headers)),
+  repeat('Sync token', async () => {
+    token = await requestToken();
+  }),
+  // Other environments have a placeholder for a storage node.
+  ...(token.includes('.sync.')
+    ? [
+        repeat('Sync upload', () => sendToStorage('POST', '?batch=true&commit=true', '[{"id":"a","payload":"tabs"}]')),
+        repeat('Sync download', () => sendToStorage('GET', '?full=1', null)),
+      ]
+    : []),
 ]);
 process.stdout.write(JSON.stringify(outcomes));
 process.exit();
 
-async function repeat(kind: string, send: () => Promise<unknown>): Promise<void> {
-  const outcome: Outcome = { answered: 0, isServing: false, failed: [] };
+async function repeat(kind: string, request: () => Promise<unknown>): Promise<void> {
+  const outcome: Outcome = { answered: 0, isServing: false, failuresInARowMax: 0, failed: [] };
+  let failuresInARow = 0;
   outcomes[kind] = outcome;
   for (let late = 0; isRunning || (!outcome.isServing && late < RECOVERY_TRIES_MAX); late += isRunning ? 0 : 1) {
     const begunAt = performance.now();
     try {
-      await send();
+      await request();
       outcome.answered += 1;
       outcome.isServing = true;
+      failuresInARow = 0;
     } catch (error) {
       outcome.isServing = false;
+      outcome.failuresInARowMax = Math.max(outcome.failuresInARowMax, ++failuresInARow);
       const took = Math.round(performance.now() - begunAt);
       const { cause } = error as Error;
       outcome.failed.push({
@@ -81,9 +98,16 @@ function kindOf({ name, cause, statusCode = 0 }: Error & { readonly statusCode?:
   return isTimeout || statusCode === 503 || statusCode === 504 ? 'overloaded' : 'broken';
 }
 
-async function get(target: string, headers: Readonly<Record<string, string>> = {}): Promise<void> {
-  const response = await fetch(target, { headers, signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
-  await response.arrayBuffer();
-  if (response.status !== 200)
-    throw Object.assign(new Error(`${target} returned ${response.status}`), { statusCode: response.status });
+function sendToStorage(method: string, query: string, body: string | null): Promise<string> {
+  const credentials = JSON.parse(token);
+  const target = new URL(`${credentials.api_endpoint}/storage/tabs${query}`);
+  const authorization = storageAuthorization(credentials, method, target);
+  return send(target.href, { method, body, headers: { authorization, 'content-type': 'application/json' } });
+}
+
+async function send(target: string, request: RequestInit = {}): Promise<string> {
+  const response = await fetch(target, { ...request, signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
+  const body = await response.text();
+  if (response.status === 200) return body;
+  throw Object.assign(new Error(`${target} returned ${response.status}`), { statusCode: response.status });
 }
