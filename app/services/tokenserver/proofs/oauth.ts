@@ -11,7 +11,7 @@ import { verifyAccessToken } from '../../../platform/access-token-verifier.ts';
 import { isJsonTooDeep, JSON_DEPTH_MAX, parseBoundedJson } from '../../../platform/json-depth.ts';
 import { TokenRefused } from '../token-errors.ts';
 import { type KeyId, parseNumericClaim, type VerifiedIdentity } from './proof.ts';
-import { createPublishedKeys } from './published-keys.ts';
+import { createPublishedKeys, type KeysFile } from './published-keys.ts';
 
 const VERIFY_TIMEOUT_MS = 5000;
 /** Limits concurrent remote verifications, because an attacker can send any number of made-up tokens. */
@@ -33,6 +33,7 @@ interface OAuthOptions {
    * a flood of such calls could make that server's firewall block this service.
    */
   readonly issuer?: string | undefined;
+  readonly keysFile?: KeysFile | undefined;
   /** The host part of user names (`UID@HOST`), the same as in BrowserID assertions. */
   readonly usersHost: string;
   readonly agent: Dispatcher;
@@ -61,7 +62,7 @@ export function createOAuthAuthenticator(
   options: OAuthOptions,
 ): (token: string, keyId: KeyId | undefined) => Promise<VerifiedIdentity> {
   const { url, issuer, usersHost, now } = options;
-  const keys = createPublishedKeys(url);
+  const keys = createPublishedKeys(url, options.keysFile);
   // Keyed by token hash, so that the cache does not keep usable tokens in memory.
   const cache = new LRUCache<string, TokenGrant>({ max: CACHE_SIZE, ttl: CACHE_TTL_MS });
   let inFlight = 0;
@@ -155,10 +156,8 @@ export function rejectDeepJwt(token: string): void {
 
 /** Classifies a jose failure as either an invalid token or an unavailable key server. */
 export function toJwtError(cause: unknown): TokenRefused {
-  // jose's generic error means that the key fetch failed. Non-jose errors come from the network.
-  const isInvalidToken =
-    cause instanceof errors.JOSEError &&
-    !(cause instanceof errors.JWKSTimeout || cause instanceof errors.JWKSInvalid || cause.code === 'ERR_JOSE_GENERIC');
+  // Errors that are not jose's come from fetching the keys.
+  const isInvalidToken = cause instanceof errors.JOSEError && !(cause instanceof errors.JWKSInvalid);
   return new TokenRefused(isInvalidToken ? 'INVALID_CREDENTIALS' : 'ISSUER_UNAVAILABLE', { cause });
 }
 
