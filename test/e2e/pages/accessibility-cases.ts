@@ -2,6 +2,7 @@
 
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import axe, { type AxeResults } from 'axe-core';
+import { encodeQR } from 'qr';
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { simulateFirefox } from '../../support/simulated-firefox.ts';
 import { newAddress, type OpenedPages, PASSWORD, STEP_MS } from './opened-pages.ts';
@@ -50,6 +51,20 @@ export function accessibilityCases(on: OpenedPages): void {
       STEP_MS,
     );
 
+    test.each(['en-US', 'pt-BR'])(
+      'on the page for connecting a device in %s, whose QR code holds only the URL',
+      async (locale) => {
+        await on.openAnew({ locale });
+        await on.context.addInitScript({ content: axe.source });
+        await on.page.goto(`${on.accountsUrl}/connect_another_device?email=ana%40example.org&uid=1`);
+        expect(await findViolations(on)).toEqual([]);
+        expect(await on.page.locator('ol').count()).toBe(3);
+        const image = await on.page.locator('#qr-code').getAttribute('src');
+        expect(image).toBe(encodeQR(on.accountsUrl, 'data-url', { border: 4, scale: 5 }));
+      },
+      STEP_MS,
+    );
+
     test(
       'during sign-up from Firefox and while awaiting verification',
       async () => {
@@ -58,7 +73,7 @@ export function accessibilityCases(on: OpenedPages): void {
         await on.page.getByRole('group', { name: 'What to sync' }).waitFor();
         expect(await findViolations(on)).toEqual([]);
         await on.signUp();
-        await on.page.getByRole('heading', { name: 'Confirm your address' }).waitFor();
+        await on.page.getByRole('heading', { name: 'Confirm your email' }).waitFor();
         expect(await findViolations(on)).toEqual([]);
       },
       STEP_MS,
@@ -74,7 +89,7 @@ export function accessibilityCases(on: OpenedPages): void {
         await (await syncingDevice(client, sessionToken, on.tokensUrl))('tabs', 1000);
         await on.page.goto(`${on.accountsUrl}/pages/`);
         expect(await findViolations(on)).toEqual([]);
-        await on.shown().getByLabel('E-mail').fill(email);
+        await on.shown().getByLabel('Email').fill(email);
         await on.shown().getByLabel('Password').fill(PASSWORD);
         await on.page.keyboard.press('Enter');
         await on.page.getByRole('button', { name: 'Sign out: My laptop' }).waitFor();

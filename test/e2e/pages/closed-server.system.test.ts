@@ -35,9 +35,11 @@ import { openPages, PASSWORD, STEP_MS } from './opened-pages.ts';
       await submit(on.page.url(), newPassword);
       await on.status('password is set');
       expect(await findViolations(on)).toEqual([]);
+      await on.page.getByRole('link', { name: 'Connect a device' }).waitFor();
       const next = await on.page.getByRole('link', { name: 'Your account' }).getAttribute('href');
       await submit(on.accountsUrl + next, { email, password: PASSWORD });
-      await on.page.getByText('Signed in on').waitFor();
+      await on.page.getByRole('link', { name: 'Connect a device' }).click();
+      await on.page.getByRole('heading', { name: 'Android' }).waitFor();
     },
     STEP_MS,
   );
@@ -49,7 +51,7 @@ import { openPages, PASSWORD, STEP_MS } from './opened-pages.ts';
       await on.page.getByText('Ask its operator to activate').waitFor();
       expect(await on.page.locator('#resend').isVisible()).toBe(false);
       await accounts('verify', 'bo@example.org');
-      await on.page.getByText('Signed in on').waitFor();
+      await on.page.getByText('Connected devices').waitFor();
       await on.page.goto(`${on.accountsUrl}/pages/reset_password`);
       await on.page.getByText('Ask its operator for a reset link').waitFor();
       expect(await on.page.locator('#forgot').isVisible()).toBe(false);

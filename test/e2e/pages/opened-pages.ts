@@ -77,7 +77,7 @@ export function openPages(parameters: () => readonly string[]): OpenedPages {
     shown,
     status: (text) => page.getByRole('status').filter({ hasText: text }).waitFor(),
     signUp: async () => {
-      await shown().getByLabel('E-mail').fill(newAddress());
+      await shown().getByLabel('Email').fill(newAddress());
       await shown().getByLabel('New password', { exact: true }).fill(PASSWORD);
       await shown().getByLabel('New password again').fill(PASSWORD);
       await page.keyboard.press('Enter');

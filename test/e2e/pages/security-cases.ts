@@ -31,7 +31,7 @@ export function securityCases(on: OpenedPages): void {
     };
     const signIn = async (email: string) => {
       await on.page.goto(`${on.accountsUrl}/pages/`);
-      await submit({ 'E-mail': email, Password: PASSWORD });
+      await submit({ Email: email, Password: PASSWORD });
     };
     const scanQrCode = async () => {
       const { size, pixels } = await on.page.locator('#qr-code').evaluate((image: HTMLImageElement) => {
@@ -112,7 +112,7 @@ export function securityCases(on: OpenedPages): void {
         await signIn(email);
         await press('Use another account');
         expect(await on.shown().getByLabel('Password').inputValue()).toBe('');
-        await submit({ 'E-mail': email, Password: PASSWORD });
+        await submit({ Email: email, Password: PASSWORD });
         await submit({ Code: used });
         await sees('The code is incorrect or was already used');
         await submit({ Code: totpCode(secret, Date.now() + 30_000) });
@@ -176,10 +176,10 @@ export function securityCases(on: OpenedPages): void {
         await on.page.goto(`${on.accountsUrl}/?action=signup`);
         expect(loaded.join()).not.toContain('common-passwords');
         const email = newAddress();
-        await submit({ 'E-mail': email, 'New password': 'k7#qzpw', 'New password again': 'k7#qzpw' });
+        await submit({ Email: email, 'New password': 'k7#qzpw', 'New password again': 'k7#qzpw' });
         expect(await on.shown().locator('[type=password]:invalid').count()).toBe(2);
         for (const password of ['Password123', '12345678', 'abababab', email]) {
-          await submit({ 'E-mail': email, 'New password': password, 'New password again': password });
+          await submit({ Email: email, 'New password': password, 'New password again': password });
           await on.status('too easy to guess');
         }
       },

@@ -98,7 +98,7 @@ export function signInCases(on: OpenedPages): void {
         await button.click();
         await on.status('All other devices and apps are signed out.');
         await expect(client().sessionStatus(sessionToken)).rejects.toMatchObject({ errno: 110 });
-        expect(await on.page.locator('#clients li').allTextContents()).toEqual(['Chrome on Linuxyou are here']);
+        expect(await on.page.locator('#clients li').allTextContents()).toEqual(['Chrome on LinuxThis device']);
         expect(await button.isVisible()).toBe(false);
       },
       STEP_MS,

@@ -39,7 +39,7 @@ import { syncDataCases } from './sync-data-cases.ts';
       const unsent = on.page.getByRole('alert').filter({ hasText: 'could not be sent yet' });
       await unsent.waitFor();
       mails.areTaken = true;
-      await on.page.getByRole('button', { name: 'Mail it again' }).click();
+      await on.page.getByRole('button', { name: 'Resend email' }).click();
       await on.status('We are retrying now');
       await unsent.waitFor({ state: 'hidden' });
       expect(mails.taken).toBe(1);
@@ -58,7 +58,7 @@ import { syncDataCases } from './sync-data-cases.ts';
         preVerified: true,
       });
       await on.page.goto(`${on.accountsUrl}/pages/reset_password?email=${email}`);
-      const send = on.page.getByRole('button', { name: 'Mail me the link' });
+      const send = on.page.getByRole('button', { name: 'Send reset link' });
       await send.click();
       await on.status('a link is on its way');
       const unsent = on.page.getByRole('alert').filter({ hasText: 'could not be sent yet' });

@@ -28,7 +28,7 @@ export function syncDataCases(on: OpenedPages): void {
   const client = () => createAccountsClient({ url: on.accountsUrl });
   const signIn = async (email: string) => {
     await on.page.goto(`${on.accountsUrl}/pages/`);
-    await on.shown().getByLabel('E-mail').fill(email);
+    await on.shown().getByLabel('Email').fill(email);
     await on.shown().getByLabel('Password').fill(PASSWORD);
     await on.page.keyboard.press('Enter');
     await on.page.getByRole('heading', { name: 'Your account' }).waitFor();
@@ -38,6 +38,30 @@ export function syncDataCases(on: OpenedPages): void {
     const { sessionToken } = await client().createAccount({ email, password: PASSWORD, preVerified: true });
     return { email, sessionToken };
   };
+
+  test(
+    'show each message in view, below its form, or below the heading once that form is gone',
+    async () => {
+      const { email } = await newAccount();
+      await on.page.setViewportSize({ width: 360, height: 640 });
+      await signIn(email);
+      const expectInView = async (selector: string) => {
+        const { y = -1, height = 0 } = (await on.page.locator(selector).boundingBox()) ?? {};
+        expect([y >= 0, y + height <= 640]).toEqual([true, true]);
+      };
+      for (const [form, password, text, anchor] of [
+        ['change', 'a wrong password', 'The password is incorrect', '#change'],
+        ['destroy', PASSWORD, 'Your account is deleted', '#signing-in h1'],
+      ] as const) {
+        await on.page.locator(`details:has(#${form}) summary`).click();
+        for (const input of await on.page.locator(`#${form} [type=password]`).all()) await input.fill(password);
+        await on.page.keyboard.press('Enter');
+        await on.status(text);
+        await expectInView(`${anchor} + #status`);
+      }
+    },
+    STEP_MS,
+  );
 
   test(
     'show storage usage and last sync time, and delete the data by keyboard with the password',
@@ -50,7 +74,7 @@ export function syncDataCases(on: OpenedPages): void {
       await store('meta', 300);
       await signIn(email);
       const laptop = on.page.getByRole('listitem').filter({ hasText: 'My laptop' });
-      await laptop.filter({ hasText: 'last used Sync this hour' }).waitFor();
+      await laptop.filter({ hasText: /Last synced (now|\d minutes? ago)/ }).waitFor();
       await on.shown().getByText('1.2 MB, which only your devices can read.').waitFor();
       await on.shown().getByText('History 1.2 MB, Bookmarks 34 kB, Other 1 kB').waitFor();
 

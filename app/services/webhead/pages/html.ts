@@ -3,10 +3,11 @@
  * submission.
  */
 
+import { connectInstructions } from './connect.ts';
 import { NO_MAIL_TEXTS } from './no-mail-texts.ts';
 import { type PageLanguage, type PageTexts, pageTexts } from './texts.ts';
 
-export type PageName = 'account' | 'forgot' | 'verify' | 'reset' | 'unlock';
+export type PageName = 'account' | 'connect' | 'forgot' | 'verify' | 'reset' | 'unlock';
 
 interface PageOptions {
   readonly page: PageName;
@@ -28,19 +29,20 @@ interface PageOptions {
 export function pageHtml(options: PageOptions): string {
   const { page, language, publicUrl, redirectDomain, base, script, style, passwords } = options;
   const texts = { ...pageTexts(language), ...(options.hasMail ? {} : NO_MAIL_TEXTS[language]) };
-  const { title, main } = PAGE_RENDERERS[page](texts, base);
+  const { title, main } = PAGE_RENDERERS[page](texts, options);
   return `<!doctype html>
 <html lang="${language}">
 <head>
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width, initial-scale=1">
-<title>${title}</title>
+<title>${title} · Firefox Sync</title>
 <link rel="icon" href="${base}/assets/avatar.svg">
 <link rel="stylesheet" href="${base}/assets/${style}">
 <script type="module" src="${base}/assets/${script}"></script>
 </head>
 <body data-page="${page}" data-url="${publicUrl}" data-passwords="${base}/assets/${passwords}" data-redirect-domain="${redirectDomain}" data-mail="${options.hasMail}">
 <main>
+<p class="server">${texts.server} <strong translate="no">${new URL(publicUrl).host}</strong></p>
 <noscript><p class="notice">${texts.noScript}</p></noscript>
 ${main}
 <p id="status" role="status" aria-live="polite" tabindex="-1"></p>
@@ -58,19 +60,26 @@ ${main}
 const EMAIL_INPUT_ATTRIBUTES =
   'type="text" inputmode="email" autocomplete="username" autocapitalize="none" spellcheck="false"';
 
-const PAGE_RENDERERS: Readonly<Record<PageName, (texts: PageTexts, base: string) => { title: string; main: string }>> =
-  {
-    account: (texts, base) => ({ title: texts.accountTitle, main: accountMain(texts, base) }),
-    forgot: (texts) => ({
-      title: texts.forgotTitle,
-      main: `<h1>${texts.forgotTitle}</h1>
+type PageRenderer = (texts: PageTexts, options: PageOptions) => { title: string; main: string };
+
+const PAGE_RENDERERS: Readonly<Record<PageName, PageRenderer>> = {
+  account: (texts, { base }) => ({ title: texts.accountTitle, main: accountMain(texts, base) }),
+  connect: (texts, { base, language, publicUrl }) => ({
+    title: texts.connect,
+    main: `<h1>${texts.connect}</h1>
+${connectInstructions(language, publicUrl)}
+<p class="other"><a href="${base}/">${texts.accountTitle}</a></p>`,
+  }),
+  forgot: (texts) => ({
+    title: texts.forgotTitle,
+    main: `<h1>${texts.forgotTitle}</h1>
 <p>${texts.forgotIntro}</p>
 <form id="forgot">${emailField(texts)}<button type="submit">${texts.sendLink}</button></form>
 <p id="unsent" role="alert" hidden>${texts.forgotUnsent}</p>`,
-    }),
-    reset: (texts, base) => ({
-      title: texts.resetTitle,
-      main: `<div id="reset-intro"><h1>${texts.resetTitle}</h1>
+  }),
+  reset: (texts, { base }) => ({
+    title: texts.resetTitle,
+    main: `<div id="reset-intro"><h1>${texts.resetTitle}</h1>
 <p>${texts.resetIntro}</p>
 <p id="reset-loss" class="warning">${texts.resetLoss}</p></div>
 <div id="invited" hidden><h1>${texts.invitedTitle}</h1><p>${texts.invitedIntro}</p></div>
@@ -80,18 +89,18 @@ ${newPasswordFields(texts)}<div id="reset-code" hidden>${codeField(texts, 'disab
 <div id="reset-key" hidden><label>${texts.recoveryKey}<input name="recoveryKey" autocomplete="off" spellcheck="false"></label>
 <label class="choice"><input type="checkbox" name="withoutKey"> ${texts.withoutKey}</label></div>
 <button type="submit">${texts.reset}</button></form>
-<p id="reset-done" hidden><a href="${base}/">${texts.accountTitle}</a></p>`,
-    }),
-    verify: (texts, base) => ({
-      title: texts.verifyTitle,
-      main: `${singleButtonMain('verify', texts.verifyTitle, texts)}
+<div id="reset-done" hidden>${connectLink(texts, base)}<p><a href="${base}/">${texts.accountTitle}</a></p></div>`,
+  }),
+  verify: (texts, { base }) => ({
+    title: texts.verifyTitle,
+    main: `${singleButtonMain('verify', texts.verifyTitle, texts)}
 <form id="contested" hidden><p>${texts.verifyContested}</p>${HIDDEN_USERNAME_INPUT}
 ${passwordField(texts)}
 <p class="aside"><a href="${base}/reset_password">${texts.forgotLink}</a></p>
 <button type="submit">${texts.verify}</button></form>`,
-    }),
-    unlock: (texts) => ({ title: texts.unlockTitle, main: singleButtonMain('unlock', texts.unlockTitle, texts) }),
-  };
+  }),
+  unlock: (texts) => ({ title: texts.unlockTitle, main: singleButtonMain('unlock', texts.unlockTitle, texts) }),
+};
 
 /** A page with a single button. */
 function singleButtonMain(form: 'verify' | 'unlock', title: string, texts: PageTexts): string {
@@ -136,6 +145,7 @@ ${securitySteps(texts)}
 <p class="who"><img src="${base}/assets/avatar.svg" alt="" width="40" height="40" loading="lazy"> <strong id="who"></strong></p>
 <h2 id="clients-title">${texts.clients}</h2>
 <ul id="clients" aria-labelledby="clients-title"></ul>
+${connectLink(texts, base)}
 <p class="buttons"><button type="button" id="sign-out-others" class="second" hidden>${texts.signOutOthers}</button></p>
 ${securitySettings(texts)}
 <h2>${texts.stored}</h2>
@@ -216,6 +226,10 @@ function securitySteps(texts: PageTexts): string {
 <p><a id="download">${texts.download}</a></p>
 <p class="buttons"><button type="button" id="saved">${texts.saved}</button></p>
 </section>`;
+}
+
+function connectLink(texts: PageTexts, base: string): string {
+  return `<p><a href="${base}/connect">${texts.connect}</a></p>`;
 }
 
 function secondaryButton(id: string, label: string): string {

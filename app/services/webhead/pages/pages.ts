@@ -19,7 +19,7 @@ const CONTENT_SECURITY_POLICY =
 /** Maps paths under `/pages` to page names, which the browser script also uses. */
 const PAGES = {
   '/': 'account',
-  '/connect': 'account',
+  '/connect': 'connect',
   '/reset_password': 'forgot',
   '/v1/verify_email': 'verify',
   '/v1/complete_reset_password': 'reset',
@@ -37,11 +37,12 @@ const ACCOUNT_PATHS = [
   '/signup',
   '/settings',
   '/settings/*',
-  '/connect_another_device',
-  '/pair',
   '/pair/*',
   '/post_verify/*',
 ];
+
+/** Where Firefox sends users who want to connect a device. A phone that opens `/pair/supp` wants to sign in. */
+const CONNECT_PATHS = ['/connect_another_device', '/pair'];
 
 interface Asset {
   readonly name: string;
@@ -106,8 +107,14 @@ export function registerPages(
     );
   // Firefox resolves these pages relative to the public URL. With `https://host/accounts`, it requests `/settings`
   // instead of `/accounts/settings`, so serve both.
-  const paths = rootAndPrefix(publicUrl).flatMap((root) => ACCOUNT_PATHS.map((path) => root + path));
-  for (const path of new Set(paths)) if (!roots.has(path)) app.get(path, accountHandler);
+  const withRoots = (paths: readonly string[]) =>
+    new Set(
+      rootAndPrefix(publicUrl)
+        .flatMap((root) => paths.map((path) => root + path))
+        .filter((path) => !roots.has(path)),
+    );
+  for (const path of withRoots(ACCOUNT_PATHS)) app.get(path, accountHandler);
+  for (const path of withRoots(CONNECT_PATHS)) app.get(path, pageHandler('connect'));
   app.get(base, async (_request, reply) => reply.redirect(`${base}/`, 302));
   for (const [path, page] of Object.entries(PAGES)) app.get(base + path, pageHandler(page));
 }

@@ -57,3 +57,12 @@ test('assets are gzipped if the client accepts it', async () => {
   expect([packed.headers['content-encoding'], plain.headers['content-encoding']]).toEqual(['gzip', undefined]);
   expect(plain.body).toMatch(/^<svg/);
 });
+
+test.each([
+  ['/connect_another_device?email=ana%40example.org', 'connect'],
+  ['/pair?entrypoint=send-tab', 'connect'],
+  ['/pages/connect', 'connect'],
+  ['/pair/supp?client_id=1', 'account'],
+])('%s is the %s page', async (url, page) =>
+  expect((await accounts.app.inject({ url, headers: BROWSER })).body).toContain(`data-page="${page}"`),
+);

@@ -6,7 +6,12 @@ import { element, runAction } from './form.ts';
 import { message } from './messages.ts';
 
 const HOUR_MS = 3_600_000;
-const HOURS_A_DAY = 24;
+const UNITS = [
+  ['day', 24 * HOUR_MS],
+  ['hour', HOUR_MS],
+  ['minute', 60_000],
+] as const;
+const SEPARATOR = ' · ';
 
 const { lang } = document.documentElement;
 
@@ -26,9 +31,8 @@ export function listClients(
       title.textContent = client.name ?? browser ?? message('aBrowser');
       const hint = document.createElement('span');
       hint.className = 'hint';
-      if (client.name !== null && browser !== undefined && browser !== client.name) hint.append(browser, ', ');
-      hint.append(client.isCurrentSession ? message('here') : timeAgo(client.lastAccessTime));
-      if (client.lastSyncTime != null) hint.append(`, ${message('lastSync')} `, timeAgo(client.lastSyncTime));
+      if (client.name !== null && browser !== undefined && browser !== client.name) hint.append(browser, SEPARATOR);
+      hint.append(...describeUse(client));
       item.append(title, hint);
       if (!client.isCurrentSession)
         item.append(signOutButton(`${title.textContent}, ${hint.textContent}`, () => signOut(client)));
@@ -43,18 +47,24 @@ function browserLabel(userAgent: string): string | undefined {
   return program !== undefined && system !== undefined ? `${program} ${message('on')} ${system}` : (program ?? system);
 }
 
-/** Formats a relative time. The service records access times with one-hour resolution. */
+/** Mentions the last activity only if it tells more than the last sync. The service records both at most hourly. */
+function describeUse({ isCurrentSession, lastAccessTime, lastSyncTime }: AttachedClient): readonly (string | Node)[] {
+  const activity = isCurrentSession ? [message('here')] : [`${message('lastActive')} `, timeAgo(lastAccessTime)];
+  if (lastSyncTime == null) return activity;
+  const sync = [`${message('lastSync')} `, timeAgo(lastSyncTime)];
+  return isCurrentSession || lastAccessTime - lastSyncTime > HOUR_MS ? [...activity, SEPARATOR, ...sync] : sync;
+}
+
 function timeAgo(ms: number): HTMLTimeElement {
-  const hours = Math.max(0, Math.floor((Date.now() - ms) / HOUR_MS));
+  const ageMs = Date.now() - ms;
+  const [unit, unitMs] = UNITS.find(([, length]) => ageMs >= length) ?? [];
   const time = document.createElement('time');
   time.dateTime = new Date(ms).toISOString();
   // Formatters are created only here, because the first one loads locale data, which would delay the sign-in form.
   time.title = new Date(ms).toLocaleString(lang, { dateStyle: 'long', timeStyle: 'short' });
   const relativeFormat = new Intl.RelativeTimeFormat(lang, { numeric: 'auto' });
   time.textContent =
-    hours < HOURS_A_DAY
-      ? relativeFormat.format(-hours, 'hour')
-      : relativeFormat.format(-Math.round(hours / HOURS_A_DAY), 'day');
+    unit && unitMs ? relativeFormat.format(-Math.floor(ageMs / unitMs), unit) : relativeFormat.format(0, 'second');
   return time;
 }
 

@@ -5,6 +5,8 @@ import { failureMessage, message } from './messages.ts';
 import { isRejection, isUncertain } from './retries.ts';
 
 const LIST_TIMEOUT_MS = 30_000;
+/** Screen readers announce a live region's text only if they have noticed the region before. */
+const LIVE_REGION_DELAY_MS = 100;
 const RUNS = '01234567890 09876543210 abcdefghijklmnopqrstuvwxyz';
 
 /** An error that the user can correct. Its message is displayed as is. */
@@ -16,8 +18,25 @@ export function element<Kind extends HTMLElement>(id: string): Kind {
   return found as Kind;
 }
 
-function showStatus(text: string, { refused = false }: { refused?: boolean } = {}): void {
+let statusReady = Promise.resolve();
+
+function isShown(node: Element | null | undefined): node is HTMLElement {
+  return node instanceof HTMLElement && node.offsetParent !== null;
+}
+
+/** Shows the message below the form that caused it, or below the heading if that form is no longer visible. */
+async function showStatus(
+  text: string,
+  { origin, refused = false }: { origin: Element | null | undefined; refused?: boolean },
+): Promise<void> {
   const status = element('status');
+  const anchor = [origin, ...document.querySelectorAll('h1')].find(isShown);
+  if (anchor !== undefined && anchor.nextElementSibling !== status) {
+    status.textContent = '';
+    anchor.after(status);
+    statusReady = new Promise((resolve) => setTimeout(resolve, LIVE_REGION_DELAY_MS));
+  }
+  await statusReady;
   status.textContent = text;
   status.classList.toggle('refused', refused);
 }
@@ -25,17 +44,20 @@ function showStatus(text: string, { refused = false }: { refused?: boolean } = {
 /** Disables the buttons while the action runs, then displays the message that it returns. */
 export async function runAction(buttons: readonly HTMLButtonElement[], action: () => Promise<string>): Promise<void> {
   const focused = document.activeElement;
+  const origin = buttons[0]?.closest('form, ul, p');
   for (const button of buttons) button.disabled = true;
-  showStatus(message('working'));
+  void showStatus(message('working'), { origin });
   try {
-    showStatus(await action());
+    await showStatus(await action(), { origin });
   } catch (error) {
-    showStatus(error instanceof UserFacingError ? error.message : failureMessage(error), { refused: true });
+    await showStatus(error instanceof UserFacingError ? error.message : failureMessage(error), {
+      origin,
+      refused: true,
+    });
   } finally {
     for (const button of buttons) button.disabled = false;
     restoreFocus(focused);
-    // On a phone, the status line is often below the screen.
-    document.querySelector('#status.refused')?.scrollIntoView({ block: 'nearest' });
+    document.querySelector('#status:not(:empty)')?.scrollIntoView({ block: 'nearest' });
   }
 }
 
@@ -46,8 +68,7 @@ export async function runAction(buttons: readonly HTMLButtonElement[], action: (
 function restoreFocus(focused: Element | null): void {
   const { activeElement, body } = document;
   if (activeElement !== body && activeElement !== focused) return;
-  const isShown = focused instanceof HTMLElement && focused !== body && focused.offsetParent !== null;
-  (isShown ? focused : element('status')).focus();
+  (isShown(focused) ? focused : element('status')).focus();
 }
 
 /** Runs an action whenever a button is pressed. */

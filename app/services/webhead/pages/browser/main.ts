@@ -16,7 +16,7 @@ import { runVerifyPage } from './verify.ts';
 const RETRY_AFTER_MS_MAX = 5000;
 
 const { page = '', url = '', redirectDomain = '' } = document.body.dataset;
-const query = page === 'account' || page === 'forgot' ? new URLSearchParams(location.search) : readLink();
+const query = ['account', 'connect', 'forgot'].includes(page) ? new URLSearchParams(location.search) : readLink();
 
 /** Returns a query parameter of the emailed link. @throws UserFacingError if it is missing */
 function linkParameter(name: string): string {

@@ -30,19 +30,20 @@ const ENGLISH = {
   mailTriedAgain: 'The last attempt to send the email failed. We are retrying now.',
   firefoxSignedIn: 'Firefox is signed in, and syncs. You can close this page.',
   openFromFirefox: 'To sign in, begin in the settings of Firefox.',
-  // Shown if the user declines Firefox's prompt to link this account to the browser.
-  notLinked: 'Nothing was changed in this browser.',
+  // Shown if the user declines Firefox's prompt to link this account. With several profiles, it offers no merge.
+  notLinked:
+    'Nothing was changed in this browser, because it has synced with another account. To keep its data, sign in again and agree to merge. If Firefox offers only a new profile, first set browser.profiles.sync.allow-danger-merge to true in about:config.',
   insecure: 'Your browser can create keys only on secure pages. Open this page at its https address.',
   signedOut: 'You are signed out.',
   signedOutThere: 'That device or app is signed out.',
   signedOutElsewhere: 'All other devices and apps are signed out.',
   destroyed: 'Your account is deleted.',
-  // The next four are parts of a device list entry, such as "Firefox on Linux, you are here, last used Sync
-  // yesterday".
+  // The next five are parts of a device list entry, such as "Firefox on Linux · Last synced 5 minutes ago".
   aBrowser: 'A browser',
   on: 'on',
-  here: 'you are here',
-  lastSync: 'last used Sync',
+  here: 'This device',
+  lastSync: 'Last synced',
+  lastActive: 'Last active',
   // The `stored` messages describe the user's Sync storage usage.
   storedNothing: 'Nothing yet.',
   // Follows the size: "1.3 MB, which only your devices can read."
@@ -78,8 +79,8 @@ const ENGLISH = {
   lockedNoMail: 'The account is locked. Ask the operator of this server to unlock it.',
   unverifiedNoMail: 'Ask the operator of this server to activate your account first.',
   signUpClosed: 'This server does not accept a sign-up with this address. Ask its operator for an invitation.',
-  tooMany: 'Too many tries. Wait a while, then try again.',
-  unverified: 'Activate your account first: follow the link that we mailed you.',
+  tooMany: 'Too many attempts. Wait a while, then try again.',
+  unverified: 'Activate your account first: follow the link in our email.',
   mustReset: 'This account needs a new password. Ask for a link to reset it.',
   sessionEnded: 'You were signed out. Sign in again.',
   // Followed by a host name: "Continue to example.org".
@@ -133,7 +134,8 @@ const BRAZILIAN_PORTUGUESE: Record<MessageName, string> = {
   mailTriedAgain: 'A última tentativa de enviar o e-mail falhou. Estamos tentando de novo agora.',
   firefoxSignedIn: 'O Firefox está conectado e sincroniza. Você pode fechar esta página.',
   openFromFirefox: 'Para entrar, comece nas configurações do Firefox.',
-  notLinked: 'Nada foi alterado neste navegador.',
+  notLinked:
+    'Nada foi alterado neste navegador, porque ele já sincronizou com outra conta. Para manter os dados, entre de novo e aceite combinar. Se o Firefox só oferecer um novo perfil, defina antes browser.profiles.sync.allow-danger-merge como true em about:config.',
   insecure: 'Seu navegador só cria chaves em páginas que chegam por https. Abra esta pelo endereço https.',
   signedOut: 'Você saiu.',
   signedOutThere: 'A sessão foi encerrada.',
@@ -141,8 +143,9 @@ const BRAZILIAN_PORTUGUESE: Record<MessageName, string> = {
   destroyed: 'Sua conta foi excluída.',
   aBrowser: 'Um navegador',
   on: 'no',
-  here: 'você está aqui',
-  lastSync: 'usou o Sync pela última vez',
+  here: 'Este dispositivo',
+  lastSync: 'Última sincronização',
+  lastActive: 'Última atividade',
   storedNothing: 'Nada ainda.',
   storedEncrypted: 'que só seus dispositivos podem ler.',
   storedElsewhere: 'Outro serviço guarda o que você sincroniza: pergunte lá quanto é.',

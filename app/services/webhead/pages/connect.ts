@@ -1,0 +1,88 @@
+/** The page that explains how to connect a device to this server. It needs no sign-in, and shows no credential. */
+
+import { encodeQR } from 'qr';
+import type { PageLanguage } from './texts.ts';
+
+const DESKTOP_PREFERENCE = 'identity.fxaccounts.autoconfig.uri';
+const HTTP_PREFERENCE = 'identity.fxaccounts.allowHttp';
+
+/** Phones show their hidden settings only in English, so those names are not translated. */
+const ENGLISH = {
+  intro: 'Firefox must know this server before you sign in. Enter this URL on each device, as shown below:',
+  qrCode: 'QR code of the URL',
+  qrHint: 'Scan it with the camera app to copy the URL. Firefox’s scanner for pairing does not accept it.',
+  signOut: 'If Firefox is signed in to another account, sync once more and sign out. Keep the data on the device.',
+  desktop: 'Computer',
+  desktopSteps: [
+    `Open <code>about:config</code>, and set <code>${DESKTOP_PREFERENCE}</code> to the URL.`,
+    'Restart Firefox.',
+    'Open Settings, <em>Sync</em>, and sign in.',
+  ],
+  allowHttp: `Also create <code>${HTTP_PREFERENCE}</code> with the value <code>true</code>.`,
+  android: 'Android',
+  androidSteps: [
+    'In Settings, <em>About Firefox</em>, tap the logo five times.',
+    'Go back, open <em>Sync Debug</em>, and enter the URL as <em>Custom Mozilla account server</em>. Leave <em>Custom Sync server</em> empty.',
+    'Stop Firefox and open it again.',
+    'In Settings, sign in with your email instead of scanning a code.',
+  ],
+  ios: 'iPhone and iPad',
+  iosSteps: [
+    'In Settings, tap the version of Firefox five times.',
+    'Open <em>Advanced Sync Settings</em>, turn on <em>Use Custom FxA Content Server</em>, and enter the URL.',
+    'Close Firefox and open it again.',
+    'In Settings, sign in with your email instead of scanning a code.',
+  ],
+};
+
+const BRAZILIAN_PORTUGUESE: typeof ENGLISH = {
+  intro:
+    'O Firefox precisa conhecer este servidor antes de você entrar. Informe esta URL em cada dispositivo, como mostrado abaixo:',
+  qrCode: 'Código QR da URL',
+  qrHint: 'Leia com o aplicativo da câmera para copiar a URL. O leitor de pareamento do Firefox não o aceita.',
+  signOut:
+    'Se o Firefox estiver conectado a outra conta, sincronize mais uma vez e saia. Mantenha os dados no dispositivo.',
+  desktop: 'Computador',
+  desktopSteps: [
+    `Abra <code>about:config</code> e defina <code>${DESKTOP_PREFERENCE}</code> como a URL.`,
+    'Reinicie o Firefox.',
+    'Abra Configurações, <em>Sincronização</em>, e entre.',
+  ],
+  allowHttp: `Crie também <code>${HTTP_PREFERENCE}</code> com o valor <code>true</code>.`,
+  android: 'Android',
+  androidSteps: [
+    'Em Configurações, <em>Sobre o Firefox</em>, toque cinco vezes no logotipo.',
+    'Volte, abra <em>Sync Debug</em> e informe a URL em <em>Custom Mozilla account server</em>. Deixe <em>Custom Sync server</em> vazio.',
+    'Encerre o Firefox e abra-o de novo.',
+    'Em Configurações, entre com seu e-mail em vez de ler um código.',
+  ],
+  ios: 'iPhone e iPad',
+  iosSteps: [
+    'Em Configurações, toque cinco vezes na versão do Firefox.',
+    'Abra <em>Advanced Sync Settings</em>, ative <em>Use Custom FxA Content Server</em> e informe a URL.',
+    'Feche o Firefox e abra-o de novo.',
+    'Em Configurações, entre com seu e-mail em vez de ler um código.',
+  ],
+};
+
+/** Anyone can request the page, so the code is encoded only once. */
+const qrCodeByUrl = new Map<string, string>();
+
+export function connectInstructions(language: PageLanguage, publicUrl: string): string {
+  const texts = language === 'pt-BR' ? BRAZILIAN_PORTUGUESE : ENGLISH;
+  const qrCode = qrCodeByUrl.get(publicUrl) ?? encodeQR(publicUrl, 'data-url', { border: 4, scale: 5 });
+  qrCodeByUrl.set(publicUrl, qrCode);
+  const desktopSteps = texts.desktopSteps.toSpliced(1, 0, ...(publicUrl.startsWith('http:') ? [texts.allowHttp] : []));
+  return `<p>${texts.intro}</p>
+<p id="server-url" class="secret" translate="no">${publicUrl}</p>
+<img id="qr-code" src="${qrCode}" alt="${texts.qrCode}">
+<p class="hint">${texts.qrHint}</p>
+<p class="warning">${texts.signOut}</p>
+${stepList(texts.desktop, desktopSteps)}
+${stepList(texts.android, texts.androidSteps)}
+${stepList(texts.ios, texts.iosSteps)}`;
+}
+
+function stepList(title: string, steps: readonly string[]): string {
+  return `<h2>${title}</h2>\n<ol>${steps.map((step) => `<li>${step}</li>`).join('')}</ol>`;
+}
