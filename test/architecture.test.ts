@@ -103,7 +103,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
       'storage',
       'domain/oauth/clients.ts',
     ],
-    ...['cli/operators-file.ts', 'cli/firefox/preferences.ts'],
+    ...['cli/operators-file.ts', 'cli/firefox/preferences.ts', 'cli/external-accounts.ts'],
     ...['domain/assignments/services.ts', 'domain/assignments/signing-secret.ts'],
     // Whether the operator has added storage nodes.
     'domain/assignments/node-secrets.ts',
@@ -149,6 +149,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     ...['services/dbwriter/keyring.ts', 'services/dbwriter/decryption-check.ts', 'domain/accounts/sealing.ts'],
     // It restores the file of the storage service.
     ...['services/syncstorage/store/database.ts', 'services/syncstorage/times.ts'],
+    // It edits the token server's list of users.
+    'services/tokenserver/allowed-users.ts',
     // It sets up the Sync database on MySQL.
     'services/syncstorage/mysql/schema.ts',
   ],

@@ -67,7 +67,7 @@ export const MOVED_FILES: Readonly<Record<Lane, Partial<Record<Part, readonly st
     benchmarks: ['test/tools/loadtest/{broken-box,today}.system.test.ts', 'test/tools/bench/rows.system.test.ts'],
     // The default parts have no time for these. The main flows and the checks against data loss stay in `system`.
     'system-extra': [
-      'test/app/box/{health,move,one-url,operators,restored-uids,service-user}.system.test.ts',
+      'test/app/box/{external-accounts,health,move,one-url,operators,restored-uids,service-user}.system.test.ts',
       'test/app/cassandra/node/identity/**',
       'test/app/cli/{assertions,assignments}.system.test.ts',
       'test/app/cli/backup/{backup,hosts}.system.test.ts',
@@ -82,6 +82,7 @@ export const MOVED_FILES: Readonly<Record<Lane, Partial<Record<Part, readonly st
       'test/cli/logs-session.system.test.ts',
       'test/docs/**',
       'test/e2e/chaos/neighbours.system.test.ts',
+      'test/e2e/firefox/{external-accounts,moving-profile}.system.test.ts',
       'test/e2e/logs/**',
       'test/e2e/pages/states.system.test.ts',
       'test/tools/**',

@@ -8,7 +8,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as wait } from 'node:timers/promises';
-import type { SealingKeyring } from '../domain/accounts/sealing.ts';
 import { signingSecretSchema } from '../domain/assignments/signing-secret.ts';
 import { smtpLogin } from '../mail/smtp-login.ts';
 import { type Child, startChild } from '../platform/child.ts';
@@ -22,25 +21,19 @@ import { readJsonSecret } from '../platform/secrets.ts';
 import { readKeyring } from '../services/dbwriter/keyring.ts';
 import { resolveStorageNode, storageListenHost, storagePort, withFallbackStorageNode } from './built-in-storage.ts';
 import type { BoxCassandraPorts, CassandraConnection } from './cassandra/cluster.ts';
-import { type BoxCertificate, buildCaBundle, openCertificate } from './certificate.ts';
+import { buildCaBundle, openCertificate } from './certificate.ts';
 import { type BoxConfig, storeKindOf } from './config.ts';
-import { checkData, checkSchemas, writeKeyringCanary, writeRecordsMarker } from './data-checks.ts';
-import {
-  type DataFolder,
-  DataFolderInvalid,
-  ensureStorageNodeSecret,
-  openDataFolder,
-  writeOperatorsFile,
-} from './data-folder.ts';
-import { createHealthChecker, serveHealth } from './health.ts';
-import { createHealthChecks, httpGet } from './health-checks.ts';
+import { checkData, checkSchemas, evidenceOfUse, writeKeyringCanary, writeRecordsMarker } from './data-checks.ts';
+import { DataFolderInvalid, ensureStorageNodeSecret, openDataFolder, writeOperatorsFile } from './data-folder.ts';
+import { bindFolderToAccounts } from './external-accounts.ts';
+import { httpGet } from './health-checks.ts';
 import { listenHostOf, trustedProxyCount } from './listening.ts';
 import { hasMailSink } from './mail-settings.ts';
-import { serveMetrics } from './metrics.ts';
+import { type MonitoringContext, startHealthServer, startMetricsServer } from './monitoring.ts';
 import { migrateToCurrentUrl } from './move.ts';
 import { optional } from './optional.ts';
 import { loadBoxConfig } from './options.ts';
-import { type Output, openOutput, printReady } from './output.ts';
+import { openOutput, printReady } from './output.ts';
 import { type BoxPorts, findPorts, type RequestedPort } from './ports.ts';
 import { forkRole, isConfigExitCode } from './role-process.ts';
 import { type BoxPlan, planBox, type Role } from './roles.ts';
@@ -91,6 +84,10 @@ export async function runBox({
     const needsRecords = config.BOX_STORAGE_NODE === undefined;
     const dataWarnings = await checkData(data, { store, keyring, needsRecords });
     await checkSchemas(data, { store, needsRecords });
+    // A folder that has only its secrets may belong to a MySQL database that is in use.
+    const isUsed = evidenceOfUse(data) !== undefined || (config.BOX_MYSQL_FILE !== undefined && !data.isKeyringNew);
+    const folderState = { folder: config.BOX_DATA_FOLDER, signingSecret: data.secrets.tokenSigning, isUsed };
+    await bindFolderToAccounts(folderState, config.BOX_ACCOUNTS);
     const listenHost = listenHostOf(config);
     const certificate =
       config.BOX_HTTPS === true
@@ -205,18 +202,10 @@ function requestedPorts(
   };
 }
 
-interface StartContext {
-  readonly config: BoxConfig;
-  readonly data: DataFolder;
+interface StartContext extends MonitoringContext {
   readonly ports: Ports;
-  readonly output: Output;
   readonly release: string;
-  readonly certificate: BoxCertificate | undefined;
   readonly caBundleFile: string | undefined;
-  /** The CA certificate that signed `certificate`, as PEM. */
-  readonly ca: string | undefined;
-  readonly keyring: SealingKeyring;
-  readonly isStoragePortTaken: boolean;
 }
 
 /** Installs the shutdown handlers and starts all processes. The database is ready before its clients start. */
@@ -248,7 +237,7 @@ async function startAll(
   for (const { name, settings: roleSettings, nodeFlags } of plan.roles) {
     const settings = {
       ...roleSettings,
-      ...(name === 'webhead' ? { BOX_HEALTH_URL: healthUrl } : {}),
+      ...(name === 'webhead' ? optional('BOX_HEALTH_URL', healthUrl) : {}),
       ...optional(METRICS_SERVICE_VARIABLE, collectMetrics && name),
     };
     const program = join(release, `${name}.js`);
@@ -271,42 +260,6 @@ async function startAll(
     children.push(startPurging({ program, folder: config.BOX_DATA_FOLDER, log: output.log }));
   }
   return { plan, usersByNode: mysql?.usersByNode };
-}
-
-/**
- * Starts the internal health check server.
- * @returns the URL from which the webhead fetches the results
- */
-function startHealthServer(
-  plan: BoxPlan,
-  { config, data, keyring, ca, output, isStoragePortTaken }: StartContext,
-): Promise<string> {
-  const databases = sqliteFiles(plan, { config, data });
-  // If another program uses the storage port, a development box treats that program as its storage node. A production
-  // box does not, so its users have no storage.
-  const lacksStorage = isStoragePortTaken && plan.storageNode === undefined;
-  const checks = createHealthChecks({ plan, data, databases, keyring, ca, lacksStorage });
-  return serveHealth(createHealthChecker(checks, { log: output.log, now: Date.now }));
-}
-
-/** @returns the listener for the services' reports, or undefined if metrics are off */
-async function startMetricsServer(plan: BoxPlan, { config, data, output: { log } }: StartContext) {
-  const { BOX_METRICS_PORT: port, BOX_DATA_FOLDER: dataFolder } = config;
-  if (port === undefined) return undefined;
-  return serveMetrics({
-    host: listenHostOf(config),
-    port,
-    dataFolder,
-    databases: sqliteFiles(plan, { config, data }),
-    log,
-  });
-}
-
-function sqliteFiles(plan: BoxPlan, { config, data }: Pick<StartContext, 'config' | 'data'>): readonly string[] {
-  return [
-    ...(storeKindOf(config) === 'sqlite' ? [data.sqliteFile] : []),
-    ...(plan.storageUrl === undefined ? [] : [data.recordsFile]),
-  ];
 }
 
 /** Starts and initializes Cassandra. The promise never resolves if the box is shutting down. */

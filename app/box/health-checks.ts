@@ -36,7 +36,7 @@ const CHECK_NAME_BY_ROLE: Partial<Record<Role['name'], string>> = {
 };
 
 interface HealthCheckOptions {
-  readonly plan: Pick<BoxPlan, 'roles' | 'publicUrl' | 'tokensUrl'>;
+  readonly plan: Pick<BoxPlan, 'roles' | 'publicUrl' | 'tokensUrl' | 'externalAccounts'>;
   readonly data: Pick<DataFolder, 'sqliteFile' | 'secrets'>;
   /** The database files that the services have open. */
   readonly databases: readonly string[];
@@ -68,7 +68,9 @@ export function createHealthChecks({
   checks.set('disk', () => checkDisk(dirname(data.sqliteFile), databases));
   checks.set('databases', () => checkDatabases(databases));
   checks.set('keyring', () => checkKeyring(data.secrets.sealingKeyring, keyring));
-  if (plan.tokensUrl !== undefined) checks.set('public-url', () => checkPublicUrl(plan.publicUrl, ca));
+  // An external accounts service is not checked: users sync during its outages, and anyone can request a heartbeat.
+  if (plan.tokensUrl !== undefined && plan.externalAccounts === undefined)
+    checks.set('public-url', () => checkPublicUrl(plan.publicUrl, ca));
   return checks;
 }
 

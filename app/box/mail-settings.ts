@@ -9,8 +9,12 @@ import { optional } from './optional.ts';
 import type { BoxPorts } from './ports.ts';
 
 /** Whether email goes to the local mail sink instead of real recipients. */
-export function hasMailSink({ BOX_SMTP: smtp, BOX_SES_REGION: ses, BOX_MAIL: mail }: BoxConfig): boolean {
-  return mail !== false && smtp === undefined && ses === undefined;
+export function hasMailSink(config: BoxConfig): boolean {
+  return sendsMail(config) && config.BOX_SMTP === undefined && config.BOX_SES_REGION === undefined;
+}
+
+function sendsMail(config: BoxConfig): boolean {
+  return config.BOX_MAIL !== false && config.BOX_ACCOUNTS === undefined;
 }
 
 export function mailSinkSettings(ports: BoxPorts, listenHost: string) {
@@ -28,7 +32,7 @@ export function mailTransportSettings(
 ): Readonly<Record<string, string | number | boolean>> {
   const { BOX_SES_REGION: region, BOX_BOUNCE_QUEUE_URL: queueUrl, BOX_SMTP: smtp } = config;
   const { BOX_SMTP_LOGIN_FILE: loginFile } = config;
-  if (config.BOX_MAIL === false) return { DBWRITER_MAIL_TRANSPORT: 'none' };
+  if (!sendsMail(config)) return { DBWRITER_MAIL_TRANSPORT: 'none' };
   if (region !== undefined) {
     return {
       DBWRITER_MAIL_TRANSPORT: 'ses',

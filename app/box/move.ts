@@ -20,14 +20,15 @@ import { type MovedUsers, moveUsers } from '../storage/move-users.ts';
 import type { Store } from '../storage/open.ts';
 import { storeOf } from '../storage/settings.ts';
 import { type DataFolder, DataFolderRefused } from './data-folder.ts';
+import { MOZILLA_USERS_HOST } from './external-accounts.ts';
 import type { BoxPlan } from './roles.ts';
 import { hasUsersToMove, readActivity, readBuiltInNodeUrls } from './storage-history.ts';
 
 /**
- * Hosts in user ids that are not former names of this box, so their users are not renamed. The only such host is the
- * identity provider of load tests (`--loadtest`).
+ * Hosts in user ids that are not former names of this box, so their users are not renamed: the identity provider of load
+ * tests (`--loadtest`), and Mozilla's, in case the folder's record of it was lost with the signing secret.
  */
-const FOREIGN_HOSTS = ['loadtest.local'];
+const FOREIGN_HOSTS = ['loadtest.local', MOZILLA_USERS_HOST];
 /** The default node capacity in development. The operator did not choose it, so a move to production replaces it. */
 const DEVELOPMENT_CAPACITY = 1_000_000;
 /**
@@ -43,7 +44,7 @@ interface MoveOptions {
   readonly data: Pick<DataFolder, 'sqliteFile' | 'recordsFile'> & {
     readonly secrets: Pick<DataFolder['secrets'], 'tokenSigning'>;
   };
-  readonly plan: Pick<BoxPlan, 'publicUrl' | 'storageUrl' | 'roles'>;
+  readonly plan: Pick<BoxPlan, 'publicUrl' | 'storageUrl' | 'roles' | 'externalAccounts'>;
   readonly log: Log;
 }
 
@@ -59,6 +60,9 @@ export async function migrateToCurrentUrl(options: MoveOptions): Promise<void> {
   const { storageUrl: node } = plan;
   const hasNodeMoved = node !== undefined && readBuiltInNodeUrls(data.recordsFile).some((address) => address !== node);
   const usesSqlite = dbwriterSettings['DBWRITER_STORE'] === 'sqlite';
+  // The users of an external accounts service are named after its host, which cannot change.
+  const movesUsers = plan.externalAccounts === undefined;
+  if (!hasNodeMoved && !movesUsers) return;
   if (usesSqlite && !hasNodeMoved && !hasUsersToMove(data.sqliteFile, { host, foreignHosts: FOREIGN_HOSTS })) return;
   let store: Store | undefined;
   try {
@@ -66,6 +70,7 @@ export async function migrateToCurrentUrl(options: MoveOptions): Promise<void> {
     const capacity = dbwriterSettings['DBWRITER_STORAGE_NODE_CAPACITY'];
     if (hasNodeMoved)
       await moveBuiltInNode(store, { ...options, node, capacity: capacity ? Number(capacity) : undefined });
+    if (!movesUsers) return;
     // Read the URLs from the database, because a disabled storage service is not moved and keeps its old URL.
     const builtInNodeUrls = readBuiltInNodeUrls(data.recordsFile);
     const activityOf = (user: { uid: number; node: string }) =>

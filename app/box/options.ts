@@ -6,7 +6,8 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { ConfigError, type Environment } from '../platform/config.ts';
 import { redactArguments } from '../platform/redact.ts';
-import { BOX_OPTIONS, type BoxConfig, type BoxOption, readBoxConfig } from './config.ts';
+import { type BoxConfig, readBoxConfig } from './config.ts';
+import { BOX_OPTIONS, type BoxOption } from './option-table.ts';
 
 const OPTIONS = Object.entries<BoxOption>(BOX_OPTIONS).map(
   ([setting, { flags, help, defaultValue, parse = String, isRepeatable }]) => {

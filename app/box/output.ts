@@ -7,7 +7,7 @@
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { setTimeout as wait } from 'node:timers/promises';
-import { accountPreferences } from '../cli/firefox/preferences.ts';
+import { accountPreferences, tokenServerPreference } from '../cli/firefox/preferences.ts';
 import { createLineSplitter } from '../platform/line-splitter.ts';
 import { createLogger, type Log, logsFolder } from '../platform/log.ts';
 import { BOX_LOGS_FOLDER } from '../platform/log-segments.ts';
@@ -69,16 +69,19 @@ export function printReady(
     mailUrl,
     tokensUrl,
     storageUrl,
+    externalAccounts,
     authorityFile,
-  }: Pick<BoxPlan, 'publicUrl' | 'mailUrl' | 'tokensUrl' | 'storageUrl'> & {
+  }: Pick<BoxPlan, 'publicUrl' | 'mailUrl' | 'tokensUrl' | 'storageUrl' | 'externalAccounts'> & {
     readonly authorityFile: string | undefined;
   },
   startupMs: number,
 ): void {
   // Without a token server, Firefox has nothing to sync with.
   if (tokensUrl !== undefined) {
-    const preferences = Object.entries(accountPreferences(publicUrl)).map((preference) => preference.join('='));
-    process.stdout.write(`firefox ${preferences.join(' ')}\ntokens ${tokensUrl}\n`);
+    const preferences =
+      externalAccounts === undefined ? accountPreferences(publicUrl) : tokenServerPreference(externalAccounts);
+    const assignments = Object.entries(preferences).map((preference) => preference.join('='));
+    process.stdout.write(`firefox ${assignments.join(' ')}\ntokens ${tokensUrl}\n`);
   }
   if (storageUrl !== undefined) process.stdout.write(`storage ${storageUrl}\n`);
   // The Firefox menu path in this message is the same on every operating system.

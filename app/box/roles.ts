@@ -5,6 +5,7 @@
 
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
+import { ACCOUNTS_KEYS_FILE, ALLOWED_USERS_FILE, type ExternalAccounts } from '../cli/external-accounts.ts';
 import { localUrlHost } from '../platform/addresses.ts';
 import { DAY_MS } from '../platform/durations.ts';
 import { MYSQL_DEFAULTS } from '../storage/settings.ts';
@@ -13,6 +14,7 @@ import type { CassandraConnection } from './cassandra/cluster.ts';
 import type { BoxCertificate } from './certificate.ts';
 import type { BoxConfig } from './config.ts';
 import type { DataFolder } from './data-folder.ts';
+import { accountsServiceOf } from './external-accounts.ts';
 import { LOOPBACK, listenHostOf, trustedProxyCount } from './listening.ts';
 import { hasMailSink, mailSinkSettings, mailTransportSettings } from './mail-settings.ts';
 import { optional } from './optional.ts';
@@ -61,6 +63,8 @@ export interface BoxPlan {
   readonly storageUrl: string | undefined;
   /** The storage node assigned to users, or undefined if the operator manages the nodes. */
   readonly storageNode: string | undefined;
+  /** Undefined with local accounts. */
+  readonly externalAccounts?: ExternalAccounts | undefined;
   readonly roles: readonly Role[];
 }
 
@@ -121,10 +125,14 @@ export function planBox(
   const hasStorage = ports.syncstorage !== 0 && node !== undefined;
   const storage = hasStorage ? { node, url: localUrl('syncstorage', ports.syncstorage) } : undefined;
   const context = { config, ports, data, publicUrl, storage, ring, mysql, certificate, caBundleFile, highestUid };
+  const tokensUrl = tokenUrl && `${tokenUrl}/1.0/sync/1.5`;
+  const { BOX_ACCOUNTS: accounts } = config;
+  const externalAccounts = accounts === undefined || tokensUrl === undefined ? undefined : { accounts, tokensUrl };
   return {
     publicUrl,
     mailUrl,
-    tokensUrl: tokenUrl && `${tokenUrl}/1.0/sync/1.5`,
+    tokensUrl,
+    externalAccounts,
     storageUrl: storage?.node,
     storageNode: node,
     roles: [
@@ -140,10 +148,12 @@ export function planBox(
       ...(storage === undefined
         ? []
         : [defineRole('syncstorage', ports.syncstorage, syncstorageSettings(context, storage), '__heartbeat__')]),
-    ],
+    ].filter(({ name }) => externalAccounts === undefined || !ACCOUNTS_ROLES.includes(name)),
   };
 }
 
+/** The roles that only local accounts need. */
+const ACCOUNTS_ROLES: readonly Role['name'][] = ['keysigner', 'webhead'];
 const PUBLIC_ROLES: readonly Role['name'][] = ['webhead', 'tokenserver'];
 
 interface RoleContext {
@@ -195,6 +205,7 @@ function dbwriterSettings(context: RoleContext) {
     // The box migrates a Cassandra or MySQL schema itself, before the services start.
     DBWRITER_MIGRATE_AT_START: ring === undefined && mysql === undefined,
     DBWRITER_PUBLIC_URL: publicUrl,
+    ...optional('DBWRITER_EXTERNAL_ACCOUNTS_URL', config.BOX_ACCOUNTS && accountsServiceOf(config.BOX_ACCOUNTS).apiUrl),
     DBWRITER_SEALING_KEYRING_SECRET: data.secrets.sealingKeyring,
     DBWRITER_WEBHEAD_SECRET: data.secrets.webheadToDbwriter,
     DBWRITER_TOKENSERVER_SECRET: data.secrets.tokenserverToDbwriter,
@@ -292,7 +303,7 @@ function webheadSettings(
 }
 
 function tokenserverSettings(context: RoleContext, tokenUrl: string) {
-  const { config, ports, data, publicUrl, certificate, caBundleFile } = context;
+  const { config, ports, data, certificate, caBundleFile } = context;
   return {
     TOKENSERVER_LISTEN_HOST: listenHostOf(config),
     TOKENSERVER_PORT: ports.tokenserver,
@@ -305,11 +316,26 @@ function tokenserverSettings(context: RoleContext, tokenUrl: string) {
     TOKENSERVER_DBWRITER_SECRET: data.secrets.tokenserverToDbwriter,
     TOKENSERVER_CALL_MS_MAX: callTimeoutMs(context),
     TOKENSERVER_SIGNING_SECRET: data.secrets.tokenSigning,
-    TOKENSERVER_ACCOUNTS_URL: publicUrl,
-    TOKENSERVER_OAUTH_URL: publicUrl,
+    ...authenticationSettings(context),
     TOKENSERVER_DRAIN_MS: 0,
     ...inDevelopment(config, { TOKENSERVER_ENVIRONMENT: 'development' }),
     ...(config.BOX_LOADTEST === true ? { TOKENSERVER_LOADTEST_KEY: 'well-known' } : {}),
+  };
+}
+
+function authenticationSettings({ config, publicUrl }: RoleContext) {
+  if (config.BOX_ACCOUNTS === undefined)
+    return { TOKENSERVER_ACCOUNTS_URL: publicUrl, TOKENSERVER_OAUTH_URL: publicUrl };
+  const { apiUrl, oauthUrl, issuer } = accountsServiceOf(config.BOX_ACCOUNTS);
+  return {
+    TOKENSERVER_ACCOUNTS_URL: apiUrl,
+    TOKENSERVER_OAUTH_URL: oauthUrl,
+    TOKENSERVER_OAUTH_ISSUER: issuer,
+    TOKENSERVER_OAUTH_KEYS_FILE: join(config.BOX_DATA_FOLDER, ACCOUNTS_KEYS_FILE),
+    TOKENSERVER_BROWSERID: false,
+    ...(config.BOX_SIGN_UP === 'open'
+      ? {}
+      : { TOKENSERVER_ALLOWED_USERS_FILE: join(config.BOX_DATA_FOLDER, ALLOWED_USERS_FILE) }),
   };
 }
 

@@ -30,7 +30,7 @@ export function startWarnings(request: StartRequest, config: BoxConfig, plan: En
 function collectWarnings(config: BoxConfig, plan: Endpoints): readonly string[] {
   const { publicUrl, tokensUrl } = plan;
   return [
-    ...(isInsecureUrl(publicUrl)
+    ...(isInsecureUrl(publicUrl) && config.BOX_ACCOUNTS === undefined
       ? [
           `BOX_PUBLIC_URL: users cannot sign in to Sync at ${publicUrl}, because browsers derive keys only on https or localhost pages; use an https URL`,
         ]
@@ -40,6 +40,9 @@ function collectWarnings(config: BoxConfig, plan: Endpoints): readonly string[] 
       : []),
     ...(advertisesLoopback(config)
       ? [`BOX_PUBLIC_URL: is missing, so remote browsers are sent to the loopback URL ${publicUrl}`]
+      : []),
+    ...(config.BOX_ACCOUNTS !== undefined && config.BOX_SIGN_UP === 'open'
+      ? ['BOX_SIGN_UP: is open, so every user of the accounts service can store data here']
       : []),
     ...openInboxWarnings(config),
     ...(tokensUrl === undefined

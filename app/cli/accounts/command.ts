@@ -43,11 +43,15 @@ export function accountsCommand(): Command {
   return accounts;
 }
 
-/** Without this check, a command that was meant for AWS would change the accounts of a local box. */
-function checkTarget(command: Command): void {
-  const { dbwriter, contact, operatorSecret } = command.opts();
-  if (dbwriter === undefined && (contact ?? operatorSecret) !== undefined)
+async function checkTarget(command: Command): Promise<void> {
+  const { data, dbwriter, contact, operatorSecret } = command.opts();
+  if (dbwriter !== undefined) return;
+  // Without this check, a command that was meant for AWS would change the accounts of a local box.
+  if ((contact ?? operatorSecret) !== undefined)
     throw new Error('--contact and --operator-secret need --dbwriter; omit them to manage a box on this host');
+  const accountsHost = await (await import('../external-accounts.ts')).readAccountsHost(data);
+  if (accountsHost !== undefined)
+    throw new Error(`the users of this box have their accounts at ${accountsHost}: manage them with picl-idp users`);
 }
 
 function action(name: keyof typeof DESCRIPTIONS | 'invite') {

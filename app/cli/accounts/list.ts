@@ -65,6 +65,6 @@ function unlessDamaged(state: AccountSummary['state'], text: string): string {
   return state === 'damaged' ? 'unknown' : text;
 }
 
-function formatSize(bytes: number): string {
+export function formatSize(bytes: number): string {
   return bytes < 2 ** 20 ? `${Math.ceil(bytes / 2 ** 10)} KiB` : `${(bytes / 2 ** 20).toFixed(1)} MiB`;
 }

@@ -2,8 +2,8 @@
 
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { SERVICE_PATTERNS, SYNC_SERVICE } from '../../domain/assignments/services.ts';
-import { dbwriterCommand, integerUpTo, jsonOption } from '../options.ts';
-import { parseExistingNodeUrl, parseNewNodeUrl, parseUserAddress } from './node-address.ts';
+import { dbwriterCommand, defaultDataFolder, integerUpTo, jsonOption } from '../options.ts';
+import { parseExistingNodeUrl, parseNewNodeUrl, parseUid, parseUserAddress } from './node-address.ts';
 
 const RETENTION_DAYS = 7;
 const USERS_PER_SECOND = 10;
@@ -99,6 +99,27 @@ export function nodesCommand(): Command {
 export function usersCommand(): Command {
   const users = new Command('users').description('Manages individual users of a service.');
   const userHelp = "the account's email address, or the service user id UID@HOST";
+  const boxSubcommand = (name: string, description: string) =>
+    users
+      .command(name)
+      .description(description)
+      .option('--data <folder>', 'data folder of a box on this host', defaultDataFolder())
+      .addOption(jsonOption());
+  boxSubcommand('list', 'Lists the users of a box, and how much each stores.').action(async (options) =>
+    (await import('./box-users.ts')).listUsers(options, console),
+  );
+  for (const [name, description] of [
+    ['allow', 'Admits a user to a box that runs with --accounts. It needs no restart.'],
+    [
+      'disallow',
+      'Removes the user from the list, and keeps their data. Tokens that were issued stay valid for up to an hour.',
+    ],
+  ] as const)
+    boxSubcommand(name, description)
+      .argument('<uid>', "the account's uid, as the log shows it for a rejected user", parseUid)
+      .action(async (uid: string, options) =>
+        (await import('./box-users.ts')).setAllowed({ uid, isAllowed: name === 'allow' }, options, console),
+      );
   users.addCommand(
     subcommand('show', "Prints a user's details.")
       .argument('<address>', userHelp, parseUserAddress)

@@ -39,3 +39,12 @@ export function parseUserAddress(input: string): string {
   if (/^[^@\s]+@[^@\s]+$/.test(address) && address.length <= MAX_USER_ADDRESS_LENGTH) return address;
   throw new InvalidArgumentError('It must be an email address or a service user id (UID@HOST).');
 }
+
+/** Parses an account's uid, alone or in a service user id. @throws InvalidArgumentError if it is malformed */
+export function parseUid(input: string): string {
+  const [, uid] = /^([0-9a-f]{32})(?:[:@]\S+)?$/.exec(input.trim().toLowerCase()) ?? [];
+  if (uid !== undefined) return uid;
+  throw new InvalidArgumentError(
+    'It must be a uid of 32 hexadecimal digits, because tokens have no email address. Have the user sync once: the log then shows the uid.',
+  );
+}

@@ -27,7 +27,9 @@ export async function isUsableStore(file: string): Promise<boolean> {
 function sharesAccount(file: string, copy: string): boolean {
   using database = new DatabaseSync(file, { readOnly: true });
   database.prepare('ATTACH ? AS copy').run(copy);
-  return database.prepare('SELECT 1 FROM main.accounts JOIN copy.accounts USING (uid) LIMIT 1').get() !== undefined;
+  // A box with external accounts has only Sync users.
+  const joins = ['main.accounts JOIN copy.accounts USING (uid)', 'main.users JOIN copy.users USING (uid, email)'];
+  return joins.some((join) => database.prepare(`SELECT 1 FROM ${join} LIMIT 1`).get() !== undefined);
 }
 
 /** Whether this release knows the database's schema version and can therefore migrate it. */

@@ -5,6 +5,7 @@ import { mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { backup, DatabaseSync } from 'node:sqlite';
 import { isCorruptionError } from '../../storage/sql/dialect/sqlite.ts';
+import { ACCOUNTS_KEYS_FILE } from '../external-accounts.ts';
 import { OPERATORS_FILE } from '../operators-file.ts';
 import { ACCOUNTS_FILE, RECORDS_FILE, refuseBrokenLink } from './layout.ts';
 import { BACKUPS_FILE, BackupRefused, PLAIN_FOLDERS, sizeLimitFor, USER_LIST_FILE } from './manifest.ts';
@@ -20,6 +21,7 @@ const KNOWN_NAMES = [
   ...PLAIN_FOLDERS,
   BACKUPS_FILE,
   OPERATORS_FILE,
+  ACCOUNTS_KEYS_FILE,
   OLD_NODE_SECRETS,
   'logs',
   'ring',

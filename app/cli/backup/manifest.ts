@@ -6,6 +6,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import * as z from 'zod';
+import { readAccountsHost } from '../external-accounts.ts';
 import { ACCOUNTS_FILE, DATABASES } from './layout.ts';
 
 /** The folders whose files are copied unchanged. */
@@ -23,8 +24,12 @@ export const FILES_MAX = 256;
 const SMALL_FILE_BYTES_MAX = 262_144;
 /** The size limit of `BACKUPS_FILE`, enough for 500,000 ids. */
 const BACKUPS_BYTES_MAX = 16_777_216;
-/** The format version. Increment it when older releases would misread a backup. */
-const FORMAT_VERSION = 1;
+/**
+ * The newest format version. Increment it when older releases would misread a backup. Format 2 marks a box with external
+ * accounts, whose users a release that reads only format 1 would retire. Other backups keep format 1.
+ */
+const FORMAT_VERSION = 2;
+export const LOCAL_ACCOUNTS_FORMAT = 1;
 const QUOTED_CHARACTERS_MAX = 100;
 
 /** The paths that a backup may contain. They have at most 100 characters, the limit of a tar header. */
@@ -33,7 +38,7 @@ const pathSchema = z
   .regex(/^(accounts\.sqlite|records\.sqlite|mysql-users\.json|backups|(secrets|https)\/\w[\w.-]{0,91})$/);
 
 const manifestSchema = z.object({
-  format: z.literal(FORMAT_VERSION),
+  format: z.literal([LOCAL_ACCOUNTS_FORMAT, FORMAT_VERSION]),
   id: z.string().regex(/^[0-9a-f]{32}$/),
   /** The time of the snapshot, in ms since the epoch, up to the largest valid `Date`. */
   madeAt: z.int().nonnegative().max(8.64e15),
@@ -73,7 +78,8 @@ export async function writeManifest(
   const files: Record<string, string> = {};
   for (const name of names) files[name] = await hashFile(join(folder, name));
   // Validate with the same schema that a restore uses.
-  const manifest = manifestSchema.parse({ format: FORMAT_VERSION, id, madeAt, files } satisfies BackupManifest);
+  const format = (await readAccountsHost(folder)) === undefined ? LOCAL_ACCOUNTS_FORMAT : FORMAT_VERSION;
+  const manifest = manifestSchema.parse({ format, id, madeAt, files } satisfies BackupManifest);
   await writeFile(join(folder, MANIFEST_FILE), `${JSON.stringify(manifest, null, 2)}\n`, { mode: 0o600 });
 }
 
@@ -84,7 +90,7 @@ export function parseManifest(text: string): BackupManifest {
     const { success: isNewerFormat, data } = z.object({ format: z.int().gt(FORMAT_VERSION) }).safeParse(value);
     if (isNewerFormat)
       throw new BackupRefused(
-        `a newer release created it in format ${data.format}; this release reads format ${FORMAT_VERSION}`,
+        `a newer release created it in format ${data.format}; this release reads formats up to ${FORMAT_VERSION}`,
       );
     return manifestSchema.parse(value);
   } catch (cause) {

@@ -41,6 +41,7 @@ import {
   BACKUPS_FILE,
   type BackupManifest,
   BackupRefused,
+  LOCAL_ACCOUNTS_FORMAT,
   MANIFEST_FILE,
   PLAIN_FOLDERS,
   USER_LIST_FILE,
@@ -80,7 +81,7 @@ export async function restore(file: string, options: RestoreOptions, output: Out
       source.stream.destroy();
       progress.end();
     });
-  const { folder: _, replaced, ...fields } = restored;
+  const { folder: _, replaced, hasLocalAccounts: _local, ...fields } = restored;
   if (json)
     output.log(JSON.stringify({ data: folder, ...fields, replaced: replaced[0] ?? null, allReplaced: replaced }));
   else for (const line of formatReport(restored)) output.log(line);
@@ -116,7 +117,9 @@ async function restoreInto(
       // This `await` also lets a signal that arrived during the synchronous steps be handled before the commit.
       await checkSpaceForMounted(folder, staging);
       const replaced = [...replaceData(folder, staging), ...replacedEarlier];
-      return { folder, madeAt: new Date(manifest.madeAt).toISOString(), ...prepared, replaced };
+      const hasLocalAccounts = manifest.format === LOCAL_ACCOUNTS_FORMAT;
+      const madeAt = new Date(manifest.madeAt).toISOString();
+      return { folder, madeAt, ...prepared, replaced, hasLocalAccounts };
     });
   } finally {
     unlock();
@@ -193,7 +196,7 @@ async function prepare(
   const isOnMysql = mysql !== undefined || usesMysql(folder) || USER_LIST_FILE in manifest.files;
   const accounts = isOnMysql
     ? { keepsAccounts: true, ...(await matchCurrentAccounts({ staging, folder, file: mysql, isFolderNewer })) }
-    : await prepareSqliteAccounts(staging, { folder, isFolderNewer, now, backupAt: manifest.madeAt });
+    : await prepareSqliteAccounts(staging, { folder, isFolderNewer, now, manifest });
   const { keepsAccounts, keepsKeyring, users } = accounts;
   // Accounts in MySQL are always kept, even if the folder's secrets and records are outdated or belong to another box.
   const isFolderCurrent = keepsAccounts && isFolderNewer;
@@ -220,16 +223,16 @@ async function prepare(
 interface AccountsChoice {
   readonly folder: string;
   readonly isFolderNewer: boolean;
-  /** In ms since the epoch, like `backupAt`. */
+  /** ms since the epoch */
   readonly now: number;
-  readonly backupAt: number;
+  readonly manifest: BackupManifest;
 }
 
 /**
  * Chooses between the folder's accounts and the backup's. If the backup's are used, revokes their credentials, and skips
  * the Sync uids that may have been assigned since.
  */
-async function prepareSqliteAccounts(staging: string, { folder, isFolderNewer, now, backupAt }: AccountsChoice) {
+async function prepareSqliteAccounts(staging: string, { folder, isFolderNewer, now, manifest }: AccountsChoice) {
   const accountsFile = join(folder, ACCOUNTS_FILE);
   const stagedAccounts = realPathOf(join(staging, ACCOUNTS_FILE));
   const hasNewerAccounts = isFolderNewer && (await isSameStore(accountsFile, immutableUri(stagedAccounts)));
@@ -239,11 +242,10 @@ async function prepareSqliteAccounts(staging: string, { folder, isFolderNewer, n
     await revokeAllCredentials(stagedAccounts, now);
     const lastUidOfFolder = (await isUsableStore(accountsFile)) ? readLastUid(accountsFile) : 0;
     const lastUid = Math.max(readLastUid(stagedAccounts), lastUidOfFolder);
-    skipUidsUpTo(stagedAccounts, uidAfterRestore(lastUid, { backupAt, now }));
+    skipUidsUpTo(stagedAccounts, uidAfterRestore(lastUid, { backupAt: manifest.madeAt, now }));
   }
-  const rollback = keepsAccounts
-    ? []
-    : [...rollbackWarnings(folder, { isFolderNewer, hasNewerAccounts }), SECURITY_ROLLBACK];
+  const security = manifest.format === LOCAL_ACCOUNTS_FORMAT ? [SECURITY_ROLLBACK] : [];
+  const rollback = keepsAccounts ? [] : [...rollbackWarnings(folder, { isFolderNewer, hasNewerAccounts }), ...security];
   return {
     keepsAccounts,
     keepsKeyring: keyringChoice.from === 'folder',
@@ -295,16 +297,21 @@ function isReadable(file: string): boolean {
 interface RestoreResult extends PreparedRestore {
   readonly folder: string;
   readonly madeAt: string;
+  readonly hasLocalAccounts: boolean;
   /** The folders that hold the replaced files. */
   readonly replaced: readonly string[];
 }
 
-function formatReport({ folder, madeAt, replaced, ...prepared }: RestoreResult): readonly string[] {
+function formatReport({ folder, madeAt, replaced, hasLocalAccounts, ...prepared }: RestoreResult): readonly string[] {
   const { accounts, warnings, lostSecrets, oldNodeSecrets, usersWithDeletedData } = prepared;
+  const keptNote = hasLocalAccounts ? 'accounts, passwords and sessions' : 'users';
+  const restoredNote = hasLocalAccounts
+    ? 'All users must sign in again.'
+    : 'Check `picl-idp users list` after the start.';
   return [
     accounts === 'kept'
-      ? `${folder} has the Sync data of ${madeAt}. Its newer accounts, passwords and sessions were kept.`
-      : `${folder} has all data of ${madeAt}. All users must sign in again.`,
+      ? `${folder} has the Sync data of ${madeAt}. Its newer ${keptNote} were kept.`
+      : `${folder} has all data of ${madeAt}. ${restoredNote}`,
     ...(usersWithDeletedData === 0
       ? []
       : [

@@ -7,7 +7,7 @@ import type { FirefoxOptions } from './open.ts';
 export function firefoxCommand(): Command {
   return new Command('firefox')
     .description('Opens the Sync sign-in page in the installed Firefox, with a profile that uses this service.')
-    .option('--url <url>', 'URL of the accounts service (default: the box running on this host)', parseServiceUrl)
+    .option('--url <url>', 'public URL of the server (default: the box running on this host)', parseServiceUrl)
     .option('--data <folder>', 'data folder of a box running on this host (default: data)')
     .option(
       '--profile <folder>',

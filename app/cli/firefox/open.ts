@@ -5,10 +5,11 @@ import { join, resolve } from 'node:path';
 import { Agent, fetch } from 'undici';
 import { NO_TOKEN_SERVER_PATH } from '../../platform/no-token-server.ts';
 import { readJsonSecret } from '../../platform/secrets.ts';
+import { externalAccountsSchema, MOZILLA_ACCOUNTS } from '../external-accounts.ts';
 import { OPERATORS_FILE, type OperatorsFile, operatorsFileSchema } from '../operators-file.ts';
 import { defaultDataFolder } from '../options.ts';
 import { findFirefox } from './installed.ts';
-import { accountPreferences, NO_WELCOME_PAGES } from './preferences.ts';
+import { accountPreferences, NO_WELCOME_PAGES, type Preferences, tokenServerPreference } from './preferences.ts';
 import { runFirefox } from './run.ts';
 
 const REQUEST_TIMEOUT_MS = 5000;
@@ -25,18 +26,45 @@ export interface FirefoxOptions {
 export async function openFirefox({ url, data, profile }: FirefoxOptions): Promise<void> {
   const { accountsUrl: requestedUrl, certificateFile } = url === undefined ? await findBox(data) : { accountsUrl: url };
   const certificatePem = certificateFile && (await readFile(certificateFile, 'utf8'));
-  const { accountsUrl, tokensUrl } = await findService(requestedUrl, certificatePem);
+  const { description, preferences, urls } = await findSetup(requestedUrl, certificatePem);
   const program = findFirefox();
   if (program === undefined)
     throw new Error(`Firefox was not found: ${HOW_TO_INSTALL[process.platform] ?? DOWNLOAD_HINT}`);
-  console.error(`Firefox uses the accounts service at ${accountsUrl}; this command exits when Firefox does.`);
+  console.error(`Firefox uses ${description}; this command exits when Firefox does.`);
   await runFirefox({
     program,
     profileFolder: profile && resolve(profile),
-    preferences: { ...NO_WELCOME_PAGES, ...accountPreferences(accountsUrl) },
-    certificate: certificatePem ? { certificatePem, urls: [accountsUrl, tokensUrl] } : undefined,
+    preferences: { ...NO_WELCOME_PAGES, ...preferences },
+    certificate: certificatePem ? { certificatePem, urls } : undefined,
     page: 'about:preferences#sync',
   });
+}
+
+interface FirefoxSetup {
+  readonly description: string;
+  readonly preferences: Preferences;
+  /** The URLs that present the server's certificate. */
+  readonly urls: readonly string[];
+}
+
+async function findSetup(url: string, caPem: string | undefined): Promise<FirefoxSetup> {
+  try {
+    const { accountsUrl, tokensUrl } = await findService(url, caPem);
+    const description = `the accounts service at ${accountsUrl}`;
+    return { description, preferences: accountPreferences(accountsUrl), urls: [accountsUrl, tokensUrl] };
+  } catch (error) {
+    // A server that runs with `--accounts` has no discovery document, and describes itself at its root.
+    const root = await fetchJson(`${url}/`, caPem).catch(() => undefined);
+    const external = externalAccountsSchema.safeParse(root?.document).data;
+    if (external === undefined) throw error;
+    const { accounts, tokensUrl } = external;
+    const isMozilla = accounts === MOZILLA_ACCOUNTS;
+    return {
+      description: `${isMozilla ? 'Mozilla accounts' : `the accounts service at ${accounts}`}, and syncs through ${tokensUrl}`,
+      preferences: { ...(isMozilla ? {} : accountPreferences(accounts)), ...tokenServerPreference(external) },
+      urls: [tokensUrl],
+    };
+  }
 }
 
 const DOWNLOAD_HINT = 'get it from https://www.firefox.com';
@@ -55,7 +83,7 @@ async function findBox(
   const folder = resolve(dataFolder ?? DEFAULTS.dataFolder);
   return readJsonSecret(`file:${join(folder, OPERATORS_FILE)}`, operatorsFileSchema).catch(async (cause: unknown) => {
     const { accountsUrl } = DEFAULTS;
-    if (dataFolder === undefined && (await discoverTokenServer(accountsUrl, undefined).catch(() => '')))
+    if (dataFolder === undefined && (await findSetup(accountsUrl, undefined).catch(() => undefined)))
       return { accountsUrl };
     throw new Error(`no box has run on ${folder}: start one with npm start, or pass --url`, { cause });
   });
@@ -81,16 +109,19 @@ async function findService(requestedUrl: string, caPem: string | undefined) {
  * @throws Error if Firefox would be unable to sign in or sync
  */
 async function discoverTokenServer(accountsUrl: string, caPem: string | undefined): Promise<string> {
-  const dispatcher = new Agent({ connect: { ca: caPem } });
-  const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
-  const response = await fetch(accountsUrl + DISCOVERY_PATH, { dispatcher, signal }).catch((cause: unknown) => {
+  const { status, document } = await fetchJson(accountsUrl + DISCOVERY_PATH, caPem).catch((cause: unknown) => {
     throw new Error(`no response from ${accountsUrl}: is the box running?`, { cause });
   });
-  const document: unknown = response.ok ? await response.json().catch(() => undefined) : undefined;
   if (typeof document !== 'object' || document === null || !('auth_server_base_url' in document))
-    throw new Error(`no accounts service found at ${accountsUrl}: ${DISCOVERY_PATH} responded with ${response.status}`);
+    throw new Error(`no accounts service found at ${accountsUrl}: ${DISCOVERY_PATH} responded with ${status}`);
   const tokensUrl = 'sync_tokenserver_base_url' in document ? document.sync_tokenserver_base_url : undefined;
   if (typeof tokensUrl !== 'string' || tokensUrl.endsWith(NO_TOKEN_SERVER_PATH))
     throw new Error(`${accountsUrl} has no token server, so Firefox cannot sync`);
   return tokensUrl;
+}
+
+async function fetchJson(url: string, caPem: string | undefined): Promise<{ status: number; document: unknown }> {
+  const dispatcher = new Agent({ connect: { ca: caPem } });
+  const response = await fetch(url, { dispatcher, signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
+  return { status: response.status, document: response.ok ? await response.json().catch(() => undefined) : undefined };
 }

@@ -2,6 +2,7 @@
 
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { type ExternalAccounts, MOZILLA_ACCOUNTS } from '../external-accounts.ts';
 
 export type Preferences = Readonly<Record<string, string | number | boolean>>;
 
@@ -11,6 +12,16 @@ export function accountPreferences(accountsUrl: string): Preferences {
     'identity.fxaccounts.autoconfig.uri': accountsUrl,
     // Firefox needs this hidden preference even on loopback.
     ...(accountsUrl.startsWith('http:') ? { 'identity.fxaccounts.allowHttp': true } : {}),
+  };
+}
+
+/**
+ * Sets only the token server. With a custom accounts server, Firefox overwrites the usual preference with the URL that it
+ * discovers, but this older one takes precedence.
+ */
+export function tokenServerPreference({ accounts, tokensUrl }: ExternalAccounts): Preferences {
+  return {
+    [accounts === MOZILLA_ACCOUNTS ? 'identity.sync.tokenserver.uri' : 'services.sync.tokenServerURI']: tokensUrl,
   };
 }
 

@@ -7,6 +7,7 @@ import { readJsonSecret } from '../../platform/secrets.ts';
 import { countDecryptable } from '../../services/dbwriter/decryption-check.ts';
 import { decodeKeyring, keyringSecret } from '../../services/dbwriter/keyring.ts';
 import { keySetSchema } from '../../services/keysigner/key-set.ts';
+import { readAccountsHost } from '../external-accounts.ts';
 import { OPERATORS_FILE, operatorsFileSchema } from '../operators-file.ts';
 import { type MovableStore, pagesOf } from './ports.ts';
 
@@ -21,7 +22,10 @@ export const IDENTITY_SECRETS = [
 export interface Identity {
   /** The box's folder or the environment's name. */
   readonly owner: string;
+  /** The host in the names of Sync users. */
   readonly host: string;
+  /** Whether that host is an external accounts service. */
+  readonly hasExternalAccounts?: boolean;
   readonly secrets: ReadonlyMap<string, unknown>;
   /** The URLs of an environment's own storage nodes. */
   readonly ownNodes?: readonly string[];
@@ -45,11 +49,17 @@ export async function readBoxIdentity(folder: string): Promise<Identity> {
   const secrets = new Map<string, unknown>();
   for (const { name, file, schema } of IDENTITY_SECRETS)
     secrets.set(name, await readJsonSecret(`file:${join(folder, 'secrets', file)}`, schema));
-  return { owner: folder, host: new URL(accountsUrl).host, secrets };
+  const accountsHost = await readAccountsHost(folder);
+  const host = accountsHost ?? new URL(accountsUrl).host;
+  return { owner: folder, host, hasExternalAccounts: accountsHost !== undefined, secrets };
 }
 
 export function assertSameHost(source: Identity, target: Omit<Identity, 'secrets'>): void {
   if (source.host === target.host) return;
+  if (source.hasExternalAccounts === true)
+    throw new Error(
+      `the users of ${source.owner} have their accounts at ${source.host}, but ${target.owner} serves only its own accounts`,
+    );
   throw new Error(
     `the public host of ${target.owner}: got ${target.host}, allowed: ${source.host}, as in ${source.owner}. It is part of each Sync user's name; docs/self-hosting/moving.md shows how to change the URL of a box`,
   );

@@ -30,6 +30,11 @@ export const signingSecretSchema = z.strictObject({
   /** The HMAC key for user ids. It is used as text, without hex decoding. */
   metricsKey: z.string().min(1).max(256),
   nodeSecrets: nodeSecretsSchema,
+  /**
+   * Set on a box whose users have their accounts at this other host. It is stored here because this secret accompanies
+   * the users in backups and moves, and because releases that know only local accounts reject the field.
+   */
+  accountsHost: z.string().min(1).optional(),
 });
 export type SigningSecret = z.infer<typeof signingSecretSchema>;
 

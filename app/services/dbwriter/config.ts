@@ -60,6 +60,9 @@ export const DBWRITER_SETTINGS = z
         'share the deletion of abandoned Sync data with the other dbwriters, including a daily purge; the node is DBWRITER_STORAGE_NODE, or else DBWRITER_STORAGE_URL',
       ),
     DBWRITER_PUBLIC_URL: httpUrl.describe('public URL of the webheads; client request MACs cover its host and port'),
+    DBWRITER_EXTERNAL_ACCOUNTS_URL: httpUrl
+      .optional()
+      .describe("the token servers' accounts URL, if another service has the Sync users' accounts"),
     DBWRITER_SEALING_KEYRING_SECRET: secretReference.describe('keyring that encrypts account secrets'),
     DBWRITER_WEBHEAD_SECRET: secretReference.describe('secret shared with the webheads'),
     DBWRITER_TOKENSERVER_SECRET: secretReference.describe('secret shared with the token servers'),

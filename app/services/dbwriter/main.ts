@@ -53,7 +53,8 @@ await runService({
     const { keyring, limitsKey } = await readKeyring(config.DBWRITER_SEALING_KEYRING_SECRET);
     const now = Date.now;
     // The issuer host, as it appears in certificates.
-    const accountsHost = new URL(config.DBWRITER_PUBLIC_URL).host;
+    const { DBWRITER_EXTERNAL_ACCOUNTS_URL: externalUrl } = config;
+    const accountsHost = new URL(externalUrl ?? config.DBWRITER_PUBLIC_URL).host;
     const settings = storeOf('DBWRITER', config);
     const store = openStore({
       settings,
@@ -91,7 +92,7 @@ await runService({
       log,
     };
     const commands = createCommands(context);
-    const accountOf = createAccountLookup(store, accountsHost);
+    const accountOf = createAccountLookup(store, externalUrl === undefined ? accountsHost : undefined);
     const node = isCluster ? undefined : config.DBWRITER_STORAGE_NODE;
     const sweeper = startSweeper({ store, accountOf, storage: storage?.storage, node, now, log });
     const cleanup = isCluster && storage ? { ...storage, store, accountOf, now, log } : undefined;
@@ -125,7 +126,13 @@ await runService({
         }),
         operator: defineCaller(operatorTable, {
           commands: {
-            ...createNodeCommands({ store, accountsHost, now, minUid: config.DBWRITER_MIN_UID }),
+            ...createNodeCommands({
+              store,
+              accountsHost,
+              storage: storage?.storage,
+              now,
+              minUid: config.DBWRITER_MIN_UID,
+            }),
             ...createOperatorCommands(context, {
               contentUrl: config.DBWRITER_MAIL_CONTENT_URL,
               sweep: sweeper.sweep,

@@ -5,7 +5,8 @@ import { type KeyId, readClientState, readKeyId, type VerifiedIdentity } from '.
 import { TokenRefused } from './token-errors.ts';
 
 export interface Authenticators {
-  readonly browserid: (assertion: string, clientState: string) => Promise<VerifiedIdentity>;
+  /** Undefined if assertions are disabled. */
+  readonly browserid: ((assertion: string, clientState: string) => Promise<VerifiedIdentity>) | undefined;
   /** Undefined if bearer tokens are disabled. */
   readonly oauth: ((token: string, keyId: KeyId | undefined) => Promise<VerifiedIdentity>) | undefined;
 }
@@ -24,14 +25,18 @@ export async function authenticate(
   if (credentials === '')
     throw new TokenRefused('UNAUTHORIZED', { reason: 'no credentials in the Authorization header' });
   const kind = scheme.toLowerCase();
-  if (!SCHEMES.includes(kind) || (kind === 'bearer' && oauth === undefined))
-    throw new TokenRefused('UNSUPPORTED_SCHEME', { reason: 'unsupported authorization scheme' });
+  if (!SCHEMES.includes(kind) || (kind === 'bearer' && oauth === undefined)) throw unsupportedScheme();
   const keyIdText = headerValue(headers['x-keyid']);
   const keyId = keyIdText === undefined ? undefined : readKeyId(keyIdText);
   if (keyId !== undefined && clientState !== '' && keyId.clientState !== clientState)
     throw new TokenRefused('OTHER_CLIENT_STATE', { reason: 'X-KeyID and X-Client-State identify different keys' });
   if (kind === 'bearer' && oauth !== undefined) return oauth(credentials, keyId);
+  if (browserid === undefined) throw unsupportedScheme();
   return browserid(credentials, clientState);
+}
+
+function unsupportedScheme(): TokenRefused {
+  return new TokenRefused('UNSUPPORTED_SCHEME', { reason: 'unsupported authorization scheme' });
 }
 
 function headerValue(header: string | readonly string[] | undefined): string | undefined {

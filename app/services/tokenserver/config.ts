@@ -4,6 +4,7 @@ import * as z from 'zod';
 import { TOKEN_LIFETIME_MS_MAX } from '../../domain/assignments/token-payload.ts';
 import { isLoopback } from '../../platform/addresses.ts';
 import {
+  absolutePath,
   callSettings,
   checkTlsFiles,
   createIssueReporter,
@@ -62,6 +63,18 @@ export const TOKENSERVER_SETTINGS = z
     TOKENSERVER_OAUTH_URL: httpUrl
       .optional()
       .describe('OAuth server whose bearer tokens are accepted; if unset, bearer tokens are rejected'),
+    TOKENSERVER_OAUTH_ISSUER: httpUrl
+      .optional()
+      .describe(
+        'accept only JWTs of this issuer, and never send a token to the OAuth server; implied if both URLs are the same',
+      ),
+    TOKENSERVER_OAUTH_KEYS_FILE: absolutePath
+      .optional()
+      .describe("file that keeps the OAuth server's public keys across restarts, for outages of that server"),
+    TOKENSERVER_BROWSERID: flag.optional().describe('false rejects BrowserID assertions'),
+    TOKENSERVER_ALLOWED_USERS_FILE: absolutePath
+      .optional()
+      .describe('file that `picl-idp users allow` writes; if set, all other users are rejected'),
     TOKENSERVER_WEBHOOK_AUDIENCE: z
       .string()
       .regex(/^[\w-]{1,64}$/, { error: "this service's OAuth client id" })

@@ -8,10 +8,11 @@ export function buildDiscoveryDocument(config: TokenserverConfig): Readonly<Reco
   const { TOKENSERVER_ACCOUNTS_URL: accountsUrl, TOKENSERVER_OTHER_ISSUERS: otherIssuers = [] } = config;
   const { TOKENSERVER_OAUTH_URL: oauthUrl } = config;
   const trusted = [accountsUrl, ...otherIssuers].map((url) => new URL(url).host);
+  const browserid = { allowed_issuers: config.TOKENSERVER_ANY_ISSUER ? null : trusted, trusted_issuers: trusted };
   return {
     services: Object.fromEntries(APPLICATIONS),
     auth: new URL(config.TOKENSERVER_PUBLIC_URL).origin,
-    browserid: { allowed_issuers: config.TOKENSERVER_ANY_ISSUER ? null : trusted, trusted_issuers: trusted },
+    ...(config.TOKENSERVER_BROWSERID === false ? {} : { browserid }),
     ...(oauthUrl === undefined
       ? {}
       : { oauth: { default_issuer: trusted[0], scope: SYNC_SCOPE, server_url: oauthUrl } }),

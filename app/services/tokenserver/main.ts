@@ -22,6 +22,7 @@ import { openAssignmentReader } from '../../storage/open.ts';
 import { createRemoteWriter } from '../../storage/remote/writer.ts';
 import { storeOf } from '../../storage/settings.ts';
 import { createAccountEvents } from './account-events.ts';
+import { createAdmission } from './allowed-users.ts';
 import { createAssigner } from './assigning.ts';
 import { readTokenserverConfig, type TokenserverConfig, WELL_KNOWN_KEY } from './config.ts';
 import { buildDiscoveryDocument } from './discovery.ts';
@@ -74,6 +75,7 @@ await runService({
     const app = createTokenServer({
       log,
       authenticators: await createAuthenticators(config, { agents, verifier, count, log }),
+      admit: createAdmission(config.TOKENSERVER_ALLOWED_USERS_FILE, log),
       assign: createAssigner({ reader, writer, newUsers: config.TOKENSERVER_NEW_USERS, count }),
       minter,
       count,
@@ -138,13 +140,25 @@ async function createAuthenticators(
   });
   const audience = new URL(config.TOKENSERVER_PUBLIC_URL).origin;
   const { TOKENSERVER_OAUTH_URL: oauthUrl } = config;
-  const browserid = createBrowserIdAuthenticator({ audience, issuers, verifier, count, now: Date.now });
+  const browserid =
+    config.TOKENSERVER_BROWSERID === false
+      ? undefined
+      : createBrowserIdAuthenticator({ audience, issuers, verifier, count, now: Date.now });
   if (oauthUrl === undefined) return { browserid, oauth: undefined };
   // Loaded only if there is an OAuth server.
   const { createOAuthAuthenticator } = await import('./proofs/oauth.ts');
   const usersHost = new URL(accountsUrl).host;
-  const issuer = oauthUrl === accountsUrl ? accountsUrl : undefined;
-  const oauth = createOAuthAuthenticator({ url: oauthUrl, issuer, usersHost, agent: agents.trusted, now: Date.now });
+  const issuer = config.TOKENSERVER_OAUTH_ISSUER ?? (oauthUrl === accountsUrl ? accountsUrl : undefined);
+  const { TOKENSERVER_OAUTH_KEYS_FILE: file } = config;
+  const keysFile = file === undefined ? undefined : { file, log };
+  const oauth = createOAuthAuthenticator({
+    url: oauthUrl,
+    issuer,
+    keysFile,
+    usersHost,
+    agent: agents.trusted,
+    now: Date.now,
+  });
   return { browserid, oauth };
 }
 

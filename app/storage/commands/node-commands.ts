@@ -9,6 +9,8 @@ import { outcomeSchema } from './values.ts';
 
 /** Maximum users per call. Each needs a global LWT, and the caller waits for all of them. */
 export const UNASSIGN_BATCH_MAX = 50;
+/** Each listed user needs a call to the storage service. */
+export const USER_PAGE_SIZE = 100;
 
 const capacity = z.int().positive().max(1_000_000_000);
 const nonNegativeInt = z.int().nonnegative();
@@ -94,6 +96,22 @@ export const nodeCommands = {
     outcome: z.discriminatedUnion('outcome', [
       outcomeSchema('found', { email: userEmail }),
       outcomeSchema('unknown-account', {}),
+    ]),
+  },
+  /** Each page reads all users' names, so this is only for a single host. The page after the last is empty. */
+  listUsers: {
+    input: z.strictObject({ service, after: userEmail.optional() }),
+    outcome: z.discriminatedUnion('outcome', [
+      outcomeSchema('listed', {
+        users: z.array(
+          z.strictObject({
+            email: userEmail,
+            retired: z.boolean(),
+            /** Null if the data is on an external storage node. */
+            storageBytes: nonNegativeInt.nullable(),
+          }),
+        ),
+      }),
     ]),
   },
   showUser: {

@@ -404,3 +404,33 @@ test.each([
   [['--allow', 'example.org', '--sign-up', 'open'], 'closed when --allow is set'],
   [['--no-mail', '--smtp', 'localhost'], 'unset when --no-mail turns email off'],
 ])('%j is rejected', (parameters, message) => expect(() => rolesOf(parameters)).toThrow(message));
+
+const withAccounts = (...parameters: string[]) =>
+  loadBoxConfig({ parameters: ['--accounts', ...parameters], environment: {} });
+
+test.each(['mozilla', 'Mozilla', 'https://accounts.firefox.com/', 'https://api.accounts.firefox.com/v1'])(
+  '--accounts %s runs three roles in production without email, for the users of Mozilla accounts',
+  (accounts) => {
+    const config = withAccounts(accounts, '--production', '--url', 'https://sync.example.org', '--data', '/d');
+    const { roles, externalAccounts } = planBox(config, { ...PLAN_OPTIONS, ring: undefined });
+    expect(externalAccounts).toEqual({ accounts: 'mozilla', tokensUrl: 'https://sync.example.org/1.0/sync/1.5' });
+    expect(roles.map(({ name }) => name)).toEqual(['dbwriter', 'tokenserver', 'syncstorage']);
+    expect(readDbwriterConfig(roles[0]?.settings ?? {})).toMatchObject({ DBWRITER_MAIL_TRANSPORT: 'none' });
+    expect(readTokenserverConfig(roles[1]?.settings ?? {})).toMatchObject({
+      TOKENSERVER_ACCOUNTS_URL: 'https://api.accounts.firefox.com',
+      TOKENSERVER_OAUTH_URL: 'https://oauth.accounts.firefox.com',
+      TOKENSERVER_OAUTH_ISSUER: 'https://accounts.firefox.com',
+      TOKENSERVER_BROWSERID: false,
+      TOKENSERVER_ALLOWED_USERS_FILE: '/d/secrets/allowed-users.json',
+    });
+  },
+);
+
+test.each([
+  [['firefox'], /--accounts: .*firefox.*mozilla, or the public URL/],
+  [['http://accounts.example.org'], /--accounts: .*https, or http on loopback/],
+  [['mozilla', '--allow', 'example.org'], /--allow: .*picl-idp users allow UID/],
+  [['mozilla', '--smtp', 'mail.example.org'], /--smtp: .*only to local accounts/],
+  [['mozilla', '--loadtest'], /--loadtest: .*false with --accounts/],
+  [['mozilla', '--production', '--public-url', 'https://sync.example.org'], /--token-url: is missing/],
+])('--accounts %j is rejected', (parameters, message) => expect(() => withAccounts(...parameters)).toThrow(message));

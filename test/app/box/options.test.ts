@@ -3,7 +3,8 @@
 import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { expect, jest, test } from '@jest/globals';
-import { BOX_OPTIONS, readBoxConfig } from '../../../app/box/config.ts';
+import { readBoxConfig } from '../../../app/box/config.ts';
+import { BOX_OPTIONS } from '../../../app/box/option-table.ts';
 import { loadBoxConfig, optionsTakenByNpm } from '../../../app/box/options.ts';
 import { readSecret } from '../../../app/platform/secrets.ts';
 import { piclIdp } from '../../support/cli/picl-idp.ts';

@@ -125,3 +125,11 @@ test('searches the PATH first, then the macOS application folders', () => {
   expect(found(ofMac)).toBe(ofMac);
   expect(found('/elsewhere/firefox')).toBeUndefined();
 });
+
+test('for a server with Mozilla accounts, sets only the token server', async () => {
+  document = { accounts: 'mozilla', tokensUrl: `${url}/1.0/sync/1.5` };
+  expect((await open(['--url', url])).code).toBe(0);
+  expect(readFileSync(join(folder, 'seen'), 'utf8').match(/.*"identity\..*/g)).toEqual([
+    `user_pref("identity.sync.tokenserver.uri", "${url}/1.0/sync/1.5");`,
+  ]);
+});

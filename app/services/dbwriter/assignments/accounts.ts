@@ -16,14 +16,14 @@ export type AccountState =
 /** Reads the account state with a cross-region read. @throws StoreUnavailable */
 export type AccountLookup = (email: string) => Promise<AccountState>;
 
-/** @param accountsHost the host in the `UID@HOST` address by which services identify an account */
+/** @param accountsHost the host in the `UID@HOST` address by which services identify a local account, if any */
 export function createAccountLookup(
   store: Pick<AccountStore, 'accountByUid' | 'confirmedAccount'>,
-  accountsHost: string,
+  accountsHost: string | undefined,
 ): AccountLookup {
   return async (email) => {
     const user = parseAccountUser(email);
-    if (user?.host !== accountsHost) return { state: 'foreign' };
+    if (user === undefined || user.host !== accountsHost) return { state: 'foreign' };
     const requester = { clientAddress: email };
     const local = await store.accountByUid(user.uid, requester);
     // The local replica may not have a password that was just set in another region.

@@ -3,9 +3,11 @@
 import { RETIRED_GENERATION } from '../../../domain/assignments/decide-user.ts';
 import { findAccountByAddress } from '../../../storage/account-lookup.ts';
 import type { AssignmentStore } from '../../../storage/assignment-ports.ts';
+import { USER_PAGE_SIZE } from '../../../storage/commands/node-commands.ts';
 import type { NodeWriter } from '../../../storage/commands/table.ts';
 import type { AccountReader } from '../../../storage/ports.ts';
 import { forWholeAccount } from '../../../storage/revoke-credentials.ts';
+import type { StorageClient } from '../../syncstorage/client.ts';
 import { retryOnConflict } from './assign-user.ts';
 import { switchUser } from './switch-user.ts';
 
@@ -21,12 +23,15 @@ const NO_CLAIMS = { generation: 0n, keysChangedAt: 0n, clientState: '' };
 export function createNodeCommands({
   store,
   accountsHost,
+  storage,
   now,
   minUid,
 }: {
   readonly store: AssignmentStore & Pick<AccountReader, 'accountByEmail' | 'accountByUid'>;
   /** The issuer host, as it appears in certificates. */
   readonly accountsHost: string;
+  /** Connects to the storage service whose usage is known. @default - there is none */
+  readonly storage?: (() => Promise<StorageClient>) | undefined;
   readonly now: () => number;
   /** The lowest uid to assign. @default 1 */
   readonly minUid?: number;
@@ -56,6 +61,17 @@ export function createNodeCommands({
       return account === undefined
         ? { outcome: 'unknown-account' }
         : { outcome: 'found', email: `${account.uid}@${accountsHost}` };
+    },
+    listUsers: async ({ service, after = '' }) => {
+      const emails = (await store.usersOf(service)).filter((email) => email > after).toSorted();
+      const users = [];
+      for (const email of emails.slice(0, USER_PAGE_SIZE)) {
+        const { user } = await store.confirmedUser({ service, email }, REQUESTER);
+        const usage = user && storage && (await (await storage()).usage([{ uid: user.uid, node: user.node }]));
+        const storageBytes = usage ? Object.values(usage).reduce((sum, bytes) => sum + bytes, 0) : null;
+        users.push({ email, retired: user?.generation === RETIRED_GENERATION, storageBytes });
+      }
+      return { outcome: 'listed', users };
     },
     showUser: async (user) => {
       const { user: assignment } = await store.confirmedUser(user, REQUESTER);

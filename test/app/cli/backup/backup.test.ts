@@ -254,7 +254,7 @@ describe('a restore changes nothing', () => {
     const unpacked = join(folder.path, 'unpacked');
     await mkdir(unpacked);
     await run('tar', ['-xzf', file, '-C', unpacked]);
-    await writeFile(join(unpacked, 'contents.json'), '{"format":2}');
+    await writeFile(join(unpacked, 'contents.json'), '{"format":3}');
     await run('tar', ['-czf', file, '-C', unpacked, '.']);
     await unchanged(/cannot be restored: a newer release created it/);
   });

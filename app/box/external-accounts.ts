@@ -1,0 +1,90 @@
+/**
+ * The accounts service of a box (the single-host deployment) that runs with `--accounts` and serves only Sync, and the
+ * record that binds the data folder to that service.
+ */
+
+import * as z from 'zod';
+import { MOZILLA_ACCOUNTS } from '../cli/external-accounts.ts';
+import { signingSecretSchema } from '../domain/assignments/signing-secret.ts';
+import { isLoopback, withoutBrackets } from '../platform/addresses.ts';
+import { httpUrl } from '../platform/config.ts';
+import { writeSecretFile } from '../platform/secret-file.ts';
+import { readJsonSecret } from '../platform/secrets.ts';
+import { DataFolderInvalid } from './data-folder.ts';
+
+export interface AccountsService {
+  /** The `iss` claim of its access tokens. */
+  readonly issuer: string;
+  /** The server that publishes its keys at `/v1/jwks`. */
+  readonly oauthUrl: string;
+  /** The URL whose host is in the names of Sync users (`UID@HOST`). */
+  readonly apiUrl: string;
+}
+
+const MOZILLA: AccountsService = {
+  issuer: 'https://accounts.firefox.com',
+  oauthUrl: 'https://oauth.accounts.firefox.com',
+  apiUrl: 'https://api.accounts.firefox.com',
+};
+export const MOZILLA_USERS_HOST = new URL(MOZILLA.apiUrl).host;
+
+function isMozilla(text: string): boolean {
+  return text.toLowerCase() === MOZILLA_ACCOUNTS || Object.values(MOZILLA).includes(URL.parse(text)?.origin);
+}
+
+/** Anyone on the path of plain HTTP could replace the keys, and then sync as any user. */
+function isSecureUrl(text: string): boolean {
+  if (!httpUrl.safeParse(text).success) return false;
+  const { protocol, hostname } = new URL(text);
+  return protocol === 'https:' || isLoopback(withoutBrackets(hostname));
+}
+
+/** Parses to `mozilla` or a URL. */
+export const accountsSetting = z
+  .string()
+  .refine((text) => isMozilla(text) || isSecureUrl(text), {
+    error: 'mozilla, or the public URL of another picl-idp: https, or http on loopback',
+  })
+  .transform((text) => (isMozilla(text) ? MOZILLA_ACCOUNTS : httpUrl.parse(text)));
+
+/** @param accounts the value of `--accounts` */
+export function accountsServiceOf(accounts: string): AccountsService {
+  return accounts === MOZILLA_ACCOUNTS ? MOZILLA : { issuer: accounts, oauthUrl: accounts, apiUrl: accounts };
+}
+
+interface FolderState {
+  readonly folder: string;
+  /** The `file:` reference to the signing secret, which holds the record. */
+  readonly signingSecret: string;
+  readonly isUsed: boolean;
+}
+
+/**
+ * Records the accounts host in a new data folder, and checks it in a used one. With other accounts, the box would take
+ * the stored users for deleted ones, and purge their data.
+ * @param accounts the value of `--accounts`; undefined for local accounts
+ * @throws DataFolderInvalid
+ */
+export async function bindFolderToAccounts(
+  { folder, signingSecret, isUsed }: FolderState,
+  accounts: string | undefined,
+): Promise<void> {
+  const secret = await readJsonSecret(signingSecret, signingSecretSchema);
+  const accountsHost = accounts && new URL(accountsServiceOf(accounts).apiUrl).host;
+  if (secret.accountsHost === accountsHost) return;
+  if (isUsed || secret.accountsHost !== undefined) {
+    const ifLost = secret.accountsHost
+      ? ''
+      : '. If you recreated token-signing.json, see docs/self-hosting/data-folder.md first';
+    throw new DataFolderInvalid(
+      `${folder} was created ${describeAccounts(secret.accountsHost)}, and cannot be used ${describeAccounts(accountsHost)}: its users would lose their Sync data. Start it as before, or pass --data with an empty folder (in a container, use a new volume). Firefox then uploads its data again${ifLost}`,
+    );
+  }
+  const file = signingSecret.slice('file:'.length);
+  await writeSecretFile(file, JSON.stringify({ ...secret, accountsHost }), { replace: true });
+}
+
+function describeAccounts(host: string | undefined): string {
+  if (host === undefined) return 'for local accounts (without --accounts)';
+  return host === MOZILLA_USERS_HOST ? 'with --accounts mozilla' : `with an --accounts URL on ${host}`;
+}

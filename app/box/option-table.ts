@@ -1,0 +1,248 @@
+/**
+ * The settings of the box (the single-host deployment). Each is available as a command-line option and an environment
+ * variable. Validation messages describe the allowed value.
+ */
+
+import { resolve } from 'node:path';
+import type * as z from 'zod';
+import { allowlist } from '../domain/accounts/sign-up-policy.ts';
+import { addedClients } from '../domain/oauth/clients.ts';
+import {
+  absolutePath,
+  addressRanges,
+  fixedPort,
+  flag,
+  hostname,
+  httpUrl,
+  integerFrom,
+  mailAddress,
+  oneOf,
+  port,
+  regionName,
+  sesConfigurationSet,
+  text,
+  userJson,
+} from '../platform/config.ts';
+import { accountsSetting } from './external-accounts.ts';
+import { parseSmtpServer, type SmtpServer } from './smtp-server.ts';
+
+const smtpServer = text(
+  'a mail server: HOST or HOST:PORT, also as smtp://HOST or smtps://HOST, without a login',
+  (value) => parseSmtpServer(value) !== undefined,
+).transform((value) => parseSmtpServer(value) as SmtpServer);
+
+/** A setting and its `npm start` option. */
+export interface BoxOption<Setting extends z.ZodType = z.ZodType> {
+  /** The option's syntax, as shown by `--help`. */
+  readonly flags: string;
+  readonly help: string;
+  readonly setting: Setting;
+  /** The default of the command-line option. It does not apply to the environment variable. */
+  readonly defaultValue?: string | false;
+  /** Converts the option's argument to the value of the environment variable. */
+  readonly parse?: (argument: string) => string;
+  /** Whether repeated arguments are joined with commas. Otherwise the last one wins. */
+  readonly isRepeatable?: boolean;
+}
+
+function option<Setting extends z.ZodType>(
+  flags: string,
+  help: string,
+  setting: Setting,
+  extras: Pick<BoxOption, 'defaultValue' | 'parse' | 'isRepeatable'> = {},
+): BoxOption<Setting> {
+  return { flags, help, setting, ...extras };
+}
+
+const DEFAULT_SENDER = 'no-reply@localhost.localdomain';
+
+const trimTrailingSlashes = (url: string) => url.replace(/\/+$/, '');
+
+/** The option, help text and schema of each setting, by environment variable. */
+export const BOX_OPTIONS = {
+  BOX_PORT: option('--port <number>', 'port of the accounts service; 0 picks a free one', port, {
+    defaultValue: '9000',
+  }),
+  BOX_MAIL_PORT: option('--mail-port <number>', "port of the mail sink's inbox; 0 picks a free one", port, {
+    defaultValue: '9001',
+  }),
+  BOX_TOKEN_PORT: option(
+    '--token-port <number>',
+    'port of the token server (default: the next free one)',
+    port.optional(),
+  ),
+  BOX_LISTEN_HOST: option(
+    '--listen <address>',
+    "address to listen on; 0.0.0.0 or :: for all. The mail sink's inbox listens there too (default: 127.0.0.1)",
+    hostname.refine((host) => !host.includes('%'), { error: 'an address without a zone id (%interface)' }).optional(),
+  ),
+  BOX_PROXIES: option(
+    '--proxies <number>',
+    'number of reverse proxies in front (default: 1 in production, else 0)',
+    integerFrom(0, 10).optional(),
+  ),
+  BOX_DATA_FOLDER: option('--data <folder>', 'folder for accounts and secrets', absolutePath, {
+    defaultValue: 'data',
+    parse: resolve,
+  }),
+  BOX_ACCOUNTS: option(
+    '--accounts <service>',
+    "serve only Sync, for the users of another accounts service: mozilla, or another picl-idp's URL; admit each with `picl-idp users allow`",
+    accountsSetting.optional(),
+    { parse: trimTrailingSlashes },
+  ),
+  BOX_STORE: option(
+    '--store <kind>',
+    'database: sqlite, or cassandra or mysql for a local evaluation server (default: sqlite)',
+    oneOf('sqlite', 'cassandra', 'mysql').optional(),
+  ),
+  BOX_CASSANDRA_JARS: option(
+    '--cassandra-jars <folder>',
+    'folder with the Cassandra jars (default: npm start downloads them)',
+    absolutePath.optional(),
+    { parse: resolve },
+  ),
+  BOX_MYSQL_FILE: option(
+    '--mysql <file>',
+    'JSON file with the URL and login of an existing MySQL 8.4 database; implies --store mysql',
+    absolutePath.optional(),
+    { parse: resolve },
+  ),
+  BOX_MYSQLD: option(
+    '--mysqld <file>',
+    'binary of the local MySQL server (default: npm start finds or downloads it)',
+    absolutePath.optional(),
+    { parse: resolve },
+  ),
+  BOX_URL: option(
+    '--url <url>',
+    'single public URL of all services behind a reverse proxy; replaces --public-url and --token-url',
+    httpUrl.optional(),
+    { parse: trimTrailingSlashes },
+  ),
+  BOX_PUBLIC_URL: option(
+    '--public-url <url>',
+    'public URL of the accounts service, if not 127.0.0.1 and its port; signatures include its host and port',
+    httpUrl.optional(),
+    { parse: trimTrailingSlashes },
+  ),
+  BOX_TOKEN_URL: option(
+    '--token-url <url>',
+    'public URL of the token server, if not 127.0.0.1 and its port',
+    httpUrl.optional(),
+    { parse: trimTrailingSlashes },
+  ),
+  BOX_HTTPS: option('--https', 'serve HTTPS with a certificate that is generated on the first start', flag.optional(), {
+    defaultValue: false,
+  }),
+  BOX_STORAGE_NODE: option(
+    '--storage-node <url>',
+    'external storage node to use instead of the built-in storage service',
+    httpUrl.optional(),
+    { parse: trimTrailingSlashes },
+  ),
+  BOX_MANAGED_STORAGE: option(
+    '--managed-storage',
+    'the node in --storage-node runs our storage service: revoke tokens and delete data there',
+    flag.optional(),
+    { defaultValue: false },
+  ),
+  BOX_STORAGE_PORT: option(
+    '--storage-port <number>',
+    'port of the built-in storage service (default: 8000; the service is disabled if that port is in use)',
+    port.optional(),
+  ),
+  BOX_STORAGE_URL: option(
+    '--storage-url <url>',
+    'public URL of the storage service, if not 127.0.0.1 and its port (default in production: the token server URL)',
+    httpUrl.optional(),
+    { parse: trimTrailingSlashes },
+  ),
+  BOX_STORAGE_QUOTA_MIB: option(
+    '--storage-quota <MiB>',
+    'storage quota per user (default: 1000 in production, else unlimited)',
+    integerFrom(1, 1_000_000).optional(),
+  ),
+  BOX_OAUTH_CLIENTS: option(
+    '--oauth-clients <json>',
+    'OAuth clients in addition to Firefox: a list of objects with id, name, redirectUri, scope and, for browsers, isBrowser: true',
+    userJson.pipe(addedClients).optional(),
+  ),
+  BOX_LOADTEST: option(
+    '--loadtest',
+    'accept the test users of `npx picl-idp assertions`; not in production',
+    flag.optional(),
+    { defaultValue: false },
+  ),
+  BOX_PRODUCTION: option(
+    '--production',
+    'disable development features; requires an https --public-url, and --smtp, --ses or --no-mail',
+    flag,
+    { defaultValue: false },
+  ),
+  BOX_MAIL: option(
+    '--no-mail',
+    'send no email; `picl-idp accounts` prints the links for users instead',
+    flag.optional(),
+  ),
+  BOX_SMTP: option(
+    '--smtp <server>',
+    'send email through this server instead of the mail sink: HOST, HOST:PORT or smtps://HOST',
+    smtpServer.optional(),
+  ),
+  BOX_SMTP_LOGIN_FILE: option(
+    '--smtp-login <file>',
+    'JSON file with the SMTP username and password, readable only by its owner',
+    absolutePath.optional(),
+    { parse: resolve },
+  ),
+  BOX_SES_REGION: option(
+    '--ses <region>',
+    'send email through Amazon SES, using the instance role or the credentials in ~/.aws',
+    regionName.optional(),
+  ),
+  BOX_SES_CONFIGURATION_SET: option(
+    '--ses-configuration-set <name>',
+    "SES configuration set (default: the sender identity's default set)",
+    sesConfigurationSet.optional(),
+  ),
+  BOX_BOUNCE_QUEUE_URL: option(
+    '--bounce-queue <url>',
+    'SQS queue that receives SES bounces and complaints',
+    httpUrl.optional(),
+  ),
+  BOX_MAIL_SENDER: option('--sender <address>', 'From address of outgoing email', mailAddress.default(DEFAULT_SENDER), {
+    defaultValue: DEFAULT_SENDER,
+  }),
+  BOX_SIGN_UP: option(
+    '--sign-up <policy>',
+    'open, or closed to all but invited and allowed users (default: open, or closed with --allow or --accounts)',
+    oneOf('open', 'closed').optional(),
+  ),
+  BOX_SIGN_UP_ALLOW: option(
+    '--allow <list>',
+    'comma-separated email addresses and domains that may sign up; repeatable',
+    allowlist.optional(),
+    { isRepeatable: true },
+  ),
+  BOX_RATE_LIMIT_EXEMPT: option(
+    '--rate-limit-exempt <ranges>',
+    'comma-separated client addresses or CIDR ranges that are exempt from the per-address rate limits',
+    addressRanges.optional(),
+  ),
+  BOX_HAWK_SKEW_SECONDS: option(
+    '--hawk-skew <seconds>',
+    'accept only Hawk-signed requests whose timestamp is this close; locks out current phones, which do not sign (default: off)',
+    integerFrom(1, 3600).optional(),
+  ),
+  BOX_METRICS_PORT: option(
+    '--metrics-port <number>',
+    'serve Prometheus metrics at /metrics on this port of the listen address, without a login (default: off)',
+    fixedPort.optional(),
+  ),
+  BOX_PROCESSES: option(
+    '--processes <number>',
+    'number of webhead processes (default: one per core)',
+    integerFrom(1, 256).optional(),
+  ),
+} as const;

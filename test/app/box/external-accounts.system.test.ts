@@ -1,0 +1,172 @@
+/** Runs a real box with `--accounts`, against a stand-in that issues tokens in the format of Mozilla's. */
+
+import { execFileSync } from 'node:child_process';
+import { cpSync } from 'node:fs';
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
+import type { JWTPayload } from 'jose';
+import { findPorts } from '../../../app/box/ports.ts';
+import { type AccountsStandIn, startAccountsStandIn } from '../../support/accounts-stand-in.ts';
+import { runStart, startBox, type TestBox } from '../../support/box.ts';
+import { piclIdp } from '../../support/cli/picl-idp.ts';
+import { callStorageNode } from '../../support/storage-node.ts';
+import { tempDir } from '../../support/temp-dir.ts';
+import { until } from '../../support/until.ts';
+
+jest.setTimeout(120_000);
+
+const [ANA, BOB] = ['a0'.repeat(16), 'b0'.repeat(16)] as const;
+const KEY_ID = `1700000000000-${Buffer.alloc(16, 1).toString('base64url')}`;
+const folder = tempDir();
+let dataFolder = join(folder, 'data');
+let accounts: AccountsStandIn;
+let box: TestBox;
+let metricsPort: number;
+
+/** Each start has new ports, so the server's URL changes too. */
+async function restart(...parameters: string[]): Promise<void> {
+  await box?.stop({ keepData: true });
+  box = await startBox({ dataFolder, parameters: ['--accounts', accounts.url, ...parameters] });
+}
+beforeAll(async () => {
+  accounts = await startAccountsStandIn();
+  ({ metricsPort } = await findPorts({ metricsPort: 0 }));
+  await restart('--storage-quota', '1', '--metrics-port', String(metricsPort));
+});
+afterAll(async () => {
+  await box?.stop();
+  accounts.stop();
+});
+
+const run = (...parameters: string[]) => piclIdp([...parameters, '--data', dataFolder]);
+const listUsers = async () => JSON.parse((await run('users', 'list', '--json')).stdout).users;
+const userOf = (uid: string) => `${uid}@${new URL(accounts.url).host}`;
+
+async function requestToken(uid: string, claims?: JWTPayload) {
+  const headers = { authorization: `Bearer ${await accounts.sign(uid, claims)}`, 'x-keyid': KEY_ID };
+  const response = await fetch(box.tokensUrl, { headers });
+  return { status: response.status, body: (await response.json()) as Parameters<typeof callStorageNode>[0] };
+}
+
+async function upload(id: string, payload: string): Promise<number> {
+  const request = { method: 'PUT', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ payload }) };
+  return (await callStorageNode((await requestToken(ANA)).body, { ...request, path: `/storage/tabs/${id}` })).status;
+}
+
+const download = async () =>
+  (await callStorageNode((await requestToken(ANA)).body, { path: '/storage/tabs/a' })).body['payload'];
+
+test('runs only three services, prints one preference, and is healthy without asking the accounts service', async () => {
+  const programs = (await box.processes()).map(({ command }) => /(\w[\w-]*)\.js/.exec(command)?.[1]);
+  expect(programs.toSorted()).toEqual(['dbwriter', 'syncstorage', 'tokenserver']);
+  expect(box.printed()).toContain(`firefox services.sync.tokenServerURI=${box.tokensUrl}\n`);
+  expect(await (await fetch(`${box.accountsUrl}/__heartbeat__`)).json()).toEqual({});
+  expect((await fetch(`${box.accountsUrl}/v1/account/create`, { method: 'POST' })).status).toBe(404);
+  expect((await run('accounts', 'invite', 'ana@example.org')).stderr).toContain('manage them with picl-idp users');
+  expect(accounts.state.requests).toEqual([]);
+});
+
+test('rejects a user, and logs the command that admits them without a restart', async () => {
+  expect(await requestToken(ANA)).toMatchObject({ status: 401, body: { status: 'new-users-disabled' } });
+  await until('the log line', () => box.logs().includes(`picl-idp users allow ${ANA}`));
+  expect(await listUsers()).toEqual([]);
+  expect((await run('users', 'allow', ` ${ANA.toUpperCase()} `)).stdout).toBe(`allowed ${ANA}\n`);
+  expect(await upload('a', 'a tab')).toBe(200);
+  expect((await requestToken(BOB)).status).toBe(401);
+});
+
+test('checks the issuer, scope and expiry locally, and accepts no BrowserID', async () => {
+  for (const claims of [{ iss: 'https://accounts.example.org' }, { scope: 'profile' }, { exp: 1_700_000_000 }])
+    expect(await requestToken(ANA, claims)).toMatchObject({ status: 401, body: { status: 'invalid-credentials' } });
+  for (const authorization of [`Bearer ${'ab'.repeat(32)}`, 'BrowserID a.b.c~d.e.f'])
+    expect((await fetch(box.tokensUrl, { headers: { authorization } })).status).toBe(401);
+  expect(accounts.state.requests).toEqual(['/v1/jwks']);
+});
+
+test('lists users with their storage, enforces the quota, and reports metrics', async () => {
+  await run('users', 'allow', BOB);
+  expect(await listUsers()).toEqual([
+    { user: userOf(ANA), state: 'active', allowed: true, storageBytes: 5 },
+    { user: userOf(BOB), state: 'never synced', allowed: true, storageBytes: 0 },
+  ]);
+  expect(await upload('b', 'x'.repeat(1_500_000))).toBe(403);
+  const readMetrics = async () => (await fetch(`http://127.0.0.1:${metricsPort}/metrics`)).text();
+  await until('the metrics', async () => (await readMetrics()).includes('tokenserver'), { timeoutMs: 70_000 });
+});
+
+test('disallow rejects a stored user', async () => {
+  expect((await requestToken(BOB)).status).toBe(200);
+  await run('users', 'disallow', userOf(BOB));
+  expect((await requestToken(BOB)).status).toBe(401);
+  expect((await run('users', 'list')).stdout).toMatch(new RegExp(`^${userOf(BOB)} +active +no +0 KiB$`, 'm'));
+});
+
+test('keeps the data through a restart at another URL, while the accounts service is down', async () => {
+  accounts.state.failure = { status: 502, body: '' };
+  await restart('--storage-port', '0');
+  expect(await download()).toBe('a tab');
+  expect((await fetch(`${box.accountsUrl}/__heartbeat__`)).status).toBe(200);
+  accounts.state.failure = undefined;
+});
+
+test('a backup restores the data, the list and the record, and is in a format that older releases refuse', async () => {
+  const backup = join(folder, 'backup.tar.gz');
+  expect((await run('backup', backup)).stdout).not.toContain('Left out');
+  expect(JSON.parse(execFileSync('tar', ['-xOf', backup, 'contents.json'], { encoding: 'utf8' })).format).toBe(2);
+  await box.stop();
+  dataFolder = join(folder, 'restored');
+  expect((await run('restore', backup)).stdout).not.toMatch(/sign in again|Two-step/);
+  for (const parameters of [[], ['--accounts', 'http://127.0.0.1:1']])
+    expect(await runStart(['--data', dataFolder, '--port', '0', '--mail-port', '0', ...parameters])).toMatchObject({
+      code: 78,
+      err: expect.stringContaining(`was created with an --accounts URL on ${new URL(accounts.url).host}, and cannot`),
+    });
+  await restart();
+  expect([await download(), (await requestToken(BOB)).status]).toEqual(['a tab', 401]);
+});
+
+test('store move keeps the record and the users, and a restore afterwards keeps newer users', async () => {
+  const backup = join(folder, 'before-move.tar.gz');
+  await run('backup', backup);
+  await box.stop({ keepData: true });
+  expect(await run('store', 'move', '--from', 'sqlite', '--to', 'mysql')).toMatchObject({ code: 0 });
+  expect((await runStart(['--data', dataFolder, '--port', '0', '--mail-port', '0', '--store', 'mysql'])).code).toBe(78);
+  await restart('--store', 'mysql');
+  expect(await download()).toBe('a tab');
+  await box.stop({ keepData: true });
+  expect(await run('store', 'move', '--from', 'mysql', '--to', 'sqlite', '--overwrite')).toMatchObject({ code: 0 });
+  expect((await run('restore', backup)).stdout).toContain('Its newer users were kept');
+  await restart();
+  expect(await download()).toBe('a tab');
+});
+
+test('--sign-up open admits everyone, and purge deletes the data of a retired user', async () => {
+  await restart('--sign-up', 'open');
+  expect((await requestToken(BOB)).status).toBe(200);
+  const { body: token } = await requestToken(ANA);
+  await run('users', 'retire', userOf(ANA));
+  expect((await requestToken(ANA)).status).toBe(401);
+  using database = new DatabaseSync(join(dataFolder, 'accounts.sqlite'), { timeout: 5000 });
+  database.exec('UPDATE users SET replaced_at = replaced_at - 8 * 86400000');
+  expect((await callStorageNode(token)).body).toHaveProperty('tabs');
+  expect(JSON.parse((await run('purge', '--json')).stdout)).toMatchObject({ deleted: 1, failed: 0 });
+  expect((await callStorageNode(token)).body).toEqual({});
+  expect(await listUsers()).toContainEqual(expect.objectContaining({ user: userOf(ANA), state: 'retired' }));
+});
+
+test('a folder with local accounts cannot get external ones', async () => {
+  await box.stop({ keepData: true });
+  dataFolder = join(folder, 'local');
+  await (await startBox({ dataFolder })).stop({ keepData: true });
+  expect((await run('users', 'allow', ANA)).stderr).toContain('no box has run with --accounts');
+  expect(await runStart(['--data', dataFolder, '--port', '0', '--accounts', accounts.url])).toMatchObject({
+    code: 78,
+    err: expect.stringMatching(/was created for local accounts.*pass --data with an empty folder/),
+  });
+});
+
+test('a folder that has only its secrets keeps its record', async () => {
+  cpSync(join(folder, 'restored/secrets'), join(folder, 'secrets-only/secrets'), { recursive: true });
+  expect((await runStart(['--data', join(folder, 'secrets-only'), '--port', '0', '--mail-port', '0'])).code).toBe(78);
+});
