@@ -21,7 +21,7 @@ USER 1000:1000
 # Every command's default data folder is ./data.
 WORKDIR /
 VOLUME /data
-# Accounts, tokens and storage.
+# Accounts (with --accounts, only the heartbeat), tokens and storage.
 EXPOSE 9000 9002 8000
 HEALTHCHECK --interval=30s --timeout=10s --start-period=60s \
   CMD ["node", "--eval", "fetch('http://127.0.0.1:9000/__heartbeat__').then(async (response) => { console.log(await response.text()); process.exit(response.ok ? 0 : 1); })"]

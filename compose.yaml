@@ -1,6 +1,8 @@
 # A Firefox Sync server behind Caddy. Set DOMAIN, and optionally OPTIONS, in .env: see docs/self-hosting/self-hosting.md.
 services:
   picl-idp:
+    # Set IMAGE to run a published image, which needs no clone.
+    image: ${IMAGE:-localhost/picl-idp}
     build: .
     command: >-
       start --production --listen 0.0.0.0 --url https://${DOMAIN:?set it to the DNS name of the server}

@@ -12,6 +12,7 @@ packages=(
   firefox-esr # end-to-end sign-in and sync tests
   iproute2 # network namespaces for Cassandra nodes and for tests that bind the HTTP ports
   maven # downloads Cassandra, which Debian does not package
+  nginx # the container is tested behind an existing proxy
   openjdk-17-jre-headless # the newest Java that Cassandra supports
   xfsprogs # volume tests create a real file system
   openssl # instances generate their own certificates

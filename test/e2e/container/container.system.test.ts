@@ -1,13 +1,13 @@
 /**
  * Builds the Dockerfile with buildah on a local Debian base, and runs the image in new namespaces. Needs root, but no
- * Docker engine or image registry. The host's Caddy runs beside it with the real Caddyfile.
+ * Docker engine or image registry. The host's Caddy runs beside it with the real Caddyfile, alone or behind nginx.
  */
 
 import { execFile } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { expect, jest, test } from '@jest/globals';
+import { beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { readHostSettings } from '../../../tools/rehearse/images/host-settings.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
@@ -20,6 +20,7 @@ const DOMAIN = 'sync.localhost';
 const RUN_CONTAINER = `ip link set lo up
 sysctl -q net.ipv4.ip_unprivileged_port_start=0
 echo 127.0.0.1 localhost picl-idp ${DOMAIN} >"$1/etc/hosts"
+[ ! -e "$3/nginx.conf" ] || nginx -e stderr -c "$3/nginx.conf"
 mount --bind -o ro "$1" "$1"
 mount -t proc proc "$1/proc"
 mount -t tmpfs -o noexec tmpfs "$1/tmp"
@@ -28,9 +29,11 @@ mount --bind "$2" "$1/data"
 mount --bind -o ro "$3" "$1/mnt"
 exec chroot --userspec="$4" --groups= "$1" env -i PATH=/usr/local/bin:/usr/bin sh /mnt/start.sh`;
 /** Node reads extra CAs at its start, so Caddy goes first. */
-const START = `DOMAIN=${DOMAIN} HOME=/tmp XDG_DATA_HOME=/tmp /mnt/caddy run --config /mnt/Caddyfile 2>/tmp/caddy.log &
-export NODE_EXTRA_CA_CERTS=/tmp/caddy/pki/authorities/local/root.crt
+const startScript = (caddyVariables: string, caFile: string) =>
+  `${caddyVariables} HOME=/tmp XDG_DATA_HOME=/tmp /mnt/caddy run --config /mnt/Caddyfile 2>/tmp/caddy.log &
+export NODE_EXTRA_CA_CERTS=${caFile}
 timeout 120 sh -c 'until [ -s $NODE_EXTRA_CA_CERTS ]; do sleep 0.2; done' && node /mnt/journey.mjs || { cat /tmp/caddy.log >&2; exit 1; }`;
+const GUIDE = readFileSync('docs/self-hosting/self-hosting.md', 'utf8');
 
 async function run(program: string, args: readonly string[], env: Record<string, string> = {}): Promise<string> {
   return (
@@ -41,7 +44,7 @@ async function run(program: string, args: readonly string[], env: Record<string,
 const buildah = (...args: string[]) =>
   run('buildah', [`--root=${folder}/images`, `--runroot=${folder}/run`, '--storage-driver=vfs', ...args]);
 const composeConfig = (env: Record<string, string>) =>
-  run('docker-compose', ['--file=compose.yaml', 'config'], { OPTIONS: '', ...env });
+  run('docker-compose', ['config'], { COMPOSE_FILE: 'compose.yaml', OPTIONS: '', ...env });
 
 /** Compose prints a command as a folded string in version 1, and as a list in version 2. */
 async function composeCommand(env: Record<string, string>): Promise<string[]> {
@@ -70,11 +73,8 @@ async function createBaseImage(): Promise<void> {
 }
 
 /** Writes the files that the container sees at /mnt. */
-async function writeJourney(plan: object): Promise<string> {
-  const mount = join(folder, 'mnt');
-  mkdirSync(mount);
+async function writeJourney(mount: string, plan: object): Promise<void> {
   writeFileSync(join(mount, 'plan.json'), JSON.stringify(plan));
-  writeFileSync(join(mount, 'start.sh'), START);
   cpSync(realpathSync(await run('which', ['caddy'])), join(mount, 'caddy'));
   cpSync('Caddyfile', join(mount, 'Caddyfile'));
   await run('node_modules/.bin/esbuild', [
@@ -82,7 +82,18 @@ async function writeJourney(plan: object): Promise<string> {
     '--banner:js=const require = process.getBuiltinModule("module").createRequire(import.meta.url);',
     `--outfile=${mount}/journey.mjs`,
   ]);
-  return mount;
+}
+
+/** Configures nginx with the guide's location block and a self-signed certificate. */
+async function writeNginx(mount: string): Promise<void> {
+  await run('openssl', [
+    ...['req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-subj', `/CN=${DOMAIN}`],
+    ...['-addext', `subjectAltName=DNS:${DOMAIN}`, '-keyout', `${mount}/key.pem`, '-out', `${mount}/nginx.pem`],
+  ]);
+  const [, location] = /```nginx\n([^`]+)```/.exec(GUIDE) ?? [];
+  const server = `listen 443 ssl; ssl_certificate ${mount}/nginx.pem; ssl_certificate_key ${mount}/key.pem; ${location}`;
+  const configuration = `pid ${mount}/nginx.pid; events {} http { access_log off; server { ${server} } }`;
+  writeFileSync(join(mount, 'nginx.conf'), configuration);
 }
 
 test('compose.yaml needs a domain, and defaults to a closed server without email', async () => {
@@ -103,47 +114,67 @@ test('the Caddyfile is valid, and routes like the one in the self-hosting guide'
   await run('caddy', ['validate', '--adapter', 'caddyfile', '--config', 'Caddyfile'], env);
   const routes = readFileSync('Caddyfile', 'utf8')
     .replace(/^\s*#.*\n/gm, '')
+    .replace(/^\s*trusted_proxies.*\n/gm, '')
+    .replace(/ \{\n\t\}/g, '')
     .replace('{$DOMAIN}', env.DOMAIN)
     .replaceAll('picl-idp:', '127.0.0.1:');
-  expect(readFileSync('docs/self-hosting/self-hosting.md', 'utf8')).toContain(routes);
+  expect(GUIDE).toContain(routes);
 });
 
-test('an invited user syncs in the image, which runs as non-root on a read-only root', async () => {
-  await createBaseImage();
-  const build = ['--pull-never', '--isolation=chroot', '--format=docker', '--build-arg=BASE_IMAGE=localhost/base'];
-  await buildah('build', ...build, '--network=host', '--tag=localhost/picl-idp', '.');
-  const { config } = JSON.parse(await buildah('inspect', '--type=image', 'localhost/picl-idp')).Docker;
-  expect([config.Volumes, config.WorkingDir]).toEqual([{ '/data': {} }, '/']);
-  const root = await buildah('mount', await buildah('from', '--pull-never', 'localhost/picl-idp'));
-  // Docker initializes a new volume with the image's folder, including its owner.
-  await run('cp', ['-a', join(root, 'data'), folder]);
-  const mount = await writeJourney({
-    url: `https://${DOMAIN}`,
-    command: [...config.Entrypoint, ...(await composeCommand({ DOMAIN }))],
-    health: config.Healthcheck.Test.slice(1),
+test('compose.proxy.yaml publishes one loopback port, and runs the image that IMAGE names', async () => {
+  const config = await composeConfig({ COMPOSE_FILE: 'compose.proxy.yaml', DOMAIN, IMAGE: 'registry.example/idp:1' });
+  expect(config.match(/^ {4}ports:\n(?: {4}[- ] .*\n)+/gm)).toEqual([expect.stringMatching(/127\.0\.0\.1.*8080/s)]);
+  expect(config).toContain('image: registry.example/idp:1');
+  expect(config).toMatch(/read_only: true.*read_only: true/s);
+});
+
+describe('in the image, which runs as non-root on a read-only root', () => {
+  let config: { Entrypoint: string[]; User: string; Healthcheck: { Test: string[] } };
+  let root: string;
+  beforeAll(async () => {
+    await createBaseImage();
+    const build = ['--pull-never', '--isolation=chroot', '--format=docker', '--build-arg=BASE_IMAGE=localhost/base'];
+    await buildah('build', ...build, '--network=host', '--tag=localhost/picl-idp', '.');
+    ({ config } = JSON.parse(await buildah('inspect', '--type=image', 'localhost/picl-idp')).Docker);
+    expect(config).toMatchObject({ Volumes: { '/data': {} }, WorkingDir: '/' });
+    root = await buildah('mount', await buildah('from', '--pull-never', 'localhost/picl-idp'));
   });
-  const namespaces = ['--mount', '--net', '--pid', '--fork', '--kill-child'];
-  const printed = await run('unshare', [
-    ...namespaces,
-    'sh',
-    '-euc',
-    RUN_CONTAINER,
-    'sh',
-    root,
-    `${folder}/data`,
-    mount,
-    config.User,
-  ]);
-  expect(JSON.parse(printed)).toEqual({
-    uid: 1000,
-    root: 'ro',
-    healthy: '{}',
-    strangerErrno: 1100,
-    payload: 'a bookmark',
-    log: expect.stringContaining('operatorInvite'),
-    exitCode: 0,
-    stopped: { health: 1, page: 502, upload: 503 },
-    isLinkInProxyLog: false,
-    restored: expect.stringMatching(/^ana@example.org +active .* 1 KiB$/m),
+
+  test.each([
+    ['Caddy', 'compose.yaml'],
+    ['nginx', 'compose.proxy.yaml'],
+  ])('an invited user syncs behind %s, and rate limits apply to each client', async (proxy, file) => {
+    const [volume, mount] = [join(folder, `${proxy}-data`), join(folder, `${proxy}-mnt`)];
+    // Docker initializes a new volume with the image's folder, including its owner.
+    await run('cp', ['-a', join(root, 'data'), volume]);
+    mkdirSync(mount);
+    const env = { DOMAIN, COMPOSE_FILE: file };
+    await writeJourney(mount, {
+      url: `https://${DOMAIN}`,
+      command: [...config.Entrypoint, ...(await composeCommand(env))],
+      health: config.Healthcheck.Test.slice(1),
+    });
+    const caddyVariables = [...(await composeConfig(env)).matchAll(/^ {6}(DOMAIN|TRUSTED_PROXIES): (.*)/gm)];
+    const assignments = caddyVariables.map(([, name, value]) => `${name}=${value}`).join(' ');
+    const caFile = proxy === 'nginx' ? '/mnt/nginx.pem' : '/tmp/caddy/pki/authorities/local/root.crt';
+    writeFileSync(join(mount, 'start.sh'), startScript(assignments, caFile));
+    if (proxy === 'nginx') await writeNginx(mount);
+    const namespaces = ['--mount', '--net', '--pid', '--fork', '--kill-child'];
+    const script = ['sh', '-euc', RUN_CONTAINER, 'sh', root, volume, mount, config.User];
+    expect(JSON.parse(await run('unshare', [...namespaces, ...script]))).toEqual({
+      uid: 1000,
+      root: 'ro',
+      healthy: '{}',
+      strangerErrno: 1100,
+      payload: 'a bookmark',
+      largeUpload: 200,
+      limits: { client: [200, 200, 200, 200, 200, 429], otherClient: 200 },
+      log: expect.stringContaining('operatorInvite'),
+      exitCode: 0,
+      stopped: { health: 1, page: 502, upload: 503 },
+      isLinkInProxyLog: false,
+      restored: expect.stringMatching(/^ana@example.org +active .* 1.9 MiB$/m),
+      externalAccounts: { healthy: '{}', tokens: 401, allowed: `allowed ${'a'.repeat(32)}\n` },
+    });
   });
 });

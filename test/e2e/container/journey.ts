@@ -1,11 +1,12 @@
 /**
- * Runs inside the container, which has only a loopback interface. It starts the server behind Caddy, invites a
+ * Runs inside the container, which has only a loopback interface. It starts the server behind its proxy, invites a
  * user, syncs, backs up and restores, and prints what it saw as JSON.
  */
 
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { request } from 'node:https';
 import { promisify } from 'node:util';
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { acceptInvitation } from '../../support/invited-user.ts';
@@ -23,10 +24,18 @@ const run = promisify(execFile);
 const shell = async (line: string) => (await run('sh', ['-c', line])).stdout;
 const checkHealth = () => run(health[0], health.slice(1));
 
-async function startServer() {
-  const server = spawn(command[0], command.slice(1), { stdio: ['ignore', 2, 2] });
+async function startServer(...options: string[]) {
+  const server = spawn(command[0], [...command.slice(1), ...options], { stdio: ['ignore', 2, 2] });
   const { stdout } = await eventually(checkHealth, { timeoutMs: 120_000, everyMs: 1000 });
   return { server, healthy: stdout.trim() };
+}
+
+/** Sends a rate-limited request from a loopback address, which claims to come from another address. */
+async function checkAccount(localAddress: string, claimedAddress: string): Promise<number> {
+  const headers = { 'content-type': 'application/json', 'x-forwarded-for': claimedAddress };
+  const sent = request(`${url}/v1/account/status`, { method: 'POST', headers, localAddress, family: 4 });
+  const [response] = await once(sent.end('{"email":"bo@example.org"}'), 'response');
+  return response.resume().statusCode;
 }
 
 const { server, healthy } = await startServer();
@@ -43,6 +52,15 @@ await callStorageNode(token, {
   body: '{"payload":"a bookmark"}',
 });
 const { payload } = (await callStorageNode(token, { path })).body;
+const { status: largeUpload } = await callStorageNode(token, {
+  method: 'PUT',
+  path: '/storage/history/large',
+  headers: { 'content-type': 'application/json' },
+  body: JSON.stringify({ payload: 'x'.repeat(2_000_000) }),
+});
+const client = [];
+for (let count = 1; count <= 6; count += 1) client.push(await checkAccount('127.0.0.7', `192.0.2.${count}`));
+const limits = { client, otherClient: await checkAccount('127.0.0.8', '127.0.0.7') };
 await shell('TMPDIR=/data picl-idp backup - > /tmp/backup.tar.gz');
 const log = await shell('picl-idp logs find');
 
@@ -56,12 +74,35 @@ const stopped = {
 const isLinkInProxyLog = readFileSync('/tmp/caddy.log', 'utf8').includes('token=');
 
 await shell('picl-idp restore - < /tmp/backup.tar.gz');
-await startServer();
+const { server: restoredServer } = await startServer();
 const restored = await shell('picl-idp accounts list');
+restoredServer.kill('SIGTERM');
+await once(restoredServer, 'exit');
+
+// Without a bearer token, the server makes no request to Mozilla.
+const externalAccounts = {
+  healthy: (await startServer('--accounts', 'mozilla', '--data', '/tmp/data')).healthy,
+  tokens: (await fetch(`${url}/1.0/sync/1.5`)).status,
+  allowed: await shell(`picl-idp users allow ${'a'.repeat(32)} --data /tmp/data`),
+};
 
 const root = /^\S+ \/ \S+ (r[ow])/m.exec(readFileSync('/proc/mounts', 'utf8'))?.[1];
 const uid = process.getuid?.();
 console.log(
-  JSON.stringify({ uid, root, healthy, strangerErrno, payload, log, exitCode, stopped, isLinkInProxyLog, restored }),
+  JSON.stringify({
+    uid,
+    root,
+    healthy,
+    strangerErrno,
+    payload,
+    largeUpload,
+    limits,
+    log,
+    exitCode,
+    stopped,
+    isLinkInProxyLog,
+    restored,
+    externalAccounts,
+  }),
 );
 process.exit(0);

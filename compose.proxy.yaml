@@ -1,0 +1,36 @@
+# The server of compose.yaml on one plain HTTP port, behind a proxy that you already run. See docs/self-hosting/self-hosting.md.
+services:
+  picl-idp:
+    extends:
+      file: compose.yaml
+      service: picl-idp
+    # The two proxies are yours and the Caddy below.
+    command: >-
+      start --production --listen 0.0.0.0 --url https://${DOMAIN:?set it to the DNS name of the server} --proxies 2
+      ${OPTIONS:---no-mail --sign-up closed}
+    # The token server fetches keys from the public URL. With this entry, that needs no hairpin NAT.
+    extra_hosts:
+      - "${DOMAIN}:${PROXY_ADDRESS:-host-gateway}"
+
+  caddy:
+    image: docker.io/library/caddy:2
+    environment:
+      DOMAIN: ":8080"
+      # Docker relays your proxy's connections from a private address, unless it runs on another host.
+      TRUSTED_PROXIES: private_ranges ${PROXY_ADDRESS:-}
+    ports:
+      - "${LISTEN:-127.0.0.1:8080}:8080"
+    volumes:
+      - ./Caddyfile:/etc/caddy/Caddyfile:ro
+    read_only: true
+    tmpfs: [/config, /data]
+    cap_drop: [ALL]
+    # The image's binary has this capability, and does not start without it.
+    cap_add: [NET_BIND_SERVICE]
+    security_opt: ["no-new-privileges:true"]
+    restart: unless-stopped
+    logging:
+      driver: local
+
+volumes:
+  data:
