@@ -50,6 +50,37 @@ const mysql = z.strictObject({
   maintenanceWindow: maintenanceWindow.optional(),
 });
 
+const acus = (min: number) =>
+  z
+    .number({ error: `a multiple of 0.5 from ${min} to 256` })
+    .min(min)
+    .max(256)
+    .multipleOf(0.5);
+
+const syncMysql = z.strictObject({
+  /** The class of the DB instances. `db.serverless` is Aurora Serverless v2, which costs less at low traffic. */
+  instanceType: stringMatching(
+    'db.serverless, or a memory-optimized Graviton DB instance class, for example db.r7g.large',
+    /^db\.(serverless|r[678]g\.(large|(2|4|8|12|16)?xlarge))$/,
+  ),
+  /** The capacity range of `db.serverless`, which needs it. Four Aurora capacity units (ACUs) are about one vCPU. */
+  capacity: z
+    .strictObject({
+      /** The capacity that each instance keeps while idle. */
+      minAcus: acus(0.5),
+      /** The capacity up to which each instance may grow. */
+      maxAcus: acus(1),
+    })
+    .optional(),
+  /**
+   * `io-optimized` has no charge for I/O, but higher prices for instances and storage. `picl-idp cost` names the cheaper
+   * one. AWS allows a change to it once in 30 days. To change back, set `standard` instead of removing the field.
+   * @default 'standard'
+   */
+  storage: z.enum(['standard', 'io-optimized'], { error: 'standard or io-optimized' }).optional(),
+  ...mysql.pick({ engineVersion: true, maintenanceWindow: true }).shape,
+});
+
 /** One Sync storage node: a cluster of storage instances with its own Aurora cluster (docs/aws/sync-on-aws.md). */
 const sync = z.strictObject({
   /**
@@ -59,7 +90,7 @@ const sync = z.strictObject({
   region: regionName.optional(),
   ...clusterSize.shape,
   /** The node's Aurora cluster, with a writer and a standby. */
-  mysql: mysql.pick({ instanceType: true, engineVersion: true, maintenanceWindow: true }),
+  mysql: syncMysql,
   /** The allowance for Sync, which is added to the environment's budget. @default 1000 */
   budgetDollarsAMonth: integerBetween(1, 100_000).optional(),
   /** The quota per user. @default 1000 */
@@ -140,8 +171,20 @@ export const twoRegions = z.strictObject({
   witness,
   /** Whether each serving region has one NAT gateway, or one in every zone. */
   natGateways: z.enum(['one', 'one-a-zone'], { error: 'one or one-a-zone' }),
-  /** Whether the VPC endpoints are in one of each region's zones, or in all. */
-  endpointZones: z.enum(['one', 'all'], { error: 'one or all' }),
+  /** Whether the VPC endpoints are in one of each region's zones, in two, or in all. Two survive the loss of a zone. */
+  endpointZones: z.enum(['one', 'two', 'all'], { error: 'one, two or all' }),
+  /**
+   * How long the public load balancers keep an idle connection. Firefox keeps one for 170 seconds, so 175 avoids about half
+   * of its TLS handshakes. Above 60, the images must be of version 0.5.0 or later, which `picl-idp deploy` ensures.
+   * @default 60
+   */
+  idleTimeoutSeconds: integerBetween(60, 175).optional(),
+  /**
+   * Adds an ECDSA certificate to each public load balancer, which makes TLS handshakes smaller. Clients that send a server
+   * name (SNI) must then support ECDSA, as every Firefox does.
+   * @default false
+   */
+  ecdsaCertificates: z.boolean({ error: 'true or false' }).optional(),
   /**
    * Stores the certificate signing keys in KMS. Decide before the first deploy: a later change invalidates every
    * certificate, because the new key was never published.
@@ -175,15 +218,18 @@ export const twoRegions = z.strictObject({
   requestsPerAddressMax: integerBetween(100, 2_000_000),
 });
 
+export const BOX_VOLUME_GIB_MAX = 500;
+
 export const oneMachine = z.strictObject({
   /** A Graviton type from `regions/aws-facts.ts`. */
   instanceType,
   /** The size of the data volume. It can only grow. */
-  volumeGiB: integerBetween(8, 500),
+  volumeGiB: integerBetween(8, BOX_VOLUME_GIB_MAX),
 });
 
 export type TwoRegions = z.infer<typeof twoRegions>;
 export type SyncSettings = z.infer<typeof sync>;
+export type SyncDatabase = Pick<z.infer<typeof syncMysql>, 'instanceType' | 'capacity' | 'storage'>;
 export type StoreKind = z.infer<typeof store>;
 export type OneMachine = z.infer<typeof oneMachine>;
 export type ClusterSize = z.infer<typeof clusterSize>;

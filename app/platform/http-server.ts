@@ -14,10 +14,10 @@ import { measureRequests } from './request-metrics.ts';
 import { type ReleaseVersion, versionText } from './version.ts';
 
 /**
- * Exceeds the Application Load Balancer's 60 s idle timeout, so the load balancer never reuses a connection that we
+ * Exceeds the longest idle timeout that a load balancer may have (175 s), so the load balancer never reuses a connection that we
  * closed.
  */
-const KEEP_ALIVE_MS = 75_000;
+const KEEP_ALIVE_MS = 190_000;
 /** Timeout for receiving a complete request, so that slow clients cannot hold connections indefinitely. */
 const REQUEST_TIMEOUT_MS = 30_000;
 const HEADERS_TIMEOUT_MS = 10_000;

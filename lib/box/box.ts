@@ -97,7 +97,12 @@ export class Box extends Construct {
     const { accountsName, tokensName, publicZone } = environment;
     for (const [recordId, name] of Object.entries({ Name: accountsName, TokensName: tokensName })) {
       const to = { addresses: [elasticAddress] };
-      addRecord(this, recordId, { zoneId: publicZone.id, name, to, holdsFor: 'aWhile' });
+      addRecord(this, recordId, {
+        zoneId: publicZone.id,
+        name,
+        to,
+        holdsFor: environment.keepsData ? 'anHour' : 'aWhile',
+      });
     }
   }
 }

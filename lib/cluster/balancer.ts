@@ -1,7 +1,14 @@
 /** The Application Load Balancer in front of a service cluster. */
 
+import type { CfnResource } from 'aws-cdk-lib';
 import { CfnCertificate } from 'aws-cdk-lib/aws-certificatemanager';
-import { CfnListener, CfnListenerRule, CfnLoadBalancer, CfnTargetGroup } from 'aws-cdk-lib/aws-elasticloadbalancingv2';
+import {
+  CfnListener,
+  CfnListenerCertificate,
+  CfnListenerRule,
+  CfnLoadBalancer,
+  CfnTargetGroup,
+} from 'aws-cdk-lib/aws-elasticloadbalancingv2';
 import { Construct } from 'constructs';
 import { acknowledge } from '../acknowledge.ts';
 import { keyValues } from '../key-values.ts';
@@ -11,7 +18,7 @@ import { HTTP_PORT, HTTPS_PORT } from '../ports.ts';
 /** TLS 1.2 and 1.3 with forward secrecy, and post-quantum key agreement, so that a future quantum computer cannot read traffic recorded today. */
 const TLS_POLICY = 'ELBSecurityPolicy-TLS13-1-2-Res-PQ-2025-09';
 
-/** The idle timeout. It is longer than the slowest response, and shorter than the services' 75 s keep-alive timeout. */
+/** The default idle timeout. It is longer than the slowest response, and shorter than any release's keep-alive timeout. */
 const IDLE_TIMEOUT_SECONDS = 60;
 /**
  * The path for Route 53 health checks. The response is computed at most once a second and is exempt from rate limits.
@@ -41,6 +48,10 @@ export interface BalancerProps {
   readonly deletionProtection: boolean;
   /** How long a deregistered instance may take to finish its requests. */
   readonly drainSeconds: number;
+  /** @default 60 */
+  readonly idleTimeoutSeconds?: number | undefined;
+  /** Adds an ECDSA certificate for clients that send a server name. @default false */
+  readonly ecdsaCertificates?: boolean | undefined;
 }
 
 /**
@@ -61,6 +72,7 @@ export class Balancer extends Construct {
   /** The value of the `TargetGroup` metric dimension for client traffic. */
   readonly targetGroupFullName: string;
   readonly certificateArn: string;
+  readonly ecdsaCertificateArn: string | undefined;
 
   constructor(scope: Construct, id: string, props: BalancerProps) {
     super(scope, id);
@@ -73,7 +85,7 @@ export class Balancer extends Construct {
       securityGroups: [securityGroup.groupId],
       loadBalancerAttributes: keyValues({
         'deletion_protection.enabled': String(deletionProtection),
-        'idle_timeout.timeout_seconds': String(IDLE_TIMEOUT_SECONDS),
+        'idle_timeout.timeout_seconds': String(props.idleTimeoutSeconds ?? IDLE_TIMEOUT_SECONDS),
         'routing.http.drop_invalid_header_fields.enabled': 'true',
         // Append the peer's IP address to X-Forwarded-For, so that clients cannot spoof their IP address.
         'routing.http.xff_header_processing.mode': 'append',
@@ -86,15 +98,21 @@ export class Balancer extends Construct {
         'Access logs contain full URLs, including the codes in email links. Services log requests without those codes.',
     });
     const targetGroup = this.addTargets('Targets', props);
-    this.certificateArn = this.addCertificate(props);
+    this.certificateArn = this.addCertificate('Certificate', props);
     const listenerArn = this.addListeners(loadBalancer.attrLoadBalancerArn, targetGroup.attrTargetGroupArn, exposure);
     const heartbeatTargetGroupArns = exposure === 'public' ? [this.addHeartbeats(listenerArn, props)] : [];
+    this.ecdsaCertificateArn = props.ecdsaCertificates ? this.addEcdsaCertificate(listenerArn, props) : undefined;
     this.arn = loadBalancer.attrLoadBalancerArn;
     this.dnsName = loadBalancer.attrDnsName;
     this.hostedZoneId = loadBalancer.attrCanonicalHostedZoneId;
     this.fullName = loadBalancer.attrLoadBalancerFullName;
     this.targetGroupArns = [targetGroup.attrTargetGroupArn, ...heartbeatTargetGroupArns];
     this.targetGroupFullName = targetGroup.attrTargetGroupFullName;
+  }
+
+  /** Makes CloudFormation create or update the load balancer only after the resource. */
+  updateAfter(resource: CfnResource): void {
+    (this.node.findChild('Balancer') as CfnLoadBalancer).addResourceDependency(resource);
   }
 
   private addTargets(id: string, { vpcId, machinesPort, drainSeconds }: BalancerProps): CfnTargetGroup {
@@ -117,9 +135,18 @@ export class Balancer extends Construct {
     });
   }
 
-  private addCertificate({ publicZoneId, domainNames: [domainName, ...otherNames] }: BalancerProps): string {
-    return new CfnCertificate(this, 'Certificate', {
+  /** The RSA certificate stays the default. CloudFormation could not replace it, because another stack imports its ARN. */
+  private addEcdsaCertificate(listenerArn: string, props: BalancerProps): string {
+    const certificateArn = this.addCertificate('EcdsaCertificate', props, 'EC_prime256v1');
+    new CfnListenerCertificate(this, 'HttpsEcdsa', { listenerArn, certificates: [{ certificateArn }] });
+    return certificateArn;
+  }
+
+  private addCertificate(id: string, { publicZoneId, domainNames }: BalancerProps, keyAlgorithm?: string): string {
+    const [domainName, ...otherNames] = domainNames;
+    return new CfnCertificate(this, id, {
       domainName,
+      ...(keyAlgorithm === undefined ? {} : { keyAlgorithm }),
       ...(otherNames.length === 0 ? {} : { subjectAlternativeNames: otherNames }),
       validationMethod: 'DNS',
       domainValidationOptions: [domainName, ...otherNames].map((name) => ({

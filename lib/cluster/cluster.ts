@@ -3,6 +3,7 @@
 import type { CfnUpdatePolicy } from 'aws-cdk-lib';
 import { CfnScalingPolicy } from 'aws-cdk-lib/aws-autoscaling';
 import { Construct } from 'constructs';
+import { twoRegionsOf } from '../../regions/derived.ts';
 import type { SubnetKind } from '../../regions/network-plan.ts';
 import type { ClusterSize, Environment, Region } from '../../regions/schema.ts';
 import { acknowledge } from '../acknowledge.ts';
@@ -88,6 +89,7 @@ export class Cluster extends Construct {
     const { vpcId } = network;
     this.machines = new SecurityGroup(this, 'MachinesGroup', { vpcId, name: `${plan.role} machines` });
     this.balancerGroup = new SecurityGroup(this, 'BalancerGroup', { vpcId, name: `${plan.role} balancer` });
+    const { idleTimeoutSeconds, ecdsaCertificates } = twoRegionsOf(environment);
     this.balancer = new Balancer(this, 'Balancer', {
       exposure: plan.exposure,
       subnetIds: network.subnetIds(plan.exposure === 'public' ? 'public' : plan.subnets),
@@ -98,6 +100,7 @@ export class Cluster extends Construct {
       machinesPort: MACHINES_PORT,
       deletionProtection: environment.keepsData,
       drainSeconds: DRAIN_SECONDS,
+      ...(plan.exposure === 'public' && { idleTimeoutSeconds, ecdsaCertificates }),
     });
     allow(this, 'BalancerToMachines', {
       from: this.balancerGroup,
@@ -151,6 +154,10 @@ export class Cluster extends Construct {
       targetGroupArns: this.balancer.targetGroupArns,
       updatePolicy: launchBeforeTerminating(),
     });
+    // Releases before 0.5.0 close idle connections after 75 s. A load balancer that reused one then would respond with
+    // 502, so a longer idle timeout must wait until the instances are replaced.
+    if (plan.exposure === 'public' && twoRegionsOf(environment).idleTimeoutSeconds !== undefined)
+      this.balancer.updateAfter(autoScalingGroup);
     autoScalingGroup.defaultInstanceWarmup = WARM_UP_SECONDS;
     // Without this policy, a refresh that an operator starts terminates instances first.
     autoScalingGroup.instanceMaintenancePolicy = HEALTHY_PERCENTAGES;

@@ -2,6 +2,7 @@
 
 import { CfnHealthCheck, CfnRecordSet } from 'aws-cdk-lib/aws-route53';
 import { Construct } from 'constructs';
+import { twoRegionsOf } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 import { type Balancer, HEARTBEAT_PATH } from '../cluster/balancer.ts';
 import { regionalName } from '../names.ts';
@@ -34,7 +35,12 @@ export class PublicNames extends Construct {
     super(scope, id);
     const zoneId = environment.publicZone.id;
     addBalancerRecord(this, 'Regional', { zoneId, name: regionalName(name, region), balancer });
-    this.healthCheckId = checkRegion(this, 'Check', { name, region, everySeconds: HEALTH_CHECK_INTERVAL_SECONDS });
+    this.healthCheckId = checkRegion(this, 'Check', {
+      environment,
+      name,
+      region,
+      everySeconds: HEALTH_CHECK_INTERVAL_SECONDS,
+    });
     new CfnRecordSet(this, 'Nearest', {
       hostedZoneId: zoneId,
       name,
@@ -48,6 +54,7 @@ export class PublicNames extends Construct {
 }
 
 interface RegionCheck {
+  readonly environment: Environment;
   /** The service's public domain name, shared by all regions. */
   readonly name: string;
   readonly region: Region;
@@ -59,7 +66,7 @@ interface RegionCheck {
 export function checkRegion(
   scope: Construct,
   id: string,
-  { name: sharedName, region, everySeconds }: RegionCheck,
+  { environment, name: sharedName, region, everySeconds }: RegionCheck,
 ): string {
   const name = regionalName(sharedName, region);
   return new CfnHealthCheck(scope, id, {
@@ -67,7 +74,8 @@ export function checkRegion(
       type: 'HTTPS',
       fullyQualifiedDomainName: name,
       port: HTTPS_PORT,
-      enableSni: true,
+      // AWS does not document that its checkers support ECDSA. Without SNI, they get the RSA certificate.
+      enableSni: twoRegionsOf(environment).ecdsaCertificates !== true,
       resourcePath: HEARTBEAT_PATH,
       requestInterval: everySeconds,
       failureThreshold: FAILURE_THRESHOLD,

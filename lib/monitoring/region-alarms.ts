@@ -39,6 +39,7 @@ export function addRegionAlarms(
       monitored.name === region.name && ownCheckId !== undefined
         ? ownCheckId
         : checkRegion(scope, `CheckOf${monitored.name}`, {
+            environment,
             name: environment.accountsName,
             region: monitored,
             everySeconds: HEALTH_CHECK_INTERVAL_SECONDS,

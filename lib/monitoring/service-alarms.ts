@@ -48,6 +48,9 @@ export function addClusterAlarms(alarms: Alarms, cluster: Cluster, options: Clus
     which: role,
     certificateArn: cluster.balancer.certificateArn,
   });
+  const { ecdsaCertificateArn: certificateArn } = cluster.balancer;
+  if (certificateArn !== undefined)
+    addCertificateAlarm(alarms, `${idPrefix(cluster)}EcdsaCertificateOld`, { which: `${role} ECDSA`, certificateArn });
 }
 
 /** Adds an alarm for a certificate that ACM has not renewed in time. */

@@ -11,7 +11,7 @@ const CPU_PERCENT_MAX = 80;
 const QUARTER_HOUR_SECONDS = 900;
 
 /** Replica lag has no alarm, because nothing reads from the replica. The budget covers the growth of the volume. */
-export function addSyncDatabaseAlarms(alarms: Alarms, aurora: Aurora): void {
+export function addSyncDatabaseAlarms(alarms: Alarms, aurora: Aurora, isServerless: boolean): void {
   const article = 'Sync database is overloaded';
   for (const [index, name] of aurora.instanceNames.entries()) {
     const id = `Syncdb${index + 1}`;
@@ -19,7 +19,8 @@ export function addSyncDatabaseAlarms(alarms: Alarms, aurora: Aurora): void {
     alarms.add(`${id}Down`, { ...Down, article: 'Sync database instance is down' });
     alarms.add(`${id}Cpu`, { ...Cpu, article, which: `${name} CPU`, threshold: CPU_PERCENT_MAX });
     alarms.add(`${id}Connections`, { ...Connections, article, which: `${name} connections` });
-    alarms.add(`${id}LocalStorage`, { ...LocalStorage, article, which: `${name} local storage` });
+    // Serverless v2 has no such metric.
+    if (!isServerless) alarms.add(`${id}LocalStorage`, { ...LocalStorage, article, which: `${name} local storage` });
   }
 }
 

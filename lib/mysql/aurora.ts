@@ -14,6 +14,7 @@ import { isPrimary, servingRegions } from '../../regions/derived.ts';
 import { type MaintenanceWindow, rdsWindows } from '../../regions/maintenance-window.ts';
 import { MYSQL_CONNECTIONS_MAX } from '../../regions/rules/store.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
+import type { SyncDatabase } from '../../regions/shape.ts';
 import { acknowledge } from '../acknowledge.ts';
 import { sharesKeyWithBackup } from '../backup/vault.ts';
 import { accountDecides, type PolicyStatement, policy } from '../machine/policy.ts';
@@ -56,6 +57,10 @@ export interface AuroraProps {
   /** What the cluster stores. Only the clusters for accounts join the global database. @default 'accounts' */
   readonly purpose?: Purpose;
   readonly instanceType: string;
+  /** The capacity range of `db.serverless`. */
+  readonly capacity?: SyncDatabase['capacity'];
+  /** @default 'standard' */
+  readonly storage?: SyncDatabase['storage'];
   readonly engineVersion: string;
   /** The version with which the global cluster was created. @default engineVersion */
   readonly initialEngineVersion?: string | undefined;
@@ -193,6 +198,7 @@ export class Aurora extends Construct {
       backupRetentionPeriod: keepsData ? BACKUP_DAYS.kept : BACKUP_DAYS.disposable,
       ...(keepsData ? { deleteAutomatedBackups: false } : {}),
       copyTagsToSnapshot: true,
+      ...costProperties(props),
     });
     for (const resource of [subnets, parameters, cluster]) retainWith(environment, resource);
     if (purpose.isGlobal && !isPrimary(environment, region)) return cluster;
@@ -212,4 +218,13 @@ export class Aurora extends Construct {
     cluster.addResourceDependency(globalCluster);
     return cluster;
   }
+}
+
+function costProperties({ capacity, storage }: AuroraProps) {
+  return {
+    ...(capacity && {
+      serverlessV2ScalingConfiguration: { minCapacity: capacity.minAcus, maxCapacity: capacity.maxAcus },
+    }),
+    ...(storage && { storageType: storage === 'io-optimized' ? 'aurora-iopt1' : 'aurora' }),
+  };
 }

@@ -4,7 +4,7 @@
 
 import { ZONES_WITHOUT_SES_ENDPOINT } from '../../regions/aws-facts.ts';
 import { idpKeysInKms } from '../../regions/derived.ts';
-import type { Environment, Region, Zone } from '../../regions/schema.ts';
+import type { Environment, Region, TwoRegions, Zone } from '../../regions/schema.ts';
 import type { MachineRole } from '../machine/machine-role.ts';
 
 export interface EndpointRow {
@@ -92,9 +92,9 @@ export function endpointsOf(environment: Environment): readonly EndpointRow[] {
 }
 
 /** Returns the zones in which an interface endpoint has addresses. Instances in the other zones use those. */
-export function endpointZones(service: string, region: Region, zones: 'one' | 'all'): readonly Zone[] {
+export function endpointZones(service: string, region: Region, zones: TwoRegions['endpointZones']): readonly Zone[] {
   const offered = region.zones.filter(({ id }) => service !== 'email' || !ZONES_WITHOUT_SES_ENDPOINT.includes(id));
-  return (offered.length > 0 ? offered : region.zones).slice(0, zones === 'one' ? 1 : undefined);
+  return (offered.length > 0 ? offered : region.zones).slice(0, { one: 1, two: 2, all: undefined }[zones]);
 }
 
 /** Whether a role reaches AWS by interface endpoints. */

@@ -9,6 +9,8 @@ const TTL_SECONDS = {
   aWhile: '60',
   /** For names whose target never changes. */
   life: '300',
+  /** For a box's retained Elastic IP. Each query of its clients is billed. */
+  anHour: '3600',
 } as const;
 
 interface RecordOptions {

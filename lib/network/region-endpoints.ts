@@ -15,8 +15,8 @@ export interface RegionEndpointsProps {
   readonly environment: Environment;
   readonly region: Region;
   readonly network: RegionNetwork;
-  /** Whether to place interface endpoints in all zones, or in one zone that the others share. */
-  readonly zones: 'one' | 'all';
+  /** Whether to place interface endpoints in all zones, or in one or two that the others share. */
+  readonly zones: 'one' | 'two' | 'all';
 }
 
 /** The subnet kinds whose instances write to S3. */

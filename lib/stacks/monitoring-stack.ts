@@ -101,7 +101,7 @@ export class MonitoringStack extends RegionStack {
       size: sync,
       throttlesWith503: firewall !== undefined,
     });
-    addSyncDatabaseAlarms(alarms, aurora);
+    addSyncDatabaseAlarms(alarms, aurora, sync.mysql.capacity !== undefined);
     if (firewall) addFirewallAlarm(alarms, { aclName: firewall.aclName, region: region.name, which: 'Sync' });
   }
 

@@ -106,11 +106,15 @@ export const NETWORK_RULES: readonly Rule[] = [
   },
   {
     id: 'endpoints-each-zone',
-    rule: 'keepsData requires VPC endpoints in every zone, to survive a zone outage',
+    rule: 'keepsData requires VPC endpoints in at least two zones, to survive a zone outage',
     check: (candidates) =>
       twoRegionsLocations(candidates)
-        .filter(({ environment, twoRegions }) => environment.keepsData && twoRegions.endpointZones !== 'all')
-        .map(({ at, twoRegions }) => ({ path: `${at}.endpointZones`, got: twoRegions.endpointZones, allowed: 'all' })),
+        .filter(({ environment, twoRegions }) => environment.keepsData && twoRegions.endpointZones === 'one')
+        .map(({ at, twoRegions }) => ({
+          path: `${at}.endpointZones`,
+          got: twoRegions.endpointZones,
+          allowed: 'two or all',
+        })),
   },
 ];
 

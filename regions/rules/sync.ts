@@ -30,6 +30,16 @@ export const SYNC_RULES: readonly Rule[] = [
         .map(({ at, sync }) => ({ path: `${at}.sync.region`, got: sync.region })),
   },
   {
+    id: 'sync-capacity',
+    rule: 'db.serverless, and no other class, needs a capacity whose minAcus does not exceed its maxAcus',
+    check: (candidates) =>
+      syncLocations(candidates).flatMap(({ at, sync }) => {
+        const { instanceType, capacity } = sync.mysql;
+        const isValid = instanceType === 'db.serverless' ? capacity && capacity.minAcus <= capacity.maxAcus : !capacity;
+        return isValid ? [] : [{ path: `${at}.sync.mysql.capacity`, got: capacity }];
+      }),
+  },
+  {
     id: 'sync-url-length',
     rule: `the storage node URL of each serving region must have at most ${NODE_URL_LENGTH_MAX} characters`,
     check: (candidates) =>

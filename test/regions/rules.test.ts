@@ -286,7 +286,7 @@ const EXAMPLES: readonly Example[] = [
     broken: 'endpoints-each-zone',
     changes: { 'prod.shape.twoRegions.endpointZones': 'one' },
     faults: [
-      'prod.shape.twoRegions.endpointZones: got "one", keepsData requires VPC endpoints in every zone, to survive a zone outage (all)',
+      'prod.shape.twoRegions.endpointZones: got "one", keepsData requires VPC endpoints in at least two zones, to survive a zone outage (two or all)',
     ],
   },
   {
@@ -445,6 +445,13 @@ const EXAMPLES: readonly Example[] = [
     changes: { 'loadtest.shape.twoRegions.sync': { ...SYNC, region: 'us-west-2' } },
     faults: [
       'loadtest.shape.twoRegions.sync.region: got "us-west-2", an environment with deletedAtHour must have Sync storage in its first region',
+    ],
+  },
+  {
+    broken: 'sync-capacity',
+    changes: { 'prod.shape.twoRegions.sync.mysql.instanceType': 'db.serverless' },
+    faults: [
+      'prod.shape.twoRegions.sync.mysql.capacity: is missing, db.serverless, and no other class, needs a capacity whose minAcus does not exceed its maxAcus',
     ],
   },
   {

@@ -32,9 +32,11 @@ import { PIPE, refuseTerminalOutput, writeToStandardOutput } from './streams.ts'
 interface BackupOptions {
   readonly data: string;
   readonly json: boolean;
+  /** For a backup to S3. @default STANDARD */
+  readonly storageClass?: 'STANDARD_IA';
 }
 
-export async function backUp(file: string, { data, json }: BackupOptions, output: Output): Promise<void> {
+export async function backUp(file: string, { data, json, storageClass }: BackupOptions, output: Output): Promise<void> {
   process.umask(0o077);
   const folder = resolve(data);
   const isPipe = file === PIPE;
@@ -58,7 +60,10 @@ export async function backUp(file: string, { data, json }: BackupOptions, output
       onBytes: createProgressReporter(progress, { what: 'compressed', all: totalBytes }),
     });
     if (isFile) return { ...copied, bytes: await writeTarget(archive, { work: workFolder, target }) };
-    return { ...copied, bytes: await (isPipe ? writeToStandardOutput(archive) : uploadToS3(file, archive)) };
+    return {
+      ...copied,
+      bytes: await (isPipe ? writeToStandardOutput(archive) : uploadToS3(file, archive, storageClass)),
+    };
   })
     .catch((error: unknown) => {
       if (!(error instanceof BackupRefused)) throw explainFullDisk(error, dirname(target));

@@ -1,7 +1,7 @@
 /** Reads and writes a backup in S3, with the SDK's default credentials and region. */
 
 import type { Readable } from 'node:stream';
-import type { CompletedPart, S3 } from '@aws-sdk/client-s3';
+import type { CompletedPart, S3, StorageClass } from '@aws-sdk/client-s3';
 import { withClient, wrapAwsError } from '../aws.ts';
 
 /** S3 allows 10,000 parts, so an archive can have 312 GiB. One part is in memory at a time. */
@@ -36,7 +36,11 @@ export async function openS3Object(url: string): Promise<{ size: number | undefi
 }
 
 /** The object appears only when the whole archive has been uploaded. @returns its size in bytes */
-export async function uploadToS3(url: string, archive: AsyncIterable<Buffer>): Promise<number> {
+export async function uploadToS3(
+  url: string,
+  archive: AsyncIterable<Buffer>,
+  storageClass?: StorageClass,
+): Promise<number> {
   const { Bucket, Key, VersionId } = parseS3Url(url);
   if (VersionId !== undefined) throw new Error(`got "${url}", allowed: s3://BUCKET/KEY without a version`);
   const fail = (cause: unknown): never => {
@@ -45,7 +49,9 @@ export async function uploadToS3(url: string, archive: AsyncIterable<Buffer>): P
   // A bucket with Object Lock requires a checksum.
   const ChecksumAlgorithm = 'CRC32';
   return withClient(await createClient(), async (client) => {
-    const { UploadId } = await client.createMultipartUpload({ Bucket, Key, ChecksumAlgorithm }).catch(fail);
+    const { UploadId } = await client
+      .createMultipartUpload({ Bucket, Key, ChecksumAlgorithm, StorageClass: storageClass })
+      .catch(fail);
     const upload = { Bucket, Key, UploadId };
     const Parts: CompletedPart[] = [];
     let bytes = 0;

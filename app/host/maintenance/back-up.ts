@@ -20,7 +20,8 @@ export async function backUpBox(config: MaintenanceConfig, log: Log): Promise<bo
   for (const { url, metric } of destinations) {
     if (url === undefined) continue;
     try {
-      await backUp(url, { data: config.MAINTENANCE_DATA_FOLDER, json: true }, console);
+      // Backups are kept for 35 days, which exceeds this class's minimum of 30.
+      await backUp(url, { data: config.MAINTENANCE_DATA_FOLDER, json: true, storageClass: 'STANDARD_IA' }, console);
       await putMetrics(config, { [metric]: 1 });
     } catch (err) {
       log.error({ err }, `the backup to ${url} failed`);

@@ -102,6 +102,16 @@ export const LOAD_BALANCER_HANDLERS: ResourceHandlers = {
       return rule && { ...rule, ListenerArn: ListenerArn ?? null };
     },
   },
+  'AWS::ElasticLoadBalancingV2::ListenerCertificate': {
+    create: async (context, declared) => {
+      await context.call('elbv2:AddListenerCertificates', declared);
+      return { physicalId: `${declared['ListenerArn']}|certificates`, attributes: {} };
+    },
+    read: async (query, _, { ListenerArn = null }) => {
+      const { Certificates: listed } = await query('elbv2:DescribeListenerCertificates', { ListenerArn });
+      return { ListenerArn, Certificates: asArray(listed).slice(-1) };
+    },
+  },
   'AWS::WAFv2::IPSet': wafHandler('IPSet'),
   'AWS::WAFv2::WebACL': wafHandler('WebACL'),
   'AWS::WAFv2::WebACLAssociation': {
