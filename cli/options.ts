@@ -36,11 +36,23 @@ export function contactOption(): Option {
   ).argParser(readEndpoint);
 }
 
-/** Parses `--users`, which may have separators between thousands. */
+export function populationOption(): Option {
+  return new Option(
+    '--population <name>',
+    "heavy: each user has two busy desktops; mozilla: Mozilla's published distribution, mostly one device (default: heavy)",
+  ).choices(['heavy', 'mozilla']);
+}
+
+/** Parses a positive whole number, which may have separators between thousands. */
+export function parseUserCount(text: string): number | undefined {
+  const digits = text.trim().replace(/[,_ ](?=\d{3}(\D|$))/g, '');
+  return /^[1-9]\d*$/.test(digits) ? Number(digits) : undefined;
+}
+
 export function usersUpTo(max: number): (text: string) => number {
   return (text) => {
-    const digits = text.trim().replace(/[,_ ](?=\d{3}(\D|$))/g, '');
-    if (/^[1-9]\d*$/.test(digits) && Number(digits) <= max) return Number(digits);
+    const users = parseUserCount(text);
+    if (users !== undefined && users <= max) return users;
     throw new InvalidArgumentError(`got ${text}, allowed: a whole number from 1 to ${max}`);
   };
 }

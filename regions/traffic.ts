@@ -1,7 +1,7 @@
 /**
- * The traffic of one device on an average day, in two mixes: Mozilla's model of 2013, and today's Firefox. The load test
- * sends today's mix, and `picl-idp cost` prices both. Sizes, and the requests of each event, are those of
- * tools/bench/traffic/recording.json.
+ * The traffic of one device on an average day: in Mozilla's model of 2013, and with today's Firefox for two populations of
+ * users. The load test sends these mixes, and `picl-idp cost` prices them. Sizes, and the requests of each event, are
+ * those of tools/bench/traffic/recording.json.
  */
 
 /** Each service has its own host name on AWS, and so its own load balancer and connections. */
@@ -24,6 +24,7 @@ export interface RequestKind {
 }
 
 export interface TrafficMix {
+  /** The devices that are in use on an average day. */
   readonly devicesPerUser: number;
   /** The request rate of the busiest hour, divided by the daily average. */
   readonly peakToAverage: number;
@@ -34,7 +35,9 @@ export interface TrafficMix {
   readonly requests: Readonly<Record<string, RequestKind>>;
 }
 
-export type MixName = '2013' | 'today';
+/** `today` is today's Firefox with the heavy population, and `mozilla` the same with Mozilla's. */
+export type MixName = '2013' | 'today' | 'mozilla';
+export type Population = 'heavy' | 'mozilla';
 
 /** How users behave. None of this is measured, so replace it with what you know. Counts are per device and day. */
 export const ASSUMPTIONS = {
@@ -57,6 +60,13 @@ export const ASSUMPTIONS = {
   recordsPerHistoryUpload: 6,
 };
 
+/** The share of users who use this many devices on a day. */
+const POPULATIONS: Readonly<Record<Population, readonly { readonly devices: number; readonly share: number }[]>> = {
+  heavy: [{ devices: ASSUMPTIONS.devicesPerUser, share: 1 }],
+  // Mozilla's TrafficModel wiki page of 2013: 75 % of the accounts are active, and 90 % of those have one device.
+  mozilla: [0.9, 0.08, 0.02].map((share, index) => ({ devices: index + 1, share: 0.75 * share })),
+};
+
 /** Intervals in minutes, with their source in Firefox 153 or in this project. */
 const MINUTES = {
   activeSync: 10, // services.sync.scheduler.activeInterval
@@ -66,7 +76,7 @@ const MINUTES = {
   accessToken: 360, // ACCESS_TOKEN_SECONDS_MAX
   deviceList: 120, // REFRESH_FXA_DEVICE_INTERVAL_MS
   attachedClients: 240, // ATTACHED_CLIENTS_CACHE_DURATION
-  idleConnection: 1, // the load balancer's idle timeout, which is below network.http.keep-alive.timeout (115 s)
+  idleConnection: 170 / 60, // network.http.http2.timeout
 };
 
 const kind = (
@@ -97,48 +107,84 @@ const MIX_OF_2013: TrafficMix = {
   },
 };
 
-/** Each kind of request has the name of the load test scenario that sends it. */
-function mixOfToday(): TrafficMix {
-  const { devicesPerUser, hoursRunning, hoursActive, returnsFromIdle, edits } = ASSUMPTIONS;
+/** What one device does in a day, if its user has this many. */
+function activityOf(devices: number, idleMinutes: number) {
+  const { hoursRunning, hoursActive, returnsFromIdle, edits } = ASSUMPTIONS;
+  if (devices === 1) {
+    // Firefox then syncs hourly, and uploads tabs only during a sync.
+    const syncs = 1 + (60 * hoursRunning) / MINUTES.idleSync;
+    const connections = { accountsConnections: syncs, storageConnections: syncs };
+    return { syncs, pages: 0, profiles: syncs, uploads: hoursActive + 1, tabReads: 0, historyReads: 0, ...connections };
+  }
   const activeMinutes = 60 * hoursActive;
-  const expiries = (minutes: number) => Math.ceil((60 * hoursRunning) / minutes);
   const pages = ASSUMPTIONS.pagesPerActiveHour * hoursActive;
   const activeSyncs = activeMinutes / MINUTES.activeSync;
   const idleSyncs = (60 * (hoursRunning - hoursActive)) / MINUTES.idleSync;
   // A return from idle starts a sync. It finds the other devices' changes, so another follows after 90 s.
   const syncs = 1 + activeSyncs + idleSyncs + 2 * returnsFromIdle + edits;
-  const downloads = activeSyncs * (devicesPerUser - 1);
   // While the user is active, storage is used at random times, with this mean gap.
   const gapMinutes = activeMinutes / (pages + syncs - idleSyncs);
-  const profiles = Math.round(activeMinutes / (MINUTES.profile + gapMinutes)) + idleSyncs;
-  const longGaps = Math.round((activeMinutes / gapMinutes) * Math.exp(-MINUTES.idleConnection / gapMinutes));
-  const [syncTokens, deviceLists] = [expiries(MINUTES.syncToken), expiries(MINUTES.deviceList)];
+  const gapsLongerThan = (minutes: number) => Math.exp(-Math.max(0, minutes) / gapMinutes);
+  const activeProfiles = Math.round(activeMinutes / (MINUTES.profile + gapMinutes));
+  return {
+    syncs,
+    pages,
+    profiles: activeProfiles + idleSyncs,
+    uploads: activeSyncs + edits + 1,
+    tabReads: activeSyncs * (devices - 1),
+    historyReads: (activeSyncs + edits) * (devices - 1),
+    // With HTTP/2, a device has one connection to each service. Other account requests coincide with a profile's.
+    accountsConnections: Math.round(activeProfiles * gapsLongerThan(idleMinutes - MINUTES.profile)) + idleSyncs,
+    storageConnections: Math.round((activeMinutes / gapMinutes) * gapsLongerThan(idleMinutes)) + idleSyncs,
+  };
+}
+
+/**
+ * Each kind of request has the name of the load test scenario that sends it.
+ * @param idleTimeoutSeconds how long the server keeps an idle connection
+ */
+export function mixOfToday(population: Population = 'heavy', idleTimeoutSeconds = 60): TrafficMix {
+  const idleMinutes = Math.min(MINUTES.idleConnection, idleTimeoutSeconds / 60);
+  const groups = POPULATIONS[population];
+  const devicesPerUser = groups.reduce((sum, { devices, share }) => sum + devices * share, 0);
+  const mean = (name: keyof ReturnType<typeof activityOf>) =>
+    groups.reduce((sum, { devices, share }) => sum + devices * share * activityOf(devices, idleMinutes)[name], 0) /
+    devicesPerUser;
+  const expiries = (minutes: number) => Math.ceil((60 * ASSUMPTIONS.hoursRunning) / minutes);
+  const [syncs, syncTokens] = [mean('syncs'), expiries(MINUTES.syncToken)];
   return {
     devicesPerUser,
     peakToAverage: ASSUMPTIONS.peakToAverage,
     storedBytesPerUser: ASSUMPTIONS.storedBytesPerUser,
-    // With HTTP/2, a device has one connection to each service. Other account requests coincide with a profile's.
-    connectionsPerDeviceDay: { accounts: profiles, tokens: syncTokens, storage: longGaps + idleSyncs },
+    connectionsPerDeviceDay: {
+      accounts: mean('accountsConnections'),
+      tokens: syncTokens,
+      storage: mean('storageConnections'),
+    },
     // The constants are the extra requests of the daily start. Rare collections count as the most similar one.
     requests: {
-      profile: kind('accounts', profiles, [1384, 559]),
+      profile: kind('accounts', mean('profiles'), [1384, 559]),
       'access-token': kind('accounts', 2 * expiries(MINUTES.accessToken), [811, 1606, 756], { signs: true }),
-      devices: kind('accounts', deviceLists, [656, 2743]),
-      // Firefox registers again and polls after each device list only while it has no push service, as when recorded.
-      'device-update': kind('accounts', deviceLists, [1643, 1497, 498], { writes: true }),
-      'device-commands': kind('accounts', deviceLists + 1, [631, 600]),
+      devices: kind('accounts', expiries(MINUTES.deviceList), [656, 2743]),
+      // With its push service, Firefox polls once a day, and registers again only after a change: say once a week.
+      'device-update': kind('accounts', 1 / 7, [1643, 1497, 498], { writes: true }),
+      'device-commands': kind('accounts', 1, [631, 600]),
       'attached-clients': kind('accounts', expiries(MINUTES.attachedClients) + 1, [624, 1807]),
       'sync-token': kind('tokens', syncTokens, [1409, 945]),
       collections: kind('storage', syncs + 1, [925, 400]),
       configuration: kind('storage', syncs + 1, [927, 395]),
       'clients-read': kind('storage', syncs + 3, [942, 1338]),
-      'tabs-write': kind('storage', syncs + pages, [5322, 302], { writes: true }),
-      'tabs-read': kind('storage', downloads, [959, 4575]),
-      'history-write': kind('storage', activeSyncs + edits + 1, [4029, 378], { writes: true }),
-      'history-read': kind('storage', downloads + edits * (devicesPerUser - 1), [974, 3320]),
+      'tabs-write': kind('storage', syncs + mean('pages'), [5322, 302], { writes: true }),
+      'tabs-read': kind('storage', mean('tabReads'), [959, 4575]),
+      'history-write': kind('storage', mean('uploads'), [4029, 378], { writes: true }),
+      'history-read': kind('storage', mean('historyReads'), [974, 3320]),
       ...passwordKinds(ASSUMPTIONS.logins, ASSUMPTIONS.signUps),
     },
   };
 }
 
-export const MIXES: Readonly<Record<MixName, TrafficMix>> = { 2013: MIX_OF_2013, today: mixOfToday() };
+export const MIXES: Readonly<Record<MixName, TrafficMix>> = {
+  2013: MIX_OF_2013,
+  today: mixOfToday(),
+  mozilla: mixOfToday('mozilla'),
+};

@@ -7,7 +7,8 @@ import { explain } from '../app/cli/explain.ts';
 import { integerUpTo, parseServiceUrl } from '../app/cli/options.ts';
 import { escapeForTerminal } from '../app/platform/terminal-text.ts';
 import { decodeText, parseUserJson } from '../app/platform/user-json.ts';
-import { usersUpTo } from '../cli/options.ts';
+import { populationOption, usersUpTo } from '../cli/options.ts';
+import type { Population } from '../regions/traffic.ts';
 import { USERS_AT_FULL_LOAD } from './loadtest/capacity.ts';
 import { withRunContext } from './loadtest/context.ts';
 import { FAULTS, type PlannedFault } from './loadtest/faults.ts';
@@ -30,6 +31,7 @@ interface Options {
   readonly scale?: number;
   readonly users?: number;
   readonly mix: string;
+  readonly population?: Population;
   readonly accounts?: number;
   readonly during?: readonly PlannedFault[];
   readonly mailUrl?: string;
@@ -54,6 +56,7 @@ const options = new Command('npm run loadtest --')
       .conflicts('scale'),
   )
   .option('--mix <name>', 'the traffic: 2013, today, or a JSON file of scenarios per second', '2013')
+  .addOption(populationOption())
   .option(
     '--accounts <number>',
     'number of accounts to seed (default: 2 million times the scale)',
@@ -101,7 +104,7 @@ async function main(options: Options): Promise<number> {
   if (target === undefined) return writeReport(earlierResults).then(() => EXIT_CODES.pass);
   if (target === 'rehearsal' && !IS_INSIDE_REHEARSAL) return rerunInRehearsal(interruption.signal);
   const resolvedTarget = await chooseTarget(target, options);
-  const { mix, mixName } = await chooseMix(options.mix);
+  const { mix, mixName } = await chooseMix(options.mix, options.population);
   if (options.users !== undefined && mixName === undefined) throw new Error('--users needs --mix 2013 or --mix today');
   const scale = options.users === undefined ? options.scale : options.users / USERS_AT_FULL_LOAD;
   const runOptions = { ...options, mix, mixName, scale, seconds: options.for, faults: options.during ?? [] };

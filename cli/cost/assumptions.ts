@@ -13,6 +13,12 @@ export const REQUESTS_PER_SECOND_PER_BOX = 0.1;
  * None of these is counted.
  */
 export const HANDSHAKE_BYTES = { sent: 6000, received: 2000 };
+/** What an ECDSA chain and signature save of `HANDSHAKE_BYTES.sent`. */
+export const ECDSA_SAVED_BYTES = 1300;
+/** The idle timeout in app/host/units/picl-idp.caddyfile. */
+export const BOX_IDLE_TIMEOUT_SECONDS = 175;
+/** A Sync request's traffic with the database, as a multiple of its traffic with the client (measured). */
+export const SYNC_DATABASE_TRAFFIC_RATIO = 1.27;
 /** Requests per connection at the low end of the price range. */
 export const REUSED_CONNECTION_REQUESTS = 10;
 /** The share of calls that go to another of the three zones. AWS does not bill those to or from an ALB. */
@@ -28,14 +34,22 @@ export const HEALTH_CHECKERS = 16;
 /** Compression ratio of archived logs (compressed size / original size). */
 export const LOG_COMPRESSION_RATIO = 0.1;
 export const LOG_RETENTION_MONTHS = 12;
-/** Monthly free tier for data transfer to the internet, per account. */
-export const FREE_INTERNET_GB = 100;
 
+/** CPU time in ms, from "Sizes" in docs/aws/topology.md. */
+export const CPU_MS = { request: 1.3, passwordHash: 185, signature: 1.4, command: 4 };
+/** CPU time in ms of a Sync request on MySQL, from the benchmark `mysql.storage.today`. */
+export const SYNC_CPU_MS = { service: { read: 0.42, write: 1.64 }, database: { read: 0.44, write: 2.39 } };
+/** How long a request occupies the one thread of a box's Sync storage, from "Users on one box" in docs/benchmarks.md. */
+export const BOX_STORAGE_THREAD_MS = 1.5;
 /**
- * CPU time in ms, from "Sizes" in docs/aws/topology.md. `syncRequest` is what the benchmark `mysql.storage.growth` uses
- * in the service and the database together. It is charged to each, to allow for TLS and for data that is not cached.
+ * The uploads per second that one Sync database is trusted with: half of the 41,000 write statements that Aurora's paper
+ * of 2017 reports for 1 TB, at three such statements for each upload.
  */
-export const CPU_MS = { request: 1.3, passwordHash: 185, signature: 1.4, command: 4, syncRequest: 0.6 };
+export const SYNC_UPLOADS_PER_SECOND_MAX = 6800;
+/** The redo log of an upload (measured on MySQL), by which Aurora's continuous backup grows. */
+export const REDO_BYTES_PER_UPLOAD = 10_000;
+/** An Aurora capacity unit has 2 GiB, and a memory-optimized class 8 GiB for each vCPU. */
+export const ACUS_PER_VCPU = 4;
 /** The CPU utilization that Auto Scaling keeps. */
 export const TARGET_UTILIZATION = 0.5;
 /** A backup puts a copy of the databases, and then its archive, on the same volume. */
@@ -51,8 +65,5 @@ export const AURORA_IOS_PER_REQUEST = 2;
 export const AURORA_IDLE_MILLION_IOS = (30 * SECONDS_PER_MONTH) / 1e6;
 /** Snapshot size of one AMI. */
 export const IMAGE_GB = 8;
-/**
- * New connections per second that one load balancer capacity unit (LCU) covers. It also covers 3,000 active connections,
- * which is never the larger charge while idle ones are closed after 60 s.
- */
-export const CONNECTIONS_PER_CAPACITY_UNIT = 25;
+/** What one load balancer capacity unit (LCU) covers: new connections per second, or open ones. */
+export const CONNECTIONS_PER_CAPACITY_UNIT = { new: 25, open: 3000 };

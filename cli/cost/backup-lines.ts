@@ -2,7 +2,7 @@
 
 import { RETENTION_DAYS } from '../../lib/backup/names.ts';
 import { asArray, asObject, type Properties, type StackResource } from '../assembly.ts';
-import { BACKUP_SIZE_RATIO } from './assumptions.ts';
+import { AURORA_GB, BACKUP_SIZE_RATIO } from './assumptions.ts';
 import type { CostLine } from './lines.ts';
 import { PRICES } from './prices.ts';
 
@@ -10,7 +10,6 @@ const usage = { group: 'backups', assumed: true } as const;
 
 interface Sizes {
   readonly backedUpGib: (region: string) => number;
-  readonly aurora: { readonly gb: number };
 }
 
 export function backupPlanLines(
@@ -20,7 +19,7 @@ export function backupPlanLines(
 ): readonly CostLine[] {
   if (id.startsWith('Aurora')) {
     // Each copy of an Aurora snapshot is complete. The originals are free while the continuous backup covers them.
-    const quantity = sizes.aurora.gb * RETENTION_DAYS;
+    const quantity = AURORA_GB * RETENTION_DAYS;
     return [{ ...usage, what: 'Aurora snapshots in the second account', quantity, price: PRICES.auroraBackup }];
   }
   const rules = asArray(asObject(properties['BackupPlan'])['BackupPlanRule']).map(asObject);
@@ -39,7 +38,7 @@ export function boxBackupLines(resources: readonly StackResource[], backupGb: nu
   const buckets = inBox.filter(({ id }) => /^Alarms(Backup|Copy)Missing/.test(id)).length;
   const quantity = buckets * RETENTION_DAYS * backupGb;
   return [
-    { ...usage, what: 'daily backups in S3, including copies', quantity, price: PRICES.objectStore },
+    { ...usage, what: 'daily backups in S3, including copies', quantity, price: PRICES.infrequentAccess },
     // Metrics are billed by the hour, so the daily ones cost next to nothing.
     { group: 'monitoring', what: 'custom metric', quantity: buckets === 0 ? 0 : 2, price: PRICES.metric },
   ];

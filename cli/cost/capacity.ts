@@ -1,10 +1,9 @@
 /** Estimates how many instances a load needs, and whether an environment's maximum size can serve it. */
 
 import { INSTANCE_TYPES } from '../../regions/aws-facts.ts';
-import type { StackResource } from '../assembly.ts';
 import type { InstanceGroup } from '../instance-groups.ts';
-import { BOX_VOLUME_USE_MAX, CPU_MS, TARGET_UTILIZATION } from './assumptions.ts';
-import { SECONDS_PER_MONTH } from './prices.ts';
+import { BOX_STORAGE_THREAD_MS, BOX_VOLUME_USE_MAX, CPU_MS, SYNC_CPU_MS, TARGET_UTILIZATION } from './assumptions.ts';
+import { BURSTABLE_BASELINES, SECONDS_PER_MONTH } from './prices.ts';
 import { estimateTraffic, type Load, storedGb } from './traffic.ts';
 
 export interface Loads {
@@ -13,28 +12,40 @@ export interface Loads {
   readonly sync: Load;
 }
 
+const ONE_THREAD_ROLES = ['syncstorage', 'tokenserver', 'dbwriter'];
 const GB_PER_GIB = 2 ** 30 / 1e9;
+const MS_PER_MONTH = 1000 * SECONDS_PER_MONTH;
 
-/** The vCPUs that a role needs at the average rate, with the headroom that Auto Scaling keeps. */
-function averageVcpus(role: string, loads: Loads): number {
+/** The vCPUs that Sync requests keep busy on average, in the storage service or in its MySQL database. */
+export function busySyncVcpus(load: Load, part: keyof typeof SYNC_CPU_MS): number {
+  const { requests, writes } = estimateTraffic(load, 'storage');
+  return ((requests - writes) * SYNC_CPU_MS[part].read + writes * SYNC_CPU_MS[part].write) / MS_PER_MONTH;
+}
+
+/** The vCPUs that a role keeps busy on average. */
+function busyVcpus(role: string, loads: Loads): number {
   const accounts = estimateTraffic(loads.accounts, 'accounts');
   const tokens = estimateTraffic(loads.accounts, 'tokens');
-  const storage = estimateTraffic(loads.sync, 'storage');
   const services = {
     webhead: accounts.requests * CPU_MS.request + accounts.passwordHashes * CPU_MS.passwordHash,
     keysigner: accounts.signatures * CPU_MS.signature,
     dbwriter: (accounts.commands + tokens.commands) * CPU_MS.command,
     tokenserver: tokens.requests * CPU_MS.request,
-    syncstorage: storage.requests * CPU_MS.syncRequest,
+    syncstorage: busySyncVcpus(loads.sync, 'service') * MS_PER_MONTH,
   };
   const box = Object.values(services).reduce((sum, ms) => sum + ms);
   const monthlyMs: Partial<Record<string, number>> = { ...services, box };
-  return (monthlyMs[role] ?? 0) / 1000 / SECONDS_PER_MONTH / TARGET_UTILIZATION;
+  return (monthlyMs[role] ?? 0) / MS_PER_MONTH;
 }
 
-/** @returns the instances needed on average and at the peak, unrounded. Both are 0 for an unknown instance type. */
-function demand({ role, instanceType }: InstanceGroup, loads: Loads) {
-  const average = averageVcpus(role, loads) / (INSTANCE_TYPES[instanceType]?.vcpus ?? Number.POSITIVE_INFINITY);
+/**
+ * @returns the instances needed on average and at the peak, unrounded, with the headroom that Auto Scaling keeps. Both are
+ * 0 for an unknown instance type.
+ */
+export function demand({ role, instanceType }: Pick<InstanceGroup, 'role' | 'instanceType'>, loads: Loads) {
+  const vcpus = INSTANCE_TYPES[instanceType]?.vcpus;
+  const usableVcpus = vcpus && (ONE_THREAD_ROLES.includes(role) ? 1 : vcpus);
+  const average = usableVcpus ? busyVcpus(role, loads) / TARGET_UTILIZATION / usableVcpus : 0;
   const { peakToAverage } = (role === 'syncstorage' ? loads.sync : loads.accounts).mix;
   return { average, peak: average * peakToAverage, peakToAverage };
 }
@@ -52,15 +63,18 @@ export function addedInstances(group: InstanceGroup, loads: Loads): number {
   return peakTime * added(peak) + (1 - peakTime) * added((0.5 * average) / (1 - peakTime));
 }
 
+/** The vCPUs that a group of burstable instances uses above its baseline, averaged over a day. */
+export function surplusVcpus({ role, instanceType, machinesMin }: InstanceGroup, loads: Loads): number {
+  const baseline = BURSTABLE_BASELINES[instanceType];
+  if (baseline === undefined) return 0;
+  return Math.max(0, busyVcpus(role, loads) - machinesMin * baseline * (INSTANCE_TYPES[instanceType]?.vcpus ?? 0));
+}
+
 /**
- * Lists what is too small. Each region must serve the whole peak, because the other may fail. The capacity of the
- * accounts' database is not known, and so not checked.
+ * Lists the groups that are too small. Each region must serve the whole peak, because the other may fail. The capacity of
+ * the accounts' database is not known, and so not checked.
  */
-export function findBottlenecks(
-  groups: readonly InstanceGroup[],
-  resources: readonly StackResource[],
-  loads: Loads,
-): readonly string[] {
+export function instanceBottlenecks(groups: readonly InstanceGroup[], loads: Loads): readonly string[] {
   const bottlenecks = new Set<string>();
   for (const group of groups) {
     const { role, instanceType, machinesMax } = group;
@@ -68,25 +82,24 @@ export function findBottlenecks(
     if (needed > machinesMax)
       bottlenecks.add(`${role}: the peak needs the CPUs of ${needed} x ${instanceType}, the maximum is ${machinesMax}`);
   }
-  const databaseVcpus = Math.ceil(averageVcpus('syncstorage', loads) * loads.sync.mix.peakToAverage);
-  const volumeGib = boxVolumeGib(storedGb(loads.sync));
-  for (const { stack, resource } of resources) {
-    const { DBInstanceClass: dbClass, Size: size } = resource.Properties ?? {};
-    if (stack.layer === 'syncdb' && typeof dbClass === 'string' && databaseVcpus > auroraVcpus(dbClass))
-      bottlenecks.add(`Sync database: the peak needs ${databaseVcpus} vCPUs, ${dbClass} has ${auroraVcpus(dbClass)}`);
-    if (stack.layer === 'box' && resource.Type === 'AWS::EC2::Volume' && volumeGib > Number(size))
-      bottlenecks.add(`box: the Sync data needs a volume of ${volumeGib} GiB, volumeGiB is ${size}`);
-  }
   return [...bottlenecks];
+}
+
+/** Lists the limits of a box that a larger instance does not lift. */
+export function boxBottlenecks(load: Load, volumeGib: number): readonly string[] {
+  const requests = estimateTraffic(load, 'storage').requests * load.mix.peakToAverage;
+  const threads = (requests * BOX_STORAGE_THREAD_MS) / MS_PER_MONTH / TARGET_UTILIZATION;
+  const neededGib = boxVolumeGib(storedGb(load));
+  const usersMax = Math.floor(load.users / threads).toLocaleString('en-US');
+  return [
+    ...(threads > 1 ? [`box: the one thread of Sync storage serves ${usersMax} such users; use clusters`] : []),
+    ...(neededGib > volumeGib
+      ? [`box: the Sync data needs a volume of ${neededGib} GiB, volumeGiB is ${volumeGib}`]
+      : []),
+  ];
 }
 
 /** The smallest volume on which a box can hold and back up this much Sync data. */
 export function boxVolumeGib(dataGb: number): number {
   return Math.ceil(dataGb / GB_PER_GIB / BOX_VOLUME_USE_MAX);
-}
-
-/** For example 2 for `db.r7g.large`, 4 for `xlarge` and 8 for `2xlarge`. */
-export function auroraVcpus(dbClass: string): number {
-  const multiple = /\.(\d*)xlarge$/.exec(dbClass)?.[1];
-  return multiple === undefined ? 2 : 4 * Number(multiple || 1);
 }

@@ -2,7 +2,7 @@
 
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { jsonOption } from '../../app/cli/options.ts';
-import { assemblyOption, usersUpTo } from '../options.ts';
+import { assemblyOption, populationOption, usersUpTo } from '../options.ts';
 import type { CostOptions } from './print-cost.ts';
 
 const REQUESTS_PER_SECOND_MAX = 1_000_000;
@@ -22,6 +22,7 @@ export function costCommand(): Command {
       'price this average rate of accounts and token requests, in the mix of 2013, across all regions',
       parseRate,
     )
+    .addOption(populationOption())
     .addOption(assemblyOption())
     .addOption(jsonOption())
     .addHelpText(

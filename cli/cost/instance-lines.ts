@@ -1,6 +1,7 @@
 /** Prices EC2 instances for `picl-idp cost`, including their root volumes, metrics and public IP addresses. */
 
 import { type InstanceGroup, steadyStateInstances } from '../instance-groups.ts';
+import { addedInstances, type Loads, surplusVcpus } from './capacity.ts';
 import type { CostLine } from './lines.ts';
 import { INSTANCE_PRICES, PRICES, UNKNOWN_PRICE } from './prices.ts';
 
@@ -30,8 +31,8 @@ export function costCategoryForRole(role: string): string {
   return COST_CATEGORY_BY_ROLE[role] ?? role;
 }
 
-/** @param addedInstances the average number of instances above the group's minimum. */
-export function instanceCostLines(group: InstanceGroup, addedInstances: number): readonly CostLine[] {
+/** @param loads the share of the group's region. */
+export function instanceCostLines(group: InstanceGroup, loads: Loads): readonly CostLine[] {
   const { role, instanceType, diskGiB, monitored, publicAddress } = group;
   const price = INSTANCE_PRICES[instanceType] ?? UNKNOWN_PRICE;
   const quantity = steadyStateInstances(group);
@@ -40,7 +41,8 @@ export function instanceCostLines(group: InstanceGroup, addedInstances: number):
   const added = { group: category, what: `${instanceType} added by Auto Scaling`, assumed: true } as const;
   return [
     { group: category, what: instanceType, quantity, price },
-    ...(price === UNKNOWN_PRICE ? [] : [{ ...added, quantity: addedInstances, price }]),
+    ...(price === UNKNOWN_PRICE ? [] : [{ ...added, quantity: addedInstances(group, loads), price }]),
+    { ...added, what: 'surplus CPU credits', quantity: surplusVcpus(group, loads), price: PRICES.surplusCredits },
     { group: category, what: 'root volumes', quantity: quantity * totalDiskGiB, price: PRICES.gp3 },
     ...(monitored
       ? [{ group: category, what: 'detailed monitoring', quantity, price: PRICES.detailedMonitoring }]

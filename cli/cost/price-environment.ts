@@ -1,28 +1,29 @@
 /** Estimates an environment's monthly cost from its templates, the price table and the traffic assumptions. */
 
-import { MIXES, type TrafficMix } from '../../regions/traffic.ts';
+import type { SyncDatabase } from '../../regions/shape.ts';
+import { ASSUMPTIONS, MIXES, mixOfToday, type Population, type TrafficMix } from '../../regions/traffic.ts';
 import { type AssembledStack, resourcesOf, type StackResource, tagOf } from '../assembly.ts';
 import { type InstanceGroup, instanceGroups } from '../instance-groups.ts';
 import { isSyncStack } from '../topology/stores.ts';
 import {
-  AURORA_GB,
-  AURORA_IDLE_MILLION_IOS,
-  FREE_INTERNET_GB,
   LOG_COMPRESSION_RATIO,
   LOG_RETENTION_MONTHS,
   NAT_BYTES_PER_WRITE,
   REQUESTS_PER_SECOND_PER_BOX,
   REQUESTS_PER_SECOND_PER_WEBHEAD,
 } from './assumptions.ts';
+import { cheapestSyncDatabase, syncDatabaseBottlenecks, syncDatabaseLines } from './aurora.ts';
 import { boxBackupLines } from './backup-lines.ts';
-import { addedInstances, findBottlenecks, type Loads } from './capacity.ts';
+import { boxBottlenecks, instanceBottlenecks, type Loads } from './capacity.ts';
+import { connectionSettings, declaredBoxVolumeGib, declaredSyncDatabase } from './declared.ts';
 import { instanceCostLines } from './instance-lines.ts';
 import { type CostLine, mergeLines, monthlyCost, totalMonthlyCost } from './lines.ts';
-import { PRICES, UNKNOWN_PRICE } from './prices.ts';
+import { INTERNET_TIERS, PRICES, UNKNOWN_PRICE } from './prices.ts';
 import { FREE, NOT_PRICED, PRICED, type PricingContext } from './resource-lines.ts';
 import {
   accountsRequestRate,
   commandsGb,
+  DAYS_PER_MONTH,
   estimateTraffic,
   type Load,
   storedGb,
@@ -37,6 +38,8 @@ export interface PriceOptions extends Pick<Load, 'connectionReuse'> {
   readonly requestsPerSecond?: number;
   /** @default - today's. With `requestsPerSecond`, accounts and tokens get the 2013 mix, like the criteria's rates */
   readonly mix?: TrafficMix;
+  /** The users of today's mix. @default 'heavy' */
+  readonly population?: Population | undefined;
 }
 
 interface CostGroup {
@@ -57,6 +60,8 @@ export interface EnvironmentCost {
   readonly users: number;
   /** What is too small for this load. If there is any, the price is that of an environment that cannot serve it. */
   readonly bottlenecks: readonly string[];
+  /** A Sync database that carries this load for less than the declared one. */
+  readonly cheaperSyncDatabase: (SyncDatabase & { readonly savedDollarsAMonth: number }) | undefined;
   /** Resource types that are deliberately left out, with the reason. */
   readonly notPriced: readonly { readonly type: string; readonly count: number; readonly reason: string }[];
   /** Resource and instance types with no known price. The total excludes them. */
@@ -74,7 +79,8 @@ const BACKUP_TAG = 'picl-idp:backup';
 export function priceEnvironment(stacks: readonly AssembledStack[], options: PriceOptions = {}): EnvironmentCost {
   const groups = instanceGroups(stacks);
   const webheads = groups.filter(({ role }) => role === 'webhead');
-  const { loads, requestsPerSecond } = resolveLoads(options, webheads);
+  const resources = resourcesOf(stacks);
+  const { loads, requestsPerSecond } = resolveLoads(options, webheads, resources);
   // Each region that serves clients has one Auto Scaling group of webheads (the public API service).
   const servingRegionCount = Math.max(1, webheads.length);
   const regional = { ...loads.accounts, users: loads.accounts.users / servingRegionCount };
@@ -82,12 +88,11 @@ export function priceEnvironment(stacks: readonly AssembledStack[], options: Pri
     Webhead: estimateTraffic(regional, 'accounts'),
     Tokenserver: estimateTraffic(regional, 'tokens'),
   };
-  const resources = resourcesOf(stacks);
   const context = {
     traffic: sumTraffic(...Object.values(publicTraffic)),
     publicTraffic,
     backedUpGib: (region: string) => backedUpGib(resources, region),
-    aurora: { gb: AURORA_GB, idleMillionIos: AURORA_IDLE_MILLION_IOS },
+    idleTimeoutSeconds: connectionSettings(resources).idleTimeoutSeconds,
   };
   const isBox = groups.some(({ role }) => role === 'box');
   const traffic = sumTraffic(
@@ -95,15 +100,20 @@ export function priceEnvironment(stacks: readonly AssembledStack[], options: Pri
     estimateTraffic(loads.accounts, 'tokens'),
     ...(isBox ? [estimateTraffic(loads.sync, 'storage')] : []),
   );
-  const instanceLines = (group: InstanceGroup) =>
-    instanceCostLines(group, addedInstances(group, { ...loads, accounts: regional }));
+  const instanceLines = (group: InstanceGroup) => instanceCostLines(group, { ...loads, accounts: regional });
   const allLines = mergeLines([
     ...groups.filter((group) => !isForSync(group)).flatMap(instanceLines),
     ...resources.filter((entry) => !isForSync(entry)).flatMap((entry) => resourceLines(entry, context)),
-    ...syncLines(resources.filter(isForSync), groups.filter(isForSync).flatMap(instanceLines), loads.sync),
+    ...[
+      ...groups.filter(isForSync).flatMap(instanceLines),
+      ...syncLines(resources.filter(isForSync), loads.sync, traffic.sentGb),
+    ].map((line) => ({ ...line, group: SYNC_GROUP })),
     ...boxBackupLines(resources, storedGb(loads.sync)),
     ...publicZoneLines(resources),
-    ...trafficLines(resources, traffic, servingRegionCount),
+    ...trafficLines(resources, traffic, {
+      servingRegionCount,
+      dnsQueriesMax: dnsQueriesMax(resources, loads.accounts),
+    }),
   ]).filter(({ quantity }) => quantity > 0);
   const lines = allLines.filter(({ price }) => price !== UNKNOWN_PRICE);
   const unpricedInstances = allLines.filter(({ price }) => price === UNKNOWN_PRICE);
@@ -113,7 +123,8 @@ export function priceEnvironment(stacks: readonly AssembledStack[], options: Pri
     groups: groupLines(lines),
     requestsPerSecond,
     users: loads.accounts.users,
-    bottlenecks: findBottlenecks(groups, resources, loads),
+    bottlenecks: [...instanceBottlenecks(groups, loads), ...storageBottlenecks(resources, loads.sync)],
+    cheaperSyncDatabase: findCheaperSyncDatabase(resources, loads.sync),
     notPriced,
     unknown: [...unknown, ...unpricedInstances.map(({ what: type, quantity: count }) => ({ type, count }))],
   };
@@ -137,34 +148,66 @@ function isForSync({ stack, id }: Pick<StackResource, 'stack' | 'id'>): boolean 
   return isSyncStack(stack) || id.includes('Sync');
 }
 
-/** @param load that of all users, because one region serves them. */
+/**
+ * @param load that of all users, because one region serves them.
+ * @param otherSentGb what the other services send to the internet.
+ */
 function syncLines(
   resources: readonly StackResource[],
-  instanceLines: readonly CostLine[],
   load: Load,
-): readonly CostLine[] {
+  otherSentGb: number,
+): readonly Omit<CostLine, 'group'>[] {
   if (resources.length === 0) return [];
   const traffic = estimateTraffic(load, 'storage');
-  const aurora = { gb: storedGb(load), idleMillionIos: 0 };
-  const context = { traffic, publicTraffic: { Syncstorage: traffic }, aurora, backedUpGib: () => 0 };
-  const lines: readonly Omit<CostLine, 'group'>[] = [
-    ...instanceLines,
-    ...resources.flatMap((entry) => resourceLines(entry, context)),
-    // The account services use up the free data transfer.
-    { what: 'to the internet', quantity: traffic.sentGb, price: PRICES.toInternet, assumed: true },
+  const { idleTimeoutSeconds } = connectionSettings(resources);
+  const context = { traffic, publicTraffic: { Syncstorage: traffic }, idleTimeoutSeconds, backedUpGib: () => 0 };
+  const database = declaredSyncDatabase(resources);
+  const others = resources.filter(({ resource }) => !resource.Type.startsWith('AWS::RDS::'));
+  return [
+    ...others.flatMap((entry) => resourceLines(entry, context)),
+    ...(database ? syncDatabaseLines(database, load, database.backupDays) : []),
+    ...internetLines('to the internet', traffic.sentGb, otherSentGb),
     { what: 'between zones', quantity: traffic.crossZoneGb, price: PRICES.betweenZones, assumed: true },
   ];
-  return lines.map((line) => ({ ...line, group: SYNC_GROUP }));
+}
+
+/** @param earlierGb the data that has already filled the lower tiers. */
+function internetLines(what: string, gb: number, earlierGb = 0): readonly CostLine[] {
+  return INTERNET_TIERS.map(({ fromGb, dollars }, index) => {
+    const untilGb = INTERNET_TIERS[index + 1]?.fromGb ?? Number.POSITIVE_INFINITY;
+    const quantity = Math.max(0, Math.min(earlierGb + gb, untilGb) - Math.max(earlierGb, fromGb));
+    return { group: TRAFFIC_CATEGORY, what, quantity, price: { dollars, per: 'GB' }, assumed: true };
+  });
+}
+
+function storageBottlenecks(resources: readonly StackResource[], load: Load): readonly string[] {
+  const [database, volumeGib] = [declaredSyncDatabase(resources), declaredBoxVolumeGib(resources)];
+  if (database !== undefined) return syncDatabaseBottlenecks(database, load);
+  return volumeGib === undefined ? [] : boxBottlenecks(load, volumeGib);
+}
+
+function findCheaperSyncDatabase(
+  resources: readonly StackResource[],
+  load: Load,
+): EnvironmentCost['cheaperSyncDatabase'] {
+  const [declared, cheapest] = [declaredSyncDatabase(resources), cheapestSyncDatabase(load)];
+  if (declared === undefined || cheapest === undefined) return undefined;
+  const dollarsOf = (database: SyncDatabase) =>
+    totalMonthlyCost(syncDatabaseLines(database, load, declared.backupDays));
+  const savedDollarsAMonth = Math.round(dollarsOf(declared) - dollarsOf(cheapest));
+  return savedDollarsAMonth > 0 ? { ...cheapest, savedDollarsAMonth } : undefined;
 }
 
 /** The 2013 mix has no Sync storage, so by default the users behind a request rate sync like today's. */
-function resolveLoads(options: PriceOptions, webheads: readonly InstanceGroup[]) {
+function resolveLoads(options: PriceOptions, webheads: readonly InstanceGroup[], resources: readonly StackResource[]) {
   const { connectionReuse, requestsPerSecond = assumedRequestRate(webheads) } = options;
+  const { idleTimeoutSeconds, hasEcdsa } = connectionSettings(resources);
+  const today = options.mix ?? mixOfToday(options.population, idleTimeoutSeconds);
   const isRateOf2013 = options.users === undefined && options.requestsPerSecond !== undefined;
-  const mix = options.mix ?? (isRateOf2013 ? MIXES[2013] : MIXES.today);
+  const mix = options.mix ?? (isRateOf2013 ? MIXES[2013] : today);
   const users = options.users ?? requestsPerSecond / accountsRequestRate({ users: 1, mix });
-  const accounts = { users, mix, connectionReuse };
-  const loads: Loads = { accounts, sync: { ...accounts, mix: options.mix ?? MIXES.today } };
+  const accounts = { users, mix, connectionReuse, hasEcdsa };
+  const loads: Loads = { accounts, sync: { ...accounts, mix: today } };
   return { loads, requestsPerSecond: options.users === undefined ? requestsPerSecond : accountsRequestRate(accounts) };
 }
 
@@ -189,7 +232,7 @@ function publicZoneLines(resources: readonly StackResource[]): readonly CostLine
 function trafficLines(
   resources: readonly StackResource[],
   traffic: Traffic,
-  servingRegionCount: number,
+  { servingRegionCount, dnsQueriesMax }: { servingRegionCount: number; dnsQueriesMax: number },
 ): readonly CostLine[] {
   const types = new Set(resources.map(({ resource }) => resource.Type));
   const line = (what: string, quantity: number, price: CostLine['price']): CostLine => ({
@@ -207,17 +250,25 @@ function trafficLines(
   const natGb = (traffic.writes * NAT_BYTES_PER_WRITE) / 1e9;
   const archiveGb = traffic.logsGb * LOG_COMPRESSION_RATIO * LOG_RETENTION_MONTHS;
   return [
-    line('to the internet, beyond the free 100 GB', traffic.sentGb - FREE_INTERNET_GB, PRICES.toInternet),
-    // Queries for an alias of a load balancer are free. A box's are at most one per connection.
+    ...internetLines('to the internet, beyond the free 100 GB', traffic.sentGb),
+    // Queries for an alias of a load balancer are free. A box's are at most one per connection, and one per TTL.
     types.has(LOAD_BALANCER_TYPE)
       ? line('between zones', traffic.crossZoneGb, PRICES.betweenZones)
-      : line('DNS queries', traffic.connections / 1e6, PRICES.dnsQueries),
+      : line('DNS queries', Math.min(traffic.connections, dnsQueriesMax) / 1e6, PRICES.dnsQueries),
     line('between regions: writes and logs', betweenRegionsGb, PRICES.betweenRegions),
     ...(types.has('AWS::EC2::NatGateway') ? [line('through NAT gateways', natGb, PRICES.natTraffic)] : []),
     ...(types.has('AWS::SES::ConfigurationSet') ? [line('mails', traffic.emails / 1e6, PRICES.mails)] : []),
     ...(resources.some(isSigningKey) ? [line('KMS signatures', traffic.signatures / 1e6, PRICES.signatures)] : []),
     ...(hasLogArchive ? [line('log archive', archiveGb, PRICES.objectStore)] : []),
   ];
+}
+
+/** The queries per month if each device asks for each name whenever its TTL has passed. */
+function dnsQueriesMax(resources: readonly StackResource[], { users, mix }: Load): number {
+  const addresses = resources.filter(({ resource }) => resource.Properties?.['Type'] === 'A');
+  const ttls = addresses.flatMap(({ resource }) => Number(resource.Properties?.['TTL']) || []);
+  const perDeviceDay = ttls.reduce((sum, ttl) => sum + Math.ceil((3600 * ASSUMPTIONS.hoursRunning) / ttl), 0);
+  return ttls.length === 0 ? Number.POSITIVE_INFINITY : users * mix.devicesPerUser * DAYS_PER_MONTH * perDeviceDay;
 }
 
 /** Without a KMS signing key, keysigners sign in memory at no charge. */

@@ -18,7 +18,7 @@ export const HOURS_PER_MONTH = 730;
 export const SECONDS_PER_MONTH = HOURS_PER_MONTH * 3600;
 
 const hourly = (dollars: number): Price => ({ dollars, per: 'hour' });
-export const unverifiedHourly = (dollars: number): Price => ({ dollars, per: 'hour', recalled: true });
+const unverifiedHourly = (dollars: number): Price => ({ dollars, per: 'hour', recalled: true });
 
 /**
  * Sentinel for a type that is missing from the tables below. Such types are listed separately and excluded from totals.
@@ -63,14 +63,37 @@ export const OPENSEARCH_INSTANCE_PRICES: Readonly<Record<string, Price>> = {
 /** Aurora MySQL instance prices per vCPU by family, with Aurora Standard storage. */
 export const AURORA_VCPU_PRICES: Readonly<Record<string, number>> = { r6g: 0.13, r7g: 0.138, r8g: 0.138 };
 
+/** Aurora I/O-Optimized multiplies the price of instances and capacity units by this. */
+export const IO_OPTIMIZED_FACTOR = 1.3;
+
+/** The CPU utilization that a burstable type sustains without surplus credits. */
+export const BURSTABLE_BASELINES: Readonly<Record<string, number>> = {
+  't4g.micro': 0.1,
+  't4g.small': 0.2,
+  't4g.medium': 0.2,
+  't4g.large': 0.3,
+  't4g.xlarge': 0.4,
+  't4g.2xlarge': 0.4,
+};
+
+/** Data transfer to the internet. Each price applies from this many GB in a month, across the account. */
+export const INTERNET_TIERS = [
+  { fromGb: 100, dollars: 0.09 },
+  { fromGb: 10_340, dollars: 0.085 },
+  { fromGb: 51_300, dollars: 0.07 },
+  { fromGb: 153_700, dollars: 0.05 },
+] as const;
+
 /** Compute Savings Plans without upfront payment, from memory. They apply to EC2, and not to Aurora or OpenSearch. */
 export const SAVINGS_PLAN_DISCOUNTS = { oneYear: 0.28, threeYears: 0.5 };
 
 export const PRICES = {
-  auroraStorage: { dollars: 0.1, per: 'GB-month', recalled: true },
+  auroraStorage: { dollars: 0.1, per: 'GB-month' },
+  auroraIoOptimizedStorage: { dollars: 0.225, per: 'GB-month' },
+  auroraCapacityUnit: { dollars: 0.12, per: 'hour' },
   /** Also the price of write I/Os that are replicated to another region. */
-  auroraIo: { dollars: 0.2, per: 'million', recalled: true },
-  auroraBackup: { dollars: 0.021, per: 'GB-month', recalled: true },
+  auroraIo: { dollars: 0.2, per: 'million' },
+  auroraBackup: { dollars: 0.021, per: 'GB-month' },
   gp3: { dollars: 0.08, per: 'GB-month' },
   /** Charged for IOPS above the 3,000 that each volume includes. */
   gp3Iops: { dollars: 0.005, per: 'IOPS-month' },
@@ -114,6 +137,10 @@ export const PRICES = {
   searchVolume: { dollars: 0.122, per: 'GB-month', recalled: true },
   // S3 storage.
   objectStore: { dollars: 0.023, per: 'GB-month', recalled: true },
+  // S3 Standard-IA.
+  infrequentAccess: { dollars: 0.0125, per: 'GB-month' },
+  /** One vCPU of a t4g instance, above its baseline. */
+  surplusCredits: { dollars: 0.04, per: 'hour', recalled: true },
   // CloudWatch Logs ingestion.
   logsIn: { dollars: 0.5, per: 'GB' },
   mails: { dollars: 100, per: 'million', recalled: true },

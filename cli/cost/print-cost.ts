@@ -2,6 +2,7 @@
 
 import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/cli/options.ts';
 import { syncOf } from '../../regions/derived.ts';
+import type { Population } from '../../regions/traffic.ts';
 import { readAssembly, stacksOf } from '../assembly.ts';
 import type { TemplatesOptions } from '../options.ts';
 import { loadEnvironment } from '../project/environments.ts';
@@ -13,6 +14,7 @@ import { PRICES_REGION } from './prices.ts';
 
 export interface CostOptions extends TemplatesOptions {
   readonly users?: number;
+  readonly population?: Population;
   readonly requestsPerSecond?: number;
 }
 
@@ -48,7 +50,7 @@ export function printCost(environment: string, options: CostOptions, output: Out
 }
 
 function describeLoad({ users, requestsPerSecond }: EnvironmentCost, options: CostOptions): string {
-  const who = `${formatCount(users)} users ${options.requestsPerSecond === undefined ? "of today's Firefox" : 'in 2013'}`;
+  const who = `${formatCount(users)} users ${options.requestsPerSecond === undefined ? `of today's Firefox, ${options.population ?? 'heavy'} population` : 'in 2013'}`;
   return options.users === undefined
     ? `at an average of ${requestsPerSecond} requests per second (${who})`
     : `for ${who}`;
@@ -74,6 +76,7 @@ function toJson(cost: EnvironmentCost) {
     requestsPerSecond,
     users: Math.round(users),
     bottlenecks,
+    cheaperSyncDatabase: cost.cheaperSyncDatabase,
     groups: groups.map(({ group, dollarsAMonth: groupDollars, lines }) => ({
       group,
       dollarsAMonth: roundToCents(groupDollars),
@@ -102,6 +105,10 @@ function* textLines(
     yield `  $${formatDollars(sync.dollarsAMonth)} for Sync storage, ${verdict} its allowance of $${formatDollars(sync.budgetDollarsAMonth)}`;
     yield `  $${formatDollars(cost.dollarsAMonth - sync.dollarsAMonth)} for everything else`;
   }
+  if (cost.cheaperSyncDatabase !== undefined) {
+    const { savedDollarsAMonth, ...fields } = cost.cheaperSyncDatabase;
+    yield `At this load, these fields in sync.mysql would save $${formatCount(savedDollarsAMonth)}: ${JSON.stringify(fields)}`;
+  }
   for (const bottleneck of cost.bottlenecks) yield `TOO SMALL, so the price is too low. ${bottleneck}`;
   yield `Connection reuse: $${formatCount(connectionReuse.high)} with ${REUSED_CONNECTION_REQUESTS} requests per connection, $${formatCount(connectionReuse.none)} with one`;
   yield `Savings plans for EC2: $${formatCount(savingsPlans.oneYear)} with a one-year plan, $${formatCount(savingsPlans.threeYears)} with a three-year plan`;
@@ -117,7 +124,7 @@ function* textLines(
   yield `All prices are for ${PRICES_REGION}, regardless of the environment's regions. Most regions outside the US cost more.`;
   yield 'Not included:';
   for (const { type, count, reason } of cost.notPriced) yield `  ${count} x ${type}: ${reason}`;
-  yield '  tax, support, discounts, and surplus CPU credits of t4g instances';
+  yield '  tax, support and discounts';
   for (const { type, count } of cost.unknown)
     yield `  NO PRICE IS KNOWN for ${count} x ${type}: excluded from the total`;
 }

@@ -6,26 +6,18 @@
 
 import { NODE_TAG } from '../../lib/names.ts';
 import { asArray, asObject, type Properties, type StackResource, tagOf } from '../assembly.ts';
-import {
-  AURORA_IOS_PER_REQUEST,
-  CONNECTIONS_PER_CAPACITY_UNIT,
-  HANDSHAKE_BYTES,
-  HEALTH_CHECKERS,
-  IMAGE_GB,
-} from './assumptions.ts';
+import { CONNECTIONS_PER_CAPACITY_UNIT, HANDSHAKE_BYTES, HEALTH_CHECKERS, IMAGE_GB } from './assumptions.ts';
+import { accountsDatabaseLines, auroraInstanceLine } from './aurora.ts';
 import { backupPlanLines } from './backup-lines.ts';
-import { auroraVcpus } from './capacity.ts';
 import { costCategoryForRole } from './instance-lines.ts';
 import type { CostLine } from './lines.ts';
 import {
-  AURORA_VCPU_PRICES,
   HOURS_PER_MONTH,
   OPENSEARCH_INSTANCE_PRICES,
   PRICES,
   type Price,
   SECONDS_PER_MONTH,
   UNKNOWN_PRICE,
-  unverifiedHourly,
 } from './prices.ts';
 import { commandsGb, type Traffic } from './traffic.ts';
 
@@ -36,8 +28,8 @@ export interface PricingContext {
   readonly publicTraffic: Readonly<Record<string, Traffic>>;
   /** Total size of the backed-up volumes in a region, in GiB. */
   readonly backedUpGib: (region: string) => number;
-  /** The size of an Aurora cluster, and its monthly I/Os without requests. */
-  readonly aurora: { readonly gb: number; readonly idleMillionIos: number };
+  /** How long an idle connection stays open. */
+  readonly idleTimeoutSeconds: number;
 }
 
 type Pricer = (properties: Properties, stackResource: StackResource, context: PricingContext) => readonly CostLine[];
@@ -110,18 +102,10 @@ export const PRICED: Readonly<Record<string, Pricer>> = {
   ],
   'AWS::CloudWatch::Dashboard': () => [singleItem('monitoring', 'dashboard', PRICES.dashboard)],
   'AWS::OpenSearchService::Domain': (properties) => openSearchLines(properties),
-  'AWS::RDS::DBInstance': ({ DBInstanceClass: type }) => [
-    singleItem('Aurora MySQL', String(type), auroraPrice(String(type))),
-  ],
-  'AWS::RDS::DBCluster': ({ BackupRetentionPeriod: days }, _stackResource, { traffic, aurora }) => {
-    const usage = { group: 'Aurora MySQL', assumed: true } as const;
-    const millionIos = aurora.idleMillionIos + (traffic.requests * AURORA_IOS_PER_REQUEST) / 1e6;
-    return [
-      { ...usage, what: 'storage', quantity: aurora.gb, price: PRICES.auroraStorage },
-      { ...usage, what: 'I/O', quantity: millionIos, price: PRICES.auroraIo },
-      { ...usage, what: 'backups', quantity: Number(days) > 1 ? aurora.gb : 0, price: PRICES.auroraBackup },
-    ];
-  },
+  // These are for accounts. The Sync database is priced as a whole.
+  'AWS::RDS::DBInstance': ({ DBInstanceClass: type }) => [auroraInstanceLine(String(type))],
+  'AWS::RDS::DBCluster': ({ BackupRetentionPeriod: days }, _stackResource, { traffic }) =>
+    accountsDatabaseLines(traffic, Number(days)),
   'AWS::Backup::BackupPlan': backupPlanLines,
   'AWS::ImageBuilder::Image': () => [
     { group: 'machine images', what: 'AMI snapshot', quantity: IMAGE_GB, price: PRICES.snapshot, assumed: true },
@@ -166,6 +150,7 @@ export const FREE: readonly string[] = [
   'AWS::EC2::VPCGatewayAttachment',
   'AWS::EC2::VPCPeeringConnection',
   'AWS::ElasticLoadBalancingV2::Listener',
+  'AWS::ElasticLoadBalancingV2::ListenerCertificate',
   'AWS::ElasticLoadBalancingV2::ListenerRule',
   'AWS::ElasticLoadBalancingV2::TargetGroup',
   'AWS::Events::Rule',
@@ -214,22 +199,21 @@ function loadBalancerLines(
   ];
 }
 
-/** AWS bills the larger of new connections and processed bytes. Services keep their own connections open. */
-function capacityUnits(id: string, { traffic, publicTraffic }: PricingContext): number {
+/** AWS bills the largest of new connections, open ones and processed bytes. Services keep their own connections open. */
+function capacityUnits(id: string, { traffic, publicTraffic, idleTimeoutSeconds }: PricingContext): number {
   const role = id.replace(/Balancer.*/, '');
   const clients = publicTraffic[role];
   if (clients !== undefined) {
-    const forConnections = clients.connections / SECONDS_PER_MONTH / CONNECTIONS_PER_CAPACITY_UNIT;
-    return Math.max(forConnections, (clients.sentGb + clients.receivedGb) / HOURS_PER_MONTH);
+    const perSecond = clients.connections / SECONDS_PER_MONTH;
+    return Math.max(
+      perSecond / CONNECTIONS_PER_CAPACITY_UNIT.new,
+      (perSecond * idleTimeoutSeconds) / CONNECTIONS_PER_CAPACITY_UNIT.open,
+      (clients.sentGb + clients.receivedGb) / HOURS_PER_MONTH,
+    );
   }
   if (role === 'Keysigner' || role === 'Dbwriter') return commandsGb(traffic) / HOURS_PER_MONTH;
   // Cassandra's load balancer is only a contact point.
   return role === 'Routers' ? traffic.logsGb / HOURS_PER_MONTH : 0;
-}
-
-function auroraPrice(dbClass: string): Price {
-  const dollars = AURORA_VCPU_PRICES[dbClass.split('.')[1] ?? ''];
-  return dollars === undefined ? UNKNOWN_PRICE : unverifiedHourly(Number((dollars * auroraVcpus(dbClass)).toFixed(3)));
 }
 
 function healthCheckLines(config: Properties): readonly CostLine[] {

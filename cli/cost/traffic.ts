@@ -5,18 +5,21 @@ import {
   COMMAND_BYTES,
   CROSS_ZONE_SHARE,
   DATABASE_CROSS_ZONE_BYTES,
+  ECDSA_SAVED_BYTES,
   HANDSHAKE_BYTES,
   REUSED_CONNECTION_REQUESTS,
+  SYNC_DATABASE_TRAFFIC_RATIO,
 } from './assumptions.ts';
 import { SECONDS_PER_MONTH } from './prices.ts';
 
-const DAYS_PER_MONTH = SECONDS_PER_MONTH / 86_400;
+export const DAYS_PER_MONTH = SECONDS_PER_MONTH / 86_400;
 
 export interface Load {
   readonly users: number;
   readonly mix: TrafficMix;
   /** Replaces the mix's connection counts. With `none`, every request opens a connection. */
   readonly connectionReuse?: 'high' | 'none' | undefined;
+  readonly hasEcdsa?: boolean;
 }
 
 const NO_TRAFFIC = {
@@ -39,7 +42,7 @@ const NO_TRAFFIC = {
 /** Totals for one month. */
 export type Traffic = Readonly<typeof NO_TRAFFIC>;
 
-export function estimateTraffic({ users, mix, connectionReuse }: Load, service: PublicService): Traffic {
+export function estimateTraffic({ users, mix, connectionReuse, hasEcdsa }: Load, service: PublicService): Traffic {
   const deviceDays = users * mix.devicesPerUser * DAYS_PER_MONTH;
   const kinds = Object.entries(mix.requests).filter(([, kind]) => kind.service === service);
   const total = (each: (kind: RequestKind, name: string) => number | boolean | undefined) =>
@@ -51,9 +54,9 @@ export function estimateTraffic({ users, mix, connectionReuse }: Load, service: 
   const requestBytes = total((kind) => kind.requestBytes);
   const responseBytes = total((kind) => kind.responseBytes);
   const logBytes = total((kind) => kind.logBytes);
-  // Sync records pass through to the database, so its traffic is about that of the clients.
-  const databaseBytes =
-    service === 'storage' ? (requestBytes + responseBytes) * CROSS_ZONE_SHARE : requests * DATABASE_CROSS_ZONE_BYTES;
+  const syncDatabaseBytes = (requestBytes + responseBytes) * SYNC_DATABASE_TRAFFIC_RATIO * CROSS_ZONE_SHARE;
+  const databaseBytes = service === 'storage' ? syncDatabaseBytes : requests * DATABASE_CROSS_ZONE_BYTES;
+  const handshakeBytes = HANDSHAKE_BYTES.sent - (hasEcdsa ? ECDSA_SAVED_BYTES : 0);
   return {
     requests,
     connections,
@@ -62,7 +65,7 @@ export function estimateTraffic({ users, mix, connectionReuse }: Load, service: 
     commands: service === 'storage' ? 0 : total((kind) => kind.writes || kind.signs),
     passwordHashes: total((_, name) => name === 'login' || name === 'sign-up'),
     emails: total((kind) => kind.emails),
-    sentGb: (responseBytes + connections * HANDSHAKE_BYTES.sent) / 1e9,
+    sentGb: (responseBytes + connections * handshakeBytes) / 1e9,
     receivedGb: (requestBytes + connections * HANDSHAKE_BYTES.received) / 1e9,
     logsGb: logBytes / 1e9,
     crossZoneGb: (databaseBytes + logBytes * CROSS_ZONE_SHARE) / 1e9,

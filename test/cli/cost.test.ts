@@ -262,6 +262,30 @@ describe('a number of users', () => {
     expect(linesOf(cost, 'Sync storage')).toMatchObject({ 'to the internet': 124.17, storage: 8.64 });
   });
 
+  test('pays less for data transfer beyond 10 TB, and for Sync backups by their changes', () => {
+    const lines =
+      priceEnvironment(prod, { ...load, users: 864_000 }).groups.find(({ group }) => group === 'Sync storage')?.lines ??
+      [];
+    const of = (what: string) => lines.filter((line) => line.what === what);
+    expect(
+      of('to the internet')
+        .map(({ price }) => price.dollars)
+        .sort(),
+    ).toEqual([0.085, 0.09]);
+    // 500 uploads a second write 432 GB a day, for 34 billed days.
+    expect(of('backups')[0]?.quantity).toBeCloseTo(14_688);
+  });
+
+  test('names a cheaper Sync database, and costs less with the lighter population', () => {
+    expect(priceEnvironment(prod, { users: 1000 }).cheaperSyncDatabase).toMatchObject({
+      instanceType: 'db.serverless',
+    });
+    const [heavy, mozilla] = (['heavy', 'mozilla'] as const).map((population) =>
+      priceEnvironment(prod, { users: 50_000, population }),
+    );
+    expect(mozilla?.requestsPerSecond).toBeLessThan((heavy?.requestsPerSecond ?? 0) / 4);
+  });
+
   test('charges each load balancer only for its own traffic', () => {
     const lines = priceEnvironment(prod, load).groups.find(({ group }) => group === 'load balancers')?.lines ?? [];
     const units = lines.filter(({ what }) => what === 'capacity unit').map(({ quantity }) => quantity.toFixed(4));
@@ -271,15 +295,15 @@ describe('a number of users', () => {
 
   test('includes Sync traffic and DNS queries on a box', () =>
     expect(linesOf(priceEnvironment(dev, load), 'traffic')).toEqual({
-      [INTERNET]: 183.76,
+      [INTERNET]: 159.17,
       'DNS queries': 84.1,
       mails: 262.8,
     }));
 
   test('pays for the instances that Auto Scaling adds at the peak', () => {
-    // Six instances instead of three, for a sixth of the day.
+    // Eight instances instead of three, for a sixth of the day.
     const cost = priceEnvironment(prod, { ...load, users: 864_000 });
-    expect(linesOf(cost, 'Sync storage')).toMatchObject({ 'c7g.medium added by Auto Scaling': 13.25 });
+    expect(linesOf(cost, 'Sync storage')).toMatchObject({ 'c7g.medium added by Auto Scaling': 22.08 });
   });
 
   test('has a range by connection reuse, and savings plans that cover only EC2 instances', () => {
@@ -300,10 +324,16 @@ describe('a number of users', () => {
     expect(bottlenecks(prod, 86_400)).toEqual([]);
     expect(bottlenecks(prod, 1_728_000)).toEqual([
       'webhead: the peak needs the CPUs of 19 x c7g.large, the maximum is 9',
-      'syncstorage: the peak needs the CPUs of 11 x c7g.medium, the maximum is 9',
-      'Sync database: the peak needs 11 vCPUs, db.r7g.large has 2',
+      'syncstorage: the peak needs the CPUs of 15 x c7g.medium, the maximum is 9',
+      'Sync database: the peak needs 20 vCPUs, db.r7g.large has 2',
     ]);
     expect(bottlenecks(withoutSync(prod), 1_728_000)).toEqual([expect.stringMatching(/^webhead: /)]);
+    expect(bottlenecks(prod, 4_320_000)).toContain(
+      'Sync database: one of any size takes the uploads of 3,916,800 such users; more need further storage nodes',
+    );
+    expect(bottlenecks(dev, 86_400)).toContainEqual(
+      expect.stringMatching(/^box: the one thread of Sync storage serves 6[34],/),
+    );
     expect(bottlenecks(dev, 3000)).toEqual([]);
     expect(bottlenecks(dev, 5000)).toEqual(['box: the Sync data needs a volume of 14 GiB, volumeGiB is 10']);
   });

@@ -41,9 +41,7 @@ export function estimateCapacity(run: CapacityRun, hostCores: number | undefined
       const users = ROUND_DOWN.format((usersSent * TARGET_UTILIZATION) / limit.utilization);
       return { ...limit, users: Number(users.replaceAll(',', '')) };
     });
-  const notSent = Object.keys(mix === 'today' ? MIXES.today.requests : {}).filter(
-    (name) => !requestNames.includes(name),
-  );
+  const notSent = Object.keys(mix === '2013' ? {} : MIXES[mix].requests).filter((name) => !requestNames.includes(name));
   const verdictOf = (kind: 'errors' | 'latency') => criteria.find(({ id }) => id === criteriaOf(kind)[0]?.id)?.verdict;
   const [whyUnknown = null] = [
     verdictOf('errors') !== 'pass' && 'the run did not pass the criterion for errors',
@@ -71,7 +69,7 @@ export async function withPrice(capacity: Capacity, target: Target, log: (line: 
 /** Returns the answer as sentences, the most important first. */
 export function describeCapacity(capacity: Capacity): readonly string[] {
   const { mix, usersSent, users, whyUnknown, limits, notSent, storedGb, price } = capacity;
-  const mixText = mix === 'today' ? "today's mix" : 'the 2013 mix';
+  const mixText = { today: "today's mix", mozilla: "today's mix and Mozilla's population", 2013: 'the 2013 mix' }[mix];
   const sent = `the busiest hour of ${formatNumber(usersSent)} users`;
   if (users === null) return [`No capacity estimate: ${whyUnknown}. The run sent ${sent}, with ${mixText}.`];
   return [

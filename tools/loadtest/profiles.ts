@@ -8,7 +8,7 @@ import { readFile } from 'node:fs/promises';
 import { type Rates, SCENARIOS, type Step } from '../../app/loadtest/plan.ts';
 import { decodeText, parseUserJson } from '../../app/platform/user-json.ts';
 import { criteriaOf, type Traffic } from '../../regions/criteria.ts';
-import { MIXES, type MixName } from '../../regions/traffic.ts';
+import { MIXES, type MixName, type Population } from '../../regions/traffic.ts';
 import { USERS_AT_FULL_LOAD } from './capacity.ts';
 
 /** Selects one of the sets of required rates in regions/criteria.ts. */
@@ -130,8 +130,8 @@ function trafficModel(level: Level): Rates {
 }
 
 /** Returns today's mix in the busiest hour, in scenarios per second at scale 1. */
-function ratesOfToday(): Rates {
-  const { devicesPerUser, peakToAverage, requests } = MIXES.today;
+function ratesOfToday(name: MixName): Rates {
+  const { devicesPerUser, peakToAverage, requests } = MIXES[name];
   const deviceDaysPerSecond = (USERS_AT_FULL_LOAD * devicesPerUser * peakToAverage) / 86_400;
   return Object.fromEntries(
     Object.entries(requests).map(([name, { perDeviceDay }]) => [name, perDeviceDay * deviceDaysPerSecond]),
@@ -139,10 +139,12 @@ function ratesOfToday(): Rates {
 }
 
 /** Resolves `--mix`: `2013`, `today` or a file. The default mix has no `mix`, and a file has no `mixName`. */
-export async function chooseMix(text: string): Promise<{ mix?: Rates; mixName?: MixName }> {
+export async function chooseMix(text: string, population?: Population): Promise<{ mix?: Rates; mixName?: MixName }> {
   const name = text.trim().toLowerCase();
+  if (population !== undefined && name !== 'today') throw new Error('--population needs --mix today');
   if (name === '2013') return { mixName: name };
-  if (name === 'today') return { mixName: name, mix: ratesOfToday() };
+  const mixName = population === 'mozilla' ? population : 'today';
+  if (name === 'today') return { mixName, mix: ratesOfToday(mixName) };
   if (!existsSync(text)) throw new Error(`--mix: got "${text}", allowed: 2013, today or an existing JSON file`);
   return { mix: await readMix(text) };
 }

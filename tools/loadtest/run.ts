@@ -58,7 +58,7 @@ type Schedule = ReturnType<typeof planSteps> & {
 
 export async function runLoadTest(target: Target, options: RunOptions, context: RunContext): Promise<LoadTestResult> {
   const { profile, mix, mixName, faults } = options;
-  const isToday = mixName === 'today';
+  const isToday = mixName === 'today' || mixName === 'mozilla';
   const scale = options.scale ?? (await chooseScale(target, options));
   const [minRates, connections] = mix === undefined ? [target.minRates, planConnections(scale)] : [];
   const { steps, sliceSeconds } = planWithEnoughSamples({ ...options, scale, minRates });

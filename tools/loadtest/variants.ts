@@ -12,12 +12,14 @@ import { servingRegions, twoRegionsOf } from '../../regions/derived.ts';
 import { loadEnvironment, loadEnvironmentsWithoutImages, readEnvironments } from '../../regions/environments.ts';
 import { NO_RECORDED_IMAGES } from '../../regions/releases.ts';
 import type { Environment } from '../../regions/schema.ts';
+import { BOX_VOLUME_GIB_MAX } from '../../regions/shape.ts';
 import { MIXES } from '../../regions/traffic.ts';
 import type { Capacity } from './result.ts';
 import type { Target } from './targets/target.ts';
 
-/** The schema allows no larger volume. */
-const BOX_VOLUME_GIB = { min: 10, max: 500 };
+const BOX_VOLUME_GIB = { min: 10, max: BOX_VOLUME_GIB_MAX };
+/** Today's mixes depend on the environment's idle timeout, so the cost model derives them itself. */
+const PRICE_OPTIONS = { 2013: { mix: MIXES[2013] }, today: {}, mozilla: { population: 'mozilla' } } as const;
 
 /** Prices the target for its users. A local box is priced as an EC2 instance with as many cores. */
 export function priceUsers(target: Target, { mix, users, storedGb }: Capacity & { users: number }): Capacity['price'] {
@@ -25,7 +27,7 @@ export function priceUsers(target: Target, { mix, users, storedGb }: Capacity & 
     target.environment === undefined
       ? boxOnAws(target.hostCores ?? 1, storedGb)
       : { environment: target.environment, of: target.environment.name };
-  const { dollarsAMonth, unknown } = priceEnvironment(synthesize(environment), { users, mix: MIXES[mix] });
+  const { dollarsAMonth, unknown } = priceEnvironment(synthesize(environment), { users, ...PRICE_OPTIONS[mix] });
   if (unknown.length > 0) throw new Error(`no price is known for ${unknown.map(({ type }) => type).join(', ')}`);
   return { of, dollarsAMonth, dollarsPerThousandUsers: (1000 * dollarsAMonth) / users };
 }
@@ -38,8 +40,8 @@ function boxOnAws(cores: number, storedGb: number) {
   const volumeGiB = Math.max(BOX_VOLUME_GIB.min, boxVolumeGib(storedGb));
   if (volumeGiB > BOX_VOLUME_GIB.max)
     throw new Error(`their Sync data needs a volume of ${volumeGiB} GiB, and a box has at most ${BOX_VOLUME_GIB.max}`);
-  const environment = { ...box, shape: { oneMachine: { instanceType, volumeGiB } } };
-  return { environment, of: `${box.name} on a ${instanceType} with ${volumeGiB} GiB` };
+  const environment = { ...box, keepsData: true, shape: { oneMachine: { instanceType, volumeGiB } } };
+  return { environment, of: `${box.name} on a ${instanceType} with ${volumeGiB} GiB and backups` };
 }
 
 /**

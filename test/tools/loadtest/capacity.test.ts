@@ -72,7 +72,7 @@ describe('the capacity', () => {
   test('of a box is priced with a volume on which its Sync data can be backed up', () => {
     const price = (storedGb: number) =>
       priceUsers({ ...boxTarget(), hostCores: 2 }, { ...estimateCapacity(RUN, 2), users: 10_000, storedGb });
-    expect(price(50)?.of).toBe('dev on a c7g.large with 140 GiB');
+    expect(price(50)?.of).toBe('dev on a c7g.large with 140 GiB and backups');
     expect(() => price(200)).toThrow('needs a volume of 559 GiB, and a box has at most 500');
   });
 
