@@ -1,6 +1,6 @@
 /**
  * `npm run docs`: generates docs from the templates, the schemas and the fault-injection scenarios. `--check` only
- * verifies that they are up to date.
+ * verifies that they are up to date. `--prices` also updates the price table, which takes much longer.
  */
 
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -9,6 +9,7 @@ import { reportConfigErrors } from '../cli/report-errors.ts';
 import { DEPLOY_POLICY_FILES } from '../cli/topology/stores.ts';
 import { synthesizeWorkingTree } from '../cli/topology/synthesize-now.ts';
 import { generateDocuments } from './docs/documents.ts';
+import { PRICE_TABLE, renderPriceTable } from './docs/price-table.ts';
 import { referencePages } from './docs/reference-pages.ts';
 import { renderRegionFailuresPage } from './prove/cases-page.ts';
 
@@ -17,6 +18,9 @@ await reportConfigErrors(async () => {
     ...(await generateDocuments(synthesizeWorkingTree())),
     ...referencePages(),
     'docs/operations/region-failures.md': renderRegionFailuresPage(),
+    ...(process.argv.includes('--prices') && {
+      'docs/aws.md': readFileSync('docs/aws.md', 'utf8').replace(PRICE_TABLE, renderPriceTable),
+    }),
   };
   // A policy that no account needs is removed, because it would still name the regions of earlier environments.
   const policyFiles = [...Object.values(DEPLOY_POLICY_FILES), BOUNDARY_FILE].filter((file) => existsSync(file));

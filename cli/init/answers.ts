@@ -3,14 +3,18 @@
 import * as z from 'zod';
 import { REGIONS } from '../../regions/aws-facts.ts';
 import { type Environment, environmentSchema } from '../../regions/schema.ts';
+import { parseUserCount } from '../options.ts';
 import type { Prompt } from '../this-process.ts';
 import { type AccountOptions, askAccount } from './account.ts';
 import type { Answers, Topology } from './environment.ts';
 import { domainName, lowerCase, oneOf, Questions, splitList } from './questions.ts';
+import { ACCOUNTS_MAX, type Audience, fitsBox, fitsOneSyncNode, mostUsers } from './sizing.ts';
 
 export interface InitOptions extends AccountOptions {
   readonly name?: string | undefined;
   readonly domain?: string;
+  readonly users?: string;
+  readonly population?: string;
   readonly size?: string;
   readonly store?: string;
   readonly sync?: boolean;
@@ -57,11 +61,8 @@ export async function collectAnswers(options: InitOptions, others: readonly Envi
 }
 
 async function askTopology(questions: Questions, options: InitOptions): Promise<Topology | undefined> {
-  const size = await questions.ask('--size', options.size, {
-    text: 'Size: box (one instance), one-region or two-regions',
-    schema: oneOf('box', 'one-region', 'two-regions'),
-    fallback: 'box',
-  });
+  const audience = await checkAudience(questions, options);
+  const size = await askSize(questions, options, audience);
   const isBox = size === 'box';
   if (isBox) questions.errors.push(...errorsOnBox(options));
   const store = await questions.ask('--store', options.store ?? (isBox ? 'sqlite' : undefined), {
@@ -77,6 +78,7 @@ async function askTopology(questions: Questions, options: InitOptions): Promise<
     schema: z.stringbool({ error: 'yes or no' }),
     fallback: 'yes',
   });
+  if (sync) questions.errors.push(...errorsOnSyncNode(audience));
   const twoRegions = store === 'mysql' ? 'two regions' : 'two regions, and preferably a third for the witness';
   const wanted = size === 'two-regions' ? twoRegions : 'one region';
   const counts = size === 'two-regions' ? [2, store === 'mysql' ? 2 : 3] : [1];
@@ -89,7 +91,41 @@ async function askTopology(questions: Questions, options: InitOptions): Promise<
       .refine(([first = '']) => REGIONS[first]?.hasBudgets !== false, 'a list whose first region supports AWS Budgets'),
     fallback: size === 'two-regions' ? undefined : process.env['AWS_REGION'] || undefined,
   });
-  return size && store && regions && { size, store, sync: sync === true, regions };
+  return size && store && regions && { size, store, sync: sync === true, regions, ...audience };
+}
+
+function askSize(questions: Questions, options: InitOptions, audience: Audience) {
+  return questions.ask('--size', options.size, {
+    text: 'Size: box (one instance), one-region or two-regions',
+    schema: oneOf('box', 'one-region', 'two-regions').refine(
+      (size) => size !== 'box' || fitsBox(audience),
+      `one-region or two-regions, because a box serves at most ${formatLimit(fitsBox, audience)} such users`,
+    ),
+    fallback: fitsBox(audience) ? 'box' : 'one-region',
+  });
+}
+
+async function checkAudience(questions: Questions, options: InitOptions): Promise<Audience> {
+  const allowed = `a whole number from 1 to ${ACCOUNTS_MAX}`;
+  const count = z
+    .string()
+    .transform((text) => parseUserCount(text) ?? 0)
+    .refine((users) => users >= 1 && users <= ACCOUNTS_MAX, allowed);
+  return {
+    users: await questions.check('--users', options.users, count),
+    population: await questions.check('--population', options.population, oneOf('heavy', 'mozilla')),
+  };
+}
+
+function errorsOnSyncNode(audience: Audience): readonly string[] {
+  if (fitsOneSyncNode(audience)) return [];
+  return [
+    `--users: got ${audience.users}, allowed: up to ${formatLimit(fitsOneSyncNode, audience)}, where one Sync database ends. More need further storage nodes, which you add yourself: see docs/aws.md`,
+  ];
+}
+
+function formatLimit(fits: (audience: Audience) => boolean, { population }: Audience): string {
+  return mostUsers(fits, population).toLocaleString('en-US');
 }
 
 function errorsOnBox({ sync, operatorRoles, deployerRoles }: InitOptions): readonly string[] {

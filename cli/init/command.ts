@@ -11,8 +11,10 @@ export function initCommand(): Command {
     .argument('[name]', 'the same as --name')
     .option('--name <name>', "the environment's name (default: prod)")
     .option('--domain <domain>', 'the services run at accounts.DOMAIN and tokens.DOMAIN')
-    .option('--size <size>', 'box, one-region or two-regions (default: box)')
-    .option('--store <store>', 'cassandra or mysql; a box uses sqlite (default: cassandra)')
+    .option('--users <count>', 'size everything for this many users (default: the smallest sizes)')
+    .option('--population <name>', 'heavy, with two busy desktops each, or mozilla, with mostly one (default: heavy)')
+    .option('--size <size>', 'box, one-region or two-regions (default: the cheapest that serves the users)')
+    .option('--store <store>', 'cassandra or mysql; a box uses sqlite (default: cassandra, which costs less)')
     .option('--sync', 'include Sync storage (default)')
     .option('--no-sync', 'leave Sync storage out of a clustered environment')
     .option('--regions <regions...>', 'the primary region first; with Cassandra, a third is the witness')
@@ -32,7 +34,8 @@ export function initCommand(): Command {
       // Imported lazily to keep `--help` fast.
       if (options.estimate !== undefined) {
         const { estimate } = await import('./estimate.ts');
-        return console.log(JSON.stringify(estimate(JSON.parse(options.estimate))));
+        const { environment, audience } = JSON.parse(options.estimate);
+        return console.log(JSON.stringify(estimate(environment, audience)));
       }
       const { init } = await import('./init.ts');
       await init({ ...options, name: options.name ?? name }, console);

@@ -3,10 +3,11 @@
 import { bakingAccount } from '../../regions/derived.ts';
 import { subnetCidr } from '../../regions/network-plan.ts';
 import type { Environment, Region, TwoRegions, Zone } from '../../regions/schema.ts';
+import { type Audience, sizeBox, sizeClusters } from './sizing.ts';
 
 export type ZoneName = Pick<Zone, 'name' | 'id'>;
 
-export interface Topology {
+export interface Topology extends Audience {
   readonly size: 'box' | 'one-region' | 'two-regions';
   readonly store: 'sqlite' | 'cassandra' | 'mysql';
   readonly sync: boolean;
@@ -44,22 +45,46 @@ const NODE_HOST = 20;
 /** 10.100.0.0/16 to 10.255.0.0/16, which the samples and the usual 10.0.0.0/16 leave free. */
 const NETWORKS = Array.from({ length: 156 }, (_, index) => `10.${100 + index}.0.0/16`);
 
-// The smallest sizes that survive a zone outage, with no burstable instance in the path of a request.
-const BOX = { instanceType: 't4g.small', volumeGiB: 10 };
-const WEBHEAD = { instanceType: 'c7g.large', machinesMin: 3, machinesMax: 12 };
-const SERVICE = { instanceType: 'c7g.medium', machinesMin: 3, machinesMax: 6 };
 const LOG_ROUTERS = { instanceType: 't4g.small', machines: 2 };
-const RING = { instanceType: 'r7g.large', volumeGiB: 100, replicationFactor: 3 };
+const WITNESS = { instanceType: 'r7g.large', volumeGiB: 50 };
 const AURORA = { instanceType: 'db.r7g.large', engineVersion: '8.4.mysql_aurora.8.4.7' };
 
-export function regionNeeds({ size, store, regions }: Topology): readonly RegionNeeds[] {
-  const serving = [WEBHEAD, SERVICE, LOG_ROUTERS, ...(store === 'cassandra' ? [RING] : [])];
+export function regionNeeds(topology: Topology): readonly RegionNeeds[] {
+  const { size, store, sync, regions } = topology;
+  const { clusters, storage, ring } = sizeClusters(topology);
+  const serving = [
+    ...Object.values(clusters),
+    LOG_ROUTERS,
+    ...(sync ? [storage] : []),
+    ...(store === 'cassandra' ? [ring] : []),
+  ];
   return regions.map((region, index) => {
-    if (size === 'box') return { region, zoneCount: 1, instanceTypes: [BOX.instanceType], hasEndpoints: false };
+    if (size === 'box')
+      return { region, zoneCount: 1, instanceTypes: [sizeBox(topology).instanceType], hasEndpoints: false };
     const isWitness = index === WITNESS_INDEX;
-    const instanceTypes = (isWitness ? [RING, LOG_ROUTERS] : serving).map(({ instanceType }) => instanceType);
-    return { region, zoneCount: isWitness ? 1 : 3, instanceTypes, hasEndpoints: true };
+    const instanceTypes = new Set(
+      (isWitness ? [WITNESS, LOG_ROUTERS] : serving).map(({ instanceType }) => instanceType),
+    );
+    return { region, zoneCount: isWitness ? 1 : 3, instanceTypes: [...instanceTypes], hasEndpoints: true };
   });
+}
+
+/** Says what the choice gives up, compared with the next larger one. */
+export function describeTradeOffs(topology: Topology): string {
+  if (topology.size === 'box')
+    return 'A box has no WAF and no isolation between its services, and is down while its zone is. A lost volume loses up to a day of changes. --size one-region avoids that.';
+  const { syncDatabase } = sizeClusters(topology);
+  return [
+    topology.size === 'one-region' &&
+      'One region survives the loss of a zone, but not of the region. --size two-regions keeps accounts available then.',
+    topology.sync && 'Sync pauses while the first region is down.',
+    topology.sync &&
+      syncDatabase?.capacity &&
+      'The serverless Sync database has a small cache, and needs time to scale up.',
+    'A sudden burst of sign-ins gets 503 until the webheads have scaled out.',
+  ]
+    .filter(Boolean)
+    .join(' ');
 }
 
 /**
@@ -84,7 +109,7 @@ export function buildEnvironment(answers: Answers, others: readonly Environment[
     ...(size !== 'box' && baker !== account && { imagesAccount: baker }),
     keepsData: true,
     security: { recordSessions: true, permissionsBoundary: true, ...answers.security },
-    shape: size === 'box' ? { oneMachine: BOX } : { twoRegions: buildClusters(answers) },
+    shape: size === 'box' ? { oneMachine: sizeBox(answers) } : { twoRegions: buildClusters(answers) },
   };
 }
 
@@ -114,22 +139,26 @@ function buildRegions(answers: Answers, others: readonly Environment[]): Region[
   });
 }
 
-function buildClusters({ store, sync, regions }: Topology): TwoRegions {
+function buildClusters(topology: Topology): TwoRegions {
+  const { store, sync, regions } = topology;
+  const { clusters, ring, search, storage, syncDatabase } = sizeClusters(topology);
   const witness = regions[WITNESS_INDEX];
   const noWitness =
     store === 'cassandra' && regions.length > 1
       ? 'Sign-ups and password changes may fail while either region is down.'
       : 'Only Cassandra in two regions has a tie to break.';
   return {
-    clusters: { webhead: WEBHEAD, keysigner: SERVICE, dbwriter: SERVICE, tokenserver: SERVICE },
+    clusters,
     logRouters: LOG_ROUTERS,
     ...(store === 'mysql' && { store, mysql: AURORA }),
-    ring: RING,
-    witness: witness ? { region: witness, instanceType: RING.instanceType, volumeGiB: 50 } : { none: noWitness },
-    ...(sync && { sync: { ...SERVICE, mysql: AURORA } }),
+    ring,
+    witness: witness ? { region: witness, ...WITNESS } : { none: noWitness },
+    ...(sync && { sync: { ...storage, mysql: { ...AURORA, ...syncDatabase } } }),
     natGateways: 'one-a-zone',
-    endpointZones: 'all',
-    search: { instanceType: 't3.medium.search', machines: 3, volumeGiB: 50, daysKept: 14 },
+    endpointZones: 'two',
+    idleTimeoutSeconds: 175,
+    ecdsaCertificates: true,
+    search,
     requestsPerAddressMax: 2000,
   };
 }

@@ -9,16 +9,19 @@ import { readAssembly } from '../assembly.ts';
 import { priceEnvironment, SYNC_GROUP } from '../cost/price-environment.ts';
 import { synthesizeUnchecked } from '../topology/synthesize-unchecked.ts';
 import type { Estimate } from './environment.ts';
+import type { Audience } from './sizing.ts';
 
 /** @throws Error if the environment is invalid, does not synthesize, or has a resource without a price. */
-export function estimate(environment: unknown): Estimate {
+export function estimate(environment: unknown, audience: Audience = {}): Estimate {
   const folder = mkdtempSync(join(tmpdir(), 'picl-idp-estimate-'));
   try {
     synthesizeUnchecked(readEnvironments([environment], NO_RECORDED_IMAGES, {}), folder);
     const stacks = readAssembly(folder).filter((stack) => stack.environment !== undefined);
+    const { population } = audience;
     // An exact number would read like a limit.
-    const users = Number(priceEnvironment(stacks).users.toPrecision(1));
-    const cost = priceEnvironment(stacks, { users });
+    const users = audience.users ?? Number(priceEnvironment(stacks, { population }).users.toPrecision(1));
+    const cost = priceEnvironment(stacks, { users, population });
+    if (cost.bottlenecks.length > 0) throw new Error(`too small for ${users} users: ${cost.bottlenecks.join('; ')}`);
     if (cost.unknown.length > 0) throw new Error(`no price is known for ${cost.unknown.map(({ type }) => type)}`);
     const sync = cost.groups.find(({ group }) => group === SYNC_GROUP);
     return {

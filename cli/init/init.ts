@@ -12,11 +12,12 @@ import { isSample, loadEnvironmentsWithoutImages } from '../project/environments
 import { findDependentProject, findInstalledPackage, isClone } from '../project/root.ts';
 import { promptOnTerminal } from '../this-process.ts';
 import { collectAnswers, type InitOptions } from './answers.ts';
-import { buildEnvironment, type Estimate, withBudget } from './environment.ts';
+import { buildEnvironment, describeTradeOffs, type Estimate, withBudget } from './environment.ts';
 import { createProject, planProject } from './project.ts';
 import { chooseNames, LIST_FILE, readList, withEnvironment } from './register.ts';
 import { readRepository } from './repository.ts';
 import { conflictingSamples, declareNeverDeployed } from './samples.ts';
+import type { Audience } from './sizing.ts';
 import { environmentSource } from './source.ts';
 import { inTransaction, type Run, writeFile } from './transaction.ts';
 
@@ -31,6 +32,7 @@ export async function init(options: InitOptions, output: Output): Promise<void> 
   const own = listed.filter((other) => !isSample(other));
   const isInteractive = process.stdin.isTTY && !options.yes;
   const { answers, notes } = await collectAnswers(options, own, isInteractive ? promptOnTerminal : undefined);
+  const audience = { users: answers.users, population: answers.population };
   const draft = buildEnvironment(answers, own);
   const errors = environmentFaults([...own, draft]);
   if (errors.length > 0) throw new EnvironmentsWrong(errors);
@@ -38,7 +40,7 @@ export async function init(options: InitOptions, output: Output): Promise<void> 
 
   const written = await inTransaction(paths, async (run) => {
     if (repository) notes.push(...(await createProject(run, repository)));
-    return write(draft, { place, samples, run });
+    return write(draft, { place, samples, run, audience });
   });
   const { file, environment, cost, isListed } = written;
   for (const { name } of samples)
@@ -47,12 +49,14 @@ export async function init(options: InitOptions, output: Output): Promise<void> 
   const { name } = environment;
   const budget = totalBudgetDollars(environment);
   const next = [`git add -A && git commit -m 'Add the ${name} environment'`, `npx picl-idp deploy ${name}`];
-  if (options.json) return output.log(JSON.stringify({ file, environment, ...cost, notes, next }));
+  const tradeOffs = describeTradeOffs(answers);
+  if (options.json) return output.log(JSON.stringify({ file, environment, ...cost, tradeOffs, notes, next }));
   const dollars = (amount: number) => `$${amount.toLocaleString('en-US')}`;
   const lines = [
     `Wrote ${file}${place === 'empty' ? ', in a new project with a snapshot test and a GitHub workflow' : ''}.`,
     ...notes,
-    `${name} costs about ${dollars(cost.dollarsAMonth)} a month at ${PRICES_REGION} prices, with ${cost.users.toLocaleString('en-US')} users as an example. Its budget is ${dollars(budget)}.`,
+    `${name} costs about ${dollars(cost.dollarsAMonth)} a month at ${PRICES_REGION} prices, with ${cost.users.toLocaleString('en-US')} users${audience.users ? '' : ' as an example'}. Its budget is ${dollars(budget)}.`,
+    tradeOffs,
     `Anyone can sign up at https://${environment.accountsName}/pages/ unless you change signUp.`,
     '\nRead the file, then run:',
     ...next.map((command) => `  ${command}`),
@@ -81,15 +85,21 @@ interface WriteOptions {
   /** The samples to remove from the list. */
   readonly samples: readonly Environment[];
   readonly run: Run;
+  readonly audience: Audience;
 }
 
-async function write(draft: Environment, { place, samples, run }: WriteOptions) {
+async function write(draft: Environment, { place, samples, run, audience }: WriteOptions) {
   // Only the project's own copy of the package is sure to find the CDK.
   const piclIdp = [
     process.execPath,
     join(place === 'empty' ? findInstalledPackage('.') : PACKAGE_ROOT, 'bin/picl-idp.cjs'),
   ];
-  const priced = await run('Estimating the cost', [...piclIdp, 'init', '--estimate', JSON.stringify(draft)]);
+  const priced = await run('Estimating the cost', [
+    ...piclIdp,
+    'init',
+    '--estimate',
+    JSON.stringify({ environment: draft, audience }),
+  ]);
   const cost: Estimate = JSON.parse(priced);
   const environment = withBudget(draft, cost);
   const list = readList();

@@ -58,7 +58,7 @@ const QUERY_RESPONSES: Readonly<Record<string, () => string>> = {
     ec2List(
       'instanceTypeOfferingSet',
       Object.values(ZONE_IDS).flatMap((id) =>
-        ['t4g.small', ...(account.withoutGraviton.includes(id) ? [] : ['c7g.medium', 'c7g.large', 'r7g.large'])].map(
+        ['t4g.small', ...(account.withoutGraviton.includes(id) ? [] : ['c7g.medium', 'm7g.large', 'r7g.large'])].map(
           (type) => `<instanceType>${type}</instanceType><location>${id}</location>`,
         ),
       ),
