@@ -19,6 +19,7 @@ import { storageList } from './storage/list-benchmark.ts';
 import { mysqlStorageGrowth, mysqlStorageRead, mysqlStorageWrite } from './storage/mysql-benchmarks.ts';
 import { STORAGE_PEER_BENCHMARKS } from './storage/peer-benchmarks.ts';
 import { storageGrowth, storageRead, storageWrite } from './storage/throughput-benchmarks.ts';
+import { mysqlStorageToday } from './storage/today-benchmark.ts';
 import { synthApp, synthCold, synthValidated } from './synth-benchmarks.ts';
 import {
   tokenBrowserId,
@@ -77,6 +78,7 @@ export const BENCHMARKS: readonly Benchmark[] = [
   mysqlStorageWrite,
   mysqlStorageRead,
   mysqlStorageGrowth,
+  mysqlStorageToday,
   mysqlStorageFlood,
   ...PEER_BENCHMARKS,
   ...CASSANDRA_BENCHMARKS,

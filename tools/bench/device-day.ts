@@ -1,7 +1,5 @@
 /** Compares the CPU time that two releases of a box spend on the daily traffic of one of today's Firefoxes. */
 
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { prepareAccounts } from '../../app/loadtest/accounts.ts';
 import { createFirefoxScenarios } from '../../app/loadtest/firefox-scenarios.ts';
 import { createHttp } from '../../app/loadtest/http.ts';
@@ -9,12 +7,12 @@ import type { Scenario, Timed } from '../../app/loadtest/open-loop.ts';
 import { forEachConcurrent } from '../../app/platform/for-each-concurrent.ts';
 import { MIXES } from '../../regions/traffic.ts';
 import { descendantProcesses } from '../../test/support/processes.ts';
+import { missingBaseCheckout, readBaseCheckout } from './base-checkout.ts';
 import { type Benchmark, compareWithBaseline } from './benchmark.ts';
 import { startBox } from './box-benchmarks.ts';
 import { readCpuMs } from './cpu-time.ts';
 import type { Workbench } from './workbench.ts';
 
-const CHECKOUT_VARIABLE = 'BENCH_BASE_CHECKOUT';
 const WARM_UP_REQUESTS = 8000;
 const BUSY = { requests: 2000, inFlight: 10, rounds: 7 };
 const QUIET = { requests: 800, inFlight: 1, rounds: 3 };
@@ -28,11 +26,9 @@ export const boxDeviceDay: Benchmark = {
   name: 'box.device-day',
   targetRatio: 0.7,
   lowerIsBetter: true,
-  missing: () => (process.env[CHECKOUT_VARIABLE] ? [] : [`a checkout to compare with at ${CHECKOUT_VARIABLE}`]),
+  missing: missingBaseCheckout,
   run: async (bench) => {
-    const checkout = process.env[CHECKOUT_VARIABLE] ?? '';
-    if (!existsSync(join(checkout, 'node_modules')))
-      throw new Error(`${CHECKOUT_VARIABLE}: got "${checkout}", allowed: a checkout in which npm ci has run`);
+    const checkout = readBaseCheckout();
     const [base, ours] = await Promise.all([startWarmBox(bench, checkout), startWarmBox(bench, process.cwd())]);
     const compare = (load: typeof BUSY) =>
       compareWithBaseline(bench, {

@@ -38,6 +38,8 @@ interface ServicesOptions {
   readonly core?: number | undefined;
   /** A module to preload into each service, relative to the project root. */
   readonly preload?: string;
+  /** The checkout whose services run. @default the working tree */
+  readonly checkout?: string | undefined;
 }
 
 export interface Services {
@@ -75,7 +77,10 @@ export async function startServices(bench: Workbench, options: ServicesOptions =
     syncstorage: roles.includes('syncstorage') ? 0 : undefined,
   });
   await ensureStorageNodeSecret(dataFolder, resolveStorageNode(config, ports.syncstorage));
-  const release = buildRelease({ root: ROOT, releases: join(ROOT, 'dist') }).folder;
+  const release = buildRelease({
+    root: options.checkout ?? ROOT,
+    releases: join(options.checkout ?? ROOT, 'dist'),
+  }).folder;
   const plan = planBox(config, { ports, data: dataFolder, release, ring, mysql: options.mysql });
   // The services' temporary files are deleted with the benchmark's directory.
   const commonSettings = { TMPDIR: bench.folder, ...COMPILE_CACHE };

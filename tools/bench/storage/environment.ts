@@ -29,12 +29,14 @@ interface StorageOptions {
   readonly reportsDelay?: boolean;
   /** An empty database from `createDatabase`. @default SQLite */
   readonly mysql?: MysqlSettings | undefined;
+  /** The checkout whose service runs. @default the working tree */
+  readonly checkout?: string | undefined;
 }
 
 /** Starts a storage service with seeded users, numbered from 1. */
 export async function startStorage(
   bench: Workbench,
-  { users, recordsEach, fill, reportsDelay = false, mysql }: StorageOptions,
+  { users, recordsEach, fill, reportsDelay = false, mysql, checkout }: StorageOptions,
 ): Promise<StorageUnderTest> {
   const folder = await mkdtemp(join(bench.folder, 'storage-'));
   await createDataFolder(folder);
@@ -44,6 +46,7 @@ export async function startStorage(
   const services = await startServices(bench, {
     roles: ['syncstorage'],
     folder,
+    checkout,
     changes: mysql === undefined ? {} : serviceSettings(mysql),
     ...(reportsDelay ? { preload: LOOP_DELAY_MODULE } : {}),
   });

@@ -59,8 +59,8 @@ export async function createDatabase(
   return { STORE: 'mysql', MYSQL_URL: url, MYSQL_ROLE_SECRET: `file:${secretFile}`, ...MYSQL_DEFAULTS };
 }
 
-async function startServer(bench: Workbench): Promise<MysqlAdmin> {
+export async function startServer(bench: Workbench): Promise<MysqlAdmin & { readonly pid: number }> {
   const server = await startMysqlServer({ parent: bench.folder, migrate: false, variables: SERVER_VARIABLES });
   bench.addCleanup(server.stop);
-  return { url: server.url, login: server.logins.operator };
+  return { url: server.url, login: server.logins.operator, pid: server.pid() ?? 0 };
 }
