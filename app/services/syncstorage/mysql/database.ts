@@ -15,9 +15,9 @@ const CHUNK_BYTES = 8_388_608;
 export const LARGE_BYTES = 262_144;
 
 const DISK_BYTES = `ifnull(sum(bytes + records * ${RECORD_OVERHEAD_BYTES} + idBytes * ${ID_BYTE_COST}), 0)`;
+export const COLLECTION_BYTES = `(select ${DISK_BYTES} from collections where uid = u.uid)`;
 /** The quota usage of the user `u`. */
-export const STORED_BYTES = `(select ${DISK_BYTES} from collections where uid = u.uid)
-  + (select ${DISK_BYTES} from batches where uid = u.uid)`;
+export const STORED_BYTES = `${COLLECTION_BYTES} + (select ${DISK_BYTES} from batches where uid = u.uid)`;
 
 export interface Context {
   readonly connection: SqlConnection;

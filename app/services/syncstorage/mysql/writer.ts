@@ -1,4 +1,4 @@
-/** Writes to MySQL. An ordinary upload takes six round trips: begin, lock, read the state, records, sizes, commit. */
+/** Writes to MySQL. An upload that does more than replace one record takes six round trips: begin, lock, read the state, records, sizes, commit. */
 
 import { randomInt } from 'node:crypto';
 import { sql } from 'kysely';
@@ -10,6 +10,7 @@ import { applyBatch, growBatch, measureReplaced, type StagedChange, stageRecords
 import { reclaim } from './cleaner.ts';
 import { type Context, idsOf, LARGE_BYTES, query, withUserLock } from './database.ts';
 import { deleteRecords, type Replacement, type Write, writeRecords } from './records.ts';
+import { tryReplaceRecord } from './replace-record.ts';
 import { readWriteState, type WriteState } from './write-state.ts';
 
 export function createWriter(context: Context) {
@@ -23,7 +24,8 @@ export function createWriter(context: Context) {
       return time;
     });
   return {
-    upload: (target: Target, upload: Upload) =>
+    upload: async (target: Target, upload: Upload) =>
+      (await tryReplaceRecord(context, target, upload)) ??
       withUserLock(context, target, (transaction) => storeUpload(context, { transaction, target, upload })),
     delete: (target: Target, { ids, recordId, check }: Deletion) =>
       withUserLock(context, target, async (transaction) => {

@@ -1,0 +1,75 @@
+/**
+ * Replaces one stored record with two statements and no explicit transaction: a read, and an update that applies only
+ * if the user's row is still as it was read. Firefox uploads its tabs this way, which is half of its requests.
+ */
+
+import { CompiledQuery } from 'kysely';
+import type { Target, Upload, UploadResult } from '../ports.ts';
+import { areUploadsRevoked, bytesOnDisk, checkToken, sizeOfChanges } from '../rules.ts';
+import { ACCESS_COLUMNS, type AccessRow } from './access.ts';
+import { COLLECTION_BYTES, type Context, LARGE_BYTES, query } from './database.ts';
+
+interface StateRow extends AccessRow {
+  readonly clock: number;
+  readonly userModified: number;
+  readonly revokedAt: number;
+  readonly collectionModified: number;
+  readonly recordModified: number;
+  readonly recordBytes: number;
+  /** The quota usage, without open batches. */
+  readonly storedBytes: number;
+}
+
+/** `users` comes first, so that the update locks it first, like every other write. */
+const TABLES = `users u straight_join collections c on c.uid = u.uid and c.name = ?
+  straight_join records r on r.collection = c.number and r.id = ?`;
+
+/**
+ * @returns undefined if nothing was written, and the upload needs the user's lock
+ * @throws StorageRefused
+ */
+export async function tryReplaceRecord(
+  context: Context,
+  target: Target,
+  upload: Upload,
+): Promise<UploadResult | undefined> {
+  const { connection, quotaBytes = Number.POSITIVE_INFINITY } = context;
+  const { changes, batch, isLast } = upload;
+  const [change] = changes;
+  if (change?.payload === undefined || changes.length > 1 || batch !== undefined || !isLast) return undefined;
+  const added = sizeOfChanges(changes);
+  if (added.bytes > LARGE_BYTES) return undefined;
+  const { id, payload, sortindex = null, ttl } = change;
+  const [state] = await query<StateRow>(
+    connection.database,
+    `select ${ACCESS_COLUMNS}, ${context.clock()} as clock, u.modified as userModified, u.revokedAt,
+       c.modified as collectionModified, r.modified as recordModified, r.bytes as recordBytes, ${COLLECTION_BYTES} as storedBytes
+     from ${TABLES} where u.uid = ? and (r.expires is null or r.expires > ${context.clock()})
+       and not exists (select 1 from deletedCollections where uid = u.uid)`,
+    [target.collection, id, target.uid],
+  );
+  if (state === undefined || state.isReadOnly === 1) return undefined;
+  const mustClaim = state.owner === null && target.owner !== undefined;
+  if (mustClaim || areUploadsRevoked(target, state.revokedAt) || state.storedBytes + bytesOnDisk(added) > quotaBytes)
+    return undefined;
+  checkToken(target, state);
+  upload.check(upload.recordId === undefined ? state.collectionModified : state.recordModified);
+
+  const time = Math.max(state.clock, state.userModified + 1);
+  const expires = ttl === undefined ? null : state.clock + ttl * 100;
+  // Every other write changes the user's row, except for opening a batch, which uses quota, and for cleaning, which
+  // only frees quota and removes records.
+  const update = CompiledQuery.raw(
+    `update ${TABLES} left join batches b on b.uid = u.uid
+     set u.modified = ?, c.modified = ?, c.bytes = c.bytes + ?, r.modified = ?, r.payload = ?,
+       r.sortindex = ifnull(?, r.sortindex), r.expires = ifnull(?, r.expires)
+     where u.uid = ? and u.modified = ? and u.revokedAt = ? and u.revokedBefore = ? and b.id is null`,
+    [
+      ...[target.collection, id],
+      ...[time, time, added.bytes - state.recordBytes, time, payload, sortindex, expires],
+      ...[target.uid, state.userModified, state.revokedAt, state.revokedBefore],
+    ],
+  );
+  const { numAffectedRows } = await connection.database.executeQuery(update);
+  return numAffectedRows === 0n ? undefined : { modified: time };
+}
