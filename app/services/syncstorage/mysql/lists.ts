@@ -1,14 +1,16 @@
-/** Reads a collection's timestamp and a page of its records with one MySQL statement, by keyset pagination. */
+/** Reads a page of a collection's records by keyset pagination. Page and timestamp come from the same statement. */
 
+import { IS_READ_ONLY } from '../../../storage/mysql/session.ts';
 import type { Page, PageOptions, Position, Precondition, Selection, StoredRecord, Target } from '../ports.ts';
 import { isPastEnd } from '../rules.ts';
-import { ACCESS_COLUMNS, type AccessRow, readWithAccessCheck } from './access.ts';
+import { type AccessRow, readWithAccessCheck } from './access.ts';
 import { type Context, LARGE_BYTES, type Parameter, query } from './database.ts';
 
 /** Maximum index entries scanned per page, matching or not. A filter could otherwise skip millions. */
 const PAGE_ENTRIES = 1000;
-/** Entries scanned beyond the limit, so that a small limit does not pass expired records one round trip at a time. */
-const EXTRA_ENTRIES = 100;
+/** The minimum entries per scan, so that a small limit does not pass expired records one round trip at a time. */
+const ENTRIES_MIN = 100;
+const SHORT_LIST_ENTRIES = 32;
 const SORTS = {
   newest: { column: 'r.modified', index: 'recordsByTime', direction: 'desc', comparison: '<' },
   oldest: { column: 'r.modified', index: 'recordsByTime', direction: 'asc', comparison: '>' },
@@ -18,83 +20,122 @@ const SORTS = {
 interface PageRequest extends PageOptions {
   readonly target: Target;
   readonly selection: Selection;
-  /** Whether to load a first payload that is larger than a page. */
-  readonly allowLarge: boolean;
+  /** The number of index entries to scan. */
+  readonly entriesMax: number;
+  /** Whether each payload gets an equal share of the page, and larger ones are not loaded. */
+  readonly isShort: boolean;
 }
 
-/** An index entry. If there is none, a user still has one row, in which the entry's fields are null. */
-interface Row extends AccessRow {
+interface Summary extends AccessRow {
   readonly collectionModified: number | null;
+  /** The payload size of each entry, or 0 if it does not match. Null if they cannot exceed a page. */
+  readonly sizes: readonly number[] | null;
+}
+
+/** An index entry, or the one row that has only a summary. */
+interface Row {
+  readonly summary: Summary | null;
   readonly id: string;
   /** The sort value. */
   readonly value: number;
-  /** The entry's number in the sort order, from 1. */
-  readonly ordinal: number;
-  /** 1 if the record is unexpired and within the requested time range. */
-  readonly matches: 0 | 1;
-  /** Null if the record was not loaded. */
+  /** Null if the record is expired, or outside the requested time range. */
   readonly modified: number | null;
   readonly sortindex: number | null;
-  readonly payload: Buffer | null;
+  readonly payload: string | null;
+}
+
+interface Scan extends Summary {
+  /** Empty if `sizes` exceed a page. */
+  readonly entries: Row[];
+  /** Whether no entries follow. */
+  readonly isLast: boolean;
 }
 
 export function createPageReader(context: Context) {
   return async (target: Target, selection: Selection, options: PageOptions, check?: Precondition): Promise<Page> => {
-    const request = { target, selection, ...options, allowLarge: false };
-    let rows = await selectPage(context, request);
-    if (options.withPayloads && rows.find(({ matches }) => matches === 1)?.modified === null)
-      rows = await context.largeReads.run(() => selectPage(context, { ...request, allowLarge: true }));
-    check?.(rows[0]?.collectionModified ?? 0);
-    return toPage(
-      rows.filter(({ id }) => id !== null),
-      request,
-    );
+    const entriesMax = Math.min(PAGE_ENTRIES, Math.max(ENTRIES_MIN, options.limit));
+    const request = { target, selection, ...options, entriesMax, isShort: false };
+    const mayBeShort = options.withPayloads && selection.after === undefined;
+    const shortList = mayBeShort ? await readShortList(context, request) : undefined;
+    const scan = shortList ?? (await readFittingPage(context, request));
+    check?.(scan.collectionModified ?? 0);
+    return toPage(scan, request);
   };
 }
 
-/** Scans a covering index, sums the payload sizes in it, and loads only the records that fit in the page. */
-async function selectPage(context: Context, request: PageRequest): Promise<Row[]> {
-  const { connection, clock } = context;
-  const { target, selection, limit, withPayloads, allowLarge } = request;
+/** Most lists are a few small records, which need no sum of sizes. @returns undefined for any other list */
+async function readShortList(context: Context, request: PageRequest): Promise<Scan | undefined> {
+  const scan = await read(context, { ...request, entriesMax: SHORT_LIST_ENTRIES, isShort: true });
+  const isLoaded = scan.entries.every(({ modified, payload }) => modified === null || payload !== null);
+  return isLoaded && scan.isLast ? scan : undefined;
+}
+
+async function readFittingPage(context: Context, request: PageRequest): Promise<Scan> {
+  const readEntries = (entriesMax: number) => read(context, { ...request, entriesMax });
+  let scan = await readEntries(request.entriesMax);
+  // Each attempt scans fewer entries than the last. A third is needed only if the records have grown meanwhile.
+  for (let fitting = countFitting(scan); fitting !== undefined; fitting = countFitting(scan))
+    scan = await (fitting > 1 ? readEntries(fitting) : context.largeReads.run(() => readEntries(1)));
+  return scan;
+}
+
+/** @returns how many of the scanned entries fit in a page, or undefined if all do */
+function countFitting({ sizes }: Scan): number | undefined {
+  let bytes = 0;
+  for (const [index, size] of sizes?.entries() ?? []) {
+    bytes += size;
+    if (bytes > LARGE_BYTES) return index;
+  }
+  return undefined;
+}
+
+async function read(context: Context, request: PageRequest): Promise<Scan> {
+  return (await readWithAccessCheck(context, request.target, () => scanIndex(context, request)))[0];
+}
+
+/**
+ * Sums the payload sizes in a covering index, and loads the records if they fit in a page or only one is scanned. A
+ * window function could cut the page in the same statement, but its temporary tables cost more than a second statement.
+ * @returns nothing if the user has no row
+ */
+async function scanIndex({ connection, clock }: Context, request: PageRequest): Promise<Scan[]> {
+  const { target, selection, entriesMax, withPayloads, isShort } = request;
   const { ids, order, newer = -1, older = Number.MAX_SAFE_INTEGER } = selection;
   const { column, index, direction } = SORTS[order];
   const range = rangeOf(selection);
-  const select = () =>
-    query<Row>(
-      connection.database,
-      `with scanned as (
-       select r.id, ${column} as value, ${withPayloads ? 'r.bytes' : 0} as bytes,
-         (r.expires is null or r.expires > ${clock()}) and r.modified > ? and r.modified < ? as matches
-       from collections c straight_join records r force index (${ids === undefined ? index : 'primary'})
-       where c.uid = ? and c.name = ? and r.collection = c.number ${range.text}
-       order by ${column} ${direction}, r.id ${direction} limit ?
-     ), summed as (
-       select id, value, matches, bytes * matches as bytes, row_number() over w as ordinal,
-         sum(matches) over w as totalRecords, sum(bytes * matches) over w as totalBytes
-       from scanned window w as (order by value ${direction}, id ${direction} rows unbounded preceding)
-     )
-     select ${ACCESS_COLUMNS}, c.modified as collectionModified, e.id, e.value, e.ordinal, e.matches,
-       r.modified, r.sortindex, r.payload
-     from users u left join collections c on c.uid = u.uid and c.name = ?
-     left join summed e on e.totalBytes - e.bytes <= ${LARGE_BYTES} and e.totalRecords <= ?
-     left join records r force index (primary) on ${withPayloads} and r.collection = c.number
-       and r.id = if(e.matches and (e.totalBytes <= ${LARGE_BYTES} or (${allowLarge} and e.totalRecords = 1)), e.id, null)
-     where u.uid = ?`,
-      [
-        newer,
-        older,
-        target.uid,
-        target.collection,
-        ...range.parameters,
-        entriesFor(limit),
-        target.collection,
-        limit,
-        target.uid,
-      ],
-    );
-  const rows = await readWithAccessCheck(context, target, select);
-  // MySQL would copy the payloads to sort them.
-  return rows.sort((a, b) => a.ordinal - b.ordinal);
+  const tables = `collections c straight_join records r force index (${ids === undefined ? index : 'primary'})`;
+  const where = `where c.uid = ? and c.name = ? and r.collection = c.number ${range.text}`;
+  const whereParameters = [target.uid, target.collection, ...range.parameters];
+  const orderAndLimit = `order by ${column} ${direction}, r.id ${direction} limit ${entriesMax}`;
+  const matches = `(r.expires is null or r.expires > ${clock()}) and r.modified > ${newer} and r.modified < ${older}`;
+  const smallCollection = `c.bytes <= ${LARGE_BYTES}`;
+
+  const mustSumSizes = withPayloads && !isShort && entriesMax > 1;
+  const sizeRows = `(select if(${matches}, r.bytes, 0) as bytes from ${tables} ${where} ${orderAndLimit}) sizes`;
+  const sizes = mustSumSizes ? `if(${smallCollection}, null, (select json_arrayagg(bytes) from ${sizeRows}))` : 'null';
+  const fitsPage = mustSumSizes
+    ? `and (${smallCollection} or (select sum(bytes) from ${sizeRows}) <= ${LARGE_BYTES})`
+    : '';
+  const sizeParameters = mustSumSizes ? whereParameters : [];
+
+  // InnoDB reads every selected column of a row that it visits, so payloads come from a second look-up.
+  const fitsShare = isShort ? `and (${smallCollection} or r.bytes <= ${LARGE_BYTES / entriesMax})` : '';
+  const loaded = `left join records p force index (primary)
+    on p.collection = c.number and p.id = if(${matches} ${fitsShare}, r.id, null)`;
+  const payloadColumns = "p.sortindex, if(p.id is null, null, ifnull(convert(p.payload using utf8mb4), ''))";
+  const rows = await query<Row>(
+    connection.database,
+    `select json_object('owner', u.owner, 'revokedBefore', u.revokedBefore, 'isReadOnly', ${IS_READ_ONLY} + 0,
+         'collectionModified', c.modified, 'sizes', ${sizes}) as summary,
+       null as id, null as value, null as modified, null as sortindex, null as payload
+     from users u left join collections c on c.uid = u.uid and c.name = ? where u.uid = ?
+     union all (select null, r.id, ${column}, if(${matches}, r.modified, null), ${withPayloads ? payloadColumns : 'null, null'}
+     from ${tables} ${withPayloads ? loaded : ''} ${where} ${fitsPage} ${orderAndLimit})`,
+    [...sizeParameters, target.collection, target.uid, ...whereParameters, ...sizeParameters],
+  );
+  const summary = rows.find((row) => row.summary !== null)?.summary;
+  const found = rows.filter((row) => row.summary === null);
+  return summary ? [{ ...summary, entries: found, isLast: found.length < entriesMax }] : [];
 }
 
 /** Returns the conditions that the index can seek to. */
@@ -114,24 +155,18 @@ function rangeOf({ ids, order, newer, older, after }: Selection): { text: string
   return range;
 }
 
-function entriesFor(limit: number): number {
-  return Math.min(PAGE_ENTRIES, limit + EXTRA_ENTRIES);
-}
-
-function toPage(entries: readonly Row[], { selection, limit, withPayloads }: PageRequest): Page {
+function toPage({ entries, isLast }: Scan, { selection, limit }: PageRequest): Page {
+  const sign = selection.order === 'oldest' ? 1 : -1;
+  // SQL promises no order for a union. Ids are ASCII, so JavaScript orders them as MySQL does.
+  entries.sort((a, b) => sign * (a.value - b.value || (a.id < b.id ? -1 : 1)));
   const records: StoredRecord[] = [];
   let next: Position | undefined;
   for (const entry of entries) {
     if (isPastEnd(entry, selection)) return { records, next: undefined };
-    const { id, value, matches, modified } = entry;
-    if (matches === 1 && withPayloads && modified === null) return { records, next };
-    next = [value, id];
-    if (matches === 1) records.push(toRecord(entry));
-    if (records.length === limit || (entry.payload?.length ?? 0) > LARGE_BYTES) return { records, next };
+    next = [entry.value, entry.id];
+    const { id, modified, sortindex, payload } = entry;
+    if (modified !== null) records.push({ id, modified, sortindex, payload: payload ?? '' });
+    if (records.length === limit) return { records, next };
   }
-  return { records, next: entries.length === entriesFor(limit) ? next : undefined };
-}
-
-function toRecord({ id, modified, sortindex, payload }: Row): StoredRecord {
-  return { id, modified: modified ?? 0, sortindex, payload: payload?.toString() ?? '' };
+  return { records, next: isLast ? undefined : next };
 }

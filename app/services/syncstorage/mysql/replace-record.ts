@@ -57,8 +57,8 @@ export async function tryReplaceRecord(
 
   const time = Math.max(state.clock, state.userModified + 1);
   const expires = ttl === undefined ? null : state.clock + ttl * 100;
-  // Every other write changes the user's row, except for opening a batch, which uses quota, and for cleaning, which
-  // only frees quota and removes records.
+  // Every other write changes the user's row, with two exceptions. Opening a batch uses quota, so the update requires
+  // that no batch exists. Cleaning only frees quota and deletes records, and a deleted record fails the join.
   const update = CompiledQuery.raw(
     `update ${TABLES} left join batches b on b.uid = u.uid
      set u.modified = ?, c.modified = ?, c.bytes = c.bytes + ?, r.modified = ?, r.payload = ?,

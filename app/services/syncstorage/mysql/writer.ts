@@ -1,4 +1,4 @@
-/** Writes to MySQL. An upload that does more than replace one record takes six round trips: begin, lock, read the state, records, sizes, commit. */
+/** Writes to MySQL. An upload under the lock takes six round trips: begin, lock, read the state, records, sizes, commit. */
 
 import { randomInt } from 'node:crypto';
 import { sql } from 'kysely';

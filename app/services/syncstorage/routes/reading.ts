@@ -48,8 +48,9 @@ export function readingRoutes({ store: { users }, report }: RouteOptions): UserR
 function streamList(list: Listing, start: { first: string; readonly user: UserRequest }): Readable {
   const { slot, enqueue } = start.user;
   const push = (text: string) => {
-    slot.waitForClient(Buffer.byteLength(text));
-    if (text !== '') stream.push(text);
+    const bytes = Buffer.from(text);
+    slot.waitForClient(bytes.length);
+    if (bytes.length > 0) stream.push(bytes);
     if (list.isDone) stream.push(null);
   };
   const stream = new Readable({

@@ -2,6 +2,7 @@
 
 import { afterAll, expect, jest, test } from '@jest/globals';
 import { Kysely } from 'kysely';
+import { query } from '../../../../../app/services/syncstorage/mysql/database.ts';
 import { openMysqlRecords } from '../../../../../app/services/syncstorage/mysql/store.ts';
 import type { RecordStore } from '../../../../../app/services/syncstorage/ports.ts';
 import { SILENT } from '../../../../support/store-fixture.ts';
@@ -10,7 +11,7 @@ import { useMysqlRecords } from '../support/mysql-records.ts';
 import { NODE, type OpenService, START, serveStore } from '../support/storage-service.ts';
 import { describeProtocol } from './suite.ts';
 
-const { sql, settings, setUp } = useMysqlRecords();
+const { server, sql, settings, setUp } = useMysqlRecords();
 const clock = { ms: START };
 const openStore = (quotaBytes?: number) =>
   openMysqlRecords({
@@ -132,10 +133,77 @@ test('requests take few statements, and do not scan a large collection', async (
     ids: await statementsOf('GET', '/storage/tabs?full=1&ids=r5,r6'),
     pages: [await middle('oldest'), await middle('newest'), await middle('index')],
     upload: await statementsOf('POST', '/storage/tabs', { body }),
+    replacement: await statementsOf('POST', '/storage/tabs', { body: body.slice(0, 1) }),
     staging: await statementsOf('POST', '/storage/tabs?batch=true', { body }),
-    poll: await statementsOf('GET', '/storage/tabs?full=1&newer=1700000000.00&limit=1000'),
+    poll: await statementsOf('GET', '/storage/tabs?full=1&newer=1700000000.01&limit=1000'),
+    longPoll: await statementsOf('GET', '/storage/tabs?full=1&newer=1700000000.00&limit=1000'),
     deletion: await statementsOf('DELETE', '/storage/tabs?ids=r5,r6'),
-  }).toEqual({ info: 1, record: 1, ids: 1, pages: [2, 2, 2], upload: 6, staging: 6, poll: 1, deletion: 6 });
+  }).toEqual({
+    info: 1,
+    record: 1,
+    ids: 1,
+    pages: [2, 2, 2],
+    upload: 6,
+    replacement: 2,
+    staging: 6,
+    poll: 1,
+    longPoll: 2,
+    deletion: 6,
+  });
+});
+
+test.each([
+  ['another write', 'update collections c, users u set c.modified = c.modified + 1, u.modified = u.modified + 1', 412],
+  ['a revocation of tokens', `update users set revokedBefore = ${START + 1}`, 401],
+  ['a revocation of uploads', `update users set revokedAt = ${START / 10}`, 401],
+  ['a batch that fills the quota', `insert into batches values ('b', 1, 'forms', ${START / 10}, 1, 9800, 0)`, 403],
+])('replacing a record respects %s that commits while it waits for the lock', async (_name, change, expected) => {
+  await using cleanup = new AsyncDisposableStack();
+  const send = cleanup.adopt(await open({ quotaBytes: 10_000 }), ({ close }) => close()).user(1, { valid_at: START });
+  const first = await send('PUT', '/storage/tabs/a', { body: { payload: 'old' } });
+  const headers = { 'x-if-unmodified-since': String(first.headers['x-last-modified']) };
+  const { response } = await server()
+    .operator.database.transaction()
+    .execute(async (transaction) => {
+      await query(transaction, 'select uid from users for update');
+      const waiting = send('POST', '/storage/tabs', { body: [{ id: 'a', payload: 'new and longer' }], headers });
+      const isWaiting = "select 1 from information_schema.processlist where info like 'update users u straight_join%'";
+      await until('the update', async () => (await sql(isWaiting)).length > 0);
+      await query(transaction, change);
+      return { response: waiting };
+    });
+  expect((await response).status).toBe(expected);
+  expect(await sql('select cast(payload as char) as payload from records')).toEqual([{ payload: 'old' }]);
+});
+
+test('a list is complete and in order if its large records come first, last or alone', async () => {
+  await using cleanup = new AsyncDisposableStack();
+  const send = cleanup.adopt(await open(), ({ close }) => close()).user(1);
+  const sizes = [250_000, 20_000, ...Array(60).fill(10), 300_000, ...Array(30).fill(10), 250_000, 20_000];
+  const body = sizes.map((size, index) => ({ id: `r${100 + index}`, payload: 'x'.repeat(size) }));
+  await send('POST', '/storage/tabs', { body });
+  expect((await send('GET', '/storage/tabs?full=1&sort=oldest')).json).toMatchObject(body);
+  expect((await send('GET', '/storage/tabs?full=1&sort=newest')).json).toMatchObject(body.toReversed());
+});
+
+test('a list reads no payload that it does not return, and few statements pass its small records', async () => {
+  await using cleanup = new AsyncDisposableStack();
+  const send = cleanup.adopt(await open(), ({ close }) => close()).user(1);
+  const small = Array.from({ length: 50 }, (_, index) => ({ id: `s${index}`, payload: 'x' }));
+  await send('POST', '/storage/tabs', { body: small });
+  const ids = Array.from({ length: 10 }, (_, index) => `large${index}`);
+  for (const id of ids) await send('PUT', `/storage/tabs/${id}`, { body: { payload: 'x'.repeat(2_000_000) } });
+  const increaseOf = async (counter: string, query: string) => {
+    const read = async () => Number((await sql(`show global status like '${counter}'`))[0]?.['Value']);
+    const before = await read();
+    expect((await send('GET', `/storage/tabs?full=1&${query}`)).status).toBe(200);
+    return (await read()) - before;
+  };
+  const pagesFor = (query: string) => increaseOf('Innodb_buffer_pool_read_requests', query);
+  const onePayload = await pagesFor('ids=large0');
+  expect(await pagesFor('sort=index&older=1')).toBeLessThan(onePayload);
+  expect(await pagesFor(`ids=${ids}`)).toBeLessThan(20 * onePayload);
+  expect(await increaseOf('Questions', 'sort=oldest&limit=51')).toBeLessThan(12);
 });
 
 test('a former writer answers no read, and works again once it is the writer', async () => {
