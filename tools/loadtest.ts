@@ -26,6 +26,8 @@ const EXIT_CODES = { pass: 0, fail: 1, invalid: 2 };
 interface Options {
   readonly target?: string;
   readonly store?: string;
+  readonly https?: boolean;
+  readonly fill?: boolean;
   readonly profile: ProfileName;
   readonly for?: number;
   readonly scale?: number;
@@ -47,6 +49,8 @@ const options = new Command('npm run loadtest --')
   .addOption(
     new Option('--store <kind>', 'the database of --target box (default: sqlite)').choices(['sqlite', 'mysql']),
   )
+  .option('--https', 'send the requests to --target box over TLS')
+  .option('--fill', "first give every account of --target box a typical user's Sync data")
   .addOption(new Option('--profile <name>', 'the shape of the load').choices(Object.keys(PROFILES)).default('smoke'))
   .option('--for <duration>', "total duration, for example 30s or 5m (default: the profile's duration)", parseDuration)
   .option('--scale <share>', 'fraction of the full load to send (default: depends on the target)', parseScale)

@@ -19,7 +19,7 @@ type Actions = Partial<Record<(typeof FIREFOX_SCENARIOS)[number], (device: Devic
 
 /** Omits the storage scenarios unless every device's storage node may receive load. */
 export async function createFirefoxScenarios(
-  { accountsUrl, tokensUrl, storageHosts }: Plan & { tokensUrl: string },
+  { accountsUrl, tokensUrl, storageHosts, devicesMax = DEVICES_MAX }: Plan & { tokensUrl: string },
   { accounts, http, prepare }: { readonly accounts: Accounts; readonly http: Http; readonly prepare: Timed },
 ): Promise<Record<string, Scenario>> {
   const { client, pickAccount } = accounts;
@@ -34,7 +34,7 @@ export async function createFirefoxScenarios(
     if (hasStorage) for (const collection of ['clients', 'tabs', 'history'] as const) await device.upload(collection);
     return device;
   };
-  const byUid = new Map(Array.from({ length: DEVICES_MAX }, pickAccount).map((account) => [account.uid, account]));
+  const byUid = new Map(Array.from({ length: devicesMax }, pickAccount).map((account) => [account.uid, account]));
   const devices: Device[] = [];
   for (const waiting = [...byUid.values()]; waiting.length > 0; ) {
     const batch = waiting.splice(0, SIGN_IN_CONCURRENCY);

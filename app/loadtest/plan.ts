@@ -112,6 +112,8 @@ export interface Plan extends Endpoints {
    * @default - the token servers do not trust the test issuer
    */
   readonly issuerKey?: string | undefined;
+  /** The most devices that one process signs in for today's mix. @default 100 */
+  readonly devicesMax?: number | undefined;
   /** @default - none */
   readonly connections?: HeldConnections | undefined;
 }

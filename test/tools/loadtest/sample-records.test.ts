@@ -1,7 +1,7 @@
 /** Tests the check that keeps a server with wrong responses from getting a benchmark result. */
 
 import { expect, test } from '@jest/globals';
-import { assertSameRecords } from '../../../tools/bench/storage/records.ts';
+import { assertSameRecords } from '../../../tools/loadtest/sample-records.ts';
 
 const a = { id: 'a', payload: 'first', sortindex: 1 };
 const b = { id: 'b', payload: 'second', sortindex: 2 };

@@ -24,3 +24,18 @@ test(
   },
   RUN_MS_MAX,
 );
+
+test(
+  'a box with Sync data gets right responses over TLS',
+  async () => {
+    const load = ['--mix', 'today', '--users', '500', '--accounts', '20', '--for', '5s'];
+    const run = startLoadTest(folder, ['--target', 'box', '--https', '--fill', ...load]);
+    await run.exitCode;
+    const { target, steps, capacity } = run.result();
+    expect(target).toBe('box over HTTPS with Sync data');
+    expect(steps.flatMap((step) => step.requests).filter(({ wrong }) => wrong > 0)).toEqual([]);
+    expect(run.output).toMatch(/^[1-9]\d* of the users with Sync data were active$/m);
+    expect(capacity?.notSent).not.toContain('tabs-write');
+  },
+  RUN_MS_MAX,
+);

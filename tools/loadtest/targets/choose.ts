@@ -7,23 +7,24 @@ import { parseServiceUrl } from '../../../app/cli/options.ts';
 import { regionalName } from '../../../lib/names.ts';
 import { loadEnvironmentsWithoutImages } from '../../../regions/environments.ts';
 import { environmentTarget } from './environment.ts';
-import { boxTarget, urlTarget } from './local.ts';
+import { type BoxOptions, boxTarget, urlTarget } from './local.ts';
 import { rehearsalTarget } from './rehearsal.ts';
 import type { Target } from './target.ts';
 
-interface TargetOptions {
-  readonly store?: string;
+interface TargetOptions extends BoxOptions {
   readonly mailUrl?: string;
   readonly allowRemote: boolean;
 }
 
 /** @throws Error that lists the allowed values if `text` is not a known target. */
-export async function chooseTarget(text: string, { mailUrl, allowRemote, store }: TargetOptions): Promise<Target> {
-  if (store !== undefined && text !== 'box') throw new Error(`--store needs --target box, got "${text}"`);
+export async function chooseTarget(text: string, options: TargetOptions): Promise<Target> {
+  const { mailUrl, allowRemote } = options;
+  const boxOption = (['store', 'https', 'fill'] as const).find((name) => options[name] !== undefined);
+  if (boxOption !== undefined && text !== 'box') throw new Error(`--${boxOption} needs --target box, got "${text}"`);
   if (/^https?:$/.test(URL.parse(text)?.protocol ?? ''))
     return urlTarget(parseServiceUrl(text), { mailUrl, isAllowed: (host) => allowRemote || isDisposable(host) });
   if (mailUrl !== undefined) throw new Error(`--mail-url needs a URL as the target, got "${text}"`);
-  if (text === 'box') return boxTarget(store);
+  if (text === 'box') return boxTarget(options);
   if (text === 'rehearsal') return rehearsalTarget();
   const environments = loadEnvironmentsWithoutImages();
   const environment = environments.find(({ name }) => name === text);

@@ -15,6 +15,7 @@ import { NO_TOKEN_SERVER_PATH } from '../../../app/platform/no-token-server.ts';
 import { findMysqld } from '../../../cli/mysql/mysqld.ts';
 import { buildForStart } from '../../../cli/release/start-release.ts';
 import { cpuOfBox } from './cpu.ts';
+import { fillSyncData } from './sync-data.ts';
 import { type Program, type RunContext, type RunRequirements, seed, type Target } from './target.ts';
 
 const STDERR_CHARACTERS_MAX = 2000;
@@ -24,12 +25,26 @@ const STOP_TIMEOUT_MS = 40_000;
 const BOX_SCALE_PER_CORE = 0.01;
 /** The highest default scale. It gives every median enough samples in a minute, and more would only add seeding time. */
 const BOX_SCALE_MAX = 0.04;
+const FILLED_DEVICES_MAX = 1000;
+const SIGN_INS_PER_SECOND = 20;
 
 const explainFaultsUnsupported = () => 'only the rehearsal and environments on AWS can inject faults';
 
-export function boxTarget(store = 'sqlite'): Target {
+export interface BoxOptions {
+  /** @default sqlite */
+  readonly store?: string;
+  readonly https?: boolean;
+  /** Whether every seeded account gets a typical user's Sync data. */
+  readonly fill?: boolean;
+}
+
+export function boxTarget(options: BoxOptions = {}): Target {
+  const { store, https, fill } = options;
+  if (fill && store === 'mysql') throw new Error('--fill needs --store sqlite');
   return {
-    name: store === 'mysql' ? 'box on MySQL' : 'box',
+    name: ['box', store === 'mysql' && 'on MySQL', https && 'over HTTPS', fill && 'with Sync data']
+      .filter(Boolean)
+      .join(' '),
     topology: undefined,
     hostCores: availableParallelism(),
     hopVia: 'loopback, without a load balancer',
@@ -44,19 +59,28 @@ export function boxTarget(store = 'sqlite'): Target {
       const [dataDir, secretFile] = [join(folder, 'data'), join(folder, 'seed.json')];
       await writeFile(secretFile, JSON.stringify({ x: generateDsaPrivateKeyHex() }), { mode: 0o600 });
       const secret = `file:${secretFile}`;
+      const assignSyncData = fill ? await fillSyncData(dataDir, requirements.accounts, context) : undefined;
       context.log('starting a box');
-      const { pid, ...urls } = await startBox(dataDir, store, context);
+      // Only a box on plain HTTP can be seeded, because any other may be in production.
+      const seededBox = await startBox(dataDir, { store }, context);
       const storeProgram = localProgram('loadtest-store', context);
       await seed(storeProgram, ['--secret', secret, '--data-dir', dataDir], requirements.accounts, context);
+      if (https) await seededBox.stop();
+      const { pid, urls } = https ? await startBox(dataDir, options, context) : seededBox;
+      assignSyncData?.();
+      // With few devices, the working set would fit in the page cache.
+      const devicesMax = fill ? Math.min(requirements.accounts, FILLED_DEVICES_MAX) : undefined;
+      const trust = https ? { NODE_EXTRA_CA_CERTS: join(dataDir, 'https', 'authority.pem') } : {};
       return {
         plan: {
           ...urls,
           storageHosts: ['127.0.0.1'],
           seeded: { secret, accounts: requirements.accounts },
           issuerKey: 'well-known',
+          devicesMax,
         },
-        startupSeconds: requirements.needsStorage ? 10 : 3,
-        generators: localGenerators(requirements, context),
+        startupSeconds: requirements.needsStorage ? 10 + Math.ceil((devicesMax ?? 0) / SIGN_INS_PER_SECOND) : 3,
+        generators: localGenerators(requirements, context, trust),
         probes: [],
         instances: [],
         measureCpu: cpuOfBox(pid),
@@ -121,17 +145,23 @@ async function discoverTokenServer(accountsUrl: string): Promise<string | undefi
   }
 }
 
-function localGenerators({ processes }: RunRequirements, context: RunContext) {
+function localGenerators({ processes }: RunRequirements, context: RunContext, variables?: NodeJS.ProcessEnv) {
   const length = Math.min(processes, Math.ceil(availableParallelism() / 2));
-  return Array.from({ length }, () => ({ name: 'this host', run: localProgram('loadtest', context) }));
+  return Array.from({ length }, () => ({ name: 'this host', run: localProgram('loadtest', context, variables) }));
 }
 
 /** Spawns a bundled program from the same build that `npm start` uses, and registers a cleanup that stops it. */
-function spawnProgram(name: string, args: readonly string[], { defer, signal }: RunContext) {
+function spawnProgram(
+  name: string,
+  args: readonly string[],
+  { defer, signal }: RunContext,
+  variables?: NodeJS.ProcessEnv,
+) {
   signal.throwIfAborted();
   const program = join(buildForStart(join(import.meta.dirname, '../../..')).folder, `${name}.js`);
   const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', program, ...args], {
     stdio: ['ignore', 'pipe', 'pipe'],
+    env: { ...process.env, ...variables },
   });
   let stderr = '';
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
@@ -140,32 +170,33 @@ function spawnProgram(name: string, args: readonly string[], { defer, signal }: 
   const exitStatus = new Promise<number | string | null>((resolve) => {
     child.once('close', (code, killedBy) => resolve(code ?? killedBy)).once('error', ({ message }) => resolve(message));
   });
-  defer(async () => {
+  const stop = async () => {
     child.kill();
     const timer = setTimeout(() => child.kill('SIGKILL'), STOP_TIMEOUT_MS);
     await exitStatus;
     clearTimeout(timer);
-  });
+  };
+  defer(stop);
   const failure = async () =>
     (await exitStatus) === 0 ? undefined : new Error(`${name} exited with ${await exitStatus}: ${stderr.trim()}`);
-  return { child, lines: createInterface({ input: child.stdout }), failure };
+  return { child, lines: createInterface({ input: child.stdout }), failure, stop };
 }
 
-function localProgram(name: string, context: RunContext): Program {
+function localProgram(name: string, context: RunContext, variables?: NodeJS.ProcessEnv): Program {
   return async (args, onLine) => {
-    const { lines, failure } = spawnProgram(name, args, context);
+    const { lines, failure } = spawnProgram(name, args, context, variables);
     for await (const line of lines) onLine(line);
     const error = await failure();
     if (error !== undefined) throw error;
   };
 }
 
-async function startBox(dataDir: string, store: string, context: RunContext) {
+async function startBox(dataDir: string, { store, https }: BoxOptions, context: RunContext) {
   const storeArgs = store === 'mysql' ? ['--store', store, '--mysqld', await findMysqld()] : [];
   const portArgs = ['--port', '--mail-port', '--storage-port'].flatMap((option) => [option, '0']);
-  const { child, lines, failure } = spawnProgram(
+  const { child, lines, failure, stop } = spawnProgram(
     'box',
-    ['--data', dataDir, '--loadtest', ...portArgs, ...storeArgs],
+    ['--data', dataDir, '--loadtest', ...portArgs, ...storeArgs, ...(https ? ['--https'] : [])],
     context,
   );
   const timer = setTimeout(() => child.kill(), START_TIMEOUT_MS);
@@ -178,7 +209,7 @@ async function startBox(dataDir: string, store: string, context: RunContext) {
     // Keep draining stdout: the box logs each request, and would block on a full pipe.
     lines.close();
     child.stdout.resume();
-    return { pid: child.pid ?? 0, accountsUrl: url, mailUrl, tokensUrl };
+    return { pid: child.pid ?? 0, urls: { accountsUrl: url, mailUrl, tokensUrl }, stop };
   }
   clearTimeout(timer);
   throw (await failure()) ?? new Error(`the box was not ready within ${START_TIMEOUT_MS / 1000} s`);

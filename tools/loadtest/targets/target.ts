@@ -65,7 +65,10 @@ export type Program = (args: readonly string[], onLine: (line: string) => void) 
 
 /** A target that is set up and ready to receive load. */
 export interface RunningTarget {
-  readonly plan: Pick<Plan, 'accountsUrl' | 'tokensUrl' | 'mailUrl' | 'storageHosts' | 'seeded' | 'issuerKey'>;
+  readonly plan: Pick<
+    Plan,
+    'accountsUrl' | 'tokensUrl' | 'mailUrl' | 'storageHosts' | 'seeded' | 'issuerKey' | 'devicesMax'
+  >;
   /** The time that generators take to start and prepare. */
   readonly startupSeconds: number;
   /** One entry for each load generator process. */
