@@ -21,7 +21,6 @@ const CORES = availableParallelism();
 const BASELINE_SAMPLE_MS = 700;
 const SAMPLE_MS = 1000;
 const WARM_UP_MS = 2500;
-const ROUNDS = 9;
 const CONNECTIONS = 10;
 export const SIGN_BODY = JSON.stringify({
   publicKey: { algorithm: 'RS', n: '1'.repeat(617), e: '65537' },
@@ -77,7 +76,6 @@ async function compareWithRawRsa(
   await runLoad(WARM_UP_MS);
   const meter = createCpuMeter(services);
   const result = await compareWithBaseline(bench, {
-    rounds: ROUNDS,
     measureBaseline: () => measureTotalRate(cryptoWorkers, { kind: 'rsa', ms: bench.ms(BASELINE_SAMPLE_MS) }),
     measure: async () => checkedRate(await meter.during(() => runLoad(SAMPLE_MS))),
   });
@@ -125,7 +123,6 @@ async function compareWithBaselineServer(
   await runLoad(url, WARM_UP_MS);
   const meter = createCpuMeter(services);
   const result = await compareWithBaseline(bench, {
-    rounds: ROUNDS,
     measureBaseline: async () => checkedRate(await runLoad(baselineUrl, BASELINE_SAMPLE_MS)),
     measure: async () => checkedRate(await meter.during(() => runLoad(url, SAMPLE_MS))),
   });

@@ -14,7 +14,6 @@ const SMALL_STORE_ACCOUNTS = 1000;
 const LARGE_STORE_ACCOUNTS = 1_000_000;
 /** The number of sessions that the load signs requests with. They are spread evenly across the accounts. */
 const USABLE_SESSIONS = 1000;
-const ROUNDS = 9;
 const SAMPLE_MS = 1000;
 const CONNECTIONS = 10;
 
@@ -42,7 +41,6 @@ export const accountsGrowth: Benchmark = {
     await measureRate(smallStore);
     await measureRate(largeStore);
     const result = await compareWithBaseline(bench, {
-      rounds: ROUNDS,
       measureBaseline: () => measureRate(smallStore),
       measure: () => measureRate(largeStore),
     });

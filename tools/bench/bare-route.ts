@@ -7,8 +7,8 @@ import cluster from 'node:cluster';
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import fastify from 'fastify';
+import { COLLECTION_NAMES } from '../loadtest/sample-records.ts';
 import { handleParentRequests } from './parent-requests.ts';
-import { COLLECTION_NAMES } from './storage/records.ts';
 
 export interface BaselineServerOptions {
   /** The number of server processes. @default one per core */

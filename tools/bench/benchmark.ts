@@ -3,6 +3,8 @@
 import { median } from '../loadtest/median.ts';
 import type { Workbench } from './workbench.ts';
 
+const ROUNDS_MAX = 15;
+
 export interface BenchResult {
   readonly value: number;
   readonly unit: string;
@@ -10,6 +12,8 @@ export interface BenchResult {
   readonly baseline: number;
   /** `value` relative to `baseline`. */
   readonly ratio: number;
+  /** The ratio of each round. @default - the benchmark measures once */
+  readonly ratios?: readonly number[];
   /** Additional measurements, one per output line. */
   readonly details?: readonly string[];
   /** CPU time per request in ms, by process. */
@@ -31,32 +35,71 @@ interface ComparisonOptions {
   readonly measureBaseline: () => Promise<number>;
   /** Takes one measurement of our code. */
   readonly measure: () => Promise<number>;
-  /** The number of measurements. A smoke test (`--brief`) takes only one. */
-  readonly rounds: number;
+}
+
+interface Sample {
+  readonly value: number;
+  readonly baseline: number;
+}
+
+export interface RoundsResult extends Sample {
+  readonly ratio: number;
+  readonly ratios: readonly number[];
 }
 
 /**
  * Interleaves baseline and real measurements, so that drift in the host's speed affects both. Each measurement is
- * compared with the mean of the baselines before and after it. Returns the medians over all rounds.
+ * compared with the mean of the baselines before and after it.
  */
 export async function compareWithBaseline(
   bench: Workbench,
-  { measureBaseline, measure, rounds: fullRounds }: ComparisonOptions,
-): Promise<{ value: number; baseline: number; ratio: number }> {
-  const rounds = bench.rounds(fullRounds);
-  const samples: { value: number; baseline: number; ratio: number }[] = [];
-  let baselineBefore = await measureBaseline();
-  for (let round = 1; round <= rounds; round += 1) {
+  { measureBaseline, measure }: ComparisonOptions,
+): Promise<RoundsResult> {
+  let before = await measureBaseline();
+  return repeatRounds(bench, async () => {
     const value = await measure();
-    const baselineAfter = bench.isBrief ? baselineBefore : await measureBaseline();
-    const baseline = (baselineBefore + baselineAfter) / 2;
-    samples.push({ value, baseline, ratio: value / baseline });
-    bench.progress(`round ${round} of ${rounds}: ${(value / baseline).toFixed(2)}`);
-    baselineBefore = baselineAfter;
-  }
+    const after = bench.isBrief ? before : await measureBaseline();
+    const baseline = (before + after) / 2;
+    before = after;
+    return { value, baseline };
+  });
+}
+
+/** Repeats a round until the ratios show on which side of the target their median lies. Returns the medians. */
+export async function repeatRounds(bench: Workbench, measureRound: () => Promise<Sample>): Promise<RoundsResult> {
+  const samples: Sample[] = [];
+  const ratios: number[] = [];
+  do {
+    const sample = await measureRound();
+    samples.push(sample);
+    ratios.push(sample.value / sample.baseline);
+    bench.progress(`round ${ratios.length}: ${ratios.at(-1)?.toFixed(2)}`);
+  } while (ratios.length < bench.rounds(ROUNDS_MAX) && isInconclusive(ratios, bench.targetRatio));
   return {
     value: median(samples.map(({ value }) => value)),
     baseline: median(samples.map(({ baseline }) => baseline)),
-    ratio: median(samples.map(({ ratio }) => ratio)),
+    ratio: median(ratios),
+    ratios,
   };
+}
+
+/** Whether the 90 % interval of the ratios' median includes the target. Fewer than five ratios give no interval. */
+export function isInconclusive(ratios: readonly number[], targetRatio: number): boolean {
+  const interval = medianInterval(ratios);
+  return interval === undefined || (interval[0] <= targetRatio && targetRatio <= interval[1]);
+}
+
+/**
+ * Returns the narrowest pair of order statistics that includes the true median with a probability of at least 90 %.
+ * It assumes nothing about the distribution: each sample lies below the median with a probability of one half.
+ */
+export function medianInterval(samples: readonly number[]): readonly [number, number] | undefined {
+  const sorted = samples.toSorted((a, b) => a - b);
+  let interval: readonly [number, number] | undefined;
+  let probability = 0.5 ** sorted.length;
+  for (let below = 0, tail = probability; tail <= 0.05; below += 1, tail += probability) {
+    interval = [sorted[below] as number, sorted[sorted.length - 1 - below] as number];
+    probability *= (sorted.length - below) / (below + 1);
+  }
+  return interval;
 }

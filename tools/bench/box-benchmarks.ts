@@ -10,15 +10,14 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { createAccountsClient } from '../../app/client/client.ts';
 import { AccountsError } from '../../app/client/errors.ts';
 import { descendantProcesses } from '../../test/support/processes.ts';
-import { median } from '../loadtest/median.ts';
-import type { Benchmark } from './benchmark.ts';
+import { type Benchmark, compareWithBaseline } from './benchmark.ts';
 import { BENCH_PASSWORD, createHawkAccounts } from './hawk-accounts.ts';
 import { measureTreeMemory } from './memory.ts';
-import { manageProcess } from './processes.ts';
+import { manageProcess, timeCommand } from './processes.ts';
 import type { Workbench } from './workbench.ts';
 
 const READY_LINE = /^ready (\S+)(?: \S+)? in \d+ ms$/m;
-const STARTS = 3;
+const BARE_TIMEOUT_MS = 1000;
 const IDLE_MS = 5000;
 
 /** Memory of the idle process tree after one login. */
@@ -36,29 +35,31 @@ export const boxMemory: Benchmark = {
   },
 };
 
+/** Compares the time until `npm start` serves with the time that npm takes to start Node and load Fastify. */
 export const boxReady: Benchmark = {
   name: 'box.ready',
-  targetRatio: 3000,
+  targetRatio: 3,
   lowerIsBetter: true,
   run: async (bench) => {
-    const durationsMs: number[] = [];
-    for (let start = 0; start < bench.rounds(STARTS); start += 1) {
-      const { readyMs, stop } = await (bench.isBrief ? bench.shared(startBox) : startBox(bench));
-      durationsMs.push(readyMs);
-      if (!bench.isBrief) await stop();
-    }
-    const value = median(durationsMs);
-    return { value, baseline: 1, ratio: value, unit: 'ms' };
+    const result = await compareWithBaseline(bench, {
+      measureBaseline: () => timeCommand(bench, ['npm', 'exec', '--call', 'node --require fastify --eval 0'], {}),
+      measure: async () => {
+        const { readyMs, stop } = await (bench.isBrief ? bench.shared(startBox) : startBox(bench));
+        if (!bench.isBrief) await stop();
+        return readyMs;
+      },
+    });
+    return { ...result, unit: 'ms' };
   },
 };
 
 /**
- * Pauses the dbwriter, the keysigner and the stretcher (the password hashing process), one at a time, and reports the
- * highest API latency. A 503 counts as a response.
+ * Pauses the dbwriter, the keysigner and the stretcher (the password hashing process), one at a time, and compares the
+ * highest API latency with that of a bare timeout of one second. A 503 counts as a response.
  */
 export const boxUnavailable: Benchmark = {
   name: 'box.unavailable',
-  targetRatio: 2000,
+  targetRatio: 1.95,
   lowerIsBetter: true,
   run: async (bench) => {
     const { url, pid } = await bench.shared(startBox);
@@ -72,19 +73,22 @@ export const boxUnavailable: Benchmark = {
       () => client.putDevice(sessionToken, { id, name: 'renamed' }),
       () => client.signCertificate(sessionToken, { publicKey, durationMs: 60_000 }),
     ];
-    const durationsMs: number[] = [];
-    for (const role of ['dbwriter', 'keysigner', 'stretcher']) {
-      const roleProcesses = (await descendantProcesses(pid)).filter(({ command }) => command.includes(`/${role}.js`));
-      if (roleProcesses.length === 0) throw new Error(`npm start has no ${role} process`);
-      for (const child of roleProcesses) process.kill(child.pid, 'SIGSTOP');
-      try {
-        for (const request of requests) durationsMs.push(await measureLatency(request));
-      } finally {
-        for (const child of roleProcesses) process.kill(child.pid, 'SIGCONT');
+    const measure = async () => {
+      const durationsMs: number[] = [];
+      for (const role of ['dbwriter', 'keysigner', 'stretcher']) {
+        const roleProcesses = (await descendantProcesses(pid)).filter(({ command }) => command.includes(`/${role}.js`));
+        if (roleProcesses.length === 0) throw new Error(`npm start has no ${role} process`);
+        for (const child of roleProcesses) process.kill(child.pid, 'SIGSTOP');
+        try {
+          for (const request of requests) durationsMs.push(await measureLatency(request));
+        } finally {
+          for (const child of roleProcesses) process.kill(child.pid, 'SIGCONT');
+        }
       }
-    }
-    const value = Math.max(...durationsMs);
-    return { value, baseline: 1, ratio: value, unit: 'ms' };
+      return Math.max(...durationsMs);
+    };
+    const measureBaseline = () => measureLatency(() => wait(bench.ms(BARE_TIMEOUT_MS)));
+    return { ...(await compareWithBaseline(bench, { measureBaseline, measure })), unit: 'ms' };
   },
 };
 

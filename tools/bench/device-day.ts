@@ -14,8 +14,8 @@ import { readCpuMs } from './cpu-time.ts';
 import type { Workbench } from './workbench.ts';
 
 const WARM_UP_REQUESTS = 8000;
-const BUSY = { requests: 2000, inFlight: 10, rounds: 7 };
-const QUIET = { requests: 800, inFlight: 1, rounds: 3 };
+const BUSY = { requests: 2000, inFlight: 10 };
+const QUIET = { requests: 800, inFlight: 1 };
 const untimed: Timed = (_name, request) => request();
 
 /**
@@ -32,7 +32,6 @@ export const boxDeviceDay: Benchmark = {
     const [base, ours] = await Promise.all([startWarmBox(bench, checkout), startWarmBox(bench, process.cwd())]);
     const compare = (load: typeof BUSY) =>
       compareWithBaseline(bench, {
-        ...load,
         measureBaseline: () => base.measure(load),
         measure: () => ours.measure(load),
       });

@@ -28,6 +28,8 @@ export interface Load {
 export interface PresignedRequest {
   /** Raw header lines, each ending in CRLF. */
   readonly headers: string;
+  /** @default the load's `method` */
+  readonly method?: Load['method'];
   /** @default the load's `path` */
   readonly path?: string;
   readonly body?: string;
@@ -56,11 +58,12 @@ async function runLoad(load: Load): Promise<LoadReport> {
   const nextRequest = () => {
     const signer = signers[requestCount % signers.length];
     requestCount += 1;
-    const { headers = '', path = load.path, body = load.body } = load.ready?.[requestCount % load.ready.length] ?? {};
+    const presigned = load.ready?.[requestCount % load.ready.length];
+    const { headers = '', method = load.method, path = load.path, body = load.body } = presigned ?? {};
     const authHeaders = signer === undefined ? headers : hawkHeader(signer);
     const contentHeaders =
       body === undefined ? '' : `content-type: ${CONTENT_TYPE}\r\ncontent-length: ${Buffer.byteLength(body)}\r\n`;
-    return `${load.method} ${path} HTTP/1.1\r\nhost: ${hostname}:${port}\r\n${authHeaders}${contentHeaders}\r\n${body ?? ''}`;
+    return `${method} ${path} HTTP/1.1\r\nhost: ${hostname}:${port}\r\n${authHeaders}${contentHeaders}\r\n${body ?? ''}`;
   };
   const hawkHeader = ({ id, key }: (typeof signers)[number]) => {
     const ts = Math.floor(Date.now() / 1000);

@@ -17,7 +17,6 @@ const BASELINE_SAMPLE_MS = 700;
 const SAMPLE_MS = 1000;
 const WARM_UP_MS = 2500;
 const CONNECTIONS = 8;
-const ROUNDS = 9;
 
 /**
  * A full batch of signature requests, as sent under heavy load. The benchmark does not check the individual results.
@@ -64,7 +63,6 @@ export const keysignerSign: Benchmark = {
     await runLoad(WARM_UP_MS);
     const meter = createCpuMeter(services);
     const result = await compareWithBaseline(bench, {
-      rounds: ROUNDS,
       measureBaseline: async () =>
         (await cryptoWorker.run({ kind: 'rsa', ms: bench.ms(BASELINE_SAMPLE_MS) })).perSecond,
       measure: async () => checkedRate(await meter.during(() => runLoad(SAMPLE_MS))),

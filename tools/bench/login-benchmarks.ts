@@ -2,8 +2,7 @@
 
 import { availableParallelism } from 'node:os';
 import { deriveCredentials } from '../../app/client/onepw.ts';
-import { median } from '../loadtest/median.ts';
-import { type Benchmark, compareWithBaseline } from './benchmark.ts';
+import { type Benchmark, compareWithBaseline, repeatRounds } from './benchmark.ts';
 import { createCpuMeter } from './cpu-time.ts';
 import { BENCH_PASSWORD, createHawkAccounts, createLoadAccounts, type HawkAccount } from './hawk-accounts.ts';
 import { startServices } from './services.ts';
@@ -13,15 +12,12 @@ const CORES = availableParallelism();
 const WARM_UP_MS = 2500;
 const LOGIN_BASELINE_MS = 5000;
 const LOGIN_LOAD_MS = 20_000;
-const LOGIN_ROUNDS = 2;
 
 const CPU_SAMPLE_MS = 2000;
-const CPU_ROUNDS = 5;
 
 const FLOOD_LOGINS = 200;
 /** The benchmark fails unless every login gets a response within this time. */
 const FLOOD_TIMEOUT_MS = 30_000;
-const FLOOD_ROUNDS = 3;
 const CONNECTIONS = 10;
 const POLLS_PER_SECOND = 200;
 const FLOOD_POLL_MS = 8000;
@@ -41,7 +37,6 @@ export const login: Benchmark = {
     const scryptWork = { kind: 'scrypt', ms: bench.ms(LOGIN_BASELINE_MS), inFlight: 2 * CORES } as const;
     const meter = createCpuMeter(services);
     const result = await compareWithBaseline(bench, {
-      rounds: LOGIN_ROUNDS,
       measureBaseline: async () => (await cryptoWorker.run(scryptWork)).perSecond,
       measure: async () => checkedRate(await meter.during(() => runLoad(LOGIN_LOAD_MS))),
     });
@@ -64,7 +59,6 @@ export const loginCpu: Benchmark = {
     await runLoad(WARM_UP_MS);
     const allRoundsMeter = createCpuMeter(services);
     const result = await compareWithBaseline(bench, {
-      rounds: CPU_ROUNDS,
       measureBaseline: async () =>
         (await cryptoWorker.run({ kind: 'scrypt', ms: bench.ms(CPU_SAMPLE_MS), inFlight: CORES })).cpuMs,
       measure: async () => {
@@ -114,21 +108,16 @@ export const loginFlood: Benchmark = {
     await floodGenerator.run({ ...loginRequest, connections: 2 * CORES, ms: bench.ms(WARM_UP_MS) });
     await poll(WARM_UP_MS);
     const loginCount = bench.count(FLOOD_LOGINS);
-    const idleP99s: number[] = [];
-    const floodedP99s: number[] = [];
-    for (let round = 0; round < bench.rounds(FLOOD_ROUNDS); round += 1) {
-      idleP99s.push((await poll(FLOOD_POLL_MS)).p99);
-      const [{ statuses }, { p99 }] = await Promise.all([
+    const result = await repeatRounds(bench, async () => {
+      const idle = await poll(FLOOD_POLL_MS);
+      const [{ statuses }, flooded] = await Promise.all([
         floodGenerator.run({ ...loginRequest, connections: loginCount, ms: FLOOD_TIMEOUT_MS, once: true }),
         poll(FLOOD_POLL_MS),
       ]);
       expectOkOrShed(statuses, loginCount);
-      floodedP99s.push(p99);
-      bench.progress(`p99 idle ${idleP99s.at(-1)} ms, flooded ${p99} ms; logins: ${JSON.stringify(statuses)}`);
-    }
-    const value = median(floodedP99s);
-    const baseline = median(idleP99s);
-    return { value, baseline, ratio: value / baseline, unit: 'ms p99' };
+      return { value: flooded.p99, baseline: idle.p99 };
+    });
+    return { ...result, unit: 'ms p99' };
   },
 };
 

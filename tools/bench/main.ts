@@ -35,7 +35,11 @@ const {
       .choices(Object.keys(ROUTE_LAYERS))
       .conflicts(['row', 'json']),
   )
-  .option('--rounds <count>', 'take at most this many measurements per row, which is faster but noisier', parseRounds)
+  .option(
+    '--rounds <count>',
+    'take at most this many rounds per row; fewer than 5 are always inconclusive',
+    parseRounds,
+  )
   .option('--brief', 'smoke test: run each row briefly, without checking its target', false)
   .addHelpText('after', '\nExits with 1 if a row could not be measured. A missed target does not affect the exit code.')
   .parse()

@@ -6,13 +6,10 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Browser, Page } from 'playwright-core';
 import { EXECUTABLE, startBrowser } from '../../test/support/browser.ts';
-import { median } from '../loadtest/median.ts';
-import type { Benchmark } from './benchmark.ts';
+import { type Benchmark, compareWithBaseline } from './benchmark.ts';
 import { startServices } from './services.ts';
 import type { Workbench } from './workbench.ts';
 
-const ROUNDS = 15;
-const BARE_ROUNDS = 7;
 const BARE_PAGE = `<!doctype html><link rel="icon" href="data:,"><form id="sign-in"><input name="email"></form>
 <script>document.forms[0].email.focus()</script>`;
 const missing = () => (existsSync(EXECUTABLE) ? [] : [`a browser: ${EXECUTABLE}`]);
@@ -24,30 +21,26 @@ export const pagesSize: Benchmark = {
   lowerIsBetter: true,
   missing,
   run: async (bench) => {
-    const [responses = []] = await measureColdLoads(bench, { rounds: 1, open: measureTransferSizes });
+    const responses = await measureColdLoad(bench, measureTransferSizes);
     const value = responses.reduce((sum, { bytes }) => sum + bytes, 0) / 1000;
     const details = responses.map(({ path, bytes }) => `${path}: ${(bytes / 1000).toFixed(1)} kB`);
     return { value, baseline: 1, ratio: value, unit: 'kB', details };
   },
 };
 
-/** The time from the first byte until the page's script has run and the first field has focus. */
+/** The time from the first byte until the first field has focus, against a page with one field and no resources. */
 export const pagesReady: Benchmark = {
   name: 'pages.ready',
-  targetRatio: 150,
+  targetRatio: 1.5,
   lowerIsBetter: true,
   missing,
   run: async (bench) => {
-    const times = await measureColdLoads(bench, { rounds: bench.rounds(ROUNDS), open: measureReadyMs });
-    const value = median(times);
     const bareUrl = await serveBarePage(bench);
-    const open = (page: Page) => measureReadyMs(page, bareUrl);
-    const bareMs = median(await measureColdLoads(bench, { rounds: bench.rounds(BARE_ROUNDS), open }));
-    const details = [
-      `slowest of ${times.length}: ${Math.max(...times).toFixed(1)} ms`,
-      `a page with one field and no resources: ${bareMs.toFixed(1)} ms`,
-    ];
-    return { value, baseline: 1, ratio: value, unit: 'ms', details };
+    const result = await compareWithBaseline(bench, {
+      measureBaseline: () => measureColdLoad(bench, (page) => measureReadyMs(page, bareUrl)),
+      measure: () => measureColdLoad(bench, measureReadyMs),
+    });
+    return { ...result, unit: 'ms' };
   },
 };
 
@@ -59,20 +52,14 @@ async function serveBarePage(bench: Workbench): Promise<string> {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
 }
 
-/** Opens the page `rounds` times, each in a fresh browser context. @returns each round's measurement */
-async function measureColdLoads<Sample>(
+/** Runs one measurement in a fresh browser context. */
+async function measureColdLoad<Sample>(
   bench: Workbench,
-  { rounds, open }: { readonly rounds: number; readonly open: (page: Page, url: string) => Promise<Sample> },
-): Promise<Sample[]> {
+  open: (page: Page, url: string) => Promise<Sample>,
+): Promise<Sample> {
   const services = await bench.shared(startServices);
-  const browser = await bench.shared(openBrowser);
-  const samples: Sample[] = [];
-  for (let round = 0; round < rounds; round += 1) {
-    const context = await browser.newContext();
-    samples.push(await open(await context.newPage(), `${services.url('webhead')}/pages/`));
-    await context.close();
-  }
-  return samples;
+  await using context = await (await bench.shared(openBrowser)).newContext();
+  return await open(await context.newPage(), `${services.url('webhead')}/pages/`);
 }
 
 async function openBrowser(bench: Workbench): Promise<Browser> {

@@ -1,7 +1,7 @@
 /** Runs one benchmark and formats its result for `--json` and for the terminal. */
 
 import { explain } from '../../app/cli/explain.ts';
-import type { Benchmark, BenchResult } from './benchmark.ts';
+import { type Benchmark, type BenchResult, isInconclusive, medianInterval } from './benchmark.ts';
 import { type WorkbenchOptions, withWorkbench } from './workbench.ts';
 
 /** The terminal output omits processes that use less CPU time per request than this. */
@@ -20,6 +20,10 @@ export interface BenchmarkReport {
   readonly bar: number;
   /** `null` in a smoke test (`--brief`), which does not check targets. */
   readonly pass: boolean | null;
+  /** The ratio of each round. Missing if the benchmark measures once. */
+  readonly ratios?: readonly number[];
+  /** Whether the 90 % interval of `ratio` includes the target, so that `pass` may differ in the next run. */
+  readonly inconclusive?: boolean;
   readonly details: readonly string[];
   /** CPU time per request in ms, by process. */
   readonly processorMs?: BenchResult['cpuMsPerRequest'];
@@ -30,7 +34,8 @@ export interface BenchmarkReport {
 export async function runBenchmark(benchmark: Benchmark, options: WorkbenchOptions): Promise<BenchmarkReport> {
   const { name, targetRatio, lowerIsBetter = false } = benchmark;
   try {
-    const { value, unit, baseline, ratio, details = [], cpuMsPerRequest } = await withWorkbench(options, benchmark.run);
+    const measured = await withWorkbench({ ...options, targetRatio }, benchmark.run);
+    const { value, unit, baseline, ratio, ratios, details = [], cpuMsPerRequest } = measured;
     if (!Number.isFinite(ratio)) throw new Error(`a ratio must be a number, got ${value} / ${baseline}`);
     const pass = lowerIsBetter ? ratio <= targetRatio : ratio >= targetRatio;
     const result = {
@@ -41,6 +46,7 @@ export async function runBenchmark(benchmark: Benchmark, options: WorkbenchOptio
       bar: targetRatio,
       pass: options.isBrief ? null : pass,
       details,
+      ...(ratios && { ratios, inconclusive: isInconclusive(ratios, targetRatio) }),
     };
     return { name, ...result, ...(cpuMsPerRequest === undefined ? {} : { processorMs: cpuMsPerRequest }) };
   } catch (error) {
@@ -75,12 +81,15 @@ export function formatResult(
     `baseline ${baseline?.toFixed(1)}`.padEnd(18),
     `ratio ${ratio?.toFixed(2)}`,
   ];
-  const verdict = pass === null ? 'not checked' : pass ? 'pass' : 'MISSED';
+  const outcome = report.inconclusive ? 'INCONCLUSIVE' : pass ? 'pass' : 'MISSED';
+  const verdict = pass === null ? 'not checked' : outcome;
+  const interval = medianInterval(report.ratios ?? [])?.map((bound) => bound.toFixed(2));
   const processes = Object.entries(cpuMsPerRequest)
     .filter(([, ms]) => ms >= MIN_CPU_MS)
     .map(([process, ms]) => `${process} ${ms.toFixed(2)} ms`);
   return [
     `${columns.join(' ')}  target ${lowerIsBetter ? '<=' : '>='} ${targetRatio}  ${verdict}`,
+    ...(interval ? [`  90 % interval: ${interval.join(' to ')}, over ${report.ratios?.length} rounds`] : []),
     ...details.map((line) => `  ${line}`),
     ...(processes.length === 0 ? [] : [`  CPU time per request: ${processes.join(', ')}`]),
   ];

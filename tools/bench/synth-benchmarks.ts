@@ -9,7 +9,6 @@ import { type Benchmark, type BenchResult, compareWithBaseline } from './benchma
 import { timeCommand } from './processes.ts';
 import type { Workbench } from './workbench.ts';
 
-const ROUNDS = 7;
 /** The app bundle that `bin/launch.cjs` builds. */
 const BUNDLE = '.build/idp.cjs';
 /** The compile cache that the launcher uses. It applies to both the bundle and the baseline. */
@@ -37,7 +36,6 @@ export const synthApp: Benchmark = {
     // Builds the bundle and the release, and warms the compile cache.
     if (!bench.isBrief || !existsSync(BUNDLE)) await synthesize(bench, WITHOUT_VALIDATION);
     const result = await compareWithBaseline(bench, {
-      rounds: ROUNDS,
       measureBaseline: () => timeCommand(bench, [process.execPath, '--eval', LOAD_LIBRARY_SCRIPT], COMPILE_CACHE),
       measure: async () => {
         await rm(assembly, { recursive: true, force: true });
@@ -75,7 +73,6 @@ const synthesizeBriefly = (bench: Workbench) => timeSynth(bench, WITHOUT_VALIDAT
 
 async function timeSynth(bench: Workbench, environment: Readonly<Record<string, string>>): Promise<BenchResult> {
   const result = await compareWithBaseline(bench, {
-    rounds: ROUNDS,
     measureBaseline: () => timeCommand(bench, ['npx', 'cdk', '--version'], {}),
     measure: () => synthesize(bench, environment),
   });

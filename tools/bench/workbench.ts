@@ -19,12 +19,14 @@ export interface Workbench {
   readonly folder: string;
   /** True in a brief run, whose measurements are meaningless. */
   readonly isBrief: boolean;
+  /** Rounds continue until their ratios are clearly on one side of this. */
+  readonly targetRatio: number;
   progress(text: string): void;
   /** Returns the duration, capped in a brief run. */
   ms(full: number): number;
   /** Returns the count of accounts, users or files, capped in a brief run. */
   count(full: number): number;
-  // Returns the number of rounds, which is 1 in a brief run.
+  /** Returns the number of rounds, which is 1 in a brief run. */
   rounds(full: number): number;
   /**
    * Creates a resource once per `make` function. In a brief run, later benchmarks reuse it to save startup time. In a
@@ -39,6 +41,8 @@ export interface Workbench {
 
 export interface WorkbenchOptions {
   readonly isBrief: boolean;
+  /** @default 1 */
+  readonly targetRatio?: number;
   /** Shortens benchmarks that have more rounds. */
   readonly roundsMax?: number | undefined;
   readonly progress: (text: string) => void;
@@ -75,7 +79,7 @@ export async function withWorkbench<Result>(
 
 /** Opens a workbench that the caller must close. */
 export async function openWorkbench(options: WorkbenchOptions): Promise<OpenWorkbench> {
-  const { isBrief, roundsMax, progress, signal, common } = options;
+  const { isBrief, targetRatio = 1, roundsMax, progress, signal, common } = options;
   const folder = await mkdtemp(join(tmpdir(), 'picl-idp-bench-'));
   const cleanups: (() => unknown)[] = [];
   const resources = new Map<unknown, unknown>();
@@ -88,6 +92,7 @@ export async function openWorkbench(options: WorkbenchOptions): Promise<OpenWork
   const bench: Workbench = {
     folder,
     isBrief,
+    targetRatio,
     progress,
     ms: (full) => (isBrief ? Math.min(full, BRIEF_MS) : full),
     count: (full) => (isBrief ? Math.min(full, BRIEF_COUNT) : full),

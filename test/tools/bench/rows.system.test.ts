@@ -64,12 +64,7 @@ test(
         BENCH_PEER_MYSQL_URL: mysql.url,
         BENCH_PEER_MYSQL_SECRET: mysql.settings('operator').MYSQL_ROLE_SECRET,
       });
-      expect(reports.map(({ error, ratio }) => error ?? ratio)).toEqual([
-        ANY_NUMBER,
-        ANY_NUMBER,
-        ANY_NUMBER,
-        ANY_NUMBER,
-      ]);
+      expect(reports.map(({ error, ratio }) => error ?? ratio)).toEqual(peerNames.map(() => ANY_NUMBER));
       for (const leftovers of [
         sql`show databases like 'picl_bench%'`,
         sql`select user from mysql.user where user like 'picl_bench%'`,

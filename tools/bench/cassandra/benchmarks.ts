@@ -14,17 +14,19 @@ import { createStatementRecorder } from './creations.ts';
 
 const missing = () => (hasRunningCluster() ? [] : missingClusterPrerequisites());
 
+/** Compares the startup of six nodes with that of two, one in each region. A start takes minutes, so it runs once. */
 export const clusterReady: Benchmark = {
   name: 'ring.ready',
-  targetRatio: 90,
+  targetRatio: 1.5,
   lowerIsBetter: true,
   missing: () =>
     hasRunningCluster()
       ? ['a cluster to start: PICL_IDP_RING names one that is already running']
       : missingClusterPrerequisites(),
-  run: async () => {
+  run: async (bench) => {
+    const baseline = bench.isBrief ? 1 : await timeSmallestCluster();
     const { readySeconds } = await useSharedCluster();
-    return { value: readySeconds, baseline: 1, ratio: readySeconds, unit: 's' };
+    return { value: readySeconds, baseline, ratio: readySeconds / baseline, unit: 's' };
   },
 };
 
@@ -97,4 +99,14 @@ async function startSharedCluster(): Promise<SharedCluster> {
   const startedAt = performance.now();
   const cluster = await (hasRunningCluster() ? useTestCluster() : startTestCluster());
   return { cluster, readySeconds: (performance.now() - startedAt) / 1000 };
+}
+
+/** @returns the seconds that one node in each region takes to start */
+async function timeSmallestCluster(): Promise<number> {
+  await fetchCassandra();
+  const startedAt = performance.now();
+  const cluster = await startTestCluster({ nodesPerRegion: 1 });
+  const seconds = (performance.now() - startedAt) / 1000;
+  await cluster.destroy();
+  return seconds;
 }

@@ -8,16 +8,16 @@ import { missingForCassandra } from '../../../cli/cassandra/jars.ts';
 import { logIndexTemplate } from '../../../cli/logs/template.ts';
 import { createTestCa, makeFolders, startAgent, unpackPrograms } from '../../../test/app/host/log-agent/rig.ts';
 import { startOpenSearch } from '../../opensearch/server.ts';
-import type { Benchmark } from '../benchmark.ts';
+import { type Benchmark, repeatRounds } from '../benchmark.ts';
 import type { Workbench } from '../workbench.ts';
 import { startRouter } from './router.ts';
 import { generateLines, type SampleLine } from './sample-lines.ts';
 
 const ROUTER_CORE = 0;
 const LINES_PER_SECOND = 2000;
-const LINES = 60_000;
+const LINES = 30_000;
 /** Every nth line is sampled. */
-const SAMPLE_EVERY = 40;
+const SAMPLE_EVERY = 20;
 const WRITE_EVERY_MS = 10;
 const POLL_INTERVAL_MS = 100;
 /** Roughly the router's batching delay. */
@@ -25,13 +25,10 @@ const BULK_EVERY_MS = 250;
 const QUANTILE = 0.99;
 const INDEX = `picl-idp-lines-${new Date().toISOString().slice(0, 10).replaceAll('-', '.')}`;
 
-/**
- * Runs a log agent, the log router and a real OpenSearch on one host. For comparison, it also reports the lag of lines
- * sent directly to OpenSearch.
- */
+/** Compares a log agent, the log router and a real OpenSearch on one host with lines sent directly to OpenSearch. */
 export const logsLag: Benchmark = {
   name: 'logs.lag',
-  targetRatio: 10,
+  targetRatio: 3,
   lowerIsBetter: true,
   // Like Cassandra, OpenSearch needs Java and Maven.
   missing: missingForCassandra,
@@ -39,13 +36,17 @@ export const logsLag: Benchmark = {
     const searchUrl = await setUpOpenSearch(bench);
     const write = await startPipeline(bench, searchUrl);
     // Warm up the pipeline.
-    await measureLag(bench, { searchUrl, write, prefix: 'first', lines: LINES / 4 });
-    const value = await measureLag(bench, { searchUrl, write, prefix: 'whole', lines: LINES });
-    const bulkSender = startBulkSender(searchUrl);
-    const directLag = await measureLag(bench, { searchUrl, write: bulkSender.write, prefix: 'bare', lines: LINES });
-    await bulkSender.end();
-    const details = [`lag of OpenSearch alone: ${directLag.toFixed(1)} s`];
-    return { value, baseline: 1, ratio: value, unit: 's', details };
+    await measureLag(bench, { searchUrl, write, prefix: 'first', lines: LINES / 2 });
+    let round = 0;
+    const result = await repeatRounds(bench, async () => {
+      round += 1;
+      const value = await measureLag(bench, { searchUrl, write, prefix: `whole${round}`, lines: LINES });
+      const bulk = startBulkSender(searchUrl);
+      const baseline = await measureLag(bench, { searchUrl, write: bulk.write, prefix: `bare${round}`, lines: LINES });
+      await bulk.end();
+      return { value, baseline };
+    });
+    return { ...result, unit: 's' };
   },
 };
 

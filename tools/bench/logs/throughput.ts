@@ -10,7 +10,6 @@ import { startRouter } from './router.ts';
 const ROUTER_CORE = 0;
 const LOAD_CORE = availableParallelism() - 1;
 const LINES = 20_000;
-const ROUNDS = 7;
 
 /**
  * Runs one router on one core. The baseline appends the same lines to a file and bulk-indexes them on that core. The
@@ -34,7 +33,7 @@ export const logsThroughput: Benchmark = {
     await measureBaseline();
     await measureRouter();
     return {
-      ...(await compareWithBaseline(bench, { rounds: ROUNDS, measureBaseline, measure: measureRouter })),
+      ...(await compareWithBaseline(bench, { measureBaseline, measure: measureRouter })),
       unit: 'lines/s',
     };
   },

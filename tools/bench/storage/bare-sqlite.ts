@@ -6,8 +6,8 @@
 import type { DatabaseSync } from 'node:sqlite';
 import { openRecords } from '../../../app/services/syncstorage/store/database.ts';
 import { journalStatementsInMemory } from '../../../app/services/syncstorage/store/steps.ts';
+import { generateRecords, type SampleRecord } from '../../loadtest/sample-records.ts';
 import { handleParentRequests } from '../parent-requests.ts';
-import { generateRecords, type SampleRecord } from './records.ts';
 
 export interface SqliteBaselineWork {
   readonly file: string;

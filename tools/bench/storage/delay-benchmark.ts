@@ -3,12 +3,15 @@
  * the bystander.
  */
 
+import { rm } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as wait } from 'node:timers/promises';
 import { LIMITS } from '../../../app/services/syncstorage/limits.ts';
-import type { Benchmark } from '../benchmark.ts';
+import { type Benchmark, compareWithBaseline } from '../benchmark.ts';
 import { readLoopDelay } from '../read-loop-delay.ts';
 import type { Workbench } from '../workbench.ts';
+import { startSqliteBaseline } from '../workers.ts';
 import { send, sendOk, type UserRequest } from './client.ts';
 import { type StorageUnderTest, startStorage } from './environment.ts';
 import { fillCollection } from './fill-records.ts';
@@ -22,33 +25,54 @@ const CONCURRENT_UPLOADS = 10;
  * finishing a batch commit.
  */
 const SETTLE_MS = 1500;
+/** About the size of the largest upload. */
+const BASELINE_RECORDS = 3500;
+const BASELINE_MS = 2000;
 
-/** Reports the bystander's highest read or write latency over all loads. */
+/** Compares the bystander's highest latency over all loads with the time that bare SQLite takes for one large upload. */
 export const storageDelay: Benchmark = {
   name: 'storage.delay',
-  targetRatio: 250,
+  targetRatio: 5,
   lowerIsBetter: true,
   run: async (bench) => {
-    const fill = (file: string) =>
-      fillCollection(file, { uid: HEAVY_UID, name: 'long', records: bench.count(LONG_COLLECTION_RECORDS) });
-    const service = await startStorage(bench, { users: 2, recordsEach: 1, fill, reportsDelay: true });
-    const storageProcess = service.services.process('syncstorage');
-    const details: string[] = [];
-    let value = 0;
-    for (const [name, load] of Object.entries(createLoads(bench, service))) {
-      bench.progress(name);
-      // Reset the service's event loop statistics.
-      await readLoopDelay(storageProcess, { withCpu: true });
-      const maxLatencyMs = await measureBystanderLatency(service, () => load().then(() => wait(bench.ms(SETTLE_MS))));
-      const { longest: loopDelayMs, longestCpu } = await readLoopDelay(storageProcess);
-      details.push(
-        `${name}: ${maxLatencyMs.toFixed(0)} ms; longest event loop delay ${loopDelayMs.toFixed(0)} ms, ${longestCpu.toFixed(0)} ms of CPU`,
-      );
-      value = Math.max(value, maxLatencyMs);
-    }
-    return { value, baseline: 1, ratio: value, unit: 'ms', details };
+    const baselineWorker = startSqliteBaseline(bench);
+    const work = { file: `${bench.folder}/bare-delay.sqlite`, users: 1, records: bench.count(BASELINE_RECORDS) };
+    let details: readonly string[] = [];
+    const result = await compareWithBaseline(bench, {
+      measureBaseline: async () => 1000 / (await baselineWorker.run({ ...work, ms: bench.ms(BASELINE_MS) })).perSecond,
+      measure: async () => {
+        const round = await measureLoads(bench);
+        details = round.details;
+        return round.longestMs;
+      },
+    });
+    return { ...result, unit: 'ms', details };
   },
 };
+
+async function measureLoads(bench: Workbench): Promise<{ longestMs: number; details: readonly string[] }> {
+  const fill = (file: string) =>
+    fillCollection(file, { uid: HEAVY_UID, name: 'long', records: bench.count(LONG_COLLECTION_RECORDS) });
+  const service = await startStorage(bench, { users: 2, recordsEach: 1, fill, reportsDelay: true });
+  const storageProcess = service.services.process('syncstorage');
+  const details: string[] = [];
+  let longestMs = 0;
+  for (const [name, load] of Object.entries(createLoads(bench, service))) {
+    bench.progress(name);
+    // Reset the service's event loop statistics.
+    await readLoopDelay(storageProcess, { withCpu: true });
+    const maxLatencyMs = await measureBystanderLatency(service, () => load().then(() => wait(bench.ms(SETTLE_MS))));
+    const { longest: loopDelayMs, longestCpu } = await readLoopDelay(storageProcess);
+    details.push(
+      `${name}: ${maxLatencyMs.toFixed(0)} ms; longest event loop delay ${loopDelayMs.toFixed(0)} ms, ${longestCpu.toFixed(0)} ms of CPU`,
+    );
+    longestMs = Math.max(longestMs, maxLatencyMs);
+  }
+  await storageProcess.kill();
+  // Each round writes more than a gigabyte.
+  await rm(dirname(service.file), { recursive: true });
+  return { longestMs, details };
+}
 
 /**
  * Returns the heavy user's loads by name. Their order matters, because later loads use the records of earlier loads.

@@ -6,11 +6,12 @@ import { secretsOf } from '../../../app/domain/assignments/node-secrets.ts';
 import { signingSecretSchema } from '../../../app/domain/assignments/signing-secret.ts';
 import { readJsonSecret } from '../../../app/platform/secrets.ts';
 import type { MysqlSettings } from '../../../app/storage/mysql/connect.ts';
+import { fillRecords } from '../../loadtest/fill-records.ts';
 import { LOOP_DELAY_MODULE } from '../read-loop-delay.ts';
 import { createDataFolder, type Services, startServices } from '../services.ts';
 import type { Workbench } from '../workbench.ts';
 import { createEndpoint, type StorageEndpoint } from './endpoint.ts';
-import { fillRecords, uploadUsers } from './fill-records.ts';
+import { uploadUsers } from './fill-records.ts';
 
 export interface StorageUnderTest extends StorageEndpoint {
   /** Path of the SQLite database. */
@@ -41,7 +42,7 @@ export async function startStorage(
   const folder = await mkdtemp(join(bench.folder, 'storage-'));
   await createDataFolder(folder);
   const file = join(folder, 'records.sqlite');
-  if (mysql === undefined) fillRecords(file, { users, recordsEach });
+  if (mysql === undefined) await fillRecords(file, { users, recordsEach });
   fill?.(file);
   const services = await startServices(bench, {
     roles: ['syncstorage'],

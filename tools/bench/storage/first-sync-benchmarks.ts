@@ -2,7 +2,7 @@
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { median } from '../../loadtest/median.ts';
-import type { Benchmark } from '../benchmark.ts';
+import { type Benchmark, repeatRounds } from '../benchmark.ts';
 import { measureTreeMemory } from '../memory.ts';
 import { readLoopDelay } from '../read-loop-delay.ts';
 import { startSqliteBaseline } from '../workers.ts';
@@ -11,7 +11,6 @@ import { buildUploadBodies, readAll, uploadAll } from './first-sync.ts';
 
 const RECORDS = 30_000;
 const UPLOAD_RECORDS = 100;
-const ROUNDS = 3;
 const CONCURRENT_SYNCS = 10;
 const MEMORY_POLL_MS = 50;
 
@@ -24,14 +23,9 @@ export const storageFirstSync: Benchmark = {
     const service = await startStorage(bench, { users: 1, recordsEach: 1, reportsDelay: true });
     const baselineWorker = startSqliteBaseline(bench);
     const bodies = buildUploadBodies(bench.count(RECORDS));
-    const samples: {
-      value: number;
-      baseline: number;
-      uploadStallMs: number;
-      readSeconds: number;
-      readStallMs: number;
-    }[] = [];
-    for (let round = 0; round < bench.rounds(ROUNDS); round += 1) {
+    const samples: { uploadStallMs: number; readSeconds: number; readStallMs: number }[] = [];
+    const result = await repeatRounds(bench, async () => {
+      const round = samples.length;
       const uid = 100 + round;
       const work = { users: bodies.length, records: UPLOAD_RECORDS, file: `${bench.folder}/bare-${round}.sqlite` };
       const baseline = bodies.length / (await baselineWorker.run(work)).perSecond;
@@ -41,14 +35,12 @@ export const storageFirstSync: Benchmark = {
       const value = await measureSeconds(() => uploadAll(service, uid, bodies));
       const uploadStallMs = await longestStall();
       const readSeconds = await measureSeconds(() => readAll(service, uid));
-      samples.push({ value, baseline, uploadStallMs, readSeconds, readStallMs: await longestStall() });
-      bench.progress(`round ${round + 1}: ${value.toFixed(1)} s`);
-    }
+      samples.push({ uploadStallMs, readSeconds, readStallMs: await longestStall() });
+      return { value, baseline };
+    });
     const medianOf = (name: keyof (typeof samples)[number]) => median(samples.map((sample) => sample[name]));
     return {
-      value: medianOf('value'),
-      baseline: medianOf('baseline'),
-      ratio: median(samples.map(({ value, baseline }) => value / baseline)),
+      ...result,
       unit: 's',
       details: [
         `longest event loop delay during the upload: ${medianOf('uploadStallMs').toFixed(0)} ms`,

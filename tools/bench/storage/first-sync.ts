@@ -3,8 +3,8 @@
  */
 
 import { LIMITS } from '../../../app/services/syncstorage/limits.ts';
+import { generateRecords, type SampleRecord } from '../../loadtest/sample-records.ts';
 import type { StorageEndpoint } from './endpoint.ts';
-import { generateRecords, type SampleRecord } from './records.ts';
 
 const COLLECTION = 'history';
 const PAGE_RECORDS = 1000;

@@ -1,7 +1,6 @@
 /** The `storage.list` benchmark: checks that the cost of listing a Sync collection grows linearly with its size. */
 
-import { median } from '../../loadtest/median.ts';
-import type { Benchmark } from '../benchmark.ts';
+import { type Benchmark, type RoundsResult, repeatRounds } from '../benchmark.ts';
 import { readCpuMs } from '../cpu-time.ts';
 import { sendOk } from './client.ts';
 import { type StorageUnderTest, startStorage } from './environment.ts';
@@ -9,7 +8,6 @@ import { fillCollection } from './fill-records.ts';
 
 const SHORT_COLLECTION_RECORDS = 30_000;
 const SIZE_FACTOR = 10;
-const ROUNDS = 3;
 const UID = 1;
 /**
  * The query strings to measure. The last query matches no record. The time filters of the other queries match every
@@ -51,29 +49,23 @@ export const storageList: Benchmark = {
       // CPU time has a resolution of 10 ms, so a smoke test may measure 0. Use at least 1 to keep the ratio finite.
       return Math.max(1, (await readCpuMs(pid)) - before) / repetitions;
     };
-    const results: { query: string; value: number; baseline: number; ratio: number }[] = [];
+    const results: (RoundsResult & { query: string })[] = [];
     for (const query of QUERIES) {
       bench.progress(query);
       // Warm up.
       await readAllPages(service, `/storage/short?${query}`);
-      const [shortSamples, longSamples]: [number[], number[]] = [[], []];
-      for (let round = 0; round < bench.rounds(ROUNDS); round += 1) {
-        shortSamples.push(await measureCpuMs(`/storage/short?${query}`, SIZE_FACTOR));
-        longSamples.push(await measureCpuMs(`/storage/long?${query}`, 1));
-      }
-      results.push({
-        query,
-        value: median(longSamples),
-        baseline: median(shortSamples),
-        ratio: median(longSamples) / median(shortSamples),
-      });
+      const result = await repeatRounds(bench, async () => ({
+        baseline: await measureCpuMs(`/storage/short?${query}`, SIZE_FACTOR),
+        value: await measureCpuMs(`/storage/long?${query}`, 1),
+      }));
+      results.push({ ...result, query });
     }
-    const { value, baseline, ratio } = results.reduce((worst, result) => (result.ratio > worst.ratio ? result : worst));
+    const worst = results.reduce((a, b) => (b.ratio > a.ratio ? b : a));
     const details = results.map(
       (result) =>
         `${result.query}: ${result.baseline.toFixed(0)} and ${result.value.toFixed(0)} ms, ${result.ratio.toFixed(1)} times`,
     );
-    return { value, baseline, ratio, unit: 'ms of CPU', details };
+    return { ...worst, unit: 'ms of CPU', details };
   },
 };
 

@@ -21,7 +21,6 @@ import {
   compareWorkload,
   INCREMENTAL_RECORDS,
   measureRate,
-  ROUNDS,
   readWorkload,
   recordsOf,
   SAMPLE_MS,
@@ -85,7 +84,6 @@ export const mysqlStorageGrowth: Benchmark = {
     const compare = async (kind: 'reads' | 'uploads') => {
       for (const workloads of [small, large]) await measureRate(bench, { ...workloads[kind], sampleMs: WARM_UP_MS });
       return compareWithBaseline(bench, {
-        rounds: ROUNDS,
         measureBaseline: () => measureRate(bench, fromRandomUser(small[kind])),
         measure: () => measureRate(bench, fromRandomUser(large[kind])),
       });

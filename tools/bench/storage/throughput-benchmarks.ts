@@ -10,7 +10,6 @@ import {
   compareWorkload,
   INCREMENTAL_RECORDS,
   measureRate,
-  ROUNDS,
   readWorkload,
   SAMPLE_MS,
   USERS,
@@ -82,7 +81,6 @@ export const storageGrowth: Benchmark = {
     };
     const [small, large] = [await startWarmedService(FEW_USERS), await startWarmedService(MANY_USERS)];
     const result = await compareWithBaseline(bench, {
-      rounds: ROUNDS,
       measureBaseline: small.measureMixedRate,
       measure: large.measureMixedRate,
     });

@@ -1,5 +1,6 @@
 /** The everyday requests of the Sync storage benchmarks, and the measurement of their rate. */
 
+import { generateRecords } from '../../loadtest/sample-records.ts';
 import { type BenchResult, compareWithBaseline } from '../benchmark.ts';
 import { type CpuMeter, createCpuMeter } from '../cpu-time.ts';
 import type { PresignedRequest } from '../generator.ts';
@@ -8,14 +9,12 @@ import { checkedRate, startGenerator } from '../workers.ts';
 import type { StorageEndpoint } from './endpoint.ts';
 import type { StorageUnderTest } from './environment.ts';
 import { uploadAll } from './first-sync.ts';
-import { generateRecords } from './records.ts';
 
 export const USERS = 100;
 export const BATCH_RECORDS = 100;
 /** The size of a typical incremental upload, after visiting a few pages. */
 export const INCREMENTAL_RECORDS = 10;
 export const CONNECTIONS = 10;
-export const ROUNDS = 9;
 export const SAMPLE_MS = 700;
 
 export interface Workload {
@@ -58,7 +57,6 @@ export async function compareWorkload(
   await measureRate(bench, workload);
   const meter = createCpuMeter(workload.services);
   const result = await compareWithBaseline(bench, {
-    rounds: ROUNDS,
     measureBaseline,
     measure: () => measureRate(bench, workload, meter),
   });

@@ -12,7 +12,6 @@ import { checkedRate, measureTotalRate, startCreateLoad, startDriverBaseline, st
 import { createAccounts } from './create.ts';
 
 const CORES = availableParallelism();
-const ROUNDS = 9;
 const ACCOUNTS = 40;
 const SETUP_CONCURRENCY = 4;
 /** Concurrency of both the polls and the baseline's reads. */
@@ -52,7 +51,6 @@ export async function measurePolls(bench: Workbench, store: StoreUnderTest): Pro
   await poll(POLL_WARM_UP_MS);
   const meter = createCpuMeter(services);
   const result = await compareWithBaseline(bench, {
-    rounds: ROUNDS,
     measureBaseline: () => readDirectly(POLL_MS),
     measure: async () => checkedRate(await meter.during(() => poll(POLL_MS))),
   });
@@ -79,7 +77,6 @@ export async function measureCreations(bench: Workbench, store: StoreUnderTest):
   }
   const meter = createCpuMeter(services);
   const result = await compareWithBaseline(bench, {
-    rounds: ROUNDS,
     measureBaseline: () => replayStatements(),
     measure: async () => (await meter.during(() => create())).perSecond,
   });

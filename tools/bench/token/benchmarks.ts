@@ -5,7 +5,7 @@
 
 import { availableParallelism } from 'node:os';
 import { median } from '../../loadtest/median.ts';
-import { type Benchmark, type BenchResult, compareWithBaseline } from '../benchmark.ts';
+import { type Benchmark, type BenchResult, compareWithBaseline, repeatRounds } from '../benchmark.ts';
 import { createCpuMeter } from '../cpu-time.ts';
 import type { Workbench } from '../workbench.ts';
 import { checkedRate, measureTotalRate, startGenerator, startVerificationBaseline } from '../workers.ts';
@@ -14,13 +14,10 @@ import { openTokenEnvironment, type TokenServer } from './environment.ts';
 
 const CORES = availableParallelism();
 const MANY_USERS = 1_000_000;
-const ROUNDS = 9;
 const BASELINE_SAMPLE_MS = 700;
 const SAMPLE_MS = 1000;
 const WARM_UP_MS = 3000;
-const LIBRARY_ROUNDS = 3;
 const LIBRARY_MS = 3000;
-const LAG_ROUNDS = 3;
 const LAG_MS = 5000;
 /** The load during `token.loop-lag`, as a fraction of the server's maximum throughput. */
 const LAG_UTILIZATION = 0.9;
@@ -42,7 +39,7 @@ export const tokenOneCore: Benchmark = {
 export const tokenVsLibrary: Benchmark = {
   name: 'token.vs-library',
   targetRatio: 8,
-  run: (bench) => compareWithVerification(bench, { by: 'library', rounds: LIBRARY_ROUNDS, baselineMs: LIBRARY_MS }),
+  run: (bench) => compareWithVerification(bench, { by: 'library', baselineMs: LIBRARY_MS }),
 };
 
 interface Comparison {
@@ -50,7 +47,6 @@ interface Comparison {
   readonly by?: Verification['by'];
   /** Pins the server and the verifier to this core. @default all cores */
   readonly core?: number;
-  readonly rounds?: number;
   readonly baselineMs?: number;
 }
 
@@ -65,7 +61,7 @@ const startProber = (bench: Workbench) => startGenerator(bench);
 /** Compares one server's throughput with raw verification on the same cores. */
 async function compareWithVerification(
   bench: Workbench,
-  { by = 'us', core, rounds = ROUNDS, baselineMs = BASELINE_SAMPLE_MS }: Comparison,
+  { by = 'us', core, baselineMs = BASELINE_SAMPLE_MS }: Comparison,
 ): Promise<BenchResult> {
   const environment = await bench.shared(openTokenEnvironment);
   const server = await (core === undefined ? bench.shared(startSmallServer) : environment.startServer({ core }));
@@ -76,7 +72,7 @@ async function compareWithVerification(
   await measureBaseline();
   const meter = createCpuMeter(server.services);
   const measure = async () => checkedRate(await meter.during(() => generator.run(server.load({ ms: SAMPLE_MS }))));
-  const result = await compareWithBaseline(bench, { rounds, measureBaseline, measure });
+  const result = await compareWithBaseline(bench, { measureBaseline, measure });
   return { ...result, unit: 'tokens/s', cpuMsPerRequest: meter.perRequest() };
 }
 
@@ -93,7 +89,6 @@ export const verifyVsLibrary: Benchmark = {
     await measureRate('us', BASELINE_SAMPLE_MS);
     await measureRate('library', BASELINE_SAMPLE_MS);
     const result = await compareWithBaseline(bench, {
-      rounds: LIBRARY_ROUNDS,
       measureBaseline: () => measureRate('library', LIBRARY_MS),
       measure: () => measureRate('us', SAMPLE_MS),
     });
@@ -107,9 +102,9 @@ export const tokenLoopLag: Benchmark = {
   targetRatio: 5,
   lowerIsBetter: true,
   run: async (bench) => {
-    const { idle, loaded, loopDelay, perSecond } = await measureHeartbeatLatency(bench);
+    const { result, loopDelay, perSecond } = await measureHeartbeatLatency(bench);
     const details = [`p99 event loop delay at ${perSecond.toFixed(0)} tokens/s: ${loopDelay.toFixed(1)} ms`];
-    return { value: loaded, baseline: idle, ratio: loaded / idle, unit: 'ms p99', details };
+    return { ...result, unit: 'ms p99', details };
   },
 };
 
@@ -123,20 +118,19 @@ async function measureHeartbeatLatency(bench: Workbench) {
   };
   await generator.run(server.load({ ms: WARM_UP_MS }));
   const perSecond = LAG_UTILIZATION * checkedRate(await generator.run(server.load({ ms: WARM_UP_MS })));
-  const samples: { idle: number; loaded: number; loopDelay: number }[] = [];
-  for (let round = 0; round < bench.rounds(LAG_ROUNDS); round += 1) {
+  const loopDelays: number[] = [];
+  const result = await repeatRounds(bench, async () => {
     const idle = await probeHeartbeat();
     // Reset the event loop statistics.
     await server.loopDelay();
     const load = server.load({ ms: LAG_MS, rate: perSecond });
     const [report, loaded] = await Promise.all([generator.run(load), probeHeartbeat()]);
     checkedRate(report);
-    samples.push({ idle, loaded, loopDelay: await server.loopDelay() });
-    bench.progress(`${loaded.toFixed(1)} ms, idle ${idle.toFixed(1)} ms`);
-  }
+    loopDelays.push(await server.loopDelay());
+    return { value: loaded, baseline: idle };
+  });
   await server.services.process('tokenserver').kill();
-  const medianOf = (name: 'idle' | 'loaded' | 'loopDelay') => median(samples.map((sample) => sample[name]));
-  return { perSecond, idle: medianOf('idle'), loaded: medianOf('loaded'), loopDelay: medianOf('loopDelay') };
+  return { result, perSecond, loopDelay: median(loopDelays) };
 }
 
 /** Compares the throughput for a million stored users with a baseline of a thousand. */
@@ -152,7 +146,6 @@ export const tokenGrowth: Benchmark = {
     const runLoad = ({ load }: TokenServer, ms: number) => generator.run(load({ ms }));
     for (const server of [smallServer, largeServer]) await runLoad(server, WARM_UP_MS);
     const result = await compareWithBaseline(bench, {
-      rounds: ROUNDS,
       measureBaseline: async () => checkedRate(await runLoad(smallServer, SAMPLE_MS)),
       measure: async () => checkedRate(await meter.during(() => runLoad(largeServer, SAMPLE_MS))),
     });

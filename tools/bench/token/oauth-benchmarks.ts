@@ -28,7 +28,7 @@ export const tokenOAuth: Benchmark = {
 /** Compares with the token server of a running syncstorage-rs. Both read their users from the same MySQL server. */
 export const peerToken: Benchmark = {
   name: 'peer.token',
-  targetRatio: 1,
+  targetRatio: 1.2,
   missing: () =>
     process.env['BENCH_PEER_TOKEN_URL']
       ? []
