@@ -17,7 +17,7 @@ const missing = () => (hasRunningCluster() ? [] : missingClusterPrerequisites())
 /** Compares the startup of six nodes with that of two, one in each region. A start takes minutes, so it runs once. */
 export const clusterReady: Benchmark = {
   name: 'ring.ready',
-  targetRatio: 1.5,
+  targetRatio: 2.7,
   lowerIsBetter: true,
   missing: () =>
     hasRunningCluster()

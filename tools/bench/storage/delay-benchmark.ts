@@ -3,12 +3,10 @@
  * the bystander.
  */
 
-import { rm } from 'node:fs/promises';
-import { dirname } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as wait } from 'node:timers/promises';
 import { LIMITS } from '../../../app/services/syncstorage/limits.ts';
-import { type Benchmark, compareWithBaseline } from '../benchmark.ts';
+import type { Benchmark } from '../benchmark.ts';
 import { readLoopDelay } from '../read-loop-delay.ts';
 import type { Workbench } from '../workbench.ts';
 import { startSqliteBaseline } from '../workers.ts';
@@ -32,21 +30,18 @@ const BASELINE_MS = 2000;
 /** Compares the bystander's highest latency over all loads with the time that bare SQLite takes for one large upload. */
 export const storageDelay: Benchmark = {
   name: 'storage.delay',
-  targetRatio: 5,
+  targetRatio: 4.8,
   lowerIsBetter: true,
   run: async (bench) => {
     const baselineWorker = startSqliteBaseline(bench);
     const work = { file: `${bench.folder}/bare-delay.sqlite`, users: 1, records: bench.count(BASELINE_RECORDS) };
-    let details: readonly string[] = [];
-    const result = await compareWithBaseline(bench, {
-      measureBaseline: async () => 1000 / (await baselineWorker.run({ ...work, ms: bench.ms(BASELINE_MS) })).perSecond,
-      measure: async () => {
-        const round = await measureLoads(bench);
-        details = round.details;
-        return round.longestMs;
-      },
-    });
-    return { ...result, unit: 'ms', details };
+    const measureBaseline = async () =>
+      1000 / (await baselineWorker.run({ ...work, ms: bench.ms(BASELINE_MS) })).perSecond;
+    const before = await measureBaseline();
+    // The loads take minutes, so they run once.
+    const { longestMs, details } = await measureLoads(bench);
+    const baseline = (before + (await measureBaseline())) / 2;
+    return { value: longestMs, baseline, ratio: longestMs / baseline, unit: 'ms', details };
   },
 };
 
@@ -68,9 +63,6 @@ async function measureLoads(bench: Workbench): Promise<{ longestMs: number; deta
     );
     longestMs = Math.max(longestMs, maxLatencyMs);
   }
-  await storageProcess.kill();
-  // Each round writes more than a gigabyte.
-  await rm(dirname(service.file), { recursive: true });
   return { longestMs, details };
 }
 
