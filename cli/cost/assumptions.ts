@@ -38,9 +38,9 @@ export const LOG_RETENTION_MONTHS = 12;
 /** CPU time in ms, from "Sizes" in docs/aws/topology.md. */
 export const CPU_MS = { request: 1.3, passwordHash: 185, signature: 1.4, command: 4 };
 /** CPU time in ms of a Sync request on MySQL, from the benchmark `mysql.storage.today`. */
-export const SYNC_CPU_MS = { service: { read: 0.42, write: 1.64 }, database: { read: 0.44, write: 2.39 } };
+export const SYNC_CPU_MS = { service: { read: 0.29, write: 0.83 }, database: { read: 0.34, write: 1.44 } };
 /** How long a request occupies the one thread of a box's Sync storage, from "Users on one box" in docs/benchmarks.md. */
-export const BOX_STORAGE_THREAD_MS = 1.5;
+export const BOX_STORAGE_THREAD_MS = 1.65;
 /**
  * The uploads per second that one Sync database is trusted with: half of the 41,000 write statements that Aurora's paper
  * of 2017 reports for 1 TB, at three such statements for each upload.

@@ -301,9 +301,9 @@ describe('a number of users', () => {
     }));
 
   test('pays for the instances that Auto Scaling adds at the peak', () => {
-    // Eight instances instead of three, for a sixth of the day.
+    // Five instances instead of three, for a sixth of the day.
     const cost = priceEnvironment(prod, { ...load, users: 864_000 });
-    expect(linesOf(cost, 'Sync storage')).toMatchObject({ 'c7g.medium added by Auto Scaling': 22.08 });
+    expect(linesOf(cost, 'Sync storage')).toMatchObject({ 'c7g.medium added by Auto Scaling': 8.83 });
   });
 
   test('has a range by connection reuse, and savings plans that cover only EC2 instances', () => {
@@ -322,17 +322,18 @@ describe('a number of users', () => {
     const bottlenecks = (stacks: typeof prod, users: number) =>
       priceEnvironment(stacks, { ...load, users }).bottlenecks;
     expect(bottlenecks(prod, 86_400)).toEqual([]);
-    expect(bottlenecks(prod, 1_728_000)).toEqual([
-      'webhead: the peak needs the CPUs of 19 x c7g.large, the maximum is 9',
-      'syncstorage: the peak needs the CPUs of 15 x c7g.medium, the maximum is 9',
-      'Sync database: the peak needs 20 vCPUs, db.r7g.large has 2',
+    expect(bottlenecks(prod, 2_160_000)).toEqual([
+      'dbwriter: the peak needs the CPUs of 7 x c7g.medium, the maximum is 6',
+      'webhead: the peak needs the CPUs of 23 x c7g.large, the maximum is 9',
+      'syncstorage: the peak needs the CPUs of 11 x c7g.medium, the maximum is 9',
+      'Sync database: the peak needs 16 vCPUs, db.r7g.large has 2',
     ]);
     expect(bottlenecks(withoutSync(prod), 1_728_000)).toEqual([expect.stringMatching(/^webhead: /)]);
     expect(bottlenecks(prod, 4_320_000)).toContain(
       'Sync database: one of any size takes the uploads of 3,916,800 such users; more need further storage nodes',
     );
     expect(bottlenecks(dev, 86_400)).toContainEqual(
-      expect.stringMatching(/^box: the one thread of Sync storage serves 6[34],/),
+      expect.stringMatching(/^box: the one thread of Sync storage serves 58,/),
     );
     expect(bottlenecks(dev, 3000)).toEqual([]);
     expect(bottlenecks(dev, 5000)).toEqual(['box: the Sync data needs a volume of 14 GiB, volumeGiB is 10']);

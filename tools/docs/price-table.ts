@@ -9,6 +9,7 @@ export const PRICE_TABLE = /^\| users \| size \|.*\n(?:\|.*\n)+/m;
 const POPULATIONS = ['heavy', 'mozilla'] as const;
 const ROWS = [
   [500, 'box'],
+  [6000, 'box'],
   [10_000, 'box'],
   [1, 'one-region'],
   [50_000, 'one-region'],

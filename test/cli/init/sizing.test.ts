@@ -26,7 +26,7 @@ test.each([
 ])('%j gets a %s on %s', async (options, size, store) => expect(await collect(options)).toMatchObject({ size, store }));
 
 test.each([
-  [{ users: '20000', size: 'box' }, /--size: .*a box serves at most 12,000 such users/],
+  [{ users: '20000', size: 'box' }, /--size: .*a box serves at most 11,000 such users/],
   [{ users: '2000000' }, /--users: got 2000000, allowed: up to \d+,000, where one Sync database ends/],
   [{ users: '2000001', sync: false }, /--users: .*from 1 to 2000000/],
   [{ users: 'many' }, /--users: .*many.*a whole number/],
