@@ -3,8 +3,8 @@
 import { createInterface } from 'node:readline/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
-import { explain } from '../app/cli/explain.ts';
 import { EXIT_FAILURE, EXIT_OK } from '../app/cli/options.ts';
+import { explain } from '../app/platform/explain.ts';
 import { requireAccount, WrongAccount } from './account.ts';
 import { type AssembledStack, accountAndRegionOf, readAssembly, resourcesOf, stacksOf } from './assembly.ts';
 import { DeployRefused } from './deploy/context.ts';

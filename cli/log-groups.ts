@@ -3,7 +3,7 @@
  */
 
 import type { CloudWatchLogsClient } from '@aws-sdk/client-cloudwatch-logs';
-import { timeoutOptions } from '../app/cli/aws.ts';
+import { timeoutOptions } from '../app/platform/aws.ts';
 import { type AssembledStack, asArray, asObject, isRetained, resourcesOf, type TemplateValue } from './assembly.ts';
 
 /** A log group's full name, or only its prefix if the suffix is generated when the stack is created. */

@@ -10,7 +10,7 @@ import { connect, type Socket } from 'node:net';
 import { delimiter, join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { findPorts } from '../app/box/ports.ts';
-import { timeoutOptions, wrapAwsError } from '../app/cli/aws.ts';
+import { timeoutOptions, wrapAwsError } from '../app/platform/aws.ts';
 import { HTTPS_PORT } from '../lib/ports.ts';
 
 const OPEN_TIMEOUT_MS = 60_000;

@@ -1,8 +1,8 @@
 /** Runs a short script on an instance through SSM Run Command, which needs no open port. */
 
 import type { GetCommandInvocationResult } from '@aws-sdk/client-ssm';
-import type { Clock } from '../app/cassandra/admin/wait-for-condition.ts';
-import { awsErrorText, isAwsError, timeoutOptions, withClient, wrapAwsError } from '../app/cli/aws.ts';
+import { awsErrorText, isAwsError, timeoutOptions, withClient, wrapAwsError } from '../app/platform/aws.ts';
+import type { Clock } from '../app/platform/wait-for-condition.ts';
 
 const COMMAND_TIMEOUT_SECONDS = 30;
 const POLL_MS = 500;

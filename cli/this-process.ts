@@ -3,7 +3,7 @@
 import { hostname } from 'node:os';
 import { createInterface } from 'node:readline/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Clock } from '../app/cassandra/admin/wait-for-condition.ts';
+import type { Clock } from '../app/platform/wait-for-condition.ts';
 
 export const systemClock: Clock = { now: Date.now, sleep: (milliseconds) => sleep(milliseconds) };
 

@@ -2,9 +2,9 @@
 
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
-import { timeoutOptions, withClient, wrapAwsError } from '../app/cli/aws.ts';
-import { explain } from '../app/cli/explain.ts';
 import type { Endpoint } from '../app/cli/options.ts';
+import { timeoutOptions, withClient, wrapAwsError } from '../app/platform/aws.ts';
+import { explain } from '../app/platform/explain.ts';
 import { openPortSession, type PortSession, requireSessionPlugin } from './port-session.ts';
 
 const LOOPBACK = '127.0.0.1';

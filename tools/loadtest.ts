@@ -3,8 +3,8 @@
 import { access, constants, readFile, stat, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { Command, Option } from 'commander';
-import { explain } from '../app/cli/explain.ts';
 import { integerUpTo, parseServiceUrl } from '../app/cli/options.ts';
+import { explain } from '../app/platform/explain.ts';
 import { escapeForTerminal } from '../app/platform/terminal-text.ts';
 import { decodeText, parseUserJson } from '../app/platform/user-json.ts';
 import { populationOption, usersUpTo } from '../cli/options.ts';

@@ -4,8 +4,8 @@
  */
 
 import { Argument, Command, InvalidArgumentError } from 'commander';
-import { explain } from '../app/cli/explain.ts';
 import { EXIT_FAILURE, jsonOption } from '../app/cli/options.ts';
+import { explain } from '../app/platform/explain.ts';
 import { assemblyOption } from '../cli/options.ts';
 import { sendConsoleRequest } from './rehearse/console/client.ts';
 import { execInRehearsal, followLogs } from './rehearse/console/enter.ts';

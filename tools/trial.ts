@@ -4,8 +4,8 @@
  */
 
 import { Command } from 'commander';
-import { explain } from '../app/cli/explain.ts';
 import { EXIT_FAILURE, EXIT_OK, jsonOption } from '../app/cli/options.ts';
+import { explain } from '../app/platform/explain.ts';
 import { accountAndRegionOf, readAssembly, stacksOf } from '../cli/assembly.ts';
 import { assemblyOption, type TemplatesOptions } from '../cli/options.ts';
 import { loadEnvironment } from '../regions/environments.ts';

@@ -7,8 +7,8 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { dirname, join } from 'node:path';
-import { type CertificateIdentity, createCa, createNodeCertificate } from '../cli/keys/certificates.ts';
 import { localUrlHost, withoutBrackets } from '../platform/addresses.ts';
+import { type CertificateIdentity, createCa, createNodeCertificate } from '../platform/certificates/certificates.ts';
 import { writeSecretFile } from '../platform/secret-file.ts';
 import { makePrivate } from './data-folder.ts';
 

@@ -1,9 +1,9 @@
 /** Runs the `picl-idp` CLI with a given set of commands. */
 
 import { Command } from 'commander';
+import { explain } from '../platform/explain.ts';
 import { redactArguments } from '../platform/redact.ts';
 import { readVersion } from '../platform/version.ts';
-import { explain } from './explain.ts';
 
 const PERMANENT_ERRORS = ['MysqlUnsupported', 'DatabaseIncomplete'];
 

@@ -4,11 +4,11 @@
  */
 
 import { join, resolve } from 'node:path';
+import { explain } from '../platform/explain.ts';
 import { type PairSecrets, readJsonSecret, readPairSecrets } from '../platform/secrets.ts';
 import { createServiceCaller } from '../platform/service-call/caller.ts';
 import { NODE_COMMANDS, type NodeWriter, OPERATOR_COMMANDS, type OperatorWriter } from '../storage/commands/table.ts';
 import { createRemoteWriter } from '../storage/remote/writer.ts';
-import { explain } from './explain.ts';
 import { OPERATORS_FILE, type OperatorsFile, operatorsFileSchema } from './operators-file.ts';
 import type { Endpoint } from './options.ts';
 

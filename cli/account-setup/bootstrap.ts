@@ -1,7 +1,7 @@
 /** Reads the state of a region's CDK bootstrap, and builds the `cdk bootstrap` arguments that create or update it. */
 
 import type { Stack } from '@aws-sdk/client-cloudformation';
-import { withClient } from '../../app/cli/aws.ts';
+import { withClient } from '../../app/platform/aws.ts';
 import { BOOTSTRAP_QUALIFIER } from '../../lib/cdk/protocol.ts';
 import type { AssembledStack } from '../assembly.ts';
 import { findStack } from '../deployed-stack.ts';

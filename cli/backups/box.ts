@@ -1,9 +1,9 @@
 /** Implements `picl-idp backups restore`, which runs `picl-idp restore` on a box's instance. */
 
-import { timeoutOptions, withClient, wrapAwsError } from '../../app/cli/aws.ts';
 import { ACCOUNTS_NOT_KEPT } from '../../app/cli/backup/manifest.ts';
 import type { Output } from '../../app/cli/options.ts';
 import { tableLines } from '../../app/cli/table-lines.ts';
+import { timeoutOptions, withClient, wrapAwsError } from '../../app/platform/aws.ts';
 import { BOX_BACKUP_KEY, boxBucketName, secondAccount } from '../../lib/backup/names.ts';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';

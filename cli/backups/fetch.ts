@@ -1,11 +1,11 @@
 /** Implements `picl-idp backups fetch`, which copies one day's snapshots from the second account to the environment's. */
 
 import type { Backup, CopyJob } from '@aws-sdk/client-backup';
-import type { Clock } from '../../app/cassandra/admin/wait-for-condition.ts';
-import { timeoutOptions, withClient, wrapAwsError } from '../../app/cli/aws.ts';
 import type { Output } from '../../app/cli/options.ts';
 import { tableLines } from '../../app/cli/table-lines.ts';
+import { timeoutOptions, withClient, wrapAwsError } from '../../app/platform/aws.ts';
 import { DAY_MS, HOUR_MS } from '../../app/platform/durations.ts';
+import type { Clock } from '../../app/platform/wait-for-condition.ts';
 import {
   BACKUP_HOUR_UTC,
   fetchRoleName,

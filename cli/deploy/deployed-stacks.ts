@@ -6,7 +6,7 @@ import {
   paginateListStackResources,
   type StackResourceSummary,
 } from '@aws-sdk/client-cloudformation';
-import { timeoutOptions, withClient } from '../../app/cli/aws.ts';
+import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
 import { LAYERS } from '../../lib/names.ts';
 import { type AssembledStack, parseStackName, resourcesOf, type Template } from '../assembly.ts';
 import { isSameStack } from '../guard/before-after.ts';

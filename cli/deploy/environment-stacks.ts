@@ -1,8 +1,8 @@
 /** Finds an environment's stacks for `deploy` and `destroy`, and refuses those that neither can account for. */
 
 import { CloudFormation, paginateDescribeStacks } from '@aws-sdk/client-cloudformation';
-import { timeoutOptions, withClient } from '../../app/cli/aws.ts';
-import { explain } from '../../app/cli/explain.ts';
+import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { explain } from '../../app/platform/explain.ts';
 import { ENVIRONMENT_TAG } from '../../lib/names.ts';
 import { REGIONS } from '../../regions/aws-facts.ts';
 import { bootstrapQualifier } from '../account-setup/bootstrap.ts';

@@ -1,8 +1,8 @@
 /** Decides whether a region is healthy after a deploy, by comparing its smoke test, log routers and alarms with before. */
 
 import { CloudWatch } from '@aws-sdk/client-cloudwatch';
-import { timeoutOptions, withClient } from '../../app/cli/aws.ts';
-import { explain } from '../../app/cli/explain.ts';
+import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { explain } from '../../app/platform/explain.ts';
 import { stackName } from '../../lib/names.ts';
 import { type AssembledStack, resourcesOf } from '../assembly.ts';
 import { servingRegionsIn } from '../plan/plan.ts';

@@ -1,8 +1,8 @@
 /** Watches and cancels the instance refreshes of Auto Scaling groups. */
 
 import { AutoScaling, type InstanceRefresh } from '@aws-sdk/client-auto-scaling';
-import { timeoutOptions, withClient } from '../../app/cli/aws.ts';
-import { explain } from '../../app/cli/explain.ts';
+import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { explain } from '../../app/platform/explain.ts';
 import type { Context } from './context.ts';
 
 const POLL_MS = 10_000;

@@ -1,7 +1,7 @@
 /** Reads the health of a region's log routers. CloudFormation replaces them without waiting for their health checks. */
 
 import { ElasticLoadBalancingV2 } from '@aws-sdk/client-elastic-load-balancing-v2';
-import { timeoutOptions, withClient } from '../../app/cli/aws.ts';
+import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
 import { stackName } from '../../lib/names.ts';
 import { resourcesOf } from '../assembly.ts';
 import { AUTO_SCALING_GROUP } from '../instance-groups.ts';

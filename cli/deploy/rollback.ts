@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { EC2Client } from '@aws-sdk/client-ec2';
-import { withClient } from '../../app/cli/aws.ts';
+import { withClient } from '../../app/platform/aws.ts';
 import { security } from '../../app/storage/cassandra/migrations/0008-security.ts';
 import { boundaryArn } from '../../lib/names.ts';
 import { requiresBoundary, rolesByBoundary } from '../account-setup/boundary.ts';

@@ -1,6 +1,6 @@
 /** Runs the steps that change an environment, and keeps the deploy record such that a rerun can finish or undo them. */
 
-import { explain } from '../../app/cli/explain.ts';
+import { explain } from '../../app/platform/explain.ts';
 import type { AssembledStack } from '../assembly.ts';
 import { servingRegionsIn } from '../plan/plan.ts';
 import { isServingStack } from '../plan/stack-queue.ts';

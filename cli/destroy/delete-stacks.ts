@@ -4,7 +4,7 @@
  */
 
 import { CloudFormationClient, DeleteStackCommand, DescribeStackEventsCommand } from '@aws-sdk/client-cloudformation';
-import { timeoutOptions } from '../../app/cli/aws.ts';
+import { timeoutOptions } from '../../app/platform/aws.ts';
 import type { AssembledStack } from '../assembly.ts';
 import { findStack } from '../deployed-stack.ts';
 import { removeGuardDutyResources } from './guardduty.ts';

@@ -4,7 +4,7 @@
  */
 
 import { CloudWatchLogsClient, DeleteLogGroupCommand } from '@aws-sdk/client-cloudwatch-logs';
-import { awsErrorText, timeoutOptions, withClient } from '../../app/cli/aws.ts';
+import { awsErrorText, timeoutOptions, withClient } from '../../app/platform/aws.ts';
 import type { AssembledStack } from '../assembly.ts';
 import { existingLogGroups, logGroupNames } from '../log-groups.ts';
 

@@ -4,7 +4,7 @@
  */
 
 import type { CloudFormationClient } from '@aws-sdk/client-cloudformation';
-import { timeoutOptions, withClient } from '../../app/cli/aws.ts';
+import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
 import { readAttachedPolicies, readPolicy } from '../account-setup/iam.ts';
 import { matches, type Statement } from '../account-setup/policy-document.ts';
 import { resourcesOf } from '../assembly.ts';

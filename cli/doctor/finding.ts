@@ -1,8 +1,8 @@
 /** Types and helpers shared by the `picl-idp doctor` checks. */
 
 import type { CaaRecord } from 'node:dns';
-import { awsErrorText } from '../../app/cli/aws.ts';
 import type { Endpoint } from '../../app/cli/options.ts';
+import { awsErrorText } from '../../app/platform/aws.ts';
 import type { Environment } from '../../regions/schema.ts';
 import type { AssembledStack } from '../assembly.ts';
 

@@ -4,7 +4,7 @@
  */
 
 import type { Route53Client } from '@aws-sdk/client-route-53';
-import { timeoutOptions, withClient } from '../../app/cli/aws.ts';
+import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
 import { type AssembledStack, resourcesOf } from '../assembly.ts';
 import { physicalIds } from '../deployed-stack.ts';
 import { type Check, checkEach, type Finding } from './finding.ts';

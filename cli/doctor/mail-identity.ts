@@ -5,7 +5,7 @@
  */
 
 import type { GetEmailIdentityResponse } from '@aws-sdk/client-sesv2';
-import { timeoutOptions, withClient } from '../../app/cli/aws.ts';
+import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
 import { type AssembledStack, resourcesOf } from '../assembly.ts';
 import { physicalIds } from '../deployed-stack.ts';
 import { type Check, checkEach, type Finding } from './finding.ts';

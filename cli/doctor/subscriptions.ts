@@ -3,7 +3,7 @@
  * within 48 hours, and every alarm email has a link that removes it. CloudFormation notices neither.
  */
 
-import { timeoutOptions, withClient } from '../../app/cli/aws.ts';
+import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
 import { referredId, resourcesOf, type StackResource } from '../assembly.ts';
 import { physicalIds } from '../deployed-stack.ts';
 import { type Check, type CheckContext, checkEach, fault, ok, type Result } from './finding.ts';

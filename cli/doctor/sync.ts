@@ -1,8 +1,8 @@
 /** `picl-idp doctor` checks of Sync storage: its Aurora cluster, its schema, its secrets, and the registration of its node. */
 
 import { withDbwriters } from '../../app/cli/dbwriter-target.ts';
-import { explain } from '../../app/cli/explain.ts';
 import { SYNC_SERVICE } from '../../app/domain/assignments/services.ts';
+import { explain } from '../../app/platform/explain.ts';
 import { assertRecordsDatabase } from '../../app/services/syncstorage/mysql/schema.ts';
 import { DatabaseIncomplete } from '../../app/storage/completeness.ts';
 import { MysqlUnsupported } from '../../app/storage/mysql/server-check.ts';

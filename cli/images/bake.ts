@@ -12,7 +12,7 @@ import {
   paginateListImagePipelineImages,
   StartImagePipelineExecutionCommand,
 } from '@aws-sdk/client-imagebuilder';
-import { isAwsError, timeoutOptions } from '../../app/cli/aws.ts';
+import { isAwsError, timeoutOptions } from '../../app/platform/aws.ts';
 import { CONTENT_HASH_TAG, releasePipelineArn } from '../../lib/image/image-names.ts';
 import type { BakeLocation, ImageKind } from '../../regions/derived.ts';
 import { findBakedAmi, type ImageContent } from './amis.ts';

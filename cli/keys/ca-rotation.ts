@@ -9,13 +9,13 @@
 import { X509Certificate } from 'node:crypto';
 import type * as z from 'zod';
 import { cassandraLoginSchema } from '../../app/cassandra/admin/logins.ts';
-import { ClusterRefused } from '../../app/cassandra/admin/wait-for-condition.ts';
 import { nodeSecretSchema } from '../../app/cassandra/node/configuration/node-secret.ts';
 import type { UsedCertificates } from '../../app/cassandra/node/health/certificates.ts';
-import { createCa } from '../../app/cli/keys/certificates.ts';
 import { createLogCa } from '../../app/cli/keys/log-certificates.ts';
+import { createCa } from '../../app/platform/certificates/certificates.ts';
 import { HOUR_MS } from '../../app/platform/durations.ts';
 import { logCertificateSchema } from '../../app/platform/log-certificate.ts';
+import { ClusterRefused } from '../../app/platform/wait-for-condition.ts';
 import { type CaSecret, caSecretSchema, isCaSecret, trustedPem } from './ca-secret.ts';
 import { hasCertificates } from './certificates.ts';
 import type { DeclaredSecret } from './declared-secrets.ts';

@@ -2,7 +2,7 @@
 
 import { X509Certificate } from 'node:crypto';
 import * as z from 'zod';
-import { certifiedKeySchema } from '../../app/cli/keys/certificates.ts';
+import { certifiedKeySchema } from '../../app/platform/certificates/certificates.ts';
 import type { DeclaredSecret } from './declared-secrets.ts';
 
 /** The current CA and, during a rotation, the next or previous CA. */

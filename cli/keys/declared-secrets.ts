@@ -2,7 +2,7 @@
  * Lists the Secrets Manager secrets that an environment's templates create empty, and that `picl-idp keys init` fills.
  */
 
-import type { CertificateIdentity } from '../../app/cli/keys/certificates.ts';
+import type { CertificateIdentity } from '../../app/platform/certificates/certificates.ts';
 import { internalName, logAgentHost, ringNodeHost, type SecretName, secretName, stackName } from '../../lib/names.ts';
 import { type SecretKind, secretDeclarations } from '../../lib/secrets/declarations.ts';
 import { primaryRegion, syncNodeUrl } from '../../regions/derived.ts';

@@ -5,10 +5,10 @@
  */
 
 import { randomBytes } from 'node:crypto';
-import { createCa, createNodeCertificate } from '../../app/cli/keys/certificates.ts';
 import { createLogCa, createLogCertificate } from '../../app/cli/keys/log-certificates.ts';
 import { createSigningSecret, nodeCopyOf, signingSecretSchema } from '../../app/domain/assignments/signing-secret.ts';
 import { createAssertionKey, generateDsaPrivateKeyHex, privateKeySchema } from '../../app/loadtest/assertion-maker.ts';
+import { createCa, createNodeCertificate } from '../../app/platform/certificates/certificates.ts';
 import { createPairSecrets } from '../../app/platform/secrets.ts';
 import { createKeyring } from '../../app/services/dbwriter/keyring.ts';
 import { createKeySet } from '../../app/services/keysigner/key-set.ts';

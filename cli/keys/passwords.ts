@@ -10,8 +10,8 @@ import {
   cassandraLoginSchema,
   withoutPreviousCredentials,
 } from '../../app/cassandra/admin/logins.ts';
-import { ClusterRefused } from '../../app/cassandra/admin/wait-for-condition.ts';
 import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/cli/options.ts';
+import { ClusterRefused } from '../../app/platform/wait-for-condition.ts';
 import { type ClusterTarget, initCommand } from '../cassandra/cluster/target.ts';
 import type { DeclaredSecret } from './declared-secrets.ts';
 import { areInSync, waitForReplicasAndPrint } from './replicas.ts';

@@ -2,7 +2,7 @@
 
 import { Agent, buildConnector, type Dispatcher, fetch } from 'undici';
 import { withDbwriters } from '../../app/cli/dbwriter-target.ts';
-import { explain } from '../../app/cli/explain.ts';
+import { explain } from '../../app/platform/explain.ts';
 import type { NodeWriter, OperatorWriter } from '../../app/storage/commands/table.ts';
 import { regionalName } from '../../lib/names.ts';
 import type { Environment } from '../../regions/schema.ts';

@@ -1,10 +1,10 @@
 /** Tests one region of a deployed environment with a temporary account. */
 
 import { randomBytes } from 'node:crypto';
-import { explain } from '../../app/cli/explain.ts';
 import { createAccountsClient } from '../../app/client/client.ts';
 import { deriveSyncKey } from '../../app/client/scoped-keys.ts';
 import { SYNC_SCOPE } from '../../app/domain/oauth/scopes.ts';
+import { explain } from '../../app/platform/explain.ts';
 import { accountsUrl, tokensUrl } from '../../lib/names.ts';
 import { syncOf } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';

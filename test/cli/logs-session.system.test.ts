@@ -7,7 +7,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { EC2Client, RunInstancesCommand } from '@aws-sdk/client-ec2';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { createCa, createNodeCertificate } from '../../app/cli/keys/certificates.ts';
+import { createCa, createNodeCertificate } from '../../app/platform/certificates/certificates.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../tools/moto/moto.ts';
 import { piclIdp } from '../support/cli/picl-idp.ts';
 import { type SearchDomain, startSearchDomain } from '../support/cli/search-domain.ts';

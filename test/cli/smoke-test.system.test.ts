@@ -10,8 +10,8 @@ import { afterAll, beforeAll, beforeEach, expect, jest, test } from '@jest/globa
 import { getGlobalDispatcher } from 'undici';
 import { findPorts } from '../../app/box/ports.ts';
 import { withDbwriters } from '../../app/cli/dbwriter-target.ts';
-import { createCa, createNodeCertificate } from '../../app/cli/keys/certificates.ts';
 import { SYNC_SERVICE } from '../../app/domain/assignments/services.ts';
+import { createCa, createNodeCertificate } from '../../app/platform/certificates/certificates.ts';
 import { checkedFetch, type Operator } from '../../cli/smoke-test/access.ts';
 import { runSmokeChecks, runSmokeTest, SMOKE_CHECKS, type SmokeResult } from '../../cli/smoke-test/smoke-test.ts';
 import { type Environment, environmentSchema } from '../../regions/schema.ts';

@@ -2,7 +2,7 @@
  * Creates the context of a load test run: progress output, and cleanups that run on success, failure or interruption.
  */
 
-import { explain } from '../../app/cli/explain.ts';
+import { explain } from '../../app/platform/explain.ts';
 import { escapeForTerminal } from '../../app/platform/terminal-text.ts';
 import type { RunContext } from './targets/target.ts';
 

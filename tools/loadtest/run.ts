@@ -4,7 +4,6 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { explain } from '../../app/cli/explain.ts';
 import {
   type GeneratorLine,
   type HeldConnections,
@@ -14,6 +13,7 @@ import {
   type SliceLine,
   totalSeconds,
 } from '../../app/loadtest/plan.ts';
+import { explain } from '../../app/platform/explain.ts';
 import { tryGit } from '../../cli/git.ts';
 import { criteriaOf } from '../../regions/criteria.ts';
 import type { MixName } from '../../regions/traffic.ts';

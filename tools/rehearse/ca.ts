@@ -3,7 +3,7 @@
  * leaves the rehearsal.
  */
 
-import { createNodeCertificate, createCa as createSigner } from '../../app/cli/keys/certificates.ts';
+import { createNodeCertificate, createCa as createSigner } from '../../app/platform/certificates/certificates.ts';
 import type { RehearsalCa } from './types.ts';
 
 type IssuedCertificate = Awaited<ReturnType<RehearsalCa['issue']>>;

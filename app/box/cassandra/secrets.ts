@@ -9,7 +9,7 @@ import {
   cassandraLoginSchema,
 } from '../../cassandra/admin/logins.ts';
 import type { NodeSecret } from '../../cassandra/node/configuration/node-secret.ts';
-import { certifiedKeySchema, createCa, createNodeCertificate } from '../../cli/keys/certificates.ts';
+import { certifiedKeySchema, createCa, createNodeCertificate } from '../../platform/certificates/certificates.ts';
 import { readJsonSecret } from '../../platform/secrets.ts';
 import { readOrCreateSecret } from '../folder-secrets.ts';
 

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { sql } from 'kysely';
-import type { CertifiedKey } from '../../cli/keys/certificates.ts';
+import type { CertifiedKey } from '../../platform/certificates/certificates.ts';
 import type { MysqlLogin } from '../../storage/mysql/login.ts';
 import { COLLATION } from '../../storage/mysql/server-check.ts';
 import type { Database } from '../../storage/sql/schema.ts';

@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
-import { createCa, createNodeCertificate } from '../../cli/keys/certificates.ts';
+import { createCa, createNodeCertificate } from '../../platform/certificates/certificates.ts';
 import { startChild } from '../../platform/child.ts';
 import { createLogger, type Log } from '../../platform/log.ts';
 import { writeSecretFile } from '../../platform/secret-file.ts';

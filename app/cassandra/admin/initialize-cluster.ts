@@ -3,6 +3,7 @@
  * rerun.
  */
 
+import { type Clock, waitForCondition } from '../../platform/wait-for-condition.ts';
 import { ClosedForMove } from '../../storage/cassandra/schema-version.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import { cassandraMarker, describeMarker, READ_CASSANDRA_MARKER } from '../../storage/move-marker.ts';
@@ -25,7 +26,6 @@ import { startNodeSteps } from './steps/start-nodes.ts';
 import type { InitDeps, Step } from './steps/step.ts';
 import { repairAuthStep, replicateAuthStep, replicateOtherKeyspacesStep } from './steps/system-keyspaces.ts';
 import { replicationUnchangedStep, verifyTopologyStep } from './steps/verify-topology.ts';
-import { type Clock, waitForCondition } from './wait-for-condition.ts';
 
 export interface StepProgress {
   readonly step: string;

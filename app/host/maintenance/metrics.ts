@@ -1,7 +1,7 @@
 /** Publishes the CloudWatch metrics behind a box's alarms. */
 
 import { statfs } from 'node:fs/promises';
-import { timeoutOptions, withClient } from '../../cli/aws.ts';
+import { timeoutOptions, withClient } from '../../platform/aws.ts';
 import type { Log } from '../../platform/log.ts';
 import { BOX_METRICS, type MaintenanceConfig } from './config.ts';
 

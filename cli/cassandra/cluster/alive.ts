@@ -2,8 +2,8 @@
 
 import type { PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
 import type { CqlSession } from '../../../app/cassandra/admin/cql-session.ts';
-import type { Clock } from '../../../app/cassandra/admin/wait-for-condition.ts';
 import { HINT_WINDOW_MS } from '../../../app/cassandra/node/configuration/description.ts';
+import type { Clock } from '../../../app/platform/wait-for-condition.ts';
 
 /**
  * How long to watch for a heartbeat. A heartbeat increments every second and propagates within a few seconds, and a

@@ -7,7 +7,6 @@ import type { AutoScalingGroup } from '@aws-sdk/client-auto-scaling';
 import type * as z from 'zod';
 import { type ClusterHosts, CommandUnknown, type NodeInstance } from '../../../app/cassandra/admin/cluster-hosts.ts';
 import type { PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
-import type { Clock } from '../../../app/cassandra/admin/wait-for-condition.ts';
 import {
   NODE_COMMANDS,
   type NodeCommandName,
@@ -15,7 +14,8 @@ import {
   parseNodeParameters,
 } from '../../../app/cassandra/node/commands/table.ts';
 import { admissionResult } from '../../../app/cassandra/node/configuration/admit.ts';
-import { timeoutOptions, withClient, wrapAwsError } from '../../../app/cli/aws.ts';
+import { timeoutOptions, withClient, wrapAwsError } from '../../../app/platform/aws.ts';
+import type { Clock } from '../../../app/platform/wait-for-condition.ts';
 import { stackName } from '../../../lib/names.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import { CommandFailed, runCommand } from '../../run-command.ts';

@@ -6,8 +6,8 @@
 
 import type { EC2Client, Tag, Volume } from '@aws-sdk/client-ec2';
 import type { PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
-import { type Clock, waitForCondition } from '../../../app/cassandra/admin/wait-for-condition.ts';
-import { timeoutOptions, withClient, wrapAwsError } from '../../../app/cli/aws.ts';
+import { timeoutOptions, withClient, wrapAwsError } from '../../../app/platform/aws.ts';
+import { type Clock, waitForCondition } from '../../../app/platform/wait-for-condition.ts';
 import { ringNodeSize, zoneOf } from '../../../lib/cassandra/ring-plan.ts';
 import { BACKUP_TAG, backupTagValue, NODE_TAG, ringKeyAlias, VOLUME_TAG } from '../../../lib/names.ts';
 import { servingRegions } from '../../../regions/derived.ts';

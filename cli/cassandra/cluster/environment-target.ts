@@ -9,9 +9,9 @@ import {
   cassandraLoginSchema,
   loginFromSecretVersions,
 } from '../../../app/cassandra/admin/logins.ts';
-import { ClusterRefused } from '../../../app/cassandra/admin/wait-for-condition.ts';
 import type { Endpoint } from '../../../app/cli/options.ts';
 import { isLoopback } from '../../../app/platform/addresses.ts';
+import { ClusterRefused } from '../../../app/platform/wait-for-condition.ts';
 import { ringPlan } from '../../../lib/cassandra/ring-plan.ts';
 import { accountsUrl, internalName, journalArn } from '../../../lib/names.ts';
 import { CQL_PORT } from '../../../lib/ports.ts';

@@ -2,8 +2,8 @@
 
 import { openCqlSession } from '../../../app/cassandra/admin/cql-session.ts';
 import { migrationText } from '../../../app/cassandra/admin/steps/schema.ts';
-import { ClusterRefused } from '../../../app/cassandra/admin/wait-for-condition.ts';
 import type { Endpoint, Output } from '../../../app/cli/options.ts';
+import { ClusterRefused } from '../../../app/platform/wait-for-condition.ts';
 import { listPendingMigrations, migrateCassandra } from '../../../app/storage/cassandra/migrate.ts';
 import { processLabel, systemClock } from '../../this-process.ts';
 import { findNodesWithoutHeartbeat } from './alive.ts';

@@ -1,7 +1,7 @@
 /** Checks that all Cassandra nodes have the same schema version before a migration runs. */
 
 import type { CqlSession } from '../../../app/cassandra/admin/cql-session.ts';
-import { type Clock, ClusterRefused } from '../../../app/cassandra/admin/wait-for-condition.ts';
+import { type Clock, ClusterRefused } from '../../../app/platform/wait-for-condition.ts';
 import { awaitAgreement, SchemaDisagreement } from '../../../app/storage/cassandra/schema-agreement.ts';
 import type { ClusterTarget } from './target.ts';
 

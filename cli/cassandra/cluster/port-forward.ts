@@ -1,8 +1,8 @@
 /** Keeps an operator's SSM port forward from timing out, and waits for it to be reopened if it closes during a command. */
 
 import { connect } from 'node:net';
-import type { Clock } from '../../../app/cassandra/admin/wait-for-condition.ts';
 import type { Endpoint } from '../../../app/cli/options.ts';
+import type { Clock } from '../../../app/platform/wait-for-condition.ts';
 
 /**
  * Interval between keep-alive connections. By default, Session Manager closes a session after 20 idle minutes, and

@@ -10,12 +10,12 @@ import * as z from 'zod';
 import type { ClusterHosts } from '../../../app/cassandra/admin/cluster-hosts.ts';
 import type { ClusterPlan } from '../../../app/cassandra/admin/cluster-plan.ts';
 import { cassandraLoginSchema, loginFromSecretVersions } from '../../../app/cassandra/admin/logins.ts';
-import { ClusterRefused } from '../../../app/cassandra/admin/wait-for-condition.ts';
 import { runNodeCommand } from '../../../app/cassandra/node/commands/table.ts';
 import { admissionResult } from '../../../app/cassandra/node/configuration/admit.ts';
 import type { Endpoint } from '../../../app/cli/options.ts';
 import { readJsonSecret, readPreviousJsonSecret } from '../../../app/platform/secrets.ts';
 import { decodeText, parseUserJson } from '../../../app/platform/user-json.ts';
+import { ClusterRefused } from '../../../app/platform/wait-for-condition.ts';
 import type { Backups, ClusterTarget } from './target.ts';
 
 const node = z.object({

@@ -1,9 +1,9 @@
 /** Routes CQL connections to a region's Cassandra load balancer: directly inside a VPC, and otherwise by a tunnel. */
 
 import dns from 'node:dns/promises';
-import { ClusterRefused } from '../../../app/cassandra/admin/wait-for-condition.ts';
-import { explain } from '../../../app/cli/explain.ts';
 import type { Endpoint } from '../../../app/cli/options.ts';
+import { explain } from '../../../app/platform/explain.ts';
+import { ClusterRefused } from '../../../app/platform/wait-for-condition.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import { internalName } from '../../../lib/names.ts';
 import { CQL_PORT } from '../../../lib/ports.ts';

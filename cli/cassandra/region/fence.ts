@@ -6,8 +6,8 @@
 import { type ClusterPlan, servingRegions } from '../../../app/cassandra/admin/cluster-plan.ts';
 import { type Consistency, type CqlSession, openCqlSession } from '../../../app/cassandra/admin/cql-session.ts';
 import { readReplicatingRegions, readReplication } from '../../../app/cassandra/admin/replication.ts';
-import { ClusterRefused } from '../../../app/cassandra/admin/wait-for-condition.ts';
 import type { Endpoint, Output } from '../../../app/cli/options.ts';
+import { ClusterRefused } from '../../../app/platform/wait-for-condition.ts';
 import { activeFence, type Fence, RETURNING_PREFIX } from '../../../app/storage/cassandra/fences.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import { confirmByName, type Prompt, systemClock } from '../../this-process.ts';

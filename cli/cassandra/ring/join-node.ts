@@ -1,8 +1,8 @@
 /** Joins an empty Cassandra node to the cluster. Used when replacing, adding and restoring nodes. */
 
 import type { PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
-import { ClusterRefused, waitForCondition } from '../../../app/cassandra/admin/wait-for-condition.ts';
 import type { JoinMode } from '../../../app/cassandra/node/configuration/joining.ts';
+import { ClusterRefused, waitForCondition } from '../../../app/platform/wait-for-condition.ts';
 import { STEPS } from './step-names.ts';
 import { INSTANCE_TIMEOUT_MS, runStep, type StepContext } from './steps.ts';
 import { describeUnhealthy, readStatusDuringStartup } from './survey.ts';

@@ -2,8 +2,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DBCluster, DBInstance, RDS } from '@aws-sdk/client-rds';
-import { waitForCondition } from '../../../app/cassandra/admin/wait-for-condition.ts';
-import { isAwsError, timeoutOptions, withClient, wrapAwsError } from '../../../app/cli/aws.ts';
+import { isAwsError, timeoutOptions, withClient, wrapAwsError } from '../../../app/platform/aws.ts';
+import { waitForCondition } from '../../../app/platform/wait-for-condition.ts';
 import { globalDatabaseName } from '../../../lib/names.ts';
 import type { Environment } from '../../../regions/schema.ts';
 

@@ -1,6 +1,6 @@
 /** Asks RDS to move a global database's writer, and waits until it has. Every operation is safe to repeat. */
 
-import { timeoutOptions } from '../../../app/cli/aws.ts';
+import { timeoutOptions } from '../../../app/platform/aws.ts';
 import { globalDatabaseName } from '../../../lib/names.ts';
 import type { AuroraAccess } from '../aurora/access.ts';
 import { callRds, type GlobalDatabase, readGlobalDatabase, waitForRds } from '../aurora/rds.ts';

@@ -5,8 +5,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { sql } from 'kysely';
-import { explain } from '../../../app/cli/explain.ts';
 import { uidAfterLoss } from '../../../app/domain/assignments/least-uid.ts';
+import { explain } from '../../../app/platform/explain.ts';
 import { type ReplicationRow, readReplicationRow } from '../../../app/storage/mysql/replication/position.ts';
 import { raiseSequences } from '../../../app/storage/mysql/sequences.ts';
 import type { Sequences, SqlConnection } from '../../../app/storage/sql/dialect/dialect.ts';

@@ -1,9 +1,9 @@
 /** Applies to a restored copy everything that has been revoked since its point in time. Safe to repeat. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { explain } from '../../../app/cli/explain.ts';
 import { query } from '../../../app/cli/store/sql/export.ts';
 import { HOUR_MS } from '../../../app/platform/durations.ts';
+import { explain } from '../../../app/platform/explain.ts';
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
 import { type JournalEntry, toJournalEntries } from '../../../app/storage/journal/entries.ts';
 import { openJournal } from '../../../app/storage/journal/journal.ts';

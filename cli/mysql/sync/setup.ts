@@ -1,12 +1,12 @@
 /** Runs `picl-idp sync init`, `sync migrate` and `keys renew --sync`. All are safe to repeat. */
 
-import { waitForCondition } from '../../../app/cassandra/admin/wait-for-condition.ts';
 import { probeNode } from '../../../app/cli/assignments/rotation.ts';
 import { withDbwriters } from '../../../app/cli/dbwriter-target.ts';
 import type { Output } from '../../../app/cli/options.ts';
 import { signingSecretOf } from '../../../app/domain/assignments/node-secrets.ts';
 import { SYNC_SERVICE } from '../../../app/domain/assignments/services.ts';
 import { signingSecretSchema } from '../../../app/domain/assignments/signing-secret.ts';
+import { waitForCondition } from '../../../app/platform/wait-for-condition.ts';
 import { setUpRecordsDatabase } from '../../../app/services/syncstorage/mysql/schema.ts';
 import { ensureUser } from '../../../app/storage/mysql/roles.ts';
 import { servingRegions } from '../../../regions/derived.ts';

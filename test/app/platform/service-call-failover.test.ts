@@ -3,7 +3,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeAll, expect, test } from '@jest/globals';
-import { createCa, createNodeCertificate } from '../../../app/cli/keys/certificates.ts';
+import { createCa, createNodeCertificate } from '../../../app/platform/certificates/certificates.ts';
 import { createServiceCaller, type ServiceCaller } from '../../../app/platform/service-call/caller.ts';
 import { ASSIGNMENT_COMMANDS, COMMANDS, NODE_COMMANDS } from '../../../app/storage/commands/table.ts';
 import { createRemoteWriter } from '../../../app/storage/remote/writer.ts';

@@ -6,7 +6,7 @@
 import type { AddressInfo } from 'node:net';
 import { createServer, type TLSSocket } from 'node:tls';
 import { beforeAll, expect, test } from '@jest/globals';
-import { type CertifiedKey, createCa, createNodeCertificate } from '../../../app/cli/keys/certificates.ts';
+import { type CertifiedKey, createCa, createNodeCertificate } from '../../../app/platform/certificates/certificates.ts';
 import type { ClusterTarget } from '../../../cli/cassandra/cluster/target.ts';
 import { checkCassandra } from '../../../cli/doctor/cassandra.ts';
 

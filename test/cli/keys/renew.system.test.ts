@@ -10,8 +10,8 @@ import {
 } from '@aws-sdk/client-secrets-manager';
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
 import * as z from 'zod';
-import { createNodeCertificate } from '../../../app/cli/keys/certificates.ts';
 import { createLogCertificate } from '../../../app/cli/keys/log-certificates.ts';
+import { createNodeCertificate } from '../../../app/platform/certificates/certificates.ts';
 import { DAY_MS } from '../../../app/platform/durations.ts';
 import { certificatesCheck } from '../../../cli/doctor/certificates.ts';
 import { declaredSecrets } from '../../../cli/keys/declared-secrets.ts';

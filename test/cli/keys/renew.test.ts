@@ -10,7 +10,7 @@ import {
   loginFromSecretVersions,
 } from '../../../app/cassandra/admin/logins.ts';
 import { nodeSecretSchema } from '../../../app/cassandra/node/configuration/node-secret.ts';
-import { createNodeCertificate } from '../../../app/cli/keys/certificates.ts';
+import { createNodeCertificate } from '../../../app/platform/certificates/certificates.ts';
 import { DAY_MS } from '../../../app/platform/durations.ts';
 import { caSecretSchema } from '../../../cli/keys/ca-secret.ts';
 import type { DeclaredSecret } from '../../../cli/keys/declared-secrets.ts';

@@ -6,7 +6,7 @@
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
-import type { CertifiedKey } from '../../../app/cli/keys/certificates.ts';
+import type { CertifiedKey } from '../../../app/platform/certificates/certificates.ts';
 
 interface RecordedRequest {
   readonly method: string;

@@ -5,7 +5,7 @@
 
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
-import { explain } from '../../../app/cli/explain.ts';
+import { explain } from '../../../app/platform/explain.ts';
 import { createFifoLock } from './fifo-lock.ts';
 import { isAlive } from './process-identity.ts';
 import { runFiles, type SupervisorRequest, type SupervisorStatus } from './run-files.ts';

@@ -7,7 +7,7 @@ import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { sql } from 'kysely';
 import { LOCAL_DATABASE } from '../../../app/box/mysql/local-server.ts';
-import type { CertifiedKey } from '../../../app/cli/keys/certificates.ts';
+import type { CertifiedKey } from '../../../app/platform/certificates/certificates.ts';
 import { connectAsOperator } from '../../../app/storage/mysql/connect.ts';
 import type { SqlConnection } from '../../../app/storage/sql/dialect/dialect.ts';
 import { executedGtids, makeWriter, replicateFrom } from '../../../cli/mysql/region/self-managed.ts';

@@ -3,9 +3,9 @@
  * joined and see each other as up.
  */
 
-import { explain } from '../../../cli/explain.ts';
+import { explain } from '../../../platform/explain.ts';
+import { ClusterRefused, waitForCondition } from '../../../platform/wait-for-condition.ts';
 import { groupByStartOrder, KEYSPACES, type PlannedNode } from '../cluster-plan.ts';
-import { ClusterRefused, waitForCondition } from '../wait-for-condition.ts';
 import type { InitDeps, Step } from './step.ts';
 
 /**

@@ -1,10 +1,10 @@
 /** Types shared by the steps of `cluster init`. */
 
+import type { Clock } from '../../../platform/wait-for-condition.ts';
 import type { ClusterHosts } from '../cluster-hosts.ts';
 import type { ClusterPlan } from '../cluster-plan.ts';
 import type { CassandraLogins } from '../logins.ts';
 import type { Sessions } from '../sessions.ts';
-import type { Clock } from '../wait-for-condition.ts';
 
 export interface InitDeps {
   readonly plan: ClusterPlan;

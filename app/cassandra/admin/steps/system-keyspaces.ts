@@ -3,11 +3,11 @@
  * partition.
  */
 
+import { ClusterRefused } from '../../../platform/wait-for-condition.ts';
 import { awaitAgreement } from '../../../storage/cassandra/schema-agreement.ts';
 import { systemReplication } from '../cluster-plan.ts';
 import type { CqlSession } from '../cql-session.ts';
 import { describeReplication, matchesReplication, networkTopologyClause, readReplication } from '../replication.ts';
-import { ClusterRefused } from '../wait-for-condition.ts';
 import type { InitDeps, Step } from './step.ts';
 
 const AUTH_KEYSPACE = 'system_auth';

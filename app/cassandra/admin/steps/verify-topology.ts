@@ -3,6 +3,7 @@
  * replication of data.
  */
 
+import { ClusterRefused, isConditionMet, waitForCondition } from '../../../platform/wait-for-condition.ts';
 import { awaitAgreement } from '../../../storage/cassandra/schema-agreement.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';
 import { type ClusterPlan, KEYSPACES, type Replication, replicationOf, systemReplication } from '../cluster-plan.ts';
@@ -16,7 +17,6 @@ import {
   readReplication,
   replicationText,
 } from '../replication.ts';
-import { ClusterRefused, isConditionMet, waitForCondition } from '../wait-for-condition.ts';
 import type { InitDeps, Step } from './step.ts';
 
 /** Cassandra creates its default superuser some time after the first node is up. */

@@ -3,8 +3,8 @@
 import type { ClusterHosts } from '../../../../app/cassandra/admin/cluster-hosts.ts';
 import type { ClusterPlan, PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
 import type { CqlSession } from '../../../../app/cassandra/admin/cql-session.ts';
-import { type Clock, ClusterRefused, waitForCondition } from '../../../../app/cassandra/admin/wait-for-condition.ts';
 import type { NodeParameters } from '../../../../app/cassandra/node/commands/table.ts';
+import { type Clock, ClusterRefused, waitForCondition } from '../../../../app/platform/wait-for-condition.ts';
 import { surveyNodes } from '../survey.ts';
 import { droppedHintsFor } from './missed-writes.ts';
 import { type RepairQuery, repairedSince } from './repaired-since.ts';

@@ -7,9 +7,9 @@
 
 import type { PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
 import type { CqlSession } from '../../../../app/cassandra/admin/cql-session.ts';
-import { ClusterRefused } from '../../../../app/cassandra/admin/wait-for-condition.ts';
 import type { Admission } from '../../../../app/cassandra/node/configuration/admit.ts';
-import { explain } from '../../../../app/cli/explain.ts';
+import { explain } from '../../../../app/platform/explain.ts';
+import { ClusterRefused } from '../../../../app/platform/wait-for-condition.ts';
 import { joinNode } from '../join-node.ts';
 import type { OperationContext } from '../operation.ts';
 import { repairAll, repairNode } from '../repair/steps.ts';

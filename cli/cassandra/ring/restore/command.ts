@@ -4,10 +4,10 @@
  */
 
 import { servingRegions } from '../../../../app/cassandra/admin/cluster-plan.ts';
-import { ClusterRefused } from '../../../../app/cassandra/admin/wait-for-condition.ts';
-import { explain } from '../../../../app/cli/explain.ts';
 import type { Output } from '../../../../app/cli/options.ts';
 import { tableLines } from '../../../../app/cli/table-lines.ts';
+import { explain } from '../../../../app/platform/explain.ts';
+import { ClusterRefused } from '../../../../app/platform/wait-for-condition.ts';
 import { ClosedForMove } from '../../../../app/storage/cassandra/schema-version.ts';
 import { cassandraMarker, describeMarker, READ_CASSANDRA_MARKER } from '../../../../app/storage/move-marker.ts';
 import { openTarget } from '../../cluster/open-target.ts';

@@ -8,9 +8,9 @@ import { type CqlSession, openCqlSession } from '../../../../app/cassandra/admin
 import { initializeCluster } from '../../../../app/cassandra/admin/initialize-cluster.ts';
 import type { CassandraRole } from '../../../../app/cassandra/admin/logins.ts';
 import { revokePermissions, unplannedRoleFix } from '../../../../app/cassandra/admin/steps/roles.ts';
-import { ClusterRefused, waitForCondition } from '../../../../app/cassandra/admin/wait-for-condition.ts';
-import { explain } from '../../../../app/cli/explain.ts';
+import { explain } from '../../../../app/platform/explain.ts';
 import { forEachConcurrent } from '../../../../app/platform/for-each-concurrent.ts';
+import { ClusterRefused, waitForCondition } from '../../../../app/platform/wait-for-condition.ts';
 import { enableSecurity } from '../../../../app/storage/cassandra/security-gate.ts';
 import { openJournal } from '../../../../app/storage/journal/journal.ts';
 import { type ReplayOutcome, replayEntry } from '../../../../app/storage/journal/replay.ts';

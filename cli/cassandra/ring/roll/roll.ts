@@ -5,7 +5,7 @@
 
 import type { ClusterHosts } from '../../../../app/cassandra/admin/cluster-hosts.ts';
 import type { ClusterPlan, PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
-import { type Clock, ClusterRefused, waitForCondition } from '../../../../app/cassandra/admin/wait-for-condition.ts';
+import { type Clock, ClusterRefused, waitForCondition } from '../../../../app/platform/wait-for-condition.ts';
 import type { ClusterLock } from '../lock.ts';
 import { wasInterruptedAt } from '../resume-state.ts';
 import { INSTANCE_TIMEOUT_MS } from '../steps.ts';

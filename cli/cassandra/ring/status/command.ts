@@ -1,7 +1,7 @@
 /** `picl-idp ring status`: reports on every Cassandra node, including nodes that are down. */
 
-import { explain } from '../../../../app/cli/explain.ts';
 import { EXIT_FAILURE, EXIT_OK, type Output } from '../../../../app/cli/options.ts';
+import { explain } from '../../../../app/platform/explain.ts';
 import { systemClock } from '../../../this-process.ts';
 import { openTarget } from '../../cluster/open-target.ts';
 import type { Backup, Backups, ClusterTarget } from '../../cluster/target.ts';

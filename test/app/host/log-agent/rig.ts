@@ -5,9 +5,13 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { type CertifiedKey, createCa, createNodeCertificate } from '../../../../app/cli/keys/certificates.ts';
 import { LOG_FOLDERS, type LogFolders } from '../../../../app/host/log-agent/folders.ts';
 import { prepareLogAgent } from '../../../../app/host/log-agent/prepare.ts';
+import {
+  type CertifiedKey,
+  createCa,
+  createNodeCertificate,
+} from '../../../../app/platform/certificates/certificates.ts';
 import type { Log } from '../../../../app/platform/log.ts';
 import { readUnit } from '../../../support/unit-file.ts';
 import { until } from '../../../support/until.ts';

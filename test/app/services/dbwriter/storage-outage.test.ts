@@ -3,7 +3,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { createCa, createNodeCertificate } from '../../../../app/cli/keys/certificates.ts';
+import { createCa, createNodeCertificate } from '../../../../app/platform/certificates/certificates.ts';
 import type { SyncData } from '../../../../app/services/dbwriter/assignments/sync-data.ts';
 import { withTokenRevocation } from '../../../../app/services/dbwriter/assignments/token-revocation.ts';
 import { summarizeAll } from '../../../../app/services/dbwriter/operator/summary.ts';

@@ -6,7 +6,7 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { sql } from 'kysely';
-import { createCa } from '../../../../app/cli/keys/certificates.ts';
+import { createCa } from '../../../../app/platform/certificates/certificates.ts';
 import { connectAsOperator, connectMysql, type MysqlSettings } from '../../../../app/storage/mysql/connect.ts';
 import { ensureRole, type MysqlRole } from '../../../../app/storage/mysql/roles.ts';
 import { openSession } from '../../../../app/storage/mysql/session.ts';

@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { describe, expect, test } from '@jest/globals';
 import { openCqlSession } from '../../../../app/cassandra/admin/cql-session.ts';
-import { createCa } from '../../../../app/cli/keys/certificates.ts';
+import { createCa } from '../../../../app/platform/certificates/certificates.ts';
 import { ringFileTarget } from '../../../../cli/cassandra/cluster/ring-file.ts';
 import type { ClusterTarget } from '../../../../cli/cassandra/cluster/target.ts';
 import { checkCassandra } from '../../../../cli/doctor/cassandra.ts';

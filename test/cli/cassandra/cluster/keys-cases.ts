@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { nodeSecretSchema } from '../../../../app/cassandra/node/configuration/node-secret.ts';
-import { createNodeCertificate } from '../../../../app/cli/keys/certificates.ts';
+import { createNodeCertificate } from '../../../../app/platform/certificates/certificates.ts';
 import { DAY_MS } from '../../../../app/platform/durations.ts';
 import { createLogger } from '../../../../app/platform/log.ts';
 import { type CassandraDriver, connectDriver } from '../../../../app/storage/cassandra/driver.ts';

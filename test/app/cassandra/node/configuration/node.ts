@@ -2,7 +2,7 @@
 
 import type { CassandraNodeDescription } from '../../../../../app/cassandra/node/configuration/description.ts';
 import type { NodeSecret } from '../../../../../app/cassandra/node/configuration/node-secret.ts';
-import { createCa, createNodeCertificate } from '../../../../../app/cli/keys/certificates.ts';
+import { createCa, createNodeCertificate } from '../../../../../app/platform/certificates/certificates.ts';
 
 /** A small node, as used in test clusters. */
 export const SMALL_NODE: CassandraNodeDescription = {

@@ -5,7 +5,7 @@
 
 import { randomBytes } from 'node:crypto';
 import * as z from 'zod';
-import { DAY_MS } from '../../platform/durations.ts';
+import { DAY_MS } from '../durations.ts';
 import { loadX509 } from './x509.ts';
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;

@@ -2,7 +2,7 @@
  * Polls until the Cassandra cluster meets a condition, with a timeout and progress reports. Used by the operator CLI.
  */
 
-import { explain } from '../../cli/explain.ts';
+import { explain } from './explain.ts';
 
 /** An error that waiting cannot fix. The message says what to do. */
 export class ClusterRefused extends Error {
