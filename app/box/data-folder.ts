@@ -6,14 +6,14 @@
 import { statSync } from 'node:fs';
 import { access, chmod, constants, mkdir, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { completeRestore, OLD_NODE_SECRETS } from '../cli/backup/replacing.ts';
-import { OPERATORS_FILE, type OperatorsFile } from '../cli/operators-file.ts';
 import { signingSecretSchema, withNewNodeSecret, withNodeSecret } from '../domain/assignments/signing-secret.ts';
 import { chownFromRoot, ownerOfFolder } from '../platform/file-owner.ts';
 import { writeSecretFile } from '../platform/secret-file.ts';
 import { readJsonSecret } from '../platform/secrets.ts';
 import { LockHeld, lockForWriting } from '../storage/sql/dialect/sqlite.ts';
 import { isPresent, openFolderSecrets, type SecretReferences } from './folder-secrets.ts';
+import { OPERATORS_FILE, type OperatorsFile } from './operators-file.ts';
+import { completeRestore, OLD_NODE_SECRETS } from './restore/replacing.ts';
 
 /** Exists if the folder's accounts are in MySQL, and says how to connect. */
 export const MYSQL_STORE_FILE = 'mysql/store.json';

@@ -4,13 +4,13 @@
  */
 
 import * as z from 'zod';
-import { MOZILLA_ACCOUNTS } from '../cli/external-accounts.ts';
 import { signingSecretSchema } from '../domain/assignments/signing-secret.ts';
 import { isLoopback, withoutBrackets } from '../platform/addresses.ts';
 import { httpUrl } from '../platform/config.ts';
 import { writeSecretFile } from '../platform/secret-file.ts';
 import { readJsonSecret } from '../platform/secrets.ts';
 import { DataFolderInvalid } from './data-folder.ts';
+import { MOZILLA_ACCOUNTS } from './external-accounts-files.ts';
 
 export interface AccountsService {
   /** The `iss` claim of its access tokens. */

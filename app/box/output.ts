@@ -7,10 +7,10 @@
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { setTimeout as wait } from 'node:timers/promises';
-import { accountPreferences, tokenServerPreference } from '../cli/firefox/preferences.ts';
 import { createLineSplitter } from '../platform/line-splitter.ts';
 import { createLogger, type Log, logsFolder } from '../platform/log.ts';
 import { BOX_LOGS_FOLDER } from '../platform/log-segments.ts';
+import { accountPreferences, tokenServerPreference } from './firefox-preferences.ts';
 import type { BoxPlan } from './roles.ts';
 import { createRotatingLog } from './rotating-log.ts';
 

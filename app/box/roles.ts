@@ -5,7 +5,6 @@
 
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
-import { ACCOUNTS_KEYS_FILE, ALLOWED_USERS_FILE, type ExternalAccounts } from '../cli/external-accounts.ts';
 import { localUrlHost } from '../platform/addresses.ts';
 import { DAY_MS } from '../platform/durations.ts';
 import { MYSQL_DEFAULTS } from '../storage/settings.ts';
@@ -15,6 +14,7 @@ import type { BoxCertificate } from './certificate.ts';
 import type { BoxConfig } from './config.ts';
 import type { DataFolder } from './data-folder.ts';
 import { accountsServiceOf } from './external-accounts.ts';
+import { ACCOUNTS_KEYS_FILE, ALLOWED_USERS_FILE, type ExternalAccounts } from './external-accounts-files.ts';
 import { LOOPBACK, listenHostOf, trustedProxyCount } from './listening.ts';
 import { hasMailSink, mailSinkSettings, mailTransportSettings } from './mail-settings.ts';
 import { optional } from './optional.ts';

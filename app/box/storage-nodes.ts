@@ -83,7 +83,7 @@ export function watchRotations(options: WatchOptions): Child {
   let isPolling = false;
   const pollNode = async (node: string, secret: string) => {
     // Imported lazily, because rotations are rare.
-    const { activateSecret, tryActivateSecret } = await import('../cli/assignments/rotation.ts');
+    const { activateSecret, tryActivateSecret } = await import('./node-secrets/rotation.ts');
     const failure = await tryActivateSecret(reference, { node, service: SYNC_SERVICE });
     if (failure === undefined) {
       log.info({ node }, 'a storage node accepted its new secret: tokens are now signed with it');

@@ -43,7 +43,7 @@ async function printAssertions({ audience, key, count, known, flaw, hours }: Ass
     { createAssertionFactory },
     { readJsonSecret },
   ] = await Promise.all([
-    import('../loadtest/assertion-maker.ts'),
+    import('../domain/browserid/assertion-maker.ts'),
     import('../loadtest/sync-users.ts'),
     import('../platform/secrets.ts'),
   ]);

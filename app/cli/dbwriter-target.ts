@@ -4,12 +4,12 @@
  */
 
 import { join, resolve } from 'node:path';
+import { OPERATORS_FILE, type OperatorsFile, operatorsFileSchema } from '../box/operators-file.ts';
 import { explain } from '../platform/explain.ts';
 import { type PairSecrets, readJsonSecret, readPairSecrets } from '../platform/secrets.ts';
 import { createServiceCaller } from '../platform/service-call/caller.ts';
 import { NODE_COMMANDS, type NodeWriter, OPERATOR_COMMANDS, type OperatorWriter } from '../storage/commands/table.ts';
 import { createRemoteWriter } from '../storage/remote/writer.ts';
-import { OPERATORS_FILE, type OperatorsFile, operatorsFileSchema } from './operators-file.ts';
 import type { Endpoint } from './options.ts';
 
 export interface TargetOptions {

@@ -3,12 +3,17 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import * as z from 'zod';
 import { deriveSyncKey } from '../client/scoped-keys.ts';
+import {
+  createAssertionKey,
+  LOADTEST_HOST,
+  privateKeySchema,
+  wellKnownKey,
+} from '../domain/browserid/assertion-maker.ts';
 import { writeHawkHeader } from '../platform/hawk/header.ts';
 import { hawkMac, portOf } from '../platform/hawk/mac.ts';
 import { readJsonSecret } from '../platform/secrets.ts';
 import { FIREFOX_SYNC, fetchAccessToken } from './account-scenarios.ts';
 import type { Account, Accounts } from './accounts.ts';
-import { createAssertionKey, LOADTEST_HOST, privateKeySchema, wellKnownKey } from './assertion-maker.ts';
 import type { Flaw } from './flaws.ts';
 import type { Http } from './http.ts';
 import type { Scenario, Timed } from './open-loop.ts';

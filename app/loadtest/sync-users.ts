@@ -1,7 +1,12 @@
 /** Creates valid or deliberately invalid BrowserID assertions for new and returning load test users. */
 
 import { randomUUID } from 'node:crypto';
-import { type AssertionKey, createAssertionKey, LOADTEST_HOST, makeAssertion } from './assertion-maker.ts';
+import {
+  type AssertionKey,
+  createAssertionKey,
+  LOADTEST_HOST,
+  makeAssertion,
+} from '../domain/browserid/assertion-maker.ts';
 import type { Flaw } from './flaws.ts';
 
 /** A reserved name, so fetching the issuer's key always fails. @see RFC 6761, 6.4 */

@@ -7,7 +7,11 @@
 import { randomBytes } from 'node:crypto';
 import { createLogCa, createLogCertificate } from '../../app/cli/keys/log-certificates.ts';
 import { createSigningSecret, nodeCopyOf, signingSecretSchema } from '../../app/domain/assignments/signing-secret.ts';
-import { createAssertionKey, generateDsaPrivateKeyHex, privateKeySchema } from '../../app/loadtest/assertion-maker.ts';
+import {
+  createAssertionKey,
+  generateDsaPrivateKeyHex,
+  privateKeySchema,
+} from '../../app/domain/browserid/assertion-maker.ts';
 import { createCa, createNodeCertificate } from '../../app/platform/certificates/certificates.ts';
 import { createPairSecrets } from '../../app/platform/secrets.ts';
 import { createKeyring } from '../../app/services/dbwriter/keyring.ts';

@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as z from 'zod';
-import { storageAuthorization } from '../../app/cli/assignments/node-request.ts';
+import { storageAuthorization } from '../../app/box/node-secrets/node-request.ts';
 import { SYNC_SERVICE } from '../../app/domain/assignments/services.ts';
 import { explain } from '../../app/platform/explain.ts';
 import { tryParseJson } from '../../app/platform/json-depth.ts';

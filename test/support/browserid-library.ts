@@ -4,9 +4,9 @@ import { generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import type { AssertionKey } from '../../app/domain/browserid/assertion-maker.ts';
 import { dsaPrivateKey } from '../../app/domain/browserid/dsa-key.ts';
 import type { BrowserIdAlgorithm, SerializedKey } from '../../app/domain/browserid/verification-key.ts';
-import type { AssertionKey } from '../../app/loadtest/assertion-maker.ts';
 
 const load = createRequire(join(process.cwd(), 'package.json'));
 

@@ -6,14 +6,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { type Browser, connect, type Page } from 'puppeteer-core';
-import { acceptCertificate, type ServerCertificate } from '../../app/cli/firefox/certificate.ts';
-import { findFirefox } from '../../app/cli/firefox/installed.ts';
 import {
   accountPreferences,
   NO_WELCOME_PAGES,
   type Preferences,
   writePreferences,
-} from '../../app/cli/firefox/preferences.ts';
+} from '../../app/box/firefox-preferences.ts';
+import { acceptCertificate, type ServerCertificate } from '../../app/cli/firefox/certificate.ts';
+import { findFirefox } from '../../app/cli/firefox/installed.ts';
 import { type OpenedFirefox, openByCommand } from './firefox-command.ts';
 import { type FirefoxInternals, internalsOf } from './firefox-internals.ts';
 import { memoryTmpdir } from './memory-tmpdir.ts';

@@ -1,7 +1,7 @@
 /** A user who accepts an operator's invitation with the client library. */
 
 import { createAccountsClient } from '../../app/client/client.ts';
-import { createAssertionKey, signClaims } from '../../app/loadtest/assertion-maker.ts';
+import { createAssertionKey, signClaims } from '../../app/domain/browserid/assertion-maker.ts';
 
 /** Sets a password and signs in. @returns a storage token */
 export async function acceptInvitation(link: string, { url, tokensUrl }: { url: string; tokensUrl: string }) {

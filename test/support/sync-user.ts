@@ -1,7 +1,7 @@
 /** A test user with an account on a box, who requests tokens as a Sync client does. */
 
 import { createAccountsClient } from '../../app/client/client.ts';
-import { createAssertionKey, signClaims } from '../../app/loadtest/assertion-maker.ts';
+import { createAssertionKey, signClaims } from '../../app/domain/browserid/assertion-maker.ts';
 import type { TestBox } from './box.ts';
 
 export interface SyncUser {

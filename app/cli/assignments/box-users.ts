@@ -1,6 +1,7 @@
 /** Implements `picl-idp users list`, `allow` and `disallow`, which work on the data folder of a box. */
 
 import { join, resolve } from 'node:path';
+import { ALLOWED_USERS_FILE, readAccountsHost } from '../../box/external-accounts-files.ts';
 import { SYNC_SERVICE } from '../../domain/assignments/services.ts';
 import { writeSecretFile } from '../../platform/secret-file.ts';
 import { readAllowedUids, uidOfUser } from '../../services/tokenserver/allowed-users.ts';
@@ -8,7 +9,6 @@ import type { NodeWriter } from '../../storage/commands/table.ts';
 import { lockForWriting } from '../../storage/sql/dialect/sqlite.ts';
 import { formatSize } from '../accounts/list.ts';
 import { withDbwriters } from '../dbwriter-target.ts';
-import { ALLOWED_USERS_FILE, readAccountsHost } from '../external-accounts.ts';
 import type { Output } from '../options.ts';
 import { alignedLines } from '../table-lines.ts';
 

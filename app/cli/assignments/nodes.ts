@@ -1,5 +1,6 @@
 /** Implements `picl-idp nodes list`, `add`, `update`, `compromise` and `remove`, which manage Sync storage nodes. */
 
+import { changeNodeSecrets } from '../../box/node-secrets/signing-secret-store.ts';
 import { formatSecretsLine } from '../../domain/assignments/node-secrets.ts';
 import { withNewNodeSecret, withNodeSecret, withoutPendingSecret } from '../../domain/assignments/signing-secret.ts';
 import type { NodeWriter } from '../../storage/commands/table.ts';
@@ -7,7 +8,6 @@ import { withDbwriters } from '../dbwriter-target.ts';
 import { EXIT_FAILURE, EXIT_OK, type Output } from '../options.ts';
 import { alignedLines } from '../table-lines.ts';
 import { printOutcome, type ServiceOptions } from './outcomes.ts';
-import { changeNodeSecrets } from './signing-secret-store.ts';
 
 const COLUMNS = ['node', 'users', 'capacity', 'state'] as const;
 

@@ -3,15 +3,15 @@
  * request that a client would send.
  */
 
+import { requestStorageNode } from '../../box/node-secrets/node-request.ts';
+import { readSigningSecret } from '../../box/node-secrets/signing-secret-store.ts';
 import { signingSecretOf } from '../../domain/assignments/node-secrets.ts';
 import type { SigningSecret } from '../../domain/assignments/signing-secret.ts';
 import { DAY_MS } from '../../platform/durations.ts';
 import type { NodeWriter } from '../../storage/commands/table.ts';
 import { withDbwriters } from '../dbwriter-target.ts';
 import { EXIT_FAILURE, EXIT_OK, type Output, progressLine } from '../options.ts';
-import { requestStorageNode } from './node-request.ts';
 import type { ServiceOptions } from './outcomes.ts';
-import { readSigningSecret } from './signing-secret-store.ts';
 
 interface PurgeOptions extends ServiceOptions {
   readonly olderThan: number;

@@ -4,14 +4,14 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import { tryActivateSecret } from '../../box/node-secrets/rotation.ts';
+import { changeNodeSecrets, findNodeCopy, readSigningSecret } from '../../box/node-secrets/signing-secret-store.ts';
 import { datedSecrets, formatSecretsLine } from '../../domain/assignments/node-secrets.ts';
 import { pendingSecrets, withNewNodeSecret } from '../../domain/assignments/signing-secret.ts';
 import { HOUR_MS } from '../../platform/durations.ts';
 import { withDbwriters } from '../dbwriter-target.ts';
 import { EXIT_FAILURE, EXIT_OK, type Output, progressLine } from '../options.ts';
 import { printOutcome, type ServiceOptions } from './outcomes.ts';
-import { tryActivateSecret } from './rotation.ts';
-import { changeNodeSecrets, findNodeCopy, readSigningSecret } from './signing-secret-store.ts';
 
 const POLL_INTERVAL_MS = 2000;
 /**

@@ -7,8 +7,9 @@ import { dirname, join } from 'node:path';
 import { pipeline, Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { constants, createGunzip, createGzip } from 'node:zlib';
+import { DATABASES, realPathOf } from '../../box/restore/layout.ts';
+import { makeFolder, type Owner } from '../../box/restore/ownership.ts';
 import { checkFreeSpace } from './disk.ts';
-import { DATABASES, realPathOf } from './layout.ts';
 import {
   type BackupManifest,
   BackupRefused,
@@ -20,7 +21,6 @@ import {
   quoteUntrusted,
   sizeLimitFor,
 } from './manifest.ts';
-import { makeFolder, type Owner } from './ownership.ts';
 import { readTar, TAR_END, type TarFile, tarHeader, tarPadding } from './tar.ts';
 
 const CHUNK_BYTES = 262_144;

@@ -7,6 +7,15 @@ import { existsSync, type Stats, statSync } from 'node:fs';
 import { mkdir, readFile, rename, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
+import {
+  ACCOUNTS_FILE,
+  DATABASES,
+  isLink,
+  RECORDS_FILE,
+  realPathOf,
+  refuseBrokenLink,
+} from '../../box/restore/layout.ts';
+import { flushToDisk, isRestoreInterrupted } from '../../box/restore/replacing.ts';
 import { lockForWriting, readClosedNotice } from '../../storage/sql/dialect/sqlite.ts';
 import { type Output, progressLine } from '../options.ts';
 import { packFiles } from './archive.ts';
@@ -14,7 +23,6 @@ import { type BackupSummary, checkRestorable, operatorNotes, undecryptableAccoun
 import { type CopiedFiles, copyData } from './copying.ts';
 import { checkFreeSpace, explainFullDisk, formatByteSize } from './disk.ts';
 import { newBackupId, recordBackup, withWorkFolder } from './files.ts';
-import { ACCOUNTS_FILE, DATABASES, isLink, RECORDS_FILE, realPathOf, refuseBrokenLink } from './layout.ts';
 import {
   BACKUPS_FILE,
   BackupRefused,
@@ -25,7 +33,6 @@ import {
 } from './manifest.ts';
 import { usesMysql } from './mysql.ts';
 import { createProgressReporter } from './progress.ts';
-import { flushToDisk, isRestoreInterrupted } from './replacing.ts';
 import { isS3Url, uploadToS3 } from './s3.ts';
 import { PIPE, refuseTerminalOutput, writeToStandardOutput } from './streams.ts';
 

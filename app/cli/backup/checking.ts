@@ -8,6 +8,7 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
+import { ACCOUNTS_FILE, RECORDS_FILE } from '../../box/restore/layout.ts';
 import type { SealingKeyring } from '../../domain/accounts/sealing.ts';
 import { signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
 import { readPairSecrets, SecretUnavailable } from '../../platform/secrets.ts';
@@ -17,7 +18,6 @@ import { accountsGaps, recordsGaps } from '../../storage/sqlite-completeness.ts'
 import { ACCOUNT_TABLES, decryptAccounts, hasKnownSchema, usersWithData } from './accounts.ts';
 import { findCorruption, hasTablesAndNoViews, immutableUri } from './databases.ts';
 import { readFolderKeyring } from './keyrings.ts';
-import { ACCOUNTS_FILE, RECORDS_FILE } from './layout.ts';
 import { BackupRefused, USER_LIST_FILE } from './manifest.ts';
 import { KEYRING, readSecretFile, SIGNING_SECRET } from './secrets.ts';
 import { readUserList } from './user-list.ts';

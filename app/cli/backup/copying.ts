@@ -4,13 +4,13 @@ import { existsSync } from 'node:fs';
 import { mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { backup, DatabaseSync } from 'node:sqlite';
+import { ACCOUNTS_KEYS_FILE } from '../../box/external-accounts-files.ts';
+import { OPERATORS_FILE } from '../../box/operators-file.ts';
+import { ACCOUNTS_FILE, RECORDS_FILE, refuseBrokenLink } from '../../box/restore/layout.ts';
+import { OLD_NODE_SECRETS } from '../../box/restore/replacing.ts';
 import { isCorruptionError } from '../../storage/sql/dialect/sqlite.ts';
-import { ACCOUNTS_KEYS_FILE } from '../external-accounts.ts';
-import { OPERATORS_FILE } from '../operators-file.ts';
-import { ACCOUNTS_FILE, RECORDS_FILE, refuseBrokenLink } from './layout.ts';
 import { BACKUPS_FILE, BackupRefused, PLAIN_FOLDERS, sizeLimitFor, USER_LIST_FILE } from './manifest.ts';
 import { usesMysql, writeUserList } from './mysql.ts';
-import { OLD_NODE_SECRETS } from './replacing.ts';
 
 const BUSY_TIMEOUT_MS = 5000;
 /** Pages copied between progress updates (16 MiB). */

@@ -5,11 +5,11 @@ import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { appendFile, lstat, readdir, readFile, rm } from 'node:fs/promises';
 import { constants } from 'node:os';
 import { basename, dirname, join } from 'node:path';
+import { ignoreMissing, realPathOf } from '../../box/restore/layout.ts';
+import { assertWritable, findServiceOwner, setOwner } from '../../box/restore/ownership.ts';
+import { flushToDisk } from '../../box/restore/replacing.ts';
 import { lockForWriting } from '../../storage/sql/dialect/sqlite.ts';
-import { ignoreMissing, realPathOf } from './layout.ts';
 import { BACKUPS_FILE } from './manifest.ts';
-import { assertWritable, findServiceOwner, setOwner } from './ownership.ts';
-import { flushToDisk } from './replacing.ts';
 
 const ID_BYTES = 16;
 /** Matches the hidden folder that exists next to a backup file while the backup runs. */

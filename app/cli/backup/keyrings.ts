@@ -4,11 +4,11 @@
  */
 
 import { join } from 'node:path';
+import { ACCOUNTS_FILE } from '../../box/restore/layout.ts';
 import type { SealingKeyring } from '../../domain/accounts/sealing.ts';
 import { decodeKeyring, keyringSecret, missingKeyId } from '../../services/dbwriter/keyring.ts';
 import { decryptAccounts } from './accounts.ts';
 import { immutableUri } from './databases.ts';
-import { ACCOUNTS_FILE } from './layout.ts';
 import { BackupRefused } from './manifest.ts';
 import { KEYRING, readSecretFile } from './secrets.ts';
 

@@ -6,8 +6,8 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import * as z from 'zod';
-import { readAccountsHost } from '../external-accounts.ts';
-import { ACCOUNTS_FILE, DATABASES } from './layout.ts';
+import { readAccountsHost } from '../../box/external-accounts-files.ts';
+import { ACCOUNTS_FILE, DATABASES } from '../../box/restore/layout.ts';
 
 /** The folders whose files are copied unchanged. */
 export const PLAIN_FOLDERS = ['secrets', 'https'] as const;

@@ -7,6 +7,17 @@
 
 import { existsSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import {
+  ACCOUNTS_FILE,
+  DATABASES,
+  isLink,
+  RECORDS_FILE,
+  realPathOf,
+  refuseBrokenLink,
+  replacementMethod,
+} from '../../box/restore/layout.ts';
+import { findServiceOwner, makeFolder, setOwner } from '../../box/restore/ownership.ts';
+import { completeRestore, discardStaging, replaceData, startStaging, unstage } from '../../box/restore/replacing.ts';
 import { uidAfterRestore } from '../../domain/assignments/least-uid.ts';
 import { MIGRATIONS, openRecords, RecordsRefused } from '../../services/syncstorage/store/database.ts';
 import { toSyncTime } from '../../services/syncstorage/times.ts';
@@ -28,15 +39,6 @@ import { checkFreeSpace, explainFullDisk } from './disk.ts';
 import { isBackupRecorded, withCleanup } from './files.ts';
 import { chooseKeyring } from './keyrings.ts';
 import {
-  ACCOUNTS_FILE,
-  DATABASES,
-  isLink,
-  RECORDS_FILE,
-  realPathOf,
-  refuseBrokenLink,
-  replacementMethod,
-} from './layout.ts';
-import {
   ACCOUNTS_NOT_KEPT,
   BACKUPS_FILE,
   type BackupManifest,
@@ -47,10 +49,8 @@ import {
   USER_LIST_FILE,
 } from './manifest.ts';
 import { matchCurrentAccounts, usesMysql } from './mysql.ts';
-import { findServiceOwner, makeFolder, setOwner } from './ownership.ts';
 import { createProgressReporter } from './progress.ts';
 import { prepareRestoredRecords } from './records.ts';
-import { completeRestore, discardStaging, replaceData, startStaging, unstage } from './replacing.ts';
 import { type StagedSecrets, stageSecrets } from './secrets.ts';
 import { type ArchiveSource, openSource } from './streams.ts';
 

@@ -8,12 +8,12 @@ import { existsSync } from 'node:fs';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type * as z from 'zod';
+import { ignoreMissing, RECORDS_FILE } from '../../box/restore/layout.ts';
+import { findServiceOwner, isReadOnly, makeFolder } from '../../box/restore/ownership.ts';
+import { OLD_NODE_SECRETS, unstage } from '../../box/restore/replacing.ts';
 import { createSigningSecret, signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
 import { decodeText } from '../../platform/user-json.ts';
 import { createKeySet } from '../../services/keysigner/key-set.ts';
-import { ignoreMissing, RECORDS_FILE } from './layout.ts';
-import { findServiceOwner, isReadOnly, makeFolder } from './ownership.ts';
-import { OLD_NODE_SECRETS, unstage } from './replacing.ts';
 
 export const KEYRING = 'secrets/sealing-keyring.json';
 /** The file with the secrets that the token server shares with Sync storage nodes. */

@@ -3,13 +3,18 @@
 import { readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { Agent, fetch } from 'undici';
+import { externalAccountsSchema, MOZILLA_ACCOUNTS } from '../../box/external-accounts-files.ts';
+import {
+  accountPreferences,
+  NO_WELCOME_PAGES,
+  type Preferences,
+  tokenServerPreference,
+} from '../../box/firefox-preferences.ts';
+import { OPERATORS_FILE, type OperatorsFile, operatorsFileSchema } from '../../box/operators-file.ts';
 import { NO_TOKEN_SERVER_PATH } from '../../platform/no-token-server.ts';
 import { readJsonSecret } from '../../platform/secrets.ts';
-import { externalAccountsSchema, MOZILLA_ACCOUNTS } from '../external-accounts.ts';
-import { OPERATORS_FILE, type OperatorsFile, operatorsFileSchema } from '../operators-file.ts';
 import { defaultDataFolder } from '../options.ts';
 import { findFirefox } from './installed.ts';
-import { accountPreferences, NO_WELCOME_PAGES, type Preferences, tokenServerPreference } from './preferences.ts';
 import { runFirefox } from './run.ts';
 
 const REQUEST_TIMEOUT_MS = 5000;

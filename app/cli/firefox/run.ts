@@ -5,8 +5,8 @@ import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { type Preferences, writePreferences } from '../../box/firefox-preferences.ts';
 import { acceptCertificate, type ServerCertificate } from './certificate.ts';
-import { type Preferences, writePreferences } from './preferences.ts';
 
 /**
  * Flags for starting a separate Firefox instance. On Windows, the launcher must also be told to wait for the browser.

@@ -2,13 +2,13 @@
 
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { readAccountsHost } from '../../box/external-accounts-files.ts';
+import { OPERATORS_FILE, operatorsFileSchema } from '../../box/operators-file.ts';
 import { signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
 import { readJsonSecret } from '../../platform/secrets.ts';
 import { countDecryptable } from '../../services/dbwriter/decryption-check.ts';
 import { decodeKeyring, keyringSecret } from '../../services/dbwriter/keyring.ts';
 import { keySetSchema } from '../../services/keysigner/key-set.ts';
-import { readAccountsHost } from '../external-accounts.ts';
-import { OPERATORS_FILE, operatorsFileSchema } from '../operators-file.ts';
 import { type MovableStore, pagesOf } from './ports.ts';
 
 /** `name` is the secret's name in an environment, and `file` in a box. */

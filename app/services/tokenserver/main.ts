@@ -5,8 +5,8 @@
 import type { FastifyInstance } from 'fastify';
 import { Agent } from 'undici';
 import { signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
+import { LOADTEST_HOST, wellKnownKey } from '../../domain/browserid/assertion-maker.ts';
 import { serializedKeySchema } from '../../domain/browserid/verification-key.ts';
-import { LOADTEST_HOST, wellKnownKey } from '../../loadtest/assertion-maker.ts';
 import { createGuardedAgent } from '../../platform/guarded-agent.ts';
 import { listeningPort, tlsFiles } from '../../platform/http-server.ts';
 import { logListening, runService } from '../../platform/lifecycle.ts';

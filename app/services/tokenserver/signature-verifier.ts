@@ -1,8 +1,8 @@
 /** Verifies assertion signatures on the libuv thread pool, with a bounded queue and a timeout. */
 
 import { readBackedAssertion } from '../../domain/browserid/assertion.ts';
+import { createAssertionKey, makeAssertion } from '../../domain/browserid/assertion-maker.ts';
 import { createSignatureVerifier, type SignatureCheck } from '../../domain/browserid/signatures.ts';
-import { createAssertionKey, makeAssertion } from '../../loadtest/assertion-maker.ts';
 import { withTimeout } from '../../platform/bounded-calls.ts';
 
 /** Clients time out after this long. */

@@ -1,6 +1,6 @@
 /** Runs `picl-idp sync init`, `sync migrate` and `keys renew --sync`. All are safe to repeat. */
 
-import { probeNode } from '../../../app/cli/assignments/rotation.ts';
+import { probeNode } from '../../../app/box/node-secrets/rotation.ts';
 import { withDbwriters } from '../../../app/cli/dbwriter-target.ts';
 import type { Output } from '../../../app/cli/options.ts';
 import { signingSecretOf } from '../../../app/domain/assignments/node-secrets.ts';

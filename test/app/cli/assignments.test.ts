@@ -1,10 +1,10 @@
 /** Tests the node and user commands with `--dbwriter`, against an in-process dbwriter and store. */
 
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { changeNodeSecrets, readSigningSecret } from '../../../app/box/node-secrets/signing-secret-store.ts';
 import { addNode, removeNode } from '../../../app/cli/assignments/nodes.ts';
 import { resetNode } from '../../../app/cli/assignments/reset.ts';
 import { rotateSecret } from '../../../app/cli/assignments/secrets.ts';
-import { changeNodeSecrets, readSigningSecret } from '../../../app/cli/assignments/signing-secret-store.ts';
 import { migrateUser, pinUser, showUser } from '../../../app/cli/assignments/users.ts';
 import { secretsOf } from '../../../app/domain/assignments/node-secrets.ts';
 import {

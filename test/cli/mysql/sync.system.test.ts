@@ -6,10 +6,10 @@
 import { connect } from 'node:net';
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
 import { Agent, getGlobalDispatcher, setGlobalDispatcher } from 'undici';
+import { readSigningSecret } from '../../../app/box/node-secrets/signing-secret-store.ts';
 import { findPorts } from '../../../app/box/ports.ts';
 import { addNode, compromiseNode, removeNode } from '../../../app/cli/assignments/nodes.ts';
 import { rotateSecret } from '../../../app/cli/assignments/secrets.ts';
-import { readSigningSecret } from '../../../app/cli/assignments/signing-secret-store.ts';
 import { withDbwriters } from '../../../app/cli/dbwriter-target.ts';
 import { datedSecrets } from '../../../app/domain/assignments/node-secrets.ts';
 import { SYNC_SERVICE } from '../../../app/domain/assignments/services.ts';

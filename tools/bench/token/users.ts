@@ -6,12 +6,12 @@
 import { createPublicKey, generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { type AssertionKey, createAssertionKey, makeAssertion } from '../../../app/domain/browserid/assertion-maker.ts';
 import { publishedKey, supportDocument } from '../../../app/domain/browserid/support-document.ts';
 import { serializedKeySchema } from '../../../app/domain/browserid/verification-key.ts';
 import { accessTokenSigningInput } from '../../../app/domain/oauth/access-token.ts';
 import { SYNC_SCOPE } from '../../../app/domain/oauth/scopes.ts';
 import { FIREFOX_SYNC } from '../../../app/loadtest/account-scenarios.ts';
-import { type AssertionKey, createAssertionKey, makeAssertion } from '../../../app/loadtest/assertion-maker.ts';
 import type { Database } from '../../../app/storage/sql/schema.ts';
 import { insertInBulk } from '../insert-in-bulk.ts';
 

@@ -9,7 +9,7 @@ import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import * as z from 'zod';
-import { generateDsaPrivateKeyHex } from '../../../app/loadtest/assertion-maker.ts';
+import { generateDsaPrivateKeyHex } from '../../../app/domain/browserid/assertion-maker.ts';
 import { isLoopback, withoutBrackets } from '../../../app/platform/addresses.ts';
 import { NO_TOKEN_SERVER_PATH } from '../../../app/platform/no-token-server.ts';
 import { findMysqld } from '../../../cli/mysql/mysqld.ts';

@@ -7,7 +7,7 @@ import { pathToFileURL } from 'node:url';
 import { loadBoxConfig } from '../../../app/box/options.ts';
 import { findPorts } from '../../../app/box/ports.ts';
 import { planBox, type Role } from '../../../app/box/roles.ts';
-import { LOADTEST_HOST, makeAssertion, wellKnownKey } from '../../../app/loadtest/assertion-maker.ts';
+import { LOADTEST_HOST, makeAssertion, wellKnownKey } from '../../../app/domain/browserid/assertion-maker.ts';
 import { HOUR_MS } from '../../../app/platform/durations.ts';
 import { MYSQL_ROLES, type MysqlRole } from '../../../app/storage/mysql/roles.ts';
 import type { Link } from '../../mysql/link.ts';

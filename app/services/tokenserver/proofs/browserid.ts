@@ -8,7 +8,7 @@ import {
   readBackedAssertion,
   validateAndExtractUser,
 } from '../../../domain/browserid/assertion.ts';
-import { LOADTEST_HOST } from '../../../loadtest/assertion-maker.ts';
+import { LOADTEST_HOST } from '../../../domain/browserid/assertion-maker.ts';
 import type { Count } from '../../../platform/metrics.ts';
 import type { AssertionVerifier } from '../signature-verifier.ts';
 import { type TokenErrorCode, TokenRefused } from '../token-errors.ts';

@@ -11,9 +11,9 @@ import {
   readBackedAssertion,
   validateAndExtractUser,
 } from '../../../../app/domain/browserid/assertion.ts';
+import { createAssertionKey, makeAssertion, signClaims } from '../../../../app/domain/browserid/assertion-maker.ts';
 import { createSignatureVerifier } from '../../../../app/domain/browserid/signatures.ts';
 import type { BrowserIdAlgorithm } from '../../../../app/domain/browserid/verification-key.ts';
-import { createAssertionKey, makeAssertion, signClaims } from '../../../../app/loadtest/assertion-maker.ts';
 import {
   ALGORITHMS,
   createSharedKey,

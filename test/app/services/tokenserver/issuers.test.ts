@@ -4,7 +4,7 @@ import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { Agent, MockAgent } from 'undici';
-import { createAssertionKey } from '../../../../app/loadtest/assertion-maker.ts';
+import { createAssertionKey } from '../../../../app/domain/browserid/assertion-maker.ts';
 import { HOUR_MS } from '../../../../app/platform/durations.ts';
 import { createGuardedAgent } from '../../../../app/platform/guarded-agent.ts';
 import {

@@ -3,7 +3,7 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { pino } from 'pino';
-import { createAssertionKey } from '../../../../app/loadtest/assertion-maker.ts';
+import { createAssertionKey } from '../../../../app/domain/browserid/assertion-maker.ts';
 import { createAssigner } from '../../../../app/services/tokenserver/assigning.ts';
 import { IssuerUnavailable } from '../../../../app/services/tokenserver/proofs/issuers.ts';
 import { VerifierUnavailable } from '../../../../app/services/tokenserver/signature-verifier.ts';

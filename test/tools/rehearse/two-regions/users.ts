@@ -5,7 +5,7 @@
  */
 
 import { setTimeout as wait } from 'node:timers/promises';
-import { storageAuthorization } from '../../../../app/cli/assignments/node-request.ts';
+import { storageAuthorization } from '../../../../app/box/node-secrets/node-request.ts';
 import { makeBrowserIdKeyPair } from '../../../../app/client/browserid.ts';
 import { createAccountsClient } from '../../../../app/client/client.ts';
 import { HOUR_MS } from '../../../../app/platform/durations.ts';

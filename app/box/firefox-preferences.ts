@@ -2,7 +2,7 @@
 
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type ExternalAccounts, MOZILLA_ACCOUNTS } from '../external-accounts.ts';
+import { type ExternalAccounts, MOZILLA_ACCOUNTS } from './external-accounts-files.ts';
 
 export type Preferences = Readonly<Record<string, string | number | boolean>>;
 

@@ -3,13 +3,13 @@
 import fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
-import { realPathOf } from '../../../../app/cli/backup/layout.ts';
+import { realPathOf } from '../../../../app/box/restore/layout.ts';
 import {
   completeRestore,
   isRestoreInterrupted,
   replaceData,
   startStaging,
-} from '../../../../app/cli/backup/replacing.ts';
+} from '../../../../app/box/restore/replacing.ts';
 import { otherFileSystemFolder, testFolder } from '../../../support/cli/stopped-box.ts';
 
 const OLD = {

@@ -2,8 +2,8 @@
 
 import { createHash, type KeyObject, randomBytes, sign } from 'node:crypto';
 import * as z from 'zod';
-import { type DsaGroup, dsaPrivateKey } from '../domain/browserid/dsa-key.ts';
-import type { BrowserIdAlgorithm, SerializedKey } from '../domain/browserid/verification-key.ts';
+import { type DsaGroup, dsaPrivateKey } from './dsa-key.ts';
+import type { BrowserIdAlgorithm, SerializedKey } from './verification-key.ts';
 
 /** The DSA group that browsers use for their keys: 1024-bit p, 160-bit q. */
 const GROUP_HEX = {
