@@ -1,6 +1,6 @@
 /** Runs the quick tests, or the lane that `tools/test.ts` selects. docs/development/testing.md describes the lanes. */
 
-import './cli/esbuild-without-thread.ts';
+import './cli/release/esbuild-without-thread.ts';
 import { join } from 'node:path';
 import { buildArgv } from 'jest';
 import { LANES, testMatchOf } from './tools/test-lanes.ts';

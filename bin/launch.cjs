@@ -3,7 +3,7 @@
  * clone starts here.
  */
 
-// See cli/esbuild-without-thread.ts.
+// See cli/release/esbuild-without-thread.ts.
 process.env.ESBUILD_WORKER_THREADS = '0';
 const { spawnSync } = require('node:child_process');
 const { renameSync } = require('node:fs');

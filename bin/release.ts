@@ -1,6 +1,6 @@
 /** A CDK app with only the stacks that build (bake) AMIs, for `npm run cdk:release -- deploy 'release-*'`. */
 
-import { reportConfigErrors } from '../cli/report-errors.ts';
+import { reportConfigErrors } from '../cli/project/report-errors.ts';
 import { createReleases } from '../lib/stacks/releases.ts';
 import { synthesize } from './synthesize.ts';
 

@@ -5,8 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
 import { EXIT_FAILURE, EXIT_OK } from '../app/cli/options.ts';
 import { explain } from '../app/platform/explain.ts';
-import { requireAccount, WrongAccount } from './account.ts';
-import { type AssembledStack, accountAndRegionOf, readAssembly, resourcesOf, stacksOf } from './assembly.ts';
+import { requireAccount, WrongAccount } from './aws/account.ts';
 import { DeployRefused } from './deploy/context.ts';
 import { findStacks, requireNamedRegions, requireTags, searchOtherRegions } from './deploy/environment-stacks.ts';
 import { acquireLock, type Lock } from './deploy/lock.ts';
@@ -14,6 +13,7 @@ import { requireWriterInPrimary } from './destroy/aurora.ts';
 import { deleteStacks } from './destroy/delete-stacks.ts';
 import { removeLogGroups } from './destroy/log-groups.ts';
 import { findDeletionBlocker, lostResources, retainedResources, stacksToDelete } from './destroy/plan.ts';
+import { type AssembledStack, accountAndRegionOf, readAssembly, resourcesOf, stacksOf } from './topology/assembly.ts';
 import { synthesizeWorkingTree } from './topology/synthesize-now.ts';
 
 interface Options {
@@ -23,7 +23,7 @@ interface Options {
   readonly unlock: boolean;
 }
 
-await new Command('picl-idp destroy')
+export const program = new Command('picl-idp destroy')
   .description(
     'Lists what will be deleted and retained, then deletes all stacks of an environment in reverse dependency order.',
   )
@@ -43,8 +43,8 @@ await new Command('picl-idp destroy')
       );
       return EXIT_FAILURE;
     });
-  })
-  .parseAsync();
+  });
+if (import.meta.main) await program.parseAsync();
 
 async function destroy(environment: string, { assembly, yes, dryRun, unlock }: Options): Promise<number> {
   const sources = stacksOf(assembly === undefined ? synthesizeWorkingTree() : readAssembly(assembly), environment);

@@ -9,7 +9,7 @@ import { BaseRefused, findEarlierBases, readBaseSnapshots, requireUpToDate } fro
 import { compareWithCommit, compareWithSnapshots } from './guard/compare.ts';
 import { reportLines } from './guard/report.ts';
 import { flaggedNames, isPassing, judge } from './guard/verdict.ts';
-import { SynthesisFailed } from './report-errors.ts';
+import { SynthesisFailed } from './project/report-errors.ts';
 
 const EXIT_REFUSED = 1;
 const EXIT_NOT_COMPARED = 2;
@@ -20,7 +20,7 @@ interface Options {
   readonly json: boolean;
 }
 
-new Command('picl-idp guard')
+export const program = new Command('picl-idp guard')
   .description(
     "Compares the working tree's templates with the snapshots of a base commit. Exit codes: 0 safe to deploy, 1 data would be lost or the change is rejected, 2 the comparison could not run. `npx picl-idp review` gives the full report.",
   )
@@ -43,8 +43,8 @@ new Command('picl-idp guard')
       console.error(`guard: ${error.message}`);
       process.exitCode = EXIT_NOT_COMPARED;
     }
-  })
-  .parse();
+  });
+if (import.meta.main) await program.parseAsync();
 
 function guard({ base: baseRef, accept, json }: Options): number {
   const folder = process.cwd();

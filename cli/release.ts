@@ -7,12 +7,13 @@ import { RELEASE_ID_CHARACTERS } from '../lib/image/start-image.ts';
 import { PACKAGE_ROOT, packagedRelease } from '../lib/package-root.ts';
 import { addImageCommands } from './images/commands.ts';
 import { findDependentProject } from './project/root.ts';
+import { addPruneCommand } from './prune/command.ts';
 import { buildRelease } from './release/build.ts';
 
 const dependentRoot = findDependentProject();
 const root = dependentRoot ?? PACKAGE_ROOT;
 
-const program = new Command('picl-idp release')
+export const program = new Command('picl-idp release')
   .description('Prints the folder of the release. A clone first builds it into dist/, unless it is up to date.')
   .option('--json', 'print JSON', false)
   .showHelpAfterError('(run picl-idp release --help for usage)')
@@ -27,7 +28,8 @@ const program = new Command('picl-idp release')
     process.stdout.write(`${text}\n`);
   });
 addImageCommands(program, root);
-await program.parseAsync();
+addPruneCommand(program, root);
+if (import.meta.main) await program.parseAsync();
 
 function directorySize(folder: string): number {
   return readdirSync(folder, { recursive: true, withFileTypes: true })

@@ -3,14 +3,14 @@
 import { Command } from 'commander';
 import { BaseRefused } from './guard/base.ts';
 import { compareWithCommit } from './guard/compare.ts';
-import { SynthesisFailed } from './report-errors.ts';
+import { SynthesisFailed } from './project/report-errors.ts';
 import { reviewMarkdown } from './review/markdown.ts';
 import { reviewChange } from './review/review.ts';
 import { readSourceChanges } from './review/sources.ts';
 
 const EXIT_NOT_COMPARED = 2;
 
-new Command('picl-idp review')
+export const program = new Command('picl-idp review')
   .description(
     'Describes the effect of the changes since a base commit, as Markdown: changes that AWS rejects, data loss, replaced instances, settings, permissions, cost and deploy steps. Does not call AWS. Exits with code 0 regardless of the findings, or 2 if the comparison could not run.',
   )
@@ -26,8 +26,8 @@ new Command('picl-idp review')
       console.error(`review: ${error.message.replace(/^--base/, 'base')}`);
       process.exitCode = EXIT_NOT_COMPARED;
     }
-  })
-  .parse();
+  });
+if (import.meta.main) await program.parseAsync();
 
 function review(baseRef: string | undefined, json: boolean): string {
   const { base, snapshots, comparison } = compareWithCommit(baseRef, process.cwd());

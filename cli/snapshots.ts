@@ -6,20 +6,20 @@ import { Command } from 'commander';
 import { RELEASE_OF_SOURCES } from '../lib/machine/readable-settings.ts';
 import { OPERATOR_SETTINGS_FILE, operatorSettingsText } from './guard/operator-settings.ts';
 import { createSnapshots, filesBelow, SNAPSHOTS } from './guard/snapshot.ts';
-import { releaseText, SETTINGS_SNAPSHOT } from './images/recorded-file.ts';
 import { loadEnvironments } from './project/environments.ts';
+import { releaseText, SETTINGS_SNAPSHOT } from './project/recorded-images.ts';
 import { installedReleaseSnapshot, RELEASE_SNAPSHOT } from './project/release-snapshot.ts';
+import { reportConfigErrors } from './project/report-errors.ts';
 import { findDependentProject } from './project/root.ts';
-import { reportConfigErrors } from './report-errors.ts';
 import { synthesizeWorkingTree } from './topology/synthesize-now.ts';
 
-await new Command('picl-idp snapshots')
+export const program = new Command('picl-idp snapshots')
   .description(
     `Writes the templates and stack settings of all environments to ${SNAPSHOTS}, and all settings with their defaults to ${SETTINGS_SNAPSHOT}.`,
   )
   .option('--check', 'write nothing, and exit with code 1 if a snapshot is out of date', false)
-  .action((options: { check: boolean }) => reportConfigErrors(() => updateSnapshots(options)))
-  .parseAsync();
+  .action((options: { check: boolean }) => reportConfigErrors(() => updateSnapshots(options)));
+if (import.meta.main) await program.parseAsync();
 
 function updateSnapshots({ check }: { readonly check: boolean }): void {
   const wanted = currentSnapshots();

@@ -4,10 +4,10 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import * as z from 'zod';
-import { type AssembledStack, readAssembly } from './assembly.ts';
-import { AssemblyInUse, replaceAssembly } from './assembly-folder.ts';
 import { runApp } from './project/app.ts';
 import { API_RULE_NAMES, explainViolations } from './topology/api-rules.ts';
+import { type AssembledStack, readAssembly } from './topology/assembly.ts';
+import { AssemblyInUse, replaceAssembly } from './topology/assembly-folder.ts';
 
 /**
  * The CDK metadata type for validation findings that are acknowledged (suppressed). Its data maps each finding id to a
@@ -30,7 +30,7 @@ interface SynthOptions {
   readonly skipCheck?: readonly string[];
 }
 
-new Command('picl-idp synth')
+export const program = new Command('picl-idp synth')
   .description(
     'Synthesizes and validates the templates of all environments. Needs no AWS account, credentials or network.',
   )
@@ -42,8 +42,8 @@ new Command('picl-idp synth')
     if (!writeAssembly(output, skipCheck)) return;
     const lines = acknowledged ? acknowledgedFindings(output) : resourceCountLines(readAssembly(output));
     process.stdout.write(`${lines.join('\n')}\n`);
-  })
-  .parse();
+  });
+if (import.meta.main) await program.parseAsync();
 
 /** @throws InvalidArgumentError if the folder contains other files, which synthesis would delete. */
 function validateOutputFolder(folder: string): string {

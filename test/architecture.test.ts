@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { isSourceName } from '../cli/source-files.ts';
+import { isSourceName } from '../cli/project/source-files.ts';
 import { type Lane, laneOf } from '../tools/test-lanes.ts';
 
 const LINES_MAX = 400;
@@ -29,15 +29,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'mail',
     'services/syncstorage/client.ts',
   ],
-  // From the load test it needs a known-good assertion and the publicly derivable test key.
-  'services/tokenserver': [
-    'platform',
-    'domain/assignments',
-    'domain/browserid',
-    'domain/oauth/scopes.ts',
-    'storage',
-    'loadtest/assertion-maker.ts',
-  ],
+  'services/tokenserver': ['platform', 'domain/assignments', 'domain/browserid', 'domain/oauth/scopes.ts', 'storage'],
   // Identifies users by their token only, so it needs no access to accounts.
   'services/syncstorage': [
     ...['platform', 'domain/assignments', 'storage/completeness.ts', 'storage/lazy-store.ts'],
@@ -87,7 +79,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'loadtest/store': [
     // It seeds a box on MySQL.
     ...['box/data-folder.ts', 'box/mysql/open.ts'],
-    ...['platform', 'domain/accounts', 'storage', 'loadtest/seeded-accounts.ts', 'cli/operators-file.ts'],
+    ...['platform', 'domain/accounts', 'storage', 'loadtest/seeded-accounts.ts', 'box/operators-file.ts'],
     ...['services/dbwriter/config.ts', 'services/dbwriter/keyring.ts', 'services/dbwriter/commands/account-secrets.ts'],
     // On MySQL, the lag probe runs beside a token server.
     'services/tokenserver/config.ts',
@@ -103,7 +95,6 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
       'storage',
       'domain/oauth/clients.ts',
     ],
-    ...['cli/operators-file.ts', 'cli/firefox/preferences.ts', 'cli/external-accounts.ts'],
     ...['domain/assignments/services.ts', 'domain/assignments/signing-secret.ts'],
     // Whether the operator has added storage nodes.
     'domain/assignments/node-secrets.ts',
@@ -113,11 +104,9 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     ...['domain/accounts/sealing.ts', 'services/dbwriter/decryption-check.ts'],
     // It configures and starts a local Cassandra cluster with the same code as on AWS.
     ...['cassandra/node/configuration', 'cassandra/node/commands/table.ts', 'cassandra/node/management/client.ts'],
-    ...['cassandra/admin', 'cli/keys/certificates.ts'],
-    // It shares the rotation of storage node secrets with the CLI.
-    'cli/assignments/rotation.ts',
-    // It completes a restore that was interrupted.
-    'cli/backup/replacing.ts',
+    'cassandra/admin',
+    // It probes storage nodes with a token, to complete the rotation of their secrets.
+    ...['domain/assignments/service-token.ts', 'domain/assignments/token-payload.ts'],
     // It starts the storage service at the address that clients were given.
     'services/syncstorage/store/addresses.ts',
     // It checks that the schema of the Sync records is complete.
@@ -127,24 +116,24 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   ],
   loadtest: ['platform', 'domain/browserid', 'client', 'domain/oauth/scopes.ts', 'domain/accounts/verifier.ts'],
   'host/boot': ['platform', 'host/log-agent', 'host/maintenance'],
-  'host/maintenance': ['platform', 'cli/aws.ts', 'cli/backup/backing-up.ts'],
+  'host/maintenance': ['platform', 'cli/backup/backing-up.ts'],
   'cassandra/node': ['platform', 'host/boot'],
   'cassandra/admin': [
-    ...['platform', 'storage', 'cli/explain.ts'],
+    ...['platform', 'storage'],
     // The commands that a Cassandra node accepts.
     'cassandra/node/commands/table.ts',
     'cassandra/node/configuration/admit.ts',
     'cassandra/node/configuration/joining.ts',
   ],
   cli: [
-    // A backup reads the users of a box on MySQL.
-    ...['box/data-folder.ts', 'box/mysql/open.ts', 'box/mysql/ownership.ts'],
+    // The commands work on the data folder of a box.
+    'box',
     ...['platform', 'services/keysigner/key-set.ts', 'storage', 'domain/assignments'],
     'domain/accounts/email-address.ts',
     // A move skips expired records.
     'domain/accounts/lifetimes.ts',
     // It creates assertions for load test users.
-    'loadtest',
+    ...['loadtest', 'domain/browserid/assertion-maker.ts'],
     // A restore checks that the keyring can decrypt the accounts.
     ...['services/dbwriter/keyring.ts', 'services/dbwriter/decryption-check.ts', 'domain/accounts/sealing.ts'],
     // It restores the file of the storage service.
@@ -161,7 +150,7 @@ const TOPOLOGY_MAY_IMPORT: Readonly<Record<string, RegExp>> = {
   cli: /^(app|cli|lib|regions)\//,
   regions: /^regions\//,
   lib: /^(lib|regions)\/|^app\/(([a-z-]+\/)+config|platform\/log-fields)\.ts$/,
-  bin: /^(bin|lib|regions)\/|^cli\/(release\/build|report-errors)\.ts$/,
+  bin: /^(bin|lib|regions)\/|^cli\/(release\/build|project\/report-errors)\.ts$/,
 };
 
 /** The public API of the client and construct libraries, whose exports need no importer in this repository. */
@@ -265,6 +254,41 @@ describe('the other top-level folders', () => {
       ({ path, text }) => path.startsWith('lib/stacks/') && /new Cfn(?!Output)\w+\(/.test(text),
     );
     expect(making.map(({ path }) => path)).toEqual([]);
+  });
+});
+
+describe('the folders of cli/ and app/', () => {
+  const folderOf = (path: string) => /^(?:app|cli)\/[^/]+(?=\/)/.exec(path)?.[0];
+  const importedFolders = new Map<string, Set<string>>();
+  for (const { path, imports } of sources)
+    for (const imported of imports) {
+      const [from, to] = [folderOf(path), folderOf(imported)];
+      if (from && to && from !== to) importedFolders.set(from, (importedFolders.get(from) ?? new Set()).add(to));
+    }
+
+  test('do not import each other', () => {
+    const pairs = [...importedFolders].flatMap(([from, folders]) =>
+      [...folders].filter((to) => from < to && importedFolders.get(to)?.has(from)).map((to) => `${from} and ${to}`),
+    );
+    expect(pairs).toEqual([]);
+  });
+
+  test.each([
+    ['cli/aws', ['cli/topology', 'cli/project']],
+    ['cli/topology', ['cli/project']],
+    ['cli/project', []],
+  ])('%s imports, of cli/, only %j', (folder, allowed: readonly string[]) => {
+    const imported = [...(importedFolders.get(folder) ?? [])];
+    expect(imported.filter((to) => to.startsWith('cli/') && !allowed.includes(to))).toEqual([]);
+  });
+
+  test('leave at most ten loose files in cli/, which only the picl-idp command imports', () => {
+    const loose = readdirSync('cli', { withFileTypes: true }).filter(
+      (entry) => entry.isFile() && !entry.name.startsWith('.'),
+    );
+    expect(loose.length).toBeLessThanOrEqual(10);
+    const importers = sources.filter(({ imports }) => imports.some((path) => /^cli\/[^/]+\.ts$/.test(path)));
+    expect(importers.map(({ path }) => path)).toEqual(['cli/picl-idp.ts']);
   });
 });
 

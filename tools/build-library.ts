@@ -1,6 +1,6 @@
 /** Builds `picl-idp/cdk` into `cdk-dist`: one CommonJS bundle, its types, and the release that its templates deploy. */
 
-import '../cli/esbuild-without-thread.ts';
+import '../cli/release/esbuild-without-thread.ts';
 import { execFileSync } from 'node:child_process';
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { buildSync } from 'esbuild';

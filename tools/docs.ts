@@ -5,7 +5,7 @@
 
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { BOUNDARY_FILE } from '../cli/account-setup/boundary.ts';
-import { reportConfigErrors } from '../cli/report-errors.ts';
+import { reportConfigErrors } from '../cli/project/report-errors.ts';
 import { DEPLOY_POLICY_FILES } from '../cli/topology/stores.ts';
 import { synthesizeWorkingTree } from '../cli/topology/synthesize-now.ts';
 import { generateDocuments } from './docs/documents.ts';

@@ -7,7 +7,7 @@ import { integerUpTo, parseServiceUrl } from '../app/cli/options.ts';
 import { explain } from '../app/platform/explain.ts';
 import { escapeForTerminal } from '../app/platform/terminal-text.ts';
 import { decodeText, parseUserJson } from '../app/platform/user-json.ts';
-import { populationOption, usersUpTo } from '../cli/options.ts';
+import { populationOption, usersUpTo } from '../cli/project/options.ts';
 import type { Population } from '../regions/traffic.ts';
 import { USERS_AT_FULL_LOAD } from './loadtest/capacity.ts';
 import { withRunContext } from './loadtest/context.ts';

@@ -6,7 +6,7 @@
 import { Argument, Command, InvalidArgumentError } from 'commander';
 import { EXIT_FAILURE, jsonOption } from '../app/cli/options.ts';
 import { explain } from '../app/platform/explain.ts';
-import { assemblyOption } from '../cli/options.ts';
+import { assemblyOption } from '../cli/project/options.ts';
 import { sendConsoleRequest } from './rehearse/console/client.ts';
 import { execInRehearsal, followLogs } from './rehearse/console/enter.ts';
 import type { ConsoleRequest, Status } from './rehearse/console/protocol.ts';

@@ -6,8 +6,8 @@
 import { Command } from 'commander';
 import { EXIT_FAILURE, EXIT_OK, jsonOption } from '../app/cli/options.ts';
 import { explain } from '../app/platform/explain.ts';
-import { accountAndRegionOf, readAssembly, stacksOf } from '../cli/assembly.ts';
-import { assemblyOption, type TemplatesOptions } from '../cli/options.ts';
+import { assemblyOption, type TemplatesOptions } from '../cli/project/options.ts';
+import { accountAndRegionOf, readAssembly, stacksOf } from '../cli/topology/assembly.ts';
 import { loadEnvironment } from '../regions/environments.ts';
 import { startMoto } from './moto/moto.ts';
 import { reportJson, reportLines, trialPassed } from './trial/report.ts';

@@ -12,7 +12,27 @@ import { logsCommand } from './log-search/command.ts';
 import { moveCommand } from './store/command.ts';
 
 /** Commands that read `regions/` or templates, which a release does not have. */
-const CHECKOUT_ONLY_COMMANDS = ['cluster', 'ring', 'region', 'doctor', 'cost', 'deploy', 'smoke-test'];
+const CHECKOUT_ONLY_COMMANDS = [
+  'cluster',
+  'ring',
+  'region',
+  'init',
+  'sync',
+  'backups',
+  'escrow',
+  'cost',
+  'doctor',
+  'deploy',
+  'smoke-test',
+  'operator-policy',
+  'synth',
+  'review',
+  'guard',
+  'snapshots',
+  'deploy-policy',
+  'release',
+  'destroy',
+];
 
 function unavailableCommand(name: string): Command {
   return new Command(name)

@@ -3,10 +3,10 @@
 import type { Stack } from '@aws-sdk/client-cloudformation';
 import { withClient } from '../../app/platform/aws.ts';
 import { BOOTSTRAP_QUALIFIER } from '../../lib/cdk/protocol.ts';
-import type { AssembledStack } from '../assembly.ts';
-import { findStack } from '../deployed-stack.ts';
+import { findStack } from '../aws/deployed-stack.ts';
+import { readParameter } from '../aws/ssm-parameter.ts';
 import { findDependentProject, readOptionalJson } from '../project/root.ts';
-import { readParameter } from '../ssm-parameter.ts';
+import type { AssembledStack } from '../topology/assembly.ts';
 import { deployPolicyArn, nameInArn, readAttachedPolicies } from './iam.ts';
 
 const ADMIN_POLICY = 'AdministratorAccess';

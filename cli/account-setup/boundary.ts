@@ -2,7 +2,7 @@
 
 import { allowed, type PolicyStatement, policy } from '../../lib/machine/policy.ts';
 import { boundaryArn } from '../../lib/names.ts';
-import { type AssembledStack, asArray, asObject, resourcesOf, type StackResource } from '../assembly.ts';
+import { type AssembledStack, asArray, asObject, resourcesOf, type StackResource } from '../topology/assembly.ts';
 import { matches, type Statement } from './policy-document.ts';
 
 export const BOUNDARY_FILE = 'docs/permissions-boundary.json';

@@ -5,7 +5,7 @@
 
 import { allowed, type PolicyStatement, policy } from '../../lib/machine/policy.ts';
 import { roleNamePrefix, secretArn } from '../../lib/names.ts';
-import { type AssembledStack, asArray, asObject, resourcesOf } from '../assembly.ts';
+import { type AssembledStack, asArray, asObject, resourcesOf } from '../topology/assembly.ts';
 import { AURORA_CLUSTER, deployPolicyFile, isSyncStack } from '../topology/stores.ts';
 
 type DeployStatement = Omit<PolicyStatement, 'Resource'> &

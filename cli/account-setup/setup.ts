@@ -4,7 +4,7 @@ import { STS } from '@aws-sdk/client-sts';
 import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
 import { policy } from '../../lib/machine/policy.ts';
 import { boundaryArn } from '../../lib/names.ts';
-import type { AssembledStack } from '../assembly.ts';
+import type { AssembledStack } from '../topology/assembly.ts';
 import { bootstrapArguments, bootstrapCommand, executionPolicies, readBootstrap, TOOLKIT_STACK } from './bootstrap.ts';
 import { boundaryRequirement, boundaryStatements, requiresBoundary, rolesByBoundary } from './boundary.ts';
 import { DEPLOY_POLICY_CHARACTERS_MAX, deployPolicy } from './deploy-policy.ts';

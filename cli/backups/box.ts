@@ -7,10 +7,10 @@ import { timeoutOptions, withClient, wrapAwsError } from '../../app/platform/aws
 import { BOX_BACKUP_KEY, boxBucketName, secondAccount } from '../../lib/backup/names.ts';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
-import { requireAccount } from '../account.ts';
+import { requireAccount } from '../aws/account.ts';
 import { formatBackupTime } from '../cassandra/ring/restore/backup-sets.ts';
+import { confirmByName, type Prompt } from '../project/this-process.ts';
 import { type BoxResult, DEFINE_RUN_CLI, runScriptOnBox } from '../remote/box.ts';
-import { confirmByName, type Prompt } from '../this-process.ts';
 
 const TIMEOUT_SECONDS = 4 * 3600;
 

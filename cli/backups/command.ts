@@ -2,7 +2,7 @@
 
 import { Command } from 'commander';
 import { jsonOption } from '../../app/cli/options.ts';
-import { importEnvironment } from '../options.ts';
+import { importEnvironment } from '../project/options.ts';
 import { requireProjectRoot } from '../project/root.ts';
 import type { BoxRestoreOptions } from './box.ts';
 import type { FetchOptions } from './fetch.ts';
@@ -43,7 +43,7 @@ function fetchCommand(): Command {
     .action(async (name: string, options: FetchOptions) => {
       const [{ fetchCopies }, { systemClock }] = await Promise.all([
         import('./fetch.ts'),
-        import('../this-process.ts'),
+        import('../project/this-process.ts'),
       ]);
       await fetchCopies(await importEnvironment(name), options, { output: console, clock: systemClock });
     });
@@ -62,7 +62,7 @@ function restoreCommand(): Command {
     .action(async (name: string, options: BoxRestoreOptions) => {
       const [{ restoreBox }, { promptOnTerminal }] = await Promise.all([
         import('./box.ts'),
-        import('../this-process.ts'),
+        import('../project/this-process.ts'),
       ]);
       await restoreBox(await importEnvironment(name), options, { output: console, prompt: promptOnTerminal });
     });

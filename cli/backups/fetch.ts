@@ -18,7 +18,7 @@ import {
 import { VOLUME_TAG } from '../../lib/names.ts';
 import { primaryRegion, servingRegions } from '../../regions/derived.ts';
 import type { Environment, StoreKind } from '../../regions/schema.ts';
-import { requireAccount } from '../account.ts';
+import { requireAccount } from '../aws/account.ts';
 import { BACKUP_TIME_TAG } from '../cassandra/cluster/target.ts';
 import { formatBackupTime } from '../cassandra/ring/restore/backup-sets.ts';
 

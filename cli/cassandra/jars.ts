@@ -7,8 +7,8 @@ import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { CASSANDRA } from '../../lib/image/pins.ts';
-import { fetchJars } from '../maven-jars.ts';
-import { cacheFolder as cacheFolderOf } from '../user-folders.ts';
+import { fetchJars } from '../project/maven-jars.ts';
+import { cacheFolder as cacheFolderOf } from '../project/user-folders.ts';
 
 const POM = 'cli/cassandra/pom.xml';
 

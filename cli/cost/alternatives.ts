@@ -1,6 +1,6 @@
 /** Prices an environment with more and with less connection reuse, and with savings plans. */
 
-import type { AssembledStack } from '../assembly.ts';
+import type { AssembledStack } from '../topology/assembly.ts';
 import { totalMonthlyCost } from './lines.ts';
 import { type PriceOptions, priceEnvironment } from './price-environment.ts';
 import { INSTANCE_PRICES, SAVINGS_PLAN_DISCOUNTS } from './prices.ts';

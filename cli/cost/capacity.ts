@@ -1,7 +1,7 @@
 /** Estimates how many instances a load needs, and whether an environment's maximum size can serve it. */
 
 import { INSTANCE_TYPES } from '../../regions/aws-facts.ts';
-import type { InstanceGroup } from '../instance-groups.ts';
+import type { InstanceGroup } from '../topology/instance-groups.ts';
 import { BOX_STORAGE_THREAD_MS, BOX_VOLUME_USE_MAX, CPU_MS, SYNC_CPU_MS, TARGET_UTILIZATION } from './assumptions.ts';
 import { BURSTABLE_BASELINES, SECONDS_PER_MONTH } from './prices.ts';
 import { estimateTraffic, type Load, storedGb } from './traffic.ts';

@@ -1,7 +1,7 @@
 /** Reads from an environment's templates the settings that change its traffic or the capacity of its database. */
 
 import type { SyncDatabase } from '../../regions/shape.ts';
-import { asArray, asObject, type StackResource } from '../assembly.ts';
+import { asArray, asObject, type StackResource } from '../topology/assembly.ts';
 import { BOX_IDLE_TIMEOUT_SECONDS } from './assumptions.ts';
 
 const ALB_IDLE_TIMEOUT_SECONDS = 60;

@@ -1,6 +1,6 @@
 /** Prices EC2 instances for `picl-idp cost`, including their root volumes, metrics and public IP addresses. */
 
-import { type InstanceGroup, steadyStateInstances } from '../instance-groups.ts';
+import { type InstanceGroup, steadyStateInstances } from '../topology/instance-groups.ts';
 import { addedInstances, type Loads, surplusVcpus } from './capacity.ts';
 import type { CostLine } from './lines.ts';
 import { INSTANCE_PRICES, PRICES, UNKNOWN_PRICE } from './prices.ts';

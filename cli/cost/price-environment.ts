@@ -2,8 +2,8 @@
 
 import type { SyncDatabase } from '../../regions/shape.ts';
 import { ASSUMPTIONS, MIXES, mixOfToday, type Population, type TrafficMix } from '../../regions/traffic.ts';
-import { type AssembledStack, resourcesOf, type StackResource, tagOf } from '../assembly.ts';
-import { type InstanceGroup, instanceGroups } from '../instance-groups.ts';
+import { type AssembledStack, resourcesOf, type StackResource, tagOf } from '../topology/assembly.ts';
+import { type InstanceGroup, instanceGroups } from '../topology/instance-groups.ts';
 import { isSyncStack } from '../topology/stores.ts';
 import {
   LOG_COMPRESSION_RATIO,

@@ -3,9 +3,9 @@
 import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/cli/options.ts';
 import { syncOf } from '../../regions/derived.ts';
 import type { Population } from '../../regions/traffic.ts';
-import { readAssembly, stacksOf } from '../assembly.ts';
-import type { TemplatesOptions } from '../options.ts';
 import { loadEnvironment } from '../project/environments.ts';
+import type { TemplatesOptions } from '../project/options.ts';
+import { readAssembly, stacksOf } from '../topology/assembly.ts';
 import { type Alternatives, priceAlternatives } from './alternatives.ts';
 import { REUSED_CONNECTION_REQUESTS } from './assumptions.ts';
 import { type CostLine, groupTitle, monthlyCost } from './lines.ts';

@@ -5,7 +5,7 @@
  */
 
 import { NODE_TAG } from '../../lib/names.ts';
-import { asArray, asObject, type Properties, type StackResource, tagOf } from '../assembly.ts';
+import { asArray, asObject, type Properties, type StackResource, tagOf } from '../topology/assembly.ts';
 import { CONNECTIONS_PER_CAPACITY_UNIT, HANDSHAKE_BYTES, HEALTH_CHECKERS, IMAGE_GB } from './assumptions.ts';
 import { accountsDatabaseLines, auroraInstanceLine } from './aurora.ts';
 import { backupPlanLines } from './backup-lines.ts';

@@ -1,7 +1,7 @@
 /** Reads what a deploy and a rollback both start from: the stacks, the deploy record and the schema. */
 
 import { explain } from '../../app/platform/explain.ts';
-import type { AssembledStack } from '../assembly.ts';
+import type { AssembledStack } from '../topology/assembly.ts';
 import { storeInUse } from '../topology/stores.ts';
 import type { Context } from './context.ts';
 import { type DeployedStack, isInProgress, isUnusable } from './deployed-stacks.ts';

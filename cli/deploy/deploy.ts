@@ -3,11 +3,11 @@
 import { applyBoundaryPolicy, applyDeployPolicy } from '../account-setup/setup.ts';
 import { bakeAndRecord } from '../images/bake-and-record.ts';
 import { printedStep, type Step, stepsOfKind } from '../plan/step.ts';
+import { runCdk } from '../project/child.ts';
 import { updatedSecrets } from '../review/conditions.ts';
 import { findInterruptions } from '../review/interruptions.ts';
 import { type AccountState, readAccountState } from './account-state.ts';
 import { deployedVersion, fingerprintOf } from './archive.ts';
-import { runCdk } from './child.ts';
 import { confirm } from './confirm.ts';
 import { type Context, DeployRefused, type Outcome } from './context.ts';
 import { isInProgress } from './deployed-stacks.ts';

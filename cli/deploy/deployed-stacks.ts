@@ -8,9 +8,9 @@ import {
 } from '@aws-sdk/client-cloudformation';
 import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
 import { LAYERS } from '../../lib/names.ts';
-import { type AssembledStack, parseStackName, resourcesOf, type Template } from '../assembly.ts';
 import { isSameStack } from '../guard/before-after.ts';
 import { readReferences } from '../guard/stack-references.ts';
+import { type AssembledStack, parseStackName, resourcesOf, type Template } from '../topology/assembly.ts';
 
 export interface DeployedStack extends AssembledStack {
   /** Differs from the id of an earlier stack with the same name. */

@@ -6,8 +6,8 @@ import { explain } from '../../app/platform/explain.ts';
 import { ENVIRONMENT_TAG } from '../../lib/names.ts';
 import { REGIONS } from '../../regions/aws-facts.ts';
 import { bootstrapQualifier } from '../account-setup/bootstrap.ts';
-import type { AssembledStack } from '../assembly.ts';
 import { isServingStack } from '../plan/stack-queue.ts';
+import type { AssembledStack } from '../topology/assembly.ts';
 import { DeployRefused } from './context.ts';
 import { type DeployedStack, isStackOf, isUnusable, readEnvironmentStacks } from './deployed-stacks.ts';
 

@@ -3,9 +3,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type CloudFormation, paginateDescribeStackEvents, type StackEvent } from '@aws-sdk/client-cloudformation';
 import { timeoutOptions } from '../../app/platform/aws.ts';
-import { isRetained } from '../assembly.ts';
 import { deleteStacks, describeStack } from '../destroy/delete-stacks.ts';
 import { LEFTOVER_TYPES, type Leftover } from '../destroy/leftovers.ts';
+import { isRetained } from '../topology/assembly.ts';
 import { readTemplate, withCloudFormation } from './deployed-stacks.ts';
 
 interface StackLocation {

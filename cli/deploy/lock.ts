@@ -3,8 +3,8 @@
 import { SSM } from '@aws-sdk/client-ssm';
 import { STS } from '@aws-sdk/client-sts';
 import { isAwsError, timeoutOptions, withClient } from '../../app/platform/aws.ts';
-import { readParameter } from '../ssm-parameter.ts';
-import { processLabel } from '../this-process.ts';
+import { readParameter } from '../aws/ssm-parameter.ts';
+import { processLabel } from '../project/this-process.ts';
 import { DeployRefused } from './context.ts';
 
 export interface Lock {

@@ -3,8 +3,8 @@
 import { ElasticLoadBalancingV2 } from '@aws-sdk/client-elastic-load-balancing-v2';
 import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
 import { stackName } from '../../lib/names.ts';
-import { resourcesOf } from '../assembly.ts';
-import { AUTO_SCALING_GROUP } from '../instance-groups.ts';
+import { resourcesOf } from '../topology/assembly.ts';
+import { AUTO_SCALING_GROUP } from '../topology/instance-groups.ts';
 import type { Context } from './context.ts';
 import { readResources, readStacks } from './deployed-stacks.ts';
 

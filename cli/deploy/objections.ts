@@ -1,10 +1,10 @@
 /** Finds the reasons for which a deploy stops before it changes anything. */
 
-import type { AssembledStack } from '../assembly.ts';
 import { findingLines } from '../guard/report.ts';
 import { isPassing, judge } from '../guard/verdict.ts';
 import { scriptLines, stepsOfKind } from '../plan/step.ts';
 import { explainViolations } from '../topology/api-rules.ts';
+import type { AssembledStack } from '../topology/assembly.ts';
 import { fingerprintOf } from './archive.ts';
 import type { DeployOptions } from './context.ts';
 import { namedRegions } from './environment-stacks.ts';

@@ -1,7 +1,7 @@
 /** Adapts the archived templates of versions before 0.5.0, so that AWS accepts a rollback to them. */
 
-import { asObject, type Resource, type Template } from '../assembly.ts';
-import { AMI_PARAMETER_PREFIX, LAUNCH_TEMPLATE } from '../instance-groups.ts';
+import { asObject, type Resource, type Template } from '../topology/assembly.ts';
+import { AMI_PARAMETER_PREFIX, LAUNCH_TEMPLATE } from '../topology/instance-groups.ts';
 
 /** Changes neither the images nor the settings. A newer template is returned as it is. */
 export function withAcceptedReferences(archived: Template, deployed: Template): Template {

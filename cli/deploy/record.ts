@@ -9,10 +9,10 @@ import { isAwsError, timeoutOptions, withClient, wrapAwsError } from '../../app/
 import { primaryRegion } from '../../regions/derived.ts';
 import type { StoreKind } from '../../regions/schema.ts';
 import { bootstrapQualifier } from '../account-setup/bootstrap.ts';
-import type { AssembledStack } from '../assembly.ts';
 import type { OperatorSettings } from '../guard/operator-settings.ts';
+import { imagesIn } from '../plan/images.ts';
 import { isServingStack } from '../plan/stack-queue.ts';
-import { imagesIn } from '../review/images.ts';
+import type { AssembledStack } from '../topology/assembly.ts';
 import type { Context } from './context.ts';
 import type { DeployedStack } from './deployed-stacks.ts';
 import type { Health } from './health.ts';

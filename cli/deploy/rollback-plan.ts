@@ -1,6 +1,5 @@
 /** Decides which archived templates a rollback deploys, and whether it is safe. Data, secrets and schema stay. */
 
-import { type AssembledStack, type Resource, resourcesOf, type Template } from '../assembly.ts';
 import { type BeforeAfter, isSameStack } from '../guard/before-after.ts';
 import { compareStacks } from '../guard/compare.ts';
 import { deployOrder } from '../guard/deploy-order.ts';
@@ -11,6 +10,7 @@ import { storeChange } from '../guard/store-change.ts';
 import { judge } from '../guard/verdict.ts';
 import { servingRegionsIn } from '../plan/plan.ts';
 import { providedBy } from '../plan/stack-order.ts';
+import { type AssembledStack, type Resource, resourcesOf, type Template } from '../topology/assembly.ts';
 import { syncNodeIn } from '../topology/stores.ts';
 import { RELEASE_LAYERS } from './archive.ts';
 import { asReturnedByAws } from './deployed-stacks.ts';

@@ -7,14 +7,14 @@ import { security } from '../../app/storage/cassandra/migrations/0008-security.t
 import { boundaryArn } from '../../lib/names.ts';
 import { requiresBoundary, rolesByBoundary } from '../account-setup/boundary.ts';
 import { deployPolicyArn, readPolicy } from '../account-setup/iam.ts';
-import type { AssembledStack } from '../assembly.ts';
+import { readParameter } from '../aws/ssm-parameter.ts';
 import { describeAmi } from '../images/amis.ts';
-import { AMI_PARAMETER_PREFIX } from '../instance-groups.ts';
+import { imagesIn } from '../plan/images.ts';
 import { servingRegionsIn } from '../plan/plan.ts';
 import { stackMinutes } from '../plan/stack-queue.ts';
-import { imagesIn } from '../review/images.ts';
 import { findInterruptions } from '../review/interruptions.ts';
-import { readParameter } from '../ssm-parameter.ts';
+import type { AssembledStack } from '../topology/assembly.ts';
+import { AMI_PARAMETER_PREFIX } from '../topology/instance-groups.ts';
 import { syncNodeIn } from '../topology/stores.ts';
 import { type AccountState, observeSchema, readAccountState, recordedSchema } from './account-state.ts';
 import { deployedVersion, fingerprintOf, RELEASE_LAYERS, writeAssembly } from './archive.ts';

@@ -1,13 +1,13 @@
 /** Runs the steps that change an environment, and keeps the deploy record such that a rerun can finish or undo them. */
 
 import { explain } from '../../app/platform/explain.ts';
-import type { AssembledStack } from '../assembly.ts';
 import { servingRegionsIn } from '../plan/plan.ts';
 import { isServingStack } from '../plan/stack-queue.ts';
 import { type Action, type Step, stepsOfKind } from '../plan/step.ts';
+import { runCli } from '../project/child.ts';
+import type { AssembledStack } from '../topology/assembly.ts';
 import { syncNodeIn } from '../topology/stores.ts';
 import { fingerprintOf } from './archive.ts';
-import { runCli } from './child.ts';
 import { BadRelease, type Context, type Outcome } from './context.ts';
 import { isDeployed } from './deployed-stacks.ts';
 import { findStacks } from './environment-stacks.ts';

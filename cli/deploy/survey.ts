@@ -2,17 +2,17 @@
 
 import type { Environment } from '../../regions/schema.ts';
 import { type AccountSetup, readAccountSetup } from '../account-setup/setup.ts';
-import type { AssembledStack } from '../assembly.ts';
+import { declaredSecrets } from '../aws/secrets/declared-secrets.ts';
+import { openSecretStore } from '../aws/secrets/secret-store.ts';
 import { parseAccepted } from '../guard/accepted.ts';
 import { type Comparison, compareStacks } from '../guard/compare.ts';
 import { asSnapshot } from '../guard/snapshot.ts';
-import { declaredSecrets } from '../keys/declared-secrets.ts';
-import { openSecretStore } from '../keys/secret-store.ts';
 import { planDeploy, servingRegionsIn } from '../plan/plan.ts';
+import { releasesAt, releasesInWorkingTree } from '../plan/releases.ts';
 import { followUp, type PlanInput, type Step } from '../plan/step.ts';
 import { storesIn } from '../plan/store-steps.ts';
 import { refusalsIn } from '../review/refused.ts';
-import { releasesAt, releasesInWorkingTree } from '../review/releases.ts';
+import type { AssembledStack } from '../topology/assembly.ts';
 import { deployPolicyFile } from '../topology/stores.ts';
 import { type AccountState, observeSchema, recordedSchema } from './account-state.ts';
 import { archiveDeployed, fingerprintOf, inferSchemaVersion } from './archive.ts';

@@ -1,9 +1,9 @@
 /** Finds out what an environment's Sync storage needs from a deploy, and which schema its database has. */
 
-import type { AssembledStack } from '../assembly.ts';
+import { imagesIn } from '../plan/images.ts';
 import type { PlanInput } from '../plan/step.ts';
 import { keepsSyncNode } from '../plan/sync-steps.ts';
-import { imagesIn } from '../review/images.ts';
+import type { AssembledStack } from '../topology/assembly.ts';
 import { isSyncStack, syncNodeIn } from '../topology/stores.ts';
 import { type AccountState, observeSchema } from './account-state.ts';
 import type { Context } from './context.ts';

@@ -1,7 +1,7 @@
 /** Checks that an Aurora global database can be deleted. RDS detaches the writer's cluster only as the last one. */
 
-import { type AssembledStack, resourcesOf } from '../assembly.ts';
-import { readGlobalDatabase } from '../mysql/aurora/rds.ts';
+import { readGlobalDatabase } from '../aws/rds.ts';
+import { type AssembledStack, resourcesOf } from '../topology/assembly.ts';
 
 /**
  * The primary region's stack also has the global cluster, so it must be deleted last.

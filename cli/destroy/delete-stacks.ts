@@ -5,8 +5,8 @@
 
 import { CloudFormationClient, DeleteStackCommand, DescribeStackEventsCommand } from '@aws-sdk/client-cloudformation';
 import { timeoutOptions } from '../../app/platform/aws.ts';
-import type { AssembledStack } from '../assembly.ts';
-import { findStack } from '../deployed-stack.ts';
+import { findStack } from '../aws/deployed-stack.ts';
+import type { AssembledStack } from '../topology/assembly.ts';
 import { removeGuardDutyResources } from './guardduty.ts';
 
 /** Deletions are retried, because a resource that is still in use may be released shortly afterwards. */

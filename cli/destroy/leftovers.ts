@@ -9,9 +9,9 @@ import { EC2 } from '@aws-sdk/client-ec2';
 import { ElasticLoadBalancingV2 } from '@aws-sdk/client-elastic-load-balancing-v2';
 import { SecretsManager } from '@aws-sdk/client-secrets-manager';
 import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
-import { isRetained, type Resource } from '../assembly.ts';
+import { callRds, readCluster, waitForRds } from '../aws/rds.ts';
 import { NAME_LOOKUPS } from '../doctor/name-lookups.ts';
-import { callRds, readCluster, waitForRds } from '../mysql/aurora/rds.ts';
+import { isRetained, type Resource } from '../topology/assembly.ts';
 
 export interface Leftover {
   /** The physical id. */

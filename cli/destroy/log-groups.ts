@@ -5,8 +5,8 @@
 
 import { CloudWatchLogsClient, DeleteLogGroupCommand } from '@aws-sdk/client-cloudwatch-logs';
 import { awsErrorText, timeoutOptions, withClient } from '../../app/platform/aws.ts';
-import type { AssembledStack } from '../assembly.ts';
-import { existingLogGroups, logGroupNames } from '../log-groups.ts';
+import { existingLogGroups, logGroupNames } from '../aws/log-groups.ts';
+import type { AssembledStack } from '../topology/assembly.ts';
 
 /**
  * Call this only after the stacks are deleted. A leftover log group would make the next deploy fail with a name

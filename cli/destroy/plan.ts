@@ -3,6 +3,9 @@
  * whether deletion is allowed.
  */
 
+import { readReferences } from '../guard/stack-references.ts';
+import { dataLostWith } from '../guard/stateful.ts';
+import { providedBy } from '../plan/stack-order.ts';
 import {
   type AssembledStack,
   asArray,
@@ -11,10 +14,7 @@ import {
   keyOf,
   resourcesOf,
   type StackResource,
-} from '../assembly.ts';
-import { readReferences } from '../guard/stack-references.ts';
-import { dataLostWith } from '../guard/stateful.ts';
-import { providedBy } from '../plan/stack-order.ts';
+} from '../topology/assembly.ts';
 
 /** Returns the reason that the environment cannot be deleted, or undefined if it can. */
 export function findDeletionBlocker(stacks: readonly AssembledStack[]): string | undefined {

@@ -2,7 +2,7 @@
 
 import { isAwsError, timeoutOptions, withClient } from '../../app/platform/aws.ts';
 import { matches, type Statement } from '../account-setup/policy-document.ts';
-import { resourcesOf } from '../assembly.ts';
+import { resourcesOf } from '../topology/assembly.ts';
 import { type Check, checkEach, fault, ok, type Result, regionsOf } from './finding.ts';
 
 /** The billing APIs have their endpoints here. */

@@ -4,7 +4,7 @@ import { timeoutOptions } from '../../app/platform/aws.ts';
 import { auroraClusterName } from '../../lib/names.ts';
 import { twoRegionsOf } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
-import { callRds, readCluster } from '../mysql/aurora/rds.ts';
+import { callRds, readCluster } from '../aws/rds.ts';
 import { fault, ok, type Result, warning } from './finding.ts';
 
 /** `EngineVersion` omits the patch level, so a patch shows only as one of these pending actions. */

@@ -4,7 +4,7 @@
 
 import { bootstrapCommand, DEFAULT_TOOLKIT_STACK, readBootstrap } from '../account-setup/bootstrap.ts';
 import { nameInArn } from '../account-setup/iam.ts';
-import type { AssembledStack } from '../assembly.ts';
+import type { AssembledStack } from '../topology/assembly.ts';
 import { type Check, checkEach, type Finding, regionsOf } from './finding.ts';
 
 export const bootstrapCheck: Check = {

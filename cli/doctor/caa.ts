@@ -5,7 +5,7 @@
  */
 
 import type { CaaRecord } from 'node:dns';
-import { asArray, resourcesOf } from '../assembly.ts';
+import { asArray, resourcesOf } from '../topology/assembly.ts';
 import { type CheckContext, checkEach, type Finding, type ResolveCaa } from './finding.ts';
 
 interface Issuer {

@@ -3,10 +3,10 @@
  * expire soon. Without valid certificates, Cassandra accepts no connections and logs queue up on each instance.
  */
 
-import { caExpiresAt, caSecretSchema, isCaSecret } from '../keys/ca-secret.ts';
+import { caExpiresAt, caSecretSchema, isCaSecret } from '../aws/secrets/ca-secret.ts';
+import { type DeclaredSecret, declaredSecrets } from '../aws/secrets/declared-secrets.ts';
+import { openSecretStore, type SecretStore } from '../aws/secrets/secret-store.ts';
 import { daysUntil, formatDate, hasCertificates, readCertificateValidity } from '../keys/certificates.ts';
-import { type DeclaredSecret, declaredSecrets } from '../keys/declared-secrets.ts';
-import { openSecretStore, type SecretStore } from '../keys/secret-store.ts';
 import { type Check, checkEach, type Finding } from './finding.ts';
 
 /**

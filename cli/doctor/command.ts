@@ -3,7 +3,7 @@
 import { resolveNs } from 'node:dns/promises';
 import { Command } from 'commander';
 import { jsonOption } from '../../app/cli/options.ts';
-import { assemblyOption, contactOption, ringOption } from '../options.ts';
+import { assemblyOption, contactOption, ringOption } from '../project/options.ts';
 import type { DoctorOptions } from './examine.ts';
 
 export function doctorCommand(): Command {

@@ -3,10 +3,10 @@
 import { type Endpoint, EXIT_FAILURE, EXIT_OK, type Output } from '../../app/cli/options.ts';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
-import { requireAccount, WrongAccount } from '../account.ts';
-import { readAssembly, stacksOf } from '../assembly.ts';
+import { requireAccount, WrongAccount } from '../aws/account.ts';
 import { openTarget } from '../cassandra/cluster/open-target.ts';
-import type { TemplatesOptions } from '../options.ts';
+import type { TemplatesOptions } from '../project/options.ts';
+import { readAssembly, stacksOf } from '../topology/assembly.ts';
 import { boundaryCheck, secretPoliciesCheck } from './access-control.ts';
 import { accountPlanCheck, budgetsCheck, ebsKeyCheck } from './account-settings.ts';
 import { alarmsCheck } from './alarms.ts';

@@ -4,7 +4,7 @@ import type { CaaRecord } from 'node:dns';
 import type { Endpoint } from '../../app/cli/options.ts';
 import { awsErrorText } from '../../app/platform/aws.ts';
 import type { Environment } from '../../regions/schema.ts';
-import type { AssembledStack } from '../assembly.ts';
+import type { AssembledStack } from '../topology/assembly.ts';
 
 /**
  * The result of a check: passed (`ok`), failed (`fault`) or inconclusive (`cannot-tell`). A `warning` reports an

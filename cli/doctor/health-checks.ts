@@ -5,8 +5,8 @@
 
 import type { Route53Client } from '@aws-sdk/client-route-53';
 import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
-import { type AssembledStack, resourcesOf } from '../assembly.ts';
-import { physicalIds } from '../deployed-stack.ts';
+import { physicalIds } from '../aws/deployed-stack.ts';
+import { type AssembledStack, resourcesOf } from '../topology/assembly.ts';
 import { type Check, checkEach, type Finding } from './finding.ts';
 
 export const healthChecksCheck: Check = {

@@ -4,7 +4,7 @@
  */
 
 import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
-import { resourcesOf } from '../assembly.ts';
+import { resourcesOf } from '../topology/assembly.ts';
 import { type Check, checkEach, type Finding } from './finding.ts';
 
 /** Maps each service to the resource types that need its role. */

@@ -6,8 +6,8 @@
 
 import type { GetEmailIdentityResponse } from '@aws-sdk/client-sesv2';
 import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
-import { type AssembledStack, resourcesOf } from '../assembly.ts';
-import { physicalIds } from '../deployed-stack.ts';
+import { physicalIds } from '../aws/deployed-stack.ts';
+import { type AssembledStack, resourcesOf } from '../topology/assembly.ts';
 import { type Check, checkEach, type Finding } from './finding.ts';
 
 export const mailIdentityCheck: Check = {

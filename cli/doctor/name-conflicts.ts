@@ -5,8 +5,8 @@
  */
 
 import { withClient } from '../../app/platform/aws.ts';
-import { type AssembledStack, resourcesOf } from '../assembly.ts';
-import { physicalIds } from '../deployed-stack.ts';
+import { physicalIds } from '../aws/deployed-stack.ts';
+import { type AssembledStack, resourcesOf } from '../topology/assembly.ts';
 import { type Check, checkEach, type Finding, inconclusive, regionsOf } from './finding.ts';
 import { NAME_LOOKUPS } from './name-lookups.ts';
 

@@ -1,8 +1,8 @@
 /** Lookups, by resource type, that `picl-idp doctor` uses to check whether a name is already in use in AWS. */
 
 import { isAwsError, timeoutOptions, withClient } from '../../app/platform/aws.ts';
-import type { Properties } from '../assembly.ts';
-import { readCluster } from '../mysql/aurora/rds.ts';
+import { readCluster } from '../aws/rds.ts';
+import type { Properties } from '../topology/assembly.ts';
 
 interface NamedResource {
   readonly region: string;

@@ -2,10 +2,10 @@
 
 import type { EC2Client } from '@aws-sdk/client-ec2';
 import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
-import { type AssembledStack, resourcesOf } from '../assembly.ts';
-import { physicalIds } from '../deployed-stack.ts';
-import { findGuardDutyResources } from '../guardduty.ts';
-import { existingLogGroups, logGroupNames } from '../log-groups.ts';
+import { physicalIds } from '../aws/deployed-stack.ts';
+import { findGuardDutyResources } from '../aws/guardduty.ts';
+import { existingLogGroups, logGroupNames } from '../aws/log-groups.ts';
+import { type AssembledStack, resourcesOf } from '../topology/assembly.ts';
 import { type Check, checkEach, type Finding } from './finding.ts';
 
 /** Resource types with fixed names. Creation fails if the name is already in use. */

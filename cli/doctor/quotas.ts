@@ -5,9 +5,9 @@ import type { DBClusterMessage, DBInstanceMessage } from '@aws-sdk/client-rds';
 import { isAwsError, timeoutOptions, withClient } from '../../app/platform/aws.ts';
 import { BAKE_TAG } from '../../lib/image/image-names.ts';
 import { ENVIRONMENT_TAG } from '../../lib/names.ts';
-import { type AssembledStack, asArray, asObject, resourcesOf, tagOf } from '../assembly.ts';
-import { type InstanceGroup, instanceGroups, steadyStateInstances } from '../instance-groups.ts';
-import { callRds } from '../mysql/aurora/rds.ts';
+import { callRds } from '../aws/rds.ts';
+import { type AssembledStack, asArray, asObject, resourcesOf, tagOf } from '../topology/assembly.ts';
+import { type InstanceGroup, instanceGroups, steadyStateInstances } from '../topology/instance-groups.ts';
 import { hasAurora } from '../topology/stores.ts';
 import { type Check, checkEach, type Finding, regionsOf } from './finding.ts';
 

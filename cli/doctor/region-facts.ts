@@ -8,8 +8,8 @@ import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
 import { INSTANCE_TYPES } from '../../regions/aws-facts.ts';
 import { BAKE_COMMAND, isPlaceholderImage } from '../../regions/baked-images.ts';
 import type { Region } from '../../regions/schema.ts';
-import { type AssembledStack, resourcesOf } from '../assembly.ts';
-import { instanceGroups } from '../instance-groups.ts';
+import { type AssembledStack, resourcesOf } from '../topology/assembly.ts';
+import { instanceGroups } from '../topology/instance-groups.ts';
 import { type Check, checkEach, type Finding } from './finding.ts';
 
 type RegionCheck = (

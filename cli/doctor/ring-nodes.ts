@@ -6,7 +6,7 @@ import { HINT_WINDOW_MS } from '../../app/cassandra/node/configuration/descripti
 import { HOUR_MS } from '../../app/platform/durations.ts';
 import { findNodesWithoutHeartbeat, HINT_WINDOW_HOURS } from '../cassandra/cluster/alive.ts';
 import { type ClusterTarget, initCommand } from '../cassandra/cluster/target.ts';
-import { systemClock } from '../this-process.ts';
+import { systemClock } from '../project/this-process.ts';
 import type { Finding } from './finding.ts';
 
 export async function checkNodeHeartbeats(session: CqlSession, target: ClusterTarget): Promise<Finding> {

@@ -4,8 +4,8 @@
  */
 
 import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
-import { referredId, resourcesOf, type StackResource } from '../assembly.ts';
-import { physicalIds } from '../deployed-stack.ts';
+import { physicalIds } from '../aws/deployed-stack.ts';
+import { referredId, resourcesOf, type StackResource } from '../topology/assembly.ts';
 import { type Check, type CheckContext, checkEach, fault, ok, type Result } from './finding.ts';
 
 export const subscriptionsCheck: Check = {

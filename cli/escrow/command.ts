@@ -2,8 +2,8 @@
 
 import { Command, Option } from 'commander';
 import { jsonOption } from '../../app/cli/options.ts';
-import { importEnvironment } from '../options.ts';
-import { confirmByName, promptOnTerminal } from '../this-process.ts';
+import { importEnvironment } from '../project/options.ts';
+import { confirmByName, promptOnTerminal } from '../project/this-process.ts';
 import type { ImportOptions } from './import.ts';
 
 interface JsonOption {

@@ -9,7 +9,7 @@ import { timeoutOptions, withClient, wrapAwsError } from '../../app/platform/aws
 import { tryParseJson } from '../../app/platform/json-depth.ts';
 import { idpKeysInKms, primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
-import { readParameter } from '../ssm-parameter.ts';
+import { readParameter } from '../aws/ssm-parameter.ts';
 import { writeEscrowFile } from './file.ts';
 import { openSecretHolder } from './open.ts';
 

@@ -2,7 +2,7 @@
 
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
-import { requireAccount } from '../account.ts';
+import { requireAccount } from '../aws/account.ts';
 import { openBoxSecrets } from './box.ts';
 import type { SecretHolder } from './holder.ts';
 import { openManagedSecrets } from './secrets-manager.ts';

@@ -5,10 +5,10 @@ import * as z from 'zod';
 import { isAwsError, timeoutOptions, wrapAwsError } from '../../app/platform/aws.ts';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
-import { type DeclaredSecret, declaredSecrets } from '../keys/declared-secrets.ts';
-import { reconcileNodeSecrets } from '../keys/node-secrets.ts';
-import { areInSync, waitForReplicasAndPrint } from '../keys/replicas.ts';
-import { openSecretStore } from '../keys/secret-store.ts';
+import { type DeclaredSecret, declaredSecrets } from '../aws/secrets/declared-secrets.ts';
+import { reconcileNodeSecrets } from '../aws/secrets/node-secrets.ts';
+import { areInSync, waitForReplicasAndPrint } from '../aws/secrets/replicas.ts';
+import { openSecretStore } from '../aws/secrets/secret-store.ts';
 import type { RecoverOptions, Recovery, SecretHolder } from './holder.ts';
 
 const jsonOrNull = z.json().catch(null);

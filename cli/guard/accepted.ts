@@ -5,7 +5,7 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { tryGit } from '../git.ts';
+import { tryGit } from '../project/git.ts';
 import { BaseRefused } from './base.ts';
 
 export const ACCEPTED_FILE = 'regions/accepted-changes.txt';

@@ -3,7 +3,7 @@
  * snapshots.
  */
 
-import { defaultBranch, git, readFilesAt, tryGit } from '../git.ts';
+import { defaultBranch, git, readFilesAt, tryGit } from '../project/git.ts';
 import { parseSnapshots, SNAPSHOTS, type Snapshots } from './snapshot.ts';
 
 /** Each comparison takes up to a few seconds. */

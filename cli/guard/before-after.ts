@@ -14,7 +14,7 @@ import {
   resourcesOf,
   type StackResource,
   type Template,
-} from '../assembly.ts';
+} from '../topology/assembly.ts';
 import type { Templates } from './changes.ts';
 import { type StackSettings, stackSettingsOf } from './snapshot.ts';
 

@@ -5,7 +5,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { fullDiff, type ResourceDifference, ResourceImpact } from '@aws-cdk/cloudformation-diff';
-import type { AssembledStack, Resource, Template } from '../assembly.ts';
+import type { AssembledStack, Resource, Template } from '../topology/assembly.ts';
 import { dataLostWith, immutableProperties } from './stateful.ts';
 
 /** Templates by stack name. */

@@ -3,8 +3,8 @@
  * `npm run review`. The base stacks are read from snapshots, which are CloudFormation templates committed to git.
  */
 
-import { type AssembledStack, resourcesOf } from '../assembly.ts';
 import { loadEnvironments } from '../project/environments.ts';
+import { type AssembledStack, resourcesOf } from '../topology/assembly.ts';
 import { synthesizeWorkingTree } from '../topology/synthesize-now.ts';
 import { type AcceptedChanges, findNeverDeployedCommit, NOTHING_ACCEPTED, readAccepted } from './accepted.ts';
 import { findBase, readBaseSnapshots } from './base.ts';

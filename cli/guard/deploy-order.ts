@@ -1,6 +1,6 @@
 /** Orders stack deploys and deletions so that no export is removed while another stack still imports it. */
 
-import type { AssembledStack } from '../assembly.ts';
+import type { AssembledStack } from '../topology/assembly.ts';
 import { type BeforeAfter, isSameStack } from './before-after.ts';
 import { type References, readReferences } from './stack-references.ts';
 

@@ -4,7 +4,7 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import { type AssembledStack, keyOf, referredId, type TemplateValue } from '../assembly.ts';
+import { type AssembledStack, keyOf, referredId, type TemplateValue } from '../topology/assembly.ts';
 import { type BeforeAfter, environmentOf, filterByEnvironment } from './before-after.ts';
 import type { Loss } from './changes.ts';
 import { deletionCommands, deployOrder, importersOf, importersOfRemovedExports, waveCommands } from './deploy-order.ts';

@@ -4,7 +4,7 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import { asObject, isRetained, keyOf, type Properties, type TemplateValue } from '../assembly.ts';
+import { asObject, isRetained, keyOf, type Properties, type TemplateValue } from '../topology/assembly.ts';
 import { isSyncStack } from '../topology/stores.ts';
 import { type BeforeAfter, pairResources, type ResourcePair } from './before-after.ts';
 import type { Refusal } from './refusal.ts';

@@ -1,6 +1,6 @@
 /** `npm run guard` rules that keep KMS keys enabled. */
 
-import { asArray, asObject, keyOf, type Properties } from '../assembly.ts';
+import { asArray, asObject, keyOf, type Properties } from '../topology/assembly.ts';
 import { type BeforeAfter, pairResources } from './before-after.ts';
 import type { Refusal } from './refusal.ts';
 

@@ -1,6 +1,6 @@
 /** Identifies monitoring-only stacks, which can be deleted and redeployed without affecting the service. */
 
-import type { AssembledStack } from '../assembly.ts';
+import type { AssembledStack } from '../topology/assembly.ts';
 
 /** Resource types for alarms, notifications and health checks. */
 const MONITORING_TYPES = /^AWS::(CloudWatch|Events|SNS|Budgets)::|^AWS::Route53::HealthCheck$/;

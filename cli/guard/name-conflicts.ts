@@ -7,7 +7,7 @@ import {
   resourcesByKey,
   resourcesOf,
   type StackResource,
-} from '../assembly.ts';
+} from '../topology/assembly.ts';
 import { createValueResolver } from '../topology/values.ts';
 import type { BeforeAfter } from './before-after.ts';
 import type { Loss } from './changes.ts';

@@ -11,7 +11,7 @@ import {
   type StackResource,
   type TemplateValue,
   tagOf,
-} from '../assembly.ts';
+} from '../topology/assembly.ts';
 import { type BeforeAfter, environmentOf, pairResources, type ResourcePair } from './before-after.ts';
 import type { Loss } from './changes.ts';
 import type { OperatorSettingsChange } from './operator-settings.ts';

@@ -6,8 +6,8 @@
 import { readdirSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { NOT_BAKED_RULE } from '../../regions/baked-images.ts';
-import type { AssembledStack, Template } from '../assembly.ts';
-import { isSourceName } from '../source-files.ts';
+import { isSourceName } from '../project/source-files.ts';
+import type { AssembledStack, Template } from '../topology/assembly.ts';
 import { OPERATOR_SETTINGS_FILE, type OperatorSettings } from './operator-settings.ts';
 
 export const SNAPSHOTS = 'test/stacks/snapshots';

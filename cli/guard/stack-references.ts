@@ -1,6 +1,6 @@
 /** Extracts cross-stack references (exports, imports and output reads) from templates. */
 
-import { type AssembledStack, asObject, exportsOf, objectsIn, type TemplateValue } from '../assembly.ts';
+import { type AssembledStack, asObject, exportsOf, objectsIn, type TemplateValue } from '../topology/assembly.ts';
 
 export interface References {
   readonly stack: AssembledStack;

@@ -7,9 +7,9 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, 
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import type { AssembledStack } from '../assembly.ts';
-import { changedFiles, git, readFilesAt, tryGit } from '../git.ts';
+import { changedFiles, git, readFilesAt, tryGit } from '../project/git.ts';
 import { findDependentProject } from '../project/root.ts';
+import type { AssembledStack } from '../topology/assembly.ts';
 import { synthesizeProject } from '../topology/synthesize-now.ts';
 import { BaseRefused } from './base.ts';
 import { createSnapshots, parseSnapshots, SNAPSHOTS, type Snapshots } from './snapshot.ts';

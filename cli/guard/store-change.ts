@@ -1,7 +1,7 @@
 /** `npm run guard` rules for an environment whose services change their store. */
 
 import type { StoreKind } from '../../regions/schema.ts';
-import type { AssembledStack } from '../assembly.ts';
+import type { AssembledStack } from '../topology/assembly.ts';
 import { hasMysqlStore, storeInUse } from '../topology/stores.ts';
 import type { BeforeAfter } from './before-after.ts';
 import { listCassandraNodes } from './cassandra-nodes.ts';

@@ -1,6 +1,6 @@
 /** Finds the Sync storage nodes that a change removes, moves or renames. Users are assigned to a node by its URL. */
 
-import type { AssembledStack } from '../assembly.ts';
+import type { AssembledStack } from '../topology/assembly.ts';
 import { syncNodeIn } from '../topology/stores.ts';
 import type { BeforeAfter } from './before-after.ts';
 import type { Loss } from './changes.ts';

@@ -11,7 +11,7 @@ import {
   type Resource,
   type StackResource,
   type TemplateValue,
-} from '../assembly.ts';
+} from '../topology/assembly.ts';
 import type { ValueResolver } from '../topology/values.ts';
 
 interface UniqueConstraint {

@@ -1,6 +1,6 @@
 /**
  * The AMI subcommands of `npm run release`: `bake` builds AMIs, `record` writes their ids to
- * `regions/recorded-images.json`, `verify` checks the recorded AMIs, and `prune` deletes old ones.
+ * `regions/recorded-images.json`, and `verify` checks the recorded AMIs.
  * There are two kinds of image: `service` for the services, and `ring` for Cassandra.
  */
 
@@ -9,7 +9,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { EC2Client } from '@aws-sdk/client-ec2';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { integerUpTo, jsonOption } from '../../app/cli/options.ts';
 import { BEFORE_BAKE_VARIABLE } from '../../lib/cdk/protocol.ts';
 import { BAKE_COMMAND, isPlaceholderImage, missingImages } from '../../regions/baked-images.ts';
 import {
@@ -20,20 +19,16 @@ import {
   type ImageKind,
 } from '../../regions/derived.ts';
 import type { RecordedImages } from '../../regions/schema.ts';
-import { runCdk } from '../deploy/child.ts';
 import { runApp } from '../project/app.ts';
+import { runCdk } from '../project/child.ts';
 import { loadEnvironment, loadEnvironmentsWithoutImages } from '../project/environments.ts';
+import { readRecordedImages } from '../project/recorded-images.ts';
 import { describeAmi, findAmiErrors } from './amis.ts';
 import { bakeImages, findBakedAmis } from './bake.ts';
 import { bakeAndRecord, bakeDeps, requireBakingAccount } from './bake-and-record.ts';
 import { currentContentHashes } from './current-images.ts';
 import { neededBakes } from './needed.ts';
-import { type PruneOptions, pruneImages } from './prune.ts';
 import { type AmisByRegion, recordImages } from './record.ts';
-import { readRecordedImages } from './recorded-file.ts';
-
-const PRUNE_AFTER_DAYS = 7;
-const PRUNE_AFTER_DAYS_MAX = 3650;
 
 /** @param root the project root, which must be the working directory. */
 export function addImageCommands(program: Command, root: string): void {
@@ -64,26 +59,10 @@ export function addImageCommands(program: Command, root: string): void {
     .action((amisByKind: { service: AmisByRegion; ring: AmisByRegion }) =>
       exitOnError(program, record(root, amisByKind)),
     );
-  program
-    .command('prune')
-    .description('Deletes the AMIs that are not shared, and that no instance, launch template or record names.')
-    .argument('<environment>', 'for example prod')
-    .option('--dry-run', 'only list what would be deleted and kept')
-    .option('--yes', 'do not ask for confirmation')
-    .option(
-      '--older-than <days>',
-      'keep newer AMIs, whose record may not be merged yet',
-      integerUpTo(PRUNE_AFTER_DAYS_MAX, 0),
-      PRUNE_AFTER_DAYS,
-    )
-    .addOption(jsonOption())
-    .action((name: string, _options: object, command: Command) =>
-      exitOnError(program, pruneImages(root, name, command.optsWithGlobals<PruneOptions>())),
-    );
 }
 
 /** Prints an error's message without its stack trace. */
-async function exitOnError(program: Command, action: Promise<void>): Promise<void> {
+export async function exitOnError(program: Command, action: Promise<void>): Promise<void> {
   await action.catch((error: unknown) => program.error(`error: ${error instanceof Error ? error.message : error}`));
 }
 

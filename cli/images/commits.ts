@@ -2,7 +2,7 @@
  * Uses git to find the commit that an AMI is built from, and to count the later commits that change the AMI's sources.
  */
 
-import { tryGit } from '../git.ts';
+import { tryGit } from '../project/git.ts';
 import { BUILD_SCRIPTS } from '../release/inputs.ts';
 
 /** Paths that affect image contents. The rest of `lib/image` only affects how images are baked. */

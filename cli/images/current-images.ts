@@ -6,10 +6,10 @@ import { RELEASE_ID_CHARACTERS } from '../../lib/image/start-image.ts';
 import { RELEASE_OF_SOURCES } from '../../lib/machine/readable-settings.ts';
 import { packagedRelease } from '../../lib/package-root.ts';
 import type { ImageKind } from '../../regions/derived.ts';
+import type { BakedRelease } from '../project/recorded-images.ts';
 import { findDependentProject } from '../project/root.ts';
 import { hashReleaseInputs } from '../release/inputs.ts';
 import { cleanSourceCommit } from './commits.ts';
-import type { BakedRelease } from './recorded-file.ts';
 
 /**
  * @param root the project root, which must be the working directory.

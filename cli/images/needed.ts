@@ -11,8 +11,8 @@ import {
 } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { loadEnvironmentsWithoutImages } from '../project/environments.ts';
+import { readRecordedImages } from '../project/recorded-images.ts';
 import { currentContentHashes } from './current-images.ts';
-import { readRecordedImages } from './recorded-file.ts';
 
 /**
  * Reads the record from disk, and does not call AWS. Cassandra nodes keep their image when the sources change, so only

@@ -6,8 +6,8 @@
 import { imagesOfNodes } from '../../regions/baked-images.ts';
 import { accountsSharingImages, bakeLocations, IMAGE_KINDS, type ImageKind } from '../../regions/derived.ts';
 import type { Environment, RecordedImages } from '../../regions/schema.ts';
+import { addRecordedImage, readRecordedImages, writeRecordedImages } from '../project/recorded-images.ts';
 import { currentContentHashes, currentRelease } from './current-images.ts';
-import { addRecordedImage, readRecordedImages, writeRecordedImages } from './recorded-file.ts';
 
 export type AmisByRegion = Readonly<Record<string, string>>;
 

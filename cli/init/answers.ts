@@ -3,8 +3,8 @@
 import * as z from 'zod';
 import { REGIONS } from '../../regions/aws-facts.ts';
 import { type Environment, environmentSchema } from '../../regions/schema.ts';
-import { parseUserCount } from '../options.ts';
-import type { Prompt } from '../this-process.ts';
+import { parseUserCount } from '../project/options.ts';
+import type { Prompt } from '../project/this-process.ts';
 import { type AccountOptions, askAccount } from './account.ts';
 import type { Answers, Topology } from './environment.ts';
 import { domainName, lowerCase, oneOf, Questions, splitList } from './questions.ts';

@@ -10,7 +10,7 @@ import type { Environment } from '../../regions/schema.ts';
 import { PRICES_REGION } from '../cost/prices.ts';
 import { isSample, loadEnvironmentsWithoutImages } from '../project/environments.ts';
 import { findDependentProject, findInstalledPackage, isClone } from '../project/root.ts';
-import { promptOnTerminal } from '../this-process.ts';
+import { promptOnTerminal } from '../project/this-process.ts';
 import { collectAnswers, type InitOptions } from './answers.ts';
 import { buildEnvironment, describeTradeOffs, type Estimate, withBudget } from './environment.ts';
 import { createProject, planProject } from './project.ts';

@@ -4,7 +4,7 @@ import * as z from 'zod';
 import { awsErrorText } from '../../app/platform/aws.ts';
 import { faultLine } from '../../regions/faults.ts';
 import { environmentSchema } from '../../regions/schema.ts';
-import type { Prompt } from '../this-process.ts';
+import type { Prompt } from '../project/this-process.ts';
 
 const ATTEMPTS_MAX = 5;
 

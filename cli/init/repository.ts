@@ -3,7 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, matchesGlob, relative, resolve } from 'node:path';
-import { defaultBranch, tryGit } from '../git.ts';
+import { defaultBranch, tryGit } from '../project/git.ts';
 import { readOptionalJson } from '../project/root.ts';
 
 export interface PackageManager {

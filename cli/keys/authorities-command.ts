@@ -2,7 +2,7 @@
 
 import { Command } from 'commander';
 import { type Endpoint, jsonOption } from '../../app/cli/options.ts';
-import { contactOption, ringOption } from '../options.ts';
+import { contactOption, ringOption } from '../project/options.ts';
 import type { CaRotationStep } from './replace-authorities.ts';
 
 const STEP_DESCRIPTIONS: Readonly<Record<CaRotationStep, string>> = {

@@ -16,11 +16,11 @@ import { createCa } from '../../app/platform/certificates/certificates.ts';
 import { HOUR_MS } from '../../app/platform/durations.ts';
 import { logCertificateSchema } from '../../app/platform/log-certificate.ts';
 import { ClusterRefused } from '../../app/platform/wait-for-condition.ts';
-import { type CaSecret, caSecretSchema, isCaSecret, trustedPem } from './ca-secret.ts';
+import { type CaSecret, caSecretSchema, isCaSecret, trustedPem } from '../aws/secrets/ca-secret.ts';
+import type { DeclaredSecret } from '../aws/secrets/declared-secrets.ts';
+import { generateSecretValue } from '../aws/secrets/fill.ts';
+import type { SecretStore } from '../aws/secrets/secret-store.ts';
 import { hasCertificates } from './certificates.ts';
-import type { DeclaredSecret } from './declared-secrets.ts';
-import { generateSecretValue } from './fill.ts';
-import type { SecretStore } from './secret-store.ts';
 
 export interface CaRotationDeps {
   readonly secrets: readonly DeclaredSecret[];

@@ -4,8 +4,8 @@ import { X509Certificate } from 'node:crypto';
 import { nodeSecretSchema } from '../../app/cassandra/node/configuration/node-secret.ts';
 import { DAY_MS } from '../../app/platform/durations.ts';
 import { logCertificateSchema } from '../../app/platform/log-certificate.ts';
-import type { DeclaredSecret } from './declared-secrets.ts';
-import type { SecretStore } from './secret-store.ts';
+import type { DeclaredSecret } from '../aws/secrets/declared-secrets.ts';
+import type { SecretStore } from '../aws/secrets/secret-store.ts';
 
 export interface CertificateValidity {
   /** The earliest `notBefore` of the secret's certificates, in epoch ms. */

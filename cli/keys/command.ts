@@ -7,7 +7,7 @@ import { Command, Option } from 'commander';
 import { keysCommand } from '../../app/cli/keys/command.ts';
 import { type Endpoint, jsonOption } from '../../app/cli/options.ts';
 import { type StoreOptions, selectMysql, storeOption } from '../mysql/aurora/select.ts';
-import { contactOption, ignoredAssemblyOption, importEnvironment, ringOption } from '../options.ts';
+import { contactOption, ignoredAssemblyOption, importEnvironment, ringOption } from '../project/options.ts';
 import { authoritiesCommand } from './authorities-command.ts';
 import type { InitOptions } from './init.ts';
 import type { PasswordsOptions } from './passwords.ts';

@@ -8,8 +8,8 @@ import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { writeSecretFile } from '../../app/platform/secret-file.ts';
 import { previousSecretFile, readJsonSecret, readPreviousJsonSecret } from '../../app/platform/secrets.ts';
-import type { DeclaredSecret } from './declared-secrets.ts';
-import type { SecretStore } from './secret-store.ts';
+import type { DeclaredSecret } from '../aws/secrets/declared-secrets.ts';
+import type { SecretStore } from '../aws/secrets/secret-store.ts';
 
 /** @param name for example `ring-role/dbwriter`. */
 export function secretFile(folder: string, name: string): string {

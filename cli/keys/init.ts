@@ -5,12 +5,12 @@
 import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/cli/options.ts';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
-import { requireAccount } from '../account.ts';
-import { declaredSecrets } from './declared-secrets.ts';
-import { type FilledSecret, fillSecrets, type ReplicatedSecret } from './fill.ts';
-import { sharesNodeSecrets } from './node-secrets.ts';
-import { areInSync, waitForReplicasAndPrint } from './replicas.ts';
-import { openSecretStore } from './secret-store.ts';
+import { requireAccount } from '../aws/account.ts';
+import { declaredSecrets } from '../aws/secrets/declared-secrets.ts';
+import { type FilledSecret, fillSecrets, type ReplicatedSecret } from '../aws/secrets/fill.ts';
+import { sharesNodeSecrets } from '../aws/secrets/node-secrets.ts';
+import { areInSync, waitForReplicasAndPrint } from '../aws/secrets/replicas.ts';
+import { openSecretStore } from '../aws/secrets/secret-store.ts';
 
 const STATE_TEXTS: Readonly<Record<FilledSecret['state'], string>> = {
   made: 'created',

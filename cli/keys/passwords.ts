@@ -12,11 +12,11 @@ import {
 } from '../../app/cassandra/admin/logins.ts';
 import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/cli/options.ts';
 import { ClusterRefused } from '../../app/platform/wait-for-condition.ts';
+import type { DeclaredSecret } from '../aws/secrets/declared-secrets.ts';
+import type { KeysTarget } from '../aws/secrets/keys-target.ts';
+import { areInSync, waitForReplicasAndPrint } from '../aws/secrets/replicas.ts';
+import type { SecretStore } from '../aws/secrets/secret-store.ts';
 import { type ClusterTarget, initCommand } from '../cassandra/cluster/target.ts';
-import type { DeclaredSecret } from './declared-secrets.ts';
-import { areInSync, waitForReplicasAndPrint } from './replicas.ts';
-import type { SecretStore } from './secret-store.ts';
-import type { KeysTarget } from './target.ts';
 
 const PASSWORD_BYTES = 32;
 

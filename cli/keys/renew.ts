@@ -3,6 +3,11 @@
  */
 
 import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/cli/options.ts';
+import type { DeclaredSecret } from '../aws/secrets/declared-secrets.ts';
+import { generateSecretValue } from '../aws/secrets/fill.ts';
+import type { KeysTarget } from '../aws/secrets/keys-target.ts';
+import { areInSync, waitForReplicasAndPrint } from '../aws/secrets/replicas.ts';
+import type { SecretStore } from '../aws/secrets/secret-store.ts';
 import {
   type CertificateValidity,
   daysUntil,
@@ -10,11 +15,6 @@ import {
   hasCertificates,
   readCertificateValidity,
 } from './certificates.ts';
-import type { DeclaredSecret } from './declared-secrets.ts';
-import { generateSecretValue } from './fill.ts';
-import { areInSync, waitForReplicasAndPrint } from './replicas.ts';
-import type { SecretStore } from './secret-store.ts';
-import type { KeysTarget } from './target.ts';
 
 /**
  * Certificates are renewed when fewer days than this remain. It is three times the threshold of `picl-idp doctor` and

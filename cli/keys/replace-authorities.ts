@@ -2,14 +2,14 @@
 
 import { openCqlSession } from '../../app/cassandra/admin/cql-session.ts';
 import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/cli/options.ts';
+import { type CaSecret, caExpiresAt } from '../aws/secrets/ca-secret.ts';
+import type { DeclaredSecret } from '../aws/secrets/declared-secrets.ts';
+import type { KeysTarget } from '../aws/secrets/keys-target.ts';
+import { areInSync, waitForReplicasAndPrint } from '../aws/secrets/replicas.ts';
 import { type ClusterTarget, initCommand } from '../cassandra/cluster/target.ts';
 import { type CaRotationDeps, prepareCas, promoteCas, readCaSecrets, retireCas } from './ca-rotation.ts';
-import { type CaSecret, caExpiresAt } from './ca-secret.ts';
 import { formatDate } from './certificates.ts';
-import type { DeclaredSecret } from './declared-secrets.ts';
 import { rolesWithPendingPassword } from './passwords.ts';
-import { areInSync, waitForReplicasAndPrint } from './replicas.ts';
-import type { KeysTarget } from './target.ts';
 
 export type CaRotationStep = 'prepare' | 'promote' | 'retire';
 

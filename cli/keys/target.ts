@@ -1,47 +1,11 @@
 /** Resolves the target of a `keys` command: an environment, or a Cassandra cluster given by `--ring FILE`. */
 
 import { CASSANDRA_ROLES } from '../../app/cassandra/admin/logins.ts';
-import { primaryRegion } from '../../regions/derived.ts';
-import type { Environment } from '../../regions/schema.ts';
-import { requireAccount } from '../account.ts';
+import type { DeclaredSecret } from '../aws/secrets/declared-secrets.ts';
+import { environmentKeysTarget, type KeysTarget } from '../aws/secrets/keys-target.ts';
 import { requireSingleTarget, type TargetOptions } from '../cassandra/cluster/open-target.ts';
 import { readRingFile } from '../cassandra/cluster/ring-file.ts';
-import { type DeclaredSecret, declaredSecrets } from './declared-secrets.ts';
 import { openFileStore } from './file-store.ts';
-import { openSecretStore, type SecretStore } from './secret-store.ts';
-
-export interface KeysTarget {
-  /** The target as command-line arguments: `prod` or `--ring FILE`. */
-  readonly cliArguments: string;
-  /** Used in the CAs' common names. */
-  readonly environment: string;
-  readonly secrets: readonly DeclaredSecret[];
-  /** @throws WrongAccount */
-  openStore(): Promise<SecretStore>;
-  /** Lists a role's instances launched before the given time (epoch ms). */
-  startedBefore(role: string, timeMs: number): Promise<readonly string[]>;
-}
-
-/** @throws RangeError for an environment without secrets. */
-export function environmentKeysTarget(environment: Environment): KeysTarget {
-  const { name, account } = environment;
-  const secrets = declaredSecrets(environment);
-  if (secrets.length === 0)
-    throw new RangeError(
-      `environment: got ${name}, expected a two-region environment; a single instance generates its own secrets`,
-    );
-  return {
-    cliArguments: name,
-    environment: name,
-    secrets,
-    openStore: async () => {
-      await requireAccount({ account, region: primaryRegion(environment).name });
-      return openSecretStore();
-    },
-    startedBefore: async (role, timeMs) =>
-      (await import('./older-instances.ts')).startedBefore(environment, { role, moment: timeMs }),
-  };
-}
 
 /** @throws ClusterRefused listing every invalid field of the file. */
 function clusterFileKeysTarget(file: string): KeysTarget {

@@ -15,8 +15,8 @@ import { internalName } from '../../lib/names.ts';
 import { HTTPS_PORT } from '../../lib/ports.ts';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
-import { requireAccount } from '../account.ts';
-import { openTunnel } from '../tunnel.ts';
+import { requireAccount } from '../aws/account.ts';
+import { openTunnel } from '../aws/tunnel.ts';
 
 const REQUEST_TIMEOUT_MS = 60_000;
 /** The response size limit (256 MiB), which is far more than an operator can read. */

@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
 import { delimiter, dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { cacheFolder } from '../user-folders.ts';
+import { cacheFolder } from '../project/user-folders.ts';
 
 const VERSION = '8.4.2';
 const INSTALL_TIMEOUT_MS = 600_000;

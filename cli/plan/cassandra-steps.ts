@@ -9,9 +9,9 @@ import {
   replicationFactorDelta,
   type TemplateNode,
 } from '../guard/cassandra-nodes.ts';
-import { imageOf } from '../instance-groups.ts';
-import { isFirstBake } from '../review/images.ts';
-import { formatNames } from '../review/labels.ts';
+import { imageOf } from '../topology/instance-groups.ts';
+import { isFirstBake } from './images.ts';
+import { formatNames } from './labels.ts';
 import { atCommit, followUp, manualStep, type PlanInput, type Step } from './step.ts';
 
 type KeptNode = NodeChanges['kept'][number];

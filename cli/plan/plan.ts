@@ -1,8 +1,8 @@
 /** Plans the deploy of one environment, for both `npm run review` and `picl-idp deploy`. It reads nothing itself. */
 
-import { type AssembledStack, keyOf, resourcesByKey, resourcesOf } from '../assembly.ts';
 import { type BeforeAfter, pairResources } from '../guard/before-after.ts';
 import { storeChange } from '../guard/store-change.ts';
+import { type AssembledStack, keyOf, resourcesByKey, resourcesOf } from '../topology/assembly.ts';
 import { cassandraJoinSteps, cassandraRemoveSteps, cassandraRestartSteps } from './cassandra-steps.ts';
 import { accountSteps, bakeSteps } from './setup-steps.ts';
 import { createStackQueue, isServingStack, type StackQueue } from './stack-queue.ts';

@@ -3,7 +3,7 @@
 import { boundaryArn } from '../../lib/names.ts';
 import { BOUNDARY_FILE } from '../account-setup/boundary.ts';
 import { deployPolicyArn, nameInArn } from '../account-setup/iam.ts';
-import { type AssembledStack, accountAndRegionOf } from '../assembly.ts';
+import { type AssembledStack, accountAndRegionOf } from '../topology/assembly.ts';
 import { manualStep, type PlanInput, type SetupNeeds, type Step } from './step.ts';
 
 export function accountSteps(stacks: readonly AssembledStack[], setup: SetupNeeds): readonly Step[] {

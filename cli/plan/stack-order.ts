@@ -1,9 +1,9 @@
 /** Finds which stacks must be deployed or deleted before others, because of exports and outputs. */
 
-import type { AssembledStack } from '../assembly.ts';
 import type { BeforeAfter } from '../guard/before-after.ts';
 import { importersOfRemovedExports } from '../guard/deploy-order.ts';
 import { type References, readReferences } from '../guard/stack-references.ts';
+import type { AssembledStack } from '../topology/assembly.ts';
 
 type StackLookup = (stack: AssembledStack) => readonly AssembledStack[];
 

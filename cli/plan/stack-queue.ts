@@ -1,10 +1,10 @@
 /** Hands the changed and removed stacks to the planner as steps, each stack once and in an order that AWS accepts. */
 
-import { type AssembledStack, resourcesOf } from '../assembly.ts';
 import { isSameStack } from '../guard/before-after.ts';
 import { deletionCommands, deployOrder, waveCommands } from '../guard/deploy-order.ts';
 import { dataLostWith } from '../guard/stateful.ts';
-import { hasPlaceholderAmi } from '../review/images.ts';
+import { type AssembledStack, resourcesOf } from '../topology/assembly.ts';
+import { hasPlaceholderAmi } from './images.ts';
 import { closureOf, readStackOrder } from './stack-order.ts';
 import { manualStep, type PlanInput, type Step } from './step.ts';
 

@@ -2,10 +2,10 @@
 
 import type { BakeLocation } from '../../regions/derived.ts';
 import type { StoreKind } from '../../regions/schema.ts';
-import type { AssembledStack } from '../assembly.ts';
 import type { BeforeAfter } from '../guard/before-after.ts';
 import type { Refusal } from '../guard/refusal.ts';
-import type { ReleasesBeforeAfter } from '../review/releases.ts';
+import type { AssembledStack } from '../topology/assembly.ts';
+import type { ReleasesBeforeAfter } from './releases.ts';
 
 /** The slowest service-health alarm needs five failing minutes, and metrics arrive about a minute late. */
 export const WATCH_MINUTES = 6;

@@ -2,10 +2,10 @@
 
 import { auroraClusterName, globalDatabaseName } from '../../lib/names.ts';
 import type { StoreKind } from '../../regions/schema.ts';
-import { type AssembledStack, isRetained, type StackResource } from '../assembly.ts';
 import { pairResources } from '../guard/before-after.ts';
 import { listCassandraNodes } from '../guard/cassandra-nodes.ts';
 import { storeChange } from '../guard/store-change.ts';
+import { type AssembledStack, isRetained, type StackResource } from '../topology/assembly.ts';
 import { AURORA_CLUSTER, accountsClusters, hasMysqlStore, storeInUse } from '../topology/stores.ts';
 import type { StackQueue } from './stack-queue.ts';
 import { atCommit, commandStep, followUp, manualStep, type PlanInput, type Step } from './step.ts';

@@ -1,9 +1,9 @@
 /** Plans what Sync storage needs: its initialization, its migrations, and the removal of its node. */
 
 import { syncClusterName } from '../../lib/names.ts';
-import { isRetained, resourcesOf } from '../assembly.ts';
 import type { BeforeAfter } from '../guard/before-after.ts';
 import { retiredSyncNodes } from '../guard/sync-node.ts';
+import { isRetained, resourcesOf } from '../topology/assembly.ts';
 import { isSyncStack, syncCluster, syncNodeIn } from '../topology/stores.ts';
 import { commandStep, manualStep, type PlanInput, type Step } from './step.ts';
 

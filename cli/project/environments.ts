@@ -11,9 +11,9 @@ import { PACKAGE_ROOT } from '../../lib/package-root.ts';
 import * as regions from '../../regions/environments.ts';
 import { readImagesFile, readReleaseFiles } from '../../regions/releases.ts';
 import type { Environment } from '../../regions/schema.ts';
-import { isInstalled } from '../user-folders.ts';
 import { runApp } from './app.ts';
 import { findDependentProject, requireOwnPackage } from './root.ts';
+import { isInstalled } from './user-folders.ts';
 
 /** Running the app takes seconds, so a command does it once. */
 let reported: readonly unknown[] | undefined;

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { CASSANDRA } from '../../lib/image/pins.ts';
 import { RELEASE_ID_CHARACTERS } from '../../lib/image/start-image.ts';
 import { PACKAGE_ROOT, packagedRelease } from '../../lib/package-root.ts';
-import { tryGit } from '../git.ts';
+import { tryGit } from './git.ts';
 
 export const RELEASE_SNAPSHOT = 'test/stacks/release.json';
 

@@ -7,7 +7,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join, resolve } from 'node:path';
 import { BUILD_FILE, PACKAGE_ROOT } from '../../lib/package-root.ts';
-import { isInstalled } from '../user-folders.ts';
+import { isInstalled } from './user-folders.ts';
 
 export function isClone(folder: string): boolean {
   return existsSync(join(folder, 'lib/stacks/topology.ts'));

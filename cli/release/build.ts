@@ -15,9 +15,9 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, join } from 'node:path';
-import { tryGit } from '../git.ts';
-import { runningCommands } from '../processes.ts';
-import { isInstalled } from '../user-folders.ts';
+import { tryGit } from '../project/git.ts';
+import { runningCommands } from '../project/processes.ts';
+import { isInstalled } from '../project/user-folders.ts';
 import { writeReleaseContent } from './bundle.ts';
 import { hashReleaseInputs, readPackage } from './inputs.ts';
 

@@ -3,11 +3,11 @@
  * depend on the time, path or commit.
  */
 
-import '../esbuild-without-thread.ts';
+import './esbuild-without-thread.ts';
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildSync } from 'esbuild';
-import { isSourceName } from '../source-files.ts';
+import { isSourceName } from '../project/source-files.ts';
 import { buildPages } from './pages.ts';
 
 /** Entry points by their name in the release. */

@@ -7,9 +7,9 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readNodePins } from '../../lib/image/pins.ts';
-import { git, readBlobs } from '../git.ts';
-import { isSourceName, sourceFilesBelow } from '../source-files.ts';
-import { isInstalled } from '../user-folders.ts';
+import { git, readBlobs } from '../project/git.ts';
+import { isSourceName, sourceFilesBelow } from '../project/source-files.ts';
+import { isInstalled } from '../project/user-folders.ts';
 import { listInstalledPackages } from './installed-packages.ts';
 
 /** Build scripts that affect the release's contents. */

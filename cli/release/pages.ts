@@ -1,6 +1,6 @@
 /** Bundles the web pages' script, stylesheet and password list, with content hashes in their file names. */
 
-import '../esbuild-without-thread.ts';
+import './esbuild-without-thread.ts';
 import { hash } from 'node:crypto';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';

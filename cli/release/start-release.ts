@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describeFileError, isFileError } from '../../app/platform/file-errors.ts';
 import { ownerOfFolder } from '../../app/platform/file-owner.ts';
-import { cacheFolder, isInstalled, releasesFolder, userCacheFolder } from '../user-folders.ts';
+import { cacheFolder, isInstalled, releasesFolder, userCacheFolder } from '../project/user-folders.ts';
 import { buildRelease } from './build.ts';
 
 class NoWritableFolder extends Error {

@@ -6,11 +6,11 @@ import { internalName, secretReference } from '../../lib/names.ts';
 import { HTTPS_PORT } from '../../lib/ports.ts';
 import { servingRegions, servingStore } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
-import { requireAccount } from '../account.ts';
-import { declaredSecrets } from '../keys/declared-secrets.ts';
-import { openSecretStore } from '../keys/secret-store.ts';
-import { readDatabase } from '../mysql/aurora/detached.ts';
-import { firstSuccess, openTunnel } from '../tunnel.ts';
+import { requireAccount } from '../aws/account.ts';
+import { readDatabase } from '../aws/detached-aurora.ts';
+import { declaredSecrets } from '../aws/secrets/declared-secrets.ts';
+import { openSecretStore } from '../aws/secrets/secret-store.ts';
+import { firstSuccess, openTunnel } from '../aws/tunnel.ts';
 
 /** @param regions tried in order. On MySQL they only locate the writer, because other dbwriters are on standby. */
 export function reachDbwriters(

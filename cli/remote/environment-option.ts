@@ -1,7 +1,7 @@
 /** Adds `--environment` to the commands that call a dbwriter: `accounts`, `nodes`, `users`, `secrets` and `purge`. */
 
 import { type Command, Option } from 'commander';
-import { importEnvironment } from '../options.ts';
+import { importEnvironment } from '../project/options.ts';
 
 const FLAG = '--environment';
 

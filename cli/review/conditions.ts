@@ -5,12 +5,12 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { INSTANCE_TYPES } from '../../regions/aws-facts.ts';
-import { type AssembledStack, asObject, type Properties } from '../assembly.ts';
 import { type BeforeAfter, pairResources } from '../guard/before-after.ts';
 import type { Comparison } from '../guard/compare.ts';
-import { instanceGroups } from '../instance-groups.ts';
+import { formatLocations, formatNames, mergeSimilar, nameOfResource } from '../plan/labels.ts';
+import { type AssembledStack, asObject, type Properties } from '../topology/assembly.ts';
+import { instanceGroups } from '../topology/instance-groups.ts';
 import type { ReviewedEnvironment } from './environments.ts';
-import { formatLocations, formatNames, mergeSimilar, nameOfResource } from './labels.ts';
 
 export interface DeployRisk {
   /** The change, and the condition under which it fails. */

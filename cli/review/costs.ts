@@ -3,10 +3,10 @@
  * change.
  */
 
-import type { AssembledStack } from '../assembly.ts';
 import type { CostLine } from '../cost/lines.ts';
 import { groupTitle, monthlyCost } from '../cost/lines.ts';
 import { type EnvironmentCost, priceEnvironment } from '../cost/price-environment.ts';
+import type { AssembledStack } from '../topology/assembly.ts';
 import type { ReviewedEnvironment } from './environments.ts';
 
 interface CostItem {

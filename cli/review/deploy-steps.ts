@@ -9,10 +9,11 @@ import { bootstrapCommand } from '../account-setup/bootstrap.ts';
 import { boundaryStatements } from '../account-setup/boundary.ts';
 import { deployPolicy } from '../account-setup/deploy-policy.ts';
 import { covers, type Statement } from '../account-setup/policy-document.ts';
-import { type AssembledStack, accountAndRegionOf, keyOf, resourcesByKey, resourcesOf } from '../assembly.ts';
 import { type BeforeAfter, environmentOf, filterByEnvironment, RELEASES } from '../guard/before-after.ts';
 import type { Comparison } from '../guard/compare.ts';
+import { hasPlaceholderAmi, imagesIn, isNeverBaked } from '../plan/images.ts';
 import { planDeploy } from '../plan/plan.ts';
+import { newMigrations } from '../plan/releases.ts';
 import { accountSteps } from '../plan/setup-steps.ts';
 import { deletionSteps, isServingStack, REMOVED_STACK_NOTE } from '../plan/stack-queue.ts';
 import {
@@ -26,11 +27,10 @@ import {
 } from '../plan/step.ts';
 import { storesIn } from '../plan/store-steps.ts';
 import { keepsSyncNode } from '../plan/sync-steps.ts';
+import { type AssembledStack, accountAndRegionOf, keyOf, resourcesByKey, resourcesOf } from '../topology/assembly.ts';
 import { DEPLOY_POLICY_FILES, deployPolicyFile, storeInUse, syncNodeIn } from '../topology/stores.ts';
-import { hasPlaceholderAmi, imagesIn, isNeverBaked } from './images.ts';
 import { cassandraAmiReminderSteps } from './recorded-images.ts';
 import { refusalsIn } from './refused.ts';
-import { newMigrations } from './releases.ts';
 import type { SourceChanges } from './sources.ts';
 
 const SECRET = 'AWS::SecretsManager::Secret';

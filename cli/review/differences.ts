@@ -4,7 +4,7 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import { asObject, type Properties, type TemplateValue } from '../assembly.ts';
+import { asObject, type Properties, type TemplateValue } from '../topology/assembly.ts';
 
 export interface Difference {
   /** For example `EBSOptions.VolumeSize`, or `Tags.CostCenter`. */

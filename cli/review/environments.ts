@@ -4,8 +4,8 @@
  */
 
 import { type BeforeAfter, environmentOf, filterByEnvironment } from '../guard/before-after.ts';
+import { type ReleasesBeforeAfter, withDefaults } from '../plan/releases.ts';
 import { readTopology, type Topology } from '../topology/model.ts';
-import { type ReleasesBeforeAfter, withDefaults } from './releases.ts';
 
 export interface ReviewedEnvironment extends BeforeAfter {
   readonly name: string;

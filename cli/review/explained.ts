@@ -3,8 +3,8 @@
  * permissions. The "Also changed" section lists changes to the remaining properties.
  */
 
-import { asArray, asObject, keyOf, type Properties, type TemplateValue } from '../assembly.ts';
 import type { ResourcePair } from '../guard/before-after.ts';
+import { asArray, asObject, keyOf, type Properties, type TemplateValue } from '../topology/assembly.ts';
 import type { ResolvedInstanceGroup } from '../topology/instances.ts';
 import { extractScript } from '../topology/user-data.ts';
 import type { ReviewedEnvironment } from './environments.ts';

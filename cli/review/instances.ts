@@ -5,12 +5,12 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { isPlaceholderImage } from '../../regions/baked-images.ts';
-import type { AssembledStack } from '../assembly.ts';
+import { isFirstBake } from '../plan/images.ts';
+import { formatLocations, formatNames, nameOfResource } from '../plan/labels.ts';
+import type { AssembledStack } from '../topology/assembly.ts';
 import type { ResolvedInstanceGroup } from '../topology/instances.ts';
 import { extractScript } from '../topology/user-data.ts';
 import type { ReviewedEnvironment } from './environments.ts';
-import { isFirstBake } from './images.ts';
-import { formatLocations, formatNames, nameOfResource } from './labels.ts';
 import { diffSettings } from './settings.ts';
 
 /**

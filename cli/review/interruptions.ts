@@ -1,15 +1,22 @@
 /** Finds the changes that interrupt service, for `npm run review` and `picl-idp deploy`. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { type AssembledStack, asObject, keyOf, type Properties, resourcesByKey, resourcesOf } from '../assembly.ts';
 import { type BeforeAfter, environmentOf, filterByEnvironment, pairResources } from '../guard/before-after.ts';
 import { compareTemplates, templatesOf } from '../guard/changes.ts';
 import { storeChange } from '../guard/store-change.ts';
 import { retiredSyncNodes } from '../guard/sync-node.ts';
-import { imageOf, instanceGroups } from '../instance-groups.ts';
+import { isFirstBake } from '../plan/images.ts';
+import { formatNames } from '../plan/labels.ts';
+import {
+  type AssembledStack,
+  asObject,
+  keyOf,
+  type Properties,
+  resourcesByKey,
+  resourcesOf,
+} from '../topology/assembly.ts';
+import { imageOf, instanceGroups } from '../topology/instance-groups.ts';
 import { AURORA_CLUSTER, isSyncStack, storeInUse } from '../topology/stores.ts';
-import { isFirstBake } from './images.ts';
-import { formatNames } from './labels.ts';
 
 export interface Interruption {
   readonly environment: string;

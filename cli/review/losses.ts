@@ -3,11 +3,17 @@
  * Similar findings are merged.
  */
 
-import { type AssembledStack, accountAndRegionOf, isRetained, resourcesByKey, resourcesOf } from '../assembly.ts';
 import { environmentOf } from '../guard/before-after.ts';
 import type { Comparison } from '../guard/compare.ts';
 import { dataLostWith } from '../guard/stateful.ts';
-import { formatLocations, formatNames, formatTypeCounts, nameOfResource, typeText } from './labels.ts';
+import { formatLocations, formatNames, formatTypeCounts, nameOfResource, typeText } from '../plan/labels.ts';
+import {
+  type AssembledStack,
+  accountAndRegionOf,
+  isRetained,
+  resourcesByKey,
+  resourcesOf,
+} from '../topology/assembly.ts';
 
 export interface LossLine {
   /** For example `EC2 Volume ring-1 … ring-3`. */

@@ -3,6 +3,16 @@
  * other section reports.
  */
 
+import { pairResources } from '../guard/before-after.ts';
+import type { Comparison } from '../guard/compare.ts';
+import {
+  formatLocations,
+  formatNames,
+  formatTypeCounts,
+  mergeSimilar,
+  nameOfResource,
+  typeText,
+} from '../plan/labels.ts';
 import {
   type AssembledStack,
   asObject,
@@ -12,13 +22,10 @@ import {
   resourcesByKey,
   resourcesOf,
   type TemplateValue,
-} from '../assembly.ts';
-import { pairResources } from '../guard/before-after.ts';
-import type { Comparison } from '../guard/compare.ts';
+} from '../topology/assembly.ts';
 import { type Difference, differences } from './differences.ts';
 import type { ReviewedEnvironment } from './environments.ts';
 import { createUnreportedPropertiesFilter } from './explained.ts';
-import { formatLocations, formatNames, formatTypeCounts, mergeSimilar, nameOfResource, typeText } from './labels.ts';
 
 export interface OtherChange {
   /** For example `EC2 Volume ring-1 … ring-3`. */

@@ -3,13 +3,13 @@
  * of how they are grouped into statements.
  */
 
-import { type AssembledStack, keyOf, type StackResource } from '../assembly.ts';
+import { formatLocations, formatNames } from '../plan/labels.ts';
+import { type AssembledStack, keyOf, type StackResource } from '../topology/assembly.ts';
 import type { Topology } from '../topology/model.ts';
 import { operatorText, resourceTitle, roleTitle } from '../topology/policy-labels.ts';
 import { readableText, referenceName } from '../topology/readable.ts';
 import { readResourcePolicies, readRoles, type Statement } from '../topology/roles.ts';
 import type { ReviewedEnvironment } from './environments.ts';
-import { formatLocations, formatNames } from './labels.ts';
 
 export interface PermissionChange {
   readonly change: 'added' | 'removed';

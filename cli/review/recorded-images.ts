@@ -4,8 +4,8 @@ import { bakedRingImages, imageOfNode } from '../../regions/baked-images.ts';
 import type { BakeLocation } from '../../regions/derived.ts';
 import type { Environments } from '../../regions/environments.ts';
 import { neededBakes } from '../images/needed.ts';
+import { formatNames } from '../plan/labels.ts';
 import { followUp, type Step } from '../plan/step.ts';
-import { formatNames } from './labels.ts';
 
 export interface RecordedState {
   /** The images that a deploy of the working tree bakes first. */

@@ -4,11 +4,11 @@
  * merged into one line.
  */
 
-import { resourcesByKey } from '../assembly.ts';
 import { environmentOf, filterByEnvironment } from '../guard/before-after.ts';
 import type { Comparison } from '../guard/compare.ts';
 import type { Refusal } from '../guard/refusal.ts';
-import { formatLocations, formatNames, nameOfResource, typeText } from './labels.ts';
+import { formatLocations, formatNames, nameOfResource, typeText } from '../plan/labels.ts';
+import { resourcesByKey } from '../topology/assembly.ts';
 
 export interface RefusedLine extends Omit<Refusal, 'resource'> {
   /** For example `EC2 Volume ring-1 … ring-6`. */

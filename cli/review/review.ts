@@ -8,7 +8,6 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import { keyOf } from '../assembly.ts';
 import {
   type BeforeAfter,
   environmentOf,
@@ -19,14 +18,15 @@ import {
 import { type Comparison, compareStacks } from '../guard/compare.ts';
 import { isBlocking } from '../guard/refusal.ts';
 import type { ReleaseLag } from '../images/release-lag.ts';
+import { hasPlaceholderAmi, imagesIn } from '../plan/images.ts';
 import { type PrintedStep, printedStep } from '../plan/step.ts';
+import { keyOf } from '../topology/assembly.ts';
 import { type DeployRisk, findDeployRisks } from './conditions.ts';
 import { type ConnectionChange, connectionChanges } from './connections.ts';
 import { type CostChange, costChanges } from './costs.ts';
 import { deployCommandFor, deploySteps, hasOpenSearchSetupChange } from './deploy-steps.ts';
 import { differences } from './differences.ts';
 import { type ReviewedEnvironment, reviewedEnvironments } from './environments.ts';
-import { hasPlaceholderAmi, imagesIn } from './images.ts';
 import { type InstanceChange, instanceChanges } from './instances.ts';
 import { findInterruptions, type Interruption } from './interruptions.ts';
 import { type LossLine, lossLines } from './losses.ts';

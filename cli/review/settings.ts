@@ -3,10 +3,10 @@
  * shows them only as changed user data.
  */
 
-import type { AssembledStack } from '../assembly.ts';
+import { formatLocations, formatNames, mergeSimilar, nameOfResource } from '../plan/labels.ts';
+import type { AssembledStack } from '../topology/assembly.ts';
 import type { ResolvedInstanceGroup } from '../topology/instances.ts';
 import type { ReviewedEnvironment } from './environments.ts';
-import { formatLocations, formatNames, mergeSimilar, nameOfResource } from './labels.ts';
 
 interface Setting {
   /**

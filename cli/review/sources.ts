@@ -2,16 +2,16 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Environments } from '../../regions/environments.ts';
-import { changedFiles } from '../git.ts';
 import { type OperatorSettings, operatorSettingsOf } from '../guard/operator-settings.ts';
 import { type ReleaseLag, releaseLag } from '../images/release-lag.ts';
+import { type ReleasesBeforeAfter, releasesAt, releasesInWorkingTree } from '../plan/releases.ts';
 import { loadEnvironments } from '../project/environments.ts';
+import { changedFiles } from '../project/git.ts';
 import { installedReleaseSnapshot, LOG_SCHEMA_FILES, releaseSnapshotAt } from '../project/release-snapshot.ts';
 import { findDependentProject } from '../project/root.ts';
 import { type ReleaseInputs, readReleaseInputs, readReleaseInputsAt } from '../release/inputs.ts';
 import { DEPLOY_POLICY_FILES } from '../topology/stores.ts';
 import { type RecordedState, readRecordedStates } from './recorded-images.ts';
-import { type ReleasesBeforeAfter, releasesAt, releasesInWorkingTree } from './releases.ts';
 
 export interface SourceChanges {
   /** Changes to the files and packages that are bundled into a release. */

@@ -3,7 +3,7 @@
 import { Command } from 'commander';
 import { EXIT_FAILURE, jsonOption } from '../../app/cli/options.ts';
 import { servingRegions } from '../../regions/derived.ts';
-import { importEnvironment } from '../options.ts';
+import { importEnvironment } from '../project/options.ts';
 
 export function smokeTestCommand(): Command {
   return new Command('smoke-test')

@@ -3,7 +3,7 @@
 import { Command } from 'commander';
 import { defaultDataFolder, jsonOption } from '../../app/cli/options.ts';
 import { moveCommand } from '../../app/cli/store/command.ts';
-import { contactOption } from '../options.ts';
+import { contactOption } from '../project/options.ts';
 import type { ImportOptions } from './import-secrets.ts';
 
 export function storeCommand(): Command {

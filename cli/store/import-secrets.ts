@@ -5,12 +5,12 @@ import { isDeepStrictEqual } from 'node:util';
 import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/cli/options.ts';
 import { assertSameHost, type Identity, readBoxIdentity, secretForTarget } from '../../app/cli/store/identity.ts';
 import type { Environment } from '../../regions/schema.ts';
-import { declaredNodes } from '../keys/declared-secrets.ts';
-import { reconcileNodeSecrets } from '../keys/node-secrets.ts';
-import { areInSync, waitForReplicasAndPrint } from '../keys/replicas.ts';
-import type { SecretStore } from '../keys/secret-store.ts';
-import { environmentKeysTarget, type KeysTarget } from '../keys/target.ts';
-import { identitySecretsOf } from './identity.ts';
+import { declaredNodes } from '../aws/secrets/declared-secrets.ts';
+import { identitySecretsOf } from '../aws/secrets/identity.ts';
+import { environmentKeysTarget, type KeysTarget } from '../aws/secrets/keys-target.ts';
+import { reconcileNodeSecrets } from '../aws/secrets/node-secrets.ts';
+import { areInSync, waitForReplicasAndPrint } from '../aws/secrets/replicas.ts';
+import type { SecretStore } from '../aws/secrets/secret-store.ts';
 
 export interface ImportOptions {
   readonly data: string;

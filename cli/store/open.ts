@@ -12,12 +12,12 @@ import { isLoopback } from '../../app/platform/addresses.ts';
 import { createLogger } from '../../app/platform/log.ts';
 import { ClosedForMove } from '../../app/storage/cassandra/schema-version.ts';
 import { declaredStores, servingStore } from '../../regions/derived.ts';
+import { readEnvironmentIdentity } from '../aws/secrets/identity.ts';
 import { openTarget } from '../cassandra/cluster/open-target.ts';
 import { openAurora, reachWriter } from '../mysql/aurora/access.ts';
 import { logInToWriter } from '../mysql/aurora/setup.ts';
 import { findMysqld } from '../mysql/mysqld.ts';
 import { loadEnvironment } from '../project/environments.ts';
-import { readEnvironmentIdentity } from './identity.ts';
 import { openSync } from './sync/open.ts';
 
 const folderOf = ({ sqliteFile }: DataFolder) => dirname(sqliteFile);

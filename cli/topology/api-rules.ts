@@ -14,8 +14,8 @@ import {
   resourcesOf,
   type TemplateValue,
   tagOf,
-} from '../assembly.ts';
-import { AMI_PARAMETER_PREFIX, AUTO_SCALING_GROUP } from '../instance-groups.ts';
+} from './assembly.ts';
+import { AMI_PARAMETER_PREFIX, AUTO_SCALING_GROUP } from './instance-groups.ts';
 
 export interface ApiRule {
   /** The name for `--skip-check`. */

@@ -3,7 +3,7 @@
  * names, `ring` means Cassandra.
  */
 
-import { asArray, keyOf, resourcesOf, type StackResource, tagOf } from '../assembly.ts';
+import { asArray, keyOf, resourcesOf, type StackResource, tagOf } from './assembly.ts';
 import type { ResolvedInstanceGroup } from './instances.ts';
 import type { Topology } from './model.ts';
 import type { SecurityGroup } from './security-groups.ts';

@@ -1,7 +1,7 @@
 /** Reads each Auto Scaling group with its launch template, network placement, IAM role and user data settings. */
 
-import { type AssembledStack, asArray, asObject, keyOf, type Properties, type StackResource } from '../assembly.ts';
-import { type InstanceGroup, instanceGroups } from '../instance-groups.ts';
+import { type AssembledStack, asArray, asObject, keyOf, type Properties, type StackResource } from './assembly.ts';
+import { type InstanceGroup, instanceGroups } from './instance-groups.ts';
 import type { Networks, Subnet } from './network.ts';
 import { extractScript, readUserData, type UserData } from './user-data.ts';
 import type { Target, ValueResolver } from './values.ts';

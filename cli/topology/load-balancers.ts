@@ -8,7 +8,7 @@ import {
   type Properties,
   resourcesOf,
   type StackResource,
-} from '../assembly.ts';
+} from './assembly.ts';
 import type { ResolvedInstanceGroup } from './instances.ts';
 import type { Networks, Subnet } from './network.ts';
 import type { Target, ValueResolver } from './values.ts';

@@ -1,6 +1,6 @@
 /** Builds the topology model of an environment from its templates, for tests, reviews and generated docs. */
 
-import type { AssembledStack } from '../assembly.ts';
+import type { AssembledStack } from './assembly.ts';
 import { type Flow, readFlows } from './flows.ts';
 import { type ResolvedInstanceGroup, readInstances } from './instances.ts';
 import { type LoadBalancers, readLoadBalancers } from './load-balancers.ts';

@@ -9,7 +9,7 @@ import {
   type StackResource,
   type TemplateValue,
   tagOf,
-} from '../assembly.ts';
+} from './assembly.ts';
 import { ANY_IPV4, covers, prefixLength } from './cidr.ts';
 import type { Target, ValueResolver } from './values.ts';
 

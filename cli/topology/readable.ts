@@ -3,7 +3,7 @@
  * generated permissions page.
  */
 
-import { type AssembledStack, type StackResource, tagOf } from '../assembly.ts';
+import { type AssembledStack, type StackResource, tagOf } from './assembly.ts';
 import { RESOURCE_LABELS } from './deployed-names.ts';
 import type { Target } from './values.ts';
 

@@ -9,7 +9,7 @@ import {
   resourcesOf,
   type StackResource,
   type TemplateValue,
-} from '../assembly.ts';
+} from './assembly.ts';
 import type { Target, ValueResolver } from './values.ts';
 
 export interface Statement {

@@ -10,7 +10,7 @@ import {
   resourcesOf,
   type StackResource,
   type TemplateValue,
-} from '../assembly.ts';
+} from './assembly.ts';
 import { groupName } from './deployed-names.ts';
 import type { ResolvedInstanceGroup } from './instances.ts';
 import type { Networks, Subnet } from './network.ts';

@@ -1,7 +1,7 @@
 /** Reads from an environment's templates which stores it has, and which one its services use. */
 
 import type { StoreKind } from '../../regions/schema.ts';
-import { type AssembledStack, asObject, resourcesOf, type StackResource } from '../assembly.ts';
+import { type AssembledStack, asObject, resourcesOf, type StackResource } from './assembly.ts';
 import { extractScript } from './user-data.ts';
 
 export const AURORA_CLUSTER = 'AWS::RDS::DBCluster';

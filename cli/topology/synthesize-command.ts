@@ -5,7 +5,7 @@
  */
 
 import { loadEnvironments } from '../../regions/environments.ts';
-import { reportConfigErrors } from '../report-errors.ts';
+import { reportConfigErrors } from '../project/report-errors.ts';
 import { synthesizeUnchecked } from './synthesize-unchecked.ts';
 
 const [folder, contentHash] = process.argv.slice(2);

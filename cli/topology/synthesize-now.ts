@@ -4,10 +4,10 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type AssembledStack, readAssembly } from '../assembly.ts';
 import { type AppResult, LAUNCHER, runApp } from '../project/app.ts';
+import { SynthesisFailed } from '../project/report-errors.ts';
 import { findDependentProject } from '../project/root.ts';
-import { SynthesisFailed } from '../report-errors.ts';
+import { type AssembledStack, readAssembly } from './assembly.ts';
 
 /** @throws SynthesisFailed */
 export function synthesizeWorkingTree(): readonly AssembledStack[] {

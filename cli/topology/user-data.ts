@@ -2,7 +2,7 @@
  * Parses an EC2 user data script into the service (role) that the script starts and the settings files that it writes.
  */
 
-import { asArray, asObject, parseGetAtt, type TemplateValue } from '../assembly.ts';
+import { asArray, asObject, parseGetAtt, type TemplateValue } from './assembly.ts';
 
 export interface UserData {
   /**

@@ -9,7 +9,7 @@ import {
   parseGetAtt,
   type StackResource,
   type TemplateValue,
-} from '../assembly.ts';
+} from './assembly.ts';
 
 /** A referenced resource and attribute. The attribute is `Ref` for a plain reference. */
 export interface Target extends StackResource {

@@ -7,8 +7,8 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { readAssembly, stacksOf } from '../../cli/assembly.ts';
 import { buildRelease } from '../../cli/release/build.ts';
+import { readAssembly, stacksOf } from '../../cli/topology/assembly.ts';
 import { loadEnvironments } from '../../regions/environments.ts';
 import { bytesOf, checkout, type RunResult, runIn, temporaryFolder } from '../support/stacks/checkout.ts';
 

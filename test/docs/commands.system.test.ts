@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { operatorPolicy } from '../../cli/account-setup/operator-policy.ts';
-import { resourcesOf } from '../../cli/assembly.ts';
+import { resourcesOf } from '../../cli/topology/assembly.ts';
 import { assumedBy } from '../../lib/machine/policy.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../tools/moto/moto.ts';
 import { fixtureEnvironment } from '../fixtures/environments.ts';

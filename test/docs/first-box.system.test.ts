@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from '@jest/globals';
-import { asArray } from '../../cli/assembly.ts';
+import { asArray } from '../../cli/topology/assembly.ts';
 import { openProject } from '../cli/deploy/support/project.ts';
 import { fixtureEnvironment } from '../fixtures/environments.ts';
 

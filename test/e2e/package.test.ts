@@ -4,8 +4,8 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { expect, test } from '@jest/globals';
+import { sourceFilesBelow } from '../../cli/project/source-files.ts';
 import { hashReleaseInputs } from '../../cli/release/inputs.ts';
-import { sourceFilesBelow } from '../../cli/source-files.ts';
 import { tempDir } from '../support/temp-dir.ts';
 
 const readJson = (path: string) => JSON.parse(readFileSync(path, 'utf8'));
@@ -16,10 +16,12 @@ const STATIC_IMPORT = /^(?:import|export)(?! type\b)(?:[^;'"]*?\bfrom)? '([^']+)
 const DYNAMIC_IMPORT = /\bimport\('([^']+)'\)/g;
 /** These need the CDK, an optional peer. Their callers load them lazily, and only in a project. */
 const CHECKOUT_ONLY = [
+  'cli/account-setup/deploy-policy-command.ts',
   'cli/backups/template.ts',
   'cli/deploy/main.ts',
   'cli/images/current-images.ts',
   'cli/init/estimate.ts',
+  ...['destroy', 'guard', 'release', 'review', 'snapshots', 'synth'].map((name) => `cli/${name}.ts`),
 ];
 
 /** Returns the files and non-builtin packages that the given files import transitively. */
@@ -43,8 +45,15 @@ test('--help loads no package except commander', () => {
   expect(packages).toEqual(['commander']);
 });
 
+test("a release's command lists the same subcommands as a checkout's", () => {
+  const commandsOf = (program: string) =>
+    execFileSync(process.execPath, ['--no-warnings', program, '--help'], { encoding: 'utf8' })
+      .match(/^ {2}[a-z][\w-]+/gm)
+      ?.sort();
+  expect(commandsOf('app/cli/picl-idp.ts')).toEqual(commandsOf('cli/picl-idp.ts'));
+});
+
 test('the package includes every file and dependency that it imports', () => {
-  // The other programs in cli/ run only in a project, which has the CDK.
   const programs = [
     ...sourceFilesBelow('.', 'app').filter((file) => file.endsWith('.ts')),
     'cli/picl-idp.ts',

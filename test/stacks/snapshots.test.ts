@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import { OPERATOR_SETTINGS_FILE, operatorSettingsText } from '../../cli/guard/operator-settings.ts';
 import { createSnapshots, filesBelow, maskHashes, SNAPSHOTS } from '../../cli/guard/snapshot.ts';
-import { releaseText, SETTINGS_SNAPSHOT } from '../../cli/images/recorded-file.ts';
+import { releaseText, SETTINGS_SNAPSHOT } from '../../cli/project/recorded-images.ts';
 import { RELEASE_OF_SOURCES } from '../../lib/machine/readable-settings.ts';
 import { loadEnvironments } from '../../regions/environments.ts';
 import { OTHER_RELEASE, projectStacks, sharedStacks } from '../support/topology/assembly.ts';

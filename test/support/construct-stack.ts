@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll } from '@jest/globals';
 import { App, Stack } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
-import type { AssembledStack } from '../../cli/assembly.ts';
+import type { AssembledStack } from '../../cli/topology/assembly.ts';
 import type { StartImage } from '../../lib/image/start-image.ts';
 import { RELEASE_OF_SOURCES } from '../../lib/machine/readable-settings.ts';
 import type { Environment, Region } from '../../regions/schema.ts';

@@ -1,6 +1,6 @@
 /** Matches events against the subset of EventBridge's pattern language that the templates use. */
 
-import { asArray, asObject, type TemplateValue } from '../../cli/assembly.ts';
+import { asArray, asObject, type TemplateValue } from '../../cli/topology/assembly.ts';
 
 /** @throws RangeError for an operator that is not implemented here. */
 export function matchesPattern(pattern: TemplateValue | undefined, event: TemplateValue | undefined): boolean {

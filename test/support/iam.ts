@@ -7,7 +7,7 @@ import {
   resourcesOf,
   type StackResource,
   type TemplateValue,
-} from '../../cli/assembly.ts';
+} from '../../cli/topology/assembly.ts';
 import { createValueResolver, type Target } from '../../cli/topology/values.ts';
 import {
   evaluateRequest,

@@ -1,6 +1,6 @@
 /** Builds an `AssembledStack` around resources that a test declares inline. */
 
-import type { AssembledStack, Template } from '../../cli/assembly.ts';
+import type { AssembledStack, Template } from '../../cli/topology/assembly.ts';
 
 export interface StackOptions extends Partial<Omit<AssembledStack, 'name' | 'template'>> {
   readonly outputs?: Template['Outputs'];

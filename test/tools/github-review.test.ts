@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { beforeEach, expect, test } from '@jest/globals';
-import { git } from '../../cli/git.ts';
+import { git } from '../../cli/project/git.ts';
 import { tempDir } from '../support/temp-dir.ts';
 
 const NO_COMMIT = '0'.repeat(40);

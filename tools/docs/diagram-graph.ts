@@ -1,6 +1,6 @@
 /** Builds the graph for the topology diagram: regions, their components, and the connections between them. */
 
-import { keyOf, resourcesOf } from '../../cli/assembly.ts';
+import { keyOf, resourcesOf } from '../../cli/topology/assembly.ts';
 import { readCassandraNodes } from '../../cli/topology/cassandra.ts';
 import { endpointName, INTERNET } from '../../cli/topology/flows.ts';
 import type { ResolvedInstanceGroup } from '../../cli/topology/instances.ts';

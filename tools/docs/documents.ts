@@ -2,7 +2,7 @@
 
 import { boundaryFiles } from '../../cli/account-setup/boundary.ts';
 import { deployPolicyFiles } from '../../cli/account-setup/deploy-policy.ts';
-import { type AssembledStack, resourcesOf, stacksOf } from '../../cli/assembly.ts';
+import { type AssembledStack, resourcesOf, stacksOf } from '../../cli/topology/assembly.ts';
 import { readTopology, type Topology } from '../../cli/topology/model.ts';
 import { storeInUse } from '../../cli/topology/stores.ts';
 import { topologyDiagram } from './diagram-svg.ts';

@@ -1,6 +1,6 @@
 /** Generates docs/reference/permissions.md from the IAM roles and resource-based policies in the templates. */
 
-import type { AssembledStack } from '../../cli/assembly.ts';
+import type { AssembledStack } from '../../cli/topology/assembly.ts';
 import type { Topology } from '../../cli/topology/model.ts';
 import { operatorText, resourceTitle, roleTitle } from '../../cli/topology/policy-labels.ts';
 import { readableText, referenceName } from '../../cli/topology/readable.ts';

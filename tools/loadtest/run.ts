@@ -14,7 +14,7 @@ import {
   totalSeconds,
 } from '../../app/loadtest/plan.ts';
 import { explain } from '../../app/platform/explain.ts';
-import { tryGit } from '../../cli/git.ts';
+import { tryGit } from '../../cli/project/git.ts';
 import { criteriaOf } from '../../regions/criteria.ts';
 import type { MixName } from '../../regions/traffic.ts';
 import { type CapacityRun, estimateCapacity, USERS_AT_FULL_LOAD, withPrice } from './capacity.ts';

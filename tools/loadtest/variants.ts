@@ -3,9 +3,9 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type AssembledStack, readAssembly } from '../../cli/assembly.ts';
 import { boxVolumeGib } from '../../cli/cost/capacity.ts';
 import { priceEnvironment } from '../../cli/cost/price-environment.ts';
+import { type AssembledStack, readAssembly } from '../../cli/topology/assembly.ts';
 import { synthesizeUnchecked } from '../../cli/topology/synthesize-unchecked.ts';
 import { INSTANCE_TYPES } from '../../regions/aws-facts.ts';
 import { servingRegions, twoRegionsOf } from '../../regions/derived.ts';

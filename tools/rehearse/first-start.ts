@@ -1,7 +1,7 @@
 /** Brings a rehearsal (the local emulation of AWS) from an empty account to a working service with `picl-idp deploy`. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { asObject } from '../../cli/assembly.ts';
+import { asObject } from '../../cli/topology/assembly.ts';
 import type { Rehearsal } from './rehearsal.ts';
 import type { EmulatedAccount } from './types.ts';
 

@@ -5,8 +5,8 @@
 
 import { spawnSync } from 'node:child_process';
 import { resolve } from 'node:path';
-import { readAssembly, stacksOf } from '../../cli/assembly.ts';
 import { findMysqld } from '../../cli/mysql/mysqld.ts';
+import { readAssembly, stacksOf } from '../../cli/topology/assembly.ts';
 import { hasAurora } from '../../cli/topology/stores.ts';
 import { sendConsoleRequest } from './console/client.ts';
 import type { Status } from './console/protocol.ts';

@@ -6,7 +6,7 @@
 import { EventEmitter } from 'node:events';
 import pLimit from 'p-limit';
 import { explain } from '../../app/platform/explain.ts';
-import { type AssembledStack, accountAndRegionOf } from '../../cli/assembly.ts';
+import { type AssembledStack, accountAndRegionOf } from '../../cli/topology/assembly.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { startMoto } from '../moto/moto.ts';
 import { createDeployment, type Deployment } from '../trial/deploy.ts';

@@ -3,7 +3,7 @@
  * deployment engine in `tools/trial`.
  */
 
-import type { AssembledStack } from '../../cli/assembly.ts';
+import type { AssembledStack } from '../../cli/topology/assembly.ts';
 import type { Deployment, ResourceFailure } from '../trial/deploy.ts';
 import { stacksInOrder } from '../trial/order.ts';
 import type { Deployment as Stacks, SubmittedStack } from './aws/deployment.ts';

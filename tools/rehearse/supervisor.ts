@@ -6,7 +6,7 @@
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { explain } from '../../app/platform/explain.ts';
-import { readAssembly, stacksOf } from '../../cli/assembly.ts';
+import { readAssembly, stacksOf } from '../../cli/topology/assembly.ts';
 import { servingRegions } from '../../regions/derived.ts';
 import { loadEnvironment } from '../../regions/environments.ts';
 import { createCommands } from './console/commands.ts';

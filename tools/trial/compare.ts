@@ -3,7 +3,7 @@
  * the AWS API mock.
  */
 
-import type { Properties } from '../../cli/assembly.ts';
+import type { Properties } from '../../cli/topology/assembly.ts';
 import type { Difference } from './resource-registry.ts';
 
 /**

@@ -4,8 +4,8 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import { type AssembledStack, asObject, keyOf, type Resource } from '../../cli/assembly.ts';
 import type { Violation } from '../../cli/topology/api-rules.ts';
+import { type AssembledStack, asObject, keyOf, type Resource } from '../../cli/topology/assembly.ts';
 import { resolveDynamicReferences } from './dynamic-references.ts';
 import { evaluate, evaluateCondition, type Scope } from './evaluate.ts';
 import { HANDLERS } from './handlers/all.ts';

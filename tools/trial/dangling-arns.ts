@@ -3,7 +3,7 @@
  * (`npm run trial`). AWS accepts such ARNs at deployment, and they fail only on first use.
  */
 
-import { asObject, type Properties } from '../../cli/assembly.ts';
+import { asObject, type Properties } from '../../cli/topology/assembly.ts';
 import type { CreatedResource, Difference, ResourceRegistry } from './resource-registry.ts';
 
 interface NamedType {

@@ -3,8 +3,8 @@
  * moto (the AWS API mock) through the resource's service API, in dependency order.
  */
 
-import type { AssembledStack } from '../../cli/assembly.ts';
 import { API_RULES, type ApiRule, findViolations } from '../../cli/topology/api-rules.ts';
+import type { AssembledStack } from '../../cli/topology/assembly.ts';
 import { type Moto, MotoRefused } from '../moto/moto.ts';
 import { createOrUpdate, requireAccepted } from './create-or-update.ts';
 import { dependenciesOf, resourcesInOrder, stacksInOrder } from './order.ts';

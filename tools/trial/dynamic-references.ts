@@ -1,6 +1,6 @@
 /** Resolves CloudFormation dynamic references, such as `{{resolve:ssm:NAME}}` and `{{resolve:secretsmanager:NAME}}`. */
 
-import type { Properties, TemplateValue } from '../../cli/assembly.ts';
+import type { Properties, TemplateValue } from '../../cli/topology/assembly.ts';
 import { type ReadCall, valueAtPath } from './handlers/resource-handler.ts';
 
 const REFERENCE = /\{\{resolve:([a-z0-9-]+):([^}]+)\}\}/g;

@@ -1,6 +1,6 @@
 /** Evaluates CloudFormation intrinsic functions and conditions against the resources created so far. */
 
-import { asArray, asObject, type Properties, parseGetAtt, type TemplateValue } from '../../cli/assembly.ts';
+import { asArray, asObject, type Properties, parseGetAtt, type TemplateValue } from '../../cli/topology/assembly.ts';
 
 /** The lookups that intrinsic functions need. Each throws if the value does not exist yet. */
 export interface Scope {

@@ -1,6 +1,12 @@
 /** Sorts stacks, and the resources within a stack, into dependency order. */
 
-import { type AssembledStack, objectsIn, referredId, type Template, type TemplateValue } from '../../cli/assembly.ts';
+import {
+  type AssembledStack,
+  objectsIn,
+  referredId,
+  type Template,
+  type TemplateValue,
+} from '../../cli/topology/assembly.ts';
 
 /** Returns stacks in the order that `cdk deploy` uses. */
 export function stacksInOrder(stacks: readonly AssembledStack[]): readonly AssembledStack[] {

@@ -1,6 +1,6 @@
 /** Stores the outputs and exports of the CloudFormation stacks in a trial deployment (`npm run trial`). */
 
-import { type AssembledStack, asObject, type TemplateValue } from '../../cli/assembly.ts';
+import { type AssembledStack, asObject, type TemplateValue } from '../../cli/topology/assembly.ts';
 import { evaluate, type Scope } from './evaluate.ts';
 
 /** A value is unavailable because the resource that it depends on failed. */

@@ -1,6 +1,6 @@
 /** The API calls that delete each type of CloudFormation resource from moto (the AWS API mock). */
 
-import { asArray, asObject, type Properties } from '../../cli/assembly.ts';
+import { asArray, asObject, type Properties } from '../../cli/topology/assembly.ts';
 import { recordChange } from './handlers/dns.ts';
 import type { ResourceContext } from './handlers/resource-handler.ts';
 import type { CreatedResource } from './resource-registry.ts';

@@ -1,7 +1,7 @@
 /** Deletes a stack's resources from moto (the AWS API mock) in reverse creation order, as CloudFormation does. */
 
-import { type AssembledStack, keyOf } from '../../cli/assembly.ts';
 import type { ApiRule } from '../../cli/topology/api-rules.ts';
+import { type AssembledStack, keyOf } from '../../cli/topology/assembly.ts';
 import { type Moto, MotoRefused } from '../moto/moto.ts';
 import { dependenciesOf, resourcesInOrder } from './order.ts';
 import type { Outputs } from './outputs.ts';

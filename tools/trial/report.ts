@@ -3,7 +3,7 @@
  * differences per stack.
  */
 
-import type { AssembledStack } from '../../cli/assembly.ts';
+import type { AssembledStack } from '../../cli/topology/assembly.ts';
 import type { DeployResult, ResourceFailure } from './deploy.ts';
 import type { InspectedResource } from './inspect.ts';
 import type { Coverage } from './resource-registry.ts';

@@ -4,7 +4,7 @@
  */
 
 import { createHash } from 'node:crypto';
-import { type AssembledStack, asObject } from '../../cli/assembly.ts';
+import { type AssembledStack, asObject } from '../../cli/topology/assembly.ts';
 import type { Moto } from '../moto/moto.ts';
 import type { ReadCall, ResourceContext } from './handlers/resource-handler.ts';
 import type { ResourceRegistry } from './resource-registry.ts';

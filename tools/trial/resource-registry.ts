@@ -2,7 +2,7 @@
  * Indexes the CloudFormation resources that were created in moto (the AWS API mock), by logical ID and by physical ID.
  */
 
-import type { Properties, StackResource } from '../../cli/assembly.ts';
+import type { Properties, StackResource } from '../../cli/topology/assembly.ts';
 
 /**
  * How thoroughly a resource was tested.

@@ -4,7 +4,7 @@
  */
 
 import { randomUUID } from 'node:crypto';
-import type { AssembledStack, Properties, TemplateValue } from '../../cli/assembly.ts';
+import type { AssembledStack, Properties, TemplateValue } from '../../cli/topology/assembly.ts';
 import type { Moto } from '../moto/moto.ts';
 import type { Scope } from './evaluate.ts';
 import type { ReadCall } from './handlers/resource-handler.ts';

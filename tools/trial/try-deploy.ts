@@ -3,7 +3,7 @@
  * resources and compares them with the templates.
  */
 
-import { type AssembledStack, resourcesOf, tagOf } from '../../cli/assembly.ts';
+import { type AssembledStack, resourcesOf, tagOf } from '../../cli/topology/assembly.ts';
 import { BAKE_COMMAND, NOT_BAKED_RULE } from '../../regions/baked-images.ts';
 import type { Moto } from '../moto/moto.ts';
 import { deploy } from './deploy.ts';

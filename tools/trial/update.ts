@@ -4,7 +4,7 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import { asArray, asObject, type Properties } from '../../cli/assembly.ts';
+import { asArray, asObject, type Properties } from '../../cli/topology/assembly.ts';
 import { type CreateResult, type ResourceContext, valueAtPath } from './handlers/resource-handler.ts';
 import type { CreatedResource } from './resource-registry.ts';
 

@@ -18,8 +18,8 @@ import { timeoutOptions, withClient, wrapAwsError } from '../../../app/platform/
 import type { Clock } from '../../../app/platform/wait-for-condition.ts';
 import { stackName } from '../../../lib/names.ts';
 import type { Environment } from '../../../regions/schema.ts';
-import { CommandFailed, runCommand } from '../../run-command.ts';
-import { systemClock } from '../../this-process.ts';
+import { CommandFailed, runCommand } from '../../aws/run-command.ts';
+import { systemClock } from '../../project/this-process.ts';
 import { prepareNextVolume, retireNodeVolumes, switchToNextVolume } from './aws-volumes.ts';
 
 /** The sidecar's command line, with the settings file from user data. Its arguments and output contain no secrets. */

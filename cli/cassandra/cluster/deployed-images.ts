@@ -10,7 +10,7 @@ import { servingRegions } from '../../../regions/derived.ts';
 import type { Environments } from '../../../regions/environments.ts';
 import { RELEASES_FOLDER, releaseIn } from '../../../regions/releases.ts';
 import type { Environment, Region } from '../../../regions/schema.ts';
-import { isStackNotFound } from '../../deployed-stack.ts';
+import { isStackNotFound } from '../../aws/deployed-stack.ts';
 import { loadEnvironments } from '../../project/environments.ts';
 import { findDependentProject } from '../../project/root.ts';
 

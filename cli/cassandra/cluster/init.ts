@@ -13,7 +13,7 @@ import { unplannedRoleFix } from '../../../app/cassandra/admin/steps/roles.ts';
 import type { Endpoint, Output } from '../../../app/cli/options.ts';
 import { waitForCondition } from '../../../app/platform/wait-for-condition.ts';
 import { MIGRATIONS, migrationTitle } from '../../../app/storage/cassandra/migrations/list.ts';
-import { processLabel, systemClock } from '../../this-process.ts';
+import { processLabel, systemClock } from '../../project/this-process.ts';
 import { assertNoUnfinishedRestore } from '../ring/restore/volumes.ts';
 import { openTarget } from './open-target.ts';
 import { type ClusterTarget, readAllLogins } from './target.ts';

@@ -5,7 +5,7 @@ import { migrationText } from '../../../app/cassandra/admin/steps/schema.ts';
 import type { Endpoint, Output } from '../../../app/cli/options.ts';
 import { ClusterRefused } from '../../../app/platform/wait-for-condition.ts';
 import { listPendingMigrations, migrateCassandra } from '../../../app/storage/cassandra/migrate.ts';
-import { processLabel, systemClock } from '../../this-process.ts';
+import { processLabel, systemClock } from '../../project/this-process.ts';
 import { findNodesWithoutHeartbeat } from './alive.ts';
 import { assertSingleMajorVersion } from './major-version.ts';
 import { requireSchemaAgreement } from './one-schema.ts';

@@ -8,9 +8,9 @@ import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import { internalName } from '../../../lib/names.ts';
 import { CQL_PORT } from '../../../lib/ports.ts';
 import type { Environment, Region } from '../../../regions/schema.ts';
-import { PluginMissing } from '../../port-session.ts';
+import { PluginMissing } from '../../aws/port-session.ts';
+import { openTunnel, type Tunnel } from '../../aws/tunnel.ts';
 import { covers } from '../../topology/cidr.ts';
-import { openTunnel, type Tunnel } from '../../tunnel.ts';
 
 /**
  * Returns a `CqlContact.route`, which opens the tunnel on first use.

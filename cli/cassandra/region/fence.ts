@@ -10,7 +10,7 @@ import type { Endpoint, Output } from '../../../app/cli/options.ts';
 import { ClusterRefused } from '../../../app/platform/wait-for-condition.ts';
 import { activeFence, type Fence, RETURNING_PREFIX } from '../../../app/storage/cassandra/fences.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
-import { confirmByName, type Prompt, systemClock } from '../../this-process.ts';
+import { confirmByName, type Prompt, systemClock } from '../../project/this-process.ts';
 import { findNodesWithoutHeartbeat } from '../cluster/alive.ts';
 import { openTarget } from '../cluster/open-target.ts';
 import { catchUpAccounts } from './catch-up.ts';

@@ -2,7 +2,7 @@
 
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { jsonOption } from '../../../app/cli/options.ts';
-import { contactOption, ringOption } from '../../options.ts';
+import { contactOption, ringOption } from '../../project/options.ts';
 import type { CqlOptions } from './cql/command.ts';
 import type { Terminal } from './operation.ts';
 import type { RepairOptions } from './repair/command.ts';
@@ -119,7 +119,7 @@ export function operationCommand<Options>(
     .addOption(jsonOption())
     .addHelpText('after', '\nYou can interrupt this command at any time. Run it again, from any host, to resume.')
     .action(async (environment: string | undefined, options: Options) => {
-      const [runCommand, { promptOnTerminal }] = await Promise.all([load(), import('../../this-process.ts')]);
+      const [runCommand, { promptOnTerminal }] = await Promise.all([load(), import('../../project/this-process.ts')]);
       await runCommand(environment, options, { output: console, prompt: promptOnTerminal });
     });
 }

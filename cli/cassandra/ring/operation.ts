@@ -4,7 +4,7 @@ import type { PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
 import type { CqlSession } from '../../../app/cassandra/admin/cql-session.ts';
 import type { Endpoint, Output } from '../../../app/cli/options.ts';
 import { withTimeout } from '../../../app/platform/bounded-calls.ts';
-import { confirmByName, type Prompt, processLabel, systemClock } from '../../this-process.ts';
+import { confirmByName, type Prompt, processLabel, systemClock } from '../../project/this-process.ts';
 import { openTarget, type TargetOptions } from '../cluster/open-target.ts';
 import type { ClusterTarget } from '../cluster/target.ts';
 import { acquireLock, type ClusterLock } from './lock.ts';

@@ -12,12 +12,12 @@ import { auroraClusterName, globalDatabaseName, MYSQL_DATABASE } from '../../../
 import { MYSQL_PORT } from '../../../lib/ports.ts';
 import { hasStore, servingRegions } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';
-import { requireAccount } from '../../account.ts';
-import { declaredSecrets } from '../../keys/declared-secrets.ts';
-import { openSecretStore } from '../../keys/secret-store.ts';
-import { firstSuccess } from '../../tunnel.ts';
-import { readDatabase } from './detached.ts';
-import { type GlobalDatabase, readCluster } from './rds.ts';
+import { requireAccount } from '../../aws/account.ts';
+import { readDatabase } from '../../aws/detached-aurora.ts';
+import { type GlobalDatabase, readCluster } from '../../aws/rds.ts';
+import { declaredSecrets } from '../../aws/secrets/declared-secrets.ts';
+import { openSecretStore } from '../../aws/secrets/secret-store.ts';
+import { firstSuccess } from '../../aws/tunnel.ts';
 import { openRoute } from './route.ts';
 
 /** Webheads are the fallback for a region that has lost its dbwriters. */

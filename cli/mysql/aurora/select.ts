@@ -4,7 +4,7 @@ import { Option } from 'commander';
 import type { Endpoint } from '../../../app/cli/options.ts';
 import { servingStore } from '../../../regions/derived.ts';
 import type { Environment, StoreKind } from '../../../regions/schema.ts';
-import { importEnvironment } from '../../options.ts';
+import { importEnvironment } from '../../project/options.ts';
 
 export interface StoreOptions {
   readonly store?: StoreKind | undefined;

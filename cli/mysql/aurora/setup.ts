@@ -11,11 +11,11 @@ import { ensureRole, MYSQL_ROLES } from '../../../app/storage/mysql/roles.ts';
 import { COLLATION } from '../../../app/storage/mysql/server-check.ts';
 import type { SqlConnection } from '../../../app/storage/sql/dialect/dialect.ts';
 import type { Environment } from '../../../regions/schema.ts';
-import { type DeclaredSecret, declaredSecrets } from '../../keys/declared-secrets.ts';
-import { areInSync, waitForReplicasAndPrint } from '../../keys/replicas.ts';
-import { openSecretStore } from '../../keys/secret-store.ts';
+import { type DeclaredSecret, declaredSecrets } from '../../aws/secrets/declared-secrets.ts';
+import { renewAuroraLogin } from '../../aws/secrets/mysql-login.ts';
+import { areInSync, waitForReplicasAndPrint } from '../../aws/secrets/replicas.ts';
+import { openSecretStore } from '../../aws/secrets/secret-store.ts';
 import { type AuroraAccess, openAurora, reachWriter } from './access.ts';
-import { renewAuroraLogin } from './login.ts';
 
 /** A migration may rebuild a large table. */
 const STATEMENT_TIMEOUT_MS = 15 * 60_000;

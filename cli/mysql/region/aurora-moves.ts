@@ -2,8 +2,8 @@
 
 import { timeoutOptions } from '../../../app/platform/aws.ts';
 import { globalDatabaseName } from '../../../lib/names.ts';
+import { callRds, type GlobalDatabase, readGlobalDatabase, waitForRds } from '../../aws/rds.ts';
 import type { AuroraAccess } from '../aurora/access.ts';
-import { callRds, type GlobalDatabase, readGlobalDatabase, waitForRds } from '../aurora/rds.ts';
 
 /** RDS takes a few minutes. This stays below the 20 idle minutes after which Session Manager closes a tunnel. */
 export const MOVE_TIMEOUT_MS = 15 * 60_000;

@@ -7,9 +7,9 @@ import type { MysqlFile } from '../../../app/storage/mysql/connection-file.ts';
 import type { SqlConnection } from '../../../app/storage/sql/dialect/dialect.ts';
 import { servingRegions } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';
+import { markDetachedWriter, REBUILD_ADVICE } from '../../aws/detached-aurora.ts';
+import { waitForRds } from '../../aws/rds.ts';
 import { openAurora } from '../aurora/access.ts';
-import { markDetachedWriter, REBUILD_ADVICE } from '../aurora/detached.ts';
-import { waitForRds } from '../aurora/rds.ts';
 import { createRdsMoves, MOVE_TIMEOUT_MS } from './aurora-moves.ts';
 import { inspect, type Topology } from './move-writer.ts';
 

@@ -39,7 +39,7 @@ function writerCommand(verb: Verb, description: string): Command {
       const { json, yes } = options;
       const [operations, { promptOnTerminal }] = await Promise.all([
         import('./move-writer.ts'),
-        import('../../this-process.ts'),
+        import('../../project/this-process.ts'),
       ]);
       const print = json ? console.error : console.log;
       const topology = await openTopology(region, { ...options, verb }, print);

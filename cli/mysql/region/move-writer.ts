@@ -10,7 +10,7 @@ import { explain } from '../../../app/platform/explain.ts';
 import { type ReplicationRow, readReplicationRow } from '../../../app/storage/mysql/replication/position.ts';
 import { raiseSequences } from '../../../app/storage/mysql/sequences.ts';
 import type { Sequences, SqlConnection } from '../../../app/storage/sql/dialect/dialect.ts';
-import { confirmByName, type Prompt } from '../../this-process.ts';
+import { confirmByName, type Prompt } from '../../project/this-process.ts';
 
 /** The MySQL servers of two regions. Both operations must be safe to repeat, also after an interruption. */
 export interface Topology {

@@ -7,9 +7,9 @@ import { explain } from '../../../app/platform/explain.ts';
 import { auroraClusterName, syncClusterName } from '../../../lib/names.ts';
 import { hasStore, primaryRegion, servingRegions } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';
-import { requireAccount } from '../../account.ts';
+import { requireAccount } from '../../aws/account.ts';
+import { callRds, readCluster } from '../../aws/rds.ts';
 import type { AuroraWriter } from '../aurora/access.ts';
-import { callRds, readCluster } from '../aurora/rds.ts';
 
 export type Backup = {
   readonly region: string;

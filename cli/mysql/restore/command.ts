@@ -24,7 +24,7 @@ export function restoreCommand(): Command {
       const [{ restore }, { loadEnvironment }, { promptOnTerminal }] = await Promise.all([
         import('./restore.ts'),
         import('../../project/environments.ts'),
-        import('../../this-process.ts'),
+        import('../../project/this-process.ts'),
       ]);
       if (options.to === undefined && options.snapshot === undefined) {
         if (options.yes || options.dryRun || options.thoughUnrecorded)

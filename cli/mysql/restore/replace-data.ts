@@ -16,7 +16,7 @@ import { describeMarker, isRestore, type MoveMarker } from '../../../app/storage
 import { readMysqlMarker, recreateMissingTables } from '../../../app/storage/mysql/migrate.ts';
 import { readReplicationRow } from '../../../app/storage/mysql/replication/position.ts';
 import type { Database } from '../../../app/storage/sql/schema.ts';
-import { readEnvironmentIdentity } from '../../store/identity.ts';
+import { readEnvironmentIdentity } from '../../aws/secrets/identity.ts';
 import { describeRestorePause } from '../aurora/pause.ts';
 import { logInToWriter } from '../aurora/setup.ts';
 import { sequencesAfterPromotion } from '../region/move-writer.ts';

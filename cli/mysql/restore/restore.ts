@@ -4,7 +4,7 @@ import type { Totals } from '../../../app/cli/store/ports.ts';
 import { journalArn } from '../../../lib/names.ts';
 import { servingRegions } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';
-import { confirmByName, type Prompt } from '../../this-process.ts';
+import { confirmByName, type Prompt } from '../../project/this-process.ts';
 import { type AuroraWriter, openAurora, reachWriter } from '../aurora/access.ts';
 import { describeRestorePause } from '../aurora/pause.ts';
 import { logInToWriter } from '../aurora/setup.ts';

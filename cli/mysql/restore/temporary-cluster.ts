@@ -7,8 +7,8 @@ import { AURORA_ENGINE, RDS_CA } from '../../../lib/mysql/engine.ts';
 import { globalDatabaseName } from '../../../lib/names.ts';
 import { twoRegionsOf } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';
+import { callRds, readCluster, readInstance, waitForRds } from '../../aws/rds.ts';
 import type { AuroraAccess, AuroraEndpoint } from '../aurora/access.ts';
-import { callRds, readCluster, readInstance, waitForRds } from '../aurora/rds.ts';
 import { logInToWriter } from '../aurora/setup.ts';
 import type { Backup } from './backups.ts';
 

@@ -2,7 +2,7 @@
 
 import { Command } from 'commander';
 import { jsonOption } from '../../../app/cli/options.ts';
-import { importEnvironment } from '../../options.ts';
+import { importEnvironment } from '../../project/options.ts';
 
 export function syncCommand(): Command {
   return new Command('sync')

@@ -6,10 +6,10 @@ import { SYNC_DATABASE, syncClusterName } from '../../../lib/names.ts';
 import { MYSQL_PORT } from '../../../lib/ports.ts';
 import { syncOf } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';
-import { requireAccount } from '../../account.ts';
-import { declaredSecrets } from '../../keys/declared-secrets.ts';
-import { openSecretStore } from '../../keys/secret-store.ts';
-import { readCluster } from '../aurora/rds.ts';
+import { requireAccount } from '../../aws/account.ts';
+import { readCluster } from '../../aws/rds.ts';
+import { declaredSecrets } from '../../aws/secrets/declared-secrets.ts';
+import { openSecretStore } from '../../aws/secrets/secret-store.ts';
 import { openRoute } from '../aurora/route.ts';
 import { logInToWriter, type WriterEndpoint } from '../aurora/setup.ts';
 

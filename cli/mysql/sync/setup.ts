@@ -11,10 +11,10 @@ import { setUpRecordsDatabase } from '../../../app/services/syncstorage/mysql/sc
 import { ensureUser } from '../../../app/storage/mysql/roles.ts';
 import { servingRegions } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';
-import { declaredSecrets, secretOfKind } from '../../keys/declared-secrets.ts';
-import { openSecretStore } from '../../keys/secret-store.ts';
+import { declaredSecrets, secretOfKind } from '../../aws/secrets/declared-secrets.ts';
+import { openSecretStore } from '../../aws/secrets/secret-store.ts';
+import { systemClock } from '../../project/this-process.ts';
 import { reachDbwriters } from '../../remote/dbwriters.ts';
-import { systemClock } from '../../this-process.ts';
 import { createDatabase, logInToWriter, rotatePasswords, type SetupOptions } from '../aurora/setup.ts';
 import { reachSyncDatabase, type SyncDatabase } from './connect.ts';
 

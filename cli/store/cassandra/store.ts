@@ -18,7 +18,7 @@ import { acquireLock } from '../../cassandra/ring/lock.ts';
 import { repairAll } from '../../cassandra/ring/repair/steps.ts';
 import { lazySession, openSession } from '../../cassandra/ring/session.ts';
 import { stepText } from '../../cassandra/ring/steps.ts';
-import { processLabel, systemClock } from '../../this-process.ts';
+import { processLabel, systemClock } from '../../project/this-process.ts';
 import { createCassandraExport } from './export.ts';
 import { createCassandraImport, DATA_TABLES, writeCassandraMarker } from './import.ts';
 import { createScan } from './scan.ts';

@@ -10,7 +10,7 @@ import {
   rolesByBoundary,
 } from '../../../cli/account-setup/boundary.ts';
 import { DEPLOY_POLICY_CHARACTERS_MAX, deployPolicy } from '../../../cli/account-setup/deploy-policy.ts';
-import { stacksOf } from '../../../cli/assembly.ts';
+import { stacksOf } from '../../../cli/topology/assembly.ts';
 import { policy } from '../../../lib/machine/policy.ts';
 import { parseStatements } from '../../../tools/rehearse/aws/policy.ts';
 import { access, administrator, policiesIn } from '../../support/iam.ts';

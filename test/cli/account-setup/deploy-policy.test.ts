@@ -9,7 +9,7 @@ import {
   deployPolicyText,
 } from '../../../cli/account-setup/deploy-policy.ts';
 import { covers as isCurrent, mergeStatements } from '../../../cli/account-setup/policy-document.ts';
-import { resourcesOf } from '../../../cli/assembly.ts';
+import { resourcesOf } from '../../../cli/topology/assembly.ts';
 import { DEPLOY_POLICY_FILES } from '../../../cli/topology/stores.ts';
 import { projectStacks, sharedStacks } from '../../support/topology/assembly.ts';
 import { changedStacks } from '../../support/topology/changed.ts';

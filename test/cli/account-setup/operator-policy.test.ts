@@ -49,7 +49,7 @@ const ADMINISTRATOR_CALLS: Readonly<Record<string, readonly string[]>> = {
   'cli/doctor/linked-roles.ts': ['iam:CreateServiceLinkedRole'],
   'cli/doctor/shared-images.ts': ['kms:CreateGrant'],
   'cli/escrow/secrets-manager.ts': ['secretsmanager:CreateSecret'],
-  'cli/images/prune.ts': ['ec2:DeregisterImage'],
+  'cli/prune/prune.ts': ['ec2:DeregisterImage'],
   'docs/runbook.md': ['rds:CreateDBCluster', 'rds:CreateGlobalCluster'],
 };
 

@@ -8,7 +8,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, jest, test } from '
 import cdkJson from '../../../cdk.json' with { type: 'json' };
 import { addPolicyVersion, createPolicy, isAdministrator, readPolicy } from '../../../cli/account-setup/iam.ts';
 import { applyDeployPolicy, readAccountSetup } from '../../../cli/account-setup/setup.ts';
-import { type AssembledStack, stacksOf } from '../../../cli/assembly.ts';
+import { type AssembledStack, stacksOf } from '../../../cli/topology/assembly.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../tools/moto/moto.ts';
 import { sharedStacks } from '../../support/topology/assembly.ts';
 

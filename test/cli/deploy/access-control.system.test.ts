@@ -5,7 +5,7 @@ import { EC2 } from '@aws-sdk/client-ec2';
 import { SecretsManager } from '@aws-sdk/client-secrets-manager';
 import { SSM } from '@aws-sdk/client-ssm';
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
-import { asObject } from '../../../cli/assembly.ts';
+import { asObject } from '../../../cli/topology/assembly.ts';
 import { environmentSchema } from '../../../regions/schema.ts';
 import { ADMINISTRATOR_KEY, OPERATOR_KEY } from '../../../tools/rehearse/aws/operator.ts';
 import { single } from '../../fixtures/regions/single.ts';

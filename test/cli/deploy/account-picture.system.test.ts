@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { S3 } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
-import { git } from '../../../cli/git.ts';
+import { git } from '../../../cli/project/git.ts';
 import manifest from '../../../package.json' with { type: 'json' };
 import { AwsApiError } from '../../../tools/rehearse/aws/response.ts';
 import { fixtureEnvironment } from '../../fixtures/environments.ts';

@@ -7,8 +7,8 @@ import { RDS } from '@aws-sdk/client-rds';
 import { S3 } from '@aws-sdk/client-s3';
 import { SecretsManager } from '@aws-sdk/client-secrets-manager';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
-import type { Resource } from '../../../cli/assembly.ts';
 import { clearFailedCreation } from '../../../cli/deploy/failed-creation.ts';
+import type { Resource } from '../../../cli/topology/assembly.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../tools/moto/moto.ts';
 import { type MotoProxy, startMotoProxy } from '../../support/moto-proxy.ts';
 

@@ -1,12 +1,12 @@
 /** Tests which smoke test results count against a release. */
 
 import { expect, test } from '@jest/globals';
-import { objectsIn, resourcesOf } from '../../../cli/assembly.ts';
 import { BadRelease, type Context, DeployRefused } from '../../../cli/deploy/context.ts';
 import { alarmsToWatch, readHealth, SERVICE_HEALTH_ALARM, verifyRegion } from '../../../cli/deploy/health.ts';
 import { isStalled } from '../../../cli/deploy/instance-refreshes.ts';
 import { WATCH_MINUTES } from '../../../cli/plan/step.ts';
 import type { SmokeCheck } from '../../../cli/smoke-test/smoke-test.ts';
+import { objectsIn, resourcesOf } from '../../../cli/topology/assembly.ts';
 import { fixtureEnvironment } from '../../fixtures/environments.ts';
 import { sharedStacks } from '../../support/topology/assembly.ts';
 

@@ -1,8 +1,8 @@
 /** Fails the first creation of prod's stacks in a stand-in account, with both stores. */
 
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { type AssembledStack, asArray, resourcesOf } from '../../../cli/assembly.ts';
 import { clearFailedCreation } from '../../../cli/deploy/failed-creation.ts';
+import { type AssembledStack, asArray, resourcesOf } from '../../../cli/topology/assembly.ts';
 import { MOTO_START_TIMEOUT_MS } from '../../../tools/moto/moto.ts';
 import { mysqltest } from '../../fixtures/regions/mysqltest.ts';
 import { prod } from '../../fixtures/regions/prod.ts';

@@ -1,8 +1,8 @@
 /** Tests what a rollback restores, and when it is refused. */
 
 import { expect, test } from '@jest/globals';
-import { type AssembledStack, stacksOf } from '../../../cli/assembly.ts';
 import { planRollback } from '../../../cli/deploy/rollback-plan.ts';
+import { type AssembledStack, stacksOf } from '../../../cli/topology/assembly.ts';
 import { hardenedStacks, sharedStacks } from '../../support/topology/assembly.ts';
 import { changedStacks, idOf, resourceIn } from '../../support/topology/changed.ts';
 

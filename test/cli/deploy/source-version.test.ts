@@ -9,7 +9,7 @@ import {
   readSourceVersion,
   type SourceVersion,
 } from '../../../cli/deploy/source-version.ts';
-import { git } from '../../../cli/git.ts';
+import { git } from '../../../cli/project/git.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
 let root: string;

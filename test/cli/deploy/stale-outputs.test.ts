@@ -1,8 +1,8 @@
 /** Tests which unchanged stacks a deploy updates after a region was rebuilt. */
 
 import { expect, test } from '@jest/globals';
-import { stacksOf } from '../../../cli/assembly.ts';
 import { readsStaleOutputs } from '../../../cli/deploy/deployed-stacks.ts';
+import { stacksOf } from '../../../cli/topology/assembly.ts';
 import { sharedStacks } from '../../support/topology/assembly.ts';
 
 const PROD = stacksOf(sharedStacks(), 'prod').map((stack) => ({

@@ -1,8 +1,8 @@
 /** Tests the plans and rollbacks for adding, moving and removing Sync storage. */
 
 import { expect, test } from '@jest/globals';
-import { type AssembledStack, stacksOf } from '../../../cli/assembly.ts';
 import { planRollback } from '../../../cli/deploy/rollback-plan.ts';
+import { type AssembledStack, stacksOf } from '../../../cli/topology/assembly.ts';
 import { sharedStacks } from '../../support/topology/assembly.ts';
 import { stacksAfter } from '../../support/topology/synthesized.ts';
 import { reviewText, sectionsOf } from '../review/support/review-text.ts';

@@ -1,11 +1,11 @@
 /** Tests when a deploy initializes or migrates Sync storage. */
 
 import { expect, test } from '@jest/globals';
-import { type AssembledStack, stacksOf } from '../../../cli/assembly.ts';
 import type { AccountState } from '../../../cli/deploy/account-state.ts';
 import type { Context } from '../../../cli/deploy/context.ts';
 import { afterMigrations } from '../../../cli/deploy/schema.ts';
 import { surveySync } from '../../../cli/deploy/sync-state.ts';
+import { type AssembledStack, stacksOf } from '../../../cli/topology/assembly.ts';
 import { sharedStacks } from '../../support/topology/assembly.ts';
 
 const PROD = stacksOf(sharedStacks(), 'prod');

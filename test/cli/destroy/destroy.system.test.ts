@@ -18,8 +18,8 @@ import {
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
 import { CfnLogGroup } from 'aws-cdk-lib/aws-logs';
 import { CfnTopic } from 'aws-cdk-lib/aws-sns';
-import { type AssembledStack, readAssembly, stacksOf } from '../../../cli/assembly.ts';
-import { findGuardDutyResources, type GuardDutyResources } from '../../../cli/guardduty.ts';
+import { findGuardDutyResources, type GuardDutyResources } from '../../../cli/aws/guardduty.ts';
+import { type AssembledStack, readAssembly, stacksOf } from '../../../cli/topology/assembly.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../tools/moto/moto.ts';
 import { type TestAssembly, writeAssembly } from '../../support/cli/assembly.ts';
 import { exporting, runDeletion, SMALL } from '../../support/stacks/small-environment.ts';

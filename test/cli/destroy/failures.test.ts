@@ -1,7 +1,7 @@
 /** Tests that failed stack deletions are retried, and that remaining stacks are reported. */
 
 import { afterAll, afterEach, beforeAll, expect, test } from '@jest/globals';
-import { type AssembledStack, readAssembly, stacksOf } from '../../../cli/assembly.ts';
+import { type AssembledStack, readAssembly, stacksOf } from '../../../cli/topology/assembly.ts';
 import { type TestAssembly, writeAssembly } from '../../support/cli/assembly.ts';
 import { type FailingCloudFormation, serveFailing } from '../../support/stacks/failing-cloudformation.ts';
 import { runDeletion, SMALL } from '../../support/stacks/small-environment.ts';

@@ -1,8 +1,8 @@
 /** Tests the summary that `npm run destroy` prints before deleting, and its check for protected environments. */
 
 import { expect, test } from '@jest/globals';
-import { type AssembledStack, stacksOf } from '../../../cli/assembly.ts';
 import { findDeletionBlocker, lostResources, retainedResources, stacksToDelete } from '../../../cli/destroy/plan.ts';
+import { type AssembledStack, stacksOf } from '../../../cli/topology/assembly.ts';
 import { sharedStacks } from '../../support/topology/assembly.ts';
 
 const loadtest = stacksOf(sharedStacks(), 'loadtest');

@@ -1,7 +1,6 @@
 /** Tests the checks for what new accounts lack, and for what disappears after a deploy, against a stand-in account. */
 
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { type AssembledStack, stacksOf } from '../../../cli/assembly.ts';
 import { accountPlanCheck, budgetsCheck, ebsKeyCheck } from '../../../cli/doctor/account-settings.ts';
 import { backupsCheck } from '../../../cli/doctor/backups.ts';
 import type { Check, CheckContext } from '../../../cli/doctor/finding.ts';
@@ -9,6 +8,7 @@ import { mailCheck } from '../../../cli/doctor/mail.ts';
 import { peeringRoutesCheck } from '../../../cli/doctor/peering-routes.ts';
 import { quotasCheck } from '../../../cli/doctor/quotas.ts';
 import { subscriptionsCheck } from '../../../cli/doctor/subscriptions.ts';
+import { type AssembledStack, stacksOf } from '../../../cli/topology/assembly.ts';
 import { OperatorsTopic } from '../../../lib/monitoring/operators-topic.ts';
 import { MOTO_START_TIMEOUT_MS } from '../../../tools/moto/moto.ts';
 import { AwsApiError, type ResponseValue } from '../../../tools/rehearse/aws/response.ts';

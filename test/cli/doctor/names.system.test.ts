@@ -1,10 +1,10 @@
 /** `picl-idp doctor` in an account that already has resources with our names, against moto. */
 
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
-import type { AssembledStack, Template } from '../../../cli/assembly.ts';
 import type { Check } from '../../../cli/doctor/finding.ts';
 import { mailIdentityCheck } from '../../../cli/doctor/mail-identity.ts';
 import { nameConflictsCheck } from '../../../cli/doctor/name-conflicts.ts';
+import type { AssembledStack, Template } from '../../../cli/topology/assembly.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../tools/moto/moto.ts';
 import { type MotoProxy, startMotoProxy } from '../../support/moto-proxy.ts';
 import { stackWith } from '../../support/stack-with.ts';

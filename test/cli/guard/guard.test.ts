@@ -1,8 +1,8 @@
 /** Tests which template changes the guard reports as losing stateful resources. */
 
 import { describe, expect, test } from '@jest/globals';
-import type { AssembledStack, Template } from '../../../cli/assembly.ts';
 import { compareTemplates, type Templates } from '../../../cli/guard/changes.ts';
+import type { AssembledStack, Template } from '../../../cli/topology/assembly.ts';
 import { OTHER_RELEASE, sharedStacks, stackNamed } from '../../support/topology/assembly.ts';
 import { changedStacks, type Draft, idOf, resourceIn } from '../../support/topology/changed.ts';
 import { stacksAfter } from '../../support/topology/synthesized.ts';

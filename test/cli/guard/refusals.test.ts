@@ -1,8 +1,8 @@
 /** Tests how the guard predicts updates that AWS would reject, and the fixes that it suggests. */
 
 import { describe, expect, test } from '@jest/globals';
-import type { Properties, Resource, Template } from '../../../cli/assembly.ts';
 import { compareStacks } from '../../../cli/guard/compare.ts';
+import type { Properties, Resource, Template } from '../../../cli/topology/assembly.ts';
 import { type StackOptions, stackWith } from '../../support/stack-with.ts';
 
 const DATA = 'prod-us-east-1-data';

@@ -1,11 +1,11 @@
 /** What the guard, the review and `npm run destroy` say about changes to Sync storage. */
 
 import { expect, test } from '@jest/globals';
-import type { AssembledStack } from '../../../cli/assembly.ts';
 import { priceEnvironment, withoutSync } from '../../../cli/cost/price-environment.ts';
 import { lostResources } from '../../../cli/destroy/plan.ts';
 import { compareStacks } from '../../../cli/guard/compare.ts';
 import { flaggedNames, isPassing, judge } from '../../../cli/guard/verdict.ts';
+import type { AssembledStack } from '../../../cli/topology/assembly.ts';
 import { stacksAfter } from '../../support/topology/synthesized.ts';
 import { editedStack, environmentStacks } from '../review/support/edited-stacks.ts';
 import { reviewText } from '../review/support/review-text.ts';

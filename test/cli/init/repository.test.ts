@@ -4,8 +4,8 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
 import { beforeEach, expect, test } from '@jest/globals';
-import { git } from '../../../cli/git.ts';
 import { writeFile } from '../../../cli/init/transaction.ts';
+import { git } from '../../../cli/project/git.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 
 const PROGRAM = `const { readRepository } = await import('${resolve('cli/init/repository.ts')}');

@@ -4,6 +4,8 @@ import { X509Certificate } from 'node:crypto';
 import { beforeEach, expect, test } from '@jest/globals';
 import { cassandraLoginSchema } from '../../../app/cassandra/admin/logins.ts';
 import { type NodeSecret, nodeSecretSchema } from '../../../app/cassandra/node/configuration/node-secret.ts';
+import type { DeclaredSecret } from '../../../cli/aws/secrets/declared-secrets.ts';
+import type { SecretStore } from '../../../cli/aws/secrets/secret-store.ts';
 import {
   type CaRotationDeps,
   prepareCas,
@@ -11,9 +13,7 @@ import {
   readCaSecrets,
   retireCas,
 } from '../../../cli/keys/ca-rotation.ts';
-import type { DeclaredSecret } from '../../../cli/keys/declared-secrets.ts';
 import { openFileStore } from '../../../cli/keys/file-store.ts';
-import type { SecretStore } from '../../../cli/keys/secret-store.ts';
 import { clusterSecrets } from '../../../cli/keys/target.ts';
 import { createClusterSecrets } from '../../../tools/prove/cluster/secrets.ts';
 import { tempDir } from '../../support/temp-dir.ts';

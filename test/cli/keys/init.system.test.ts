@@ -12,7 +12,7 @@ import {
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
 import { DAY_MS } from '../../../app/platform/durations.ts';
 import { keySetSchema } from '../../../app/services/keysigner/key-set.ts';
-import { type DeclaredSecret, declaredSecrets } from '../../../cli/keys/declared-secrets.ts';
+import { type DeclaredSecret, declaredSecrets } from '../../../cli/aws/secrets/declared-secrets.ts';
 import { initKeys } from '../../../cli/keys/init.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../tools/moto/moto.ts';

@@ -12,12 +12,12 @@ import {
 import { nodeSecretSchema } from '../../../app/cassandra/node/configuration/node-secret.ts';
 import { createNodeCertificate } from '../../../app/platform/certificates/certificates.ts';
 import { DAY_MS } from '../../../app/platform/durations.ts';
-import { caSecretSchema } from '../../../cli/keys/ca-secret.ts';
-import type { DeclaredSecret } from '../../../cli/keys/declared-secrets.ts';
+import { caSecretSchema } from '../../../cli/aws/secrets/ca-secret.ts';
+import type { DeclaredSecret } from '../../../cli/aws/secrets/declared-secrets.ts';
+import type { SecretStore } from '../../../cli/aws/secrets/secret-store.ts';
 import { openFileStore } from '../../../cli/keys/file-store.ts';
 import { renewPasswords } from '../../../cli/keys/passwords.ts';
 import { renewSecrets } from '../../../cli/keys/renew.ts';
-import type { SecretStore } from '../../../cli/keys/secret-store.ts';
 import { clusterSecrets } from '../../../cli/keys/target.ts';
 import { createClusterSecrets } from '../../../tools/prove/cluster/secrets.ts';
 import { tempDir } from '../../support/temp-dir.ts';

@@ -1,7 +1,7 @@
 /** Tests the requests that move Aurora's writer and the check of patch levels, against a scripted RDS. */
 
 import { beforeEach, expect, jest, test } from '@jest/globals';
-import type { GlobalDatabase } from '../../../cli/mysql/aurora/rds.ts';
+import type { GlobalDatabase } from '../../../cli/aws/rds.ts';
 import { environmentSchema } from '../../../regions/schema.ts';
 import { mysqltest } from '../../fixtures/regions/mysqltest.ts';
 
@@ -27,7 +27,7 @@ let script: (GlobalDatabase | 'request')[];
 let current: GlobalDatabase;
 let versions: Record<string, string>;
 
-jest.doMock('../../../cli/mysql/aurora/rds.ts', () => ({
+jest.doMock('../../../cli/aws/rds.ts', () => ({
   readGlobalDatabase: async () => {
     if (typeof script[0] === 'object') current = script.shift() as GlobalDatabase;
     return current;

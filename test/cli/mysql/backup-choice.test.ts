@@ -25,7 +25,7 @@ const RETAINED = {
 /** Undefined while the region is lost. */
 let westCluster: object | undefined;
 
-jest.doMock('../../../cli/mysql/aurora/rds.ts', () => ({
+jest.doMock('../../../cli/aws/rds.ts', () => ({
   readGlobalDatabase: async () => ({ resourceId: 'id', regions: [EAST], writerRegion: EAST }),
   readCluster: async () => westCluster ?? Promise.reject(new Error('RegionLost')),
   callRds: async (_region: string, purpose: string) =>
@@ -55,7 +55,7 @@ test('a snapshot is of a lost database only if all current clusters are newer th
 });
 
 test('an unreachable region outside the global database may have the writer, unless it is declared lost', async () => {
-  const { readDatabase } = await import('../../../cli/mysql/aurora/detached.ts');
+  const { readDatabase } = await import('../../../cli/aws/detached-aurora.ts');
   westCluster = undefined;
   await expect(readDatabase(environment, EAST)).rejects.toThrow(`set PICL_IDP_LOST_REGION=${WEST}`);
   process.env['PICL_IDP_LOST_REGION'] = WEST;

@@ -16,9 +16,9 @@ import { SYNC_SERVICE } from '../../../app/domain/assignments/services.ts';
 import { readJsonSecret } from '../../../app/platform/secrets.ts';
 import { logInToMysql } from '../../../app/storage/mysql/connection-file.ts';
 import { mysqlLoginSchema } from '../../../app/storage/mysql/login.ts';
-import { declaredSecrets } from '../../../cli/keys/declared-secrets.ts';
-import { fillSecrets } from '../../../cli/keys/fill.ts';
-import { openSecretStore } from '../../../cli/keys/secret-store.ts';
+import { declaredSecrets } from '../../../cli/aws/secrets/declared-secrets.ts';
+import { fillSecrets } from '../../../cli/aws/secrets/fill.ts';
+import { openSecretStore } from '../../../cli/aws/secrets/secret-store.ts';
 import { startMoto } from '../../../tools/moto/moto.ts';
 import { startStorageProcess } from '../../app/services/syncstorage/support/storage-process.ts';
 import { fixtureEnvironment } from '../../fixtures/environments.ts';
@@ -38,11 +38,11 @@ const mysqlUrl = () => `mysql://127.0.0.1:${server().port}/picl_sync`;
 const target = { data: '', signingSecret: reference('token-signing'), service: SYNC_SERVICE, json: false };
 const close = async () => undefined;
 
-jest.doMock('../../../cli/tunnel.ts', () => ({
+jest.doMock('../../../cli/aws/tunnel.ts', () => ({
   openTunnel: async () => ({ host: '127.0.0.1', port: server().port, close }),
 }));
-jest.doMock('../../../cli/mysql/aurora/rds.ts', () => ({
-  ...jest.requireActual<object>('../../../cli/mysql/aurora/rds.ts'),
+jest.doMock('../../../cli/aws/rds.ts', () => ({
+  ...jest.requireActual<object>('../../../cli/aws/rds.ts'),
   readCluster: async () => ({ Endpoint: 'mysql.test' }),
 }));
 jest.doMock('../../../cli/remote/dbwriters.ts', () => ({ reachDbwriters: async () => ({ target, close }) }));

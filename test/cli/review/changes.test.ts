@@ -3,7 +3,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
-import { type AssembledStack, stacksOf } from '../../../cli/assembly.ts';
+import { type AssembledStack, stacksOf } from '../../../cli/topology/assembly.ts';
 import { sharedStacks } from '../../support/topology/assembly.ts';
 import { changedStacks, editUserData, idOf, resourceIn } from '../../support/topology/changed.ts';
 import { type CHANGED, OAUTH_CLIENT } from './support/changes.ts';

@@ -1,7 +1,6 @@
 /** The review reports every change that a deploy applies, inside a template or outside it. */
 
 import { describe, expect, test } from '@jest/globals';
-import { type AssembledStack, stacksOf, type Template } from '../../../cli/assembly.ts';
 import { reconstructBaseStacks } from '../../../cli/guard/before-after.ts';
 import type { Comparison } from '../../../cli/guard/compare.ts';
 import { createSnapshots, parseSnapshots } from '../../../cli/guard/snapshot.ts';
@@ -9,6 +8,7 @@ import { reviewedEnvironments } from '../../../cli/review/environments.ts';
 import { instanceChanges } from '../../../cli/review/instances.ts';
 import { otherChanges } from '../../../cli/review/others.ts';
 import { permissionChanges } from '../../../cli/review/permissions.ts';
+import { type AssembledStack, stacksOf, type Template } from '../../../cli/topology/assembly.ts';
 import { sharedStacks } from '../../support/topology/assembly.ts';
 import { changedStacks, editUserData, resourceIn } from '../../support/topology/changed.ts';
 import { NO_SOURCES, reviewText, sectionsOf } from './support/review-text.ts';

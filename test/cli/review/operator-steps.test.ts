@@ -3,8 +3,8 @@
  */
 
 import { describe, expect, test } from '@jest/globals';
-import { type AssembledStack, stacksOf } from '../../../cli/assembly.ts';
 import { compareStacks } from '../../../cli/guard/compare.ts';
+import { type AssembledStack, stacksOf } from '../../../cli/topology/assembly.ts';
 import { NOT_BAKED_IMAGE_ID } from '../../../regions/baked-images.ts';
 import { sharedStacks } from '../../support/topology/assembly.ts';
 import { changedStacks } from '../../support/topology/changed.ts';

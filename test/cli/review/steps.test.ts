@@ -3,11 +3,11 @@
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { type AssembledStack, stacksOf } from '../../../cli/assembly.ts';
 import { reconstructBaseStacks } from '../../../cli/guard/before-after.ts';
 import { currentContentHashes } from '../../../cli/images/current-images.ts';
-import { readRecordedImages } from '../../../cli/images/recorded-file.ts';
+import { readRecordedImages } from '../../../cli/project/recorded-images.ts';
 import { readRecordedStates } from '../../../cli/review/recorded-images.ts';
+import { type AssembledStack, stacksOf } from '../../../cli/topology/assembly.ts';
 import { RELEASE_OF_SOURCES } from '../../../lib/machine/readable-settings.ts';
 import { readEnvironments } from '../../../regions/environments.ts';
 import { environmentSchema } from '../../../regions/schema.ts';

@@ -4,8 +4,8 @@ import { CreateSecretCommand, GetSecretValueCommand, SecretsManagerClient } from
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { openDataFolder, writeOperatorsFile } from '../../../app/box/data-folder.ts';
 import { createSigningSecret } from '../../../app/domain/assignments/signing-secret.ts';
-import { environmentKeysTarget } from '../../../cli/keys/target.ts';
-import { identitySecretsOf } from '../../../cli/store/identity.ts';
+import { identitySecretsOf } from '../../../cli/aws/secrets/identity.ts';
+import { environmentKeysTarget } from '../../../cli/aws/secrets/keys-target.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../tools/moto/moto.ts';
 import { piclIdp } from '../../support/cli/picl-idp.ts';
 import { PROD } from '../../support/construct-stack.ts';

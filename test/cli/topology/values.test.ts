@@ -1,7 +1,7 @@
 /** Tests resolving references across stacks and regions, and CIDR arithmetic. */
 
 import { expect, test } from '@jest/globals';
-import { keyOf, type TemplateValue } from '../../../cli/assembly.ts';
+import { keyOf, type TemplateValue } from '../../../cli/topology/assembly.ts';
 import { covers } from '../../../cli/topology/cidr.ts';
 import { createValueResolver } from '../../../cli/topology/values.ts';
 import { stackWith } from '../../support/stack-with.ts';

@@ -10,8 +10,15 @@ import {
   RunInstancesCommand,
 } from '@aws-sdk/client-ec2';
 import { CreateAliasCommand, CreateKeyCommand, KMSClient } from '@aws-sdk/client-kms';
-import { type AssembledStack, asArray, asObject, type Properties, resourcesOf, tagOf } from '../../../cli/assembly.ts';
-import { instanceGroups } from '../../../cli/instance-groups.ts';
+import {
+  type AssembledStack,
+  asArray,
+  asObject,
+  type Properties,
+  resourcesOf,
+  tagOf,
+} from '../../../cli/topology/assembly.ts';
+import { instanceGroups } from '../../../cli/topology/instance-groups.ts';
 
 const REGION = 'us-east-1';
 /** Several instances per group, so that others remain after a command terminates one. */

@@ -3,7 +3,7 @@
 import { appendFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
-import { git } from '../../../cli/git.ts';
+import { git } from '../../../cli/project/git.ts';
 import manifest from '../../../package.json' with { type: 'json' };
 import { copyFixtureRegions } from '../../fixtures/copy-regions.ts';
 import { fixtureEnvironment } from '../../fixtures/environments.ts';

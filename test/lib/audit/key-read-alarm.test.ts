@@ -1,7 +1,7 @@
 /** Tests the alarm on reads of the keyring and signing keys with sample CloudTrail events. */
 
 import { describe, expect, test } from '@jest/globals';
-import { type Properties, resourcesOf, stacksOf } from '../../../cli/assembly.ts';
+import { type Properties, resourcesOf, stacksOf } from '../../../cli/topology/assembly.ts';
 import { matchesPattern } from '../../support/event-pattern.ts';
 import { policiesIn } from '../../support/iam.ts';
 import { sharedStacks } from '../../support/topology/assembly.ts';

@@ -1,7 +1,7 @@
 /** Tests the trail and the recording of shell sessions in the templates. */
 
 import { describe, expect, test } from '@jest/globals';
-import { resourcesOf, stacksOf } from '../../../cli/assembly.ts';
+import { resourcesOf, stacksOf } from '../../../cli/topology/assembly.ts';
 import { access, awsService, policiesIn } from '../../support/iam.ts';
 import { hardenedStacks, sharedStacks } from '../../support/topology/assembly.ts';
 

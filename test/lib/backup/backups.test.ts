@@ -2,8 +2,8 @@
 
 import { describe, expect, test } from '@jest/globals';
 import { Template } from 'aws-cdk-lib/assertions';
-import { type AssembledStack, resourcesOf, stacksOf } from '../../../cli/assembly.ts';
 import { priceEnvironment } from '../../../cli/cost/price-environment.ts';
+import { type AssembledStack, resourcesOf, stacksOf } from '../../../cli/topology/assembly.ts';
 import { readTopology } from '../../../cli/topology/model.ts';
 import { CopiesStack } from '../../../lib/backup/copies-stack.ts';
 import { boxMaintenance } from '../../../lib/box/maintenance.ts';

@@ -4,8 +4,8 @@ import { expect, test } from '@jest/globals';
 import { resolveStorageNode, storagePort } from '../../../app/box/built-in-storage.ts';
 import { readBoxConfig } from '../../../app/box/config.ts';
 import { readAttachConfig } from '../../../app/host/boot/config.ts';
-import { asArray, asObject, resourcesOf, type StackResource, stacksOf } from '../../../cli/assembly.ts';
-import { imagesIn } from '../../../cli/review/images.ts';
+import { imagesIn } from '../../../cli/plan/images.ts';
+import { asArray, asObject, resourcesOf, type StackResource, stacksOf } from '../../../cli/topology/assembly.ts';
 import { OTHER_RELEASE, sharedStacks, sharedTopology } from '../../support/topology/assembly.ts';
 import { readUnit } from '../../support/unit-file.ts';
 

@@ -4,7 +4,7 @@
 
 import { describe, expect, test } from '@jest/globals';
 import { readCassandraNodeConfig } from '../../../app/cassandra/node/config.ts';
-import { type AssembledStack, tagOf } from '../../../cli/assembly.ts';
+import { type AssembledStack, tagOf } from '../../../cli/topology/assembly.ts';
 import type { IamRole } from '../../../cli/topology/roles.ts';
 import { LOADTEST, PROD, type Resource, resourcesIn } from '../../support/construct-stack.ts';
 import { OTHER_RELEASE, sharedStacks, sharedTopology, stackNamed } from '../../support/topology/assembly.ts';

@@ -3,7 +3,7 @@
  */
 
 import { describe, expect, test } from '@jest/globals';
-import type { AssembledStack } from '../../../cli/assembly.ts';
+import type { AssembledStack } from '../../../cli/topology/assembly.ts';
 import { resourcesIn } from '../../support/construct-stack.ts';
 import { sharedTopology, stackNamed } from '../../support/topology/assembly.ts';
 import { rulesOf } from '../../support/topology/rules-of.ts';

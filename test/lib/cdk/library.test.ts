@@ -8,7 +8,7 @@ import { Template } from 'aws-cdk-lib/assertions';
 import { Port, SecurityGroup, SubnetType } from 'aws-cdk-lib/aws-ec2';
 import { SqsSubscription } from 'aws-cdk-lib/aws-sns-subscriptions';
 import { Queue } from 'aws-cdk-lib/aws-sqs';
-import { readAssembly } from '../../../cli/assembly.ts';
+import { readAssembly } from '../../../cli/topology/assembly.ts';
 import type { EnvironmentConfig } from '../../../lib/cdk/index.ts';
 import { dev } from '../../fixtures/regions/dev.ts';
 import { hardenedbox } from '../../fixtures/regions/hardened.ts';

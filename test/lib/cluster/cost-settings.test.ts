@@ -1,8 +1,8 @@
 /** Tests the settings that lower an environment's cost. */
 
 import { expect, test } from '@jest/globals';
-import { resourcesOf } from '../../../cli/assembly.ts';
 import { explainViolations } from '../../../cli/topology/api-rules.ts';
+import { resourcesOf } from '../../../cli/topology/assembly.ts';
 import { stacksAfter } from '../../support/topology/synthesized.ts';
 
 const SHAPE = 'prod.shape.twoRegions';

@@ -1,9 +1,9 @@
 /** Prod before its first bake, in a new region or account, and with the regions/ files of released commits. */
 
 import { describe, expect, test } from '@jest/globals';
-import { type AssembledStack, resourcesOf } from '../../../cli/assembly.ts';
 import { createSnapshots } from '../../../cli/guard/snapshot.ts';
-import { instanceGroups } from '../../../cli/instance-groups.ts';
+import { type AssembledStack, resourcesOf } from '../../../cli/topology/assembly.ts';
+import { instanceGroups } from '../../../cli/topology/instance-groups.ts';
 import { imagesOf } from '../../../lib/image/machine-image.ts';
 import { ringImage, serviceImage } from '../../../lib/image/start-image.ts';
 import { isWitness } from '../../../regions/derived.ts';

@@ -3,7 +3,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { Fn } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
-import { asArray, asObject, resourcesOf } from '../../../cli/assembly.ts';
+import { asArray, asObject, resourcesOf } from '../../../cli/topology/assembly.ts';
 import { type AlarmProps, Alarms } from '../../../lib/monitoring/alarms.ts';
 import { addBackupAlarms } from '../../../lib/monitoring/stateful-alarms.ts';
 import { onlyIn, PROD, regionOf, stackIn } from '../../support/construct-stack.ts';

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from '@jest/globals';
 import { createMetricAggregator } from '../../../app/services/log-router/metrics/log-metrics.ts';
-import { type AssembledStack, asArray, asObject, resourcesOf } from '../../../cli/assembly.ts';
+import { type AssembledStack, asArray, asObject, resourcesOf } from '../../../cli/topology/assembly.ts';
 import { readsOf } from '../../releases/released.ts';
 import { sharedStacks } from '../../support/topology/assembly.ts';
 import { stacksAfter } from '../../support/topology/synthesized.ts';

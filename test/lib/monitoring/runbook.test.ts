@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
-import { type AssembledStack, asArray, resourcesOf, type TemplateValue } from '../../../cli/assembly.ts';
+import { type AssembledStack, asArray, resourcesOf, type TemplateValue } from '../../../cli/topology/assembly.ts';
 import { anchorOf } from '../../../lib/monitoring/runbook.ts';
 import { hardenedStacks, projectStacks, sharedStacks } from '../../support/topology/assembly.ts';
 

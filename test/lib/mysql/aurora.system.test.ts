@@ -3,10 +3,10 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import { deployPolicy, deployPolicyFiles } from '../../../cli/account-setup/deploy-policy.ts';
-import { type AssembledStack, resourcesOf } from '../../../cli/assembly.ts';
 import { priceEnvironment } from '../../../cli/cost/price-environment.ts';
 import { compareStacks } from '../../../cli/guard/compare.ts';
 import { isBlocking } from '../../../cli/guard/refusal.ts';
+import { type AssembledStack, resourcesOf } from '../../../cli/topology/assembly.ts';
 import { readTopology } from '../../../cli/topology/model.ts';
 import { matrixRows } from '../../../tools/docs/flow-matrix-page.ts';
 import { RDS_HANDLERS } from '../../../tools/trial/handlers/rds.ts';

@@ -1,7 +1,7 @@
 /** Tests the VPC endpoint policies, and the endpoints that replace the dbwriters' internet access. */
 
 import { describe, expect, test } from '@jest/globals';
-import { resourcesOf, stacksOf } from '../../../cli/assembly.ts';
+import { resourcesOf, stacksOf } from '../../../cli/topology/assembly.ts';
 import { access, administrator, policiesIn } from '../../support/iam.ts';
 import { hardenedStacks, sharedStacks } from '../../support/topology/assembly.ts';
 

@@ -1,7 +1,7 @@
 /** Evaluates the secrets' resource policies for allowed and denied callers. */
 
 import { describe, expect, test } from '@jest/globals';
-import { asObject, resourcesOf, type StackResource, stacksOf } from '../../../cli/assembly.ts';
+import { asObject, resourcesOf, type StackResource, stacksOf } from '../../../cli/topology/assembly.ts';
 import { errorsAfter } from '../../regions/changed-environments.ts';
 import { access, administrator, arnOf, awsService, type Caller, policiesIn } from '../../support/iam.ts';
 import { hardenedStacks, sharedStacks } from '../../support/topology/assembly.ts';

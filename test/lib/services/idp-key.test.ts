@@ -1,6 +1,9 @@
 /** Tests certificate signing keys in KMS (prod, in these tests) and in memory (loadtest). */
 
 import { describe, expect, test } from '@jest/globals';
+import { declaredSecrets } from '../../../cli/aws/secrets/declared-secrets.ts';
+import { monthlyCost } from '../../../cli/cost/lines.ts';
+import { priceEnvironment } from '../../../cli/cost/price-environment.ts';
 import {
   type AssembledStack,
   asArray,
@@ -8,10 +11,7 @@ import {
   resourcesOf,
   type StackResource,
   stacksOf,
-} from '../../../cli/assembly.ts';
-import { monthlyCost } from '../../../cli/cost/lines.ts';
-import { priceEnvironment } from '../../../cli/cost/price-environment.ts';
-import { declaredSecrets } from '../../../cli/keys/declared-secrets.ts';
+} from '../../../cli/topology/assembly.ts';
 import { readTopology } from '../../../cli/topology/model.ts';
 import { readResourcePolicies } from '../../../cli/topology/roles.ts';
 import { createValueResolver } from '../../../cli/topology/values.ts';

@@ -1,7 +1,7 @@
 /** Every two-region environment has the region-down alarms, which can only be in us-east-1. */
 
 import { expect, test } from '@jest/globals';
-import { type AssembledStack, resourcesOf } from '../../../cli/assembly.ts';
+import { type AssembledStack, resourcesOf } from '../../../cli/topology/assembly.ts';
 import { europeanEnvironment, synthesized } from '../../support/stacks/european-environment.ts';
 
 const regionAlarms = (stacks: readonly AssembledStack[]) =>

@@ -1,7 +1,7 @@
 /** `mail.reuseIdentityIn`: a region sends with an SES identity that already exists. */
 
 import { expect, test } from '@jest/globals';
-import { resourcesOf } from '../../../cli/assembly.ts';
+import { resourcesOf } from '../../../cli/topology/assembly.ts';
 import { europeanEnvironment, synthesized } from '../../support/stacks/european-environment.ts';
 
 const mail = { via: 'ses' as const, sender: 'accounts@perf.example.net', reuseIdentityIn: ['eu-west-1'] };

@@ -1,10 +1,10 @@
 /** An environment with one serving region, and its growth to two regions as an update in place. */
 
 import { describe, expect, test } from '@jest/globals';
-import { keyOf, resourcesOf, stacksOf } from '../../../cli/assembly.ts';
 import { environmentTarget } from '../../../cli/cassandra/cluster/environment-target.ts';
 import { compareStacks } from '../../../cli/guard/compare.ts';
 import { dataLostWith } from '../../../cli/guard/stateful.ts';
+import { keyOf, resourcesOf, stacksOf } from '../../../cli/topology/assembly.ts';
 import { ringPlan } from '../../../lib/cassandra/ring-plan.ts';
 import { environmentFaults } from '../../../regions/environments.ts';
 import { environmentSchema } from '../../../regions/schema.ts';

@@ -3,7 +3,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { readSyncstorageConfig } from '../../../app/services/syncstorage/config.ts';
 import { deployPolicy } from '../../../cli/account-setup/deploy-policy.ts';
-import { type AssembledStack, keyOf, resourcesOf, stacksOf } from '../../../cli/assembly.ts';
+import { type AssembledStack, keyOf, resourcesOf, stacksOf } from '../../../cli/topology/assembly.ts';
 import { endpointName } from '../../../cli/topology/flows.ts';
 import { readTopology } from '../../../cli/topology/model.ts';
 import { createValueResolver } from '../../../cli/topology/values.ts';

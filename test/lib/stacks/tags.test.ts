@@ -1,7 +1,7 @@
 /** An environment's `tags` reach everything that can be tagged. */
 
 import { describe, expect, test } from '@jest/globals';
-import { type AssembledStack, readAssembly } from '../../../cli/assembly.ts';
+import { type AssembledStack, readAssembly } from '../../../cli/topology/assembly.ts';
 import { createReleases } from '../../../lib/stacks/releases.ts';
 import { environmentFaults } from '../../../regions/environments.ts';
 import type { Environment } from '../../../regions/schema.ts';

@@ -1,7 +1,7 @@
 /** Tests the placement of Cassandra nodes, and which quorums survive each kind of outage. */
 
 import { describe, expect, test } from '@jest/globals';
-import { asArray, asObject, stacksOf } from '../../../cli/assembly.ts';
+import { asArray, asObject, stacksOf } from '../../../cli/topology/assembly.ts';
 import { readCassandraNodes } from '../../../cli/topology/cassandra.ts';
 import type { ResolvedInstanceGroup } from '../../../cli/topology/instances.ts';
 import type { Topology } from '../../../cli/topology/model.ts';

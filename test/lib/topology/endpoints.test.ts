@@ -1,7 +1,7 @@
 /** Tests that instances have a network path to every AWS service that their IAM policies allow. */
 
 import { describe, expect, test } from '@jest/globals';
-import { keyOf, resourcesOf, stacksOf } from '../../../cli/assembly.ts';
+import { keyOf, resourcesOf, stacksOf } from '../../../cli/topology/assembly.ts';
 import { allowsPort } from '../../../cli/topology/flows.ts';
 import { type ResolvedInstanceGroup, roleOfProfile } from '../../../cli/topology/instances.ts';
 import type { Topology } from '../../../cli/topology/model.ts';

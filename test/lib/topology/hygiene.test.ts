@@ -8,7 +8,7 @@ import {
   resourcesOf,
   stacksOf,
   type TemplateValue,
-} from '../../../cli/assembly.ts';
+} from '../../../cli/topology/assembly.ts';
 import { readResourcePolicies, readRoles, type Statement } from '../../../cli/topology/roles.ts';
 import { createValueResolver } from '../../../cli/topology/values.ts';
 import recorded from '../../fixtures/regions/recorded-images.json' with { type: 'json' };

@@ -13,7 +13,7 @@ import { readLogRouterConfig } from '../../../app/services/log-router/config.ts'
 import { readSyncstorageConfig } from '../../../app/services/syncstorage/config.ts';
 import { readTokenserverConfig } from '../../../app/services/tokenserver/config.ts';
 import { readWebheadConfig } from '../../../app/services/webhead/config.ts';
-import { asArray, asObject, keyOf, type Properties, resourcesOf, stacksOf } from '../../../cli/assembly.ts';
+import { asArray, asObject, keyOf, type Properties, resourcesOf, stacksOf } from '../../../cli/topology/assembly.ts';
 import type { ResolvedInstanceGroup } from '../../../cli/topology/instances.ts';
 import { readTopology, type Topology } from '../../../cli/topology/model.ts';
 import { extractScript, readUserData } from '../../../cli/topology/user-data.ts';

@@ -1,7 +1,7 @@
 /** Tests network reachability, as determined by security groups and routes. */
 
 import { describe, expect, test } from '@jest/globals';
-import { stacksOf } from '../../../cli/assembly.ts';
+import { stacksOf } from '../../../cli/topology/assembly.ts';
 import { allowsPort, endpointName, type Flow, INTERNET, unusedRules } from '../../../cli/topology/flows.ts';
 import type { Topology } from '../../../cli/topology/model.ts';
 import { internetAccessOf } from '../../../cli/topology/network.ts';

@@ -3,7 +3,13 @@
  */
 
 import { describe, expect, test } from '@jest/globals';
-import { type AssembledStack, isRetained, resourcesOf, type StackResource, stacksOf } from '../../../cli/assembly.ts';
+import {
+  type AssembledStack,
+  isRetained,
+  resourcesOf,
+  type StackResource,
+  stacksOf,
+} from '../../../cli/topology/assembly.ts';
 import { sharedStacks } from '../../support/topology/assembly.ts';
 import { changedStacks, resourceIn } from '../../support/topology/changed.ts';
 

@@ -1,7 +1,7 @@
 /** Tests cross-region and internet routing, as determined by route tables, peering connections and subnets. */
 
 import { describe, expect, test } from '@jest/globals';
-import { keyOf, stacksOf } from '../../../cli/assembly.ts';
+import { keyOf, stacksOf } from '../../../cli/topology/assembly.ts';
 import { ANY_IPV4, covers } from '../../../cli/topology/cidr.ts';
 import type { Topology } from '../../../cli/topology/model.ts';
 import {

@@ -1,7 +1,7 @@
 /** Tests the list of stacks, their cross-stack references, and the scheduled teardown of temporary environments. */
 
 import { describe, expect, test } from '@jest/globals';
-import { type AssembledStack, stacksOf } from '../../../cli/assembly.ts';
+import { type AssembledStack, stacksOf } from '../../../cli/topology/assembly.ts';
 import { createValueResolver } from '../../../cli/topology/values.ts';
 import { sharedStacks } from '../../support/topology/assembly.ts';
 import { changedStacks } from '../../support/topology/changed.ts';

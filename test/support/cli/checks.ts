@@ -1,7 +1,7 @@
 /** Runs individual `picl-idp doctor` checks against test stacks. */
 
-import { type AssembledStack, readAssembly } from '../../../cli/assembly.ts';
 import type { Check, CheckContext, Finding } from '../../../cli/doctor/finding.ts';
+import { type AssembledStack, readAssembly } from '../../../cli/topology/assembly.ts';
 import { PROD } from '../../support/construct-stack.ts';
 import { type Build, writeAssembly } from './assembly.ts';
 

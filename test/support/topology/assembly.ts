@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { type AssembledStack, readAssembly, stacksOf } from '../../../cli/assembly.ts';
+import { type AssembledStack, readAssembly, stacksOf } from '../../../cli/topology/assembly.ts';
 import { readTopology, type Topology } from '../../../cli/topology/model.ts';
 
 /** Inputs of the cache key. `app/` defines the settings, and `cli/topology` runs the synthesis. */

@@ -1,6 +1,6 @@
 /** Derives from IAM policies which AWS service endpoints each instance calls. */
 
-import { keyOf } from '../../../cli/assembly.ts';
+import { keyOf } from '../../../cli/topology/assembly.ts';
 import type { ResolvedInstanceGroup } from '../../../cli/topology/instances.ts';
 import type { Topology } from '../../../cli/topology/model.ts';
 import type { IamRole, Statement } from '../../../cli/topology/roles.ts';

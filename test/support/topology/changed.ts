@@ -1,6 +1,6 @@
 /** Helpers that mutate templates, so that tests can show that their checks detect violations. */
 
-import type { AssembledStack, Template, TemplateValue } from '../../../cli/assembly.ts';
+import type { AssembledStack, Template, TemplateValue } from '../../../cli/topology/assembly.ts';
 import { readTopology, type Topology } from '../../../cli/topology/model.ts';
 import { extractScript } from '../../../cli/topology/user-data.ts';
 

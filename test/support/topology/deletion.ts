@@ -1,6 +1,6 @@
 /** Simulates an environment's nightly teardown, including imports that block a deletion. */
 
-import { type AssembledStack, asObject, resourcesOf } from '../../../cli/assembly.ts';
+import { type AssembledStack, asObject, resourcesOf } from '../../../cli/topology/assembly.ts';
 import type { StackReference } from './stack-graph.ts';
 
 const DAY_MINUTES = 1440;

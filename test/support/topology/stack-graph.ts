@@ -1,6 +1,12 @@
 /** Finds cross-stack references and dependency cycles. */
 
-import { type AssembledStack, asObject, exportsOf, objectsIn, type TemplateValue } from '../../../cli/assembly.ts';
+import {
+  type AssembledStack,
+  asObject,
+  exportsOf,
+  objectsIn,
+  type TemplateValue,
+} from '../../../cli/topology/assembly.ts';
 import type { Target, ValueResolver } from '../../../cli/topology/values.ts';
 
 export interface StackReference {

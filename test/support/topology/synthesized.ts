@@ -1,6 +1,6 @@
 /** Synthesizes a modified fixture environment. Use `sharedStacks` for the unmodified ones. */
 
-import { type AssembledStack, readAssembly, stacksOf } from '../../../cli/assembly.ts';
+import { type AssembledStack, readAssembly, stacksOf } from '../../../cli/topology/assembly.ts';
 import { createTopology } from '../../../lib/stacks/topology.ts';
 import { readEnvironments } from '../../../regions/environments.ts';
 import { type Changes, changedEnvironments } from '../../regions/changed-environments.ts';

@@ -2,7 +2,7 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
-import { stacksOf } from '../../../cli/assembly.ts';
+import { stacksOf } from '../../../cli/topology/assembly.ts';
 import { generateDocuments } from '../../../tools/docs/documents.ts';
 import { matrixRows } from '../../../tools/docs/flow-matrix-page.ts';
 import { projectStacks, sharedStacks, sharedTopology } from '../../support/topology/assembly.ts';

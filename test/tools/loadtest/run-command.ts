@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { runningCommands } from '../../../cli/processes.ts';
+import { runningCommands } from '../../../cli/project/processes.ts';
 import type { LoadTestResult } from '../../../tools/loadtest/result.ts';
 
 export const RUN_MS_MAX = 240_000;

@@ -1,7 +1,7 @@
 /** Tests the authorization of an instance's calls against its role and the VPC endpoint policy. */
 
 import { expect, test } from '@jest/globals';
-import type { Properties } from '../../../cli/assembly.ts';
+import type { Properties } from '../../../cli/topology/assembly.ts';
 import { createAuthorizer } from '../../../tools/rehearse/aws/authorizer.ts';
 import { parseAwsCall } from '../../../tools/rehearse/aws/call.ts';
 import type { EmulatedAccount } from '../../../tools/rehearse/types.ts';

@@ -28,7 +28,7 @@ import { PublishBatchCommand, SNSClient } from '@aws-sdk/client-sns';
 import { ReceiveMessageCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { GetCommandInvocationCommand, SendCommandCommand, SSMClient, StartSessionCommand } from '@aws-sdk/client-ssm';
 import { afterAll, beforeAll, beforeEach, describe, expect, jest, test } from '@jest/globals';
-import { physicalIds } from '../../../cli/deployed-stack.ts';
+import { physicalIds } from '../../../cli/aws/deployed-stack.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../tools/moto/moto.ts';
 import { createApiProxy } from '../../../tools/rehearse/aws/api-proxy.ts';
 import { createApiProxyDeps } from '../../../tools/rehearse/aws/aws.ts';

@@ -4,7 +4,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CloudFormation } from '@aws-sdk/client-cloudformation';
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
-import { readAssembly, type Template } from '../../../cli/assembly.ts';
+import { readAssembly, type Template } from '../../../cli/topology/assembly.ts';
 import { NOT_BAKED_RULE } from '../../../regions/baked-images.ts';
 import { MOTO_START_TIMEOUT_MS } from '../../../tools/moto/moto.ts';
 import { fixtureEnvironment } from '../../fixtures/environments.ts';

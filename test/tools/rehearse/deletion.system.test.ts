@@ -1,7 +1,7 @@
 /** Replays loadtest's scheduled nightly deletion against an emulated CloudFormation that protects exports in use. */
 
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { stacksOf } from '../../../cli/assembly.ts';
+import { stacksOf } from '../../../cli/topology/assembly.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../tools/moto/moto.ts';
 import { readInstances } from '../../../tools/rehearse/instances/instances.ts';
 import { createStacks, type RehearsedStacks } from '../../../tools/rehearse/stacks.ts';

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { accountAndRegionOf, stacksOf } from '../../../cli/assembly.ts';
+import { accountAndRegionOf, stacksOf } from '../../../cli/topology/assembly.ts';
 import { synthesizeWorkingTree } from '../../../cli/topology/synthesize-now.ts';
 import { MOTO_START_TIMEOUT_MS, startMoto } from '../../../tools/moto/moto.ts';
 import { deploy } from '../../../tools/trial/deploy.ts';

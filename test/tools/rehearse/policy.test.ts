@@ -1,7 +1,7 @@
 /** Tests the IAM policy evaluator against the rules of the IAM User Guide. */
 
 import { describe, expect, test } from '@jest/globals';
-import type { Properties } from '../../../cli/assembly.ts';
+import type { Properties } from '../../../cli/topology/assembly.ts';
 import { evaluateRequest, type RequiredPermission } from '../../../tools/rehearse/aws/policy.ts';
 import { access, administrator, arnOf, awsService, policiesIn } from '../../support/iam.ts';
 import { hardenedStacks } from '../../support/topology/assembly.ts';

@@ -2,7 +2,7 @@
 
 import { rmSync } from 'node:fs';
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
-import { readAssembly, stacksOf } from '../../../cli/assembly.ts';
+import { readAssembly, stacksOf } from '../../../cli/topology/assembly.ts';
 import { prepareImages } from '../../../tools/rehearse/images/images.ts';
 import { IMAGE_CACHE } from '../../../tools/rehearse/start.ts';
 import { until } from '../../support/until.ts';

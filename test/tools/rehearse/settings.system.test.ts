@@ -1,7 +1,7 @@
 /** Deploys each environment to moto and checks that every instance can reach the endpoints named in its settings. */
 
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { stacksOf } from '../../../cli/assembly.ts';
+import { stacksOf } from '../../../cli/topology/assembly.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../tools/moto/moto.ts';
 import { createDeployment, type Deployment, type ResourceFailure } from '../../../tools/trial/deploy.ts';
 import { fillMysqlSecrets, prepareAccount } from '../../../tools/trial/try-deploy.ts';

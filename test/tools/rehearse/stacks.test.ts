@@ -1,7 +1,7 @@
 /** Tests that a redeployment succeeds only if the stacks end up matching their templates. */
 
 import { expect, test } from '@jest/globals';
-import type { AssembledStack } from '../../../cli/assembly.ts';
+import type { AssembledStack } from '../../../cli/topology/assembly.ts';
 import { createStacks } from '../../../tools/rehearse/stacks.ts';
 import type { Deployment } from '../../../tools/trial/deploy.ts';
 

@@ -1,7 +1,7 @@
 /** Tests the detection of policy ARNs that point to nonexistent resources. */
 
 import { expect, test } from '@jest/globals';
-import type { Properties, TemplateValue } from '../../../cli/assembly.ts';
+import type { Properties, TemplateValue } from '../../../cli/topology/assembly.ts';
 import { findDanglingArns } from '../../../tools/trial/dangling-arns.ts';
 import { createResourceRegistry } from '../../../tools/trial/resource-registry.ts';
 import { stackWith } from '../../support/stack-with.ts';

@@ -1,7 +1,7 @@
 /** Tests dynamic references to Parameter Store and Secrets Manager. */
 
 import { expect, test } from '@jest/globals';
-import type { Properties } from '../../../cli/assembly.ts';
+import type { Properties } from '../../../cli/topology/assembly.ts';
 import { resolveDynamicReferences } from '../../../tools/trial/dynamic-references.ts';
 import type { ReadCall } from '../../../tools/trial/handlers/resource-handler.ts';
 

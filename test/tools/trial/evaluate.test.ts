@@ -1,7 +1,7 @@
 /** Tests the evaluation of CloudFormation intrinsic functions. */
 
 import { expect, test } from '@jest/globals';
-import type { TemplateValue } from '../../../cli/assembly.ts';
+import type { TemplateValue } from '../../../cli/topology/assembly.ts';
 import { evaluate, type Scope } from '../../../tools/trial/evaluate.ts';
 
 /** A stack with one VPC, in which the condition `IsProd` is false. */

@@ -1,7 +1,7 @@
 /** Checks that the resource handlers match the resource types in the templates. */
 
 import { expect, test } from '@jest/globals';
-import { resourcesOf } from '../../../cli/assembly.ts';
+import { resourcesOf } from '../../../cli/topology/assembly.ts';
 import { HANDLERS } from '../../../tools/trial/handlers/all.ts';
 import { hardenedStacks, sharedStacks } from '../../support/topology/assembly.ts';
 

@@ -1,7 +1,7 @@
 /** Tests the report of a trial deployment. */
 
 import { expect, test } from '@jest/globals';
-import type { Properties } from '../../../cli/assembly.ts';
+import type { Properties } from '../../../cli/topology/assembly.ts';
 import { reportJson, reportLines, type TrialResult, trialPassed } from '../../../tools/trial/report.ts';
 import { type Coverage, createResourceRegistry, type Difference } from '../../../tools/trial/resource-registry.ts';
 import { stackWith } from '../../support/stack-with.ts';

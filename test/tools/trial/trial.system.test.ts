@@ -1,7 +1,7 @@
 /** Deploys loadtest's templates to moto, and checks that invalid templates fail as they would on AWS. */
 
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { type AssembledStack, asArray, asObject, resourcesOf, stacksOf } from '../../../cli/assembly.ts';
+import { type AssembledStack, asArray, asObject, resourcesOf, stacksOf } from '../../../cli/topology/assembly.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../tools/moto/moto.ts';
 import { deploy } from '../../../tools/trial/deploy.ts';
 import { inspect } from '../../../tools/trial/inspect.ts';

@@ -1,6 +1,6 @@
 /** Renders load test results as one self-contained HTML page. */
 
-import '../../../cli/esbuild-without-thread.ts';
+import '../../../cli/release/esbuild-without-thread.ts';
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';

@@ -1,6 +1,6 @@
 /** What a load test needs to know about an environment whose services use Aurora MySQL. */
 
-import { readCluster, readGlobalDatabase } from '../../../cli/mysql/aurora/rds.ts';
+import { readCluster, readGlobalDatabase } from '../../../cli/aws/rds.ts';
 import { auroraClusterName } from '../../../lib/names.ts';
 import { primaryRegion, servingStore, twoRegionsOf } from '../../../regions/derived.ts';
 import type { Environment, Region } from '../../../regions/schema.ts';

@@ -6,7 +6,7 @@
 import { addNode } from '../../../app/cli/assignments/nodes.ts';
 import { SYNC_SERVICE } from '../../../app/domain/assignments/services.ts';
 import { HOUR_MS } from '../../../app/platform/durations.ts';
-import { requireAccount } from '../../../cli/account.ts';
+import { requireAccount } from '../../../cli/aws/account.ts';
 import { reachDbwriters } from '../../../cli/remote/dbwriters.ts';
 import { accountsUrl, internalName, secretReference, tokensUrl } from '../../../lib/names.ts';
 import { INBOX_PORT } from '../../../lib/ports.ts';

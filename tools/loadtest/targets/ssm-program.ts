@@ -5,8 +5,8 @@
 import { randomBytes } from 'node:crypto';
 import { StringDecoder } from 'node:string_decoder';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { runCommand } from '../../../cli/run-command.ts';
-import { systemClock } from '../../../cli/this-process.ts';
+import { runCommand } from '../../../cli/aws/run-command.ts';
+import { systemClock } from '../../../cli/project/this-process.ts';
 import { retry } from '../../waiting.ts';
 import type { Program, RunContext } from './target.ts';
 

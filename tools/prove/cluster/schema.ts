@@ -5,7 +5,7 @@ import { cassandraLoginSchema } from '../../../app/cassandra/admin/logins.ts';
 import { readJsonSecret } from '../../../app/platform/secrets.ts';
 import { awaitAgreement } from '../../../app/storage/cassandra/schema-agreement.ts';
 import { secretFile } from '../../../cli/keys/file-store.ts';
-import { systemClock } from '../../../cli/this-process.ts';
+import { systemClock } from '../../../cli/project/this-process.ts';
 import type { TestClusterDescription } from './plan.ts';
 
 /**

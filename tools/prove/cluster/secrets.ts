@@ -2,8 +2,8 @@
 
 import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { fillSecrets, generateSecretValue } from '../../../cli/aws/secrets/fill.ts';
 import { openFileStore, secretFile } from '../../../cli/keys/file-store.ts';
-import { fillSecrets, generateSecretValue } from '../../../cli/keys/fill.ts';
 import { CLUSTER_FILE_ENVIRONMENT, clusterSecrets } from '../../../cli/keys/target.ts';
 import { allRegions, type TestClusterDescription } from './plan.ts';
 

@@ -15,7 +15,7 @@ import { JOIN_MODES } from '../../../app/cassandra/node/configuration/joining.ts
 import { ringFileTarget } from '../../../cli/cassandra/cluster/ring-file.ts';
 import { readAllLogins } from '../../../cli/cassandra/cluster/target.ts';
 import { fetchCassandra } from '../../../cli/cassandra/jars.ts';
-import { processLabel, systemClock } from '../../../cli/this-process.ts';
+import { processLabel, systemClock } from '../../../cli/project/this-process.ts';
 import { type ClusterNetwork, createNetwork } from './network.ts';
 import { createNodeProcesses, type NodeProcesses, type NodeStatus } from './node-processes.ts';
 import { ACCOUNTS_HOST, allRegions, planRegions, type TestClusterDescription, type TestNode } from './plan.ts';

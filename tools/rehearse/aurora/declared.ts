@@ -1,6 +1,6 @@
 /** Reads the Aurora clusters, their endpoints and their network interfaces from the deployed templates. */
 
-import { asArray, asObject } from '../../../cli/assembly.ts';
+import { asArray, asObject } from '../../../cli/topology/assembly.ts';
 import type { CreatedResource, ResourceRegistry } from '../../trial/resource-registry.ts';
 import { allocateInterface } from '../load-balancers/links.ts';
 import { addressAt } from '../network/aws-addresses.ts';

@@ -1,6 +1,6 @@
 /** Makes an environment's MySQL logins trust the emulated servers. */
 
-import { tagOf } from '../../../cli/assembly.ts';
+import { tagOf } from '../../../cli/topology/assembly.ts';
 import type { EmulatedAccount } from '../types.ts';
 
 /** `keys init` stores the real RDS roots in the logins, and no emulated server can have a certificate from those. */

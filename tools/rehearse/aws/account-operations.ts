@@ -3,7 +3,7 @@
  * AWS API mock, either lacks them or returns data that does not match the environment's account.
  */
 
-import { asArray, asObject, type TemplateValue } from '../../../cli/assembly.ts';
+import { asArray, asObject, type TemplateValue } from '../../../cli/topology/assembly.ts';
 import { REGIONS } from '../../../regions/aws-facts.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import type { EmulatedAccount } from '../types.ts';

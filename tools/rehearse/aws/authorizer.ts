@@ -3,7 +3,7 @@
  * instance's role and its boundary, the secret's policy, and the policy of the VPC endpoint that the call went through.
  */
 
-import { asArray, asObject, type TemplateValue } from '../../../cli/assembly.ts';
+import { asArray, asObject, type TemplateValue } from '../../../cli/topology/assembly.ts';
 import { valueAtPath } from '../../trial/handlers/resource-handler.ts';
 import type { EmulatedAccount, RunningInstance } from '../types.ts';
 import type { AwsCall } from './call.ts';

@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { parseStackName, type Template } from '../../../cli/assembly.ts';
+import { parseStackName, type Template } from '../../../cli/topology/assembly.ts';
 import { NOT_BAKED_RULE } from '../../../regions/baked-images.ts';
 import { valueAtPath } from '../../trial/handlers/resource-handler.ts';
 import { cachedReader } from '../../trial/resource-context.ts';

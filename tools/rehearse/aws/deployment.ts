@@ -3,7 +3,7 @@
  * tracked separately, in `ResourceRegistry`.
  */
 
-import type { AssembledStack } from '../../../cli/assembly.ts';
+import type { AssembledStack } from '../../../cli/topology/assembly.ts';
 import type { ResourceEvent } from '../../trial/removal.ts';
 
 export interface StackEvent extends ResourceEvent {

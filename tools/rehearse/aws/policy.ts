@@ -3,7 +3,7 @@
  * depends on an unsupported operator, or on a condition key that the request does not define, is an error.
  */
 
-import { asArray, asObject, type Properties, type TemplateValue } from '../../../cli/assembly.ts';
+import { asArray, asObject, type Properties, type TemplateValue } from '../../../cli/topology/assembly.ts';
 import { type ConditionContext, evaluateCondition, matchesWildcard, substituteVariables } from './conditions.ts';
 
 export type Statements = readonly Properties[];

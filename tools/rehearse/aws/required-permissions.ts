@@ -3,7 +3,7 @@
  * Reference.
  */
 
-import { asObject } from '../../../cli/assembly.ts';
+import { asObject } from '../../../cli/topology/assembly.ts';
 import type { ResourceRegistry } from '../../trial/resource-registry.ts';
 import { type AwsCall, stringListParameter, stringParameter } from './call.ts';
 import type { RequiredPermission } from './policy.ts';

@@ -4,7 +4,7 @@
  */
 
 import { randomUUID } from 'node:crypto';
-import { asArray, asObject, type TemplateValue } from '../../../cli/assembly.ts';
+import { asArray, asObject, type TemplateValue } from '../../../cli/topology/assembly.ts';
 import { valueAtPath } from '../../trial/handlers/resource-handler.ts';
 import type { CommandResult, EmulatedAccount, InstanceManager, RunningInstance } from '../types.ts';
 import type { Operations } from './api-proxy.ts';

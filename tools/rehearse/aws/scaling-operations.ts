@@ -3,7 +3,7 @@
  * AWS), because moto (the AWS API mock) lacks them.
  */
 
-import { asArray, asObject } from '../../../cli/assembly.ts';
+import { asArray, asObject } from '../../../cli/topology/assembly.ts';
 import { valueAtPath } from '../../trial/handlers/resource-handler.ts';
 import { readGroups } from '../instances/auto-scaling.ts';
 import type { Refresh, Refreshes } from '../refresh/refresh.ts';

@@ -3,7 +3,7 @@
  * local emulation of AWS).
  */
 
-import { asArray, asObject, type Properties } from '../../../cli/assembly.ts';
+import { asArray, asObject, type Properties } from '../../../cli/topology/assembly.ts';
 import type { ResourceRegistry } from '../../trial/resource-registry.ts';
 import { readAuroraClusters } from '../aurora/declared.ts';
 import { type LoadBalancer, readLoadBalancers } from '../load-balancers/declared.ts';

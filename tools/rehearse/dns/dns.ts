@@ -3,7 +3,7 @@
  * VPCs and the internet.
  */
 
-import { asArray, asObject } from '../../../cli/assembly.ts';
+import { asArray, asObject } from '../../../cli/topology/assembly.ts';
 import { covers } from '../../../cli/topology/cidr.ts';
 import type { Moto } from '../../moto/moto.ts';
 import type { LoadBalancer } from '../load-balancers/declared.ts';

@@ -5,7 +5,7 @@
 
 import { request as requestPlain } from 'node:http';
 import { request as requestSecure } from 'node:https';
-import { asArray, asObject, type Properties } from '../../../cli/assembly.ts';
+import { asArray, asObject, type Properties } from '../../../cli/topology/assembly.ts';
 import type { Moto } from '../../moto/moto.ts';
 import { HEALTH_CHECK_SPEEDUP } from '../load-balancers/haproxy-config.ts';
 

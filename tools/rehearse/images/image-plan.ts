@@ -13,7 +13,7 @@ import {
   resourcesOf,
   type StackResource,
   type TemplateValue,
-} from '../../../cli/assembly.ts';
+} from '../../../cli/topology/assembly.ts';
 
 /** A supported Image Builder action. */
 export type Action =

@@ -4,7 +4,7 @@
  */
 
 import { resolve } from 'node:path';
-import type { AssembledStack } from '../../../cli/assembly.ts';
+import type { AssembledStack } from '../../../cli/topology/assembly.ts';
 import { buildImage, imageHash } from './build-image.ts';
 import { readHostSettings } from './host-settings.ts';
 import { cachedRootPath, touchCacheEntry, withBuildLock } from './image-cache.ts';

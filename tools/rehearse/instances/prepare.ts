@@ -5,8 +5,8 @@
 
 import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
-import { asArray, asObject } from '../../../cli/assembly.ts';
-import { AMI_PARAMETER_PREFIX } from '../../../cli/instance-groups.ts';
+import { asArray, asObject } from '../../../cli/topology/assembly.ts';
+import { AMI_PARAMETER_PREFIX } from '../../../cli/topology/instance-groups.ts';
 import type { Moto } from '../../moto/moto.ts';
 import { cachedReader } from '../../trial/resource-context.ts';
 import type { EmulatedAccount, Network } from '../types.ts';

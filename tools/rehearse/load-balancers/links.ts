@@ -3,7 +3,7 @@
  */
 
 import { createHash } from 'node:crypto';
-import { asArray, asObject } from '../../../cli/assembly.ts';
+import { asArray, asObject } from '../../../cli/topology/assembly.ts';
 import { covers, prefixLength } from '../../../cli/topology/cidr.ts';
 import type { CreatedResource, ResourceRegistry } from '../../trial/resource-registry.ts';
 import { addressAt, awsAddresses } from '../network/aws-addresses.ts';

@@ -4,7 +4,7 @@
  */
 
 import { join } from 'node:path';
-import { asArray, asObject } from '../../../cli/assembly.ts';
+import { asArray, asObject } from '../../../cli/topology/assembly.ts';
 import { covers } from '../../../cli/topology/cidr.ts';
 import type { Moto } from '../../moto/moto.ts';
 import { readInstances } from '../instances/instances.ts';

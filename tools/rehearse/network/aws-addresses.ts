@@ -1,6 +1,6 @@
 /** Assigns private IP addresses to interface endpoints and NAT gateways in a rehearsal (the local emulation of AWS). */
 
-import { asArray, asObject } from '../../../cli/assembly.ts';
+import { asArray, asObject } from '../../../cli/topology/assembly.ts';
 import { covers, prefixLength } from '../../../cli/topology/cidr.ts';
 import type { ResourceRegistry } from '../../trial/resource-registry.ts';
 

@@ -3,7 +3,7 @@
  * (the local emulation of AWS).
  */
 
-import { asArray, asObject, type Properties, type TemplateValue } from '../../../cli/assembly.ts';
+import { asArray, asObject, type Properties, type TemplateValue } from '../../../cli/topology/assembly.ts';
 import type { CreatedResource, ResourceRegistry } from '../../trial/resource-registry.ts';
 
 export type RouteTarget =

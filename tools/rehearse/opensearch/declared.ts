@@ -3,7 +3,7 @@
  * AWS).
  */
 
-import { asArray, asObject } from '../../../cli/assembly.ts';
+import { asArray, asObject } from '../../../cli/topology/assembly.ts';
 import type { CreatedResource, ResourceRegistry } from '../../trial/resource-registry.ts';
 import { allocateInterface } from '../load-balancers/links.ts';
 import type { NetworkInterface } from '../types.ts';

@@ -2,7 +2,7 @@
 
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { asObject } from '../../../cli/assembly.ts';
+import { asObject } from '../../../cli/topology/assembly.ts';
 import { startOpenSearch } from '../../opensearch/server.ts';
 import type { CreatedResource, ResourceRegistry } from '../../trial/resource-registry.ts';
 import { certificateNames, readableName } from '../load-balancers/declared.ts';

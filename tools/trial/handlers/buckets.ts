@@ -5,7 +5,7 @@
  * `writeOnly` properties are compared only if `read` returns them. `taken` lists the names already in use.
  */
 
-import { asArray, asObject, type Properties } from '../../../cli/assembly.ts';
+import { asArray, asObject, type Properties } from '../../../cli/topology/assembly.ts';
 import { type ReadCall, type ResourceHandlers, toJsonString, withStackTags } from './resource-handler.ts';
 
 export const BUCKET_HANDLERS: ResourceHandlers = {

@@ -5,7 +5,7 @@
  * `writeOnly` properties are compared only if `read` returns them.
  */
 
-import { asArray, asObject, type TemplateValue } from '../../../cli/assembly.ts';
+import { asArray, asObject, type TemplateValue } from '../../../cli/topology/assembly.ts';
 import { ec2Tags } from './network.ts';
 import {
   callForResource,

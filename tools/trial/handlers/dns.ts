@@ -5,7 +5,7 @@
  * `writeOnly` properties are compared only if `read` returns them.
  */
 
-import { asArray, asObject, type Properties, type TemplateValue } from '../../../cli/assembly.ts';
+import { asArray, asObject, type Properties, type TemplateValue } from '../../../cli/topology/assembly.ts';
 import { callForResource, findInList, type ResourceHandlers, valueAtPath, withStackTags } from './resource-handler.ts';
 
 export const DNS_HANDLERS: ResourceHandlers = {

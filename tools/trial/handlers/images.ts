@@ -4,7 +4,7 @@
  * registers an empty AMI under the SSM parameter that launch templates use.
  */
 
-import { asArray, asObject, type Properties, type TemplateValue } from '../../../cli/assembly.ts';
+import { asArray, asObject, type Properties, type TemplateValue } from '../../../cli/topology/assembly.ts';
 import {
   type CreateResult,
   type ResourceContext,

@@ -6,7 +6,7 @@
  */
 
 import { createHash } from 'node:crypto';
-import { asArray, asObject, type Properties } from '../../../cli/assembly.ts';
+import { asArray, asObject, type Properties } from '../../../cli/topology/assembly.ts';
 import {
   callForResource,
   findInList,

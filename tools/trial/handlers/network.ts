@@ -5,7 +5,7 @@
  * `writeOnly` properties are compared only if `read` returns them.
  */
 
-import { asArray, asObject, type Properties } from '../../../cli/assembly.ts';
+import { asArray, asObject, type Properties } from '../../../cli/topology/assembly.ts';
 import {
   callForResource,
   findInList,

@@ -6,7 +6,7 @@
  * operations that moto lacks, `context.check` only validates the parameters.
  */
 
-import { asArray, asObject, type Properties } from '../../../cli/assembly.ts';
+import { asArray, asObject, type Properties } from '../../../cli/topology/assembly.ts';
 import {
   callForResource,
   findInList,

@@ -1,6 +1,6 @@
 /** Resource handlers for Aurora in `npm run trial`. `resource-handler.ts` describes their fields. */
 
-import { asArray, asObject } from '../../../cli/assembly.ts';
+import { asArray, asObject } from '../../../cli/topology/assembly.ts';
 import {
   callForResource,
   type ResourceHandlers,

@@ -3,7 +3,7 @@
  * API mock), and helpers for implementing it.
  */
 
-import { asArray, asObject, type Properties, type TemplateValue } from '../../../cli/assembly.ts';
+import { asArray, asObject, type Properties, type TemplateValue } from '../../../cli/topology/assembly.ts';
 import type { ResourceRegistry } from '../resource-registry.ts';
 
 /** The stack and region of the resource being created, with a client for AWS calls. */

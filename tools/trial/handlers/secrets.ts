@@ -5,7 +5,7 @@
  * `writeOnly` properties are compared only if `read` returns them.
  */
 
-import { asObject } from '../../../cli/assembly.ts';
+import { asObject } from '../../../cli/topology/assembly.ts';
 import {
   callForResource,
   type ResourceHandlers,

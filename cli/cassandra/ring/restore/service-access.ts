@@ -14,7 +14,7 @@ import { ClusterRefused, waitForCondition } from '../../../../app/platform/wait-
 import { enableSecurity } from '../../../../app/storage/cassandra/security-gate.ts';
 import { openJournal } from '../../../../app/storage/journal/journal.ts';
 import { type ReplayOutcome, replayEntry } from '../../../../app/storage/journal/replay.ts';
-import { processLabel } from '../../../this-process.ts';
+import { processLabel } from '../../../project/this-process.ts';
 import { type ClusterTarget, readAllLogins } from '../../cluster/target.ts';
 import type { ClusterContext } from '../operation.ts';
 import { repairAll } from '../repair/steps.ts';

@@ -9,8 +9,8 @@ import {
   serialMajority,
   systemReplication,
 } from '../../../../app/cassandra/admin/cluster-plan.ts';
-import { resourcesOf, stacksOf, tagOf } from '../../../../cli/assembly.ts';
 import { createClusterTarget } from '../../../../cli/cassandra/cluster/environment-target.ts';
+import { resourcesOf, stacksOf, tagOf } from '../../../../cli/topology/assembly.ts';
 import { smallEnvironment } from '../../../support/cli/environment.ts';
 import { DEV, LOADTEST, PROD } from '../../../support/construct-stack.ts';
 import { sharedStacks } from '../../../support/topology/assembly.ts';

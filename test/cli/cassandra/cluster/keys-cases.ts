@@ -10,7 +10,7 @@ import { createNodeCertificate } from '../../../../app/platform/certificates/cer
 import { DAY_MS } from '../../../../app/platform/durations.ts';
 import { createLogger } from '../../../../app/platform/log.ts';
 import { type CassandraDriver, connectDriver } from '../../../../app/storage/cassandra/driver.ts';
-import { caSecretSchema } from '../../../../cli/keys/ca-secret.ts';
+import { caSecretSchema } from '../../../../cli/aws/secrets/ca-secret.ts';
 import { openFileStore } from '../../../../cli/keys/file-store.ts';
 import { clusterSecrets } from '../../../../cli/keys/target.ts';
 import type { TestNode } from '../../../../tools/prove/cluster/plan.ts';

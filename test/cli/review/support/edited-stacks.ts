@@ -1,7 +1,7 @@
 /** Changes a fixture environment's templates without another synthesis. */
 
-import { type AssembledStack, stacksOf } from '../../../../cli/assembly.ts';
 import type { BeforeAfter } from '../../../../cli/guard/before-after.ts';
+import { type AssembledStack, stacksOf } from '../../../../cli/topology/assembly.ts';
 import { mysqltest } from '../../../fixtures/regions/mysqltest.ts';
 import { sharedStacks, stackNamed } from '../../../support/topology/assembly.ts';
 import { stacksAfter } from '../../../support/topology/synthesized.ts';

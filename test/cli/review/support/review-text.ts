@@ -1,11 +1,11 @@
 /** Helpers that render a review of two sets of stacks and split it into sections. */
 
-import type { AssembledStack } from '../../../../cli/assembly.ts';
 import type { AcceptedChanges } from '../../../../cli/guard/accepted.ts';
 import { compareStacks } from '../../../../cli/guard/compare.ts';
 import { reviewMarkdown } from '../../../../cli/review/markdown.ts';
 import { reviewChange } from '../../../../cli/review/review.ts';
 import type { SourceChanges } from '../../../../cli/review/sources.ts';
+import type { AssembledStack } from '../../../../cli/topology/assembly.ts';
 
 export const BASE = '453fd66f0a1b2c3d4e5f60718293a4b5c6d7e8f9';
 export const ONE_FILE = { files: 1, packages: [] };

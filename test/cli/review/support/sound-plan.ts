@@ -1,11 +1,11 @@
 /** Replays a deploy plan on a set of stacks, and checks what must hold for every plan. */
 
 import { expect } from '@jest/globals';
-import type { AssembledStack } from '../../../../cli/assembly.ts';
 import { isSameStack } from '../../../../cli/guard/before-after.ts';
 import { compareStacks } from '../../../../cli/guard/compare.ts';
 import { type References, readReferences } from '../../../../cli/guard/stack-references.ts';
 import { deploySteps } from '../../../../cli/review/deploy-steps.ts';
+import type { AssembledStack } from '../../../../cli/topology/assembly.ts';
 import { BASE, NO_SOURCES } from './review-text.ts';
 
 type Stacks = readonly AssembledStack[];

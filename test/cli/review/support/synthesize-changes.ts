@@ -7,7 +7,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { App } from 'aws-cdk-lib';
-import { type AssembledStack, readAssembly, stacksOf } from '../../../../cli/assembly.ts';
+import { type AssembledStack, readAssembly, stacksOf } from '../../../../cli/topology/assembly.ts';
 import { createTopology } from '../../../../lib/stacks/topology.ts';
 import { readEnvironments } from '../../../../regions/environments.ts';
 import { changedEnvironments } from '../../../regions/changed-environments.ts';

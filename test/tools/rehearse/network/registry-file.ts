@@ -1,7 +1,7 @@
 /** Serializes a resource registry, so that a program in a sandbox can use resources deployed outside it. */
 
 import { readFileSync, writeFileSync } from 'node:fs';
-import type { AssembledStack } from '../../../../cli/assembly.ts';
+import type { AssembledStack } from '../../../../cli/topology/assembly.ts';
 import {
   type CreatedResource,
   createResourceRegistry,

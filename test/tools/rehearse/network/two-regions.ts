@@ -1,6 +1,6 @@
 /** A registry fixture with two small peered VPCs. */
 
-import type { Properties } from '../../../../cli/assembly.ts';
+import type { Properties } from '../../../../cli/topology/assembly.ts';
 import { createResourceRegistry, type WritableRegistry } from '../../../../tools/trial/resource-registry.ts';
 import { registryWith } from '../support/aws-fixtures.ts';
 

@@ -1,6 +1,6 @@
 /** Fixtures for the AWS emulation tests: one instance with its role and VPC. */
 
-import type { AssembledStack, Properties } from '../../../../cli/assembly.ts';
+import type { AssembledStack, Properties } from '../../../../cli/topology/assembly.ts';
 import type { InstanceManager, NetworkInterface, RunningInstance } from '../../../../tools/rehearse/types.ts';
 import { createResourceRegistry, type WritableRegistry } from '../../../../tools/trial/resource-registry.ts';
 

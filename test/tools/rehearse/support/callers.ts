@@ -3,7 +3,7 @@
  * calls from.
  */
 
-import { asArray, asObject, type Properties } from '../../../../cli/assembly.ts';
+import { asArray, asObject, type Properties } from '../../../../cli/topology/assembly.ts';
 import { readUserData } from '../../../../cli/topology/user-data.ts';
 import { addressAt } from '../../../../tools/rehearse/network/aws-addresses.ts';
 import type { ResourceRegistry } from '../../../../tools/trial/resource-registry.ts';

@@ -4,7 +4,7 @@
  */
 
 import { execFile } from 'node:child_process';
-import { stacksOf } from '../../../../cli/assembly.ts';
+import { stacksOf } from '../../../../cli/topology/assembly.ts';
 import { startMoto } from '../../../../tools/moto/moto.ts';
 import { startAwsEndpoints } from '../../../../tools/rehearse/aws/aws.ts';
 import { createRehearsalCa } from '../../../../tools/rehearse/ca.ts';

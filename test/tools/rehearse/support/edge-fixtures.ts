@@ -3,7 +3,7 @@
  * latency-routed name.
  */
 
-import type { AssembledStack, Properties } from '../../../../cli/assembly.ts';
+import type { AssembledStack, Properties } from '../../../../cli/topology/assembly.ts';
 import { createResourceRegistry, type WritableRegistry } from '../../../../tools/trial/resource-registry.ts';
 
 export const EAST = 'us-east-1';

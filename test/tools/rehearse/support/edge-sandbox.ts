@@ -10,7 +10,7 @@ import { writeFileSync } from 'node:fs';
 import { get } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { setTimeout as wait } from 'node:timers/promises';
-import { stacksOf } from '../../../../cli/assembly.ts';
+import { stacksOf } from '../../../../cli/topology/assembly.ts';
 import { startMoto } from '../../../../tools/moto/moto.ts';
 import { createRehearsalCa } from '../../../../tools/rehearse/ca.ts';
 import { startDns } from '../../../../tools/rehearse/dns/dns.ts';

@@ -1,6 +1,6 @@
 /** Builds a stack with one Image Builder image from documents that a test supplies. */
 
-import type { AssembledStack, TemplateValue } from '../../../../cli/assembly.ts';
+import type { AssembledStack, TemplateValue } from '../../../../cli/topology/assembly.ts';
 
 export interface Document {
   readonly name: string;

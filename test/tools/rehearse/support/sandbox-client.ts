@@ -2,7 +2,7 @@
 
 import { execFileSync, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { readAssembly, stacksOf } from '../../../../cli/assembly.ts';
+import { readAssembly, stacksOf } from '../../../../cli/topology/assembly.ts';
 import { prepareImages } from '../../../../tools/rehearse/images/images.ts';
 import type { SmallSandbox } from './small-sandbox.ts';
 

@@ -3,7 +3,7 @@
  * address.
  */
 
-import type { AssembledStack, Properties, Resource } from '../../../../cli/assembly.ts';
+import type { AssembledStack, Properties, Resource } from '../../../../cli/topology/assembly.ts';
 import { INTERNET } from '../../../../tools/rehearse/types.ts';
 
 export const REGION = 'us-east-1';

@@ -1,0 +1,177 @@
+/**
+ * Forwards a local port to an internal host, through an SSM session on an instance that has network access to
+ * that host.
+ */
+
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { connect, type Socket } from 'node:net';
+import { delimiter, join } from 'node:path';
+import { setTimeout as wait } from 'node:timers/promises';
+import { findPorts } from '../../app/box/ports.ts';
+import { timeoutOptions, wrapAwsError } from '../../app/platform/aws.ts';
+import { HTTPS_PORT } from '../../lib/ports.ts';
+
+const OPEN_TIMEOUT_MS = 60_000;
+const POLL_MS = 200;
+/** By default, Session Manager ends a session after 20 idle minutes. */
+const KEEP_ALIVE_MS = 240_000;
+const OUTPUT_CHARACTERS_MAX = 500;
+/** AWS's Session Manager plugin, which the AWS CLI also uses. */
+const PLUGIN = 'session-manager-plugin';
+/** The plugin reads the session token from this variable, which keeps it out of process listings. */
+const TOKEN_VARIABLE = 'AWS_SSM_START_SESSION_RESPONSE';
+/**
+ * Runs the plugin until its standard input closes, which also happens if this process is killed. The plugin's process
+ * group then gets SIGINT, and SIGKILL within five seconds.
+ */
+const SUPERVISOR = `exec 3<&0
+(trap '' INT; read -r line <&3; kill -INT 0; for i in 1 2 3 4 5; do kill -0 $$ && sleep 1; done; kill -KILL 0) >/dev/null 2>&1 &
+exec "$0" "$@" </dev/null 3<&-`;
+
+export class PluginMissing extends Error {
+  override readonly name = 'PluginMissing';
+}
+
+/** @throws PluginMissing if the plugin is not on the PATH. */
+export function requireSessionPlugin(): void {
+  if (process.env['PATH']?.split(delimiter).some((folder) => existsSync(join(folder, PLUGIN)))) return;
+  throw new PluginMissing(
+    `${PLUGIN} must be installed (the Session Manager plugin for the AWS CLI): it is not on the PATH`,
+  );
+}
+
+/** The `close` functions of the open sessions. */
+const openSessions = new Set<() => Promise<void>>();
+
+function closeSessions(): void {
+  for (const close of openSessions) void close();
+}
+
+/** A session does not keep the process alive, and ends with it. */
+export interface PortSession {
+  /** The local end of the tunnel. */
+  readonly port: number;
+  isOpen(): boolean;
+  close(): Promise<void>;
+}
+
+interface PortSessionOptions {
+  readonly region: string;
+  readonly instanceId: string;
+  /** The instance's role, for error messages. */
+  readonly via: string;
+  readonly host: string;
+  /** @default 443 */
+  readonly remotePort?: number;
+}
+
+/** @throws Error when the session does not open */
+export async function openPortSession({
+  region,
+  instanceId,
+  via: instanceRole,
+  host,
+  remotePort = HTTPS_PORT,
+}: PortSessionOptions): Promise<PortSession> {
+  requireSessionPlugin();
+  // Pick a free local port.
+  const { near: port } = await findPorts({ near: 0 });
+  const { default: sdk } = await import('@aws-sdk/client-ssm');
+  const client = new sdk.SSMClient({ region });
+  const request = {
+    Target: instanceId,
+    DocumentName: 'AWS-StartPortForwardingSessionToRemoteHost',
+    Parameters: {
+      host: [host],
+      portNumber: [String(remotePort)],
+      localPortNumber: [String(port)],
+    },
+  };
+  const { SessionId, TokenValue, StreamUrl } = await client
+    .send(new sdk.StartSessionCommand(request), timeoutOptions())
+    .catch((cause: unknown) => {
+      throw wrapAwsError(`no session opens on the ${instanceRole} ${instanceId}`, cause);
+    });
+  const { AWS_PROFILE: profile = '' } = process.env;
+  const plugin = spawn(
+    '/bin/sh',
+    [
+      '-c',
+      SUPERVISOR,
+      PLUGIN,
+      TOKEN_VARIABLE,
+      region,
+      'StartSession',
+      profile,
+      JSON.stringify(request),
+      `https://ssm.${region}.amazonaws.com`,
+    ],
+    {
+      env: { ...process.env, [TOKEN_VARIABLE]: JSON.stringify({ SessionId, TokenValue, StreamUrl }) },
+      // Ctrl-C must not reach the plugin, because a command may still need the session to release its lock.
+      detached: true,
+    },
+  );
+  const keepAlive = setInterval(() => acceptsConnections(port), KEEP_ALIVE_MS).unref();
+  const close = async () => {
+    if (!openSessions.delete(close)) return;
+    clearInterval(keepAlive);
+    await stopPlugin(plugin);
+    // A failure is ignored, because AWS terminates an abandoned session after its idle timeout.
+    await client.send(new sdk.TerminateSessionCommand({ SessionId }), timeoutOptions()).catch(() => undefined);
+    client.destroy();
+  };
+  openSessions.add(close);
+  process.off('beforeExit', closeSessions).on('beforeExit', closeSessions);
+  try {
+    await waitUntilOpen(plugin, port, instanceRole);
+  } catch (error) {
+    await close();
+    throw error;
+  }
+  plugin.unref();
+  for (const pipe of plugin.stdio) (pipe as Socket).unref();
+  return { port, close, isOpen: () => openSessions.has(close) && isRunning(plugin) };
+}
+
+/** @throws Error with the session's output if it exits or times out. */
+async function waitUntilOpen(plugin: ChildProcess, port: number, instanceRole: string): Promise<void> {
+  let pluginOutput = '';
+  for (const stream of [plugin.stdout, plugin.stderr]) {
+    stream?.setEncoding('utf8').on('data', (text: string) => {
+      pluginOutput = (pluginOutput + text).slice(-OUTPUT_CHARACTERS_MAX);
+    });
+  }
+  await once(plugin, 'spawn');
+  const deadline = Date.now() + OPEN_TIMEOUT_MS;
+  while (!(await acceptsConnections(port))) {
+    if (!isRunning(plugin) || Date.now() > deadline) {
+      throw new Error(`cannot open an SSM session through a ${instanceRole}: ${pluginOutput.trim()}`);
+    }
+    await wait(POLL_MS);
+  }
+}
+
+function acceptsConnections(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect(port, '127.0.0.1');
+    const finish = (isOpen: boolean) => {
+      socket.destroy();
+      resolve(isOpen);
+    };
+    socket.once('connect', () => finish(true)).once('error', () => finish(false));
+  });
+}
+
+function isRunning({ pid, exitCode, signalCode }: ChildProcess): boolean {
+  return pid !== undefined && exitCode === null && signalCode === null;
+}
+
+async function stopPlugin(plugin: ChildProcess): Promise<void> {
+  if (!isRunning(plugin)) return;
+  plugin.ref();
+  plugin.stdin?.destroy();
+  await once(plugin, 'exit');
+}

@@ -1,0 +1,170 @@
+/**
+ * Looks up the default settings and Cassandra migrations of the release (the application build) in each AMI.
+ * `npm run review` needs these facts, and templates do not show them.
+ * For a prebuilt AMI, `regions/recorded-images.json` identifies the release, and the release's record (a JSON file in
+ * the repository) has the facts. Any other AMI is yet to be built, so its facts come from the source code.
+ */
+
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { CASSANDRA } from '../../lib/image/pins.ts';
+import { RELEASE_OF_SOURCES } from '../../lib/machine/readable-settings.ts';
+import { defaultsOf } from '../../lib/machine/select-settings.ts';
+import { isPlaceholderImage } from '../../regions/baked-images.ts';
+import { RELEASES_FOLDER, releaseIn } from '../../regions/releases.ts';
+import type { RecordedImages, RecordedRelease } from '../../regions/schema.ts';
+import type { BeforeAfter } from '../guard/before-after.ts';
+import { tryGit } from '../project/git.ts';
+import { RECORDED_IMAGES_FILE, SETTINGS_SNAPSHOT } from '../project/recorded-images.ts';
+import { releaseSnapshotAt } from '../project/release-snapshot.ts';
+import type { AssembledStack } from '../topology/assembly.ts';
+import type { Topology } from '../topology/model.ts';
+import { imagesIn } from './images.ts';
+
+/** The known facts about a release. A field is missing if the commit did not record it. */
+export interface KnownRelease {
+  readonly settings?: RecordedRelease['settings'];
+  readonly migrations?: readonly string[] | undefined;
+  readonly cassandraVersion?: string | undefined;
+}
+/** Looks up the release in an AMI. */
+export type ReleaseLookup = (imageId: string) => KnownRelease;
+
+export interface ReleasesBeforeAfter {
+  readonly before: ReleaseLookup;
+  readonly after: ReleaseLookup;
+}
+
+const MIGRATIONS_FOLDER = 'app/storage/cassandra/migrations';
+const PINNED_VERSIONS_FILE = 'lib/image/pins.ts';
+const SERVICES_LAYER = 'services';
+/** Placeholder for when the previous release's migrations are unknown. */
+const UNKNOWN_MIGRATIONS = 'any pending migrations';
+
+/** Returns the lookup for the working tree. Default settings come from the code, since their snapshot may be stale. */
+export function releasesInWorkingTree(folder: string): ReleaseLookup {
+  return releasesByImage(
+    { ...RELEASE_OF_SOURCES, cassandraVersion: CASSANDRA.version },
+    (path) => readWorkingTreeJson(folder, path),
+    folder,
+  );
+}
+
+/** Returns the lookup for a commit. */
+export function releasesAt(commit: string, folder: string): ReleaseLookup {
+  const read = (path: string) => {
+    const text = tryGit(folder, 'show', `${commit}:./${path}`);
+    // Older commits do not have these files.
+    return text === undefined ? undefined : JSON.parse(text);
+  };
+  const releaseOfSources = withMigrations(read(SETTINGS_SNAPSHOT), commit, folder);
+  const cassandraVersion = cassandraVersionAt(commit, folder) ?? releaseSnapshotAt(commit, folder)?.cassandraVersion;
+  return releasesByImage({ ...releaseOfSources, cassandraVersion }, read, folder);
+}
+
+function cassandraVersionAt(commit: string | undefined, folder: string): string | undefined {
+  const pins = commit === undefined ? undefined : tryGit(folder, 'show', `${commit}:./${PINNED_VERSIONS_FILE}`);
+  return /CASSANDRA = \{\s*version: '([^']+)'/.exec(pins ?? '')?.[1];
+}
+
+function readWorkingTreeJson(folder: string, path: string): unknown {
+  const file = join(folder, path);
+  return existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : undefined;
+}
+
+function releasesByImage(
+  releaseOfSources: KnownRelease,
+  read: (path: string) => unknown,
+  folder: string,
+): ReleaseLookup {
+  const { service = [], ring = [] } = (read(RECORDED_IMAGES_FILE) ?? {}) as Partial<RecordedImages>;
+  const releaseIdByAmi = new Map(
+    [...service, ...ring].flatMap((image) => Object.values(image.amis).map((ami) => [ami, releaseIn(image)] as const)),
+  );
+  const cache = new Map<string, KnownRelease>();
+  return (imageId) => {
+    const id = releaseIdByAmi.get(imageId);
+    // An image that is not recorded will be built from the commit's own sources.
+    if (id === undefined) return releaseOfSources;
+    const path = `${RELEASES_FOLDER}/${id}.json`;
+    const release = cache.get(id) ?? recordedRelease(read(path), readWorkingTreeJson(folder, path), folder);
+    cache.set(id, release);
+    return release;
+  };
+}
+
+/**
+ * Builds the facts about a release from its record file.
+ * @param currentRecord the working tree's record of the same release. It is needed because an older commit's record may be
+ * missing or incomplete.
+ */
+function recordedRelease(record: unknown, currentRecord: unknown, folder: string): KnownRelease {
+  const [commitRecord, { commit, migrations }] = [record, currentRecord ?? record ?? {}] as [
+    RecordedRelease,
+    Partial<RecordedRelease>,
+  ];
+  const release = withMigrations(
+    { ...commitRecord, ...(migrations === undefined ? {} : { migrations }) },
+    commit,
+    folder,
+  );
+  return { ...release, cassandraVersion: release.cassandraVersion ?? cassandraVersionAt(commit, folder) };
+}
+
+/** Older records do not list migrations, so this reads them from the release's commit. */
+function withMigrations(release: KnownRelease | undefined, commit: string | undefined, folder: string): KnownRelease {
+  if (release?.migrations !== undefined || commit === undefined) return release ?? {};
+  const files = tryGit(folder, 'ls-tree', '--name-only', `${commit}:${MIGRATIONS_FOLDER}`);
+  const migrations = files?.split('\n').flatMap((file) => /^(\d{4}-.+)\.ts$/.exec(file)?.[1] ?? []);
+  return { ...release, ...(migrations === undefined ? {} : { migrations }) };
+}
+
+/** Lists the migrations that an environment's services newly require. Returns none for a first deploy. */
+export function newMigrations({ before, after }: BeforeAfter, releases: ReleasesBeforeAfter): readonly string[] {
+  const deployedImages = serviceImages(before).filter((image) => !isPlaceholderImage(image));
+  const [oldReleases, newReleases] = [deployedImages.map(releases.before), serviceImages(after).map(releases.after)];
+  if (oldReleases.length === 0) return [];
+  const oldMigrations = new Set(oldReleases.flatMap(({ migrations }) => migrations ?? []));
+  if (oldMigrations.size === 0 && newReleases.some(({ migrations = [] }) => migrations.length > 0))
+    return [UNKNOWN_MIGRATIONS];
+  return [...new Set(newReleases.flatMap(({ migrations }) => migrations ?? []))].filter(
+    (migration) => !oldMigrations.has(migration),
+  );
+}
+
+/** Returns the image references as written in the templates. Images baked during the deploy have no id yet. */
+function serviceImages(stacks: readonly AssembledStack[]): readonly string[] {
+  return imagesIn(stacks.filter(({ layer }) => layer === SERVICES_LAYER));
+}
+
+/** One side of the comparison: an environment's model (instances, networks and roles), and its release lookup. */
+interface TopologyWithReleases {
+  readonly topology: Topology;
+  readonly releases: ReleaseLookup;
+}
+
+/**
+ * Adds the release's default values to each instance group's settings.
+ * @param other the opposite side of the comparison. To avoid false differences, a default is added only if the defaults
+ * of that side are known too, or if that side sets the value explicitly.
+ */
+export function withDefaults({ topology, releases }: TopologyWithReleases, other: TopologyWithReleases): Topology {
+  const otherGroups = new Map(other.topology.machines.map((group) => [group.key, group]));
+  const groupsWithDefaults = topology.machines.map((group) => {
+    const counterpart = otherGroups.get(group.key);
+    if (counterpart === undefined) return group;
+    const [releaseSettings, otherSettings] = [
+      releases(group.imageId).settings,
+      other.releases(counterpart.imageId).settings,
+    ];
+    const files = Object.entries(group.userData.files).map(([file, explicitSettings]) => {
+      const isCompared = (name: string) =>
+        otherSettings !== undefined || name in (counterpart.userData.files[file] ?? {});
+      const defaults = Object.entries(defaultsOf(releaseSettings?.[file] ?? {}));
+      const unset = defaults.filter(([name]) => !(name in explicitSettings) && isCompared(name));
+      return [file, { ...explicitSettings, ...Object.fromEntries(unset) }];
+    });
+    return { ...group, userData: { ...group.userData, files: Object.fromEntries(files) } };
+  });
+  return { ...topology, machines: groupsWithDefaults };
+}

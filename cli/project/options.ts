@@ -1,0 +1,63 @@
+/** Command-line options shared by several operator commands. */
+
+import { InvalidArgumentError, Option } from 'commander';
+import { readEndpoint } from '../../app/cli/options.ts';
+
+const ASSEMBLY_FOLDER = 'cdk.out';
+
+export interface TemplatesOptions {
+  readonly assembly: string;
+  readonly json: boolean;
+}
+
+export function assemblyOption(): Option {
+  return new Option('--assembly <folder>', 'the cloud assembly written by `npx picl-idp synth`').default(
+    ASSEMBLY_FOLDER,
+  );
+}
+
+/** Keeps old scripts working for commands that no longer read templates: `--assembly` only prints a warning. */
+export function ignoredAssemblyOption(): Option {
+  return new Option('--assembly <folder>', 'ignored: environments are read from regions/').argParser((folder) => {
+    console.error(`--assembly is ignored: the environment is read from regions/, not from ${folder}`);
+    return folder;
+  });
+}
+
+/** `ring` is this CLI's name for a Cassandra cluster. */
+export function ringOption(): Option {
+  return new Option('--ring <file>', 'a file that describes a Cassandra cluster, instead of an environment');
+}
+
+export function contactOption(): Option {
+  return new Option(
+    '--contact <host:port>',
+    'connect to this Cassandra node, load balancer or forwarded port, instead of opening a tunnel',
+  ).argParser(readEndpoint);
+}
+
+export function populationOption(): Option {
+  return new Option(
+    '--population <name>',
+    "heavy: each user has two busy desktops; mozilla: Mozilla's published distribution, mostly one device (default: heavy)",
+  ).choices(['heavy', 'mozilla']);
+}
+
+/** Parses a positive whole number, which may have separators between thousands. */
+export function parseUserCount(text: string): number | undefined {
+  const digits = text.trim().replace(/[,_ ](?=\d{3}(\D|$))/g, '');
+  return /^[1-9]\d*$/.test(digits) ? Number(digits) : undefined;
+}
+
+export function usersUpTo(max: number): (text: string) => number {
+  return (text) => {
+    const users = parseUserCount(text);
+    if (users !== undefined && users <= max) return users;
+    throw new InvalidArgumentError(`got ${text}, allowed: a whole number from 1 to ${max}`);
+  };
+}
+
+/** Loads `regions/` only when a command runs, so that `--help` stays fast. */
+export async function importEnvironment(name: string) {
+  return (await import('./environments.ts')).loadEnvironment(name);
+}

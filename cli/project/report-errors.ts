@@ -1,0 +1,21 @@
+/** Prints environment configuration errors without a stack trace. */
+
+import { NotBaked } from '../../lib/machine/not-baked.ts';
+import { EnvironmentsWrong } from '../../regions/environments.ts';
+
+/** Synthesis failed. The cause has already been printed. */
+export class SynthesisFailed extends Error {
+  override readonly name = 'SynthesisFailed';
+}
+
+/** Runs `run`. On a configuration or synthesis error, prints the message to stderr and sets exit code 1. */
+export async function reportConfigErrors(run: () => unknown): Promise<void> {
+  try {
+    await run();
+  } catch (error) {
+    const isExpected = [EnvironmentsWrong, NotBaked, SynthesisFailed].some((errorClass) => error instanceof errorClass);
+    if (!(error instanceof Error && isExpected)) throw error;
+    process.stderr.write(`${error.message}\n`);
+    process.exitCode = 1;
+  }
+}

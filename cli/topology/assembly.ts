@@ -1,0 +1,264 @@
+/** Reads stacks, templates and resources from a synthesized cloud assembly (`cdk.out`). */
+
+import { existsSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import * as z from 'zod';
+import { STACK_LIST_FILE } from '../../lib/cdk/protocol.ts';
+
+/** A JSON value in a CloudFormation template. It may contain intrinsic functions such as `Ref` or `Fn::GetAtt`. */
+export type TemplateValue =
+  | string
+  | number
+  | boolean
+  | null
+  | readonly TemplateValue[]
+  | { readonly [key: string]: TemplateValue };
+export type Properties = Readonly<Record<string, TemplateValue>>;
+
+export interface Resource {
+  readonly Type: string;
+  readonly Properties?: Properties;
+  /** The name of the condition that controls whether the resource is created. */
+  readonly Condition?: string;
+  readonly DependsOn?: string | readonly string[];
+  readonly DeletionPolicy?: string;
+  readonly UpdateReplacePolicy?: string;
+  readonly UpdatePolicy?: Properties;
+}
+
+export interface Template {
+  readonly Parameters?: Readonly<Record<string, { readonly Type: string; readonly Default?: string }>>;
+  readonly Conditions?: Properties;
+  readonly Rules?: Properties;
+  readonly Resources: Readonly<Record<string, Resource>>;
+  readonly Outputs?: Readonly<Record<string, { readonly Value: TemplateValue; readonly Export?: TemplateValue }>>;
+}
+
+export interface AssembledStack {
+  readonly name: string;
+  /** Undefined for a stack that belongs to no environment, such as `release-us-east-1`. */
+  readonly environment: string | undefined;
+  /** The last part of the stack name, for example `data` in `prod-us-east-1-data`. */
+  readonly layer: string | undefined;
+  readonly account: string;
+  readonly region: string;
+  /** Names of the stacks that must be deployed first. */
+  readonly dependencies: readonly string[];
+  readonly terminationProtection: boolean;
+  /** Stack tags, which CloudFormation propagates to every taggable resource. */
+  readonly tags: Readonly<Record<string, string>>;
+  /** The CloudFormation execution role that `cdk bootstrap` created. */
+  readonly executionRoleArn: string | undefined;
+  /** The oldest bootstrap version that the stack accepts, and the SSM parameter that holds the region's version. */
+  readonly bootstrap: { readonly versionMin: number; readonly versionParameter: string } | undefined;
+  readonly template: Template;
+}
+
+/** A resource with its stack and its logical id. */
+export interface StackResource {
+  readonly stack: AssembledStack;
+  readonly id: string;
+  readonly resource: Resource;
+}
+
+/** The assembly is missing, is malformed, or does not contain the requested environment. */
+class AssemblyRefused extends Error {
+  override readonly name = 'AssemblyRefused';
+}
+
+const MANIFEST = 'manifest.json';
+const STACK_TYPE = 'aws:cloudformation:stack';
+
+const stackArtifact = z.object({
+  type: z.literal(STACK_TYPE),
+  environment: z.string().regex(/^aws:\/\/\d{12}\/[a-z0-9-]+$/),
+  dependencies: z.array(z.string()).default([]),
+  properties: z.object({
+    templateFile: z.string(),
+    stackName: z.string().optional(),
+    terminationProtection: z.boolean().default(false),
+    tags: z.record(z.string(), z.string()).default({}),
+    cloudFormationExecutionRoleArn: z.string().optional(),
+    requiresBootstrapStackVersion: z.number().optional(),
+    bootstrapStackVersionSsmParameter: z.string().optional(),
+  }),
+});
+const manifestSchema = z.object({ artifacts: z.record(z.string(), z.looseObject({ type: z.string() })) });
+const templateSchema = z.looseObject({
+  Resources: z.record(z.string(), z.looseObject({ Type: z.string() })).default({}),
+});
+
+/**
+ * Reads the stacks of an assembly in manifest order, except those that a dependent project has added.
+ * @param folder the output directory of `cdk synth`, for example `cdk.out`.
+ * @throws AssemblyRefused if the assembly is missing or malformed.
+ */
+export function readAssembly(folder: string): readonly AssembledStack[] {
+  const { artifacts } = readJson(folder, MANIFEST, manifestSchema);
+  const ours = existsSync(join(folder, STACK_LIST_FILE))
+    ? readJson(folder, STACK_LIST_FILE, z.array(z.string()))
+    : Object.keys(artifacts);
+  const stacks = Object.entries(artifacts).filter(([id, { type }]) => type === STACK_TYPE && ours.includes(id));
+  const stackIds = new Set(stacks.map(([id]) => id));
+  return stacks.map(([id, artifact]) => {
+    const { environment, dependencies, properties } = validate(stackArtifact, artifact, `${id} in ${MANIFEST}`);
+    const [, account = '', region = ''] = /^aws:\/\/(\d{12})\/(.+)$/.exec(environment) ?? [];
+    const name = properties.stackName ?? id;
+    return {
+      name,
+      ...parseStackName(name, region),
+      account,
+      region,
+      dependencies: dependencies.filter((dependency) => stackIds.has(dependency)),
+      terminationProtection: properties.terminationProtection,
+      tags: properties.tags,
+      executionRoleArn: literalRoleArn(properties.cloudFormationExecutionRoleArn),
+      bootstrap: bootstrapRequirement(properties),
+      template: readJson(folder, properties.templateFile, templateSchema) as unknown as Template,
+    };
+  });
+}
+
+/** Returns the stacks of one environment. @throws AssemblyRefused if there are none. */
+export function stacksOf(stacks: readonly AssembledStack[], environment: string): readonly AssembledStack[] {
+  const environmentStacks = stacks.filter((stack) => stack.environment === environment);
+  if (environmentStacks.length > 0) return environmentStacks;
+  const environmentNames = [...new Set(stacks.flatMap((stack) => stack.environment ?? []))].sort();
+  throw new AssemblyRefused(
+    `environment: got "${environment}", allowed: ${environmentNames.join(', ') || 'none, the assembly has no environment'}`,
+  );
+}
+
+/** Returns the account and region of the first stack. */
+export function accountAndRegionOf(stacks: readonly AssembledStack[]): {
+  readonly account: string;
+  readonly region: string;
+} {
+  const [first] = stacks;
+  if (first === undefined) throw new RangeError('an environment has at least one stack');
+  return { account: first.account, region: first.region };
+}
+
+/** Lists the resources of the stacks, optionally filtered by type. */
+export function resourcesOf(stacks: readonly AssembledStack[], ...types: readonly string[]): readonly StackResource[] {
+  return stacks.flatMap((stack) =>
+    Object.entries(stack.template.Resources)
+      .filter(([, { Type }]) => types.length === 0 || types.includes(Type))
+      .map(([id, resource]) => ({ stack, id, resource })),
+  );
+}
+
+/** Returns a key that is unique across stacks, such as `prod-us-east-1-data/RingRing1NodeVolume`. */
+export function keyOf({ stack, id }: Pick<StackResource, 'stack' | 'id'>): string {
+  return `${stack.name}/${id}`;
+}
+
+/** Like `resourcesOf`, but indexed by `keyOf`. */
+export function resourcesByKey(
+  stacks: readonly AssembledStack[],
+  ...types: readonly string[]
+): ReadonlyMap<string, StackResource> {
+  return new Map(resourcesOf(stacks, ...types).map((entry) => [keyOf(entry), entry]));
+}
+
+/** Whether the resource is retained when it is removed from its stack. */
+export function isRetained({ DeletionPolicy: policy }: Resource): boolean {
+  return policy === 'Retain' || policy === 'RetainExceptOnCreate';
+}
+
+/** Returns the logical id that a `Ref` or `Fn::GetAtt` points to. */
+export function referredId(value: TemplateValue | undefined): string | undefined {
+  const { Ref: ref, 'Fn::GetAtt': attribute } = asObject(value);
+  if (typeof ref === 'string') return ref;
+  return parseGetAtt(attribute ?? '')[0] || undefined;
+}
+
+/** Splits an `Fn::GetAtt` argument into the logical id and the attribute name, which may contain dots. */
+export function parseGetAtt(argument: TemplateValue | undefined): readonly [string, string] {
+  const [id = '', ...name] = Array.isArray(argument) ? argument.map(String) : String(argument).split('.');
+  return [id, name.join('.')];
+}
+
+/** Lists the objects in a value at any depth, such as intrinsic functions. Each precedes those that it contains. */
+export function objectsIn(value: TemplateValue | undefined): readonly Properties[] {
+  if (typeof value !== 'object' || value === null) return [];
+  const nested = Object.values(value).flatMap(objectsIn);
+  return Array.isArray(value) ? nested : [asObject(value), ...nested];
+}
+
+/** Returns a stack's exported values by export name. */
+export function exportsOf({ template }: AssembledStack): ReadonlyMap<string, TemplateValue> {
+  const values = new Map<string, TemplateValue>();
+  for (const output of Object.values(template.Outputs ?? {})) {
+    const name = asObject(output.Export)['Name'];
+    if (typeof name === 'string') values.set(name, output.Value);
+  }
+  return values;
+}
+
+/** Returns the value if it is an object, otherwise `{}`. */
+export function asObject(value: TemplateValue | undefined): Properties {
+  return typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as Properties) : {};
+}
+
+/** Returns the value if it is an array, otherwise `[]`. */
+export function asArray(value: TemplateValue | undefined): readonly TemplateValue[] {
+  return Array.isArray(value) ? value : [];
+}
+
+/** The literal value of a resource's tag. */
+export function tagOf({ Properties: properties }: Pick<Resource, 'Properties'>, key: string): string | undefined {
+  const tag = asArray(properties?.['Tags'])
+    .map(asObject)
+    .find((candidate) => candidate['Key'] === key);
+  return typeof tag?.['Value'] === 'string' ? tag['Value'] : undefined;
+}
+
+/** Splits `<environment>-<region>-<layer>`; other names belong to no environment. */
+export function parseStackName(name: string, region: string): Pick<AssembledStack, 'environment' | 'layer'> {
+  const regionInfix = `-${region}-`;
+  const infixIndex = name.indexOf(regionInfix);
+  if (infixIndex <= 0) return { environment: undefined, layer: undefined };
+  return { environment: name.slice(0, infixIndex), layer: name.slice(infixIndex + regionInfix.length) };
+}
+
+function bootstrapRequirement({
+  requiresBootstrapStackVersion: versionMin,
+  bootstrapStackVersionSsmParameter: versionParameter,
+}: z.infer<typeof stackArtifact>['properties']): AssembledStack['bootstrap'] {
+  return versionMin === undefined || versionParameter === undefined ? undefined : { versionMin, versionParameter };
+}
+
+/** Resolves the partition placeholder, which the CDK leaves for its CLI to substitute. */
+function literalRoleArn(arn: string | undefined): string | undefined {
+  // biome-ignore lint/suspicious/noTemplateCurlyInString: it is the CDK's placeholder
+  return arn?.replace('${AWS::Partition}', 'aws');
+}
+
+function readJson<Schema extends z.ZodType>(folder: string, file: string, schema: Schema): z.infer<Schema> {
+  const path = resolve(join(folder, file));
+  let text: string;
+  try {
+    text = readFileSync(path, 'utf8');
+  } catch (cause) {
+    throw new AssemblyRefused(`assembly: cannot read ${path}; run "npx picl-idp synth" in the project to create it`, {
+      cause,
+    });
+  }
+  let value: unknown;
+  try {
+    value = JSON.parse(text);
+  } catch (cause) {
+    throw new AssemblyRefused(`assembly: ${path} is not JSON; run "npx picl-idp synth" in the project to recreate it`, {
+      cause,
+    });
+  }
+  return validate(schema, value, path);
+}
+
+function validate<Schema extends z.ZodType>(schema: Schema, value: unknown, sourceName: string): z.infer<Schema> {
+  const parsed = schema.safeParse(value);
+  if (parsed.success) return parsed.data;
+  const errors = parsed.error.issues.map(({ path, message }) => `${path.join('.') || '(root)'}: ${message}`);
+  throw new AssemblyRefused(`assembly: ${sourceName} is malformed: ${errors.join('; ')}`);
+}
