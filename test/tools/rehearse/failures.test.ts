@@ -1,7 +1,7 @@
 /** Tests which request failures count as errors in rehearsal tests. */
 
 import { expect, test } from '@jest/globals';
-import { failures } from './two-regions/traffic.ts';
+import { failures } from '../../e2e/rehearsals/two-regions/traffic.ts';
 
 test.each([
   ['two timeouts are tolerated', 'overloaded', false, 0],

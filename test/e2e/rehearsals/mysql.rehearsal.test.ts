@@ -39,7 +39,7 @@ const followRunbook = (heading: string, writer: string, options = '') =>
 
 /** Counts the rows of `storeRecord` in the Sync database, because a deleted user can no longer ask the service. */
 async function countRecords({ email }: SyncingUser): Promise<number> {
-  const program = [process.execPath, 'test/tools/rehearse/mysql/count-records.ts', 'mysqltest', email];
+  const program = [process.execPath, 'test/e2e/rehearsals/mysql/count-records.ts', 'mysqltest', email];
   const { code, stdout, stderr } = await rehearsal.exec('operator', ...program);
   if (code !== 0) throw new Error(stderr);
   return JSON.parse(stdout);

@@ -22,7 +22,7 @@ export function usersOf(rehearsal: TestRehearsal, environment: string) {
   const act = async (region: string, user: Credentials, action: UserAction = 'describe'): Promise<unknown> => {
     await runConsole(rehearsal, 'near', region);
     const program = [
-      resolve('test/tools/rehearse/mysql/user.ts'),
+      resolve('test/e2e/rehearsals/mysql/user.ts'),
       `${environment}.idp.example.org`,
       JSON.stringify(user),
       action,

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
 import { expect } from '@jest/globals';
 import type { Credentials } from '../../../../tools/rehearse/journey.ts';
-import { CHECKS_THRESHOLDS } from '../support/thresholds.ts';
+import { CHECKS_THRESHOLDS } from '../../../tools/rehearse/support/thresholds.ts';
 import type { TestRehearsal } from './rehearsal.ts';
 import type { Outcome } from './users.ts';
 
@@ -37,7 +37,7 @@ export async function withUserTraffic(
   const program = [
     process.execPath,
     '--disable-warning=ExperimentalWarning',
-    'test/tools/rehearse/two-regions/users.ts',
+    'test/e2e/rehearsals/two-regions/users.ts',
   ];
   const urls = [`https://accounts.${zone}`, `https://tokens.${zone}/1.0/sync/1.5`];
   const generator = rehearsal.begin('client', ...program, ...urls, email, password);

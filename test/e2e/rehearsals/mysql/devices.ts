@@ -52,7 +52,7 @@ function launch(rehearsal: TestRehearsal, { accountsUrl, region }: DeviceOptions
   const child = rehearsal.begin(
     'client',
     process.execPath,
-    resolve('test/tools/rehearse/mysql/firefox.ts'),
+    resolve('test/e2e/rehearsals/mysql/firefox.ts'),
     accountsUrl,
   );
   const [stderr, closed] = [text(child.stderr), once(child, 'close')];
