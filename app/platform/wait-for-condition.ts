@@ -1,6 +1,4 @@
-/**
- * Polls until the Cassandra cluster meets a condition, with a timeout and progress reports. Used by the operator CLI.
- */
+/** Polls until a condition is met or a timeout passes. */
 
 import { explain } from './explain.ts';
 
@@ -19,40 +17,55 @@ export interface Clock {
   readonly sleep: (milliseconds: number) => Promise<unknown>;
 }
 
-interface WaitOptions {
-  /** Names the condition in the timeout error, for example `ring-2 in the cluster`. */
-  readonly what: string;
+interface PollOptions {
   readonly timeoutMs: number;
   readonly clock: Clock;
+  /** @default 1000 */
+  readonly intervalMs?: number;
+}
+
+interface WaitOptions extends PollOptions {
+  /** Names the condition in the timeout error, for example `ring-2 in the cluster`. */
+  readonly what: string;
   /** Called when waiting begins, and whenever its reason changes. */
   readonly onWaiting: (reason: string) => void;
 }
 
-const POLL_MS = 1000;
+/**
+ * Repeats `read` until `isDone` accepts its result or the timeout passes. An error ends the wait.
+ * @returns the last result, which the caller must check for a timeout
+ */
+export async function poll<Value>(
+  { timeoutMs, clock, intervalMs = 1000 }: PollOptions,
+  read: () => Promise<Value>,
+  isDone: (value: Value) => boolean,
+): Promise<Value> {
+  const deadline = clock.now() + timeoutMs;
+  for (;;) {
+    const value = await read();
+    if (isDone(value) || clock.now() >= deadline) return value;
+    await clock.sleep(intervalMs);
+  }
+}
 
 /**
- * Polls once per second. The callback returns a reason to keep waiting, or undefined once the condition is met. Errors
- * other than ClusterRefused also count as reasons to wait.
+ * Polls `check`, which returns a reason to keep waiting, or undefined once the condition is met. Errors other than
+ * ClusterRefused also count as reasons to wait.
  * @throws WaitTimedOut, ClusterRefused
  */
-export async function waitForCondition(
-  { what, timeoutMs, clock, onWaiting }: WaitOptions,
-  check: () => Promise<string | undefined>,
-): Promise<void> {
-  const deadline = clock.now() + timeoutMs;
+export async function waitForCondition(options: WaitOptions, check: () => Promise<string | undefined>): Promise<void> {
+  const { what, timeoutMs, onWaiting } = options;
   let lastReason: string | undefined;
-  for (;;) {
+  const read = async () => {
     const reason = await reasonToWait(check);
-    if (reason === undefined) return;
-    if (clock.now() >= deadline) {
-      throw new WaitTimedOut(
-        `${what}: timed out after ${Math.round(timeoutMs / 1000)} s: ${reason}; fix the cause, then run this command again to resume`,
-      );
-    }
-    if (reason !== lastReason) onWaiting(reason);
+    if (reason !== undefined && reason !== lastReason) onWaiting(reason);
     lastReason = reason;
-    await clock.sleep(POLL_MS);
-  }
+    return reason;
+  };
+  if ((await poll(options, read, (reason) => reason === undefined)) === undefined) return;
+  throw new WaitTimedOut(
+    `${what}: timed out after ${Math.round(timeoutMs / 1000)} s: ${lastReason}; fix the cause, then run this command again to resume`,
+  );
 }
 
 /** Checks the condition once. @throws ClusterRefused */

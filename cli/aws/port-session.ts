@@ -8,10 +8,11 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { delimiter, join } from 'node:path';
-import { setTimeout as wait } from 'node:timers/promises';
 import { findPorts } from '../../app/box/ports.ts';
 import { timeoutOptions, wrapAwsError } from '../../app/platform/aws.ts';
+import { poll } from '../../app/platform/wait-for-condition.ts';
 import { HTTPS_PORT } from '../../lib/ports.ts';
+import { systemClock } from '../project/this-process.ts';
 
 const OPEN_TIMEOUT_MS = 60_000;
 const POLL_MS = 200;
@@ -145,13 +146,12 @@ async function waitUntilOpen(plugin: ChildProcess, port: number, instanceRole: s
     });
   }
   await once(plugin, 'spawn');
-  const deadline = Date.now() + OPEN_TIMEOUT_MS;
-  while (!(await acceptsConnections(port))) {
-    if (!isRunning(plugin) || Date.now() > deadline) {
-      throw new Error(`cannot open an SSM session through a ${instanceRole}: ${pluginOutput.trim()}`);
-    }
-    await wait(POLL_MS);
-  }
+  const isOpen = await poll(
+    { clock: systemClock, timeoutMs: OPEN_TIMEOUT_MS, intervalMs: POLL_MS },
+    () => acceptsConnections(port),
+    (accepts) => accepts || !isRunning(plugin),
+  );
+  if (!isOpen) throw new Error(`cannot open an SSM session through a ${instanceRole}: ${pluginOutput.trim()}`);
 }
 
 function acceptsConnections(port: number): Promise<boolean> {

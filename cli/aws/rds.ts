@@ -1,11 +1,11 @@
 /** Reads the state of an environment's Aurora global database from the RDS API. */
 
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { DBCluster, DBInstance, RDS } from '@aws-sdk/client-rds';
 import { isAwsError, timeoutOptions, withClient, wrapAwsError } from '../../app/platform/aws.ts';
 import { waitForCondition } from '../../app/platform/wait-for-condition.ts';
 import { globalDatabaseName } from '../../lib/names.ts';
 import type { Environment } from '../../regions/schema.ts';
+import { systemClock } from '../project/this-process.ts';
 
 /** RDS throttles frequent Describe calls. */
 const POLL_INTERVAL_MS = 3000;
@@ -80,9 +80,6 @@ export function waitForRds(
   { what, timeoutMs, print }: { what: string; timeoutMs: number; print: (line: string) => void },
   check: () => Promise<string | undefined>,
 ): Promise<void> {
-  const clock = { now: Date.now, sleep: () => sleep(POLL_INTERVAL_MS) };
-  return waitForCondition(
-    { what, timeoutMs, clock, onWaiting: (reason) => print(`Waiting for ${what}: ${reason}`) },
-    check,
-  );
+  const onWaiting = (reason: string) => print(`Waiting for ${what}: ${reason}`);
+  return waitForCondition({ what, timeoutMs, clock: systemClock, intervalMs: POLL_INTERVAL_MS, onWaiting }, check);
 }

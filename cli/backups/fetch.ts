@@ -5,7 +5,7 @@ import type { Output } from '../../app/cli/options.ts';
 import { tableLines } from '../../app/cli/table-lines.ts';
 import { timeoutOptions, withClient, wrapAwsError } from '../../app/platform/aws.ts';
 import { DAY_MS, HOUR_MS } from '../../app/platform/durations.ts';
-import type { Clock } from '../../app/platform/wait-for-condition.ts';
+import { type Clock, poll } from '../../app/platform/wait-for-condition.ts';
 import {
   BACKUP_HOUR_UTC,
   fetchRoleName,
@@ -134,12 +134,13 @@ async function fetchCopy(environment: Environment, copy: Copy, deps: FetchDeps &
   const arn = await withClient(new Backup({ region: copy.region, profile }), async (client) => {
     const CopyJobId = await findOrStartJob(client, { environment, copy, now: startedAt });
     output.error(`copying ${copy.arn} (job ${CopyJobId})`);
-    while (clock.now() - startedAt < TIMEOUT_MS) {
-      const { CopyJob: job } = await client.describeCopyJob({ CopyJobId }, timeoutOptions());
-      if (job?.State === 'COMPLETED') return job.DestinationRecoveryPointArn ?? '';
-      if (hasFailed(job)) throw new Error(job?.StatusMessage);
-      await clock.sleep(POLL_MS);
-    }
+    const { CopyJob: job } = await poll(
+      { clock, timeoutMs: TIMEOUT_MS, intervalMs: POLL_MS },
+      () => client.describeCopyJob({ CopyJobId }, timeoutOptions()),
+      ({ CopyJob }) => CopyJob?.State === 'COMPLETED' || hasFailed(CopyJob),
+    );
+    if (job?.State === 'COMPLETED') return job.DestinationRecoveryPointArn ?? '';
+    if (hasFailed(job)) throw new Error(job?.StatusMessage);
     throw new Error(`job ${CopyJobId} is still running`);
   }).catch((cause: unknown) => {
     throw wrapAwsError(`${copy.arn} was not fetched; run this command again before you restore`, cause);

@@ -3,6 +3,7 @@
 import { AutoScaling, type InstanceRefresh } from '@aws-sdk/client-auto-scaling';
 import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
 import { explain } from '../../app/platform/explain.ts';
+import { poll } from '../../app/platform/wait-for-condition.ts';
 import type { Context } from './context.ts';
 
 const POLL_MS = 10_000;
@@ -32,14 +33,13 @@ export function isStalled(
  */
 export async function waitForRefresh(context: Context, region: string, group: string): Promise<void> {
   const { options, reporter, services } = context;
-  const deadline = services.clock.now() + options.updateTimeout * 60_000;
+  const isIdle = async () => !(await readActiveRefresh(context, region, group));
+  if (await isIdle()) return;
   const cancel = `aws autoscaling cancel-instance-refresh --region ${region} --auto-scaling-group-name ${group}`;
-  for (let polls = 0; await readActiveRefresh(context, region, group); polls += 1) {
-    if (polls === 0) reporter.log(`waiting for the instance refresh of ${group}. If it is stuck, run ${cancel}`);
-    if (services.clock.now() > deadline)
-      throw new Error(`the instance refresh of ${group} is still running: wait for it or cancel it, and deploy again`);
-    await services.clock.sleep(POLL_MS);
-  }
+  reporter.log(`waiting for the instance refresh of ${group}. If it is stuck, run ${cancel}`);
+  const timeoutMs = options.updateTimeout * 60_000;
+  if (!(await poll({ clock: services.clock, timeoutMs, intervalMs: POLL_MS }, isIdle, Boolean)))
+    throw new Error(`the instance refresh of ${group} is still running: wait for it or cancel it, and deploy again`);
 }
 
 /** The API cancels whichever refresh is active, so this does nothing if another one has started since. */

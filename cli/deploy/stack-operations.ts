@@ -6,6 +6,7 @@ import type { InstanceRefresh } from '@aws-sdk/client-auto-scaling';
 import type { Stack } from '@aws-sdk/client-cloudformation';
 import { isAwsError, timeoutOptions } from '../../app/platform/aws.ts';
 import { explain } from '../../app/platform/explain.ts';
+import { poll } from '../../app/platform/wait-for-condition.ts';
 import { findStack } from '../aws/deployed-stack.ts';
 import { runCdk } from '../project/child.ts';
 import { readOptionalJson } from '../project/root.ts';
@@ -102,16 +103,22 @@ export async function makeDeployable(context: Context, stack: StackLocation): Pr
 /** @returns the final status, or an empty string if the stack does not exist. */
 export async function waitUntilSettled(context: Context, stack: StackLocation): Promise<string> {
   const { clock } = context.services;
-  const deadline = clock.now() + OPERATION_TIMEOUT_MS;
-  for (let reported = ''; ; ) {
+  let reported = '';
+  const read = async () => {
     const status = (await describe(stack))?.StackStatus ?? '';
     if (!isInProgress(status)) return status;
-    if (clock.now() > deadline) throw new Error(`${stack.name} is still ${status}: see its events`);
     if (status !== reported) context.reporter.log(`waiting for ${stack.name}, which is ${status}`);
     reported = status;
     if (INSTANCE_LAYERS.includes(stack.layer)) await cancelIfStalled(context, stack);
-    await clock.sleep(POLL_MS);
-  }
+    return status;
+  };
+  const last = await poll(
+    { clock, timeoutMs: OPERATION_TIMEOUT_MS, intervalMs: POLL_MS },
+    read,
+    (status) => !isInProgress(status),
+  );
+  if (isInProgress(last)) throw new Error(`${stack.name} is still ${last}: see its events`);
+  return last;
 }
 
 export async function waitForRefreshes(context: Context, stack: StackLocation): Promise<void> {

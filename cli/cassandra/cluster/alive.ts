@@ -3,7 +3,7 @@
 import type { PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
 import type { CqlSession } from '../../../app/cassandra/admin/cql-session.ts';
 import { HINT_WINDOW_MS } from '../../../app/cassandra/node/configuration/description.ts';
-import type { Clock } from '../../../app/platform/wait-for-condition.ts';
+import { type Clock, poll } from '../../../app/platform/wait-for-condition.ts';
 
 /**
  * How long to watch for a heartbeat. A heartbeat increments every second and propagates within a few seconds, and a
@@ -20,15 +20,15 @@ export async function findNodesWithoutHeartbeat(
   { nodes, clock }: { readonly nodes: readonly PlannedNode[]; readonly clock: Clock },
 ): Promise<readonly PlannedNode[]> {
   const initial = await readHeartbeats(session);
-  const deadline = clock.now() + HEARTBEAT_TIMEOUT_MS;
-  for (;;) {
+  const findSilent = async () => {
     const current = await readHeartbeats(session);
-    const silent = nodes.filter(
-      ({ address }) => current.get(address) === undefined || current.get(address) === initial.get(address),
-    );
-    if (silent.length === 0 || clock.now() >= deadline) return silent;
-    await clock.sleep(POLL_MS);
-  }
+    return nodes.filter(({ address }) => [undefined, initial.get(address)].includes(current.get(address)));
+  };
+  return poll(
+    { clock, timeoutMs: HEARTBEAT_TIMEOUT_MS, intervalMs: POLL_MS },
+    findSilent,
+    ({ length }) => length === 0,
+  );
 }
 
 /**

@@ -2,7 +2,7 @@
 
 import { connect } from 'node:net';
 import type { Endpoint } from '../../../app/cli/options.ts';
-import type { Clock } from '../../../app/platform/wait-for-condition.ts';
+import { type Clock, poll } from '../../../app/platform/wait-for-condition.ts';
 
 /**
  * Interval between keep-alive connections. By default, Session Manager closes a session after 20 idle minutes, and
@@ -43,13 +43,8 @@ export async function watchPortForward(
     warn(
       `the port forward at ${endpoint.host}:${endpoint.port} has closed: start it again, and this command continues; waiting up to ${REOPEN_TIMEOUT_MS / 60_000} minutes`,
     );
-    const deadline = clock.now() + REOPEN_TIMEOUT_MS;
-    while (clock.now() < deadline) {
-      await clock.sleep(POLL_MS);
-      if (await probe()) return;
-    }
-    // The port did not reopen. Reset the flag, so that retries and cleanup do not wait again.
-    wasOpen = false;
+    // If the port stays closed, retries and cleanup must not wait again.
+    wasOpen = await poll({ clock, timeoutMs: REOPEN_TIMEOUT_MS, intervalMs: POLL_MS }, probe, Boolean);
   };
   await probe();
   const keepAlive = setInterval(probe, keepAliveMs).unref();

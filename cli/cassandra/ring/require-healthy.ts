@@ -1,7 +1,7 @@
 /** Health checks that run before a `picl-idp ring` command stops a Cassandra node or moves its data. */
 
 import type { PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
-import { ClusterRefused } from '../../../app/platform/wait-for-condition.ts';
+import { ClusterRefused, poll } from '../../../app/platform/wait-for-condition.ts';
 import { requireSameMajorVersion } from '../cluster/major-version.ts';
 import type { StepContext } from './steps.ts';
 import { describeUnhealthy } from './survey.ts';
@@ -19,16 +19,12 @@ export async function requireHealthy(
   { hosts, clock }: Pick<StepContext, 'hosts' | 'clock'>,
   requirement: string,
 ): Promise<void> {
-  const deadline = clock.now() + SETTLE_TIMEOUT_MS;
-  for (;;) {
-    const problems = await describeUnhealthy(hosts, nodes);
-    if (problems === undefined) return;
-    if (clock.now() >= deadline)
-      throw new ClusterRefused(
-        `${requirement}, but some are unhealthy: ${problems}; fix them, then run this command again`,
-      );
-    await clock.sleep(1000);
-  }
+  const read = () => describeUnhealthy(hosts, nodes);
+  const problems = await poll({ clock, timeoutMs: SETTLE_TIMEOUT_MS }, read, (found) => found === undefined);
+  if (problems !== undefined)
+    throw new ClusterRefused(
+      `${requirement}, but some are unhealthy: ${problems}; fix them, then run this command again`,
+    );
 }
 
 /** @throws ClusterRefused unless the peers are healthy and run the same major version, which streaming requires. */

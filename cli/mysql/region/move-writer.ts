@@ -3,14 +3,14 @@
  * interrupted command leaves writes closed, and a rerun completes it.
  */
 
-import { setTimeout as sleep } from 'node:timers/promises';
 import { sql } from 'kysely';
 import { uidAfterLoss } from '../../../app/domain/assignments/least-uid.ts';
 import { explain } from '../../../app/platform/explain.ts';
+import { poll } from '../../../app/platform/wait-for-condition.ts';
 import { type ReplicationRow, readReplicationRow } from '../../../app/storage/mysql/replication/position.ts';
 import { raiseSequences } from '../../../app/storage/mysql/sequences.ts';
 import type { Sequences, SqlConnection } from '../../../app/storage/sql/dialect/dialect.ts';
-import { confirmByName, type Prompt } from '../../project/this-process.ts';
+import { confirmByName, type Prompt, systemClock } from '../../project/this-process.ts';
 
 /** The MySQL servers of two regions. Both operations must be safe to repeat, also after an interruption. */
 export interface Topology {
@@ -59,13 +59,11 @@ export async function switchover(region: string, deps: Deps): Promise<Result> {
   if (!isDone && target.isWritable) await skipSequences(region, target, deps);
   const epoch = isDone ? target.epoch : await openWrites(region, deps);
   print(`Waiting for ${from} to replicate from ${region}.`);
-  const deadline = now() + (topology.followTimeoutMs ?? FOLLOW_TIMEOUT_MS);
+  const timeoutMs = topology.followTimeoutMs ?? FOLLOW_TIMEOUT_MS;
   // The old writer may be restarting.
-  while ((await inspect(from, topology).catch(() => source)).epoch < epoch) {
-    if (now() > deadline)
-      throw new Error(`${region} has the writer, but ${from} does not replicate from it: check its replica status`);
-    await sleep(POLL_INTERVAL_MS);
-  }
+  const isFollowing = async () => (await inspect(from, topology).catch(() => source)).epoch >= epoch;
+  if (!(await poll({ clock: { ...systemClock, now }, timeoutMs, intervalMs: POLL_INTERVAL_MS }, isFollowing, Boolean)))
+    throw new Error(`${region} has the writer, but ${from} does not replicate from it: check its replica status`);
   return { outcome: isDone ? 'already' : 'done', region, epoch };
 }
 

@@ -5,7 +5,7 @@
 
 import type { ClusterHosts } from '../../../../app/cassandra/admin/cluster-hosts.ts';
 import type { ClusterPlan, PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
-import { type Clock, ClusterRefused, waitForCondition } from '../../../../app/platform/wait-for-condition.ts';
+import { type Clock, ClusterRefused, poll, waitForCondition } from '../../../../app/platform/wait-for-condition.ts';
 import type { ClusterLock } from '../lock.ts';
 import { wasInterruptedAt } from '../resume-state.ts';
 import { INSTANCE_TIMEOUT_MS } from '../steps.ts';
@@ -95,14 +95,11 @@ async function waitForHealthyPeers(
   { plan, hosts, clock }: RollContext,
   except: PlannedNode,
 ): Promise<readonly NodeReport[]> {
-  const deadline = clock.now() + SETTLE_TIMEOUT_MS;
-  for (;;) {
-    const reports = await surveyNodes(hosts, plan.nodes);
-    const unhealthy = reports.filter(({ node, fault }) => node.name !== except.name && fault !== undefined);
-    if (unhealthy.length === 0) return reports;
-    if (clock.now() >= deadline) throw unhealthyError(unhealthy);
-    await clock.sleep(1000);
-  }
+  const isUnhealthy = ({ node, fault }: NodeReport) => node.name !== except.name && fault !== undefined;
+  const survey = () => surveyNodes(hosts, plan.nodes);
+  const reports = await poll({ clock, timeoutMs: SETTLE_TIMEOUT_MS }, survey, (found) => !found.some(isUnhealthy));
+  if (reports.some(isUnhealthy)) throw unhealthyError(reports.filter(isUnhealthy));
+  return reports;
 }
 
 /** Builds the error that lists the unhealthy nodes. */
