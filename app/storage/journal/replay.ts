@@ -4,6 +4,9 @@
  */
 
 import { securityVersion } from '../../domain/accounts/security.ts';
+import { HOUR_MS } from '../../platform/durations.ts';
+import { forEachConcurrent } from '../../platform/for-each-concurrent.ts';
+import type { Clock } from '../../platform/wait-for-condition.ts';
 import { OPERATOR } from '../commands/values.ts';
 import { StoreUnavailable } from '../errors.ts';
 import type { AccountStore } from '../ports.ts';
@@ -13,6 +16,9 @@ import type { JournalEntry } from './entries.ts';
 
 /** Each conflict means that a concurrent replay stored an older version, and fewer than this many run at once. */
 const ATTEMPTS_MAX = 64;
+const ENTRIES_PER_REPORT = 1000;
+/** Cassandra rejects write timestamps that are further in the future. */
+const CLOCK_LEAD_MS_MAX = HOUR_MS;
 
 interface ReplayDeps {
   readonly store: CredentialOperations &
@@ -24,7 +30,40 @@ interface ReplayDeps {
   readonly now: () => number;
 }
 
-export type ReplayOutcome = 'deleted' | 'verified' | 'mustReset' | 'secured';
+type ReplayOutcome = 'deleted' | 'verified' | 'mustReset' | 'secured';
+
+interface JournalReplay {
+  /** Applies one entry with `replayEntry`, and may retry. */
+  readonly replay: (entry: JournalEntry) => Promise<ReplayOutcome | undefined>;
+  readonly atOnce: number;
+  readonly clock: Clock;
+  readonly onProgress: (text: string) => void;
+}
+
+/**
+ * Replays all entries, and then waits until the clock has passed their generations. A generation is the time at which a
+ * password was set, and a later change must get a higher one than any host with a fast clock has issued.
+ * @returns the numbers of changed accounts, as text
+ */
+export async function replayEntries(entries: AsyncIterable<JournalEntry>, options: JournalReplay): Promise<string> {
+  const { replay, atOnce, clock, onProgress } = options;
+  const changed: Partial<Record<ReplayOutcome, Set<string>>> = {};
+  let [entryCount, highestGeneration] = [0, 0];
+  await forEachConcurrent(entries, { atOnce }, async (entry) => {
+    const outcome = await replay(entry);
+    if (outcome !== undefined && 'uid' in entry) changed[outcome] = (changed[outcome] ?? new Set()).add(entry.uid);
+    if ('generation' in entry) highestGeneration = Math.max(highestGeneration, entry.generation);
+    entryCount += 1;
+    if (entryCount % ENTRIES_PER_REPORT === 0) onProgress(`Replayed ${entryCount} journal entries so far.`);
+  });
+  const leadMs = Math.min(highestGeneration - clock.now(), CLOCK_LEAD_MS_MAX);
+  if (leadMs > 0) {
+    onProgress(`Waiting ${Math.ceil(leadMs / 1000)} s for the clock to pass the newest password change.`);
+    await clock.sleep(leadMs);
+  }
+  const count = (outcome: ReplayOutcome) => changed[outcome]?.size ?? 0;
+  return `deleted: ${count('deleted')}, verified: ${count('verified')}, requiring a password reset: ${count('mustReset')}, with newer security settings: ${count('secured')}`;
+}
 
 /**
  * @returns the change made, or undefined if the backup already has the change or lacks the account.

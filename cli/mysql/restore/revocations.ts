@@ -1,18 +1,17 @@
 /** Applies to a restored copy everything that has been revoked since its point in time. Safe to repeat. */
 
-import { setTimeout as sleep } from 'node:timers/promises';
 import { query } from '../../../app/cli/store/sql/export.ts';
 import { HOUR_MS } from '../../../app/platform/durations.ts';
 import { explain } from '../../../app/platform/explain.ts';
-import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
 import { type JournalEntry, toJournalEntries } from '../../../app/storage/journal/entries.ts';
 import { openJournal } from '../../../app/storage/journal/journal.ts';
-import { type ReplayOutcome, replayEntry } from '../../../app/storage/journal/replay.ts';
+import { replayEntries, replayEntry } from '../../../app/storage/journal/replay.ts';
 import { MYSQL_FEED } from '../../../app/storage/mysql/connect.ts';
 import type { AccountEvent } from '../../../app/storage/records.ts';
 import type { SqlConnection } from '../../../app/storage/sql/dialect/dialect.ts';
 import type { Database } from '../../../app/storage/sql/schema.ts';
 import { createSqlStore } from '../../../app/storage/sql/store.ts';
+import { systemClock } from '../../project/this-process.ts';
 
 /** The journal has no sign-outs, so no credential survives. Queued emails contain one-time codes. */
 const CREDENTIAL_TABLES = ['sessions', 'oneTimeTokens', 'devices', 'deviceCommands', 'mails'];
@@ -22,7 +21,6 @@ const CLOCK_MARGIN_MS = HOUR_MS;
 const PAGE_ROWS = 100;
 /** The size of an operator's connection pool. */
 const REPLAY_CONCURRENCY = 4;
-const ENTRIES_PER_REPORT = 1000;
 
 interface RevocationOptions {
   /** The database that is being replaced. Its writes must be paused. */
@@ -48,24 +46,13 @@ export async function reapplyRevocations(options: RevocationOptions): Promise<bo
   for (const table of CREDENTIAL_TABLES) await query(copy.database, `truncate ${table}`);
   await copyNodeRevocations(live, copy.database);
   const store = createSqlStore({ connection: copy, region: MYSQL_FEED, accountsHost, now: Date.now });
-  const changed: Partial<Record<ReplayOutcome, Set<string>>> = {};
-  let [entryCount, highestGeneration] = [0, 0];
-  await forEachConcurrent(entriesSince(options, onJournalError), { atOnce: REPLAY_CONCURRENCY }, async (entry) => {
-    const outcome = await replayEntry(entry, { store, accountsHost, now: Date.now });
-    if (outcome !== undefined && 'uid' in entry) changed[outcome] = (changed[outcome] ?? new Set()).add(entry.uid);
-    if ('generation' in entry) highestGeneration = Math.max(highestGeneration, entry.generation);
-    entryCount += 1;
-    if (entryCount % ENTRIES_PER_REPORT === 0) print(`Replayed ${entryCount} journal entries so far.`);
+  const counts = await replayEntries(entriesSince(options, onJournalError), {
+    replay: (entry) => replayEntry(entry, { store, accountsHost, now: Date.now }),
+    atOnce: REPLAY_CONCURRENCY,
+    clock: systemClock,
+    onProgress: print,
   });
-  const count = (outcome: ReplayOutcome) => changed[outcome]?.size ?? 0;
-  print(
-    `Accounts deleted: ${count('deleted')}, verified: ${count('verified')}, requiring a password reset: ${count('mustReset')}, with newer security settings: ${count('secured')}.`,
-  );
-  // A generation is a time, and a later reset must get a higher one than any host with a fast clock has issued.
-  const leadMs = Math.min(highestGeneration - Date.now(), CLOCK_MARGIN_MS);
-  if (leadMs <= 0) return isComplete;
-  print(`Waiting ${Math.ceil(leadMs / 1000)} s for the clock to pass the newest password change.`);
-  await sleep(leadMs);
+  print(`Accounts ${counts}.`);
   return isComplete;
 }
 

@@ -9,11 +9,11 @@ import { initializeCluster } from '../../../../app/cassandra/admin/initialize-cl
 import type { CassandraRole } from '../../../../app/cassandra/admin/logins.ts';
 import { revokePermissions, unplannedRoleFix } from '../../../../app/cassandra/admin/steps/roles.ts';
 import { explain } from '../../../../app/platform/explain.ts';
-import { forEachConcurrent } from '../../../../app/platform/for-each-concurrent.ts';
 import { ClusterRefused, waitForCondition } from '../../../../app/platform/wait-for-condition.ts';
 import { enableSecurity } from '../../../../app/storage/cassandra/security-gate.ts';
+import type { JournalEntry } from '../../../../app/storage/journal/entries.ts';
 import { openJournal } from '../../../../app/storage/journal/journal.ts';
-import { type ReplayOutcome, replayEntry } from '../../../../app/storage/journal/replay.ts';
+import { replayEntries, replayEntry } from '../../../../app/storage/journal/replay.ts';
 import { processLabel } from '../../../project/this-process.ts';
 import { type ClusterTarget, readAllLogins } from '../../cluster/target.ts';
 import type { ClusterContext } from '../operation.ts';
@@ -32,9 +32,6 @@ const EVENT_SETTLE_MS = 27_000;
 /** Allows for nodes that have just started, and for the load balancer's health checks. */
 const RETRY_TIMEOUT_MS = 300_000;
 const REPLAY_CONCURRENCY = 16;
-const ENTRIES_PER_REPORT = 1000;
-/** Cassandra rejects write timestamps that are further in the future. */
-const MAX_CLOCK_LEAD_MS = 3_600_000;
 
 /**
  * The tables that a restore truncates, because they hold credentials or data tied to credentials. The email queue is
@@ -56,14 +53,11 @@ interface RestoreSettings {
  * Revokes the services' permissions and copies the last events to the journals.
  * @throws ClusterRefused if either fails.
  */
-export function closeCluster(
-  context: ClusterContext,
-  { at, thoughUnrecorded: allowIncompleteJournal }: RestoreSettings,
-): Promise<void> {
+export function closeCluster(context: ClusterContext, { at, thoughUnrecorded }: RestoreSettings): Promise<void> {
   const { target, clock, onProgress } = context;
   const step = STEPS.closeCluster;
   const onFailure = (error: unknown) => {
-    if (allowIncompleteJournal) return onProgress({ ...step, state: 'warning', detail: explain(error) });
+    if (thoughUnrecorded) return onProgress({ ...step, state: 'warning', detail: explain(error) });
     throw new ClusterRefused(
       `cannot save the cluster's last events: ${explain(error)}. Pass --though-unrecorded to continue with the journals as they are, or run picl-idp cluster init to reopen a cluster that still has its volumes`,
     );
@@ -82,7 +76,7 @@ export function closeCluster(
  */
 export async function openRestored(
   baseContext: ClusterContext,
-  { at, thoughUnrecorded: allowIncompleteJournal }: RestoreSettings,
+  { at, thoughUnrecorded }: RestoreSettings,
 ): Promise<void> {
   // The restored cluster has the role passwords from the time of the backup.
   const context = {
@@ -107,7 +101,7 @@ export async function openRestored(
         await deleteCredentials(context);
         await skipLostUids(context, at);
         for (const [region, location] of target.journals)
-          await replayJournal({ region, place: location, thoughUnrecorded: allowIncompleteJournal }, context);
+          await replayJournal({ region, location, thoughUnrecorded }, context);
       },
     });
     for (const role of unplannedRoles)
@@ -146,11 +140,7 @@ function skipLostUids(context: ClusterContext, backupAt: number): Promise<void> 
  * earlier restore, before those entries were replayed.
  */
 function replayJournal(
-  {
-    region,
-    place: location,
-    thoughUnrecorded: allowIncompleteJournal,
-  }: { readonly region: string; readonly place: string } & Omit<RestoreSettings, 'at'>,
+  { region, location, thoughUnrecorded }: { region: string; location: string; thoughUnrecorded: boolean },
   context: ClusterContext,
 ): Promise<void> {
   const { target, clock, onProgress } = context;
@@ -159,40 +149,31 @@ function replayJournal(
     try {
       yield* openJournal(location).read(0);
     } catch (error) {
-      if (!allowIncompleteJournal) throw error;
+      if (!thoughUnrecorded) throw error;
       onProgress({ ...step, state: 'warning', detail: `the journal could only be read in part: ${explain(error)}` });
     }
   }
   return runStep(step, context, (onWaiting) =>
     withStore(target, region, async (store) => {
-      const changed: Record<ReplayOutcome, Set<string>> = {
-        deleted: new Set(),
-        verified: new Set(),
-        mustReset: new Set(),
-        secured: new Set(),
-      };
-      let [entryCount, highestGeneration] = [0, 0];
       let hasSecurityRecords = false;
-      await forEachConcurrent(readEntries(), { atOnce: REPLAY_CONCURRENCY }, async (entry) => {
+      const replay = async (entry: JournalEntry) => {
+        let outcome: Awaited<ReturnType<typeof replayEntry>>;
         await waitForCondition({ what: step.title, timeoutMs: RETRY_TIMEOUT_MS, clock, onWaiting }, async () => {
-          const replayed = await replayEntry(entry, { store, accountsHost: target.accountsHost, now: clock.now });
-          if (replayed !== undefined && 'uid' in entry) changed[replayed].add(entry.uid);
+          outcome = await replayEntry(entry, { store, accountsHost: target.accountsHost, now: clock.now });
           return undefined;
         });
-        if ('generation' in entry) highestGeneration = Math.max(highestGeneration, entry.generation);
         hasSecurityRecords ||= entry.kind === 'security';
-        entryCount += 1;
-        if (entryCount % ENTRIES_PER_REPORT === 0) onWaiting(`${entryCount} entries so far`);
+        return outcome;
+      };
+      const counts = await replayEntries(readEntries(), {
+        replay,
+        atOnce: REPLAY_CONCURRENCY,
+        clock,
+        onProgress: onWaiting,
       });
       // The backup may predate the operator's step that excluded older releases.
       if (hasSecurityRecords) await withSession(target, enableSecurity);
-      // A generation is the time at which a password was set, and it must increase with each password change. A host
-      // with a fast clock may have issued a generation that is still in the future, so wait until that time has passed.
-      if (highestGeneration > clock.now()) {
-        onWaiting('the clock has not reached the highest generation yet');
-        await clock.sleep(Math.min(highestGeneration - clock.now(), MAX_CLOCK_LEAD_MS));
-      }
-      return `accounts deleted: ${changed.deleted.size}, verified: ${changed.verified.size}, requiring a password reset: ${changed.mustReset.size}, with newer security settings: ${changed.secured.size}`;
+      return `accounts ${counts}`;
     }),
   );
 }
