@@ -27,8 +27,17 @@ const OPEN_TIMEOUT_MS = 2000;
 const MAX_STARTUP_WAITS = 12;
 /** Interval of the background retries after a failed start. */
 const BACKGROUND_RETRY_MS = 5000;
-const OPENING_MESSAGE = 'the store is being opened';
-const CLOSED_MESSAGE = 'the store is closed';
+
+type StoreState = 'opening' | 'open' | 'failed' | 'closed';
+
+class StoreNotOpen extends StoreUnavailable {
+  readonly state: StoreState;
+
+  constructor(state: 'opening' | 'closed') {
+    super(state === 'opening' ? 'the store is being opened' : 'the store is closed');
+    this.state = state;
+  }
+}
 
 interface LazyStoreOptions {
   readonly now: () => number;
@@ -66,12 +75,12 @@ export function createLazyStore<Store extends Closable>(
     }
   };
   const getStore = async (): Promise<Store> => {
-    if (closed) throw new StoreUnavailable(CLOSED_MESSAGE);
+    if (closed) throw new StoreNotOpen('closed');
     if (opened !== undefined) return opened;
     if (opening === undefined && now() - lastFailure.at < lastFailure.retryMs) throw lastFailure.refusal;
     opening ??= openOnce();
     return withTimeout(opening, OPEN_TIMEOUT_MS).catch((error: unknown) => {
-      throw error instanceof StoreUnavailable ? error : new StoreUnavailable(OPENING_MESSAGE);
+      throw error instanceof StoreUnavailable ? error : new StoreNotOpen('opening');
     });
   };
 
@@ -107,24 +116,19 @@ export function createLazyStore<Store extends Closable>(
  * the connection.
  */
 export async function openAtStart(store: Pingable, retryIntervalMs = BACKGROUND_RETRY_MS): Promise<void> {
-  let errorMessage: string | undefined = OPENING_MESSAGE;
-  for (let wait = 0; wait < MAX_STARTUP_WAITS && errorMessage === OPENING_MESSAGE; wait += 1)
-    errorMessage = await pingError(store);
-  const scheduleRetry = (lastError: string | undefined): void => {
-    if (lastError === undefined || lastError === CLOSED_MESSAGE) return;
-    setTimeout(() => void pingError(store).then(scheduleRetry), retryIntervalMs).unref();
+  let state: StoreState = 'opening';
+  for (let wait = 0; wait < MAX_STARTUP_WAITS && state === 'opening'; wait += 1) state = await readState(store);
+  const scheduleRetry = (last: StoreState): void => {
+    if (last === 'open' || last === 'closed') return;
+    setTimeout(() => void readState(store).then(scheduleRetry), retryIntervalMs).unref();
   };
-  scheduleRetry(errorMessage);
+  scheduleRetry(state);
 }
 
-/**
- * Resolves to undefined on success. Otherwise resolves to the StoreUnavailable message, or to '' for any other
- * error.
- */
-function pingError(store: Pingable): Promise<string | undefined> {
+function readState(store: Pingable): Promise<StoreState> {
   return store.ping().then(
-    () => undefined,
-    (error: unknown) => (error instanceof StoreUnavailable ? error.message : ''),
+    () => 'open',
+    (error: unknown) => (error instanceof StoreNotOpen ? error.state : 'failed'),
   );
 }
 

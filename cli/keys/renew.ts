@@ -65,12 +65,10 @@ export async function renewCertificates(
     if (json) {
       const replicasBySecret = new Map(replicated.map(({ secret, replicas }) => [secret, replicas]));
       const jsonResults = results.map(({ secret, state, until }) => ({
-        ...{
-          name: secret.name,
-          state,
-          until: new Date(until).toISOString(),
-          replicas: replicasBySecret.get(secret) ?? [],
-        },
+        name: secret.name,
+        state,
+        until: new Date(until).toISOString(),
+        replicas: replicasBySecret.get(secret) ?? [],
       }));
       output.log(JSON.stringify({ environment, dryRun, secrets: jsonResults }));
     }

@@ -54,7 +54,11 @@ export async function runCaRotationStep(
   const written = new Set<DeclaredSecret>();
   try {
     await STEPS[name].run({
-      ...{ secrets, store, environment, startedBefore, now: Date.now },
+      secrets,
+      store,
+      environment,
+      startedBefore,
+      now: Date.now,
       loadedCertificates: async (nodeName) => {
         const node = cluster?.plan.nodes.find((candidate) => candidate.name === nodeName);
         return node === undefined ? undefined : hosts?.runCommand(node, 'certificates');
@@ -88,7 +92,9 @@ export async function showAuthorities(
   const store = await openStore();
   try {
     const summaries = [...(await readCaSecrets({ secrets, store }))].map(([{ name }, ca]) => ({
-      ...{ name, until: caExpiresAt(ca), next: nextStep(ca) },
+      name,
+      until: caExpiresAt(ca),
+      next: nextStep(ca),
     }));
     if (json) {
       const authorities = summaries.map((summary) => ({ ...summary, until: new Date(summary.until).toISOString() }));

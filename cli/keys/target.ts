@@ -31,8 +31,13 @@ export function clusterSecrets(
   nodes: readonly { readonly name: string; readonly address: string }[],
 ): readonly DeclaredSecret[] {
   const declareSecret = (kind: DeclaredSecret['kind'], shortName: string): DeclaredSecret => ({
-    ...{ name: `${kind}/${shortName}`, shortName, kind, identity: undefined },
-    ...{ stackName: CLUSTER_FILE_ENVIRONMENT, region: 'us-east-1', replicaRegions: [] },
+    name: `${kind}/${shortName}`,
+    shortName,
+    kind,
+    identity: undefined,
+    stackName: CLUSTER_FILE_ENVIRONMENT,
+    region: 'us-east-1',
+    replicaRegions: [],
   });
   return [
     ...['nodes', 'clients'].map((name) => declareSecret('ring-authority', name)),

@@ -21,7 +21,8 @@ import type { Authenticated, TokenAuthentication } from './token-authentication.
 
 /**
  * `sessionOrRefreshToken`: a session, or the refresh token of a browser that has no session.
- * `sessionOrPending` and `pendingOrSession`: a session, even if it waits for the second factor. The usual case is first.
+ * `sessionOrPending` and `pendingOrSession`: both accept a session, even if it waits for the second factor. The first
+ * word names the kind that the route expects.
  */
 export type RouteAuthentication =
   | 'none'

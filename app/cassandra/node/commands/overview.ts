@@ -97,7 +97,13 @@ async function readOverview(deps: NodeContext): Promise<NodeOverview> {
     ),
   ]);
   return {
-    ...{ status, startedAt, hintFiles, storedHintBytes, hintsNotKept, volumeUsedPercent, certificateDays },
+    status,
+    startedAt,
+    hintFiles,
+    storedHintBytes,
+    hintsNotKept,
+    volumeUsedPercent,
+    certificateDays,
     hintsMadeUp,
     repairs,
     waitsForRestart: pendingSettings,

@@ -168,7 +168,11 @@ const DEVICE_DEFAULTS = { availableCommands: {}, pushEndpointExpired: false };
 function deviceResponse({ id, name, type, pushCallback, pushPublicKey, pushAuthKey, availableCommands }: DeviceRecord) {
   return {
     ...DEVICE_DEFAULTS,
-    ...{ id, name, type, pushCallback, pushPublicKey },
+    id,
+    name,
+    type,
+    pushCallback,
+    pushPublicKey,
     ...(pushAuthKey === null ? {} : { pushAuthKey }),
     ...(availableCommands === null ? {} : { availableCommands: JSON.parse(availableCommands) as object }),
   };

@@ -26,10 +26,13 @@ interface ServiceNode {
 
 export interface NodeSlots {
   /**
-   * Takes a slot for one user. If `beyond` is true, takes the slot even if the node is full.
+   * Takes a slot for one user. If `allowOverCapacity` is true, takes the slot even if the node is full.
    * @returns a function to call if the slot goes unused; undefined if no slot was taken.
    */
-  take(serviceNode: ServiceNode, options: { capacity: number; beyond: boolean }): Promise<ReturnSlot | undefined>;
+  take(
+    serviceNode: ServiceNode,
+    options: { capacity: number; allowOverCapacity: boolean },
+  ): Promise<ReturnSlot | undefined>;
   /** Frees the slot of a user who has left the node. If the write fails, the next recount corrects the load. */
   release(serviceNode: ServiceNode): Promise<void>;
   /** Sets the number of used slots. This invalidates all reservations, which each dbwriter detects within seconds. */
@@ -123,14 +126,14 @@ export function createNodeSlots(context: StoreContext): NodeSlots {
   };
   const takeFrom = async (
     pool: SlotPool,
-    { capacity, beyond }: { capacity: number; beyond: boolean },
+    { capacity, allowOverCapacity }: { capacity: number; allowOverCapacity: boolean },
   ): Promise<ReturnSlot | undefined> => {
     while (pool.left === 0) {
       pool.refill ??= reserve(pool, capacity).finally(() => {
         pool.refill = undefined;
       });
       if (await pool.refill) continue;
-      return beyond ? takeOverCapacity(pool) : undefined;
+      return allowOverCapacity ? takeOverCapacity(pool) : undefined;
     }
     pool.left -= 1;
     return createReturnSlot(pool, 'left');

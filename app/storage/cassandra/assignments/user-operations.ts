@@ -148,11 +148,11 @@ async function assignUser(
   const currentNodeUrl = stored === undefined || hasAbandonedUid(stored, stored.uid) ? undefined : stored.node;
   const reservation =
     preferredNode === undefined
-      ? await chooseNode(context, { service, nodes, held: currentNodeUrl })
-      : await reserveSlot(context, { service, place: preferredNode, currentNodeUrl, beyond: true });
+      ? await chooseNode(context, { service, nodes, currentNodeUrl })
+      : await reserveSlot(context, { service, storageNode: preferredNode, currentNodeUrl, allowOverCapacity: true });
   if (reservation === undefined) return { outcome: 'no-capacity' };
 
-  const { place: storageNode, returnSlot } = reservation;
+  const { storageNode, returnSlot } = reservation;
   const uid = await nextUid(service, nodes, minUid).catch((error: unknown) => {
     returnSlot();
     throw error;
@@ -175,7 +175,7 @@ async function assignUser(
 
 /** A storage node on which a slot (capacity for one user) was reserved. */
 interface SlotReservation {
-  readonly place: ListedStorageNode;
+  readonly storageNode: ListedStorageNode;
   readonly returnSlot: ReturnSlot;
 }
 
@@ -229,23 +229,26 @@ async function chooseNode(
   {
     service,
     nodes,
-    held: currentNodeUrl,
-  }: { readonly service: string; readonly nodes: readonly ListedStorageNode[]; readonly held: string | undefined },
+    currentNodeUrl,
+  }: {
+    readonly service: string;
+    readonly nodes: readonly ListedStorageNode[];
+    readonly currentNodeUrl: string | undefined;
+  },
 ): Promise<SlotReservation | undefined> {
   const availableNodes = nodes.filter(({ closed, down }) => !closed && !down);
   const utilizations = await Promise.all(
     availableNodes.map(async (storageNode) => ({
-      place: storageNode,
-      // The fraction of the node's capacity that is in use.
-      part: (await context.slots.taken({ service, node: storageNode.node })) / storageNode.capacity,
+      storageNode,
+      utilization: (await context.slots.taken({ service, node: storageNode.node })) / storageNode.capacity,
     })),
   );
-  utilizations.sort((left, right) => left.part - right.part);
+  utilizations.sort((left, right) => left.utilization - right.utilization);
   const [first, second, ...others] = utilizations;
   const ordered =
     first !== undefined && second !== undefined && Math.random() < 0.5 ? [second, first, ...others] : utilizations;
-  for (const { place } of ordered) {
-    const reservation = await reserveSlot(context, { service, place, currentNodeUrl, beyond: false });
+  for (const { storageNode } of ordered) {
+    const reservation = await reserveSlot(context, { service, storageNode, currentNodeUrl, allowOverCapacity: false });
     if (reservation !== undefined) return reservation;
   }
   return undefined;
@@ -253,18 +256,20 @@ async function chooseNode(
 
 interface SlotRequest {
   readonly service: string;
-  readonly place: ListedStorageNode;
+  readonly storageNode: ListedStorageNode;
   /** The node on which the user already has a slot. */
   readonly currentNodeUrl: string | undefined;
-  /** Takes the slot even if the node is full. */
-  readonly beyond: boolean;
+  readonly allowOverCapacity: boolean;
 }
 
 async function reserveSlot(
   { slots }: AssignmentContext,
-  { service, place: storageNode, currentNodeUrl, beyond }: SlotRequest,
+  { service, storageNode, currentNodeUrl, allowOverCapacity }: SlotRequest,
 ): Promise<SlotReservation | undefined> {
-  if (storageNode.node === currentNodeUrl) return { place: storageNode, returnSlot: () => undefined };
-  const returnSlot = await slots.take({ service, node: storageNode.node }, { capacity: storageNode.capacity, beyond });
-  return returnSlot && { place: storageNode, returnSlot };
+  if (storageNode.node === currentNodeUrl) return { storageNode, returnSlot: () => undefined };
+  const returnSlot = await slots.take(
+    { service, node: storageNode.node },
+    { capacity: storageNode.capacity, allowOverCapacity },
+  );
+  return returnSlot && { storageNode, returnSlot };
 }

@@ -94,8 +94,14 @@ export async function openRestored(
   const step = STEPS.openCluster;
   await runStep(step, context, async (onWaiting) => {
     const unplannedRoles = await initializeCluster({
-      ...{ plan, hosts, clock, contact: target.contact, logins: await readAllLogins(target) },
-      ...{ atOnce: plan.nodes.length, ownerName: processLabel(), open: openCqlSession },
+      plan,
+      hosts,
+      clock,
+      contact: target.contact,
+      logins: await readAllLogins(target),
+      atOnce: plan.nodes.length,
+      ownerName: processLabel(),
+      open: openCqlSession,
       onProgress: (progress) => progress.state === 'begun' && onWaiting(progress.title),
       beforePermissions: async () => {
         await deleteCredentials(context);
