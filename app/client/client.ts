@@ -47,7 +47,11 @@ export type AccountsClientOptions = Pick<TransportOptions, 'url'> &
 
 export type AccountsClient = ReturnType<typeof createAccountsClient>;
 
-/** Creates a client. Its methods throw AccountsError for an API error and NetworkError for a transport failure. */
+/**
+ * Creates a client. Its methods throw AccountsError for an API error and NetworkError for a transport failure.
+ * @example
+ * const client = createAccountsClient({ url: 'https://accounts.example.org' });
+ */
 export function createAccountsClient({ deriveCredentials = stretchCredentials, ...options }: AccountsClientOptions) {
   const transport = createTransport({
     fetch: (...parameters) => globalThis.fetch(...parameters),
@@ -121,6 +125,11 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
   return {
     ...createSecurityMethods({ get, post }),
 
+    /**
+     * Creates an account, and emails its verification code.
+     * @example
+     * const { uid, sessionToken } = await client.createAccount({ email, password });
+     */
     createAccount: async ({
       email,
       password,
@@ -146,6 +155,10 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
       return { verified: preVerified === true, ...created, unwrapBkey };
     },
 
+    /**
+     * @example
+     * const { sessionToken, verified } = await client.login({ email, password });
+     */
     login: ({
       email,
       password,
@@ -166,7 +179,12 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
         return { verified: false, ...response, unwrapBkey };
       }),
 
-    /** Fetches the account's keys; each key fetch token works once. */
+    /**
+     * Fetches the account's keys; each key fetch token works once.
+     * @example
+     * const { keyFetchToken = '', unwrapBkey } = await client.login({ email, password, keys: true });
+     * const { kB } = await client.fetchKeys({ keyFetchToken, unwrapBkey });
+     */
     fetchKeys,
     /** Fetches the keys without another sign-in or code. It counts toward the rate limit for password changes. */
     fetchKeysWithPassword: async (action: PasswordAction) =>
@@ -209,7 +227,12 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
         )
       ).cert,
 
-    /** Changes the password and preserves the keys. @returns a replacement session if `sessionToken` was passed. */
+    /**
+     * Changes the password and preserves the keys.
+     * @returns a replacement session if `sessionToken` was passed.
+     * @example
+     * await client.changePassword({ email, oldPassword: password, newPassword: 'a new long password', sessionToken });
+     */
     changePassword: async ({
       email,
       oldPassword,
@@ -289,6 +312,11 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
       return wantsSession ? { verified: true, ...reset, unwrapBkey } : undefined;
     },
 
+    /**
+     * Registers this session's device, or changes the device with the given id.
+     * @example
+     * const { id } = await client.putDevice(sessionToken, { name: 'Laptop', type: 'desktop' });
+     */
     putDevice: (sessionToken: string, device: DeviceChange) =>
       post<{ id: string; createdAt?: number }>('/v1/account/device', { ...device }, sessionKeys(sessionToken)),
     devices: async (sessionToken: string) =>
@@ -334,7 +362,11 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
         { ...parameters },
         sessionKeys(sessionToken),
       ),
-    /** Exchanges the session for an access token, as Firefox does. */
+    /**
+     * Exchanges the session for an access token, as Firefox does.
+     * @example
+     * const { access_token } = await client.accessToken(sessionToken, { clientId: '5882386c6d801776', scope: 'profile' });
+     */
     accessToken: (sessionToken: string, { clientId, scope }: { clientId: string; scope: string }) =>
       post<{ access_token: string; expires_in: number }>(
         '/v1/oauth/token',

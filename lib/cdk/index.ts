@@ -30,19 +30,37 @@ export interface IdentityServiceProps {
 export interface IdentityService {
   /** The stacks of all environments, and the `release-*` stacks that bake recorded images. */
   readonly stacks: readonly Stack[];
-  /** @throws RangeError if there is no such environment. */
+  /**
+   * @throws RangeError if there is no such environment.
+   * @example
+   * for (const stack of idp.stacksOf('dev')) Tags.of(stack).add('team', 'identity');
+   */
   stacksOf(environment: string): readonly Stack[];
   /**
    * Imports an environment's resources into one of your stacks, whose `env` selects the region.
    * @throws RangeError if the environment has no stack in that account and region.
+   * @example
+   * const stack = new Stack(app, 'Reports', { env: { account: '111111111111', region: 'us-east-1' } });
+   * const { vpc } = idp.importResources(stack, 'dev');
    */
   importResources(scope: Construct, environment: string): EnvironmentResources;
 }
 
 /**
- * Adds the stacks to the app. Call it once. When a `picl-idp` command runs the app only to read the environments, the
- * process exits here.
- * @throws Error that lists every invalid field, or every setting that the recorded images do not support.
+ * Adds the stacks to the app. Call it once.
+ * @throws Error that lists every invalid field, or every setting that the recorded images do not support. It also throws
+ * when a `picl-idp` command runs the app only to read the environments, to skip the rest of the app.
+ * @example
+ * const idp = addIdentityService(app, {
+ *   environments: [{
+ *     name: 'dev',
+ *     account: '111111111111',
+ *     regions: [{ name: 'us-east-1', zones: [{ name: 'us-east-1a', id: 'use1-az1' }] }],
+ *     publicZone: { id: 'Z0DEV6789ABCDEFGHIJK', name: 'dev.idp.example.org' },
+ *     operatorsMailbox: 'operators@example.org',
+ *     shape: { oneMachine: { instanceType: 't4g.small', volumeGiB: 10 } },
+ *   }],
+ * });
  */
 export function addIdentityService(app: App, props: IdentityServiceProps): IdentityService {
   checkArguments(app, props);
@@ -50,7 +68,7 @@ export function addIdentityService(app: App, props: IdentityServiceProps): Ident
   const reportFile = process.env[REPORT_VARIABLE];
   if (reportFile !== undefined) {
     writeFileSync(reportFile, JSON.stringify(environments));
-    process.exit(0);
+    throw new Error(`${REPORT_VARIABLE} is set, so the environments were only reported, and no stack was added`);
   }
   const loaded = environmentsToSynthesize(
     () => readWithImages(environments, props.projectRoot),
