@@ -43,8 +43,8 @@ async function findOverridden(client: Route53Client, edgeStack: AssembledStack):
     : ['traffic is routed away because these health checks are inverted', '--no-inverted'];
   const names = overridden.map((config) => config?.FullyQualifiedDomainName).sort();
   const detail = `${problem}: ${names.join(', ')}`;
-  // `away` is a shell function from the runbook. It updates the health checks of the region in `$R`.
-  const remedy = `once the region is healthy: R=${edgeStack.region}; away ${options} (see docs/runbook.md)`;
+  // `update_checks` is a shell function from the runbook. It updates the health checks of the region in `$R`.
+  const remedy = `once the region is healthy: R=${edgeStack.region}; update_checks ${options} (see docs/runbook.md)`;
   return { subject, verdict: 'fault', detail, remedy };
 }
 

@@ -96,19 +96,19 @@ describe('clients', () => {
   const linesOf = (result: CommandResult | undefined) => result?.text.trim().split('\n').sort();
 
   test('are routed away from a region and back by inverting all its health checks', async () => {
-    expect(linesOf(await runLine('away --inverted'))).toEqual([
+    expect(linesOf(await runLine('update_checks --inverted'))).toEqual([
       'us-east-1.accounts.idp.example.org\tTrue',
       'us-east-1.tokens.idp.example.org\tTrue',
     ]);
-    expect(linesOf(await runLine('away --no-inverted'))).toEqual([
+    expect(linesOf(await runLine('update_checks --no-inverted'))).toEqual([
       'us-east-1.accounts.idp.example.org\tFalse',
       'us-east-1.tokens.idp.example.org\tFalse',
     ]);
   });
 
   test('are not routed away by an invalid option', async () => {
-    expect((await runLine('away inverted'))?.text).toContain('Unknown options: inverted');
-    expect((await runLine('turned'))?.text).not.toContain('True');
+    expect((await runLine('update_checks inverted'))?.text).toContain('Unknown options: inverted');
+    expect((await runLine('check_states'))?.text).not.toContain('True');
   });
 });
 
@@ -184,7 +184,7 @@ describe('a shell function without a match', () => {
     expect(await runLine('machine nobody')).toEqual({ code: '0', text: 'None\n' }));
 
   test('fails if the stack does not exist', async () => {
-    const result = await runLine('E=nobody; made services WebheadBalancerTargets');
+    const result = await runLine('E=nobody; resource_id services WebheadBalancerTargets');
     expect(result?.text).toContain('does not exist');
     expect(result?.code).not.toBe('0');
   });

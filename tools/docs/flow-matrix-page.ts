@@ -165,12 +165,13 @@ function portOf({ fromPort, toPort }: Flow): string {
   return fromPort === toPort ? String(fromPort) : `${fromPort}-${toPort}`;
 }
 
-/** Returns the egress rules' descriptions without region names. Rules that target a security group take precedence. */
+/** Returns the most specific egress rules' descriptions, without region names. */
 function purposeOf(flows: readonly Flow[]): string {
   const descriptions = flows.flatMap(({ rules }) => {
-    const egressToGroups = rules.filter(({ direction, peer }) => direction === 'out' && 'group' in peer);
-    const out = egressToGroups.length > 0 ? egressToGroups : rules.filter(({ direction }) => direction === 'out');
-    return (out.length > 0 ? out : rules).map(({ why }) => why);
+    const egress = rules.filter(({ direction }) => direction === 'out');
+    const toGroups = egress.filter(({ peer }) => 'group' in peer);
+    const toRanges = egress.filter(({ peer }) => !('cidr' in peer) || peer.cidr !== '0.0.0.0/0');
+    return ([toGroups, toRanges, egress].find(({ length }) => length > 0) ?? rules).map(({ why }) => why);
   });
   const reasons = descriptions.map((why) => why.replace(/ (with|of) [a-z]{2}-[a-z]+-\d$/, ''));
   return [...new Set(reasons)].join('; ');

@@ -146,13 +146,13 @@ test('reports health checks that were left inverted', async () => {
       subject: 'health checks us-west-2',
       verdict: 'fault',
       detail: 'traffic is routed away because these health checks are inverted: tokens.example.org',
-      remedy: 'once the region is healthy: R=us-west-2; away --no-inverted (see docs/runbook.md)',
+      remedy: 'once the region is healthy: R=us-west-2; update_checks --no-inverted (see docs/runbook.md)',
     },
   ]);
   await client.send(new UpdateHealthCheckCommand({ HealthCheckId, Inverted: false, Disabled: true }));
   client.destroy();
   expect(await found(healthChecksCheck, [edge])).toMatchObject([
-    { verdict: 'fault', remedy: expect.stringContaining('away --no-disabled --no-inverted') },
+    { verdict: 'fault', remedy: expect.stringContaining('update_checks --no-disabled --no-inverted') },
   ]);
 });
 

@@ -126,7 +126,7 @@ test('a release that never starts stalls `cdk deploy`, leaves the old instances 
     const stack = `aws cloudformation describe-stacks --region $R --stack-name $E-$R-services --query 'Stacks[0].StackStatus' --output text`;
     await until('the deploy to hang', async () => (await operate('targets Webhead')).includes('unhealthy'), SLOWLY);
     expect(await operate(stack)).toBe('UPDATE_IN_PROGRESS');
-    expect(await operate('did webhead')).toMatch(/Launching a new EC2 instance/);
+    expect(await operate('activities webhead')).toMatch(/Launching a new EC2 instance/);
 
     const cancel = `exec 2>&1\n${shellAfter('#### Cancel a stuck deploy')}`;
     await operate(cancel);
