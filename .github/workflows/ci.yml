@@ -20,22 +20,9 @@ defaults:
 
 jobs:
   test:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 30
-    steps:
-      - uses: actions/checkout@v5
-        with:
-          fetch-depth: 0
-          persist-credentials: false
-      - uses: actions/setup-node@v5
-        with:
-          node-version: 24
-          cache: npm
-      - run: npm ci
-      - run: npm run check
-      - run: npm test
-      - run: npm run test:part -- slow
-      - run: npm run test:part -- tools
+    uses: ./.github/workflows/parts.yml
+    with:
+      parts: '["check plain slow tools", "system", "cassandra-core"]'
 
   review:
     runs-on: ubuntu-24.04

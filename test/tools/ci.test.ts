@@ -54,6 +54,14 @@ describe('the parts', () => {
     expect(readFileSync('docs/development/testing.md', 'utf8')).toContain(`| \`${part}\` |`);
   });
 
+  test.each([
+    ['ci.yml', ['check', ...DEFAULT_PARTS]],
+    ['parts.yml', FULL_PARTS],
+  ])('are jobs of the workflow %s: %j', (workflow, parts) => {
+    const [jobs = '[]'] = /\["[a-z ",-]+"\]/.exec(readFileSync(`.github/workflows/${workflow}`, 'utf8')) ?? [];
+    expect(JSON.parse(jobs).join(' ').split(' ')).toEqual(parts);
+  });
+
   test('run the Cassandra core with one worker', () => {
     expect(commandsOf('cassandra-core')).toEqual([expect.arrayContaining(['test:ring', '--maxWorkers=1'])]);
   });
@@ -96,6 +104,10 @@ describe('.ci/run', () => {
     [[], ['check', ...DEFAULT_PARTS]],
     [['full'], FULL_PARTS],
     [
+      ['system', 'check', 'drills'],
+      ['system', 'check', 'drills'],
+    ],
+    [
       ['full', 'drills', 'proofs'],
       ['drills', 'proofs'],
     ],
@@ -121,7 +133,7 @@ describe('.ci/run', () => {
   test.each([
     [['full', 'cassandra', 'ring'], 'unknown part "ring"'],
     [['full', ''], 'unknown part ""'],
-    [['drills'], 'unknown argument "drills"'],
+    [['drill'], 'unknown part "drill"'],
   ])('rejects the arguments %j before it installs anything', (parameters, message) => {
     const { status, stderr, calls } = run(parameters);
     expect({ status, calls }).toEqual({ status: 2, calls: [] });

@@ -1,16 +1,19 @@
-# Runs the parts of CI that need real databases, browsers or root, once a week. See docs/development/testing.md.
-name: Databases
+# Runs parts of CI as parallel jobs: those that ci.yml names, or once a week all others. See docs/development/testing.md.
+name: Parts
 
 on:
   schedule:
     - cron: '23 2 * * 1'
   workflow_dispatch:
+  workflow_call:
+    inputs:
+      parts:
+        description: A JSON list with the arguments of each job
+        type: string
+        required: true
 
 permissions:
   contents: read
-
-concurrency:
-  group: ${{ github.workflow }}
 
 defaults:
   run:
@@ -22,9 +25,9 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        arguments: ['', full system-extra, full mysql, full cassandra]
+        arguments: ${{ fromJSON(inputs.parts || '["system-extra", "cassandra", "mysql", "container package benchmarks", "proofs", "rehearsal", "drills"]') }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: ${{ inputs.parts && 45 || 300 }}
     container:
       # The tests need Debian's browsers, and create network namespaces and mounts.
       image: node:24-bookworm
