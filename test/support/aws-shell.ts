@@ -65,6 +65,8 @@ export async function startAwsShell(
   const child = spawn(join(folder, 'bin/python'), program, {
     env: { PATH: `${programs}:${process.env['PATH']}`, HOME: programs, ...settings },
     stdio: ['pipe', 'pipe', 'inherit'],
+    // Commands such as `aws s3 sync` write to the working directory.
+    cwd: programs,
   });
   const port = await Promise.race([
     once(createInterface({ input: child.stdout }), 'line').then(([line]) => String(line)),
