@@ -9,9 +9,9 @@ import { EC2Client, RunInstancesCommand } from '@aws-sdk/client-ec2';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { createCa, createNodeCertificate } from '../../app/platform/certificates/certificates.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../tools/moto/moto.ts';
+import { type AwsApi, startAwsApi } from '../support/aws-api.ts';
 import { piclIdp } from '../support/cli/picl-idp.ts';
 import { type SearchDomain, startSearchDomain } from '../support/cli/search-domain.ts';
-import { type MotoProxy, startMotoProxy } from '../support/moto-proxy.ts';
 import { tempDir } from '../support/temp-dir.ts';
 
 const ACCOUNT = '333333333333';
@@ -40,7 +40,7 @@ process.on('SIGINT', () => {
 
 const folder = tempDir();
 let moto: Moto;
-let aws: MotoProxy;
+let aws: AwsApi;
 let domain: SearchDomain;
 let instanceId: string | undefined;
 
@@ -51,18 +51,20 @@ beforeAll(async () => {
   writeFileSync(join(folder, 'authority.pem'), ca.certificatePem);
   writeFileSync(join(folder, 'session-manager-plugin'), PLUGIN, { mode: 0o755 });
   moto = await startMoto({ accountId: ACCOUNT });
-  aws = await startMotoProxy(moto.url, { TerminateSession: { SessionId: 'operator-1' } });
+  aws = await startAwsApi(moto, {
+    'ssm:StartSession': () => ({ SessionId: 'operator-1', TokenValue: 'AAEAA', StreamUrl: 'wss://localhost/1' }),
+    'ssm:TerminateSession': () => ({}),
+  });
 }, MOTO_START_TIMEOUT_MS);
 afterAll(async () => {
   domain?.close();
-  await aws?.stop();
+  aws?.stop();
   await moto?.stop();
 });
 
 const logs = (...parameters: readonly string[]) =>
   piclIdp(['logs', ...parameters], {
-    ...moto.environment,
-    AWS_ENDPOINT_URL: aws.url,
+    ...aws.env,
     PATH: [folder, process.env['PATH']].join(delimiter),
     NODE_EXTRA_CA_CERTS: join(folder, 'authority.pem'),
     TEST_SEARCH_PORT: String(domain.port),
@@ -102,8 +104,8 @@ test(
       },
       'ended',
     ]);
-    expect(aws.asked.get('StartSession')).toEqual([request]);
-    expect(aws.asked.get('TerminateSession')).toEqual([{ SessionId: 'operator-1' }]);
+    expect(aws.parametersOf('StartSession')).toEqual([request]);
+    expect(aws.parametersOf('TerminateSession')).toEqual([{ SessionId: 'operator-1' }]);
   },
   TEST_TIMEOUT_MS,
 );

@@ -6,8 +6,8 @@ import { resourcesOf } from '../../cli/topology/assembly.ts';
 import { assumedBy } from '../../lib/machine/policy.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../tools/moto/moto.ts';
 import { fixtureEnvironment } from '../fixtures/environments.ts';
+import { type AwsApi, startAwsApi } from '../support/aws-api.ts';
 import { type AwsShell, startAwsShell } from '../support/aws-shell.ts';
-import { type MotoProxy, startMotoProxy } from '../support/moto-proxy.ts';
 import { sharedStacks } from '../support/topology/assembly.ts';
 import { createFakeDeployment } from './support/fake-deployment.ts';
 import { pageCommands, shellFunctions } from './support/page-commands.ts';
@@ -26,6 +26,23 @@ const PLACEHOLDERS: Readonly<Record<string, string>> = {
   '222222222222': ACCOUNT,
   'file://operator-policy.json': `'${JSON.stringify(operatorPolicy(fixtureEnvironment('prod'), { deploys: true, qualifier: 'piclidp' }))}'`,
 };
+const RECOVERY_POINT = 'arn:aws:ec2:us-east-1::snapshot/snap-0123456789abcdef0';
+/** For the calls that moto lacks. */
+const RESPONSES = {
+  'autoscaling:CancelInstanceRefresh': {},
+  'autoscaling:StartInstanceRefresh': {},
+  'backup:StartBackupJob': {},
+  'backup:StartCopyJob': {},
+  'backup:ListRecoveryPointsByBackupVault': {
+    RecoveryPoints: [{ RecoveryPointArn: RECOVERY_POINT, CreationDate: 1_780_000_000 }],
+  },
+  'cloudformation:CancelUpdateStack': {},
+  'cloudformation:ContinueUpdateRollback': {},
+  'cloudtrail:LookupEvents': { Events: [] },
+  'ec2:DescribeVolumeStatus': { volumeStatusSet: {} },
+  'sqs:StartMessageMoveTask': {},
+  'ssm:StartSession': { SessionId: 'operator-1', TokenValue: 'AAEAA', StreamUrl: 'wss://localhost/1' },
+};
 const INSTANCE = expect.stringMatching(/^i-\w+$/);
 
 interface CommandResult {
@@ -37,15 +54,18 @@ const stacks = sharedStacks().filter(({ name }) => STACKS.includes(name));
 const RING_VOLUMES = resourcesOf(stacks, 'AWS::EC2::Volume').filter(({ stack }) => stack.layer === 'data');
 const commands = pageCommands().map(({ line }) => line);
 let moto: Moto;
-let aws: MotoProxy;
+let aws: AwsApi;
 let shell: AwsShell;
 let results: ReadonlyMap<string, CommandResult>;
 
 beforeAll(async () => {
   moto = await startMoto({ accountId: ACCOUNT });
-  aws = await startMotoProxy(moto.url);
+  aws = await startAwsApi(
+    moto,
+    Object.fromEntries(Object.entries(RESPONSES).map(([name, output]) => [name, () => output])),
+  );
   // Use a different default region, so that a command without `--region` finds nothing.
-  shell = await startAwsShell({ ...moto.environment, AWS_ENDPOINT_URL: aws.url, AWS_DEFAULT_REGION: 'us-west-2' });
+  shell = await startAwsShell({ ...aws.env, AWS_DEFAULT_REGION: 'us-west-2' });
   const certificate = await shell.run(
     'aws acm request-certificate --region us-east-1 --domain-name accounts.idp.example.org --output text',
   );
@@ -60,7 +80,7 @@ beforeAll(async () => {
 }, 3 * MOTO_START_TIMEOUT_MS);
 afterAll(async () => {
   await shell.stop();
-  await aws.stop();
+  aws.stop();
   await moto.stop();
 });
 
@@ -140,7 +160,7 @@ describe('calls that moto does not implement', () => {
       'StartCopyJob',
       RING_VOLUMES.map(() =>
         expect.objectContaining({
-          RecoveryPointArn: 'arn:aws:ec2:us-east-1::snapshot/snap-0123456789abcdef0',
+          RecoveryPointArn: RECOVERY_POINT,
           SourceBackupVaultName: 'prod-ring',
           DestinationBackupVaultArn: 'arn:aws:backup:us-west-2:333333333333:backup-vault:prod-ring',
           IamRoleArn: role,
@@ -148,18 +168,17 @@ describe('calls that moto does not implement', () => {
       ),
     ],
   ] as const)('%s uses the resource names from the templates', (call, parameters) =>
-    expect(aws.asked.get(call)).toEqual(parameters),
+    expect(aws.parametersOf(call)).toEqual(parameters),
   );
 
   test('the newest backup is looked up for each volume in the region', () => {
-    const asked = (aws.asked.get('ListRecoveryPointsByBackupVault') ?? []) as readonly { resourceArn?: string }[];
-    const volumes = asked.map(({ resourceArn }) => resourceArn);
+    const volumes = aws.parametersOf('ListRecoveryPointsByBackupVault').map(({ resourceArn }) => resourceArn);
     expect(new Set(volumes).size).toBe(RING_VOLUMES.length);
     for (const volume of volumes) expect(volume).toMatch(/^arn:aws:ec2:us-east-1:333333333333:volume\/vol-\w+$/);
   });
 
   test('every SSM session targets an instance', () => {
-    const sessions = aws.asked.get('StartSession') ?? [];
+    const sessions = aws.parametersOf('StartSession');
     expect(sessions.length).toBeGreaterThan(5);
     for (const session of sessions) expect(session).toMatchObject({ Target: INSTANCE });
     expect(sessions).toContainEqual({

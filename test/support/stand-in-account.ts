@@ -4,9 +4,7 @@
  */
 
 import { execFile } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
-import type { AddressInfo } from 'node:net';
 import { devNull, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type AssembledStack, asObject } from '../../cli/topology/assembly.ts';
@@ -15,8 +13,7 @@ import type { Environment } from '../../regions/schema.ts';
 import { type Moto, startMoto } from '../../tools/moto/moto.ts';
 import { RDS_OFFERINGS } from '../../tools/rehearse/aurora/operations.ts';
 import { accountOperations } from '../../tools/rehearse/aws/account-operations.ts';
-import { createApiProxy, type Operation } from '../../tools/rehearse/aws/api-proxy.ts';
-import { createCallLog } from '../../tools/rehearse/aws/call-log.ts';
+import type { Operation } from '../../tools/rehearse/aws/api-proxy.ts';
 import { changeSetOperations } from '../../tools/rehearse/aws/change-set-operations.ts';
 import { addOperator } from '../../tools/rehearse/aws/operator.ts';
 import { AwsApiError } from '../../tools/rehearse/aws/response.ts';
@@ -24,8 +21,11 @@ import { stackOperations } from '../../tools/rehearse/aws/stack-operations.ts';
 import { sandboxEnvironment } from '../../tools/rehearse/sandbox-environment.ts';
 import { createStacks } from '../../tools/rehearse/stacks.ts';
 import { createDeployment } from '../../tools/trial/deploy.ts';
+import { bake } from '../../tools/trial/handlers/images.ts';
+import { createResourceContext } from '../../tools/trial/resource-context.ts';
 import { createPublicZone } from '../../tools/trial/try-deploy.ts';
-import { createPipelines } from './stand-in-pipelines.ts';
+import { startAwsApi } from './aws-api.ts';
+import { createPipelines, type PipelineTags } from './stand-in-pipelines.ts';
 
 export type StandInAccount = Awaited<ReturnType<typeof startStandInAccount>>;
 
@@ -50,7 +50,19 @@ export async function startStandInAccount(environment: Environment) {
     async () => undefined,
     ({ name, cancellation }) => runNext(name, cancellation.signal),
   );
-  const pipelines = createPipelines(emulator, () => runNext(BAKE));
+  const pipelines = createPipelines((arn, region) => {
+    const pipeline = deployment.registry.byPhysicalId(arn, region);
+    if (pipeline === undefined) return undefined;
+    const { Tags, ImageTags, DistributionConfigurationArn } = pipeline.declared;
+    return {
+      tags: Tags as PipelineTags,
+      imageTags: ImageTags as PipelineTags,
+      bake: async (name) => {
+        await runNext(BAKE);
+        await bake(createResourceContext(pipeline, emulator), DistributionConfigurationArn, name);
+      },
+    };
+  });
   const operations: Record<string, Operation> = {
     ...accountOperations(emulator, [environment]),
     ...stackOperations({ registry: deployment.registry, deployment: stacks }),
@@ -59,20 +71,10 @@ export async function startStandInAccount(environment: Environment) {
     'autoscaling:DescribeInstanceRefreshes': () => ({ InstanceRefreshes: {} }),
     ...pipelines.operations,
   };
-  const log = createCallLog();
-  const server = createApiProxy({
-    motoUrl: moto.url,
-    machines: { running: [] },
-    operations,
-    log,
-    checkAccess: async () => undefined,
-    // Applies to a process whose AWS_ACCESS_KEY_ID is `operator`.
-    checkOperator: await addOperator(emulator, environment, operations),
-  });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  // The operator policy applies to a process whose AWS_ACCESS_KEY_ID is `operator`.
+  const api = await startAwsApi(moto, operations, await addOperator(emulator, environment, operations));
   const env = {
-    ...moto.environment,
-    AWS_ENDPOINT_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    ...api.env,
     AWS_CONFIG_FILE: devNull,
     AWS_SHARED_CREDENTIALS_FILE: devNull,
     // The CDK CLI caches the account of each access key here.
@@ -88,7 +90,7 @@ export async function startStandInAccount(environment: Environment) {
     stacks,
     /** A test can add or replace handlers at any time. */
     operations,
-    calls: log.calls,
+    calls: api.calls,
     builds: pipelines.builds,
     enforce: deployment.enforce,
     setAdministrator: restrictToAdministrators(operations),
@@ -102,7 +104,7 @@ export async function startStandInAccount(environment: Environment) {
     /** Registers the recorded AMIs that these stacks launch, as if they had been baked earlier. */
     addImagesOf: (assembled: readonly AssembledStack[]) => addImages(moto, assembled),
     close: async () => {
-      server.close().closeAllConnections();
+      api.stop();
       await moto.stop();
       rmSync(env.CDK_HOME, { recursive: true, force: true });
     },

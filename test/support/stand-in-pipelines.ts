@@ -1,53 +1,45 @@
-/** Runs the Image Builder pipelines that are deployed to a stand-in account. A build registers a tagged, empty AMI. */
+/** The calls of Image Builder, which moto lacks, that find, start and monitor a build. */
 
 import type { Operations } from '../../tools/rehearse/aws/api-proxy.ts';
 import { type AwsCall, stringParameter } from '../../tools/rehearse/aws/call.ts';
 import { AwsApiError } from '../../tools/rehearse/aws/response.ts';
-import type { EmulatedAccount } from '../../tools/rehearse/types.ts';
-import { bake } from '../../tools/trial/handlers/images.ts';
-import { createResourceContext } from '../../tools/trial/resource-context.ts';
 
-type Tags = Readonly<Record<string, string>>;
-type Build = { arn: string; sourcePipelineArn: string; tags: Tags; state: { status: string; reason?: string } };
+export type PipelineTags = Readonly<Record<string, string>>;
+type Build = { arn: string; sourcePipelineArn: string; tags: PipelineTags; state: { status: string; reason?: string } };
 
-/** @param duringBuild awaited by each build, which fails if it rejects. */
-export function createPipelines(
-  emulator: Pick<EmulatedAccount, 'moto' | 'registry'>,
-  duringBuild: () => Promise<void>,
-) {
+interface Pipeline {
+  readonly tags: PipelineTags;
+  readonly imageTags: PipelineTags;
+  /** The build fails if this rejects. */
+  bake(name: string): Promise<unknown>;
+}
+
+export function createPipelines(findPipeline: (arn: string, region: string) => Pipeline | undefined) {
   const builds: Build[] = [];
   const requirePipeline = (call: AwsCall) => {
     const arn = stringParameter(call, 'imagePipelineArn') ?? '';
-    return emulator.registry.byPhysicalId(arn, call.region) ?? notFound(arn);
+    return { arn, ...(findPipeline(arn, call.region) ?? notFound(arn)) };
   };
   const operations: Operations = {
     'imagebuilder:GET /GetImagePipeline': (call) => {
-      const { physicalId, declared } = requirePipeline(call);
-      return { imagePipeline: { arn: physicalId, tags: declared['Tags'] as Tags } };
+      const { arn, tags } = requirePipeline(call);
+      return { imagePipeline: { arn, tags } };
     },
     'imagebuilder:PUT /StartImagePipelineExecution': (call) => {
       const pipeline = requirePipeline(call);
-      const { physicalId, declared } = pipeline;
-      const arn = `${String(declared['ImageRecipeArn']).replace(':image-recipe/', ':image/')}/${builds.length + 1}`;
-      const build: Build = {
-        arn,
-        sourcePipelineArn: physicalId,
-        tags: declared['ImageTags'] as Tags,
-        state: { status: 'BUILDING' },
-      };
-      const name = `build-${builds.push(build)}`;
-      duringBuild()
-        .then(() => bake(createResourceContext(pipeline, emulator), declared['DistributionConfigurationArn'], name))
-        .then(
-          () => Object.assign(build.state, { status: 'AVAILABLE' }),
-          (error: Error) => Object.assign(build.state, { status: 'FAILED', reason: error.message }),
-        );
+      const arn = `${pipeline.arn.replace(':image-pipeline/', ':image/')}/1.0.0/${builds.length + 1}`;
+      const state = { status: 'BUILDING' };
+      builds.push({ arn, sourcePipelineArn: pipeline.arn, tags: pipeline.imageTags, state });
+      pipeline.bake(`build-${builds.length}`).then(
+        () => Object.assign(state, { status: 'AVAILABLE' }),
+        (error: Error) => Object.assign(state, { status: 'FAILED', reason: error.message }),
+      );
       return { imageBuildVersionArn: arn };
     },
     // One build per page, oldest first.
     'imagebuilder:POST /ListImagePipelineImages': (call) => {
-      const { physicalId } = requirePipeline(call);
-      const own = builds.filter(({ sourcePipelineArn }) => sourcePipelineArn === physicalId);
+      const { arn } = requirePipeline(call);
+      const own = builds.filter(({ sourcePipelineArn }) => sourcePipelineArn === arn);
       const next = Number(stringParameter(call, 'nextToken') ?? 0) + 1;
       return { imageSummaryList: own.slice(next - 1, next), nextToken: next < own.length ? String(next) : undefined };
     },

@@ -10,7 +10,8 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } fr
 import { clearFailedCreation } from '../../../cli/deploy/failed-creation.ts';
 import type { Resource } from '../../../cli/topology/assembly.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../tools/moto/moto.ts';
-import { type MotoProxy, startMotoProxy } from '../../support/moto-proxy.ts';
+import type { Operation } from '../../../tools/rehearse/aws/api-proxy.ts';
+import { type AwsApi, startAwsApi } from '../../support/aws-api.ts';
 
 const name = 'prod-us-east-1-data';
 const region = 'us-east-1';
@@ -23,25 +24,27 @@ interface Created extends Resource {
 }
 
 let moto: Moto;
-let aws: MotoProxy;
+let aws: AwsApi;
 let status = '';
-const responses: Record<string, unknown> = {
-  DeleteStack: '',
-  UpdateTerminationProtection: '',
-  UpdateAutoScalingGroup: '',
-  ModifyGlobalCluster: '',
-  get DescribeStacks() {
-    const fields = `<StackStatus>${status}</StackStatus><EnableTerminationProtection>true</EnableTerminationProtection>`;
-    return aws.asked.has('DeleteStack') ? '<Stacks/>' : `<Stacks><member>${fields}</member></Stacks>`;
-  },
+const operations: Record<string, Operation> = {
+  'cloudformation:DeleteStack': () => ({}),
+  'cloudformation:UpdateTerminationProtection': () => ({}),
+  'autoscaling:UpdateAutoScalingGroup': () => ({}),
+  'rds:ModifyGlobalCluster': () => ({}),
+  'cloudformation:DescribeStacks': () => ({
+    Stacks:
+      aws.parametersOf('DeleteStack').length > 0
+        ? {}
+        : { member: { StackStatus: status, EnableTerminationProtection: true } },
+  }),
 };
 
 beforeAll(async () => {
   moto = await startMoto({ accountId: '333333333333' });
 }, MOTO_START_TIMEOUT_MS);
 beforeEach(async () => {
-  aws = await startMotoProxy(moto.url, responses);
-  Object.assign(process.env, moto.environment, { AWS_ENDPOINT_URL: aws.url });
+  aws = await startAwsApi(moto, operations);
+  Object.assign(process.env, aws.env);
 });
 afterEach(() => aws.stop());
 afterAll(() => moto.stop());
@@ -55,17 +58,19 @@ function clear(states: readonly string[], ...created: readonly Created[]): Promi
   const members = Object.entries({ ...resources, [name]: { id: name, events: states } }).flatMap(
     ([logicalId, { id, events = ['CREATE_COMPLETE'] }]) =>
       events.map((event) => {
-        const [state, reason = ''] = event.split(':');
-        const ids = `<LogicalResourceId>${logicalId}</LogicalResourceId><PhysicalResourceId>${id}</PhysicalResourceId>`;
-        return `<member>${ids}<ResourceStatus>${state}</ResourceStatus><ResourceStatusReason>${reason}</ResourceStatusReason></member>`;
+        const [ResourceStatus, ResourceStatusReason = ''] = event.split(':');
+        return { LogicalResourceId: logicalId, PhysicalResourceId: id, ResourceStatus, ResourceStatusReason };
       }),
   );
-  responses['DescribeStackEvents'] = `<StackEvents>${members.reverse().join('')}</StackEvents>`;
-  responses['GetTemplate'] = `<TemplateBody>${JSON.stringify({ Resources: resources })}</TemplateBody>`;
+  operations['cloudformation:DescribeStackEvents'] = () => ({ StackEvents: { member: members.toReversed() } });
+  operations['cloudformation:GetTemplate'] = () => ({ TemplateBody: JSON.stringify({ Resources: resources }) });
   return clearFailedCreation({ name, region }, () => {});
 }
 
-const stackChanges = () => [...aws.asked.keys()].filter((call) => /^(Update|Delete)/.test(call));
+const stackChanges = () =>
+  aws.calls
+    .filter(({ service, operation }) => /^(cloudformation|autoscaling):(Update|Delete)/.test(`${service}:${operation}`))
+    .map(({ operation }) => operation);
 const volumeIds = async () => (await new EC2({ region }).describeVolumes({})).Volumes?.map(({ VolumeId }) => VolumeId);
 
 async function createVolume(): Promise<Created> {
@@ -74,8 +79,9 @@ async function createVolume(): Promise<Created> {
 }
 
 function protectedGroup(instances: number): Created {
-  responses['DescribeAutoScalingGroups'] =
-    `<AutoScalingGroups><member><DesiredCapacity>${instances}</DesiredCapacity></member></AutoScalingGroups>`;
+  operations['autoscaling:DescribeAutoScalingGroups'] = () => ({
+    AutoScalingGroups: { member: { DesiredCapacity: instances } },
+  });
   return {
     Type: 'AWS::AutoScaling::AutoScalingGroup',
     id: 'ring-1',
@@ -99,7 +105,7 @@ test("an unstarted node's volume is deleted, but not a started node's", async ()
   expect(await volumeIds()).not.toContain(volume.id);
   expect(stackChanges()).toEqual(['UpdateAutoScalingGroup', 'UpdateTerminationProtection', 'DeleteStack']);
   await clear(STUCK);
-  expect(aws.asked.get('DeleteStack')).toHaveLength(1);
+  expect(aws.parametersOf('DeleteStack')).toHaveLength(1);
 });
 
 test.each([

@@ -32,8 +32,9 @@ import { healthChecksCheck } from '../../../cli/doctor/health-checks.ts';
 import { orphanedResourcesCheck } from '../../../cli/doctor/orphaned-resources.ts';
 import type { AssembledStack } from '../../../cli/topology/assembly.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../tools/moto/moto.ts';
+import type { Operation } from '../../../tools/rehearse/aws/api-proxy.ts';
+import { type AwsApi, startAwsApi } from '../../support/aws-api.ts';
 import { ACCOUNT, found, REGION, stacksWith } from '../../support/cli/checks.ts';
-import { type MotoProxy, startMotoProxy } from '../../support/moto-proxy.ts';
 import { alarmsCases } from './alarms-cases.ts';
 
 const ROLE = `cdk-hnb659fds-cfn-exec-role-${ACCOUNT}-${REGION}`;
@@ -44,25 +45,25 @@ const HANDLERS = {
 };
 
 let moto: Moto;
-let aws: MotoProxy;
-const responses: Record<string, unknown> = {};
+let aws: AwsApi;
+const operations: Record<string, Operation> = {};
 
 beforeAll(async () => {
   moto = await startMoto({ accountId: ACCOUNT });
-  aws = await startMotoProxy(moto.url, responses);
-  Object.assign(process.env, moto.environment, { AWS_ENDPOINT_URL: aws.url });
+  aws = await startAwsApi(moto, operations);
+  Object.assign(process.env, aws.env);
   // Warm up moto, whose first CloudFormation call is slow.
   await fetch(moto.url, { method: 'POST', body: new URLSearchParams({ Action: 'ListStacks', Version: '2010-05-15' }) });
 }, MOTO_START_TIMEOUT_MS);
 afterAll(async () => {
-  await aws.stop();
+  aws.stop();
   await moto.stop();
 });
 beforeEach(async () => {
   await fetch(`${moto.url}/moto-api/reset`, { method: 'POST' });
-  responses['DescribeRegionSettings'] = { ResourceTypeOptInPreference: { EBS: true } };
-  responses['ListComponents'] = { componentVersionList: [] };
-  responses['DescribeType'] = `<Schema>${JSON.stringify({ handlers: HANDLERS })}</Schema>`;
+  operations['backup:DescribeRegionSettings'] = () => ({ ResourceTypeOptInPreference: { EBS: true } });
+  operations['imagebuilder:ListComponents'] = () => ({ componentVersionList: [] });
+  operations['cloudformation:DescribeType'] = () => ({ Schema: JSON.stringify({ handlers: HANDLERS }) });
 });
 
 /** Creates a stack. @returns its physical ids in template order. */
@@ -114,7 +115,7 @@ describe('backups', () => {
   });
 
   test('fail if AWS Backup is not enabled for EBS', async () => {
-    responses['DescribeRegionSettings'] = { ResourceTypeOptInPreference: { EBS: false } };
+    operations['backup:DescribeRegionSettings'] = () => ({ ResourceTypeOptInPreference: { EBS: false } });
     expect(await found(backupsCheck, stacks)).toMatchObject([
       {
         verdict: 'fault',
@@ -172,7 +173,7 @@ describe('orphaned resources', () => {
     }
     logs.destroy();
     const arn = `arn:aws:imagebuilder:us-east-1:${ACCOUNT}:component/${COMPONENT}/1.0.0`;
-    responses['ListComponents'] = { componentVersionList: [{ name: COMPONENT, arn }] };
+    operations['imagebuilder:ListComponents'] = () => ({ componentVersionList: [{ name: COMPONENT, arn }] });
     expect(await found(orphanedResourcesCheck, [images])).toEqual([
       {
         subject,

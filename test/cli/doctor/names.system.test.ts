@@ -6,7 +6,8 @@ import { mailIdentityCheck } from '../../../cli/doctor/mail-identity.ts';
 import { nameConflictsCheck } from '../../../cli/doctor/name-conflicts.ts';
 import type { AssembledStack, Template } from '../../../cli/topology/assembly.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../tools/moto/moto.ts';
-import { type MotoProxy, startMotoProxy } from '../../support/moto-proxy.ts';
+import type { Operation } from '../../../tools/rehearse/aws/api-proxy.ts';
+import { type AwsApi, startAwsApi } from '../../support/aws-api.ts';
 import { stackWith } from '../../support/stack-with.ts';
 import { europeanEnvironment } from '../../support/stacks/european-environment.ts';
 
@@ -15,17 +16,17 @@ const [REGION, STACK, DOMAIN] = ['eu-west-1', 'perf-eu-west-1-edge', 'perf.examp
 const ZONE_ID = environment.publicZone.id;
 
 let moto: Moto;
-let aws: MotoProxy;
-const answers: Record<string, unknown> = {};
+let aws: AwsApi;
+const operations: Record<string, Operation> = {};
 
 beforeAll(async () => {
   moto = await startMoto({ accountId: environment.account });
-  aws = await startMotoProxy(moto.url, answers);
-  Object.assign(process.env, moto.environment, { AWS_ENDPOINT_URL: aws.url });
+  aws = await startAwsApi(moto, operations);
+  Object.assign(process.env, aws.env);
   await call('route53:CreateHostedZone', { Name: DOMAIN, CallerReference: ZONE_ID });
 }, MOTO_START_TIMEOUT_MS);
 afterAll(async () => {
-  await aws.stop();
+  aws.stop();
   await moto.stop();
 });
 beforeEach(() => deployed({}));
@@ -38,11 +39,11 @@ function call(action: string, parameters: Readonly<Record<string, unknown>>) {
 
 /** Sets the physical ids, by logical id, that CloudFormation lists for the stack. */
 function deployed(ids: Readonly<Record<string, string>>): void {
-  const members = Object.entries(ids).map(
-    ([logical, physical]) =>
-      `<member><LogicalResourceId>${logical}</LogicalResourceId><PhysicalResourceId>${physical}</PhysicalResourceId></member>`,
-  );
-  answers['ListStackResources'] = `<StackResourceSummaries>${members.join('')}</StackResourceSummaries>`;
+  const member = Object.entries(ids).map(([LogicalResourceId, PhysicalResourceId]) => ({
+    LogicalResourceId,
+    PhysicalResourceId,
+  }));
+  operations['cloudformation:ListStackResources'] = () => ({ StackResourceSummaries: { member } });
 }
 
 function run(check: Check, resources: Template['Resources']) {

@@ -1,7 +1,5 @@
 /** Tests doctor's checks of Sync storage against moto, with a stub for offerings and quotas. */
 
-import { once } from 'node:events';
-import type { AddressInfo } from 'node:net';
 import { RDS } from '@aws-sdk/client-rds';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { auroraOfferingsCheck } from '../../../cli/doctor/aurora.ts';
@@ -12,8 +10,7 @@ import { judgeNodes, syncCheck } from '../../../cli/doctor/sync.ts';
 import { stacksOf } from '../../../cli/topology/assembly.ts';
 import { isSyncStack } from '../../../cli/topology/stores.ts';
 import { MOTO_START_TIMEOUT_MS, startMoto } from '../../../tools/moto/moto.ts';
-import { createApiProxy } from '../../../tools/rehearse/aws/api-proxy.ts';
-import { createCallLog } from '../../../tools/rehearse/aws/call-log.ts';
+import { startAwsApi } from '../../support/aws-api.ts';
 import { ACCOUNT, examination, found, REGION } from '../../support/cli/checks.ts';
 import { PROD } from '../../support/construct-stack.ts';
 import { sharedStacks } from '../../support/topology/assembly.ts';
@@ -26,27 +23,19 @@ let offeredZones = 'abcdef';
 
 beforeAll(async () => {
   const moto = cleanup.adopt(await startMoto({ accountId: ACCOUNT }), (started) => started.stop());
-  const proxy = createApiProxy({
-    motoUrl: moto.url,
-    machines: { running: [] },
-    operations: {
-      'servicequotas:GetServiceQuota': () => ({ Quota: { Value: 2 } }),
-      'rds:DescribeOrderableDBInstanceOptions': () => ({
-        OrderableDBInstanceOptions: {
-          OrderableDBInstanceOption: {
-            SupportsGlobalDatabases: false,
-            AvailabilityZones: { AvailabilityZone: [...offeredZones].map((letter) => ({ Name: REGION + letter })) },
-          },
+  const aws = await startAwsApi(moto, {
+    'servicequotas:GetServiceQuota': () => ({ Quota: { Value: 2 } }),
+    'rds:DescribeOrderableDBInstanceOptions': () => ({
+      OrderableDBInstanceOptions: {
+        OrderableDBInstanceOption: {
+          SupportsGlobalDatabases: false,
+          AvailabilityZones: { AvailabilityZone: [...offeredZones].map((letter) => ({ Name: REGION + letter })) },
         },
-      }),
-    },
-    checkAccess: async () => undefined,
-    log: createCallLog(),
+      },
+    }),
   });
-  await once(proxy.listen(0, '127.0.0.1'), 'listening');
-  cleanup.defer(() => proxy.close().closeAllConnections());
-  const { port } = proxy.address() as AddressInfo;
-  Object.assign(process.env, moto.environment, { AWS_ENDPOINT_URL: `http://127.0.0.1:${port}` });
+  cleanup.defer(aws.stop);
+  Object.assign(process.env, aws.env);
 }, MOTO_START_TIMEOUT_MS);
 afterAll(() => cleanup.disposeAsync());
 

@@ -7,6 +7,7 @@ import { execFile } from 'node:child_process';
 import { appendFileSync, cpSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CreateTagsCommand, EC2Client, RegisterImageCommand } from '@aws-sdk/client-ec2';
+import { Imagebuilder } from '@aws-sdk/client-imagebuilder';
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
 import { currentContentHashes, currentRelease } from '../../../cli/images/current-images.ts';
 import { RELEASE_OF_SOURCES } from '../../../lib/machine/readable-settings.ts';
@@ -15,8 +16,10 @@ import type { RecordedImages } from '../../../regions/schema.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../tools/moto/moto.ts';
 import { copyFixtureRegions } from '../../fixtures/copy-regions.ts';
 import { FIXTURES } from '../../fixtures/environments.ts';
-import { type ImageBuilder, startImageBuilder } from '../../support/image-builder.ts';
+import { type AwsApi, startAwsApi } from '../../support/aws-api.ts';
+import { createPipelines } from '../../support/stand-in-pipelines.ts';
 import { tempDir } from '../../support/temp-dir.ts';
+import { until } from '../../support/until.ts';
 
 const TEST_TIMEOUT_MS = 120_000;
 const ACCOUNT = '333333333333';
@@ -25,7 +28,8 @@ const RELEASES = 'regions/releases';
 
 const root = tempDir();
 let moto: Moto;
-let imageBuilder: ImageBuilder;
+let aws: AwsApi;
+const operations = {};
 
 beforeAll(async () => {
   for (const part of ['app', 'cli', 'lib', 'regions', 'package.json', 'package-lock.json'])
@@ -33,11 +37,11 @@ beforeAll(async () => {
   copyFixtureRegions(root);
   symlinkSync(join(process.cwd(), 'node_modules'), join(root, 'node_modules'));
   moto = await startMoto({ accountId: ACCOUNT });
-  imageBuilder = await startImageBuilder();
+  aws = await startAwsApi(moto, operations);
 }, MOTO_START_TIMEOUT_MS);
 afterAll(async () => {
   await moto?.stop();
-  await imageBuilder?.stop();
+  aws?.stop();
 });
 
 const { service, ring }: RecordedImages = FIXTURES['recorded-images'];
@@ -58,7 +62,7 @@ interface ProcessResult {
 }
 const release = (...parameters: string[]) =>
   new Promise<ProcessResult>((resolve) => {
-    const env = { ...process.env, ...moto.environment, AWS_ENDPOINT_URL_IMAGEBUILDER: imageBuilder.url };
+    const env = { ...process.env, ...aws.env };
     const command = ['--disable-warning=ExperimentalWarning', 'cli/release.ts', ...parameters];
     execFile(process.execPath, command, { cwd: root, env }, (error, stdout, stderr) =>
       resolve({ code: Number(error?.code ?? 0), stdout, stderr }),
@@ -68,14 +72,11 @@ const release = (...parameters: string[]) =>
 /** The copy's content hashes. They use the project's build steps, which no test here modifies. */
 const contentHashes = () => currentContentHashes(root);
 
+const credentials = () => ({ accessKeyId: aws.env.AWS_ACCESS_KEY_ID, secretAccessKey: aws.env.AWS_SECRET_ACCESS_KEY });
+
 /** Registers a tagged AMI, as a bake would. */
 async function registerAmi(region: string, tags: Readonly<Record<string, string>>): Promise<string> {
-  const { environment } = moto;
-  const credentials = {
-    accessKeyId: environment.AWS_ACCESS_KEY_ID,
-    secretAccessKey: environment.AWS_SECRET_ACCESS_KEY,
-  };
-  const ec2 = new EC2Client({ region, endpoint: moto.url, credentials });
+  const ec2 = new EC2Client({ region, endpoint: moto.url, credentials: credentials() });
   const { ImageId = '' } = await ec2.send(new RegisterImageCommand({ Name: `image-${Math.random()}` }));
   const Tags = Object.entries(tags).map(([Key, Value]) => ({ Key, Value }));
   await ec2.send(new CreateTagsCommand({ Resources: [ImageId], Tags }));
@@ -83,32 +84,48 @@ async function registerAmi(region: string, tags: Readonly<Record<string, string>
   return ImageId;
 }
 
-/** Simulates deployed release pipelines, which by default are busy with other sources. */
-function deployPipelines(
-  hashes: Readonly<Record<'service' | 'ring', string>>,
-  runningContentHash = 'd'.repeat(64),
-): void {
-  imageBuilder.begin({
-    runningContentHash,
-    contentHashOf: (kind) => hashes[kind],
-    bake: async (region, kind) => {
-      await registerAmi(region, { 'picl-idp:image': `release-${kind}`, 'picl-idp:content-hash': hashes[kind] });
-      return { status: 'AVAILABLE' };
-    },
+const pipelineArn = (region: string, kind: string) =>
+  `arn:aws:imagebuilder:${region}:${ACCOUNT}:image-pipeline/picl-idp-release-${kind}`;
+
+/** Simulates deployed release pipelines. The service pipelines have failed once, and are busy with other sources. */
+function deployPipelines(hashes: Readonly<Record<'service' | 'ring', string>>, duringBake = (): unknown => undefined) {
+  const started: string[] = [];
+  const pipelines = createPipelines((arn, region) => {
+    const kind = (['service', 'ring'] as const).find((candidate) => arn === pipelineArn(region, candidate));
+    if (kind === undefined) return undefined;
+    const tags = { 'picl-idp:image': `release-${kind}`, 'picl-idp:content-hash': hashes[kind] };
+    const bake = async () => {
+      started.push(`${region} ${kind}`);
+      await duringBake();
+      await registerAmi(region, tags);
+    };
+    return { tags, imageTags: tags, bake };
   });
+  for (const region of ['us-east-1', 'us-west-2']) {
+    const sourcePipelineArn = pipelineArn(region, 'service');
+    for (const [status, hash] of Object.entries({ FAILED: hashes.service, BUILDING: 'd'.repeat(64) }))
+      pipelines.builds.push({
+        arn: status,
+        sourcePipelineArn,
+        tags: { 'picl-idp:content-hash': hash },
+        state: { status },
+      });
+  }
+  Object.assign(operations, pipelines.operations);
+  return started;
 }
 
 test(
   'a pipeline that was deployed from other sources is not run, and nothing is recorded',
   async () => {
-    imageBuilder.begin({ contentHashOf: () => 'f'.repeat(64), bake: async () => ({ status: 'AVAILABLE' }) });
+    const started = deployPipelines({ service: 'f'.repeat(64), ring: 'f'.repeat(64) });
     const hashes = contentHashes();
     const { code, stdout } = await release('bake', '--region', 'us-east-2');
     expect(code).toBe(1);
     expect(stdout).toContain(
       `us-east-2 ring: the pipeline must bake content ${hashes.ring}, got ${'f'.repeat(64)}; deploy it first: npx picl-idp release pipelines\n`,
     );
-    expect(imageBuilder.started).toEqual([]);
+    expect(started).toEqual([]);
     expect(recorded()).toEqual(EXISTING);
   },
   TEST_TIMEOUT_MS,
@@ -117,11 +134,7 @@ test(
 test(
   'a failed bake is reported with its reason, and nothing is recorded',
   async () => {
-    const hashes = contentHashes();
-    imageBuilder.begin({
-      contentHashOf: (kind) => hashes[kind],
-      bake: async () => ({ status: 'FAILED', reason: 'step node ended with 1' }),
-    });
+    deployPipelines(contentHashes(), () => Promise.reject(new Error('step node ended with 1')));
     const { code, stdout } = await release('bake', '--region', 'us-east-2');
     expect(code).toBe(1);
     expect(stdout).toContain('us-east-2 ring: the bake ended as FAILED: step node ended with 1\n');
@@ -135,7 +148,7 @@ test(
   'images are recorded once all regions have them, even across several runs, and then pass verification',
   async () => {
     const hashes = contentHashes();
-    deployPipelines(hashes);
+    const started = deployPipelines(hashes);
     const first = await release('bake', '--region', 'us-east-1', 'us-west-2');
     expect(first).toMatchObject({ code: 0, stderr: '' });
     expect(first.stdout).toContain('us-east-1 service: available\n');
@@ -143,7 +156,7 @@ test(
     const second = await release('bake');
     expect(second.code).toBe(0);
     expect(second.stdout).toMatch(/^us-west-2 service: ami-[0-9a-f]+ already exists$/m);
-    expect([...imageBuilder.started].sort()).toEqual([
+    expect([...started].sort()).toEqual([
       'us-east-1 ring',
       'us-east-1 service',
       'us-east-2 ring',
@@ -263,7 +276,7 @@ const bakeProd = () => release('bake', '--environment', 'prod');
 
 test('a release bakes only service images, which a checkout without the record then finds', async () => {
   changeSources();
-  deployPipelines(contentHashes());
+  const started = deployPipelines(contentHashes());
   expect(await bakeProd()).toMatchObject({ code: 0, stderr: '' });
   const first = recorded();
   expect(first).toMatchObject({ service: [{ contentHash: contentHashes().service }, {}], ring: EXISTING.ring });
@@ -271,14 +284,28 @@ test('a release bakes only service images, which a checkout without the record t
   writeFileSync(join(root, FILE), existingJson);
   await bakeProd();
   expect(recorded()).toEqual(first);
-  expect(imageBuilder.started.toSorted()).toEqual(['us-east-1 service', 'us-west-2 service']);
+  expect(started.toSorted()).toEqual(['us-east-1 service', 'us-west-2 service']);
 });
 
 test('a running build of the same content is joined', async () => {
   changeSources();
-  deployPipelines(contentHashes(), contentHashes().service);
-  expect((await bakeProd()).stdout).toContain('us-east-1 service: joining the running build');
-  expect(imageBuilder.started).toEqual([]);
+  const finished = Promise.withResolvers<void>();
+  const started = deployPipelines(contentHashes(), () => finished.promise);
+  const pollsBefore = aws.parametersOf('GET /GetImage').length;
+  for (const region of ['us-east-1', 'us-west-2']) {
+    const client = new Imagebuilder({ region, endpoint: aws.env.AWS_ENDPOINT_URL, credentials: credentials() });
+    await client.startImagePipelineExecution({ imagePipelineArn: pipelineArn(region, 'service') });
+  }
+  const baked = bakeProd();
+  const polled = () =>
+    aws
+      .parametersOf('GET /GetImage')
+      .slice(pollsBefore)
+      .map((call) => call['imageBuildVersionArn']);
+  await until('both builds to be polled', () => new Set(polled()).size === 2);
+  finished.resolve();
+  expect((await baked).stdout).toContain('us-east-1 service: joining the running build');
+  expect(started).toEqual(['us-east-1 service', 'us-west-2 service']);
   expect(recorded().service[0]?.contentHash).toBe(contentHashes().service);
 });
 
@@ -298,15 +325,7 @@ test('an added region gets its images, and the other regions keep theirs', async
 
 test('nothing is recorded if the sources change during the bake', async () => {
   changeSources();
-  const hashes = contentHashes();
-  imageBuilder.begin({
-    contentHashOf: (kind) => hashes[kind],
-    bake: async (region) => {
-      changeSources();
-      await registerAmi(region, { 'picl-idp:image': 'release-service', 'picl-idp:content-hash': hashes.service });
-      return { status: 'AVAILABLE' };
-    },
-  });
+  deployPipelines(contentHashes(), changeSources);
   expect((await bakeProd()).stderr).toContain('the sources changed during the bake');
   expect(recorded()).toEqual(EXISTING);
 });

@@ -41,6 +41,9 @@ const REST_OPERATIONS: Readonly<Record<string, readonly (readonly [RegExp, strin
   backup: [
     [/^GET \/account-settings$/, 'DescribeRegionSettings'],
     [/^GET \/copy-jobs\/?$/, 'ListCopyJobs'],
+    [/^PUT \/backup-jobs$/, 'StartBackupJob'],
+    [/^PUT \/copy-jobs$/, 'StartCopyJob'],
+    [/^GET \/backup-vaults\/[^/]+\/recovery-points\/?$/, 'ListRecoveryPointsByBackupVault'],
   ],
   imagebuilder: [[/^POST \/ListComponents$/, 'ListComponents']],
   ses: [

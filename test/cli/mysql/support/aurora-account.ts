@@ -1,8 +1,6 @@
 /** An AWS account on loopback with mysqltest's database stacks: moto, the emulated global database and SSM tunnels. */
 
 import { execFile } from 'node:child_process';
-import { once } from 'node:events';
-import type { AddressInfo } from 'node:net';
 import { delimiter, dirname, resolve } from 'node:path';
 import { startMoto } from '../../../../tools/moto/moto.ts';
 import { backupOperations } from '../../../../tools/rehearse/aurora/backups.ts';
@@ -10,14 +8,14 @@ import { readAuroraClusters } from '../../../../tools/rehearse/aurora/declared.t
 import { GlobalDatabase } from '../../../../tools/rehearse/aurora/global-database.ts';
 import { trustRehearsalCa } from '../../../../tools/rehearse/aurora/logins.ts';
 import { rdsOperations } from '../../../../tools/rehearse/aurora/operations.ts';
-import { createApiProxy, type Operations } from '../../../../tools/rehearse/aws/api-proxy.ts';
-import { createCallLog } from '../../../../tools/rehearse/aws/call-log.ts';
+import type { Operations } from '../../../../tools/rehearse/aws/api-proxy.ts';
 import { AwsApiError } from '../../../../tools/rehearse/aws/response.ts';
 import { createRehearsalCa } from '../../../../tools/rehearse/ca.ts';
 import { createDeployment } from '../../../../tools/trial/deploy.ts';
 import { prepareAccount } from '../../../../tools/trial/try-deploy.ts';
 import { copyFixtureRegions } from '../../../fixtures/copy-regions.ts';
 import { mysqltest } from '../../../fixtures/regions/mysqltest.ts';
+import { startAwsApi } from '../../../support/aws-api.ts';
 import { memoryTmpdir } from '../../../support/memory-tmpdir.ts';
 import { checkout, type RunResult, temporaryFolder } from '../../../support/stacks/checkout.ts';
 import { stacksAfter } from '../../../support/topology/synthesized.ts';
@@ -73,18 +71,10 @@ export async function startAuroraAccount(cleanup: AsyncDisposableStack) {
         return operations[name]?.(call, caller);
       },
   });
-  const proxy = createApiProxy({
-    motoUrl: moto.url,
-    machines: { running: [] },
-    operations: unlessLost,
-    checkAccess: async () => undefined,
-    log: createCallLog(),
-  });
-  await once(proxy.listen(0, '127.0.0.1'), 'listening');
-  cleanup.defer(() => proxy.close().closeAllConnections());
+  const aws = await startAwsApi(moto, unlessLost);
+  cleanup.defer(aws.stop);
   const env = {
-    ...moto.environment,
-    AWS_ENDPOINT_URL: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`,
+    ...aws.env,
     PATH: [resolve('test/cli/mysql/support'), dirname(process.execPath), process.env['PATH']].join(delimiter),
   };
   /** Runs `picl-idp` as a process, which must exit by itself. */
