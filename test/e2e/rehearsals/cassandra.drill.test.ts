@@ -1,21 +1,37 @@
 /**
- * Runs Cassandra maintenance commands as on AWS, through an SSM session and with emulated volumes, snapshots and Auto
- * Scaling.
+ * Runs the Cassandra maintenance commands on loadtest as on AWS. It then moves the accounts to MySQL by the steps in
+ * docs/operations/aurora.md. The tests run in order.
  */
 
-import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { rmSync } from 'node:fs';
+import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
+import { mysqltest } from '../../fixtures/regions/mysqltest.ts';
 import { until } from '../../support/until.ts';
+import { documentedCommands, usersOf } from './mysql/helpers.ts';
+import type { SyncingUser } from './mysql/user.ts';
+import { addShapeField, projectWith } from './two-regions/changed-release.ts';
+import { FIRST_REGION, SECOND_REGION } from './two-regions/helpers.ts';
 import { inOperatorShell } from './two-regions/operator-shell.ts';
-import { openRehearsal, START_TIMEOUT_MS, type TestRehearsal } from './two-regions/rehearsal.ts';
+import { START_TIMEOUT_MS, startRehearsal, type TestRehearsal } from './two-regions/rehearsal.ts';
 
-const TEST_TIMEOUT_MS = 1_200_000;
+jest.setTimeout(2 * START_TIMEOUT_MS);
+
 const SLOW_POLLING = { timeoutMs: 240_000, everyMs: 2000 };
 
+let root = '';
 let rehearsal: TestRehearsal;
+let clients: ReturnType<typeof usersOf>;
+const users: SyncingUser[] = [];
+
 beforeAll(async () => {
-  rehearsal = await openRehearsal();
-}, START_TIMEOUT_MS);
-afterAll(() => rehearsal?.stop(), START_TIMEOUT_MS);
+  root = projectWith('loadtest');
+  rehearsal = await startRehearsal('loadtest', [], root);
+  clients = usersOf(rehearsal, 'loadtest');
+});
+afterAll(async () => {
+  await rehearsal?.stop();
+  rmSync(root, { recursive: true, force: true });
+});
 
 const piclIdp = (command: string) => inOperatorShell(rehearsal, `node bin/picl-idp.cjs ${command}`);
 const accounts = () => piclIdp(`ring cql $E --execute 'SELECT uid, state, generation FROM picl_claims.accounts'`);
@@ -29,42 +45,69 @@ async function backUp(): Promise<string> {
 }
 
 describe('an operator', () => {
-  test(
-    'replaces the volume of a node and rebuilds its data, after which doctor passes',
-    async () => {
-      expect(await piclIdp('ring replace $E --node ring-5 --new-volume --yes')).toMatch(/rebuilt ring-5$/);
-      expect(await piclIdp(`doctor $E --assembly ${rehearsal.assembly}`)).toMatch(
-        /Cassandra nodes: 6 are sending heartbeats/,
-      );
-    },
-    TEST_TIMEOUT_MS,
-  );
+  test('replaces the volume of a node and rebuilds its data, after which doctor passes', async () => {
+    expect(await piclIdp('ring replace $E --node ring-5 --new-volume --yes')).toMatch(/rebuilt ring-5$/);
+    expect(await piclIdp(`doctor $E --assembly ${rehearsal.assembly}`)).toMatch(
+      /Cassandra nodes: 6 are sending heartbeats/,
+    );
+  });
 
-  test(
-    'restores one node from its snapshot',
-    async () => {
-      const backup = await backUp();
-      await signUp();
-      const restored = await piclIdp(`ring restore $E --node ring-2 --backup ${backup} --yes`);
-      expect(restored).toMatch(/restored ring-2$/);
-      expect(await piclIdp(`doctor $E --assembly ${rehearsal.assembly}`)).toMatch(
-        /Cassandra nodes: 6 are sending heartbeats/,
-      );
-    },
-    TEST_TIMEOUT_MS,
-  );
+  test('restores one node from its snapshot', async () => {
+    const backup = await backUp();
+    await signUp();
+    const restored = await piclIdp(`ring restore $E --node ring-2 --backup ${backup} --yes`);
+    expect(restored).toMatch(/restored ring-2$/);
+    expect(await piclIdp(`doctor $E --assembly ${rehearsal.assembly}`)).toMatch(
+      /Cassandra nodes: 6 are sending heartbeats/,
+    );
+  });
 
-  test(
-    'restores the whole cluster from snapshots, after which sign-ups work',
-    async () => {
-      await signUp();
-      const before = await accounts();
-      const backup = await backUp();
-      await piclIdp(`ring cql $E --execute 'TRUNCATE picl_claims.accounts'`);
-      await piclIdp(`ring restore $E --all --backup ${backup} --yes`);
-      expect(await accounts()).toBe(before);
-      await signUp();
-    },
-    TEST_TIMEOUT_MS,
-  );
+  test('restores the whole cluster from snapshots, after which sign-ups work', async () => {
+    await signUp();
+    const before = await accounts();
+    const backup = await backUp();
+    await piclIdp(`ring cql $E --execute 'TRUNCATE picl_claims.accounts'`);
+    await piclIdp(`ring restore $E --all --backup ${backup} --yes`);
+    expect(await accounts()).toBe(before);
+    await signUp();
+  });
 });
+
+const [copy = '', open = ''] = documentedCommands('### 2. Move the accounts', 'docs/operations/aurora.md');
+
+const addField = (field: string) => addShapeField(root, 'loadtest', field);
+
+async function deploy(...options: string[]): Promise<void> {
+  const { code, stdout, stderr } = await rehearsal.console('deploy', ...options);
+  if (code !== 0) throw new Error(stdout + stderr);
+}
+
+test('MySQL is added while Cassandra serves', async () => {
+  for (const region of [FIRST_REGION, SECOND_REGION]) users.push(await clients.signUp(region));
+  addField(`mysql: ${JSON.stringify(mysqltest.shape.twoRegions.mysql)}`);
+  await deploy();
+  users.push(await clients.signUp(FIRST_REGION));
+});
+
+test('during the move, users keep syncing but cannot sign in', async () => {
+  const expectPaused = async () => {
+    for (const user of users) await clients.expectSyncing(SECOND_REGION, user);
+    await expect(clients.signIn(FIRST_REGION, users[0] as SyncingUser)).rejects.toThrow('503');
+  };
+  addField("store: 'mysql'");
+  expect(await inOperatorShell(rehearsal, copy)).toContain('The copy is verified');
+  await expectPaused();
+  await deploy('--cdk');
+  await expectPaused();
+});
+
+test('afterwards, every user has the same keys, session and Sync uid, and a new user gets a new uid', async () => {
+  expect(await inOperatorShell(rehearsal, open)).toContain('The accounts are in the Aurora database');
+  for (const region of [FIRST_REGION, SECOND_REGION])
+    for (const user of users) await clients.expectIntact(region, user);
+  users.push(await clients.signUp(SECOND_REGION));
+  expect(new Set(users.map(({ syncUid }) => syncUid)).size).toBe(4);
+});
+
+test('no instance calls anything that its role does not allow', async () =>
+  expect((await rehearsal.status()).refused).toEqual([]));

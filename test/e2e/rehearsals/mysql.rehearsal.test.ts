@@ -1,6 +1,6 @@
 /**
- * Boots mysqltest and syncs two Firefoxes. It then loses the region with the writer and the Sync storage, and follows
- * the runbook. The tests run in order.
+ * Boots mysqltest, deploys bad releases, and syncs two Firefoxes. It then loses the region with the writer and the Sync
+ * storage, and follows the runbook. The tests run in order.
  */
 
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
@@ -12,6 +12,7 @@ import { flowCases } from './two-regions/flow-cases.ts';
 import { FIRST_REGION, heartbeatSucceeds, instancesOf, runConsole, SECOND_REGION } from './two-regions/helpers.ts';
 import { inOperatorShell } from './two-regions/operator-shell.ts';
 import { openRehearsal, START_TIMEOUT_MS, type TestRehearsal } from './two-regions/rehearsal.ts';
+import { badReleaseCases } from './two-regions/release-cases.ts';
 
 jest.setTimeout(2 * START_TIMEOUT_MS);
 
@@ -46,6 +47,7 @@ async function countRecords({ email }: SyncingUser): Promise<number> {
 }
 
 flowCases(() => rehearsal);
+badReleaseCases(() => rehearsal);
 
 test('users sign up in both regions, and each region serves all of them', async () => {
   for (const region of [FIRST_REGION, SECOND_REGION]) users.push(await clients.signUp(region));
