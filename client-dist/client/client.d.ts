@@ -8,7 +8,11 @@ export type AccountsClientOptions = Pick<TransportOptions, 'url'> & Partial<Tran
     readonly deriveCredentials?: (email: string, password: string) => Promise<ClientCredentials>;
 };
 export type AccountsClient = ReturnType<typeof createAccountsClient>;
-/** Creates a client. Its methods throw AccountsError for an API error and NetworkError for a transport failure. */
+/**
+ * Creates a client. Its methods throw AccountsError for an API error and NetworkError for a transport failure.
+ * @example
+ * const client = createAccountsClient({ url: 'https://accounts.example.org' });
+ */
 export declare function createAccountsClient({ deriveCredentials, ...options }: AccountsClientOptions): {
     securityStatus: (sessionToken: string) => Promise<import("./types.ts").SecurityStatus>;
     createTotp: (sessionToken: string) => Promise<{
@@ -23,6 +27,11 @@ export declare function createAccountsClient({ deriveCredentials, ...options }: 
         kB: string;
     }) => Promise<string>;
     destroyRecoveryKey: (sessionToken: string) => Promise<object>;
+    /**
+     * Creates an account, and emails its verification code.
+     * @example
+     * const { uid, sessionToken } = await client.createAccount({ email, password });
+     */
     createAccount: ({ email, password, keys, preVerified, device, ...mail }: {
         email: string;
         password: string;
@@ -30,6 +39,10 @@ export declare function createAccountsClient({ deriveCredentials, ...options }: 
         preVerified?: boolean;
         device?: DeviceChange;
     } & MailOptions) => Promise<Session>;
+    /**
+     * @example
+     * const { sessionToken, verified } = await client.login({ email, password });
+     */
     login: ({ email, password, keys, service, reason, }: {
         email: string;
         password: string;
@@ -37,7 +50,12 @@ export declare function createAccountsClient({ deriveCredentials, ...options }: 
         service?: string;
         reason?: string;
     }) => Promise<Session>;
-    /** Fetches the account's keys; each key fetch token works once. */
+    /**
+     * Fetches the account's keys; each key fetch token works once.
+     * @example
+     * const { keyFetchToken = '', unwrapBkey } = await client.login({ email, password, keys: true });
+     * const { kB } = await client.fetchKeys({ keyFetchToken, unwrapBkey });
+     */
     fetchKeys: ({ keyFetchToken, unwrapBkey, }: {
         keyFetchToken: string;
         unwrapBkey: Uint8Array;
@@ -76,7 +94,12 @@ export declare function createAccountsClient({ deriveCredentials, ...options }: 
         publicKey: BrowserIdPublicKey;
         durationMs: number;
     }) => Promise<string>;
-    /** Changes the password and preserves the keys. @returns a replacement session if `sessionToken` was passed. */
+    /**
+     * Changes the password and preserves the keys.
+     * @returns a replacement session if `sessionToken` was passed.
+     * @example
+     * await client.changePassword({ email, oldPassword: password, newPassword: 'a new long password', sessionToken });
+     */
     changePassword: ({ email, oldPassword, newPassword, sessionToken, keys, }: {
         email: string;
         oldPassword: string;
@@ -112,6 +135,11 @@ export declare function createAccountsClient({ deriveCredentials, ...options }: 
         wantsSession?: boolean;
         keys?: boolean;
     }) => Promise<Session | undefined>;
+    /**
+     * Registers this session's device, or changes the device with the given id.
+     * @example
+     * const { id } = await client.putDevice(sessionToken, { name: 'Laptop', type: 'desktop' });
+     */
     putDevice: (sessionToken: string, device: DeviceChange) => Promise<{
         id: string;
         createdAt?: number;
@@ -142,7 +170,11 @@ export declare function createAccountsClient({ deriveCredentials, ...options }: 
         redirect: string;
         scope: string;
     }>;
-    /** Exchanges the session for an access token, as Firefox does. */
+    /**
+     * Exchanges the session for an access token, as Firefox does.
+     * @example
+     * const { access_token } = await client.accessToken(sessionToken, { clientId: '5882386c6d801776', scope: 'profile' });
+     */
     accessToken: (sessionToken: string, { clientId, scope }: {
         clientId: string;
         scope: string;

@@ -12,7 +12,11 @@ const RETRIES_MAX = 3;
  * outage.
  */
 const RETRY_AFTER_MS_MAX = 30_000;
-/** Creates a client. Its methods throw AccountsError for an API error and NetworkError for a transport failure. */
+/**
+ * Creates a client. Its methods throw AccountsError for an API error and NetworkError for a transport failure.
+ * @example
+ * const client = createAccountsClient({ url: 'https://accounts.example.org' });
+ */
 export function createAccountsClient({ deriveCredentials = stretchCredentials, ...options }) {
     const transport = createTransport({
         fetch: (...parameters) => globalThis.fetch(...parameters),
@@ -60,6 +64,11 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
     };
     return {
         ...createSecurityMethods({ get, post }),
+        /**
+         * Creates an account, and emails its verification code.
+         * @example
+         * const { uid, sessionToken } = await client.createAccount({ email, password });
+         */
         createAccount: async ({ email, password, keys = false, preVerified, device, ...mail }) => {
             const { authPW, unwrapBkey } = await deriveCredentials(email, password);
             const created = await post(`/v1/account/create${keysQuery(keys)}`, {
@@ -71,13 +80,22 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
             });
             return { verified: preVerified === true, ...created, unwrapBkey };
         },
+        /**
+         * @example
+         * const { sessionToken, verified } = await client.login({ email, password });
+         */
         login: ({ email, password, keys = false, service, reason, }) => withStoredSpelling({ email, password }, async ({ email: saltEmail, authPW, unwrapBkey }, retried) => {
             const original = retried ? { originalLoginEmail: email } : {};
             const body = { email: saltEmail, authPW, service, reason, ...original };
             const response = await post(`/v1/account/login${keysQuery(keys)}`, body);
             return { verified: false, ...response, unwrapBkey };
         }),
-        /** Fetches the account's keys; each key fetch token works once. */
+        /**
+         * Fetches the account's keys; each key fetch token works once.
+         * @example
+         * const { keyFetchToken = '', unwrapBkey } = await client.login({ email, password, keys: true });
+         * const { kB } = await client.fetchKeys({ keyFetchToken, unwrapBkey });
+         */
         fetchKeys,
         /** Fetches the keys without another sign-in or code. It counts toward the rate limit for password changes. */
         fetchKeysWithPassword: async (action) => fetchKeys(await startPasswordChange(action, action.sessionToken)),
@@ -95,7 +113,12 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
         verifyEmail: ({ uid, code, sessionToken }) => post('/v1/recovery_email/verify_code', { uid, code }, optionalSession(sessionToken)),
         /** @param durationMs at most 24 hours */
         signCertificate: async (sessionToken, { publicKey, durationMs }) => (await post('/v1/certificate/sign', { publicKey, duration: durationMs }, sessionKeys(sessionToken))).cert,
-        /** Changes the password and preserves the keys. @returns a replacement session if `sessionToken` was passed. */
+        /**
+         * Changes the password and preserves the keys.
+         * @returns a replacement session if `sessionToken` was passed.
+         * @example
+         * await client.changePassword({ email, oldPassword: password, newPassword: 'a new long password', sessionToken });
+         */
         changePassword: async ({ email, oldPassword, newPassword, sessionToken, keys = false, }) => {
             const started = await startPasswordChange({ email, password: oldPassword }, sessionToken);
             const { kB } = await fetchKeys(started);
@@ -132,6 +155,11 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
             const reset = await post(`/v1/account/reset${keysQuery(keys)}`, { authPW, email, sessionToken: wantsSession || undefined, ...recovery }, token);
             return wantsSession ? { verified: true, ...reset, unwrapBkey } : undefined;
         },
+        /**
+         * Registers this session's device, or changes the device with the given id.
+         * @example
+         * const { id } = await client.putDevice(sessionToken, { name: 'Laptop', type: 'desktop' });
+         */
         putDevice: (sessionToken, device) => post('/v1/account/device', { ...device }, sessionKeys(sessionToken)),
         devices: async (sessionToken) => (await get('/v1/account/devices', sessionKeys(sessionToken))).list,
         /** The commands that other devices have sent to this session's device, from `index` on. */
@@ -150,7 +178,11 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
         previewAuthorization: (parameters) => post('/v1/oauth/authorization/preview', { ...parameters }),
         /** Creates an authorization code, which an OAuth client exchanges for tokens. */
         authorize: (sessionToken, parameters) => post('/v1/oauth/authorization', { ...parameters }, sessionKeys(sessionToken)),
-        /** Exchanges the session for an access token, as Firefox does. */
+        /**
+         * Exchanges the session for an access token, as Firefox does.
+         * @example
+         * const { access_token } = await client.accessToken(sessionToken, { clientId: '5882386c6d801776', scope: 'profile' });
+         */
         accessToken: (sessionToken, { clientId, scope }) => post('/v1/oauth/token', { grant_type: 'fxa-credentials', client_id: clientId, scope }, sessionKeys(sessionToken)),
         /** Returns the key rotation timestamp for each scope. Scopes without keys are omitted. */
         scopedKeyData: (sessionToken, { clientId, scope }) => post('/v1/account/scoped-key-data', { client_id: clientId, scope }, sessionKeys(sessionToken)),
