@@ -49,8 +49,7 @@ export type AccountsClient = ReturnType<typeof createAccountsClient>;
 
 /**
  * Creates a client. Its methods throw AccountsError for an API error and NetworkError for a transport failure.
- * @example
- * const client = createAccountsClient({ url: 'https://accounts.example.org' });
+ * @example const client = createAccountsClient({ url: 'https://accounts.example.org' });
  */
 export function createAccountsClient({ deriveCredentials = stretchCredentials, ...options }: AccountsClientOptions) {
   const transport = createTransport({
@@ -127,8 +126,7 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
 
     /**
      * Creates an account, and emails its verification code.
-     * @example
-     * const { uid, sessionToken } = await client.createAccount({ email, password });
+     * @example const { uid, sessionToken } = await client.createAccount({ email, password });
      */
     createAccount: async ({
       email,
@@ -155,10 +153,7 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
       return { verified: preVerified === true, ...created, unwrapBkey };
     },
 
-    /**
-     * @example
-     * const { sessionToken, verified } = await client.login({ email, password });
-     */
+    /** @example const { sessionToken, verified } = await client.login({ email, password }); */
     login: ({
       email,
       password,
@@ -227,12 +222,7 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
         )
       ).cert,
 
-    /**
-     * Changes the password and preserves the keys.
-     * @returns a replacement session if `sessionToken` was passed.
-     * @example
-     * await client.changePassword({ email, oldPassword: password, newPassword: 'a new long password', sessionToken });
-     */
+    /** Changes the password and preserves the keys. @returns a replacement session if `sessionToken` was passed. */
     changePassword: async ({
       email,
       oldPassword,
@@ -314,8 +304,7 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
 
     /**
      * Registers this session's device, or changes the device with the given id.
-     * @example
-     * const { id } = await client.putDevice(sessionToken, { name: 'Laptop', type: 'desktop' });
+     * @example const { id } = await client.putDevice(sessionToken, { name: 'Laptop', type: 'desktop' });
      */
     putDevice: (sessionToken: string, device: DeviceChange) =>
       post<{ id: string; createdAt?: number }>('/v1/account/device', { ...device }, sessionKeys(sessionToken)),
@@ -364,8 +353,7 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
       ),
     /**
      * Exchanges the session for an access token, as Firefox does.
-     * @example
-     * const { access_token } = await client.accessToken(sessionToken, { clientId: '5882386c6d801776', scope: 'profile' });
+     * @example await client.accessToken(sessionToken, { clientId: '5882386c6d801776', scope: 'profile' });
      */
     accessToken: (sessionToken: string, { clientId, scope }: { clientId: string; scope: string }) =>
       post<{ access_token: string; expires_in: number }>(

@@ -10,8 +10,7 @@ export type AccountsClientOptions = Pick<TransportOptions, 'url'> & Partial<Tran
 export type AccountsClient = ReturnType<typeof createAccountsClient>;
 /**
  * Creates a client. Its methods throw AccountsError for an API error and NetworkError for a transport failure.
- * @example
- * const client = createAccountsClient({ url: 'https://accounts.example.org' });
+ * @example const client = createAccountsClient({ url: 'https://accounts.example.org' });
  */
 export declare function createAccountsClient({ deriveCredentials, ...options }: AccountsClientOptions): {
     securityStatus: (sessionToken: string) => Promise<import("./types.ts").SecurityStatus>;
@@ -29,8 +28,7 @@ export declare function createAccountsClient({ deriveCredentials, ...options }: 
     destroyRecoveryKey: (sessionToken: string) => Promise<object>;
     /**
      * Creates an account, and emails its verification code.
-     * @example
-     * const { uid, sessionToken } = await client.createAccount({ email, password });
+     * @example const { uid, sessionToken } = await client.createAccount({ email, password });
      */
     createAccount: ({ email, password, keys, preVerified, device, ...mail }: {
         email: string;
@@ -39,10 +37,7 @@ export declare function createAccountsClient({ deriveCredentials, ...options }: 
         preVerified?: boolean;
         device?: DeviceChange;
     } & MailOptions) => Promise<Session>;
-    /**
-     * @example
-     * const { sessionToken, verified } = await client.login({ email, password });
-     */
+    /** @example const { sessionToken, verified } = await client.login({ email, password }); */
     login: ({ email, password, keys, service, reason, }: {
         email: string;
         password: string;
@@ -94,12 +89,7 @@ export declare function createAccountsClient({ deriveCredentials, ...options }: 
         publicKey: BrowserIdPublicKey;
         durationMs: number;
     }) => Promise<string>;
-    /**
-     * Changes the password and preserves the keys.
-     * @returns a replacement session if `sessionToken` was passed.
-     * @example
-     * await client.changePassword({ email, oldPassword: password, newPassword: 'a new long password', sessionToken });
-     */
+    /** Changes the password and preserves the keys. @returns a replacement session if `sessionToken` was passed. */
     changePassword: ({ email, oldPassword, newPassword, sessionToken, keys, }: {
         email: string;
         oldPassword: string;
@@ -137,8 +127,7 @@ export declare function createAccountsClient({ deriveCredentials, ...options }: 
     }) => Promise<Session | undefined>;
     /**
      * Registers this session's device, or changes the device with the given id.
-     * @example
-     * const { id } = await client.putDevice(sessionToken, { name: 'Laptop', type: 'desktop' });
+     * @example const { id } = await client.putDevice(sessionToken, { name: 'Laptop', type: 'desktop' });
      */
     putDevice: (sessionToken: string, device: DeviceChange) => Promise<{
         id: string;
@@ -172,8 +161,7 @@ export declare function createAccountsClient({ deriveCredentials, ...options }: 
     }>;
     /**
      * Exchanges the session for an access token, as Firefox does.
-     * @example
-     * const { access_token } = await client.accessToken(sessionToken, { clientId: '5882386c6d801776', scope: 'profile' });
+     * @example await client.accessToken(sessionToken, { clientId: '5882386c6d801776', scope: 'profile' });
      */
     accessToken: (sessionToken: string, { clientId, scope }: {
         clientId: string;

@@ -14,8 +14,7 @@ const RETRIES_MAX = 3;
 const RETRY_AFTER_MS_MAX = 30_000;
 /**
  * Creates a client. Its methods throw AccountsError for an API error and NetworkError for a transport failure.
- * @example
- * const client = createAccountsClient({ url: 'https://accounts.example.org' });
+ * @example const client = createAccountsClient({ url: 'https://accounts.example.org' });
  */
 export function createAccountsClient({ deriveCredentials = stretchCredentials, ...options }) {
     const transport = createTransport({
@@ -66,8 +65,7 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
         ...createSecurityMethods({ get, post }),
         /**
          * Creates an account, and emails its verification code.
-         * @example
-         * const { uid, sessionToken } = await client.createAccount({ email, password });
+         * @example const { uid, sessionToken } = await client.createAccount({ email, password });
          */
         createAccount: async ({ email, password, keys = false, preVerified, device, ...mail }) => {
             const { authPW, unwrapBkey } = await deriveCredentials(email, password);
@@ -80,10 +78,7 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
             });
             return { verified: preVerified === true, ...created, unwrapBkey };
         },
-        /**
-         * @example
-         * const { sessionToken, verified } = await client.login({ email, password });
-         */
+        /** @example const { sessionToken, verified } = await client.login({ email, password }); */
         login: ({ email, password, keys = false, service, reason, }) => withStoredSpelling({ email, password }, async ({ email: saltEmail, authPW, unwrapBkey }, retried) => {
             const original = retried ? { originalLoginEmail: email } : {};
             const body = { email: saltEmail, authPW, service, reason, ...original };
@@ -113,12 +108,7 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
         verifyEmail: ({ uid, code, sessionToken }) => post('/v1/recovery_email/verify_code', { uid, code }, optionalSession(sessionToken)),
         /** @param durationMs at most 24 hours */
         signCertificate: async (sessionToken, { publicKey, durationMs }) => (await post('/v1/certificate/sign', { publicKey, duration: durationMs }, sessionKeys(sessionToken))).cert,
-        /**
-         * Changes the password and preserves the keys.
-         * @returns a replacement session if `sessionToken` was passed.
-         * @example
-         * await client.changePassword({ email, oldPassword: password, newPassword: 'a new long password', sessionToken });
-         */
+        /** Changes the password and preserves the keys. @returns a replacement session if `sessionToken` was passed. */
         changePassword: async ({ email, oldPassword, newPassword, sessionToken, keys = false, }) => {
             const started = await startPasswordChange({ email, password: oldPassword }, sessionToken);
             const { kB } = await fetchKeys(started);
@@ -157,8 +147,7 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
         },
         /**
          * Registers this session's device, or changes the device with the given id.
-         * @example
-         * const { id } = await client.putDevice(sessionToken, { name: 'Laptop', type: 'desktop' });
+         * @example const { id } = await client.putDevice(sessionToken, { name: 'Laptop', type: 'desktop' });
          */
         putDevice: (sessionToken, device) => post('/v1/account/device', { ...device }, sessionKeys(sessionToken)),
         devices: async (sessionToken) => (await get('/v1/account/devices', sessionKeys(sessionToken))).list,
@@ -180,8 +169,7 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
         authorize: (sessionToken, parameters) => post('/v1/oauth/authorization', { ...parameters }, sessionKeys(sessionToken)),
         /**
          * Exchanges the session for an access token, as Firefox does.
-         * @example
-         * const { access_token } = await client.accessToken(sessionToken, { clientId: '5882386c6d801776', scope: 'profile' });
+         * @example await client.accessToken(sessionToken, { clientId: '5882386c6d801776', scope: 'profile' });
          */
         accessToken: (sessionToken, { clientId, scope }) => post('/v1/oauth/token', { grant_type: 'fxa-credentials', client_id: clientId, scope }, sessionKeys(sessionToken)),
         /** Returns the key rotation timestamp for each scope. Scopes without keys are omitted. */

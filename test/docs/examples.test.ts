@@ -18,7 +18,7 @@ const PREAMBLES = {
 test('every example compiles', () => {
   const folder = tempDir();
   const files = Object.entries(PREAMBLES).map(([source, preamble], index) => {
-    const examples = [...readFileSync(source, 'utf8').matchAll(/@example\n(.*?)\*\//gs)];
+    const examples = [...readFileSync(source, 'utf8').matchAll(/@example\s(.*?)\*\//gs)];
     expect(examples.length).toBeGreaterThan(2);
     const blocks = examples.map(([, code = '']) => `{${code.replaceAll(/^ *\*/gm, '')}}`);
     const file = join(folder, `examples-${index}.mts`);
