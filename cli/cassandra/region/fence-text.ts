@@ -49,10 +49,10 @@ export function describeRecovery({ region }: FenceImpact, command: string): read
     `1. start all Cassandra nodes in ${region} (check with picl-idp doctor);`,
     `2. repair each of them if they were down for more than ${HINT_WINDOW_HOURS} h (picl-idp ring repair);`,
     `3. picl-idp region unfence ${region} ${command};`,
-    `4. restore traffic, starting with a small DNS weight.`,
+    `4. restore traffic ("Fail back" in docs/runbook.md).`,
   ];
 }
 
 export function afterUnfence({ region }: FenceImpact): readonly string[] {
-  return [`Next: restore traffic to ${region}, starting with a small DNS weight.`];
+  return [`Next: restore traffic to ${region} ("Fail back" in docs/runbook.md).`];
 }

@@ -109,7 +109,7 @@ export function fenceCases(theRing: () => TestCluster): void {
           `1. start all Cassandra nodes in ${WEST} (check with picl-idp doctor);`,
           '2. repair each of them if they were down for more than 3 h (picl-idp ring repair);',
           `3. picl-idp region unfence ${WEST} --ring ${theRing().file};`,
-          '4. restore traffic, starting with a small DNS weight.',
+          '4. restore traffic ("Fail back" in docs/runbook.md).',
         ]);
         expect(await rows()).toEqual([{ region: WEST, fenced: true, reason: 'flooded' }]);
         expect((await runFence('fence', WEST))[0]).toMatch(/^us-west-2 is fenced already, since .*: flooded$/);
@@ -138,7 +138,7 @@ export function fenceCases(theRing: () => TestCluster): void {
         await fenceElsewhere(WEST, { aheadMs: 600_000 });
         const lines = await runFence('unfence', WEST, { yes: true });
         expect(lines[0]).toBe(`Effects of unfencing ${WEST} of ${theRing().description.clusterName}:`);
-        expect(lines.at(-1)).toBe(`Next: restore traffic to ${WEST}, starting with a small DNS weight.`);
+        expect(lines.at(-1)).toBe(`Next: restore traffic to ${WEST} ("Fail back" in docs/runbook.md).`);
         expect(await rows()).toEqual([{ region: WEST, fenced: false, reason: '' }]);
         const json = await runFence('unfence', WEST, { json: true });
         expect(JSON.parse(json.join(''))).toMatchObject({ region: WEST, outcome: 'already', fenced: false });
