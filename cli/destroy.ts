@@ -13,6 +13,7 @@ import { requireWriterInPrimary } from './destroy/aurora.ts';
 import { deleteStacks } from './destroy/delete-stacks.ts';
 import { removeLogGroups } from './destroy/log-groups.ts';
 import { findDeletionBlocker, lostResources, retainedResources, stacksToDelete } from './destroy/plan.ts';
+import { isEntryPoint } from './project/entry-point.ts';
 import { type AssembledStack, accountAndRegionOf, readAssembly, resourcesOf, stacksOf } from './topology/assembly.ts';
 import { synthesizeWorkingTree } from './topology/synthesize-now.ts';
 
@@ -44,7 +45,7 @@ export const program = new Command('picl-idp destroy')
       return EXIT_FAILURE;
     });
   });
-if (import.meta.main) await program.parseAsync();
+if (isEntryPoint(import.meta.filename)) await program.parseAsync();
 
 async function destroy(environment: string, { assembly, yes, dryRun, unlock }: Options): Promise<number> {
   const sources = stacksOf(assembly === undefined ? synthesizeWorkingTree() : readAssembly(assembly), environment);

@@ -9,6 +9,7 @@ import { BaseRefused, findEarlierBases, readBaseSnapshots, requireUpToDate } fro
 import { compareWithCommit, compareWithSnapshots } from './guard/compare.ts';
 import { reportLines } from './guard/report.ts';
 import { flaggedNames, isPassing, judge } from './guard/verdict.ts';
+import { isEntryPoint } from './project/entry-point.ts';
 import { SynthesisFailed } from './project/report-errors.ts';
 
 const EXIT_REFUSED = 1;
@@ -44,7 +45,7 @@ export const program = new Command('picl-idp guard')
       process.exitCode = EXIT_NOT_COMPARED;
     }
   });
-if (import.meta.main) await program.parseAsync();
+if (isEntryPoint(import.meta.filename)) await program.parseAsync();
 
 function guard({ base: baseRef, accept, json }: Options): number {
   const folder = process.cwd();

@@ -6,6 +6,7 @@ import { Command } from 'commander';
 import { RELEASE_ID_CHARACTERS } from '../lib/image/start-image.ts';
 import { PACKAGE_ROOT, packagedRelease } from '../lib/package-root.ts';
 import { addImageCommands } from './images/commands.ts';
+import { isEntryPoint } from './project/entry-point.ts';
 import { findDependentProject } from './project/root.ts';
 import { addPruneCommand } from './prune/command.ts';
 import { buildRelease } from './release/build.ts';
@@ -29,7 +30,7 @@ export const program = new Command('picl-idp release')
   });
 addImageCommands(program, root);
 addPruneCommand(program, root);
-if (import.meta.main) await program.parseAsync();
+if (isEntryPoint(import.meta.filename)) await program.parseAsync();
 
 function directorySize(folder: string): number {
   return readdirSync(folder, { recursive: true, withFileTypes: true })

@@ -3,6 +3,7 @@
 import { Command } from 'commander';
 import { BaseRefused } from './guard/base.ts';
 import { compareWithCommit } from './guard/compare.ts';
+import { isEntryPoint } from './project/entry-point.ts';
 import { SynthesisFailed } from './project/report-errors.ts';
 import { reviewMarkdown } from './review/markdown.ts';
 import { reviewChange } from './review/review.ts';
@@ -27,7 +28,7 @@ export const program = new Command('picl-idp review')
       process.exitCode = EXIT_NOT_COMPARED;
     }
   });
-if (import.meta.main) await program.parseAsync();
+if (isEntryPoint(import.meta.filename)) await program.parseAsync();
 
 function review(baseRef: string | undefined, json: boolean): string {
   const { base, snapshots, comparison } = compareWithCommit(baseRef, process.cwd());

@@ -6,6 +6,7 @@ import { Command } from 'commander';
 import { RELEASE_OF_SOURCES } from '../lib/machine/readable-settings.ts';
 import { OPERATOR_SETTINGS_FILE, operatorSettingsText } from './guard/operator-settings.ts';
 import { createSnapshots, filesBelow, SNAPSHOTS } from './guard/snapshot.ts';
+import { isEntryPoint } from './project/entry-point.ts';
 import { loadEnvironments } from './project/environments.ts';
 import { releaseText, SETTINGS_SNAPSHOT } from './project/recorded-images.ts';
 import { installedReleaseSnapshot, RELEASE_SNAPSHOT } from './project/release-snapshot.ts';
@@ -19,7 +20,7 @@ export const program = new Command('picl-idp snapshots')
   )
   .option('--check', 'write nothing, and exit with code 1 if a snapshot is out of date', false)
   .action((options: { check: boolean }) => reportConfigErrors(() => updateSnapshots(options)));
-if (import.meta.main) await program.parseAsync();
+if (isEntryPoint(import.meta.filename)) await program.parseAsync();
 
 function updateSnapshots({ check }: { readonly check: boolean }): void {
   const wanted = currentSnapshots();

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import * as z from 'zod';
 import { runApp } from './project/app.ts';
+import { isEntryPoint } from './project/entry-point.ts';
 import { API_RULE_NAMES, explainViolations } from './topology/api-rules.ts';
 import { type AssembledStack, readAssembly } from './topology/assembly.ts';
 import { AssemblyInUse, replaceAssembly } from './topology/assembly-folder.ts';
@@ -43,7 +44,7 @@ export const program = new Command('picl-idp synth')
     const lines = acknowledged ? acknowledgedFindings(output) : resourceCountLines(readAssembly(output));
     process.stdout.write(`${lines.join('\n')}\n`);
   });
-if (import.meta.main) await program.parseAsync();
+if (isEntryPoint(import.meta.filename)) await program.parseAsync();
 
 /** @throws InvalidArgumentError if the folder contains other files, which synthesis would delete. */
 function validateOutputFolder(folder: string): string {
