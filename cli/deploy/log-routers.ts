@@ -2,6 +2,7 @@
 
 import { ElasticLoadBalancingV2 } from '@aws-sdk/client-elastic-load-balancing-v2';
 import { timeoutOptions, withClient } from '../../app/platform/aws.ts';
+import { poll } from '../../app/platform/wait-for-condition.ts';
 import { stackName } from '../../lib/names.ts';
 import { resourcesOf } from '../topology/assembly.ts';
 import { AUTO_SCALING_GROUP } from '../topology/instance-groups.ts';
@@ -26,16 +27,16 @@ export async function countUnhealthyRouters(
   if (logs === undefined || !JSON.stringify(logs.template).includes('LOG_ROUTER_PORT')) return 0;
   const expected = resourcesOf([logs], AUTO_SCALING_GROUP).length;
   const [targetGroup] = await readResources(logs, 'AWS::ElasticLoadBalancingV2::TargetGroup');
-  const deadline = clock.now() + waitMs;
-  for (let polls = 0; ; polls += 1) {
+  const countUnhealthy = async () => {
     const { TargetHealthDescriptions: targets = [] } = await withClient(
       new ElasticLoadBalancingV2({ region }),
       (client) => client.describeTargetHealth({ TargetGroupArn: targetGroup?.PhysicalResourceId }, timeoutOptions()),
     );
     const healthy = targets.filter(({ TargetHealth }) => TargetHealth?.State === 'healthy').length;
-    const unhealthy = Math.max(0, expected - healthy);
-    if (unhealthy <= tolerated || clock.now() >= deadline) return unhealthy;
-    if (polls === 0) reporter.log(`waiting for the log routers in ${region}: ${healthy} of ${expected} are healthy`);
-    await clock.sleep(POLL_MS);
-  }
+    return Math.max(0, expected - healthy);
+  };
+  const unhealthy = await countUnhealthy();
+  if (unhealthy <= tolerated || waitMs === 0) return unhealthy;
+  reporter.log(`waiting for the log routers in ${region}: ${expected - unhealthy} of ${expected} are healthy`);
+  return poll({ clock, timeoutMs: waitMs, intervalMs: POLL_MS }, countUnhealthy, (count) => count <= tolerated);
 }

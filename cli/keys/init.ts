@@ -7,8 +7,9 @@ import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { requireAccount } from '../aws/account.ts';
 import { declaredSecrets } from '../aws/secrets/declared-secrets.ts';
-import { type FilledSecret, fillSecrets, type ReplicatedSecret } from '../aws/secrets/fill.ts';
+import { type FilledSecret, fillSecrets } from '../aws/secrets/fill.ts';
 import { sharesNodeSecrets } from '../aws/secrets/node-secrets.ts';
+import type { ReplicatedSecret } from '../aws/secrets/replicas.ts';
 import { areInSync, waitForReplicasAndPrint } from '../aws/secrets/replicas.ts';
 import { openSecretStore } from '../aws/secrets/secret-store.ts';
 

@@ -1,8 +1,4 @@
-/**
- * Generates the initial values of secrets for `picl-idp keys init`, and waits for their replication. Never replaces a
- * key or password.
- * Secret kinds that start with `ring-` belong to Cassandra.
- */
+/** Generates the initial values of secrets for `picl-idp keys init`. Never replaces a key or password. */
 
 import { randomBytes } from 'node:crypto';
 import { createLogCa, createLogCertificate } from '../../../app/cli/keys/log-certificates.ts';
@@ -26,7 +22,7 @@ import { type CaSecret, caSecretSchema, trustedPem } from './ca-secret.ts';
 import { type DeclaredSecret, secretOfKind } from './declared-secrets.ts';
 import { createAuroraLogin, withRdsRoots } from './mysql-login.ts';
 import { reconcileNodeSecrets, withDeclaredNodes } from './node-secrets.ts';
-import type { ReplicaState, SecretState, SecretStore } from './secret-store.ts';
+import type { SecretState, SecretStore } from './secret-store.ts';
 
 /**
  * `made`: a value was created. `kept`: the secret already had a value. `would-make`: a dry run found the secret
@@ -220,46 +216,4 @@ function readCa(
   const secret = secrets.find(({ kind, shortName }) => kind === 'ring-authority' && shortName === name);
   if (secret === undefined) throw new Error(`ring-authority/${name}: the environment declares no such secret`);
   return store.read(secret, caSecretSchema);
-}
-
-interface WaitOptions {
-  readonly store: SecretStore;
-  readonly sleep: (milliseconds: number) => Promise<void>;
-  readonly now: () => number;
-  /** The overall timeout. */
-  readonly timeoutMs: number;
-  readonly onProgress: (progress: { readonly inSync: number; readonly total: number }) => void;
-}
-
-export interface ReplicatedSecret {
-  readonly secret: DeclaredSecret;
-  readonly replicas: readonly ReplicaState[];
-}
-
-const POLL_MS = 2000;
-
-/** Waits until every replica is in sync or the timeout passes. Retries a failed replication once. */
-export async function waitForReplicas(
-  secrets: readonly DeclaredSecret[],
-  { store, sleep, now, timeoutMs, onProgress }: WaitOptions,
-): Promise<readonly ReplicatedSecret[]> {
-  const deadline = now() + timeoutMs;
-  const retried = new Set<string>();
-  for (;;) {
-    const replicated: ReplicatedSecret[] = [];
-    for (const secret of secrets) replicated.push({ secret, replicas: await store.replicasOf(secret) });
-    const allReplicas = replicated.flatMap(({ secret, replicas }) => replicas.map((replica) => ({ secret, replica })));
-    const failed = allReplicas.filter(({ replica }) => replica.state === 'failed');
-    const toRetry = failed.filter(({ secret, replica }) => !retried.has(`${secret.name} ${replica.region}`));
-    const inSync = allReplicas.filter(({ replica }) => replica.state === 'in-sync').length;
-    onProgress({ inSync, total: allReplicas.length });
-    // Stop once every replica is either in sync or has failed again after its retry.
-    const settled = inSync + failed.length - toRetry.length === allReplicas.length;
-    if (settled || now() >= deadline) return replicated;
-    for (const { secret, replica } of toRetry) {
-      retried.add(`${secret.name} ${replica.region}`);
-      await store.retryReplication(secret, replica.region);
-    }
-    await sleep(POLL_MS);
-  }
 }

@@ -1,30 +1,47 @@
 /** Waits for secrets to replicate to other regions and prints the progress. */
 
-import { setTimeout as sleep } from 'node:timers/promises';
 import { type Output, progressLine } from '../../../app/cli/options.ts';
+import { poll } from '../../../app/platform/wait-for-condition.ts';
+import { systemClock } from '../../project/this-process.ts';
 import type { DeclaredSecret } from './declared-secrets.ts';
-import { type ReplicatedSecret, waitForReplicas } from './fill.ts';
-import type { SecretStore } from './secret-store.ts';
+import type { ReplicaState, SecretStore } from './secret-store.ts';
 
 /** Replication normally takes seconds, so a longer delay is reported to the operator. */
 const REPLICATION_TIMEOUT_MS = 180_000;
+const POLL_MS = 2000;
+
+export interface ReplicatedSecret {
+  readonly secret: DeclaredSecret;
+  readonly replicas: readonly ReplicaState[];
+}
 
 export function areInSync(replicated: readonly ReplicatedSecret[]): boolean {
   return replicated.every(({ replicas }) => replicas.every(({ state }) => state === 'in-sync'));
 }
 
+/** Waits until every replica is in sync, or has failed again after one retry. */
 export async function waitForReplicasAndPrint(
   secrets: readonly DeclaredSecret[],
   { store, json, output }: { store: SecretStore; json: boolean; output: Output },
 ): Promise<readonly ReplicatedSecret[]> {
   const progress = progressLine({ json });
-  const replicated = await waitForReplicas(secrets, {
-    store,
-    sleep,
-    now: Date.now,
-    timeoutMs: REPLICATION_TIMEOUT_MS,
-    onProgress: ({ inSync, total }) => progress.print(`replicas in other regions: ${inSync} of ${total} in sync`),
-  });
+  const retried = new Set<string>();
+  const read = async () => {
+    const replicated: ReplicatedSecret[] = [];
+    for (const secret of secrets) replicated.push({ secret, replicas: await store.replicasOf(secret) });
+    const all = replicated.flatMap(({ secret, replicas }) => replicas.map((replica) => ({ secret, replica })));
+    const failed = all.filter(({ replica }) => replica.state === 'failed');
+    const toRetry = failed.filter(({ secret, replica }) => !retried.has(`${secret.name} ${replica.region}`));
+    const inSync = all.filter(({ replica }) => replica.state === 'in-sync').length;
+    progress.print(`replicas in other regions: ${inSync} of ${all.length} in sync`);
+    for (const { secret, replica } of toRetry) {
+      retried.add(`${secret.name} ${replica.region}`);
+      await store.retryReplication(secret, replica.region);
+    }
+    return { replicated, isSettled: inSync + failed.length - toRetry.length === all.length };
+  };
+  const options = { clock: systemClock, timeoutMs: REPLICATION_TIMEOUT_MS, intervalMs: POLL_MS };
+  const { replicated } = await poll(options, read, ({ isSettled }) => isSettled);
   progress.end();
   const outOfSync = replicated.flatMap(({ secret, replicas }) =>
     replicas.filter(({ state }) => state !== 'in-sync').map((replica) => ({ secret, replica })),
