@@ -1,4 +1,4 @@
-/** Formats errors for CLI output. */
+/** Formats errors for messages. */
 
 /** Joins the messages of an error and its causes, because the root cause is usually the most useful. */
 export function explain(error: unknown): string {

@@ -1,5 +1,5 @@
 /**
- * Determines for `npm run review` whether the stacks' AMIs have been baked (built). Until then, launch templates have a
+ * Determines whether the stacks' AMIs have been baked (built). Until then, launch templates have a
  * placeholder AMI id.
  */
 

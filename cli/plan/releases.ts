@@ -1,6 +1,6 @@
 /**
  * Looks up the default settings and Cassandra migrations of the release (the application build) in each AMI.
- * `npm run review` needs these facts, and templates do not show them.
+ * Plans need these facts, and templates do not show them.
  * For a prebuilt AMI, `regions/recorded-images.json` identifies the release, and the release's record (a JSON file in
  * the repository) has the facts. Any other AMI is yet to be built, so its facts come from the source code.
  */

@@ -7,7 +7,7 @@ import type { Environment } from '../../regions/schema.ts';
 /** Part of the names of the CDK bootstrap's resources. */
 export const BOOTSTRAP_QUALIFIER = 'piclidp';
 
-/** If this variable names a file, the app writes its environments there as JSON and exits without synthesizing. */
+/** If this variable names a file, the app writes its environments there as JSON and throws instead of adding stacks. */
 export const REPORT_VARIABLE = 'PICL_IDP_REPORT_ENVIRONMENTS';
 
 /** If the assembly has this file, it lists the names of our stacks. The commands ignore the app's other stacks. */

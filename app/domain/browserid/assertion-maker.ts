@@ -1,4 +1,4 @@
-/** Creates BrowserID keys and assertions (signed proofs of a user's identity) for load generators and tests. */
+/** Creates BrowserID keys and assertions (signed proofs of a user's identity) for load tests and the token server's health check. */
 
 import { createHash, type KeyObject, randomBytes, sign } from 'node:crypto';
 import * as z from 'zod';

@@ -101,7 +101,7 @@ test('MySQL is reached directly only from an address in its VPC, and only if the
 });
 
 test('the plugin exits when its command is killed', async () => {
-  const script = `const { openPortSession } = await import('./cli/port-session.ts');
+  const script = `const { openPortSession } = await import('./cli/aws/port-session.ts');
     console.log(String((await openPortSession({ region: 'us-east-1', instanceId: 'i-1', host: 'a' })).port));
     process.stdin.resume();`;
   const child = spawn(process.execPath, ['--input-type=module', '-e', script]);

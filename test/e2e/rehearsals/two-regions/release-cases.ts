@@ -16,9 +16,9 @@ const SLOWLY = { timeoutMs: 600_000, everyMs: 2000 };
 const TEST_TIMEOUT_MS = 2 * START_TIMEOUT_MS;
 
 const projectCopies: string[] = [];
-afterAll(() => {
-  for (const root of projectCopies) rmSync(root, { recursive: true, force: true });
-});
+const removeCopies = () => {
+  for (const root of projectCopies.splice(0)) rmSync(root, { recursive: true, force: true });
+};
 
 /** Builds the images before the traffic starts, which would leave the build almost no CPU time. */
 async function buildRelease(environment: string, place: keyof typeof PLACES, statement: string): Promise<string> {
@@ -45,6 +45,7 @@ async function releasesIn(rehearsal: TestRehearsal, region: string): Promise<rea
 }
 
 export function goodReleaseCase(rehearsal: () => TestRehearsal): void {
+  afterAll(removeCopies);
   test(
     'a good release replaces the instances of both regions without an outage',
     async () => {
@@ -92,6 +93,7 @@ const BAD_RELEASES = [
 ] as const;
 
 export function badReleaseCases(rehearsal: () => TestRehearsal): void {
+  afterAll(removeCopies);
   const signUp = () => signUpTestUser(rehearsal(), 'mysqltest.idp.example.org');
   const deploy = (assembly: string, ...options: string[]) =>
     rehearsal().console('deploy', '--assembly', assembly, ...options);
