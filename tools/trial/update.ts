@@ -5,6 +5,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { asArray, asObject, type Properties } from '../../cli/topology/assembly.ts';
+import { recordChange } from './handlers/dns.ts';
 import { type CreateResult, type ResourceContext, valueAtPath } from './handlers/resource-handler.ts';
 import type { CreatedResource } from './resource-registry.ts';
 
@@ -107,7 +108,13 @@ const UPDATE_RULES: Readonly<Record<string, UpdateRule>> = {
   'AWS::EC2::SecurityGroupIngress': { allowed: ['Description'], replacedBy: 'others' },
   'AWS::EC2::SecurityGroupEgress': { allowed: ['Description'], replacedBy: 'others' },
   'AWS::EC2::VPCEndpoint': { allowed: ['PolicyDocument', 'SubnetIds'] },
-  'AWS::Route53::RecordSet': { allowed: ['TTL'] },
+  'AWS::Route53::RecordSet': {
+    allowed: ['TTL'],
+    apply: async ({ call }, { physicalId, attributes }, declared) => {
+      await call('route53:ChangeResourceRecordSets', recordChange('UPSERT', declared));
+      return { physicalId, attributes };
+    },
+  },
   'AWS::Route53::HealthCheck': { allowed: ['HealthCheckConfig'] },
   'AWS::EC2::Volume': { allowed: ['Size', 'Iops', 'Throughput'] },
   'AWS::Logs::LogGroup': { allowed: ['RetentionInDays'], replacedBy: ['LogGroupName'] },

@@ -76,8 +76,11 @@ test('going back to an older commit needs --allow-older, also with a record of v
   const newer = git(project.root, 'rev-parse', 'HEAD');
   const { result, plan } = await project.deploy(['--yes']);
   expect(result).toEqual(DEPLOYED);
-  const release = (commit: string) => ({ version: manifest.version, commit, hasUncommittedChanges: false });
-  expect(plan.releases).toEqual({ deployed: release(older), next: release(newer) });
+  // The first deploy had an edited cdk.json.
+  expect(plan.releases).toEqual({
+    deployed: { version: manifest.version, commit: older, hasUncommittedChanges: true },
+    next: { version: manifest.version, commit: newer, hasUncommittedChanges: false },
+  });
 
   const credentials = { accessKeyId: String(project.env.AWS_ACCESS_KEY_ID), secretAccessKey: 'x' };
   const s3 = new S3({ region: 'us-east-1', endpoint: project.env.AWS_ENDPOINT_URL, credentials });

@@ -103,7 +103,7 @@ export const DNS_HANDLERS: ResourceHandlers = {
   },
 };
 
-export function recordChange(Action: 'CREATE' | 'DELETE', declared: Properties): object {
+export function recordChange(Action: 'CREATE' | 'UPSERT' | 'DELETE', declared: Properties): object {
   const { HostedZoneId, ResourceRecords: values, ...rest } = declared;
   const ResourceRecords = values === undefined ? undefined : asArray(values).map((Value) => ({ Value }));
   return { HostedZoneId, ChangeBatch: { Changes: [{ Action, ResourceRecordSet: { ...rest, ResourceRecords } }] } };
