@@ -5,6 +5,7 @@ import { operatorPolicy } from '../../cli/account-setup/operator-policy.ts';
 import { resourcesOf } from '../../cli/topology/assembly.ts';
 import { assumedBy } from '../../lib/machine/policy.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../tools/moto/moto.ts';
+import type { Operation } from '../../tools/rehearse/aws/api-proxy.ts';
 import { fixtureEnvironment } from '../fixtures/environments.ts';
 import { type AwsApi, startAwsApi } from '../support/aws-api.ts';
 import { type AwsShell, startAwsShell } from '../support/aws-shell.ts';
@@ -36,13 +37,15 @@ const RESPONSES = {
   'backup:ListRecoveryPointsByBackupVault': {
     RecoveryPoints: [{ RecoveryPointArn: RECOVERY_POINT, CreationDate: 1_780_000_000 }],
   },
-  'cloudformation:CancelUpdateStack': {},
   'cloudformation:ContinueUpdateRollback': {},
   'cloudtrail:LookupEvents': { Events: [] },
   'ec2:DescribeVolumeStatus': { volumeStatusSet: {} },
   'sqs:StartMessageMoveTask': {},
   'ssm:StartSession': { SessionId: 'operator-1', TokenValue: 'AAEAA', StreamUrl: 'wss://localhost/1' },
 };
+const operations: Record<string, Operation> = Object.fromEntries(
+  Object.entries(RESPONSES).map(([name, output]) => [name, () => output]),
+);
 const INSTANCE = expect.stringMatching(/^i-\w+$/);
 
 interface CommandResult {
@@ -60,10 +63,7 @@ let results: ReadonlyMap<string, CommandResult>;
 
 beforeAll(async () => {
   moto = await startMoto({ accountId: ACCOUNT });
-  aws = await startAwsApi(
-    moto,
-    Object.fromEntries(Object.entries(RESPONSES).map(([name, output]) => [name, () => output])),
-  );
+  aws = await startAwsApi(moto, operations);
   // Use a different default region, so that a command without `--region` finds nothing.
   shell = await startAwsShell({ ...aws.env, AWS_DEFAULT_REGION: 'us-west-2' });
   const certificate = await shell.run(
@@ -137,9 +137,7 @@ describe('calls that moto does not implement', () => {
   const role = expect.stringMatching(/^arn:aws:iam::333333333333:role\/\S*RingBackupRole\S*$/);
 
   test.each([
-    ['CancelUpdateStack', [services]],
     ['ContinueUpdateRollback', [services]],
-    ['CancelInstanceRefresh', [{ AutoScalingGroupName: expect.stringContaining('WebheadMachines') }]],
     [
       'StartMessageMoveTask',
       ['prod-account-events-tokens-dead', 'prod-mail-bounces-dead'].map((queue) => ({
@@ -170,6 +168,17 @@ describe('calls that moto does not implement', () => {
   ] as const)('%s uses the resource names from the templates', (call, parameters) =>
     expect(aws.parametersOf(call)).toEqual(parameters),
   );
+
+  test('instance refreshes are canceled only while the stack is being updated', async () => {
+    const member = { ResourceType: 'AWS::AutoScaling::AutoScalingGroup', PhysicalResourceId: 'webheads' };
+    operations['cloudformation:ListStackResources'] = () => ({ StackResourceSummaries: { member } });
+    for (const StackStatus of ['UPDATE_IN_PROGRESS', 'UPDATE_ROLLBACK_IN_PROGRESS']) {
+      operations['cloudformation:DescribeStacks'] = () => ({ Stacks: { member: { StackStatus } } });
+      await runLines(commands.filter((line) => line.includes('cancel-instance-refresh')));
+    }
+    delete operations['cloudformation:ListStackResources'];
+    expect(aws.parametersOf('CancelInstanceRefresh')).toEqual([{ AutoScalingGroupName: 'webheads' }]);
+  });
 
   test('the newest backup is looked up for each volume in the region', () => {
     const volumes = aws.parametersOf('ListRecoveryPointsByBackupVault').map(({ resourceArn }) => resourceArn);

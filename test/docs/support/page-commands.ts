@@ -10,7 +10,7 @@ export interface PageCommand {
 
 const FENCED = /```sh\n(.*?)```/gs;
 const RUNBOOK = 'runbook.md';
-const ASSIGNMENTS = /^([A-Z]+=\S+ ?)+$/;
+const ASSIGNMENTS = /^([A-Z]+=("[^"]*"|\S+) ?)+$/;
 
 /** Returns the runbook's block of shell variables and functions. */
 export function shellFunctions(): string {
@@ -37,10 +37,12 @@ export function pageCommands(): readonly PageCommand[] {
   return [...new Map(commands.map((command) => [command.line, command])).values()];
 }
 
-/** Splits a code block into lines, joining continuations and removing comments. */
+/** Splits a code block into lines, joining continuations and loops, and removing comments. */
 function linesOf(block: string): readonly string[] {
   return block
     .replaceAll(/ *\\\n\s*/g, ' ')
+    .replaceAll(/^ *# .*\n/gm, '')
+    .replaceAll(/^for .*; do\n(.*\n)*?done$/gm, (loop) => loop.replace('\n', ' ').replaceAll('\n', '; '))
     .split('\n')
     .map((line) => line.replace(/ +(& +)?# .*$/, '').replace(/ &$/, ''));
 }
