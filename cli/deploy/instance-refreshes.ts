@@ -33,10 +33,14 @@ export function isStalled(
  */
 export async function waitForRefresh(context: Context, region: string, group: string): Promise<void> {
   const { options, reporter, services } = context;
-  const isIdle = async () => !(await readActiveRefresh(context, region, group));
-  if (await isIdle()) return;
   const cancel = `aws autoscaling cancel-instance-refresh --region ${region} --auto-scaling-group-name ${group}`;
-  reporter.log(`waiting for the instance refresh of ${group}. If it is stuck, run ${cancel}`);
+  let isReported = false;
+  const isIdle = async () => {
+    if (!(await readActiveRefresh(context, region, group))) return true;
+    if (!isReported) reporter.log(`waiting for the instance refresh of ${group}. If it is stuck, run ${cancel}`);
+    isReported = true;
+    return false;
+  };
   const timeoutMs = options.updateTimeout * 60_000;
   if (!(await poll({ clock: services.clock, timeoutMs, intervalMs: POLL_MS }, isIdle, Boolean)))
     throw new Error(`the instance refresh of ${group} is still running: wait for it or cancel it, and deploy again`);

@@ -27,16 +27,18 @@ export async function countUnhealthyRouters(
   if (logs === undefined || !JSON.stringify(logs.template).includes('LOG_ROUTER_PORT')) return 0;
   const expected = resourcesOf([logs], AUTO_SCALING_GROUP).length;
   const [targetGroup] = await readResources(logs, 'AWS::ElasticLoadBalancingV2::TargetGroup');
+  let isReported = false;
   const countUnhealthy = async () => {
     const { TargetHealthDescriptions: targets = [] } = await withClient(
       new ElasticLoadBalancingV2({ region }),
       (client) => client.describeTargetHealth({ TargetGroupArn: targetGroup?.PhysicalResourceId }, timeoutOptions()),
     );
     const healthy = targets.filter(({ TargetHealth }) => TargetHealth?.State === 'healthy').length;
-    return Math.max(0, expected - healthy);
+    const unhealthy = Math.max(0, expected - healthy);
+    if (!isReported && unhealthy > tolerated && waitMs > 0)
+      reporter.log(`waiting for the log routers in ${region}: ${healthy} of ${expected} are healthy`);
+    isReported = true;
+    return unhealthy;
   };
-  const unhealthy = await countUnhealthy();
-  if (unhealthy <= tolerated || waitMs === 0) return unhealthy;
-  reporter.log(`waiting for the log routers in ${region}: ${expected - unhealthy} of ${expected} are healthy`);
   return poll({ clock, timeoutMs: waitMs, intervalMs: POLL_MS }, countUnhealthy, (count) => count <= tolerated);
 }
