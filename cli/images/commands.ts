@@ -23,6 +23,7 @@ import { runApp } from '../project/app.ts';
 import { runCdk } from '../project/child.ts';
 import { loadEnvironment, loadEnvironmentsWithoutImages } from '../project/environments.ts';
 import { readRecordedImages } from '../project/recorded-images.ts';
+import { exitOnError } from '../project/report-errors.ts';
 import { describeAmi, findAmiErrors } from './amis.ts';
 import { bakeImages, findBakedAmis } from './bake.ts';
 import { bakeAndRecord, bakeDeps, requireBakingAccount } from './bake-and-record.ts';
@@ -59,11 +60,6 @@ export function addImageCommands(program: Command, root: string): void {
     .action((amisByKind: { service: AmisByRegion; ring: AmisByRegion }) =>
       exitOnError(program, record(root, amisByKind)),
     );
-}
-
-/** Prints an error's message without its stack trace. */
-export async function exitOnError(program: Command, action: Promise<void>): Promise<void> {
-  await action.catch((error: unknown) => program.error(`error: ${error instanceof Error ? error.message : error}`));
 }
 
 async function bakeEnvironment(root: string, name: string): Promise<void> {

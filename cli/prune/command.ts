@@ -2,7 +2,7 @@
 
 import type { Command } from 'commander';
 import { integerUpTo, jsonOption } from '../../app/cli/options.ts';
-import { exitOnError } from '../images/commands.ts';
+import { exitOnError } from '../project/report-errors.ts';
 import { type PruneOptions, pruneImages } from './prune.ts';
 
 const PRUNE_AFTER_DAYS = 7;
