@@ -34,6 +34,7 @@ export function closableClient(driver: typeof cassandra, options: ClosableClient
   // After losing all nodes, the driver creates a new Host object for the first node that responds. It discards the old
   // Host without shutting it down, so the old Host would keep reconnecting.
   client.on('hostRemove', (host: cassandra.Host & { shutdown(): Promise<void> }) => void host.shutdown());
+  preventOverlappingReconnects(client);
   const close = async () => {
     await withTimeout(client.shutdown(), CLOSE_TIMEOUT_MS).catch(() => undefined);
     connections.abort();
@@ -49,6 +50,26 @@ export function closableClient(driver: typeof cassandra, options: ClosableClient
       }
     },
     close,
+  };
+}
+
+/**
+ * After losing all nodes, the driver listens twice for the next loss, and then reconnects its control connection twice
+ * at once. One attempt clears the other's connection, and the resulting unhandled rejection would end the process.
+ */
+function preventOverlappingReconnects(client: cassandra.Client): void {
+  const { controlConnection } = client as unknown as {
+    readonly controlConnection: { _refresh(remainingHosts?: unknown): Promise<void> };
+  };
+  const refresh = controlConnection._refresh.bind(controlConnection);
+  let attempt: Promise<void> | undefined;
+  controlConnection._refresh = (remainingHosts) => {
+    // The running attempt passes this argument when it continues with the next node.
+    if (remainingHosts !== undefined) return refresh(remainingHosts);
+    attempt ??= refresh().finally(() => {
+      attempt = undefined;
+    });
+    return attempt;
   };
 }
 

@@ -6,9 +6,10 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, expect, test } from '@jest/globals';
+import type { Client } from 'cassandra-driver';
 import type { CassandraClient } from '../../../../app/storage/cassandra/client.ts';
 import { connectCassandra } from '../../../../app/storage/cassandra/connect.ts';
-import type { CassandraStoreSettings } from '../../../../app/storage/cassandra/driver.ts';
+import { type CassandraStoreSettings, connectDriver } from '../../../../app/storage/cassandra/driver.ts';
 import { findCassandraFailure } from '../../../../app/storage/cassandra/errors.ts';
 import { StoreUnavailable } from '../../../../app/storage/errors.ts';
 import type { TestCluster } from '../../../../tools/prove/cluster/test-cluster.ts';
@@ -17,6 +18,7 @@ import { openOperatorSession } from '../../../../tools/prove/environment/operato
 import { describeRing } from '../../../support/cassandra/describe-ring.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
+import { until } from '../../../support/until.ts';
 
 const READ = 'SELECT uid, created_at, dead_at, WRITETIME(uid) AS written_at FROM picl.sessions WHERE stored_id = ?';
 const WRITE = 'INSERT INTO picl.sessions (stored_id, uid, created_at) VALUES (?, ?, ?) USING TTL 60 AND TIMESTAMP ?';
@@ -282,6 +284,34 @@ describeRing('connecting to Cassandra', () => {
         settingsOf('dbwriter', { CASSANDRA_CONTACT_POINTS: ['127.0.39.1', ...nodesHere()] }),
       );
       expect(await client.read(READ, ['none'])).toEqual([]);
+    },
+    TEST_TIMEOUT_MS,
+  );
+
+  test(
+    'reconnects the control connection once at a time when all connections close repeatedly',
+    async () => {
+      const driver = await connectDriver(settingsOf('webhead'), { log: SILENT, connectionErrors: new Map() });
+      const client = driver.client as Client;
+      const attempts = { running: 0, overlapping: 0, succeeded: 0 };
+      client.on('log', (_level, _source, message: string) => {
+        if (message.startsWith('Trying to acquire a connection') && attempts.running++ > 0) attempts.overlapping++;
+        if (/and up to date$|could not reconnect, scheduling/.test(message)) attempts.running--;
+        if (message.endsWith('and up to date')) attempts.succeeded++;
+      });
+      try {
+        for (let round = 0; round < 5; round++) {
+          const before = attempts.succeeded;
+          for (const { pool } of client.hosts.values() as unknown as {
+            pool: { connections: { netClient: Socket }[] };
+          }[])
+            for (const { netClient } of pool.connections) netClient.destroy();
+          await until('the driver to reconnect', () => attempts.succeeded > before);
+          expect(attempts.overlapping).toBe(0);
+        }
+      } finally {
+        await driver.shutdown();
+      }
     },
     TEST_TIMEOUT_MS,
   );
