@@ -15,6 +15,7 @@ import { StoreUnavailable } from '../../../../app/storage/errors.ts';
 import type { TestCluster } from '../../../../tools/prove/cluster/test-cluster.ts';
 import { CLUSTER_WAIT_TIMEOUT_MS, useTestCluster } from '../../../../tools/prove/cluster/use-cluster.ts';
 import { openOperatorSession } from '../../../../tools/prove/environment/operator.ts';
+import { closeConnections } from '../../../support/cassandra/close-connections.ts';
 import { describeRing } from '../../../support/cassandra/describe-ring.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
@@ -302,12 +303,11 @@ describeRing('connecting to Cassandra', () => {
       try {
         for (let round = 0; round < 5; round++) {
           const before = attempts.succeeded;
-          for (const { pool } of client.hosts.values() as unknown as {
-            pool: { connections: { netClient: Socket }[] };
-          }[])
-            for (const { netClient } of pool.connections) netClient.destroy();
-          await until('the driver to reconnect', () => attempts.succeeded > before);
+          closeConnections(driver);
+          await until('the driver to reconnect', () => attempts.succeeded > before, { timeoutMs: 30_000 });
           expect(attempts.overlapping).toBe(0);
+          // A negative count means that the driver has reworded its first message.
+          expect(attempts.running).toBeGreaterThanOrEqual(0);
         }
       } finally {
         await driver.shutdown();

@@ -15,17 +15,13 @@ import { openFileStore } from '../../../../cli/keys/file-store.ts';
 import { clusterSecrets } from '../../../../cli/keys/target.ts';
 import type { TestNode } from '../../../../tools/prove/cluster/plan.ts';
 import type { TestCluster } from '../../../../tools/prove/cluster/test-cluster.ts';
+import { closeConnections } from '../../../support/cassandra/close-connections.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
 import { until } from '../../../support/until.ts';
 
 const MS_MAX = 240_000;
 /** A node accepts a role's old password for two more seconds. */
 const PASSWORD_MS = 4000;
-
-/** Driver internals that its public types omit. */
-interface ConnectedHost {
-  readonly pool: { readonly connections: readonly { readonly netClient: { destroy(): void } }[] };
-}
 
 export function keysCases(theRing: () => TestCluster): void {
   describe('key rotation on a live cluster', () => {
@@ -56,8 +52,7 @@ export function keysCases(theRing: () => TestCluster): void {
 
     /** Closes the service's connections and waits for it to reconnect. */
     async function comesBack(driver: CassandraDriver): Promise<void> {
-      const { hosts } = driver.client as unknown as { readonly hosts: { values(): readonly ConnectedHost[] } };
-      for (const { pool } of hosts.values()) for (const { netClient } of pool.connections) netClient.destroy();
+      closeConnections(driver);
       await until('the service is back', () => asks(driver).catch(() => false));
     }
 
