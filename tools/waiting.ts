@@ -1,4 +1,4 @@
-/** Polling and retry loops for the test tools. */
+/** The polling loop for the test tools. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
@@ -19,23 +19,5 @@ export async function waitWhile(
   for (let problem = await findProblem(); problem !== undefined; problem = await findProblem()) {
     if (Date.now() > deadline) throw new Error(problem);
     await sleep(everyMs);
-  }
-}
-
-interface RetryOptions {
-  /** Bounds the retries. @param attempt starts at 1 */
-  readonly shouldRetry: (error: unknown, attempt: number) => boolean;
-  readonly pause: () => Promise<unknown>;
-}
-
-/** Repeats `call` until it succeeds. @throws the first error that `shouldRetry` declines. */
-export async function retry<Value>(call: () => Promise<Value>, { shouldRetry, pause }: RetryOptions): Promise<Value> {
-  for (let attempt = 1; ; attempt += 1) {
-    try {
-      return await call();
-    } catch (error) {
-      if (!shouldRetry(error, attempt)) throw error;
-      await pause();
-    }
   }
 }

@@ -3,6 +3,7 @@
 import { randomInt } from 'node:crypto';
 import { createServer, type Server } from 'node:net';
 import { setTimeout as wait } from 'node:timers/promises';
+import { retry } from '../platform/wait-for-condition.ts';
 import { LOOPBACK } from './listening.ts';
 
 /** How long to wait for a busy port. Child processes left over from a killed run take a moment to exit. */
@@ -110,15 +111,9 @@ function reserve(port: number): Promise<boolean> {
 
 async function bindWithRetry(port: number, host: string): Promise<Server> {
   const deadline = Date.now() + BUSY_PORT_TIMEOUT_MS;
-  for (;;) {
-    try {
-      return await bind(port, host);
-    } catch (error) {
-      const { code } = (error as PortTaken).cause as NodeJS.ErrnoException;
-      if (code !== 'EADDRINUSE' || Date.now() > deadline) throw error;
-      await wait(RETRY_INTERVAL_MS);
-    }
-  }
+  const isInUse = (error: unknown) => ((error as PortTaken).cause as NodeJS.ErrnoException).code === 'EADDRINUSE';
+  const shouldRetry = (error: unknown) => isInUse(error) && Date.now() <= deadline;
+  return retry(() => bind(port, host), { shouldRetry, pause: () => wait(RETRY_INTERVAL_MS) });
 }
 
 function bind(port: number, host: string): Promise<Server> {

@@ -1,4 +1,4 @@
-/** Polls until a condition is met or a timeout passes. */
+/** Polling and retry loops. */
 
 import { explain } from './explain.ts';
 
@@ -78,4 +78,22 @@ function reasonToWait(check: () => Promise<string | undefined>): Promise<string 
     if (error instanceof ClusterRefused) throw error;
     return explain(error);
   });
+}
+
+interface RetryOptions {
+  /** Bounds the retries. @param attempt starts at 1 */
+  readonly shouldRetry: (error: unknown, attempt: number) => boolean;
+  readonly pause: () => Promise<unknown>;
+}
+
+/** Repeats `call` until it succeeds. @throws the first error that `shouldRetry` declines. */
+export async function retry<Value>(call: () => Promise<Value>, { shouldRetry, pause }: RetryOptions): Promise<Value> {
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      return await call();
+    } catch (error) {
+      if (!shouldRetry(error, attempt)) throw error;
+      await pause();
+    }
+  }
 }

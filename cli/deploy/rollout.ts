@@ -1,6 +1,7 @@
 /** Runs the steps that change an environment, and keeps the deploy record such that a rerun can finish or undo them. */
 
 import { explain } from '../../app/platform/explain.ts';
+import { retry } from '../../app/platform/wait-for-condition.ts';
 import { servingRegionsIn } from '../plan/plan.ts';
 import { isServingStack } from '../plan/stack-queue.ts';
 import { type Action, type Step, stepsOfKind } from '../plan/step.ts';
@@ -211,13 +212,11 @@ async function runOnceBooted(
   cliArguments: readonly string[],
 ): Promise<void> {
   const deadline = services.clock.now() + timeoutMs;
-  for (;;) {
-    try {
-      return await services.runCli(cliArguments, reporter.log);
-    } catch (error) {
-      if (services.clock.now() >= deadline) throw error;
+  await retry(() => services.runCli(cliArguments, reporter.log), {
+    shouldRetry: () => services.clock.now() < deadline,
+    pause: () => {
       reporter.log('trying again, since new instances may still be booting');
-      await services.clock.sleep(BOOT_RETRY_MS);
-    }
-  }
+      return services.clock.sleep(BOOT_RETRY_MS);
+    },
+  });
 }

@@ -3,6 +3,7 @@
  * schema permanently.
  */
 
+import { poll } from '../../platform/wait-for-condition.ts';
 import { StoreUnavailable } from '../errors.ts';
 import type { SchemaReader } from './schema-version.ts';
 
@@ -35,17 +36,15 @@ export async function awaitAgreement(
   client: SchemaReader,
   { nodes, downNodes, now, sleep, agreementTimeoutMs = TIMEOUT_MS }: AgreementOptions,
 ): Promise<void> {
-  const deadline = now() + agreementTimeoutMs;
-  for (;;) {
-    const disagreement = await schemaDisagreement(client, nodes, downNodes).catch((error: unknown) => {
+  const read = () =>
+    schemaDisagreement(client, nodes, downNodes).catch((error: unknown) => {
       if (!(error instanceof StoreUnavailable)) throw error;
       return error.message;
     });
-    if (disagreement === undefined) return;
-    if (now() >= deadline)
-      throw new SchemaDisagreement(`no schema agreement after ${agreementTimeoutMs} ms: ${disagreement}`);
-    await sleep(POLL_MS);
-  }
+  const options = { timeoutMs: agreementTimeoutMs, clock: { now, sleep }, intervalMs: POLL_MS };
+  const disagreement = await poll(options, read, (found) => found === undefined);
+  if (disagreement !== undefined)
+    throw new SchemaDisagreement(`no schema agreement after ${agreementTimeoutMs} ms: ${disagreement}`);
 }
 
 /** Describes how the nodes disagree, or returns undefined if they agree. */

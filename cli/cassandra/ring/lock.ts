@@ -8,7 +8,7 @@
  */
 
 import type { CqlSession } from '../../../app/cassandra/admin/cql-session.ts';
-import type { Clock } from '../../../app/platform/wait-for-condition.ts';
+import { type Clock, retry } from '../../../app/platform/wait-for-condition.ts';
 import { createLeaseContender, type Lease, leaseOf, tryLwt } from '../../../app/storage/cassandra/lease.ts';
 import { awaitAgreement, SchemaDisagreement } from '../../../app/storage/cassandra/schema-agreement.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
@@ -178,14 +178,8 @@ function holdLock({ row: acquired, previousState }: AcquiredLock, { open, clock 
 /** Retries while the cluster is unavailable, for example just after a node restart. */
 async function retryWhileUnavailable(action: () => Promise<void>, clock: Clock): Promise<void> {
   const deadline = clock.now() + RETRY_TIMEOUT_MS;
-  for (;;) {
-    try {
-      return await action();
-    } catch (error) {
-      if (!(error instanceof StoreUnavailable) || clock.now() >= deadline) throw error;
-      await clock.sleep(POLL_MS);
-    }
-  }
+  const shouldRetry = (error: unknown) => error instanceof StoreUnavailable && clock.now() < deadline;
+  await retry(action, { shouldRetry, pause: () => clock.sleep(POLL_MS) });
 }
 
 /** Creates the lock table if it is missing. @returns false if a schema disagreement prevents that. */

@@ -5,9 +5,9 @@
 import { randomBytes } from 'node:crypto';
 import { StringDecoder } from 'node:string_decoder';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { retry } from '../../../app/platform/wait-for-condition.ts';
 import { runCommand } from '../../../cli/aws/run-command.ts';
 import { systemClock } from '../../../cli/project/this-process.ts';
-import { retry } from '../../waiting.ts';
 import type { Program, RunContext } from './target.ts';
 
 export const RELEASE_DIR = '/opt/picl-idp/release';

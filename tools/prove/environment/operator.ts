@@ -4,8 +4,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import type cassandraDriver from 'cassandra-driver';
+import { retry } from '../../../app/platform/wait-for-condition.ts';
 import { closableClient } from '../../../app/storage/cassandra/closable-client.ts';
-import { retry } from '../../waiting.ts';
 import type { TestCluster } from '../cluster/test-cluster.ts';
 
 export interface OperatorSession {

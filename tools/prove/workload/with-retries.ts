@@ -1,8 +1,8 @@
 /** Retries the store calls that a fault-injection scenario depends on, because they can time out on a loaded host. */
 
 import { setTimeout as wait } from 'node:timers/promises';
+import { retry } from '../../../app/platform/wait-for-condition.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
-import { retry } from '../../waiting.ts';
 
 const MAX_ATTEMPTS = 120;
 const RETRY_DELAY_MS = 500;
