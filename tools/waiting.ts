@@ -1,6 +1,7 @@
-/** The polling loop for the test tools. */
+/** Polling on the system clock, for the test tools. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import { poll } from '../app/platform/wait-for-condition.ts';
 
 interface WaitOptions {
   readonly timeoutMs: number;
@@ -15,9 +16,8 @@ export async function waitWhile(
   { timeoutMs, everyMs }: WaitOptions,
   findProblem: () => string | undefined | Promise<string | undefined>,
 ): Promise<void> {
-  const deadline = Date.now() + timeoutMs;
-  for (let problem = await findProblem(); problem !== undefined; problem = await findProblem()) {
-    if (Date.now() > deadline) throw new Error(problem);
-    await sleep(everyMs);
-  }
+  const options = { timeoutMs, intervalMs: everyMs, clock: { now: Date.now, sleep } };
+  const read = async () => findProblem();
+  const problem = await poll(options, read, (found) => found === undefined);
+  if (problem !== undefined) throw new Error(problem);
 }
