@@ -3,6 +3,7 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import { retry } from '../../platform/wait-for-condition.ts';
 import { StoreUnavailable } from '../errors.ts';
 import type { Requester } from '../ports.ts';
 import type { CassandraClient, NamedValues } from './client.ts';
@@ -48,15 +49,8 @@ export async function retryUntilDone(
   followUpWrites: () => Promise<void>,
   deadline: number,
 ): Promise<void> {
-  for (;;) {
-    try {
-      return await followUpWrites();
-    } catch (error) {
-      if (!(error instanceof StoreUnavailable)) throw error;
-      if (now() >= deadline) throw asOutcomeUnknown(error);
-    }
-    await randomBackoff();
-  }
+  const shouldRetry = (error: unknown) => error instanceof StoreUnavailable && now() < deadline;
+  await afterPartialWrite(retry(followUpWrites, { shouldRetry, pause: randomBackoff }));
 }
 
 /**
