@@ -90,7 +90,7 @@ export async function startLoad(
   const timer = setInterval(
     () => {
       const user = users[tick % users.length];
-      const kind = REQUEST_MIX[Math.floor(tick / users.length) % REQUEST_MIX.length];
+      const kind = requestKindAt(tick, users.length);
       tick += 1;
       if (user === undefined || kind === undefined || inFlight >= MAX_IN_FLIGHT) return;
       const sending = send(user, kind).finally(() => pending.delete(sending));
@@ -106,6 +106,12 @@ export async function startLoad(
       await Promise.all(pending);
     },
   };
+}
+
+/** Users take turns. Each starts elsewhere in the mix, so that a region's logins do not all arrive within one second. */
+export function requestKindAt(tick: number, userCount: number): LoadResult['kind'] | undefined {
+  const offset = (tick * REQUEST_MIX.length) / CLIENTS_PER_REGION;
+  return REQUEST_MIX[(offset + Math.floor(tick / userCount)) % REQUEST_MIX.length];
 }
 
 async function createUser(services: Services, home: string, name: string): Promise<LoadUser> {
