@@ -13,6 +13,7 @@ import { signingSecretSchema, withMovedNodeSecrets } from '../domain/assignments
 import type { Log } from '../platform/log.ts';
 import { writeSecretFile } from '../platform/secret-file.ts';
 import { readJsonSecret } from '../platform/secrets.ts';
+import { retry } from '../platform/wait-for-condition.ts';
 import { addPendingAddress, deleteOtherAddresses } from '../services/syncstorage/store/addresses.ts';
 import type { NodeRecord } from '../storage/assignment-ports.ts';
 import { moveNode } from '../storage/move-node.ts';
@@ -111,15 +112,11 @@ async function openAccountStore(
     now: Date.now,
     log,
   });
-  for (let attempt = 1; ; attempt += 1) {
-    try {
-      await store.ping();
-      return store;
-    } catch (error) {
-      if (attempt < OPEN_ATTEMPTS_MAX) await wait(OPEN_RETRY_INTERVAL_MS);
-      else throw await store.close().then(() => error);
-    }
-  }
+  await retry(() => store.ping(), {
+    shouldRetry: (_error, attempt) => attempt < OPEN_ATTEMPTS_MAX,
+    pause: () => wait(OPEN_RETRY_INTERVAL_MS),
+  }).catch((error: unknown) => store.close().then(() => Promise.reject(error)));
+  return store;
 }
 
 interface NodeMoveOptions extends MoveOptions {

@@ -4,6 +4,7 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import { retry } from '../platform/wait-for-condition.ts';
 import { checkEmailStatus, createAccountScenarios } from './account-scenarios.ts';
 import { type Account, prepareAccounts } from './accounts.ts';
 import { createFirefoxScenarios } from './firefox-scenarios.ts';
@@ -101,15 +102,10 @@ export async function runGenerator(plan: Plan, print: (line: GeneratorLine) => v
  * Sends a setup request before the load starts. The request is not measured, and is retried while the service is
  * unavailable. An incorrect response (kind `wrong`) is not retried.
  */
-const prepare: Timed = async (name, request) => {
-  for (let attempt = 1; ; attempt += 1) {
-    try {
-      return await request();
-    } catch (error) {
-      const { kind, text } = classifyError(error);
-      if (kind === 'wrong' || attempt === MAX_SETUP_ATTEMPTS)
-        throw new Error(`${name} before the load failed: ${text}`);
-    }
-    await sleep(SETUP_RETRY_DELAY_MS);
-  }
-};
+const prepare: Timed = (name, request) =>
+  retry(request, {
+    shouldRetry: (error, attempt) => classifyError(error).kind !== 'wrong' && attempt < MAX_SETUP_ATTEMPTS,
+    pause: () => sleep(SETUP_RETRY_DELAY_MS),
+  }).catch((error: unknown) => {
+    throw new Error(`${name} before the load failed: ${classifyError(error).text}`);
+  });

@@ -1,5 +1,8 @@
 /** Polls a condition until it is true, or retries a call until it succeeds. */
 
+import { setTimeout as sleep } from 'node:timers/promises';
+import { retry } from '../../app/platform/wait-for-condition.ts';
+
 /** Only meant to detect a hang, so it is far longer than a loaded host needs. */
 const WAIT_TIMEOUT_MS = 60_000;
 const POLL_EVERY_MS = 10;
@@ -24,12 +27,5 @@ export async function eventually<Value>(
   { timeoutMs = WAIT_TIMEOUT_MS, everyMs = RETRY_EVERY_MS } = {},
 ): Promise<Value> {
   const deadline = Date.now() + timeoutMs;
-  for (;;) {
-    try {
-      return await attempt();
-    } catch (error) {
-      if (Date.now() > deadline) throw error;
-    }
-    await new Promise((resolve) => setTimeout(resolve, everyMs));
-  }
+  return retry(async () => attempt(), { shouldRetry: () => Date.now() <= deadline, pause: () => sleep(everyMs) });
 }

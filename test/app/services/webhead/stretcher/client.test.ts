@@ -7,6 +7,7 @@ import { getPriority } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { pino } from 'pino';
+import { retry } from '../../../../../app/platform/wait-for-condition.ts';
 import {
   connectStretcher,
   type Stretcher,
@@ -52,16 +53,11 @@ afterAll(async () => {
 const neverAborted = () => new AbortController().signal;
 
 /** Retries until the stretcher responds. */
-async function serving() {
-  for (;;) {
-    try {
-      return await stretcher.stretch({ ...VECTOR, signal: neverAborted() });
-    } catch (error) {
-      if (!(error instanceof StretcherBusy)) throw error;
-      await new Promise((resolve) => setTimeout(resolve, 50));
-    }
-  }
-}
+const serving = () =>
+  retry(() => stretcher.stretch({ ...VECTOR, signal: neverAborted() }), {
+    shouldRetry: (error) => error instanceof StretcherBusy,
+    pause: () => new Promise((resolve) => setTimeout(resolve, 50)),
+  });
 
 test('matches the protocol test vector', async () => {
   expect(await stretcher.stretch({ ...VECTOR, signal: neverAborted() })).toEqual({
