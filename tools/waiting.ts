@@ -1,7 +1,7 @@
 /** Polling on the system clock, for the test tools. */
 
-import { setTimeout as sleep } from 'node:timers/promises';
 import { poll } from '../app/platform/wait-for-condition.ts';
+import { systemClock } from '../cli/project/this-process.ts';
 
 interface WaitOptions {
   readonly timeoutMs: number;
@@ -16,7 +16,7 @@ export async function waitWhile(
   { timeoutMs, everyMs }: WaitOptions,
   findProblem: () => string | undefined | Promise<string | undefined>,
 ): Promise<void> {
-  const options = { timeoutMs, intervalMs: everyMs, clock: { now: Date.now, sleep } };
+  const options = { timeoutMs, intervalMs: everyMs, clock: systemClock };
   const read = async () => findProblem();
   const problem = await poll(options, read, (found) => found === undefined);
   if (problem !== undefined) throw new Error(problem);
