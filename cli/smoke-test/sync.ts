@@ -7,6 +7,7 @@ import { storageAuthorization } from '../../app/box/node-secrets/node-request.ts
 import { SYNC_SERVICE } from '../../app/domain/assignments/services.ts';
 import { explain } from '../../app/platform/explain.ts';
 import { tryParseJson } from '../../app/platform/json-depth.ts';
+import { retry } from '../../app/platform/wait-for-condition.ts';
 import { CheckError, type Operator } from './access.ts';
 
 /** A user's first Sync token needs several global LWTs, and a new run would start over with a new user. */
@@ -44,17 +45,13 @@ export async function checkSyncToken(target: SyncTarget, user: string, headers: 
 }
 
 async function requestToken(target: SyncTarget, headers: RequestHeaders): Promise<SyncToken> {
-  for (let attempt = 1; ; attempt += 1) {
-    try {
-      const response = await target.fetch(`${target.tokensUrl}/1.0/sync/1.5`, { headers });
-      const token = syncTokenSchema.safeParse(tryParseJson(await response.text()));
-      if (!token.success) throw new Error('GET /1.0/sync/1.5 returned 200, but no token');
-      return token.data;
-    } catch (error) {
-      if (attempt === SYNC_TOKEN_ATTEMPTS || !explain(error).includes('returned 503')) throw error;
-      await sleep(SYNC_TOKEN_RETRY_MS);
-    }
-  }
+  const response = await retry(() => target.fetch(`${target.tokensUrl}/1.0/sync/1.5`, { headers }), {
+    shouldRetry: (error, attempt) => attempt < SYNC_TOKEN_ATTEMPTS && explain(error).includes('returned 503'),
+    pause: () => sleep(SYNC_TOKEN_RETRY_MS),
+  });
+  const token = syncTokenSchema.safeParse(tryParseJson(await response.text()));
+  if (!token.success) throw new Error('GET /1.0/sync/1.5 returned 200, but no token');
+  return token.data;
 }
 
 export async function checkSyncRecord(target: SyncTarget, token: SyncToken): Promise<void> {

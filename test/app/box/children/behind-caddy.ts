@@ -8,8 +8,8 @@ import { createServer, type IncomingHttpHeaders, request as requestHttp } from '
 import { request as requestHttps } from 'node:https';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { setTimeout as wait } from 'node:timers/promises';
 import type { TLSSocket } from 'node:tls';
+import { eventually } from '../../../support/until.ts';
 
 // The host names resolve to loopback, and a local CA serves ACME. Only the CA and the log level differ from the shipped
 // configuration.
@@ -148,16 +148,10 @@ function send(
   });
 }
 
-async function eventually<Value>(attempt: () => Promise<Value>): Promise<Value> {
-  const deadline = Date.now() + READY_TIMEOUT_MS;
-  for (;;) {
-    try {
-      return await attempt();
-    } catch (error) {
-      if (Date.now() > deadline) throw new Error(`Caddy was not ready in time; its log:\n${log}`, { cause: error });
-      await wait(50);
-    }
-  }
+function waitForCaddy<Value>(attempt: () => Promise<Value>): Promise<Value> {
+  return eventually(attempt, { timeoutMs: READY_TIMEOUT_MS }).catch((cause: unknown) => {
+    throw new Error(`Caddy was not ready in time; its log:\n${log}`, { cause });
+  });
 }
 
 function refuses(port: number): Promise<boolean> {
@@ -179,7 +173,7 @@ async function observe(): Promise<Observations> {
   const storageService = createServer(({ url }, response) => response.end(`of the storage service, for ${url}`));
   await new Promise<void>((resolve) => storageService.listen(STORAGE_UPSTREAM_PORT, '127.0.0.1', resolve));
   const authority = startCa();
-  await eventually(async () => {
+  await waitForCaddy(async () => {
     readFileSync(rootFile);
     // Caddy waits a minute after a failed attempt to get a certificate.
     if (await refuses(14_000)) throw new Error('the CA does not listen yet');
@@ -189,12 +183,12 @@ async function observe(): Promise<Observations> {
 
   const path = `/v1/verify%2Femail?uid=1&code=${SECRET}`;
   const post = { method: 'POST', body: '{}', headers: { authorization: 'Hawk id="1"', 'content-type': 'text/plain' } };
-  const served = await eventually(() => send('https', path, post));
+  const served = await waitForCaddy(() => send('https', path, post));
   const spoofedHeaders = { 'x-forwarded-for': '203.0.113.9, 203.0.113.10', 'x-forwarded-proto': 'http' };
   await send('https', '/', { headers: spoofedHeaders });
   const [firstAsked, askedWithLies] = asked;
   if (firstAsked === undefined || askedWithLies === undefined) throw new Error('the service received no request');
-  const token = await eventually(() => send('https', '/', { host: TOKENS_SITE }));
+  const token = await waitForCaddy(() => send('https', '/', { host: TOKENS_SITE }));
   const storage = await send('https', STORED, { host: TOKENS_SITE });
   const redirected = await send('http', path);
   const overlong = await send('https', '/', { headers: { 'x-long': 'a'.repeat(32_768) } });
@@ -202,7 +196,7 @@ async function observe(): Promise<Observations> {
   await stop(first);
   await stop(authority);
   const second = startCaddy('machine', ['--config', configuration]);
-  const servedWithoutAuthority = await eventually(() => send('https', '/'));
+  const servedWithoutAuthority = await waitForCaddy(() => send('https', '/'));
   for (const server of [service, tokenServer, storageService]) {
     await new Promise((resolve) => {
       server.close(resolve);
