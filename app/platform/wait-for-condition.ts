@@ -20,8 +20,8 @@ export interface Clock {
 interface PollOptions {
   readonly timeoutMs: number;
   readonly clock: Clock;
-  /** @default 1000 */
-  readonly intervalMs?: number;
+  /** A function gets the number of earlier sleeps, to back off. @default 1000 */
+  readonly intervalMs?: number | ((sleeps: number) => number);
 }
 
 interface WaitOptions extends PollOptions {
@@ -41,10 +41,10 @@ export async function poll<Value>(
   isDone: (value: Value) => boolean,
 ): Promise<Value> {
   const deadline = clock.now() + timeoutMs;
-  for (;;) {
+  for (let sleeps = 0; ; sleeps += 1) {
     const value = await read();
     if (isDone(value) || clock.now() >= deadline) return value;
-    await clock.sleep(intervalMs);
+    await clock.sleep(typeof intervalMs === 'number' ? intervalMs : intervalMs(sleeps));
   }
 }
 
@@ -83,7 +83,7 @@ function reasonToWait(check: () => Promise<string | undefined>): Promise<string 
 interface RetryOptions {
   /** Bounds the retries. @param attempt starts at 1 */
   readonly shouldRetry: (error: unknown, attempt: number) => boolean;
-  readonly pause: () => Promise<unknown>;
+  readonly pause: (error: unknown, attempt: number) => Promise<unknown>;
 }
 
 /** Repeats `call` until it succeeds. @throws the first error that `shouldRetry` declines. */
@@ -93,7 +93,7 @@ export async function retry<Value>(call: () => Promise<Value>, { shouldRetry, pa
       return await call();
     } catch (error) {
       if (!shouldRetry(error, attempt)) throw error;
-      await pause();
+      await pause(error, attempt);
     }
   }
 }

@@ -3,7 +3,7 @@
  * rerun.
  */
 
-import { type Clock, waitForCondition } from '../../platform/wait-for-condition.ts';
+import { type Clock, retry, waitForCondition } from '../../platform/wait-for-condition.ts';
 import { ClosedForMove } from '../../storage/cassandra/schema-version.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import { cassandraMarker, describeMarker, READ_CASSANDRA_MARKER } from '../../storage/move-marker.ts';
@@ -119,16 +119,13 @@ async function runWithRetries(
   step: Step,
   { clock, onProgress }: Pick<InitializeOptions, 'clock' | 'onProgress'>,
 ): Promise<void> {
-  for (let attempt = 1; ; attempt += 1) {
-    try {
-      await runStep(step, { clock, onProgress });
-      return;
-    } catch (error) {
-      if (!(error instanceof StoreUnavailable) || attempt === ATTEMPTS_MAX) throw error;
-      onProgress({ step: step.name, title: step.title, state: 'waiting', detail: error.message });
-      await clock.sleep(RETRY_DELAY_MS);
-    }
-  }
+  await retry(() => runStep(step, { clock, onProgress }), {
+    shouldRetry: (error, attempt) => error instanceof StoreUnavailable && attempt < ATTEMPTS_MAX,
+    pause: (error) => {
+      onProgress({ step: step.name, title: step.title, state: 'waiting', detail: (error as Error).message });
+      return clock.sleep(RETRY_DELAY_MS);
+    },
+  });
 }
 
 async function runStep(

@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { CqlSession } from '../../../app/cassandra/admin/cql-session.ts';
-import { ClusterRefused } from '../../../app/platform/wait-for-condition.ts';
+import { ClusterRefused, retry } from '../../../app/platform/wait-for-condition.ts';
 import { STATEMENTS } from '../../../app/storage/cassandra/statements.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 
@@ -26,17 +26,14 @@ export async function catchUpAccounts(session: Session, onProgress: (rows: numbe
 
 async function readPage(session: Session, cql: string, parameters: readonly unknown[]) {
   const read = () => session.read(cql, parameters, { consistency: 'each-quorum' });
-  for (let attempt = 1; ; attempt += 1) {
-    try {
-      // If the link fails during the repair, a spare local replica can acknowledge it. The second read detects that.
-      return await read().then(read);
-    } catch (error) {
-      if (!(error instanceof StoreUnavailable)) throw error;
-      if (attempt === ATTEMPTS_MAX)
-        throw new ClusterRefused(
-          `the region stays fenced, because the accounts could not be copied to it (${error.message}): check both regions and any witness with picl-idp doctor, then try again`,
-        );
-    }
-    await sleep(RETRY_DELAY_MS);
-  }
+  // If the link fails during the repair, a spare local replica can acknowledge it. The second read detects that.
+  return retry(() => read().then(read), {
+    shouldRetry: (error, attempt) => error instanceof StoreUnavailable && attempt < ATTEMPTS_MAX,
+    pause: () => sleep(RETRY_DELAY_MS),
+  }).catch((error: unknown) => {
+    if (!(error instanceof StoreUnavailable)) throw error;
+    throw new ClusterRefused(
+      `the region stays fenced, because the accounts could not be copied to it (${error.message}): check both regions and any witness with picl-idp doctor, then try again`,
+    );
+  });
 }

@@ -6,6 +6,7 @@ import { type CqlSession, connectAsOperator, openCqlSession } from '../../../app
 import type { CassandraLogins } from '../../../app/cassandra/admin/logins.ts';
 import { SERVICE_ROLES } from '../../../app/cassandra/admin/steps/roles.ts';
 import type { MovableStore } from '../../../app/cli/store/ports.ts';
+import { retry } from '../../../app/platform/wait-for-condition.ts';
 import { type CassandraClient, createCassandraClient } from '../../../app/storage/cassandra/client.ts';
 import { createMicrosecondClock } from '../../../app/storage/cassandra/clock.ts';
 import { checkSchema } from '../../../app/storage/cassandra/schema-version.ts';
@@ -132,20 +133,13 @@ async function setPseudoMigration(session: CqlSession, marker: markers.MoveMarke
 
 /** Among millions of requests, some time out. Reads and plain writes are safe to repeat. */
 function withRetries(client: CassandraClient): CassandraClient {
-  const retry = async <Result>(request: () => Promise<Result>): Promise<Result> => {
-    for (const delayMs of RETRY_DELAYS_MS) {
-      try {
-        return await request();
-      } catch (error) {
-        if (!(error instanceof StoreUnavailable)) throw error;
-        await sleep(delayMs);
-      }
-    }
-    return request();
+  const options: Parameters<typeof retry>[1] = {
+    shouldRetry: (error, attempt) => error instanceof StoreUnavailable && attempt <= RETRY_DELAYS_MS.length,
+    pause: (_error, attempt) => sleep(RETRY_DELAYS_MS[attempt - 1]),
   };
   return {
     ...client,
-    read: (...args) => retry(() => client.read(...args)),
-    write: (...args) => retry(() => client.write(...args)),
+    read: (...args) => retry(() => client.read(...args), options),
+    write: (...args) => retry(() => client.write(...args), options),
   };
 }

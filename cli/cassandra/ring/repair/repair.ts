@@ -100,7 +100,8 @@ async function repairKeyspace(node: PlannedNode, keyspace: string, context: Repa
   const waitOptions = {
     what: `repair ${keyspace} of ${node.name}`,
     timeoutMs: KEYSPACE_TIMEOUT_MS,
-    clock: withBackoff(clock),
+    clock,
+    intervalMs: (sleeps: number) => Math.min(Math.ceil(INITIAL_POLL_MS * POLL_BACKOFF ** sleeps), MAX_POLL_MS),
   };
   const onWaiting = (detail: string) => {
     if (detail !== RUNNING_REASON) report('waiting', detail);
@@ -157,17 +158,4 @@ async function tryRepair(
 
 function repairError({ name }: PlannedNode, keyspace: string, reason: string): ClusterRefused {
   return new ClusterRefused(`the repair of ${keyspace} on ${name} failed: ${reason}`);
-}
-
-/** Wraps a clock so that its sleeps back off exponentially. */
-function withBackoff(clock: Clock): Clock {
-  let ms = INITIAL_POLL_MS;
-  return {
-    now: clock.now,
-    sleep: (requestedMs) => {
-      const next = ms;
-      ms = Math.min(Math.ceil(POLL_BACKOFF * ms), Math.max(requestedMs, MAX_POLL_MS));
-      return clock.sleep(next);
-    },
-  };
 }

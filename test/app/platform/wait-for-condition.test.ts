@@ -1,0 +1,13 @@
+/** Tests the shared polling loop. */
+
+import { expect, test } from '@jest/globals';
+import { poll } from '../../../app/platform/wait-for-condition.ts';
+
+test('polls with a growing interval until the timeout, and returns the last result', async () => {
+  let now = 0;
+  const clock = { now: () => now, sleep: async (ms: number) => (now += ms) };
+  const times: number[] = [];
+  const read = async () => times.push(now);
+  expect(await poll({ clock, timeoutMs: 50, intervalMs: (sleeps) => 10 * 2 ** sleeps }, read, () => false)).toBe(4);
+  expect(times).toEqual([0, 10, 30, 70]);
+});
