@@ -110,7 +110,7 @@ export async function startLoad(
 
 /** Users take turns. Each starts elsewhere in the mix, so that a region's logins do not all arrive within one second. */
 export function requestKindAt(tick: number, userCount: number): LoadResult['kind'] | undefined {
-  const offset = (tick * REQUEST_MIX.length) / CLIENTS_PER_REGION;
+  const offset = Math.floor((tick * REQUEST_MIX.length) / CLIENTS_PER_REGION);
   return REQUEST_MIX[(offset + Math.floor(tick / userCount)) % REQUEST_MIX.length];
 }
 
