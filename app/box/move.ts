@@ -115,7 +115,10 @@ async function openAccountStore(
   await retry(() => store.ping(), {
     shouldRetry: (_error, attempt) => attempt < OPEN_ATTEMPTS_MAX,
     pause: () => wait(OPEN_RETRY_INTERVAL_MS),
-  }).catch((error: unknown) => store.close().then(() => Promise.reject(error)));
+  }).catch(async (error: unknown) => {
+    await store.close();
+    throw error;
+  });
   return store;
 }
 

@@ -23,6 +23,7 @@ interface ConnectOptions {
 export interface CassandraConnection {
   /** Closing the client also stops the fence polling. */
   readonly client: CassandraClient;
+  /** Cross-region reads, which check that a rejection is not based on stale local data. */
   readonly confirmations: Confirmations;
 }
 

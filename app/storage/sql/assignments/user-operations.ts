@@ -54,7 +54,7 @@ export function createUserOperations(context: SqlStoreContext): UserOperations {
         const { user: current } = await findUserInTransaction(transaction, user);
         if (current?.version !== seen?.version) return { outcome: 'moved' };
         const activeAssignments = await readActiveAssignments(transaction, user);
-        const storageNode = await selectNode(transaction, user, { seen, node, held: activeAssignments });
+        const storageNode = await selectNode(transaction, user, { seen, node, activeAssignments });
         if (storageNode === undefined) return { outcome: node === undefined ? 'no-capacity' : 'unknown-node' };
         // The time-based minimum prevents uids from being reused after a restore from backup.
         const uid = await connection.nextUid(transaction, Math.max(minUid, minNewUid(now())));
@@ -154,8 +154,8 @@ function selectNode(
   {
     seen,
     node,
-    held: activeAssignments,
-  }: { seen: Assignment | undefined; node: string | undefined; held: ActiveAssignments },
+    activeAssignments,
+  }: { seen: Assignment | undefined; node: string | undefined; activeAssignments: ActiveAssignments },
 ): Promise<ChosenNode | undefined> {
   const preferredUrl = node ?? (seen?.hasNode === true ? seen.node : undefined);
   if (preferredUrl !== undefined) return findNode(transaction, service, preferredUrl);

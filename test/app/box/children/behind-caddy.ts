@@ -149,7 +149,7 @@ function send(
 }
 
 function waitForCaddy<Value>(attempt: () => Promise<Value>): Promise<Value> {
-  return eventually(attempt, { timeoutMs: READY_TIMEOUT_MS }).catch((cause: unknown) => {
+  return eventually(attempt, { timeoutMs: READY_TIMEOUT_MS, everyMs: 50 }).catch((cause: unknown) => {
     throw new Error(`Caddy was not ready in time; its log:\n${log}`, { cause });
   });
 }
