@@ -11,6 +11,7 @@ import { pendingMigrations } from '../../app/storage/sql/migrate.ts';
 import { buildRelease } from '../../cli/release/build.ts';
 import { RELEASE_OF_SOURCES } from '../../lib/machine/readable-settings.ts';
 import { createDataFixture } from './create-data-fixture.ts';
+import { createExternalFixture } from './create-external-fixture.ts';
 import { type FixtureStore, fileOf } from './released.ts';
 import { rolesWithPlaceholders } from './settings.ts';
 
@@ -59,6 +60,7 @@ for (const store of ['sqlite', 'mysql', 'cassandra'] as const) {
   writeJson('expected.json', users, store);
   writeJson('expected-security.json', security, store);
 }
+await createExternalFixture(join(fixtureFolder, 'external'));
 
 /** Returns the given entry points and every bundle file that they import. */
 function programsFrom(names: readonly string[]): readonly string[] {
