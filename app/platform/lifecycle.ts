@@ -4,6 +4,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ConfigError, type Environment } from './config.ts';
 import { createLogger, type Log } from './log.ts';
+import { summarizeSuppressedLines } from './log-limit.ts';
 import { logMetrics } from './metrics.ts';
 
 /** Matches the load balancers' deregistration delay. Unfinished work is aborted after this time. */
@@ -79,6 +80,7 @@ function stopOnSignals(service: RunningService, log: Log): void {
     }, SHUTDOWN_TIMEOUT_MS).unref();
     service.stop().then(
       () => {
+        summarizeSuppressedLines(log);
         stopMetrics();
         process.exit(0);
       },

@@ -114,6 +114,7 @@ export const LINE_FIELDS = {
   restartMs: integer('delay before a process is restarted'),
   signal: keyword('signal that terminated a process'),
   stopMsMax: integer('shutdown timeout'),
+  suppressedLines: integer('repeated lines that were left out to limit the log'),
   worker: integer('pid of a cluster worker'),
 
   // Listeners

@@ -1,0 +1,92 @@
+/** Limits the log lines that clients can cause, so that a flood of requests cannot fill the log. */
+
+import { LRUCache } from 'lru-cache';
+import { HOUR_MS, MINUTE_MS } from './durations.ts';
+import type { Log } from './log.ts';
+import type { LogFields } from './log-fields.ts';
+import { createRateLimit } from './rate-limit.ts';
+import { outsideRequests } from './request-id.ts';
+
+/** Beyond this many keys of one kind, the oldest is forgotten. The total limit still applies. */
+const KEYS_MAX = 1000;
+const KEY_LIMIT = { burst: 10, perMinute: 1, keysMax: KEYS_MAX };
+/**
+ * The limit for all keys of one kind. It applies separately to the lines of new keys and to all others, so that clients
+ * who repeat a request cannot hide another client's first attempt.
+ */
+const TOTAL_LIMIT = { burst: 100, perMinute: 10, keysMax: 2 };
+/** A key is new again after this time without a line. */
+const KEY_MEMORY_MS = HOUR_MS;
+const SUMMARY_AFTER_MS = MINUTE_MS;
+
+type Level = keyof Log;
+
+interface KindLimit {
+  /** Returns whether a line may be written. Otherwise it counts the line for the summary. */
+  take(key: string): boolean;
+  summarize(): void;
+}
+
+/** The limits belong to the logger, so that all modules of a service share them. */
+const limitsByLog = new WeakMap<Log, Map<string, KindLimit>>();
+
+/**
+ * Returns a logger that drops lines beyond the limits, and logs their number within a minute. Each level and kind of
+ * line has its own limits, so that a flood of one kind hides no other.
+ *
+ * @example limitedLog(log, `${route} ${statusCode}`).info({ route, statusCode }, 'refused a request');
+ * @param key what distinguishes lines of one kind, such as a uid or an error code. It may come from a client.
+ * @param kind must be a constant. @default the message, which must then be a constant
+ */
+export function limitedLog(log: Log, key = '', kind?: string): Log {
+  const writer = (level: Level) => (fieldsOrMessage: LogFields | string, message?: string) => {
+    const text = message ?? String(fieldsOrMessage);
+    if (!limitOf(log, level, kind ?? text).take(key)) return;
+    if (typeof fieldsOrMessage === 'string') log[level](text);
+    else log[level](fieldsOrMessage, text);
+  };
+  return { info: writer('info'), warn: writer('warn'), error: writer('error'), fatal: writer('fatal') };
+}
+
+/** Logs the pending summaries immediately. Call this before a service exits. */
+export function summarizeSuppressedLines(log: Log): void {
+  for (const limit of limitsByLog.get(log)?.values() ?? []) limit.summarize();
+}
+
+function limitOf(log: Log, level: Level, kind: string): KindLimit {
+  const limits = limitsByLog.get(log) ?? new Map<string, KindLimit>();
+  const name = `${level} ${kind}`;
+  const limit = limits.get(name) ?? createKindLimit(log, level, kind);
+  limitsByLog.set(log, limits.set(name, limit));
+  return limit;
+}
+
+function createKindLimit(log: Log, level: Level, kind: string): KindLimit {
+  // A monotonic clock, so that setting the system clock neither silences the log nor lifts the limits.
+  const now = () => performance.now();
+  const perKey = createRateLimit({ ...KEY_LIMIT, now });
+  const total = createRateLimit({ ...TOTAL_LIMIT, now });
+  const loggedAt = new LRUCache<string, number>({ max: KEYS_MAX });
+  let suppressedLines = 0;
+  let timer: NodeJS.Timeout | undefined;
+
+  const summarize = () => {
+    clearTimeout(timer);
+    timer = undefined;
+    // The field is not `lostLines`, because that one fires an alarm.
+    if (suppressedLines > 0) log[level]({ suppressedLines, reason: kind }, 'suppressed repeated log lines');
+    suppressedLines = 0;
+  };
+  const take = (key: string) => {
+    const isNew = now() - (loggedAt.get(key) ?? Number.NEGATIVE_INFINITY) >= KEY_MEMORY_MS;
+    // Check the key first, so that one client cannot exhaust the total.
+    if (perKey.take(key) === 0 && total.take(isNew ? 'new' : 'repeated') === 0) {
+      loggedAt.set(key, now());
+      return true;
+    }
+    suppressedLines += 1;
+    timer ??= outsideRequests(() => setTimeout(summarize, SUMMARY_AFTER_MS).unref());
+    return false;
+  };
+  return { take, summarize };
+}
