@@ -19,13 +19,14 @@ import type { LogFields } from '../platform/log-fields.ts';
 import { METRICS_SERVICE_VARIABLE } from '../platform/prometheus.ts';
 import { readJsonSecret } from '../platform/secrets.ts';
 import { readKeyring } from '../services/dbwriter/keyring.ts';
+import { openAccessFiles } from './access-files.ts';
 import { resolveStorageNode, storageListenHost, storagePort, withFallbackStorageNode } from './built-in-storage.ts';
 import type { BoxCassandraPorts, CassandraConnection } from './cassandra/cluster.ts';
 import { buildCaBundle, openCertificate } from './certificate.ts';
 import { type BoxConfig, storeKindOf } from './config.ts';
 import { checkData, checkSchemas, evidenceOfUse, writeKeyringCanary, writeRecordsMarker } from './data-checks.ts';
 import { DataFolderInvalid, ensureStorageNodeSecret, openDataFolder, writeOperatorsFile } from './data-folder.ts';
-import { bindFolderToAccounts } from './external-accounts.ts';
+import { bindFolderToAccounts, signUpPolicyOf } from './external-accounts.ts';
 import { httpGet } from './health-checks.ts';
 import { listenHostOf, trustedProxyCount } from './listening.ts';
 import { hasMailSink } from './mail-settings.ts';
@@ -227,6 +228,7 @@ async function startAll(
       ? await (await import('./mysql/start.ts')).startBoxMysql({ ...context, log: output.log })
       : undefined;
   if (mysql !== undefined) children.push(mysql.child);
+  if (config.BOX_ACCOUNTS !== undefined) await openAccessFiles(config.BOX_DATA_FOLDER, signUpPolicyOf(config));
   const highestUid = readHighestUid(data.recordsFile);
   const plan = planBox(config, { ports, data, release, ring: cassandra, mysql, certificate, caBundleFile, highestUid });
   await migrateToCurrentUrl({ data, plan, log: output.log });

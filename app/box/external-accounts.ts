@@ -4,6 +4,7 @@
  */
 
 import * as z from 'zod';
+import type { SignUpPolicy } from '../domain/assignments/admission.ts';
 import { signingSecretSchema } from '../domain/assignments/signing-secret.ts';
 import { isLoopback, withoutBrackets } from '../platform/addresses.ts';
 import { httpUrl } from '../platform/config.ts';
@@ -50,6 +51,15 @@ export const accountsSetting = z
 /** @param accounts the value of `--accounts` */
 export function accountsServiceOf(accounts: string): AccountsService {
   return accounts === MOZILLA_ACCOUNTS ? MOZILLA : { issuer: accounts, oauthUrl: accounts, apiUrl: accounts };
+}
+
+/** With external accounts, sign-up is closed unless the operator opens it. */
+export function signUpPolicyOf({
+  BOX_SIGN_UP: signUp,
+}: {
+  readonly BOX_SIGN_UP?: SignUpPolicy | undefined;
+}): SignUpPolicy {
+  return signUp ?? 'closed';
 }
 
 interface FolderState {

@@ -13,7 +13,7 @@ import type { CassandraConnection } from './cassandra/cluster.ts';
 import type { BoxCertificate } from './certificate.ts';
 import type { BoxConfig } from './config.ts';
 import type { DataFolder } from './data-folder.ts';
-import { accountsServiceOf } from './external-accounts.ts';
+import { accountsServiceOf, signUpPolicyOf } from './external-accounts.ts';
 import { ACCOUNTS_KEYS_FILE, ALLOWED_USERS_FILE, type ExternalAccounts } from './external-accounts-files.ts';
 import { LOOPBACK, listenHostOf, trustedProxyCount } from './listening.ts';
 import { hasMailSink, mailSinkSettings, mailTransportSettings } from './mail-settings.ts';
@@ -333,7 +333,7 @@ function authenticationSettings({ config, publicUrl }: RoleContext) {
     TOKENSERVER_OAUTH_ISSUER: issuer,
     TOKENSERVER_OAUTH_KEYS_FILE: join(config.BOX_DATA_FOLDER, ACCOUNTS_KEYS_FILE),
     TOKENSERVER_BROWSERID: false,
-    ...(config.BOX_SIGN_UP === 'open'
+    ...(signUpPolicyOf(config) === 'open'
       ? {}
       : { TOKENSERVER_ALLOWED_USERS_FILE: join(config.BOX_DATA_FOLDER, ALLOWED_USERS_FILE) }),
   };

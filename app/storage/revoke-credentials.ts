@@ -1,6 +1,6 @@
 /** Revokes a user's credentials at the token server when the account is deleted or its password changes. */
 
-import { keptUser, thunderbirdUser } from '../domain/assignments/account-users.ts';
+import { firefoxUser, keptUser, parseAccountUser, thunderbirdUser } from '../domain/assignments/account-users.ts';
 import type { AssignmentStore } from './assignment-ports.ts';
 import type { AccountEvent } from './records.ts';
 
@@ -10,7 +10,8 @@ export type CredentialOperations = Pick<AssignmentStore, 'retireUser' | 'endOlde
 /**
  * Wraps the operations so that they cover a whole account. The token server has several users per account: one for
  * Firefox, one for Thunderbird, and one for each old Sync data set that was retained after a host name change. Callers
- * pass the Firefox user's identifier, from which the others are derived.
+ * pass the Firefox user's identifier, from which the others are derived. `retireUser` also accepts the Thunderbird
+ * user for the account, and retires only one retained set if it is given that set's name.
  */
 export function forWholeAccount(operations: CredentialOperations): CredentialOperations {
   const retireWithRetainedSets = async (user: string) => {
@@ -20,7 +21,10 @@ export function forWholeAccount(operations: CredentialOperations): CredentialOpe
   };
   return {
     retireUser: async (email) => {
-      const outcomes = [await retireWithRetainedSets(email), await retireWithRetainedSets(thunderbirdUser(email))];
+      if (parseAccountUser(email)?.kept !== undefined) return operations.retireUser(email);
+      const user = firefoxUser(email);
+      // The Firefox user comes last. If it is created meanwhile, either this call or its first assignment retires it.
+      const outcomes = [await retireWithRetainedSets(thunderbirdUser(user)), await retireWithRetainedSets(user)];
       return outcomes.includes('retired') ? 'retired' : 'unknown-user';
     },
     endOlderCredentials: async (email, options) => {

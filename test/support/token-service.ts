@@ -9,6 +9,7 @@ import type { SigningSecret } from '../../app/domain/assignments/signing-secret.
 import { type AssertionInput, createAssertionKey, makeAssertion } from '../../app/domain/browserid/assertion-maker.ts';
 import { createMetrics, type Metrics } from '../../app/platform/metrics.ts';
 import { createAssignmentCommands } from '../../app/services/dbwriter/assignments/assign-user.ts';
+import { createAdmission } from '../../app/services/tokenserver/admitting.ts';
 import { createAssigner } from '../../app/services/tokenserver/assigning.ts';
 import { createMinter } from '../../app/services/tokenserver/minting.ts';
 import { createBrowserIdAuthenticator } from '../../app/services/tokenserver/proofs/browserid.ts';
@@ -25,6 +26,9 @@ const ORIGIN = 'https://token.example.org';
 export const ISSUER = 'accounts.example';
 export const NODE = 'https://node1.example.org';
 const NODE_SECRET = '0123456789abcdef'.repeat(4);
+
+/** The admission of a token server without an allow list. */
+export const ADMIT_ALL = createAdmission(undefined, SILENT);
 
 export interface TokenService {
   readonly app: FastifyInstance;
@@ -87,7 +91,13 @@ export async function startTokenService(options: TokenServiceOptions = {}): Prom
         verifier: verifier ?? createAssertionVerifier({ waitingMax: WAITING_MAX }),
       }),
     },
-    assign: createAssigner({ reader: store, writer: createAssignmentCommands(store), newUsers, count }),
+    assign: createAssigner({
+      reader: store,
+      writer: createAssignmentCommands(store),
+      admit: ADMIT_ALL,
+      newUsers,
+      count,
+    }),
     minter: createMinter({ secret, readSecret: async () => secret, now, log: SILENT }),
     count,
     discovery: { services: 'as discovery.ts tells them' },

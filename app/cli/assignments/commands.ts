@@ -98,15 +98,15 @@ export function nodesCommand(): Command {
 
 export function usersCommand(): Command {
   const users = new Command('users').description('Manages individual users of a service.');
-  const userHelp = "the account's email address, or the service user id UID@HOST";
+  const userHelp = "the account's uid or email address, or the service user id UID@HOST";
   const boxSubcommand = (name: string, description: string) =>
     users
       .command(name)
       .description(description)
       .option('--data <folder>', 'data folder of a box on this host', defaultDataFolder())
       .addOption(jsonOption());
-  boxSubcommand('list', 'Lists the users of a box, and how much each stores.').action(async (options) =>
-    (await import('./box-users.ts')).listUsers(options, console),
+  boxSubcommand('list', 'Lists the users of a box, whether each may sync, and how much each stores.').action(
+    async (options) => (await import('./box-users.ts')).listUsers(options, console),
   );
   for (const [name, description] of [
     ['allow', 'Admits a user to a box that runs with --accounts. It needs no restart.'],
@@ -116,7 +116,7 @@ export function usersCommand(): Command {
     ],
   ] as const)
     boxSubcommand(name, description)
-      .argument('<uid>', "the account's uid, as the log shows it for a rejected user", parseUid)
+      .argument('<uid>', "the account's uid, as the log shows it for a rejected user, or UID@HOST", parseUid)
       .action(async (uid: string, options) =>
         (await import('./box-users.ts')).setAllowed({ uid, isAllowed: name === 'allow' }, options, console),
       );
@@ -156,7 +156,7 @@ export function usersCommand(): Command {
       }),
   );
   users.addCommand(
-    subcommand('retire', "Permanently revokes a user's credentials for every service.")
+    subcommand('retire', "Permanently rejects a user's account, in Firefox and in Thunderbird.")
       .argument('<address>', userHelp, parseUserAddress)
       .action(async (email: string, options) => {
         const { retireUser } = await import('./users.ts');

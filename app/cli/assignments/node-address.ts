@@ -1,10 +1,13 @@
 /** Command-line argument parsers for Sync storage node URLs and user identifiers. */
 
 import { InvalidArgumentError } from 'commander';
+import { uidOfUser } from '../../domain/assignments/account-users.ts';
 import { MAX_NODE_URL_LENGTH } from '../../domain/assignments/services.ts';
 import { hasPastedPunctuation } from '../../platform/addresses.ts';
 
 const MAX_USER_ADDRESS_LENGTH = 255;
+/** Matches an account's uid, and its service user ids with or without the host. */
+export const ACCOUNT_USER_ID = /^[0-9a-f]{32}(?::[^@\s]+)?(?:@[^@\s]+)?$/i;
 
 /**
  * Validates and normalizes the URL of a new node: lowercase host, no default port and no trailing slash.
@@ -33,18 +36,25 @@ export function parseExistingNodeUrl(input: string): string {
   return (URL.parse(text)?.href ?? text).replace(/\/+$/, '');
 }
 
-/** Parses an email address or a service user id (UID@HOST). @throws InvalidArgumentError if it is malformed */
+/**
+ * Parses any spelling of a user: an account's uid, a service user id such as UID@HOST, or an email address.
+ * @throws InvalidArgumentError if it is malformed
+ */
 export function parseUserAddress(input: string): string {
   const address = input.trim();
-  if (/^[^@\s]+@[^@\s]+$/.test(address) && address.length <= MAX_USER_ADDRESS_LENGTH) return address;
-  throw new InvalidArgumentError('It must be an email address or a service user id (UID@HOST).');
+  const isAccountUser = ACCOUNT_USER_ID.test(address);
+  if ((isAccountUser || /^[^@\s]+@[^@\s]+$/.test(address)) && address.length <= MAX_USER_ADDRESS_LENGTH)
+    return isAccountUser ? address.toLowerCase() : address;
+  throw new InvalidArgumentError(
+    'It must be an email address, a uid of 32 hexadecimal digits, or a service user id (UID@HOST), without quotes.',
+  );
 }
 
-/** Parses an account's uid, alone or in a service user id. @throws InvalidArgumentError if it is malformed */
+/** Parses a user, and returns the uid of their account. @throws InvalidArgumentError if it has none */
 export function parseUid(input: string): string {
-  const [, uid] = /^([0-9a-f]{32})(?:[:@]\S+)?$/.exec(input.trim().toLowerCase()) ?? [];
-  if (uid !== undefined) return uid;
+  const address = input.trim().toLowerCase();
+  if (ACCOUNT_USER_ID.test(address)) return uidOfUser(address);
   throw new InvalidArgumentError(
-    'It must be a uid of 32 hexadecimal digits, because tokens have no email address. Have the user sync once: the log then shows the uid.',
+    'It must be a uid of 32 hexadecimal digits or a service user id (UID@HOST), without quotes. External accounts have no email address here. Have the user sync once: the log then shows the uid.',
   );
 }

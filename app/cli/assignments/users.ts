@@ -3,15 +3,13 @@
  * user id (UID@HOST), which its API calls `email`.
  */
 
-import { keptUser, parseAccountUser } from '../../domain/assignments/account-users.ts';
+import { keptUser, parseAccountUser, uidOfUser } from '../../domain/assignments/account-users.ts';
 import type { NodeWriter } from '../../storage/commands/table.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import { withDbwriters } from '../dbwriter-target.ts';
 import { EXIT_FAILURE, EXIT_OK, type Output } from '../options.ts';
+import { ACCOUNT_USER_ID } from './node-address.ts';
 import { availableNodes, printOutcome, type ServiceOptions } from './outcomes.ts';
-
-/** Matches the service user id of an account: UID@HOST. */
-const ACCOUNT_USER_ID = /^[0-9a-f]{32}@/i;
 
 export function showUser(userArgument: string, options: ServiceOptions, output: Output): Promise<number> {
   const { service, json } = options;
@@ -153,6 +151,14 @@ function withUser(
   });
 }
 
+/** Completes a service user id that lacks its host. */
+async function withAccountsHost(writer: NodeWriter, name: string): Promise<string> {
+  const uid = uidOfUser(name);
+  const lookup = await writer.findAccount({ email: uid });
+  if (lookup.outcome !== 'found') throw new Error(`the server's release needs the host too: ${name}@HOST`);
+  return lookup.email.replace(uid, name);
+}
+
 /**
  * Resolves the command's argument to a service user id.
  * @returns undefined if the argument is neither a service user id nor an account's email address.
@@ -161,7 +167,8 @@ async function resolveServiceUserId(
   writer: NodeWriter,
   { typed: userArgument, service }: { readonly typed: string; readonly service: string },
 ): Promise<string | undefined> {
-  if (ACCOUNT_USER_ID.test(userArgument)) return userArgument.toLowerCase();
+  if (ACCOUNT_USER_ID.test(userArgument))
+    return userArgument.includes('@') ? userArgument : withAccountsHost(writer, userArgument);
   // Other identity providers may use a plain email address as the service user id, so try the argument as an id first.
   if ((await writer.showUser({ service, email: userArgument })).outcome === 'known') return userArgument;
   const lookup = await writer.findAccount({ email: userArgument }).catch((error: unknown) => {

@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { backup, DatabaseSync } from 'node:sqlite';
+import { SIGN_UP_FILE } from '../../box/access-files.ts';
 import { ACCOUNTS_KEYS_FILE } from '../../box/external-accounts-files.ts';
 import { OPERATORS_FILE } from '../../box/operators-file.ts';
 import { ACCOUNTS_FILE, RECORDS_FILE, refuseBrokenLink } from '../../box/restore/layout.ts';
@@ -22,6 +23,7 @@ const KNOWN_NAMES = [
   BACKUPS_FILE,
   OPERATORS_FILE,
   ACCOUNTS_KEYS_FILE,
+  SIGN_UP_FILE,
   OLD_NODE_SECRETS,
   'logs',
   'ring',

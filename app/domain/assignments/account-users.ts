@@ -24,15 +24,25 @@ export function parseAccountUser(email: string): AccountUser | undefined {
   return { uid, name, kept: kept === undefined ? undefined : Number(kept), host };
 }
 
+/** Returns the account's uid from any of its user names, with or without the host. */
+export function uidOfUser(user: string): string {
+  return user.replace(/[:@].*/, '');
+}
+
+/** Returns the account's Firefox user from any of its user names. */
+export function firefoxUser(user: string): string {
+  return user.replace(/(?::thunderbird)?(?::kept\d+)?@/, '@');
+}
+
 /**
  * Returns the user name for Thunderbird's data. If Firefox and Thunderbird shared storage, each would disable the
  * other's sync engines.
  * The result cannot collide with another user's name, because no identity provider certifies a name with a colon before
  * the `@`.
- * @param firefoxUser `UID@HOST`
+ * @param user the Firefox user, `UID@HOST`
  */
-export function thunderbirdUser(firefoxUser: string): string {
-  return firefoxUser.replace('@', ':thunderbird@');
+export function thunderbirdUser(user: string): string {
+  return user.replace('@', ':thunderbird@');
 }
 
 /**

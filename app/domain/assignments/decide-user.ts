@@ -40,7 +40,6 @@ export const REFUSALS = [
   'client-state-without-keys',
   'old-generation',
   'old-keys',
-  'retired-without-node',
 ] as const;
 export type Refusal = (typeof REFUSALS)[number];
 
@@ -92,11 +91,10 @@ function findRefusal(stored: KnownUser, claims: UserClaims): Refusal | undefined
     return 'keys-newer-than-generation';
   const stateRefusal = claims.clientState === stored.clientState ? undefined : checkClientStateChange(stored, claims);
   if (stateRefusal !== undefined) return stateRefusal;
-  // Reject a retired user even if the credential has no generation.
-  const isRetired = stored.generation === RETIRED_GENERATION;
-  if ((generation > 0n || isRetired) && generation < stored.generation) return 'old-generation';
-  if (keysChangedAt < stored.keysChangedAt) return 'old-keys';
-  return isRetired && !stored.hasNode ? 'retired-without-node' : undefined;
+  // The token server's replica may not have shown the retirement yet.
+  if (stored.generation === RETIRED_GENERATION) return 'old-generation';
+  if (generation > 0n && generation < stored.generation) return 'old-generation';
+  return keysChangedAt < stored.keysChangedAt ? 'old-keys' : undefined;
 }
 
 function checkClientStateChange(stored: KnownUser, claims: UserClaims): Refusal | undefined {

@@ -1,45 +1,23 @@
-/** The list of users whom a token server admits if another service has their accounts. */
+/** Reads the allow list: the accounts that a token server admits if another service has their accounts. */
 
-import { dirname } from 'node:path';
 import * as z from 'zod';
-import type { Log } from '../../platform/log.ts';
-import { readJsonSecret } from '../../platform/secrets.ts';
-import { TokenRefused } from './token-errors.ts';
+import { uidOfUser } from '../../domain/assignments/account-users.ts';
+import { readJsonSecret, SecretUnavailable } from '../../platform/secrets.ts';
 
-const allowedUsersSchema = z.strictObject({ uids: z.array(z.string()) });
+export const EMPTY_ALLOW_LIST = { uids: [] };
+export const ALLOW_LIST_FIX = `Copy the allow list back, or run \`picl-idp restore BACKUP\`. To begin a new list, write ${JSON.stringify(EMPTY_ALLOW_LIST)} into the file, and then run \`picl-idp users allow UID\``;
 
-/** A missing file is an empty list. @throws SecretUnavailable */
-export function readAllowedUids(file: string): Promise<readonly string[]> {
-  return readJsonSecret(`file:${file}`, allowedUsersSchema).then(
-    ({ uids }) => uids,
-    (error: Error) =>
-      (error.cause as NodeJS.ErrnoException | undefined)?.code === 'ENOENT' ? [] : Promise.reject(error),
-  );
-}
+/** A hand-edited entry may be in any spelling that `picl-idp users allow` accepts. */
+export const allowListSchema = z.strictObject({
+  uids: z.array(z.string().transform((entry) => uidOfUser(entry.trim().toLowerCase()))),
+});
 
-/** Returns the account's uid from a user name such as `UID@HOST` or `UID:thunderbird@HOST`. */
-export function uidOfUser(user: string): string {
-  return user.replace(/[:@].*/, '');
-}
-
-/**
- * Creates the check of an authenticated user. It reads the list each time, so that changes need no restart.
- * @returns undefined if there is no list, and all users are admitted
- */
-export function createAdmission(file: string | undefined, log: Log): ((user: string) => Promise<void>) | undefined {
-  if (file === undefined) return undefined;
-  const dataFolder = dirname(dirname(file));
-  const dataOption = `--data ${/^[\w./-]+$/.test(dataFolder) ? dataFolder : JSON.stringify(dataFolder)}`;
-  return async (user) => {
-    const uid = uidOfUser(user);
-    const allowedUids = await readAllowedUids(file).catch((cause: unknown) => {
-      throw new TokenRefused('UNAVAILABLE', { cause });
-    });
-    if (allowedUids.includes(uid)) return;
-    log.warn(
-      { uid },
-      `rejected a user who is not allowed; to admit them, run: picl-idp users allow ${uid} ${dataOption}`,
-    );
-    throw new TokenRefused('NEW_USERS_DISABLED', { reason: 'the user is not allowed' });
-  };
+/** @throws SecretUnavailable that names the fix. A missing file is an error too, because the list may have been lost. */
+export async function readAllowedUids(file: string): Promise<readonly string[]> {
+  try {
+    return [...new Set((await readJsonSecret(`file:${file}`, allowListSchema)).uids)];
+  } catch (error) {
+    const { message, cause } = error as Error;
+    throw new SecretUnavailable(`${message}. ${ALLOW_LIST_FIX}`, { cause });
+  }
 }

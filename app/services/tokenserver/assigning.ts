@@ -3,17 +3,20 @@
  * dbwriter, the service that writes to the store.
  */
 
+import { isAccountRetired } from '../../domain/assignments/admission.ts';
 import { decideUser, type UserClaims } from '../../domain/assignments/decide-user.ts';
 import type { Count } from '../../platform/metrics.ts';
 import type { Assignment, AssignmentReader } from '../../storage/assignment-ports.ts';
 import type { AssignmentWriter } from '../../storage/commands/table.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
+import type { Admit } from './admitting.ts';
 import type { VerifiedIdentity } from './proofs/proof.ts';
 import { TokenRefused, userRejectionError } from './token-errors.ts';
 
 interface AssigningOptions {
   readonly reader: AssignmentReader;
   readonly writer: AssignmentWriter;
+  readonly admit: Admit;
   /** Whether new users are assigned a node. */
   readonly newUsers: boolean;
   readonly count: Count;
@@ -29,13 +32,16 @@ interface AssignRequest {
   readonly proof: VerifiedIdentity;
 }
 
-/** Creates the function that resolves a user's node. It throws TokenRefused or StoreUnavailable. */
+/** Creates the function that admits a user and resolves their node. It throws TokenRefused or StoreUnavailable. */
 export function createAssigner(options: AssigningOptions): (request: AssignRequest) => Promise<AssignedUser> {
-  const { reader, newUsers, count } = options;
+  const { reader, admit, newUsers, count } = options;
   return async (request) => {
     const { service, proof: identity } = request;
-    const { pattern, user } = await reader.findUser({ service, email: identity.email });
+    const { email } = identity;
+    const { pattern, user } = await reader.findUser({ service, email });
     if (pattern === undefined) throw unknownEndpoint(service);
+    const findOtherUser = async (name: string) => (await reader.findUser({ service, email: name })).user;
+    await admit({ email, isRetired: await isAccountRetired({ email, user }, findOtherUser) });
     const result = decideUser(user, identity, { newUsers });
     if (result.decision === 'accept' && user !== undefined) return { ...user, pattern };
     // The local replica may be stale, so reject here only if newer data could not change the result.

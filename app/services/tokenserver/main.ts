@@ -22,7 +22,7 @@ import { openAssignmentReader } from '../../storage/open.ts';
 import { createRemoteWriter } from '../../storage/remote/writer.ts';
 import { storeOf } from '../../storage/settings.ts';
 import { createAccountEvents } from './account-events.ts';
-import { createAdmission } from './allowed-users.ts';
+import { createAdmission } from './admitting.ts';
 import { createAssigner } from './assigning.ts';
 import { readTokenserverConfig, type TokenserverConfig, WELL_KNOWN_KEY } from './config.ts';
 import { buildDiscoveryDocument } from './discovery.ts';
@@ -72,11 +72,11 @@ await runService({
     const canary = createCanary(verifier);
     const agents = openAgents();
     const usersHost = new URL(config.TOKENSERVER_ACCOUNTS_URL).host;
+    const admit = createAdmission(config.TOKENSERVER_ALLOWED_USERS_FILE, log);
     const app = createTokenServer({
       log,
       authenticators: await createAuthenticators(config, { agents, verifier, count, log }),
-      admit: createAdmission(config.TOKENSERVER_ALLOWED_USERS_FILE, log),
-      assign: createAssigner({ reader, writer, newUsers: config.TOKENSERVER_NEW_USERS, count }),
+      assign: createAssigner({ reader, writer, admit, newUsers: config.TOKENSERVER_NEW_USERS, count }),
       minter,
       count,
       discovery: buildDiscoveryDocument(config),

@@ -23,8 +23,6 @@ const BODY_BYTES_MAX = 16_384;
 export interface TokenServerOptions extends HeaderOptions {
   readonly log: Log;
   readonly authenticators: Authenticators;
-  /** Rejects with TokenRefused if the user may not use this server. @default - all users may */
-  readonly admit?: ((user: string) => Promise<void>) | undefined;
   readonly assign: ReturnType<typeof createAssigner>;
   readonly minter: Minter;
   readonly count: Count;
@@ -109,7 +107,6 @@ async function issueToken(request: FastifyRequest<TokenRequest>, options: TokenS
     throw new TokenRefused('CONDITIONS_NOT_ACCEPTED', { extras: { urls, condition_urls: urls } });
   }
   const identity = await authenticate(request.headers, authenticators);
-  await options.admit?.(identity.email);
   const assigned = await assign({ service, proof: identity });
   const seconds = tokenLifetime(request.query.duration, options.tokenSeconds);
   const user = { ...assigned, email: identity.email, deviceId: identity.deviceId };

@@ -144,7 +144,6 @@ const REFUSAL_ERRORS: Readonly<Record<Refusal, TokenErrorCode>> = {
   'client-state-without-keys': 'CLIENT_STATE_WITHOUT_KEYS',
   'old-generation': 'INVALID_GENERATION',
   'old-keys': 'INVALID_KEYS_CHANGED_AT',
-  'retired-without-node': 'INTERNAL',
 };
 
 export function userRejectionError(refusal: Refusal): TokenRefused {

@@ -90,7 +90,7 @@ export const nodeCommands = {
       outcomeSchema('unassigned', { unassigned: nonNegativeInt, next: cursor.optional() }),
     ]),
   },
-  /** Maps an account's email address to the identifier (`UID@HOST`) by which token servers know the user. */
+  /** Maps an account's email address or uid to the identifier (`UID@HOST`) by which token servers know the user. */
   findAccount: {
     input: z.strictObject({ email: userEmail }),
     outcome: z.discriminatedUnion('outcome', [

@@ -87,8 +87,8 @@ test('checks the issuer, scope and expiry locally, and accepts no BrowserID', as
 test('lists users with their storage, enforces the quota, and reports metrics', async () => {
   await run('users', 'allow', BOB);
   expect(await listUsers()).toEqual([
-    { user: userOf(ANA), state: 'active', allowed: true, storageBytes: 5 },
-    { user: userOf(BOB), state: 'never synced', allowed: true, storageBytes: 0 },
+    { user: userOf(ANA), state: 'active', allowed: true, admitted: true, storageBytes: 5 },
+    { user: userOf(BOB), state: 'never synced', allowed: true, admitted: true, storageBytes: 0 },
   ]);
   expect(await upload('b', 'x'.repeat(1_500_000))).toBe(403);
   const readMetrics = async () => (await fetch(`http://127.0.0.1:${metricsPort}/metrics`)).text();
@@ -99,7 +99,7 @@ test('disallow rejects a stored user', async () => {
   expect((await requestToken(BOB)).status).toBe(200);
   await run('users', 'disallow', userOf(BOB));
   expect((await requestToken(BOB)).status).toBe(401);
-  expect((await run('users', 'list')).stdout).toMatch(new RegExp(`^${userOf(BOB)} +active +no +0 KiB$`, 'm'));
+  expect((await run('users', 'list')).stdout).toMatch(new RegExp(`^${userOf(BOB)} +active +no +0 KiB +no$`, 'm'));
 });
 
 test('keeps the data through a restart at another URL, while the accounts service is down', async () => {

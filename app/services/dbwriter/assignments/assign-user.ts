@@ -3,6 +3,7 @@
  * concurrency: read the user from all regions, write conditionally, and retry on conflict.
  */
 
+import { isAccountRetired } from '../../../domain/assignments/admission.ts';
 import { decideUser, type UserClaims } from '../../../domain/assignments/decide-user.ts';
 import type { Assignment, AssignmentStore, ServiceUser } from '../../../storage/assignment-ports.ts';
 import type { AssignmentWriter } from '../../../storage/commands/table.ts';
@@ -109,11 +110,18 @@ async function assignUid(
     await onReplaced();
     return successOutcome(pattern, assigned.user);
   }
-  // This is a new user, so check the account again. If the account was deleted or its password changed just before the
-  // insert, the resulting event found no user record and had no effect.
-  const account = await lookUpAccount(user.email);
-  if (!isRevoked(account, claims)) return successOutcome(pattern, assigned.user);
-  if (account.state === 'live') await store.endOlderCredentials(user.email, { generation: account.generation });
+  // This is a new user, so check the account again. If the account was deleted or retired, or its password changed,
+  // just before the insert, that change found no user record and had no effect.
+  const [account, isRetired] = await Promise.all([
+    lookUpAccount(user.email),
+    isAccountRetired({ email: user.email, user: undefined }, async (email) => {
+      const otherUser = await store.confirmedUser({ service: user.service, email }, { clientAddress: user.email });
+      return otherUser.user;
+    }),
+  ]);
+  if (!isRetired && !isRevoked(account, claims)) return successOutcome(pattern, assigned.user);
+  if (!isRetired && account.state === 'live')
+    await store.endOlderCredentials(user.email, { generation: account.generation });
   else await store.retireUser(user.email);
   return REVOKED;
 }

@@ -1,8 +1,8 @@
 /** The dbwriter commands that operators call to manage Sync storage nodes and their user assignments. */
 
-import { RETIRED_GENERATION } from '../../../domain/assignments/decide-user.ts';
+import { isAccountRetired } from '../../../domain/assignments/admission.ts';
 import { findAccountByAddress } from '../../../storage/account-lookup.ts';
-import type { AssignmentStore } from '../../../storage/assignment-ports.ts';
+import type { Assignment, AssignmentStore, ServiceUser } from '../../../storage/assignment-ports.ts';
 import { USER_PAGE_SIZE } from '../../../storage/commands/node-commands.ts';
 import type { NodeWriter } from '../../../storage/commands/table.ts';
 import type { AccountReader } from '../../../storage/ports.ts';
@@ -19,6 +19,7 @@ const CLOCK_SKEW_MS = 5000;
  */
 const REQUESTER = { clientAddress: 'operators' };
 const NO_CLAIMS = { generation: 0n, keysChangedAt: 0n, clientState: '' };
+const ACCOUNT_UID = /^[0-9a-f]{32}$/;
 
 export function createNodeCommands({
   store,
@@ -36,6 +37,11 @@ export function createNodeCommands({
   /** The lowest uid to assign. @default 1 */
   readonly minUid?: number;
 }): NodeWriter {
+  const isRetired = ({ service, email }: ServiceUser, user: Assignment | undefined) =>
+    isAccountRetired(
+      { email, user },
+      async (name) => (await store.confirmedUser({ service, email: name }, REQUESTER)).user,
+    );
   return {
     listNodes: async ({ service }) => ({ outcome: 'listed', nodes: [...(await store.nodesOf(service))] }),
     addNode: async ({ service, ...node }) => ({ outcome: await store.addNode(service, node) }),
@@ -57,6 +63,7 @@ export function createNodeCommands({
     }),
 
     findAccount: async ({ email }) => {
+      if (ACCOUNT_UID.test(email)) return { outcome: 'found', email: `${email}@${accountsHost}` };
       const account = await findAccountByAddress(store, email, REQUESTER);
       return account === undefined
         ? { outcome: 'unknown-account' }
@@ -69,7 +76,7 @@ export function createNodeCommands({
         const { user } = await store.confirmedUser({ service, email }, REQUESTER);
         const usage = user && storage && (await (await storage()).usage([{ uid: user.uid, node: user.node }]));
         const storageBytes = usage ? Object.values(usage).reduce((sum, bytes) => sum + bytes, 0) : null;
-        users.push({ email, retired: user?.generation === RETIRED_GENERATION, storageBytes });
+        users.push({ email, retired: await isRetired({ service, email }, user), storageBytes });
       }
       return { outcome: 'listed', users };
     },
@@ -84,7 +91,7 @@ export function createNodeCommands({
         generation: String(generation),
         keysChangedAt: String(keysChangedAt),
         clientState,
-        retired: generation === RETIRED_GENERATION,
+        retired: await isRetired(user, assignment),
       };
     },
     pinUser: ({ service, email, node }) =>
@@ -92,7 +99,7 @@ export function createNodeCommands({
         const user = { service, email };
         const { pattern, user: seen } = await store.confirmedUser(user, REQUESTER);
         if (pattern === undefined) return { outcome: 'unknown-service' };
-        if (seen?.generation === RETIRED_GENERATION) return { outcome: 'retired-user' };
+        if (await isRetired(user, seen)) return { outcome: 'retired-user' };
         const { generation, keysChangedAt, clientState } = seen ?? NO_CLAIMS;
         const claims = { generation, keysChangedAt, clientState };
         const pinned = await store.assignUser(user, { seen, claims, node, minUid });

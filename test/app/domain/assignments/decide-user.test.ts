@@ -84,15 +84,11 @@ describe('a user with generation 1000, keysChangedAt 800, client state aa and pr
 
 describe('a retired user', () => {
   const RETIRED = { ...KNOWN, generation: RETIRED_GENERATION };
-  test.each([0n, 2n ** 53n, RETIRED_GENERATION - 1n])('is rejected at generation %s', (generation) =>
-    expect(decideUser(RETIRED, claims(generation, 800, 'aa'), OPEN)).toMatchObject({ refusal: 'old-generation' }),
+  test.each([0n, 2n ** 53n, RETIRED_GENERATION - 1n, RETIRED_GENERATION])(
+    'is rejected at generation %s',
+    (generation) =>
+      expect(decideUser(RETIRED, claims(generation, 800, 'aa'), OPEN)).toMatchObject({ refusal: 'old-generation' }),
   );
-  test('is accepted at exactly the retired generation', () =>
-    expect(decideUser(RETIRED, claims(RETIRED_GENERATION, 800, 'aa'), OPEN)).toEqual({ decision: 'accept' }));
-  test('is not assigned a new node', () =>
-    expect(decideUser({ ...RETIRED, hasNode: false }, claims(RETIRED_GENERATION, 800, 'aa'), OPEN)).toMatchObject({
-      refusal: 'retired-without-node',
-    }));
 });
 
 const time = fc.bigInt({ min: 0n, max: 5n });

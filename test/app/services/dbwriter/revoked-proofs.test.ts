@@ -6,6 +6,7 @@ import { type AccountLookup, createAccountLookup } from '../../../../app/service
 import { createAssignmentCommands } from '../../../../app/services/dbwriter/assignments/assign-user.ts';
 import type { Store } from '../../../../app/storage/open.ts';
 import type { SealedAccountRecord } from '../../../../app/storage/records.ts';
+import { forWholeAccount } from '../../../../app/storage/revoke-credentials.ts';
 import {
   addAccount,
   deleteAccount,
@@ -57,6 +58,17 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
     await deleteAccount(store, ana);
     expect([await settle(email), await settle(email, { generation: 0 })]).toEqual([REFUSED, REFUSED]);
     expect(await findUser(store, email)).toBeUndefined();
+  });
+
+  test.each([
+    ['', ':thunderbird'],
+    [':thunderbird', ''],
+  ])('an account that was retired as user "%s" does not return as user "%s"', async (first, second) => {
+    const [retired, returning] = [`${ana.uid}${first}@${HOST}`, `${ana.uid}${second}@${HOST}`];
+    await settle(retired);
+    expect(await forWholeAccount(store).retireUser(returning)).toBe('retired');
+    expect(await settle(returning)).toEqual(REFUSED);
+    expect(await findUser(store, returning)).toMatchObject({ generation: RETIRED_GENERATION });
   });
 
   test("another issuer's user needs no account", async () =>

@@ -9,6 +9,7 @@ import { IssuerUnavailable } from '../../../../app/services/tokenserver/proofs/i
 import { VerifierUnavailable } from '../../../../app/services/tokenserver/signature-verifier.ts';
 import { StoreUnavailable } from '../../../../app/storage/errors.ts';
 import {
+  ADMIT_ALL,
   ISSUER,
   NODE,
   startTokenService,
@@ -96,7 +97,13 @@ describe('a request with a valid credential', () => {
       },
     });
     const writer = { settleUser: () => Promise.reject(new Error('asked to write')) } as never;
-    const assign = createAssigner({ reader: watched, writer, newUsers: true, count: () => undefined });
+    const assign = createAssigner({
+      reader: watched,
+      writer,
+      admit: ADMIT_ALL,
+      newUsers: true,
+      count: () => undefined,
+    });
     const proof = {
       email: `user@${ISSUER}`,
       generation: 0n,
@@ -294,7 +301,7 @@ describe('degraded operation', () => {
     const { body } = await service.ask(signed({ 'fxa-generation': 10 }));
     const reader = service.store;
     const writer = { settleUser: () => Promise.reject(new StoreUnavailable('cut')) } as never;
-    const assign = createAssigner({ reader, writer, newUsers: true, count: () => undefined });
+    const assign = createAssigner({ reader, writer, admit: ADMIT_ALL, newUsers: true, count: () => undefined });
     const proof = { email: `user@${ISSUER}`, keysChangedAt: 0n, deviceId: undefined };
     const newer = await assign({ service: 'sync-1.5', proof: { ...proof, generation: 11n, clientState: STATE } });
     expect(newer).toMatchObject({ uid: body['uid'], node: NODE, generation: 11n });

@@ -1,0 +1,43 @@
+/** The files that say who may sync on a box (the single-host deployment) with external accounts. */
+
+import { join } from 'node:path';
+import * as z from 'zod';
+import type { SignUpPolicy } from '../domain/assignments/admission.ts';
+import { writeSecretFile } from '../platform/secret-file.ts';
+import { readJsonSecret } from '../platform/secrets.ts';
+import { EMPTY_ALLOW_LIST, readAllowedUids } from '../services/tokenserver/allowed-users.ts';
+import { ALLOWED_USERS_FILE } from './external-accounts-files.ts';
+import { isPresent, readOrCreateSecret } from './folder-secrets.ts';
+
+/** The policy of the last start, for the `users` commands. */
+export const SIGN_UP_FILE = 'sign-up.json';
+/** The commands that change the allow list lock this name. */
+export const ALLOW_LIST_LOCK = 'allowed-users';
+
+const signUpSchema = z.object({ signUp: z.enum(['open', 'closed']) });
+
+/** Whether the folder has had an allow list. Before 0.6.0, only the first `users allow` created one. */
+export function expectsAllowList(folder: string): boolean {
+  return [ALLOWED_USERS_FILE, SIGN_UP_FILE, `${ALLOW_LIST_LOCK}.writer`].some((name) => isPresent(join(folder, name)));
+}
+
+/**
+ * Creates the allow list at the first start, checks it at later ones, and records the policy.
+ * @throws SecretUnavailable if the policy needs the list, and it is lost or damaged
+ */
+export async function openAccessFiles(folder: string, signUp: SignUpPolicy): Promise<void> {
+  const listFile = join(folder, ALLOWED_USERS_FILE);
+  // This also corrects the mode of an existing list.
+  if (isPresent(listFile) || !expectsAllowList(folder)) await readOrCreateSecret(listFile, () => EMPTY_ALLOW_LIST);
+  if (signUp === 'closed') await readAllowedUids(listFile);
+  if ((await readSignUpPolicy(folder)) !== signUp)
+    await writeSecretFile(join(folder, SIGN_UP_FILE), JSON.stringify({ signUp }), { replace: true });
+}
+
+/** @returns undefined if the record is missing or damaged. The next start writes it again. */
+export function readSignUpPolicy(folder: string): Promise<SignUpPolicy | undefined> {
+  return readJsonSecret(`file:${join(folder, SIGN_UP_FILE)}`, signUpSchema).then(
+    ({ signUp }) => signUp,
+    () => undefined,
+  );
+}
