@@ -65,6 +65,7 @@ export function tokenPayload(user: TokenUser, { metricsKey, expiresAt, salt, val
  *
  * A revocation's time is the account's new generation, so new credentials work at once, whatever the clocks say. The
  * issue time matters only if a restore has set the generation back, which would otherwise lock the user out of Sync.
+ * The generation must come from the issuer. With a time of its own choice, a client could outlast a revocation.
  */
 export function credentialValidAt({ generation }: Pick<UserClaims, 'generation'>, issuedAt: number): number {
   return Math.max(Number(generation), issuedAt - REVOCATION_DELAY_MS);

@@ -30,9 +30,16 @@ interface MintedToken extends ServiceToken {
   readonly hashedUserId: string;
 }
 
+interface MintOptions {
+  /** How long the token is valid. */
+  readonly seconds: number;
+  /** The generation that the issuer vouches for, or 0. The user's stored one may derive from a client's X-KeyID. */
+  readonly credentialGeneration: bigint;
+}
+
 export interface Minter {
-  /** @param seconds how long the token is valid. @throws TokenRefused when the node has no secret. */
-  mint(user: TokenUser, seconds: number): Promise<MintedToken>;
+  /** @throws TokenRefused when the node has no secret. */
+  mint(user: TokenUser, options: MintOptions): Promise<MintedToken>;
 }
 
 type Signer = ReturnType<typeof createTokenSigner>;
@@ -71,7 +78,7 @@ export function createMinter({ secret: initialSecret, readSecret, now, log }: Mi
   };
 
   return {
-    mint: async (user, seconds) => {
+    mint: async (user, { seconds, credentialGeneration }) => {
       const ageMs = now() - cached.readAt;
       // A negative age means that the clock was set back, which must not extend the cache lifetime.
       if (ageMs > RELOAD_INTERVAL_MS || ageMs < 0) reloading ??= reload();
@@ -88,7 +95,8 @@ export function createMinter({ secret: initialSecret, readSecret, now, log }: Mi
       const { metricsKey } = cached.secret;
       const expiresAt = Math.floor(now() / 1000) + seconds;
       const salt = randomUUID().slice(0, SALT_CHARACTERS);
-      const payload = tokenPayload(user, { metricsKey, expiresAt, salt, validAt: credentialValidAt(user, now()) });
+      const validAt = credentialValidAt({ generation: credentialGeneration }, now());
+      const payload = tokenPayload(user, { metricsKey, expiresAt, salt, validAt });
       return { ...sign(payload), hashedUserId: payload.hashed_fxa_uid };
     },
   };

@@ -110,7 +110,7 @@ async function issueToken(request: FastifyRequest<TokenRequest>, options: TokenS
   const assigned = await assign({ service, proof: identity });
   const seconds = tokenLifetime(request.query.duration, options.tokenSeconds);
   const user = { ...assigned, email: identity.email, deviceId: identity.deviceId };
-  const { id, key, hashedUserId } = await minter.mint(user, seconds);
+  const { id, key, hashedUserId } = await minter.mint(user, { seconds, credentialGeneration: identity.generation });
   count('token.issued');
   return {
     id,

@@ -25,6 +25,7 @@ const USER = {
   keysChangedAt: 1n,
   clientState: 'aa',
 };
+const OPTIONS = { seconds: 300, credentialGeneration: 1n };
 
 let now: number;
 let stored: SigningSecret;
@@ -43,7 +44,7 @@ beforeEach(() => {
 
 /** Mints a token and returns the index of the secret that signed it. */
 async function signedBy(): Promise<number> {
-  const { id } = await minter.mint(USER, 300);
+  const { id } = await minter.mint(USER, OPTIONS);
   const payload = JSON.parse(Buffer.from(id, 'base64url').subarray(0, -32).toString());
   return secretsOf(stored.nodeSecrets, NODE).findIndex((secret) => createTokenSigner(secret)(payload).id === id);
 }
@@ -68,10 +69,10 @@ test('a dropped secret is no longer used after 30 s', async () => {
 
 test("a new node's secret is picked up within a second", async () => {
   const node = 'https://node2.example.org';
-  await expect(minter.mint({ ...USER, node }, 300)).rejects.toMatchObject({ code: 'UNAVAILABLE' });
+  await expect(minter.mint({ ...USER, node }, OPTIONS)).rejects.toMatchObject({ code: 'UNAVAILABLE' });
   stored = withNodeSecret(stored, { node, now });
   now += 1001;
-  await expect(minter.mint({ ...USER, node }, 300)).resolves.toHaveProperty('id');
+  await expect(minter.mint({ ...USER, node }, OPTIONS)).resolves.toHaveProperty('id');
 });
 
 test('the cached secret is used while reloading fails', async () => {

@@ -9,6 +9,7 @@ import { SYNC_SCOPE, THUNDERBIRD_SYNC_SCOPE } from '../../../../app/domain/oauth
 import { createAssignmentCommands } from '../../../../app/services/dbwriter/assignments/assign-user.ts';
 import { createOAuthAuthenticator } from '../../../../app/services/tokenserver/proofs/oauth.ts';
 import { registerWebHook } from '../../../../app/services/tokenserver/web-hook.ts';
+import { keyIdAt } from '../../../support/sync-requests.ts';
 import { ISSUER, startTokenService, type TokenService } from '../../../support/token-service.ts';
 
 const UID = 'a0a1a2a3a4a5a6a7a8a9aaabacadaeaf';
@@ -181,6 +182,15 @@ describe('a bearer token', () => {
     const token = await sign({ ...CLAIMS, 'fxa-generation': undefined });
     expect(await requestToken(token, { 'x-keyid': later })).toMatchObject({ status: 401, word: 'invalid-credentials' });
     expect((await requestToken(token)).status).toBe(200);
+  });
+
+  test('without a generation cannot move its storage token past a revocation with a future key', async () => {
+    const token = await sign({ ...CLAIMS, 'fxa-generation': undefined });
+    for (const hours of [1, 2]) {
+      const { body } = await requestToken(token, { 'x-keyid': keyIdAt(service.clock.now + hours * 3_600_000) });
+      const payload = JSON.parse(Buffer.from(String(body['id']), 'base64url').subarray(0, -32).toString());
+      expect(payload.valid_at).toBe(service.clock.now - 300_000);
+    }
   });
 
   test('that is not a JWT is verified remotely and cached', async () => {
