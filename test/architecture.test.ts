@@ -100,6 +100,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'domain/assignments/node-secrets.ts',
     'mail/smtp-login.ts',
     'domain/accounts/sign-up-policy.ts',
+    // It checks the allow list, and records the sign-up policy.
+    ...['domain/assignments/admission.ts', 'services/tokenserver/allowed-users.ts'],
     // It checks at start that the keyring opens the accounts.
     ...['domain/accounts/sealing.ts', 'services/dbwriter/decryption-check.ts'],
     // It configures and starts a local Cassandra cluster with the same code as on AWS.

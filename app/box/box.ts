@@ -322,10 +322,11 @@ function createShutdown(children: readonly Child[], release: () => Promise<void>
  * Waits for each role in dependency order. A webhead that is polled too early would log errors about its dependencies.
  * @param onServing called after each role is ready and has created its files
  */
-async function awaitRoles({ roles, publicUrl }: BoxPlan, context: StartContext, onServing: () => void): Promise<void> {
+async function awaitRoles(plan: BoxPlan, context: StartContext, onServing: () => void): Promise<void> {
   const { data, ports, certificate, ca } = context;
+  const { roles, publicUrl } = plan;
   for (const role of roles) {
-    while (!(await isServing(role, ca))) await wait(POLL_INTERVAL_MS);
+    while (!(await isServing(readinessUrlOf(role, plan), ca))) await wait(POLL_INTERVAL_MS);
     // Write these files only after the service has created its database. If a later start finds such a file but no
     // database, it reports the database as lost.
     if (role.name === 'dbwriter') {
@@ -337,12 +338,17 @@ async function awaitRoles({ roles, publicUrl }: BoxPlan, context: StartContext, 
   }
 }
 
-/**
- * Checks a role's heartbeat. `?self` makes the webhead skip the checks of the whole box. Those include a request
- * through the reverse proxy, which may start after the box.
- */
-function isServing({ name, heartbeatUrl }: Role, ca: string | undefined): Promise<boolean> {
-  return httpGet(name === 'webhead' ? `${heartbeatUrl}?self` : heartbeatUrl, ca).then(
+/** Returns the health check that shows whether a role has started. It ignores what may start after the box. */
+function readinessUrlOf({ name, heartbeatUrl }: Role, { externalAccounts }: BoxPlan): string {
+  // `?self` skips the checks of the whole box, which include a request through the reverse proxy.
+  if (name === 'webhead') return `${heartbeatUrl}?self`;
+  // The heartbeat needs the keys of the accounts service.
+  if (name === 'tokenserver' && externalAccounts !== undefined) return new URL('__lbheartbeat__', heartbeatUrl).href;
+  return heartbeatUrl;
+}
+
+function isServing(url: string, ca: string | undefined): Promise<boolean> {
+  return httpGet(url, ca).then(
     ({ statusCode }) => statusCode === 200,
     () => false,
   );

@@ -331,6 +331,7 @@ function authenticationSettings({ config, publicUrl }: RoleContext) {
     TOKENSERVER_ACCOUNTS_URL: apiUrl,
     TOKENSERVER_OAUTH_URL: oauthUrl,
     TOKENSERVER_OAUTH_ISSUER: issuer,
+    TOKENSERVER_OAUTH_OPAQUE_TOKENS: true,
     TOKENSERVER_OAUTH_KEYS_FILE: join(config.BOX_DATA_FOLDER, ACCOUNTS_KEYS_FILE),
     TOKENSERVER_BROWSERID: false,
     ...(signUpPolicyOf(config) === 'open'

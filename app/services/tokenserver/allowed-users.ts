@@ -5,7 +5,7 @@ import { uidOfUser } from '../../domain/assignments/account-users.ts';
 import { readJsonSecret, SecretUnavailable } from '../../platform/secrets.ts';
 
 export const EMPTY_ALLOW_LIST = { uids: [] };
-export const ALLOW_LIST_FIX = `Copy the allow list back, or run \`picl-idp restore BACKUP\`. To begin a new list, write ${JSON.stringify(EMPTY_ALLOW_LIST)} into the file, and then run \`picl-idp users allow UID\``;
+const ALLOW_LIST_FIX = `Copy the allow list back, or run \`picl-idp restore BACKUP\`. To begin a new list, write ${JSON.stringify(EMPTY_ALLOW_LIST)} into the file, and then run \`picl-idp users allow UID\``;
 
 /** A hand-edited entry may be in any spelling that `picl-idp users allow` accepts. */
 export const allowListSchema = z.strictObject({

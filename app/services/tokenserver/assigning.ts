@@ -17,6 +17,7 @@ interface AssigningOptions {
   readonly reader: AssignmentReader;
   readonly writer: AssignmentWriter;
   readonly admit: Admit;
+  readonly onAdmitted?: ((identity: VerifiedIdentity) => void) | undefined;
   /** Whether new users are assigned a node. */
   readonly newUsers: boolean;
   readonly count: Count;
@@ -34,7 +35,7 @@ interface AssignRequest {
 
 /** Creates the function that admits a user and resolves their node. It throws TokenRefused or StoreUnavailable. */
 export function createAssigner(options: AssigningOptions): (request: AssignRequest) => Promise<AssignedUser> {
-  const { reader, admit, newUsers, count } = options;
+  const { reader, admit, onAdmitted, newUsers, count } = options;
   return async (request) => {
     const { service, proof: identity } = request;
     const { email } = identity;
@@ -42,6 +43,7 @@ export function createAssigner(options: AssigningOptions): (request: AssignReque
     if (pattern === undefined) throw unknownEndpoint(service);
     const findOtherUser = async (name: string) => (await reader.findUser({ service, email: name })).user;
     await admit({ email, isRetired: await isAccountRetired({ email, user }, findOtherUser) });
+    onAdmitted?.(identity);
     const result = decideUser(user, identity, { newUsers });
     if (result.decision === 'accept' && user !== undefined) return { ...user, pattern };
     // The local replica may be stale, so reject here only if newer data could not change the result.

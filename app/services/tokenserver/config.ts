@@ -66,11 +66,16 @@ export const TOKENSERVER_SETTINGS = z
     TOKENSERVER_OAUTH_ISSUER: httpUrl
       .optional()
       .describe(
-        'accept only JWTs of this issuer, and never send a token to the OAuth server; implied if both URLs are the same',
+        'accept only JWTs of this issuer, and send no token to the OAuth server; implied if both URLs are the same',
       ),
+    TOKENSERVER_OAUTH_OPAQUE_TOKENS: flag
+      .optional()
+      .describe('despite an issuer, send tokens of 64 hex digits to the OAuth server, at a limited rate'),
     TOKENSERVER_OAUTH_KEYS_FILE: absolutePath
       .optional()
-      .describe("file that keeps the OAuth server's public keys across restarts, for outages of that server"),
+      .describe(
+        "file that keeps the OAuth server's public keys across restarts; if set, they are fetched at startup, and the heartbeat fails while there are none",
+      ),
     TOKENSERVER_BROWSERID: flag.optional().describe('false rejects BrowserID assertions'),
     TOKENSERVER_ALLOWED_USERS_FILE: absolutePath
       .optional()

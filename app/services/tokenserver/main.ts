@@ -23,6 +23,7 @@ import { createRemoteWriter } from '../../storage/remote/writer.ts';
 import { storeOf } from '../../storage/settings.ts';
 import { createAccountEvents } from './account-events.ts';
 import { createAdmission } from './admitting.ts';
+import { readAllowedUids } from './allowed-users.ts';
 import { createAssigner } from './assigning.ts';
 import { readTokenserverConfig, type TokenserverConfig, WELL_KNOWN_KEY } from './config.ts';
 import { buildDiscoveryDocument } from './discovery.ts';
@@ -72,17 +73,22 @@ await runService({
     const canary = createCanary(verifier);
     const agents = openAgents();
     const usersHost = new URL(config.TOKENSERVER_ACCOUNTS_URL).host;
-    const admit = createAdmission(config.TOKENSERVER_ALLOWED_USERS_FILE, log);
+    const browserid = await openBrowserId(config, { agents, verifier, count, log });
+    const oauth = await openOAuth(config, { agent: agents.trusted, log });
+    const { TOKENSERVER_ALLOWED_USERS_FILE: allowListFile, TOKENSERVER_NEW_USERS: newUsers } = config;
+    const admit = createAdmission(allowListFile, log);
+    const checkAllowList = allowListFile === undefined ? undefined : () => readAllowedUids(allowListFile);
     const app = createTokenServer({
       log,
-      authenticators: await createAuthenticators(config, { agents, verifier, count, log }),
-      assign: createAssigner({ reader, writer, admit, newUsers: config.TOKENSERVER_NEW_USERS, count }),
+      authenticators: { browserid, oauth: oauth?.authenticate },
+      assign: createAssigner({ reader, writer, admit, onAdmitted: oauth?.limit?.noteAdmitted, newUsers, count }),
       minter,
       count,
       discovery: buildDiscoveryDocument(config),
       tokenSeconds: config.TOKENSERVER_TOKEN_SECONDS,
       conditionsUrl: config.TOKENSERVER_CONDITIONS_URL,
-      heartbeat: async () => void (await Promise.all([reader.ping(), canary()])),
+      heartbeat: async () =>
+        void (await Promise.all([reader.ping(), canary(), checkAllowList?.(), oauth?.checkKeys?.()])),
       development: config.TOKENSERVER_ENVIRONMENT === 'development',
       cors: config.TOKENSERVER_CORS,
       backoffPercent: config.TOKENSERVER_BACKOFF_PERCENT,
@@ -120,7 +126,7 @@ function openAgents() {
   };
 }
 
-async function createAuthenticators(
+async function openBrowserId(
   config: TokenserverConfig,
   {
     agents,
@@ -129,6 +135,7 @@ async function createAuthenticators(
     log,
   }: { agents: ReturnType<typeof openAgents>; verifier: AssertionVerifier; count: Count; log: Log },
 ) {
+  if (config.TOKENSERVER_BROWSERID === false) return undefined;
   const { TOKENSERVER_ACCOUNTS_URL: accountsUrl, TOKENSERVER_OTHER_ISSUERS: otherIssuers = [] } = config;
   const issuers = createIssuers({
     trusted: new Map([accountsUrl, ...otherIssuers].map((url) => [new URL(url).host, url])),
@@ -139,27 +146,35 @@ async function createAuthenticators(
     now: () => performance.now(),
   });
   const audience = new URL(config.TOKENSERVER_PUBLIC_URL).origin;
-  const { TOKENSERVER_OAUTH_URL: oauthUrl } = config;
-  const browserid =
-    config.TOKENSERVER_BROWSERID === false
-      ? undefined
-      : createBrowserIdAuthenticator({ audience, issuers, verifier, count, now: Date.now });
-  if (oauthUrl === undefined) return { browserid, oauth: undefined };
-  // Loaded only if there is an OAuth server.
+  return createBrowserIdAuthenticator({ audience, issuers, verifier, count, now: Date.now });
+}
+
+/** @returns undefined without an OAuth server, in which case its modules are not loaded */
+async function openOAuth(config: TokenserverConfig, { agent, log }: { agent: Agent; log: Log }) {
+  const {
+    TOKENSERVER_OAUTH_URL: url,
+    TOKENSERVER_ACCOUNTS_URL: accountsUrl,
+    TOKENSERVER_OAUTH_KEYS_FILE: file,
+  } = config;
+  if (url === undefined) return undefined;
   const { createOAuthAuthenticator } = await import('./proofs/oauth.ts');
-  const usersHost = new URL(accountsUrl).host;
-  const issuer = config.TOKENSERVER_OAUTH_ISSUER ?? (oauthUrl === accountsUrl ? accountsUrl : undefined);
-  const { TOKENSERVER_OAUTH_KEYS_FILE: file } = config;
-  const keysFile = file === undefined ? undefined : { file, log };
-  const oauth = createOAuthAuthenticator({
-    url: oauthUrl,
-    issuer,
-    keysFile,
-    usersHost,
-    agent: agents.trusted,
+  const { createPublishedKeys } = await import('./proofs/published-keys.ts');
+  const { createVerificationLimit } = await import('./proofs/remote-verification.ts');
+  const keys = createPublishedKeys(url, file === undefined ? undefined : { file, log });
+  if (file !== undefined) void keys.prefetch();
+  const acceptsOpaqueTokens = config.TOKENSERVER_OAUTH_OPAQUE_TOKENS === true;
+  const limit = acceptsOpaqueTokens ? createVerificationLimit(() => performance.now()) : undefined;
+  const authenticate = createOAuthAuthenticator({
+    url,
+    keys: keys.getKey,
+    issuer: config.TOKENSERVER_OAUTH_ISSUER ?? (url === accountsUrl ? accountsUrl : undefined),
+    acceptsOpaqueTokens,
+    limit,
+    usersHost: new URL(accountsUrl).host,
+    agent,
     now: Date.now,
   });
-  return { browserid, oauth };
+  return { authenticate, limit, checkKeys: file === undefined ? undefined : keys.checkHealth };
 }
 
 /** Loads the public key that load generators use to certify users of the reserved load test domain. */

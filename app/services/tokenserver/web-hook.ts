@@ -38,7 +38,7 @@ interface WebHookOptions {
  */
 export function registerWebHook(app: FastifyInstance, options: WebHookOptions): void {
   const { oauthUrl, publicUrl, issuer, audience, usersHost, writer } = options;
-  const keys = createPublishedKeys(oauthUrl);
+  const keys = createPublishedKeys(oauthUrl).getKey;
   const verifyOptions = { algorithms: ['RS256'], audience, issuer: [issuer, `${issuer}/`] };
   const verifyEventToken = async (authorization: string) => {
     const [, token = ''] = /^bearer\s+(\S+)$/i.exec(authorization) ?? [];

@@ -1,50 +1,86 @@
 /** Fetches and caches an OAuth server's JWKS. */
 
 import { readFileSync } from 'node:fs';
+import { setTimeout as wait } from 'node:timers/promises';
 import { createLocalJWKSet, errors, type JSONWebKeySet, type JWTVerifyGetKey } from 'jose';
+import { LRUCache } from 'lru-cache';
+import { withTimeout } from '../../../platform/bounded-calls.ts';
+import { MINUTE_MS } from '../../../platform/durations.ts';
 import { parseBoundedJson } from '../../../platform/json-depth.ts';
 import type { Log } from '../../../platform/log.ts';
+import { limitedLog } from '../../../platform/log-limit.ts';
 import { createRateLimit } from '../../../platform/rate-limit.ts';
 import { writeSecretFile } from '../../../platform/secret-file.ts';
+import { retry } from '../../../platform/wait-for-condition.ts';
 
 const FETCH_TIMEOUT_MS = 5000;
 /** Bounds how long a withdrawn key is accepted, unless the server is unreachable. */
-const RELOAD_EVERY_MS = 600_000;
+const RELOAD_EVERY_MS = 10 * MINUTE_MS;
 /** Anyone can send tokens with unknown keys. The burst lets a new key work at once, even just after another fetch. */
 const FETCH_LIMIT = { burst: 3, perMinute: 4 };
+/** While there are no keys, the pause between fetches grows by a second each time, up to this. */
+const RETRY_SECONDS_MAX = 15;
 /** Enough for about a hundred RSA keys. */
 const KEYS_BYTES_MAX = 65_536;
+const UNKNOWN_KIDS_MAX = 1000;
+const KID_CHARACTERS_MAX = 100;
+/** How long a health check waits for a fetch. A server that hangs must not make the check time out. */
+const CHECK_WAIT_MS = 1000;
+/** With a clock that is further ahead, short-lived access tokens seem to have expired as soon as they are issued. */
+const CLOCK_LEAD_MS_MAX = 30 * MINUTE_MS;
 
-/** Where the keys are kept across restarts, and the log for failures to write there. */
+/** Where the keys are kept across restarts, and the log for failures to fetch or store them. */
 export interface KeysFile {
   readonly file: string;
   readonly log: Log;
 }
 
-/**
- * Creates a key resolver for jose. Cached keys stay valid while the server is down, so users with a token can still
- * sync. For an unknown key, it throws the error of the last fetch, or JWKSNoMatchingKey if that fetch succeeded.
- * @param oauthUrl the server's URL, without `/v1`
- */
-export function createPublishedKeys(oauthUrl: string, keysFile?: KeysFile): JWTVerifyGetKey {
+/** The token's key is unknown, but the fetch limit has kept us from asking whether it is new. */
+export class KeyUnconfirmed extends Error {
+  override readonly name = 'KeyUnconfirmed';
+}
+
+export interface PublishedKeys {
+  /**
+   * A key resolver for jose. Cached keys stay valid while the server is down, so users with a token can still sync. For
+   * an unknown key, it throws the error of the last fetch, or else JWKSNoMatchingKey or KeyUnconfirmed.
+   */
+  readonly getKey: JWTVerifyGetKey;
+  /** Fetches the keys now, and retries for as long as there are none. Never rejects, and keeps no process alive. */
+  prefetch(): Promise<void>;
+  /** @throws an error that names the fix if no token could be verified */
+  checkHealth(): Promise<void>;
+}
+
+/** @param oauthUrl the server's URL, without `/v1` */
+export function createPublishedKeys(oauthUrl: string, keysFile?: KeysFile): PublishedKeys {
   const url = `${oauthUrl}/v1/jwks`;
-  let keys = readKeysFile(url, keysFile) ?? createLocalJWKSet({ keys: [] });
+  let keys = readKeysFile(url, keysFile);
   let lastFetch: Promise<void> = Promise.resolve();
   let isFetching = false;
   let attemptedAt = Number.NEGATIVE_INFINITY;
+  let successes = 0;
+  /** How far our clock was ahead of the server's at the last fetch, or 0 if that failed. */
+  let clockLeadMs = 0;
   const limit = createRateLimit({ ...FETCH_LIMIT, keysMax: 1, now: () => Date.now() });
+  /** The value of `successes` when each unknown key was first requested. */
+  const unknownKids = new LRUCache<string, number>({ max: UNKNOWN_KIDS_MAX });
 
   const load = async () => {
-    const keySet = await fetchKeySet(url);
+    const { keySet, serverTime } = await fetchKeySet(url).catch((error: unknown) => {
+      clockLeadMs = 0;
+      throw error;
+    });
     keys = createLocalJWKSet(keySet);
+    clockLeadMs = Date.now() - (serverTime ?? Date.now());
+    successes += 1;
     if (keysFile !== undefined)
       await writeSecretFile(keysFile.file, JSON.stringify({ url, keySet }), { replace: true }).catch((err: unknown) =>
         keysFile.log.warn({ err }, "cannot store the OAuth server's keys"),
       );
   };
-  /** Starts a fetch if the limit allows one, and returns the result of the latest. */
-  const reload = () => {
-    if (isFetching || limit.take(url) > 0) return lastFetch;
+  const fetchNow = () => {
+    if (isFetching) return lastFetch;
     attemptedAt = Date.now();
     isFetching = true;
     lastFetch = load().finally(() => {
@@ -52,17 +88,59 @@ export function createPublishedKeys(oauthUrl: string, keysFile?: KeysFile): JWTV
     });
     return lastFetch;
   };
-  return async (header, token) => {
-    // Only the request that triggers a periodic reload waits for it. Others use the cached keys.
-    const isDue = Date.now() - attemptedAt > RELOAD_EVERY_MS;
-    if (isDue) await reload().catch(() => undefined);
-    try {
-      return await keys(header, token);
-    } catch (error) {
-      if (!(error instanceof errors.JWKSNoMatchingKey)) throw error;
+  /** Starts a fetch if the limit allows one, and returns the result of the latest. */
+  const reload = () => (isFetching || limit.take(url) > 0 ? lastFetch : fetchNow());
+  // A clock that was set in either direction makes a reload due.
+  const isReloadDue = () => Math.abs(Date.now() - attemptedAt) > RELOAD_EVERY_MS;
+  const findKey: JWTVerifyGetKey = async (header, token) => {
+    if (keys === undefined) throw new errors.JWKSNoMatchingKey();
+    return keys(header, token);
+  };
+
+  return {
+    getKey: async (header, token) => {
+      const successesBefore = successes;
+      // Only the request that triggers a periodic reload waits for it. Others use the cached keys.
+      const isDue = isReloadDue();
+      if (isDue) await reload().catch(() => undefined);
+      try {
+        return await findKey(header, token);
+      } catch (error) {
+        if (!(error instanceof errors.JWKSNoMatchingKey)) throw error;
+      }
+      const kid = String(header.kid).slice(0, KID_CHARACTERS_MAX);
+      const successesAtFirstRequest = unknownKids.get(kid) ?? successesBefore;
+      unknownKids.set(kid, successesAtFirstRequest);
       await (isDue ? lastFetch : reload());
-      return keys(header, token);
-    }
+      if (successes === successesAtFirstRequest) throw new KeyUnconfirmed(`${url} was fetched too often just now`);
+      return findKey(header, token);
+    },
+    prefetch: async () => {
+      const fetchAndLog = () =>
+        fetchNow().catch((err: unknown) => {
+          if (keysFile !== undefined) limitedLog(keysFile.log).warn({ err }, "cannot fetch the OAuth server's keys");
+          if (keys === undefined) throw err;
+        });
+      await retry(fetchAndLog, {
+        shouldRetry: () => true,
+        pause: (_error, attempt) => wait(Math.min(attempt, RETRY_SECONDS_MAX) * 1000, undefined, { ref: false }),
+      });
+    },
+    checkHealth: async () => {
+      const fetched = withTimeout(isReloadDue() ? reload() : lastFetch, CHECK_WAIT_MS);
+      const cause = await fetched.catch((error: unknown) => error);
+      if (keys === undefined)
+        throw new Error(
+          `no keys of the accounts service are stored: check its URL, and that this host can reach ${url}`,
+          {
+            cause,
+          },
+        );
+      if (clockLeadMs > CLOCK_LEAD_MS_MAX)
+        throw new Error(
+          `this host's clock is ${Math.round(clockLeadMs / MINUTE_MS)} minutes ahead of ${oauthUrl}, so its tokens seem to have expired: correct the clock`,
+        );
+    },
   };
 }
 
@@ -78,7 +156,7 @@ function readKeysFile(url: string, keysFile: KeysFile | undefined): JWTVerifyGet
 }
 
 /** Limits the response's size and JSON depth. The caller validates the rest. */
-async function fetchKeySet(url: string): Promise<JSONWebKeySet> {
+async function fetchKeySet(url: string): Promise<{ keySet: JSONWebKeySet; serverTime: number | undefined }> {
   const headers = { accept: 'application/json' };
   const signal = AbortSignal.timeout(FETCH_TIMEOUT_MS);
   const response = await fetch(url, { headers, redirect: 'manual', signal }).catch((cause: unknown) => {
@@ -94,5 +172,7 @@ async function fetchKeySet(url: string): Promise<JSONWebKeySet> {
   if (response.status !== 200) throw new Error(`${url} returned status ${response.status}, not 200`);
   const keySet = parseBoundedJson(Buffer.concat(chunks).toString()) as JSONWebKeySet | null;
   if (!keySet?.keys?.length) throw new Error(`${url} returned no keys`);
-  return keySet;
+  // A cache keeps the original date, and adds the response's age in seconds.
+  const serverTime = Date.parse(response.headers.get('date') ?? '') + Number(response.headers.get('age')) * 1000;
+  return { keySet, serverTime: Number.isNaN(serverTime) ? undefined : serverTime };
 }

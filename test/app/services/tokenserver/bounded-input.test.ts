@@ -12,6 +12,7 @@ import { SYNC_SCOPE } from '../../../../app/domain/oauth/scopes.ts';
 import { createAssignmentCommands } from '../../../../app/services/dbwriter/assignments/assign-user.ts';
 import { createIssuers } from '../../../../app/services/tokenserver/proofs/issuers.ts';
 import { createOAuthAuthenticator } from '../../../../app/services/tokenserver/proofs/oauth.ts';
+import { createPublishedKeys } from '../../../../app/services/tokenserver/proofs/published-keys.ts';
 import { registerWebHook } from '../../../../app/services/tokenserver/web-hook.ts';
 import { ISSUER, startTokenService, type TokenService } from '../../../support/token-service.ts';
 
@@ -36,7 +37,13 @@ beforeEach(async () => {
   url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   agent = new Agent();
   service = await startTokenService({
-    oauth: createOAuthAuthenticator({ url, usersHost: ISSUER, agent, now: Date.now }),
+    oauth: createOAuthAuthenticator({
+      url,
+      keys: createPublishedKeys(url).getKey,
+      usersHost: ISSUER,
+      agent,
+      now: Date.now,
+    }),
     log: pino({}, { write: (line: string) => void lines.push(JSON.parse(line)) }),
   });
   const writer = createAssignmentCommands(service.store);

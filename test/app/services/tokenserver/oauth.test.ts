@@ -8,6 +8,7 @@ import { Agent } from 'undici';
 import { SYNC_SCOPE, THUNDERBIRD_SYNC_SCOPE } from '../../../../app/domain/oauth/scopes.ts';
 import { createAssignmentCommands } from '../../../../app/services/dbwriter/assignments/assign-user.ts';
 import { createOAuthAuthenticator } from '../../../../app/services/tokenserver/proofs/oauth.ts';
+import { createPublishedKeys } from '../../../../app/services/tokenserver/proofs/published-keys.ts';
 import { registerWebHook } from '../../../../app/services/tokenserver/web-hook.ts';
 import { keyIdAt } from '../../../support/sync-requests.ts';
 import { ISSUER, startTokenService, type TokenService } from '../../../support/token-service.ts';
@@ -59,7 +60,13 @@ beforeEach(async () => {
   opaque = new Map();
   verifications = 0;
   service = await startTokenService({
-    oauth: createOAuthAuthenticator({ url, usersHost: ISSUER, agent, now: Date.now }),
+    oauth: createOAuthAuthenticator({
+      url,
+      keys: createPublishedKeys(url).getKey,
+      usersHost: ISSUER,
+      agent,
+      now: Date.now,
+    }),
   });
   const { app, store } = service;
   const writer = createAssignmentCommands(store);
@@ -208,7 +215,14 @@ describe('when the accounts service issues the tokens', () => {
   beforeEach(async () => {
     await service.close();
     service = await startTokenService({
-      oauth: createOAuthAuthenticator({ url, issuer: ISSUER_URL, usersHost: ISSUER, agent, now: Date.now }),
+      oauth: createOAuthAuthenticator({
+        url,
+        keys: createPublishedKeys(url).getKey,
+        issuer: ISSUER_URL,
+        usersHost: ISSUER,
+        agent,
+        now: Date.now,
+      }),
     });
   });
 

@@ -4,10 +4,12 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { getGlobalDispatcher } from 'undici';
-import { createLogger } from '../../../../app/platform/log.ts';
 import { createOAuthAuthenticator } from '../../../../app/services/tokenserver/proofs/oauth.ts';
+import { createPublishedKeys } from '../../../../app/services/tokenserver/proofs/published-keys.ts';
 import { type AccountsStandIn, startAccountsStandIn } from '../../../support/accounts-stand-in.ts';
+import { SILENT } from '../../../support/store-fixture.ts';
 import { tempDir } from '../../../support/temp-dir.ts';
+import { eventually } from '../../../support/until.ts';
 
 const UID = 'ab'.repeat(16);
 const DOWN = { status: 503, body: '' };
@@ -26,11 +28,12 @@ afterEach(() => {
   accounts.stop();
 });
 
+const openKeys = (url = accounts.url) => createPublishedKeys(url, { file, log: SILENT });
+
 /** Returns a function that resolves to `accepted` or the error code. */
 function startServer(url = accounts.url) {
-  const keysFile = { file, log: createLogger({ service: 'test', write: () => undefined }) };
-  const options = { url, issuer: accounts.url, keysFile, usersHost: 'a', agent: getGlobalDispatcher(), now: () => now };
-  const authenticate = createOAuthAuthenticator(options);
+  const options = { url, issuer: accounts.url, usersHost: 'a', agent: getGlobalDispatcher(), now: () => now };
+  const authenticate = createOAuthAuthenticator({ ...options, keys: openKeys(url).getKey });
   return async (token: string | Promise<string>) =>
     authenticate(await token, { keysChangedAt: 1n, clientState: 'ab' }).then(
       () => 'accepted',
@@ -39,17 +42,57 @@ function startServer(url = accounts.url) {
 }
 
 test.each([
-  ['up', undefined, 'INVALID_CREDENTIALS'],
-  ['down', DOWN, 'ISSUER_UNAVAILABLE'],
-])('unknown keys cause three fetches, then four a minute, while the service is %s', async (_, failure, expected) => {
+  ['up', undefined],
+  ['down', DOWN],
+])('unknown keys cause three fetches, then four a minute, while the service is %s', async (_, failure) => {
   const verify = startServer();
   accounts.state.failure = failure;
   for (let second = 0; second <= 61; second += 1, now += 1000)
-    expect(await Promise.all(['a', 'b'].map((kid) => verify(accounts.sign(UID, {}, kid + second))))).toEqual([
-      expected,
-      expected,
-    ]);
+    expect(await Promise.all(['a', 'b'].map((kid) => verify(accounts.sign(UID, {}, kid + second))))).not.toContain(
+      'accepted',
+    );
   expect(accounts.state.requests).toEqual(Array(7).fill('/v1/jwks'));
+});
+
+test('a key is called invalid only after a fetch has confirmed it, even at the fetch limit', async () => {
+  const verify = startServer();
+  for (const kid of ['a', 'b', 'c', 'a']) expect(await verify(accounts.sign(UID, {}, kid))).toBe('INVALID_CREDENTIALS');
+  await accounts.rotate();
+  expect(await verify(accounts.sign(UID))).toBe('ISSUER_UNAVAILABLE');
+  now += 15_000;
+  expect(await verify(accounts.sign(UID))).toBe('accepted');
+});
+
+test('without stored keys, the health check fails until a retry has fetched them', async () => {
+  accounts.state.failure = DOWN;
+  const keys = openKeys();
+  const prefetched = keys.prefetch();
+  await expect(keys.checkHealth()).rejects.toThrow('no keys of the accounts service are stored: check its URL');
+  accounts.state.failure = undefined;
+  await prefetched;
+  await keys.checkHealth();
+  accounts.state.failure = DOWN;
+  const restarted = openKeys();
+  await restarted.prefetch();
+  await restarted.checkHealth();
+});
+
+test('the health check fails while our clock is far ahead, but not while it is behind', async () => {
+  const keys = openKeys();
+  await keys.prefetch();
+  now += 7_200_000;
+  await eventually(() => expect(keys.checkHealth()).rejects.toThrow(/12\d minutes ahead.*correct the clock/));
+  now -= 2 * 7_200_000;
+  await eventually(keys.checkHealth);
+});
+
+test('a key from before the clock was set back by years is not in the future', async () => {
+  const token = await accounts.sign(UID, { 'fxa-generation': undefined });
+  const keysChangedAt = BigInt(now);
+  const options = { url: accounts.url, usersHost: 'a', agent: getGlobalDispatcher(), now: () => 0 };
+  const authenticate = createOAuthAuthenticator({ ...options, keys: openKeys().getKey });
+  for (const bearer of [token, accounts.issueOpaque(UID)])
+    expect(await authenticate(bearer, { keysChangedAt, clientState: 'ab' })).toMatchObject({ keysChangedAt });
 });
 
 test('a new key works at once, and the withdrawn one no longer', async () => {
