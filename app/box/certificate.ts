@@ -23,8 +23,9 @@ export interface BoxCertificate {
 }
 
 /**
- * Loads the certificate from the folder. Creates one on the first start, when the address changes, and 30 days before
- * its two-year validity ends. The CA key is discarded after signing, so an attacker who copies the folder cannot issue
+ * Loads the certificate from the folder. Creates one on the first start, when the address changes, when the clock
+ * was set back before its two-year validity, and 30 days before that ends.
+ * The CA key is discarded after signing, so an attacker who copies the folder cannot issue
  * other certificates.
  * @param listenHost the address on which the box listens.
  * @param now ms since the epoch.
@@ -96,7 +97,8 @@ function isValidFor(
   { host, now }: { readonly host: string; readonly now: number },
 ): boolean {
   const matchedName = isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host);
-  return matchedName !== undefined && certificate.validToDate.getTime() - RENEW_BEFORE_MS > now;
+  const hasBegun = certificate.validFromDate.getTime() <= now;
+  return matchedName !== undefined && hasBegun && certificate.validToDate.getTime() - RENEW_BEFORE_MS > now;
 }
 
 function subjectAltNames(host: string): CertificateIdentity {

@@ -37,7 +37,7 @@ export async function startHealthServer(plan: BoxPlan, context: MonitoringContex
   // box does not, so its users have no storage.
   const lacksStorage = isStoragePortTaken && plan.storageNode === undefined;
   const checks = createHealthChecks({ plan, data, databases, keyring, ca, lacksStorage });
-  const failingChecks = createHealthChecker(checks, { log: output.log, now: Date.now });
+  const failingChecks = createHealthChecker(checks, { log: output.log, now: () => performance.now() });
   if (plan.externalAccounts === undefined) return serveHealth(failingChecks);
   await serveStatus(plan, context, failingChecks);
   return undefined;

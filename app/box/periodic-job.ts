@@ -29,13 +29,13 @@ export function startPeriodicJob({
   let child: ChildProcess | undefined;
   let stopping = false;
   const run = () => {
-    const startedAt = Date.now();
+    const startedAt = performance.now();
     const onExit = (fields: LogFields, succeeded: boolean) => {
       clearTimeout(timeout);
       child = undefined;
       if (stopping) return;
       if (!succeeded) log.warn({ process: name, ...fields }, 'a periodic job failed and will run again later');
-      timer = setTimeout(run, Math.max(0, startedAt + intervalMs - Date.now()));
+      timer = setTimeout(run, Math.max(0, startedAt + intervalMs - performance.now()));
     };
     const timeout = setTimeout(() => child?.kill('SIGTERM'), timeoutMs);
     child = trySpawn(start, (err) => onExit({ err }, false));

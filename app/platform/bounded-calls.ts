@@ -17,7 +17,8 @@ export function cachedCall<Result>(
   let result: Promise<Result> | undefined;
   let settled = true;
   return () => {
-    if (result === undefined || (settled && now() - calledAt >= everyMs)) {
+    // A clock that was set back must not extend the cache's lifetime.
+    if (result === undefined || (settled && Math.abs(now() - calledAt) >= everyMs)) {
       calledAt = now();
       settled = false;
       result = withTimeout(call(), timeoutMs).finally(() => {

@@ -77,7 +77,8 @@ export function createLazyStore<Store extends Closable>(
   const getStore = async (): Promise<Store> => {
     if (closed) throw new StoreNotOpen('closed');
     if (opened !== undefined) return opened;
-    if (opening === undefined && now() - lastFailure.at < lastFailure.retryMs) throw lastFailure.refusal;
+    // A clock that was set back must not extend the backoff.
+    if (opening === undefined && Math.abs(now() - lastFailure.at) < lastFailure.retryMs) throw lastFailure.refusal;
     opening ??= openOnce();
     return withTimeout(opening, OPEN_TIMEOUT_MS).catch((error: unknown) => {
       throw error instanceof StoreUnavailable ? error : new StoreNotOpen('opening');

@@ -47,12 +47,21 @@ export function secretsOf(secrets: NodeSecrets, node: string): readonly string[]
 
 /** Returns the node's newest active secret, which signs its tokens. @param now seconds since the epoch */
 export function signingSecretOf(secrets: NodeSecrets, node: string, now: number): string | undefined {
-  return datedSecrets(secrets, node).findLast(({ since }) => since <= now)?.secret;
+  return activeSecrets(datedSecrets(secrets, node), now).at(-1)?.secret;
+}
+
+/**
+ * Returns the secrets that have started signing. The oldest always has, even if the clock was set back since.
+ * @param secrets oldest first
+ * @param now seconds since the epoch
+ */
+export function activeSecrets(secrets: readonly DatedSecret[], now: number): readonly DatedSecret[] {
+  return secrets.filter(({ since }, index) => index === 0 || since <= now);
 }
 
 /** Returns the newest secret if it is not active yet. @param now seconds since the epoch */
 export function pendingSecretOf(secrets: readonly DatedSecret[], now: number): string | undefined {
-  return secrets.findLast(({ since }) => since > now)?.secret;
+  return secrets.slice(activeSecrets(secrets, now).length).at(-1)?.secret;
 }
 
 /** Formats a node's line in the secrets file that storage nodes read: `URL,SINCE:SECRET,...`. */

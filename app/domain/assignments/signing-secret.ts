@@ -9,6 +9,7 @@
 import { randomBytes } from 'node:crypto';
 import * as z from 'zod';
 import {
+  activeSecrets,
   datedSecrets,
   NODE_SECRETS_MAX,
   type NodeSecrets,
@@ -109,7 +110,7 @@ export function withNewNodeSecret(secret: SigningSecret, { node, now, from, othe
     );
   const existing = others === 'dropped' ? [] : datedSecrets(nodeSecrets, node);
   const nowSeconds = Math.floor(now / 1000);
-  const activated = existing.filter(({ since }) => since <= nowSeconds);
+  const activated = activeSecrets(existing, nowSeconds);
   // A secret stops signing when the next secret starts. Drop the secrets that stopped more than `RETENTION_SECONDS`
   // ago.
   const retained = activated.filter(

@@ -164,14 +164,18 @@ function createSweep({
       hasMore = page.length === PAGE_SIZE;
     }
   }
+  let sweptAt = now();
   return async () => {
+    // After the clock was set back, new entries sort before the cursor.
+    if (now() < sweptAt) processedCursor = undefined;
+    sweptAt = now();
     for await (const entry of entriesBefore(now() - REORDER_WINDOW_MS)) {
       await processEntry(entry);
       processedUids.delete(entry.uid);
       processedCursor = entry.cursor;
     }
-    // Process recent entries without advancing the cursor. The cutoff is in the future, because an entry's timestamp
-    // can be a few seconds ahead of this clock.
-    for await (const left of entriesBefore(now() + REORDER_WINDOW_MS)) await processEntry(left);
+    // Process recent entries without advancing the cursor. There is no cutoff, because an entry's timestamp
+    // can be ahead of this clock.
+    for await (const left of entriesBefore(Number.MAX_SAFE_INTEGER)) await processEntry(left);
   };
 }
