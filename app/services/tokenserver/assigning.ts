@@ -50,7 +50,7 @@ export function createAssigner(options: AssigningOptions): (request: AssignReque
     if (result.decision === 'refuse' && result.isFinal) throw userRejectionError(result.refusal);
     count('token.settled');
     try {
-      return await assign(options, request);
+      return await assign(options, { ...request, isKnown: user !== undefined });
     } catch (error) {
       // A `raise` decision only updates the user's timestamps, which a later request can do. Serve the user even if
       // that write is unavailable.
@@ -62,7 +62,7 @@ export function createAssigner(options: AssigningOptions): (request: AssignReque
 
 async function assign(
   { writer, newUsers, count }: AssigningOptions,
-  { service, proof: identity }: AssignRequest,
+  { service, proof: identity, isKnown }: AssignRequest & { readonly isKnown: boolean },
 ): Promise<AssignedUser> {
   const assigned = await writer.settleUser({
     service,
@@ -81,8 +81,8 @@ async function assign(
       throw userRejectionError(assigned.refusal);
     case 'no-capacity':
       count('token.no_capacity');
-      throw new TokenRefused('NO_CAPACITY', {
-        cause: new Error(`no node of ${service} has capacity for another user`),
+      throw new TokenRefused(isKnown ? 'UNAVAILABLE' : 'NO_CAPACITY', {
+        cause: new Error(`no node of ${service} has capacity for another user: add or open one with picl-idp nodes`),
       });
     case 'unknown-service':
       throw unknownEndpoint(service);

@@ -14,6 +14,7 @@ import { type Authenticators, authenticate } from './authentication.ts';
 import { registerErrorHandlers, sendError } from './error-responses.ts';
 import { commonHeaders, type HeaderOptions, registerHeaders } from './headers.ts';
 import type { Minter } from './minting.ts';
+import { createReplayCheck, type ReplayCheck } from './replay-check.ts';
 import { TokenRefused, tokenErrorBody } from './token-errors.ts';
 import type { TokenResponse } from './token-response.ts';
 
@@ -42,7 +43,7 @@ export interface TokenServerOptions extends HeaderOptions {
 }
 
 export function createTokenServer(options: TokenServerOptions): FastifyInstance {
-  const { log, discovery, heartbeat, development, drainMs, publicUrl = 'https://localhost', tls } = options;
+  const { log, discovery, development, drainMs, publicUrl = 'https://localhost', tls } = options;
   const app = createHttpServer({
     bodyBytesMax: BODY_BYTES_MAX,
     drainMs,
@@ -66,14 +67,21 @@ export function createTokenServer(options: TokenServerOptions): FastifyInstance 
     return { version: version.version, ...state };
   };
   const pathPrefix = pathPrefixOf(publicUrl);
+  const replayCheck = createReplayCheck();
+  const heartbeat = () => options.heartbeat().then(replayCheck.check);
   registerProbes(app, { version, heartbeat, pathPrefix, hasRoot: true, describe });
   for (const path of new Set(['/', `${pathPrefix}/`, pathPrefix || '/'])) app.get(path, async () => discovery);
   if (development)
     app.get('/__error__', async () => {
       throw new Error('test error triggered by /__error__');
     });
-  for (const root of rootAndPrefix(publicUrl)) registerTokenRoute(app, { ...options, root });
+  for (const root of rootAndPrefix(publicUrl)) registerTokenRoute(app, { ...options, root, replayCheck });
   return app;
+}
+
+interface TokenRouteOptions extends TokenServerOptions {
+  readonly root: string;
+  readonly replayCheck: ReplayCheck;
 }
 
 interface TokenRequest {
@@ -82,7 +90,7 @@ interface TokenRequest {
 }
 
 /** Registers GET /1.0/{application}/{version}, which returns a token. Errors are listed in `token-errors.ts`. */
-function registerTokenRoute(app: FastifyInstance, options: TokenServerOptions & { readonly root: string }): void {
+function registerTokenRoute(app: FastifyInstance, options: TokenRouteOptions): void {
   const path = `${options.root}/1.0/:application/:version`;
   app.get<TokenRequest>(path, (request) => issueToken(request, options));
   const rejectMethod = async (_request: FastifyRequest, reply: FastifyReply) => {
@@ -98,8 +106,8 @@ function registerTokenRoute(app: FastifyInstance, options: TokenServerOptions & 
   });
 }
 
-async function issueToken(request: FastifyRequest<TokenRequest>, options: TokenServerOptions): Promise<TokenResponse> {
-  const { authenticators, assign, minter, count, conditionsUrl } = options;
+async function issueToken(request: FastifyRequest<TokenRequest>, options: TokenRouteOptions): Promise<TokenResponse> {
+  const { authenticators, assign, minter, count, conditionsUrl, replayCheck } = options;
   const service = resolveService(request.params);
   if (conditionsUrl !== undefined && request.headers['x-conditions-accepted'] === undefined) {
     const urls = { tos: conditionsUrl };
@@ -107,10 +115,13 @@ async function issueToken(request: FastifyRequest<TokenRequest>, options: TokenS
     throw new TokenRefused('CONDITIONS_NOT_ACCEPTED', { extras: { urls, condition_urls: urls } });
   }
   const identity = await authenticate(request.headers, authenticators);
-  const assigned = await assign({ service, proof: identity });
   const seconds = tokenLifetime(request.query.duration, options.tokenSeconds);
-  const user = { ...assigned, email: identity.email, deviceId: identity.deviceId };
-  const { id, key, hashedUserId } = await minter.mint(user, { seconds, credentialGeneration: identity.generation });
+  const { assigned, id, key, hashedUserId } = await replayCheck.watch(async () => {
+    const assignment = await assign({ service, proof: identity });
+    const user = { ...assignment, email: identity.email, deviceId: identity.deviceId };
+    const token = await minter.mint(user, { seconds, credentialGeneration: identity.generation });
+    return { ...token, assigned: assignment };
+  });
   count('token.issued');
   return {
     id,

@@ -106,7 +106,7 @@ export const TOKEN_ERRORS = {
     name: '',
     description: 'Method Not Allowed',
   },
-  /** No node has capacity for another user. */
+  /** No node has capacity for a new user. */
   NO_CAPACITY: { ...serverError, statusCode: 503 },
   UNAVAILABLE: { ...serverError, statusCode: 503 },
   INTERNAL: { ...serverError, statusCode: 500 },
