@@ -7,7 +7,7 @@ import { writeSecretFile } from '../platform/secret-file.ts';
 import { readJsonSecret } from '../platform/secrets.ts';
 import { EMPTY_ALLOW_LIST, readAllowedUids } from '../services/tokenserver/allowed-users.ts';
 import { ALLOWED_USERS_FILE } from './external-accounts-files.ts';
-import { isPresent, readOrCreateSecret } from './folder-secrets.ts';
+import { correctMode, isPresent } from './folder-secrets.ts';
 
 /** The policy of the last start, for the `users` commands. */
 export const SIGN_UP_FILE = 'sign-up.json';
@@ -27,8 +27,8 @@ export function expectsAllowList(folder: string): boolean {
  */
 export async function openAccessFiles(folder: string, signUp: SignUpPolicy): Promise<void> {
   const listFile = join(folder, ALLOWED_USERS_FILE);
-  // This also corrects the mode of an existing list.
-  if (isPresent(listFile) || !expectsAllowList(folder)) await readOrCreateSecret(listFile, () => EMPTY_ALLOW_LIST);
+  if (expectsAllowList(folder)) await correctMode(listFile);
+  else await writeSecretFile(listFile, JSON.stringify(EMPTY_ALLOW_LIST), { replace: false });
   if (signUp === 'closed') await readAllowedUids(listFile);
   if ((await readSignUpPolicy(folder)) !== signUp)
     await writeSecretFile(join(folder, SIGN_UP_FILE), JSON.stringify({ signUp }), { replace: true });

@@ -13,8 +13,10 @@ import { openWithKeyring, SealBroken, type SealingKeyring, sealWithKeyring } fro
 import { writeSecretFile } from '../platform/secret-file.ts';
 import { countDecryptable } from '../services/dbwriter/decryption-check.ts';
 import { MIGRATIONS as RECORDS_MIGRATIONS } from '../services/syncstorage/store/database.ts';
-import { isCorruptionError, readClosedNotice } from '../storage/sql/dialect/sqlite.ts';
+import { readClosedNotice } from '../storage/sql/dialect/sqlite.ts';
 import { accountsGaps, assertNoGaps, recordsGaps } from '../storage/sqlite-completeness.ts';
+import { findLostLog } from '../storage/sqlite-damage.ts';
+import { isCorruptionError } from '../storage/sqlite-errors.ts';
 import { type DataFolder, DataFolderInvalid, DataFolderRefused, MYSQL_STORE_FILE } from './data-folder.ts';
 import { RESTORE_HINT } from './folder-secrets.ts';
 
@@ -39,7 +41,12 @@ interface CheckOptions {
 export async function checkData(data: DataFolder, options: CheckOptions): Promise<readonly string[]> {
   const { store, keyring, needsRecords } = options;
   const { sqliteFile, recordsFile } = data;
-  for (const file of [sqliteFile, recordsFile]) checkAccess(file);
+  for (const file of [sqliteFile, recordsFile]) {
+    checkAccess(file);
+    // This must come first, because opening the database destroys the evidence.
+    const lostLog = findLostLog(file);
+    if (lostLog !== undefined) throw new DataFolderInvalid(lostLog);
+  }
   if (needsRecords) checkRecords(recordsFile);
   // The checks that need a connection are in mysql/start.ts.
   if (store === 'mysql') return [];
@@ -104,7 +111,8 @@ function markerPath(recordsFile: string): string {
   return `${recordsFile}.expected`;
 }
 
-function checkAccess(database: string): void {
+/** @throws a file system error unless the database's existing files are readable and writable */
+export function checkAccess(database: string): void {
   for (const file of ['', '-wal', '-shm', '.writer'].map((suffix) => database + suffix))
     if (existsSync(file)) accessSync(file, constants.R_OK | constants.W_OK);
 }

@@ -126,7 +126,7 @@ async function lockFolder(folder: string): Promise<() => void> {
       throw new DataFolderRefused(`another box is running on the data folder ${folder}`, { cause });
     const reason = ((cause as Error).cause as Error | undefined)?.message;
     throw new DataFolderRefused(
-      `${lockFile} cannot be locked (${reason}); check that its disk is not full and supports file locks, or delete the file if it is damaged`,
+      `${lockFile} cannot be locked (${reason}); check that its disk is not full and supports file locks`,
       { cause },
     );
   }

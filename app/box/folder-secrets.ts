@@ -77,14 +77,9 @@ export async function openFolderSecrets(
     const path = join(folder, secret.file);
     return { ...secret, name, path, isMissing: !isPresent(path) };
   });
-  const problems: string[] = [];
-  for (const secret of secrets) {
-    const { path, isMissing, neededFor } = secret;
-    if (!isMissing) problems.push(...(await validateSecret(secret, dataPath !== undefined)));
-    else if (dataPath !== undefined && neededFor !== undefined)
-      problems.push(`${path} is missing, but ${dataPath} exists: ${neededFor}. ${RESTORE_HINT}`);
-  }
-  if (problems.length > 0) throw new SecretUnavailable(problems.join('\n'));
+  for (const { path } of secrets) await correctMode(path);
+  const problems = (await findSecretProblems(folder, dataPath)).filter(({ stopsStart }) => stopsStart);
+  if (problems.length > 0) throw new SecretUnavailable(problems.map(({ message }) => message).join('\n'));
   const missing = secrets.filter(({ isMissing }) => isMissing);
   for (const { path, create } of missing) await readOrCreateSecret(path, create);
   return {
@@ -93,20 +88,42 @@ export async function openFolderSecrets(
   };
 }
 
-async function validateSecret(
-  { path, create, read, neededFor }: FolderSecret & { readonly path: string },
-  hasData: boolean,
-): Promise<readonly string[]> {
-  try {
-    await read(await readOrCreateSecret(path, create));
-    return [];
-  } catch (error) {
-    if (!(error instanceof SecretUnavailable)) throw error;
-    // An error with a `cause` is a file access error, and its message already includes the fix.
-    if (error.cause !== undefined) return [error.message];
-    const fix = hasData && neededFor !== undefined ? RESTORE_HINT : 'Delete it, and the next start creates a new one';
-    return [`${error.message}. ${fix}`];
+interface SecretProblem {
+  /** The name in the secrets folder. */
+  readonly file: string;
+  /** Names the path and the fix. */
+  readonly message: string;
+  /** False if the next start creates the secret. */
+  readonly stopsStart: boolean;
+}
+
+/**
+ * Reads every secret, and changes nothing. The start, the health check and backups all use this.
+ * @param dataPath the path of an existing database, or undefined on the first start.
+ */
+export async function findSecretProblems(
+  folder: string,
+  dataPath: string | undefined,
+): Promise<readonly SecretProblem[]> {
+  const problems: SecretProblem[] = [];
+  for (const { file, read, neededFor } of Object.values<FolderSecret>(SECRETS)) {
+    const path = join(folder, file);
+    const isNeeded = dataPath !== undefined && neededFor !== undefined;
+    if (!isPresent(path)) {
+      const message = isNeeded
+        ? `${path} is missing, but ${dataPath} exists: ${neededFor}. ${RESTORE_HINT}`
+        : `${path} is missing. Restart the server, which creates a new one`;
+      problems.push({ file, message, stopsStart: isNeeded });
+      continue;
+    }
+    await read(`file:${path}`).catch((error: unknown) => {
+      if (!(error instanceof SecretUnavailable)) throw error;
+      const fix = isNeeded ? RESTORE_HINT : 'Delete it, and the next start creates a new one';
+      // An error with a `cause` is a file access error, and its message already includes the fix.
+      problems.push({ file, message: error.cause ? error.message : `${error.message}. ${fix}`, stopsStart: true });
+    });
   }
+  return problems;
 }
 
 /**
@@ -115,12 +132,15 @@ async function validateSecret(
  */
 export async function readOrCreateSecret(path: string, create: () => unknown): Promise<string> {
   if (!isPresent(path)) await writeSecretFile(path, JSON.stringify(await create()), { replace: false });
+  await correctMode(path);
+  return `file:${path}`;
+}
+
+/** A copied file may be world-readable. A failed chmod is ignored, because reading the secret reports the wrong mode. */
+export async function correctMode(path: string): Promise<void> {
   const stats = await stat(path).catch(() => undefined);
-  // A copied file may be world-readable. A failed chmod is ignored here, because reading the secret reports the wrong
-  // mode.
   if (stats?.isFile() === true && !isSecretMode(stats.mode))
     await chmod(path, stats.mode & 0o700).catch(() => undefined);
-  return `file:${path}`;
 }
 
 /** A dangling symlink counts as present, because it indicates a failed mount. @throws if the folder cannot be read */

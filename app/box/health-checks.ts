@@ -1,14 +1,18 @@
 /** Health checks of a box (the single-host deployment). They cover everything that users need to sign in and sync. */
 
-import { access, constants, rm, statfs, writeFile } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { rm, statfs, writeFile } from 'node:fs/promises';
 import { type ClientRequest, get, type IncomingMessage } from 'node:http';
 import { get as getByTls } from 'node:https';
 import { dirname, join } from 'node:path';
 import { createSecureContext, getCACertificates, type SecureContext } from 'node:tls';
 import type { SealingKeyring } from '../domain/accounts/sealing.ts';
-import { describeFileError } from '../platform/file-errors.ts';
+import { describeFileError, isFileError } from '../platform/file-errors.ts';
 import { missingKeyId, readKeyring } from '../services/dbwriter/keyring.ts';
+import { DAMAGE_FIX, findFileDamage } from '../storage/sqlite-damage.ts';
+import { checkAccess } from './data-checks.ts';
 import type { DataFolder } from './data-folder.ts';
+import { findSecretProblems } from './folder-secrets.ts';
 import type { HealthChecks } from './health.ts';
 import type { BoxPlan, Role } from './roles.ts';
 
@@ -37,7 +41,7 @@ const CHECK_NAME_BY_ROLE: Partial<Record<Role['name'], string>> = {
 
 interface HealthCheckOptions {
   readonly plan: Pick<BoxPlan, 'roles' | 'publicUrl' | 'tokensUrl' | 'externalAccounts'>;
-  readonly data: Pick<DataFolder, 'sqliteFile' | 'secrets'>;
+  readonly data: Pick<DataFolder, 'sqliteFile' | 'secrets' | 'secretsFolder'>;
   /** The database files that the services have open. */
   readonly databases: readonly string[];
   /** The keyring that decrypted the accounts at startup. */
@@ -68,7 +72,8 @@ export function createHealthChecks({
   checks.set('disk', () => checkDisk(dirname(data.sqliteFile), databases));
   checks.set('databases', () => checkDatabases(databases));
   checks.set('keyring', () => checkKeyring(data.secrets.sealingKeyring, keyring));
-  // An external accounts service is not checked: users sync during its outages, and anyone can request a heartbeat.
+  checks.set('secrets', () => checkSecrets(data.secretsFolder));
+  // An external accounts service is not checked, because users sync during its outages.
   if (plan.tokensUrl !== undefined && plan.externalAccounts === undefined)
     checks.set('public-url', () => checkPublicUrl(plan.publicUrl, ca));
   return checks;
@@ -99,14 +104,27 @@ async function checkDisk(folder: string, databases: readonly string[]): Promise<
 }
 
 /**
- * Checks that the database files are still accessible. A service would keep writing to a deleted file, and lose that
- * data on restart.
+ * Checks that the database files are still accessible and intact. A service would keep working from its cache or with a
+ * deleted file, and lose that data on restart.
  */
 async function checkDatabases(files: readonly string[]): Promise<void> {
-  for (const file of files)
-    await access(file, constants.R_OK | constants.W_OK).catch((error: unknown) => {
-      throw new Error(`${file} cannot be used: ${describeFileError(error, file)}`);
-    });
+  for (const file of files) {
+    if (!existsSync(file)) throw new Error(`${file} is missing. ${DAMAGE_FIX}`);
+    try {
+      checkAccess(file);
+    } catch (error) {
+      if (!isFileError(error)) throw error;
+      throw new Error(`${error.path} cannot be used: ${describeFileError(error, error.path)}`);
+    }
+    const damage = findFileDamage(file);
+    if (damage !== undefined) throw new Error(damage);
+  }
+}
+
+/** Checks that a service which restarts, or reads a secret for the first time, can use the secrets. */
+async function checkSecrets(secretsFolder: string): Promise<void> {
+  const problems = await findSecretProblems(secretsFolder, dirname(secretsFolder));
+  if (problems.length > 0) throw new Error(problems.map(({ message }) => message).join('\n'));
 }
 
 /** Checks that the keyring file still has all its keys, because the dbwriter reloads the file whenever it restarts. */

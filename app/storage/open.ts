@@ -11,12 +11,14 @@ import { connectMysql, MYSQL_FEED } from './mysql/connect.ts';
 import type { AccountReader, AccountStore } from './ports.ts';
 import type { StoreSettings } from './settings.ts';
 import { createAssignmentReader } from './sql/assignments/reader.ts';
+import type { SqlConnection } from './sql/dialect/dialect.ts';
 import { lockForWriting, openSqlite } from './sql/dialect/sqlite.ts';
 import { MigrationRefused, migrateToLatest, pendingMigrations } from './sql/migrate.ts';
 import { createSqlReader } from './sql/reader.ts';
 import type { Database } from './sql/schema.ts';
 import { createSqlStore } from './sql/store.ts';
 import { accountsGaps, assertNoGaps } from './sqlite-completeness.ts';
+import { withDamageCheck } from './sqlite-damage.ts';
 
 /**
  * Maximum backoff between attempts to open the store. It is longer for Cassandra, because each attempt logs in, and a
@@ -36,7 +38,7 @@ export function openReader({ settings, now, log }: OpenReaderOptions): AccountRe
   const open = async () => {
     switch (settings.STORE) {
       case 'sqlite':
-        return createSqlReader(openSqlite({ file: settings.SQLITE_FILE, readOnly: true }));
+        return openSqliteReader(settings.SQLITE_FILE, createSqlReader);
       case 'cassandra':
         return createCassandraReader(await connectCassandra({ settings, now, log }));
       case 'mysql':
@@ -51,7 +53,7 @@ export function openAssignmentReader({ settings, now, log }: OpenReaderOptions):
   const open = async () => {
     switch (settings.STORE) {
       case 'sqlite':
-        return createAssignmentReader(openSqlite({ file: settings.SQLITE_FILE, readOnly: true }));
+        return openSqliteReader(settings.SQLITE_FILE, createAssignmentReader);
       case 'cassandra':
         return createCassandraAssignmentReader({ ...(await connectCassandra({ settings, now, log })), now });
       case 'mysql':
@@ -59,6 +61,13 @@ export function openAssignmentReader({ settings, now, log }: OpenReaderOptions):
     }
   };
   return createLazyStore(open, { now, log, maxBackoffMs: MAX_BACKOFF_MS[settings.STORE] });
+}
+
+function openSqliteReader<Reader extends AccountReader | AssignmentReader>(
+  file: string,
+  create: (connection: SqlConnection) => Reader,
+): Reader {
+  return withDamageCheck(create(openSqlite({ file, readOnly: true })), file);
 }
 
 interface OpenStoreOptions extends OpenReaderOptions {
@@ -110,7 +119,7 @@ async function openSqliteStore(
     store = createSqlStore({ connection, ...options });
     assertNoGaps(file, await accountsGaps(file));
     await (migrate ? migrateToLatest(connection.database) : assertSchemaIsCurrent(connection.database));
-    return { ...store, close };
+    return withDamageCheck({ ...store, close }, file);
   } catch (error) {
     await close();
     throw error;

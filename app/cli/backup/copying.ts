@@ -9,7 +9,7 @@ import { ACCOUNTS_KEYS_FILE } from '../../box/external-accounts-files.ts';
 import { OPERATORS_FILE } from '../../box/operators-file.ts';
 import { ACCOUNTS_FILE, RECORDS_FILE, refuseBrokenLink } from '../../box/restore/layout.ts';
 import { OLD_NODE_SECRETS } from '../../box/restore/replacing.ts';
-import { isCorruptionError } from '../../storage/sql/dialect/sqlite.ts';
+import { isCorruptionError } from '../../storage/sqlite-errors.ts';
 import { BACKUPS_FILE, BackupRefused, PLAIN_FOLDERS, sizeLimitFor, USER_LIST_FILE } from './manifest.ts';
 import { usesMysql, writeUserList } from './mysql.ts';
 

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { pathToFileURL } from 'node:url';
-import { isBusyError, isCorruptionError } from '../../storage/sql/dialect/sqlite.ts';
+import { isBusyError, isCorruptionError } from '../../storage/sqlite-errors.ts';
 import { quoteUntrusted } from './manifest.ts';
 
 /** SQLite's busy timeout. A service process that is still shutting down may hold a lock. */

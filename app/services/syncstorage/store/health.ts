@@ -3,6 +3,8 @@
 import { statfsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { DatabaseSync } from 'node:sqlite';
+import { DAMAGE_FIX } from '../../../storage/sqlite-damage.ts';
+import { isCorruptionError } from '../../../storage/sqlite-errors.ts';
 import { LIMITS } from '../limits.ts';
 
 const MIB = 1_048_576;
@@ -13,9 +15,6 @@ const MIB = 1_048_576;
 const FREE_BYTES_MIN = 8 * MIB;
 /** The minimum interval between test writes. It limits the fsync calls that anonymous callers can trigger. */
 const PROBE_EVERY_MS = 5000;
-/** SQLITE_READONLY, SQLITE_IOERR and SQLITE_FULL. */
-const DISK_ERRORS = [8, 10, 13];
-const PRIMARY_CODE_MASK = 0xff;
 
 interface StorageHealth {
   /**
@@ -24,8 +23,8 @@ interface StorageHealth {
    */
   check(): boolean;
   /**
-   * Records an error from a request. After a disk error, `check` fails until a test write of the maximum upload size
-   * succeeds.
+   * Records an error from a request. After any error of SQLite, `check` fails until a test write of the maximum upload
+   * size succeeds. After a damaged page, which a test would rarely read, it fails until a restart.
    */
   noteFailure(error: unknown): void;
 }
@@ -43,11 +42,16 @@ export function createStorageHealth(database: DatabaseSync, options: HealthOptio
   const writeProbe = database.prepare('INSERT OR REPLACE INTO probe (id, filler) VALUES (1, randomblob(?))');
   let probedAt = Number.NEGATIVE_INFINITY;
   let hasFailed = false;
+  let damage: unknown;
   return {
     check: () => {
+      if (damage !== undefined) throw unhealthy('the records are damaged', `${file}. ${DAMAGE_FIX}`, damage);
       const free = file === null ? Number.POSITIVE_INFINITY : freeBytes(dirname(file));
       if (free < FREE_BYTES_MIN)
-        throw unhealthy('the disk is full', `${file}: ${free} bytes are free, ${FREE_BYTES_MIN} are required`);
+        throw unhealthy(
+          'the disk is full',
+          `${file}: ${free} bytes are free, ${FREE_BYTES_MIN} are required; free some space`,
+        );
       if (!hasFailed && now() - probedAt < PROBE_EVERY_MS) return false;
       try {
         // After a failure, test a full-size write, because free space does not reflect disk quotas or file size limits.
@@ -62,8 +66,8 @@ export function createStorageHealth(database: DatabaseSync, options: HealthOptio
       return true;
     },
     noteFailure: (error) => {
-      const { errcode = 0 } = error as { readonly errcode?: number };
-      hasFailed ||= DISK_ERRORS.includes(errcode & PRIMARY_CODE_MASK);
+      hasFailed ||= (error as { readonly errcode?: number }).errcode !== undefined;
+      if (isCorruptionError(error)) damage ??= error;
     },
   };
 }

@@ -1,6 +1,6 @@
 /** The SQLite dialect: kysely on node:sqlite, with one crash-safe database file in WAL mode. */
 
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, truncateSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { DatabaseSync, type SQLInputValue, type StatementSync } from 'node:sqlite';
 import {
@@ -15,6 +15,7 @@ import {
 } from 'kysely';
 import { LRUCache } from 'lru-cache';
 import { chownFromRoot, ownerOfFolder } from '../../../platform/file-owner.ts';
+import { isBusyError, isCorruptionError } from '../../sqlite-errors.ts';
 import type { Tables } from '../schema.ts';
 import type { SqlConnection } from './dialect.ts';
 
@@ -31,10 +32,6 @@ const WAL_SIZE_LIMIT_BYTES = 67_108_864;
 
 /** `SQLITE_CONSTRAINT_PRIMARYKEY` and `SQLITE_CONSTRAINT_UNIQUE`. */
 const UNIQUE_VIOLATIONS = new Set([1555, 2067]);
-
-const SQLITE_BUSY = 5;
-/** `SQLITE_CORRUPT` and `SQLITE_NOTADB`. Other errors, such as a missing permission, say nothing about the data. */
-const CORRUPTION_CODES = [11, 26];
 
 /** Another process holds the write lock of a file. */
 export class LockHeld extends Error {
@@ -212,6 +209,11 @@ export function lockForWriting(file: string): () => void {
     lock.exec('PRAGMA journal_mode = DELETE; BEGIN EXCLUSIVE');
   } catch (cause) {
     lock.close();
+    if (isCorruptionError(cause)) {
+      // A lock file has no content, and no process can hold a damaged one.
+      truncateSync(`${file}.writer`);
+      return lockForWriting(file);
+    }
     if (!isBusyError(cause)) throw new Error(`${file}.writer cannot be locked`, { cause });
     throw new LockHeld(`${file} is being written by another process`, { cause });
   }
@@ -241,18 +243,4 @@ function statementCache(sqlite: DatabaseSync): (sql: string) => StatementSync {
     statements.set(text, statement);
     return statement;
   };
-}
-
-/** Whether another connection holds a lock on the database. */
-export function isBusyError(error: unknown): boolean {
-  return resultCodeOf(error) === SQLITE_BUSY;
-}
-
-export function isCorruptionError(error: unknown): boolean {
-  return CORRUPTION_CODES.includes(resultCodeOf(error));
-}
-
-/** The primary result code is the low byte of the extended one. */
-function resultCodeOf(error: unknown): number {
-  return Number((error as { errcode?: unknown } | undefined)?.errcode) & 0xff;
 }
