@@ -24,7 +24,7 @@ import { resolveStorageNode, storageListenHost, storagePort, withFallbackStorage
 import type { BoxCassandraPorts, CassandraConnection } from './cassandra/cluster.ts';
 import { buildCaBundle, openCertificate } from './certificate.ts';
 import { type BoxConfig, storeKindOf } from './config.ts';
-import { checkData, checkSchemas, evidenceOfUse, writeKeyringCanary, writeRecordsMarker } from './data-checks.ts';
+import { checkData, checkSchemas, readFolderContents, writeKeyringCanary, writeRecordsMarker } from './data-checks.ts';
 import { DataFolderInvalid, ensureStorageNodeSecret, openDataFolder, writeOperatorsFile } from './data-folder.ts';
 import { bindFolderToAccounts, signUpPolicyOf } from './external-accounts.ts';
 import { httpGet } from './health-checks.ts';
@@ -85,10 +85,6 @@ export async function runBox({
     const needsRecords = config.BOX_STORAGE_NODE === undefined;
     const dataWarnings = await checkData(data, { store, keyring, needsRecords });
     await checkSchemas(data, { store, needsRecords });
-    // A folder that has only its secrets may belong to a MySQL database that is in use.
-    const isUsed = evidenceOfUse(data) !== undefined || (config.BOX_MYSQL_FILE !== undefined && !data.isKeyringNew);
-    const folderState = { folder: config.BOX_DATA_FOLDER, signingSecret: data.secrets.tokenSigning, isUsed };
-    await bindFolderToAccounts(folderState, config.BOX_ACCOUNTS);
     const listenHost = listenHostOf(config);
     const certificate =
       config.BOX_HTTPS === true
@@ -104,6 +100,8 @@ export async function runBox({
       metrics: listenHost,
       syncstorage: storageListenHost(config),
     });
+    // On MySQL, this needs a connection. See mysql/start.ts.
+    if (store !== 'mysql') await bindFolderToAccounts(config, data, () => readFolderContents(data));
     const isStoragePortTaken = isPortTaken(portRequests.syncstorage, ports.syncstorage);
     const effectiveConfig = withFallbackStorageNode(config, portRequests.syncstorage, ports.syncstorage);
     const { addresses } = storageHistory;

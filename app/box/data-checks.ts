@@ -18,6 +18,7 @@ import { accountsGaps, assertNoGaps, recordsGaps } from '../storage/sqlite-compl
 import { findLostLog } from '../storage/sqlite-damage.ts';
 import { isCorruptionError } from '../storage/sqlite-errors.ts';
 import { type DataFolder, DataFolderInvalid, DataFolderRefused, MYSQL_STORE_FILE } from './data-folder.ts';
+import type { FolderContents } from './external-accounts.ts';
 import { RESTORE_HINT } from './folder-secrets.ts';
 
 /** Sample size for the keyring check. If no sampled account decrypts, all accounts are tried. */
@@ -96,6 +97,14 @@ export function evidenceOfUse(data: DataFolder): string | undefined {
   const { sqliteFile, ringFolder, operatorsFile, recordsFile } = data;
   const evidence = [mysqlStoreFile(data), sqliteFile, join(ringFolder, 'data'), operatorsFile].find(hasContent);
   return evidence ?? (hasRows(recordsFile, 'users') ? recordsFile : undefined);
+}
+
+/** Reads what the folder's own databases hold. Cassandra's data cannot be read before it runs, so it counts as used. */
+export function readFolderContents(data: DataFolder): FolderContents {
+  const { sqliteFile, recordsFile, ringFolder } = data;
+  if (evidenceOfUse(data) === undefined) return 'new';
+  const hasUsers = ['accounts', 'users'].some((table) => hasRows(sqliteFile, table)) || hasRows(recordsFile, 'users');
+  return hasUsers || existsSync(ringFolder) ? 'used' : 'empty';
 }
 
 function mysqlStoreFile({ sqliteFile }: DataFolder): string {

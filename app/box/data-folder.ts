@@ -45,8 +45,6 @@ export class DataFolderInvalid extends DataFolderRefused {}
 export interface OpenedDataFolder extends DataFolder {
   /** Startup messages to log for the operator. */
   readonly notices: readonly string[];
-  /** Whether this call created the keyring, so that no database can belong to it yet. */
-  readonly isKeyringNew: boolean;
 }
 
 /**
@@ -77,7 +75,6 @@ export async function openDataFolder(folder: string): Promise<OpenedDataFolder> 
       ringFolder: join(folder, 'ring'),
       secrets,
       notices,
-      isKeyringNew,
       release,
     };
   } catch (error) {

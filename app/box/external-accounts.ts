@@ -10,7 +10,7 @@ import { isLoopback, withoutBrackets } from '../platform/addresses.ts';
 import { httpUrl } from '../platform/config.ts';
 import { writeSecretFile } from '../platform/secret-file.ts';
 import { readJsonSecret } from '../platform/secrets.ts';
-import { DataFolderInvalid } from './data-folder.ts';
+import { type DataFolder, DataFolderInvalid } from './data-folder.ts';
 import { MOZILLA_ACCOUNTS } from './external-accounts-files.ts';
 
 export interface AccountsService {
@@ -53,36 +53,40 @@ export function accountsServiceOf(accounts: string): AccountsService {
   return accounts === MOZILLA_ACCOUNTS ? MOZILLA : { issuer: accounts, oauthUrl: accounts, apiUrl: accounts };
 }
 
-/** With external accounts, sign-up is closed unless the operator opens it. */
-export function signUpPolicyOf({
-  BOX_SIGN_UP: signUp,
-}: {
+/** The box's settings that this file needs. Their schema imports this file. */
+interface AccountsConfig {
+  readonly BOX_ACCOUNTS?: string | undefined;
   readonly BOX_SIGN_UP?: SignUpPolicy | undefined;
-}): SignUpPolicy {
+}
+
+/** With external accounts, sign-up is closed unless the operator opens it. */
+export function signUpPolicyOf({ BOX_SIGN_UP: signUp }: AccountsConfig): SignUpPolicy {
   return signUp ?? 'closed';
 }
 
-interface FolderState {
-  readonly folder: string;
-  /** The `file:` reference to the signing secret, which holds the record. */
-  readonly signingSecret: string;
-  readonly isUsed: boolean;
-}
+/**
+ * What the databases show: `new` if no start has created them, `empty` if they are readable and have no user or record,
+ * and otherwise `used`.
+ */
+export type FolderContents = 'new' | 'empty' | 'used';
 
 /**
- * Records the accounts host in a new data folder, and checks it in a used one. With other accounts, the box would take
- * the stored users for deleted ones, and purge their data.
- * @param accounts the value of `--accounts`; undefined for local accounts
+ * Records the accounts host in a data folder that has no users, and checks it in any other. With other accounts, the box
+ * would take the stored users for deleted ones, and purge their data.
+ * @param readContents is called only if the host differs
  * @throws DataFolderInvalid
  */
 export async function bindFolderToAccounts(
-  { folder, signingSecret, isUsed }: FolderState,
-  accounts: string | undefined,
+  { BOX_DATA_FOLDER: folder, BOX_ACCOUNTS: accounts }: AccountsConfig & { readonly BOX_DATA_FOLDER: string },
+  { secrets }: DataFolder,
+  readContents: () => FolderContents | Promise<FolderContents>,
 ): Promise<void> {
-  const secret = await readJsonSecret(signingSecret, signingSecretSchema);
+  const secret = await readJsonSecret(secrets.tokenSigning, signingSecretSchema);
   const accountsHost = accounts && new URL(accountsServiceOf(accounts).apiUrl).host;
   if (secret.accountsHost === accountsHost) return;
-  if (isUsed || secret.accountsHost !== undefined) {
+  const contents = await readContents();
+  // A recorded host without databases means that they are lost or elsewhere.
+  if (contents === 'used' || (contents === 'new' && secret.accountsHost !== undefined)) {
     const ifLost = secret.accountsHost
       ? ''
       : '. If you recreated token-signing.json, see docs/self-hosting/data-folder.md first';
@@ -90,7 +94,7 @@ export async function bindFolderToAccounts(
       `${folder} was created ${describeAccounts(secret.accountsHost)}, and cannot be used ${describeAccounts(accountsHost)}: its users would lose their Sync data. Start it as before, or pass --data with an empty folder (in a container, use a new volume). Firefox then uploads its data again${ifLost}`,
     );
   }
-  const file = signingSecret.slice('file:'.length);
+  const file = secrets.tokenSigning.slice('file:'.length);
   await writeSecretFile(file, JSON.stringify({ ...secret, accountsHost }), { replace: true });
 }
 

@@ -15,9 +15,16 @@ import { MysqlUnsupported } from '../../storage/mysql/server-check.ts';
 import { MigrationRefused } from '../../storage/sql/migrate.ts';
 import type { Database } from '../../storage/sql/schema.ts';
 import type { BoxConfig } from '../config.ts';
-import { evidenceOfUse, hasSyncData, undecryptableWarnings, wrongKeyringError } from '../data-checks.ts';
+import {
+  evidenceOfUse,
+  hasSyncData,
+  readFolderContents,
+  undecryptableWarnings,
+  wrongKeyringError,
+} from '../data-checks.ts';
 import { type DataFolder, DataFolderInvalid, DataFolderRefused, makePrivate } from '../data-folder.ts';
 import { DatabaseUnavailable } from '../database-process.ts';
+import { bindFolderToAccounts, type FolderContents } from '../external-accounts.ts';
 import type { MysqlAccess } from '../roles.ts';
 import { writeRoleLogins } from './logins.ts';
 import { openBoxMysql } from './open.ts';
@@ -51,6 +58,7 @@ export async function startBoxMysql({ config, data, keyring, log }: StartOptions
     for (const warning of undecryptableWarnings(data.secrets.sealingKeyring, counts)) log.warn(warning);
     for (const step of await migrateMysql(database)) log.info({ step }, 'migrated the MySQL schema');
     if (hasSyncData(data)) await assertHasSyncUsers(database);
+    await bindFolderToAccounts(config, data, () => (owner === 'none' ? 'new' : readContents(database, data)));
     await makePrivate(folder);
     await writeRoleLogins(folder, mysql);
     await adoptDatabase(dataFolder, mysql, keyring);
@@ -67,6 +75,13 @@ export async function startBoxMysql({ config, data, keyring, log }: StartOptions
     await close();
     return throwStartError(error);
   }
+}
+
+/** Reads what the folder's own database holds, together with the folder. */
+async function readContents(database: Database, data: DataFolder): Promise<FolderContents> {
+  for (const table of ['accounts', 'users'] as const)
+    if (await database.selectFrom(table).select('uid').limit(1).executeTakeFirst()) return 'used';
+  return readFolderContents(data) === 'used' ? 'used' : 'empty';
 }
 
 function assertUnused(data: DataFolder, problem: string): void {

@@ -35,7 +35,6 @@ const verifiedToken = z.object({
   scope: z.array(z.string()),
   generation: z.unknown().optional(),
 });
-const apiError = z.object({ errno: z.int() });
 
 /**
  * Limits the rate of calls, because a flood could make the OAuth server's firewall block this host. A request with the
@@ -113,9 +112,8 @@ async function callVerifyEndpoint({ url, agent }: RemoteOptions, token: string):
       throw new TokenRefused('ISSUER_UNAVAILABLE', { cause });
     });
   const body = parseJson(text);
-  // A proxy's error page is not JSON. picl-idp issues only JWTs, and responds to this route with its own 404 error.
+  // A proxy's error page is not JSON.
   if (REJECTION_STATUSES.includes(statusCode) && body !== undefined) return undefined;
-  if (statusCode === 404 && apiError.safeParse(body).success) return undefined;
   const verified = statusCode === 200 ? verifiedToken.safeParse(body).data : undefined;
   if (verified === undefined)
     throw new TokenRefused('ISSUER_UNAVAILABLE', {

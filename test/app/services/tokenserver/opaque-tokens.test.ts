@@ -61,11 +61,6 @@ test.each([
   expect(await verify(token)).toBe(`${UID}@a`);
 });
 
-test('a service without the route, such as picl-idp, has issued no such token', async () => {
-  accounts.state.failure = { status: 404, body: '{"errno":999}' };
-  expect(await verify(madeUp())).toBe('INVALID_CREDENTIALS');
-});
-
 test("made-up tokens cause 30 calls, and do not use up an admitted user's", async () => {
   for (let sent = 0; sent < 100; sent += 1)
     expect(await verify(madeUp())).toBe(sent < 30 ? 'INVALID_CREDENTIALS' : 'ISSUER_UNAVAILABLE');
