@@ -33,6 +33,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   // Identifies users by their token only, so it needs no access to accounts.
   'services/syncstorage': [
     ...['platform', 'domain/assignments', 'storage/completeness.ts', 'storage/lazy-store.ts'],
+    ...['storage/sqlite-damage.ts', 'storage/sqlite-errors.ts'],
     ...[
       'connect',
       'completeness',

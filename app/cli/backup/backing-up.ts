@@ -3,10 +3,13 @@
  * restored, and writes the archive.
  */
 
-import { existsSync, type Stats, statSync } from 'node:fs';
+import { accessSync, constants, existsSync, type Stats, statSync } from 'node:fs';
 import { mkdir, readFile, rename, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
+import { expectsAllowList } from '../../box/access-files.ts';
+import { ALLOWED_USERS_FILE } from '../../box/external-accounts-files.ts';
+import { isPresent } from '../../box/folder-secrets.ts';
 import {
   ACCOUNTS_FILE,
   DATABASES,
@@ -16,24 +19,22 @@ import {
   refuseBrokenLink,
 } from '../../box/restore/layout.ts';
 import { flushToDisk, isRestoreInterrupted } from '../../box/restore/replacing.ts';
+import { signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
+import { describeFileError } from '../../platform/file-errors.ts';
+import { readJsonSecret } from '../../platform/secrets.ts';
 import { lockForWriting, readClosedNotice } from '../../storage/sql/dialect/sqlite.ts';
+import { findLostLog } from '../../storage/sqlite-damage.ts';
 import { type Output, progressLine } from '../options.ts';
 import { packFiles } from './archive.ts';
-import { type BackupSummary, checkRestorable, operatorNotes, undecryptableAccountsError } from './checking.ts';
+import { type BackupSummary, checkCopy, operatorNotes } from './checking.ts';
 import { type CopiedFiles, copyData } from './copying.ts';
 import { checkFreeSpace, explainFullDisk, formatByteSize } from './disk.ts';
 import { newBackupId, recordBackup, withWorkFolder } from './files.ts';
-import {
-  BACKUPS_FILE,
-  BackupRefused,
-  MANIFEST_FILE,
-  PLAIN_FOLDERS,
-  quoteUntrusted,
-  writeManifest,
-} from './manifest.ts';
+import { BACKUPS_FILE, BackupRefused, MANIFEST_FILE, quoteUntrusted, writeManifest } from './manifest.ts';
 import { usesMysql } from './mysql.ts';
 import { createProgressReporter } from './progress.ts';
 import { isS3Url, uploadToS3 } from './s3.ts';
+import { SIGNING_SECRET } from './secrets.ts';
 import { PIPE, refuseTerminalOutput, writeToStandardOutput } from './streams.ts';
 
 interface BackupOptions {
@@ -58,7 +59,7 @@ export async function backUp(file: string, { data, json, storageClass }: BackupO
     (sum, { size }) => sum + size,
     0,
   );
-  const { madeAt, leftOut, summary, bytes } = await withWorkFolder(target, async (workFolder) => {
+  const { madeAt, leftOut, summary, problems, bytes } = await withWorkFolder(target, async (workFolder) => {
     await checkFreeSpace(dirname(target), totalBytes);
     const copyFolder = join(workFolder, 'copy');
     const copied = await takeSnapshot(folder, { copy: copyFolder, progress });
@@ -79,9 +80,10 @@ export async function backUp(file: string, { data, json, storageClass }: BackupO
     .finally(() => progress.end());
   const destination = isFile ? target : file;
   const name = isPipe ? 'standard output' : destination;
-  const decryptionError = undecryptableAccountsError(summary);
-  if (decryptionError !== undefined)
-    throw new Error(`the backup was written to ${name}, but is incomplete`, { cause: decryptionError });
+  if (problems.length > 0)
+    throw new Error(
+      `the backup was written to ${name}, but ${folder} needs a repair, so keep your older backups: ${problems.join('; ')}`,
+    );
   const time = new Date(madeAt).toISOString();
   const print = (line: string) => (isPipe ? output.error(line) : output.log(line));
   const warnings = operatorNotes(summary);
@@ -109,10 +111,12 @@ export async function backUp(file: string, { data, json, storageClass }: BackupO
     );
 }
 
-interface Snapshot extends CopiedFiles {
+interface Snapshot extends Pick<CopiedFiles, 'names' | 'leftOut'> {
   /** The time of the snapshot, in ms since the epoch. */
   readonly madeAt: number;
   readonly summary: BackupSummary;
+  /** Why a box would not start on the folder, or would not serve all users. */
+  readonly problems: readonly string[];
 }
 
 async function takeSnapshot(
@@ -127,7 +131,8 @@ async function takeSnapshot(
   const inodesBefore = readInodes();
   const copied = await copyData(folder, copyFolder, createProgressReporter(progress, { what: 'copied', all: 1 }));
   progress.print('checking');
-  const summary = await checkRestorable(copyFolder);
+  const { summary, problems } = await checkCopy(copyFolder, [...copied.unreadable.keys()]);
+  const hasLocalAccounts = await readHasLocalAccounts(folder, summary);
   if (isRestoreInterrupted(folder) || readInodes().join() !== inodesBefore.join())
     throw new Error(`the databases in ${folder} were replaced during the backup: run it again`);
   // A restore assumes that a data folder that lists a backup's id is at least as new as that backup. Recording the id
@@ -135,8 +140,30 @@ async function takeSnapshot(
   await recordBackup(folder, id);
   await writeFile(join(copyFolder, BACKUPS_FILE), await readFile(join(folder, BACKUPS_FILE)));
   const names = [BACKUPS_FILE, ...copied.names];
-  await writeManifest(copyFolder, { id, madeAt, names });
-  return { madeAt, summary, leftOut: copied.leftOut, names: [MANIFEST_FILE, ...names] };
+  await writeManifest(copyFolder, { id, madeAt, names, hasLocalAccounts });
+  const allProblems = [...copied.unreadable.values(), ...problems, ...findFolderProblems(folder, hasLocalAccounts)];
+  return { madeAt, summary, problems: allProblems, leftOut: copied.leftOut, names: [MANIFEST_FILE, ...names] };
+}
+
+function readHasLocalAccounts(folder: string, { accounts }: BackupSummary): Promise<boolean> {
+  return readJsonSecret(`file:${join(folder, SIGNING_SECRET)}`, signingSecretSchema).then(
+    ({ accountsHost }) => accountsHost === undefined,
+    // Without that record, an allow list is the best evidence of external accounts.
+    () => accounts > 0 || !expectsAllowList(folder),
+  );
+}
+
+/** Finds what would stop a start, but does not show in the copy. */
+function findFolderProblems(folder: string, hasLocalAccounts: boolean): readonly string[] {
+  const hasLostList = !hasLocalAccounts && expectsAllowList(folder) && !isPresent(join(folder, ALLOWED_USERS_FILE));
+  const problems = hasLostList ? [`${ALLOWED_USERS_FILE} is missing`] : [];
+  for (const lockFile of ['box', ACCOUNTS_FILE].map((name) => join(folder, `${name}.writer`)))
+    try {
+      if (existsSync(lockFile)) accessSync(lockFile, constants.R_OK | constants.W_OK);
+    } catch (error) {
+      problems.push(`${lockFile} cannot be used: ${describeFileError(error, lockFile)}`);
+    }
+  return problems;
 }
 
 /** Writes the archive, and renames it to the target once it is complete and durable. @returns its size in bytes */
@@ -162,7 +189,11 @@ function checkTarget(target: string): void {
 function checkSourceFolder(folder: string): void {
   if (isRestoreInterrupted(folder))
     throw new Error(`a restore into ${folder} was interrupted: start the box to complete it`);
-  for (const name of [...DATABASES, ...PLAIN_FOLDERS]) refuseBrokenLink(join(folder, name));
+  for (const name of DATABASES) {
+    refuseBrokenLink(join(folder, name));
+    const lostLog = findLostLog(join(folder, name));
+    if (lostLog !== undefined) throw new Error(lostLog);
+  }
   // The box writes the `.expected` marker once it has a storage service.
   const hadRecords = ['-wal', '.expected'].some((suffix) => existsSync(join(folder, RECORDS_FILE + suffix)));
   if (hadRecords && !existsSync(join(folder, RECORDS_FILE)))

@@ -8,33 +8,24 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
+import { ALLOWED_USERS_FILE } from '../../box/external-accounts-files.ts';
+import { findSecretProblems } from '../../box/folder-secrets.ts';
 import { ACCOUNTS_FILE, RECORDS_FILE } from '../../box/restore/layout.ts';
 import type { SealingKeyring } from '../../domain/accounts/sealing.ts';
-import { signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
-import { readPairSecrets, SecretUnavailable } from '../../platform/secrets.ts';
 import { MIGRATIONS, openRecords } from '../../services/syncstorage/store/database.ts';
+import { readAllowedUids } from '../../services/tokenserver/allowed-users.ts';
 import { describeGaps } from '../../storage/completeness.ts';
 import { accountsGaps, recordsGaps } from '../../storage/sqlite-completeness.ts';
 import { ACCOUNT_TABLES, decryptAccounts, hasKnownSchema, usersWithData } from './accounts.ts';
 import { findCorruption, hasTablesAndNoViews, immutableUri } from './databases.ts';
 import { readFolderKeyring } from './keyrings.ts';
 import { BackupRefused, USER_LIST_FILE } from './manifest.ts';
-import { KEYRING, readSecretFile, SIGNING_SECRET } from './secrets.ts';
+import { KEYRING } from './secrets.ts';
 import { readUserList } from './user-list.ts';
 
 const RECORD_TABLES = ['users', 'collections', 'records'];
-/**
- * The secrets that authenticate calls between services. A missing secret is regenerated at startup, but a corrupt
- * secret prevents startup.
- */
-const PAIR_SECRETS = [
-  'webhead-dbwriter',
-  'webhead-keysigner',
-  'tokenserver-dbwriter',
-  'operator-dbwriter',
-  'dbwriter-syncstorage',
-].map((pair) => `secrets/${pair}.json`);
 const CERTIFICATE = 'https/certificate.pem';
+const NO_KEYS: SealingKeyring = { currentKeyId: '', keys: new Map() };
 
 export interface BackupSummary {
   readonly accounts: number;
@@ -65,25 +56,41 @@ export async function checkDatabases(copyFolder: string): Promise<void> {
   if (schemaVersionOf(records) > schemaVersionOf(latestSchemaDatabase)) throw newerSchemaError(RECORDS_FILE);
 }
 
+interface CheckedCopy {
+  readonly summary: BackupSummary;
+  /** Why a box would not start on the copy, or would not serve all users. */
+  readonly problems: readonly string[];
+}
+
 /**
- * Checks the databases and the secrets. The keys that sign certificates and access tokens are not checked, because a
- * restore creates new keys.
- * @throws BackupRefused
+ * Checks the databases and the secrets.
+ * @param ignored secrets that need not be usable
+ * @throws BackupRefused if a database is not intact
  */
-export async function checkRestorable(copyFolder: string): Promise<BackupSummary> {
+export async function checkCopy(copyFolder: string, ignored: readonly string[] = []): Promise<CheckedCopy> {
   await checkDatabases(copyFolder);
   const keyring = await readFolderKeyring(copyFolder);
-  if (keyring === undefined) throw unusableFileError(copyFolder, KEYRING);
-  const counts = await countAccounts(copyFolder, keyring);
-  if ((await readSecretFile(join(copyFolder, SIGNING_SECRET), signingSecretSchema)) === undefined)
-    throw unusableFileError(copyFolder, SIGNING_SECRET);
-  for (const name of PAIR_SECRETS.filter((secretFile) => existsSync(join(copyFolder, secretFile))))
-    await readPairSecrets(`file:${join(copyFolder, name)}`).catch((error: unknown) => {
-      throw error instanceof SecretUnavailable ? unusableFileError(copyFolder, name) : error;
-    });
-  if (existsSync(join(copyFolder, CERTIFICATE)) && !isCertificate(await readFile(join(copyFolder, CERTIFICATE))))
-    throw unusableFileError(copyFolder, CERTIFICATE);
-  return { ...counts, hasRecords: existsSync(join(copyFolder, RECORDS_FILE)) };
+  const counts = await countAccounts(copyFolder, keyring ?? NO_KEYS);
+  const unusableFiles = (await findUnusableFiles(copyFolder)).filter((name) => !ignored.includes(name));
+  const problems = unusableFiles.map(
+    (name) => `${name} is ${existsSync(join(copyFolder, name)) ? 'damaged' : 'missing'}`,
+  );
+  const { accounts, unopenedAccounts } = counts;
+  if (keyring !== undefined && unopenedAccounts > 0)
+    problems.push(
+      `${KEYRING} does not open ${unopenedAccounts} of ${accounts} accounts, whose users cannot sign in: add their key to it`,
+    );
+  return { summary: { ...counts, hasRecords: existsSync(join(copyFolder, RECORDS_FILE)) }, problems };
+}
+
+async function findUnusableFiles(copyFolder: string): Promise<readonly string[]> {
+  const secretProblems = await findSecretProblems(join(copyFolder, 'secrets'), copyFolder);
+  const names = secretProblems.filter(({ stopsStart }) => stopsStart).map(({ file }) => `secrets/${file}`);
+  const [allowList, certificate] = [join(copyFolder, ALLOWED_USERS_FILE), join(copyFolder, CERTIFICATE)];
+  if (existsSync(allowList) && (await readAllowedUids(allowList).catch(() => undefined)) === undefined)
+    names.push(ALLOWED_USERS_FILE);
+  if (existsSync(certificate) && !isCertificate(await readFile(certificate))) names.push(CERTIFICATE);
+  return names;
 }
 
 async function countAccounts(copyFolder: string, keyring: SealingKeyring): Promise<Omit<BackupSummary, 'hasRecords'>> {
@@ -92,17 +99,8 @@ async function countAccounts(copyFolder: string, keyring: SealingKeyring): Promi
     return { ...counts, syncUsers: owners.length, needsMysqlBackup: true };
   }
   const accountsFile = immutableUri(join(copyFolder, ACCOUNTS_FILE));
-  const { count, unopened, damaged } = decryptAccounts(accountsFile, keyring);
-  if (count > 0 && unopened.size === count) throw new BackupRefused(`${KEYRING} opens none of the ${count} accounts`);
+  const { count, damaged } = decryptAccounts(accountsFile, keyring);
   return { accounts: count, unopenedAccounts: damaged, syncUsers: usersWithData(accountsFile).length };
-}
-
-/** Returns an error if the keyring cannot decrypt some accounts, and undefined otherwise. */
-export function undecryptableAccountsError({ accounts, unopenedAccounts }: BackupSummary): BackupRefused | undefined {
-  if (unopenedAccounts === 0) return undefined;
-  return new BackupRefused(
-    `${KEYRING} does not open ${unopenedAccounts} of ${accounts} accounts, whose users cannot sign in: add their key to it`,
-  );
 }
 
 /** Returns notes for the operator about a backup that passed the checks. */
@@ -135,10 +133,6 @@ function schemaVersionOf(database: DatabaseSync): number {
 
 function newerSchemaError(name: string): BackupRefused {
   return new BackupRefused(`${name} has the schema of a newer release: use that release`);
-}
-
-function unusableFileError(copyFolder: string, name: string): BackupRefused {
-  return new BackupRefused(`${name} is ${existsSync(join(copyFolder, name)) ? 'damaged' : 'missing'}`);
 }
 
 function isCertificate(pem: Buffer): boolean {

@@ -6,9 +6,11 @@ import { join } from 'node:path';
 import { backup, DatabaseSync } from 'node:sqlite';
 import { SIGN_UP_FILE } from '../../box/access-files.ts';
 import { ACCOUNTS_KEYS_FILE } from '../../box/external-accounts-files.ts';
+import { isPresent } from '../../box/folder-secrets.ts';
 import { OPERATORS_FILE } from '../../box/operators-file.ts';
-import { ACCOUNTS_FILE, RECORDS_FILE, refuseBrokenLink } from '../../box/restore/layout.ts';
+import { ACCOUNTS_FILE, RECORDS_FILE } from '../../box/restore/layout.ts';
 import { OLD_NODE_SECRETS } from '../../box/restore/replacing.ts';
+import { describeFileError } from '../../platform/file-errors.ts';
 import { isCorruptionError } from '../../storage/sqlite-errors.ts';
 import { BACKUPS_FILE, BackupRefused, PLAIN_FOLDERS, sizeLimitFor, USER_LIST_FILE } from './manifest.ts';
 import { usesMysql, writeUserList } from './mysql.ts';
@@ -37,6 +39,8 @@ export interface CopiedFiles {
   readonly names: readonly string[];
   /** Skipped files: unknown entries, and files in `secrets` and `https` with an unsupported name, size or type. */
   readonly leftOut: readonly string[];
+  /** The reason and the fix, for each path in `secrets` and `https` that could not be read. */
+  readonly unreadable: ReadonlyMap<string, string>;
 }
 
 /**
@@ -73,15 +77,14 @@ export async function copyData(
   } finally {
     for (const { database } of snapshots) database.close();
   }
-  const leftOut = (await readdir(folder)).filter((name) => !KNOWN_NAMES.includes(name) && !KNOWN_PATTERN.test(name));
-  for (const name of PLAIN_FOLDERS.filter((subfolder) => existsSync(join(folder, subfolder)))) {
-    const copied = await copyFiles(name, { folder, target });
-    names.push(...copied.names);
-    leftOut.push(...copied.leftOut);
-  }
-  if (!isOnMysql) return { names, leftOut };
-  await writeUserList(folder, target);
-  return { names: [...names, USER_LIST_FILE], leftOut };
+  const unknown = (await readdir(folder)).filter((name) => !KNOWN_NAMES.includes(name) && !KNOWN_PATTERN.test(name));
+  const plain = await copyPlainFolders(folder, target);
+  if (isOnMysql) await writeUserList(folder, target);
+  return {
+    names: [...names, ...plain.names, ...(isOnMysql ? [USER_LIST_FILE] : [])],
+    leftOut: [...unknown, ...plain.leftOut],
+    unreadable: plain.unreadable,
+  };
 }
 
 /** Opens the database in a read transaction, which does not see later writes. */
@@ -99,29 +102,34 @@ function openSnapshot(folder: string, name: string): DatabaseSync {
   }
 }
 
-async function copyFiles(
-  name: string,
-  { folder, target }: { readonly folder: string; readonly target: string },
-): Promise<CopiedFiles> {
-  await mkdir(join(target, name), { mode: 0o700 });
+async function copyPlainFolders(folder: string, target: string): Promise<CopiedFiles> {
   const names: string[] = [];
   const leftOut: string[] = [];
-  for (const entry of (await readdir(join(folder, name))).sort()) {
+  const unreadable = new Map<string, string>();
+  const tryRead = <Value>(name: string, read: (path: string) => Promise<Value>) =>
+    read(join(folder, name)).catch((error: unknown) => {
+      unreadable.set(name, `${name} cannot be read: ${describeFileError(error, join(folder, name))}`);
+      return undefined;
+    });
+  for (const subfolder of PLAIN_FOLDERS.filter((name) => isPresent(join(folder, name)))) {
+    await mkdir(join(target, subfolder), { mode: 0o700 });
+    const entries = (await tryRead(subfolder, (path) => readdir(path))) ?? [];
     // Skip partially written secrets (`.new`) and the `..data` folder that holds Kubernetes' symlink targets.
-    if (entry.endsWith('.new') || entry.startsWith('..')) continue;
-    const path = `${name}/${entry}`;
-    if (await isAllowedInBackup(folder, path)) {
-      await writeFile(join(target, path), await readFile(join(folder, path)), { mode: 0o600 });
-      names.push(path);
-    } else leftOut.push(path);
+    for (const entry of entries.sort().filter((name) => !name.endsWith('.new') && !name.startsWith('..'))) {
+      const name = `${subfolder}/${entry}`;
+      const content = await tryRead(name, (path) => readIfAllowed(path, sizeLimitFor(name)));
+      if (content !== undefined) {
+        await writeFile(join(target, name), content, { mode: 0o600 });
+        names.push(name);
+      } else if (!unreadable.has(name)) leftOut.push(name);
+    }
   }
-  return { names, leftOut };
+  return { names, leftOut, unreadable };
 }
 
-async function isAllowedInBackup(folder: string, path: string): Promise<boolean> {
-  const bytesMax = sizeLimitFor(path);
-  if (bytesMax === undefined) return false;
-  refuseBrokenLink(join(folder, path));
-  const stats = await stat(join(folder, path));
-  return stats.isFile() && stats.size <= bytesMax;
+/** @param bytesMax undefined if a backup may not have a file of this name */
+async function readIfAllowed(path: string, bytesMax: number | undefined): Promise<Buffer | undefined> {
+  if (bytesMax === undefined) return undefined;
+  const stats = await stat(path);
+  return stats.isFile() && stats.size <= bytesMax ? readFile(path) : undefined;
 }

@@ -6,7 +6,6 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import * as z from 'zod';
-import { readAccountsHost } from '../../box/external-accounts-files.ts';
 import { ACCOUNTS_FILE, DATABASES } from '../../box/restore/layout.ts';
 
 /** The folders whose files are copied unchanged. */
@@ -68,17 +67,23 @@ export function quoteUntrusted(text: string): string {
   return `"${text.slice(0, QUOTED_CHARACTERS_MAX).replace(/[^ -~]/g, escaped)}"`;
 }
 
+interface ManifestOptions extends Pick<BackupManifest, 'id' | 'madeAt'> {
+  readonly names: readonly string[];
+  /** @default true */
+  readonly hasLocalAccounts?: boolean;
+}
+
 /** Hashes the named files and writes the manifest to the same folder. */
 export async function writeManifest(
   folder: string,
-  { id, madeAt, names }: Pick<BackupManifest, 'id' | 'madeAt'> & { readonly names: readonly string[] },
+  { id, madeAt, names, hasLocalAccounts = true }: ManifestOptions,
 ): Promise<void> {
   if (names.length >= FILES_MAX)
     throw new BackupRefused(`it has ${names.length} files, and a backup holds fewer than ${FILES_MAX}`);
   const files: Record<string, string> = {};
   for (const name of names) files[name] = await hashFile(join(folder, name));
   // Validate with the same schema that a restore uses.
-  const format = (await readAccountsHost(folder)) === undefined ? LOCAL_ACCOUNTS_FORMAT : FORMAT_VERSION;
+  const format = hasLocalAccounts ? LOCAL_ACCOUNTS_FORMAT : FORMAT_VERSION;
   const manifest = manifestSchema.parse({ format, id, madeAt, files } satisfies BackupManifest);
   await writeFile(join(folder, MANIFEST_FILE), `${JSON.stringify(manifest, null, 2)}\n`, { mode: 0o600 });
 }

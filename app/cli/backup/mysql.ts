@@ -27,7 +27,9 @@ export function usesMysql(folder: string): boolean {
 /** Adds the user list to a copy of the folder. Call it after copying the records, so that each has a known owner. */
 export function writeUserList(folder: string, copyFolder: string): Promise<void> {
   return withMysql(folder, undefined, async (mysql) => {
-    const { opened, failed } = await chooseKeyring(mysql, [copyFolder]);
+    // The caller reports a lost keyring, without which the accounts cannot be counted.
+    const hasKeyring = (await readFolderKeyring(copyFolder)) !== undefined;
+    const { opened, failed } = hasKeyring ? await chooseKeyring(mysql, [copyFolder]) : { opened: 0, failed: 0 };
     const owners = await readOwners(mysql.connection.database);
     const list: UserList = { accounts: opened + failed, unopenedAccounts: failed, owners };
     await writeFile(join(copyFolder, USER_LIST_FILE), JSON.stringify(list), { mode: 0o600 });

@@ -23,6 +23,7 @@ import { MIGRATIONS, openRecords, RecordsRefused } from '../../services/syncstor
 import { toSyncTime } from '../../services/syncstorage/times.ts';
 import { LockHeld, lockForWriting, readClosedNotice } from '../../storage/sql/dialect/sqlite.ts';
 import { recordsGaps } from '../../storage/sqlite-completeness.ts';
+import { findLostLog } from '../../storage/sqlite-damage.ts';
 import { type Output, progressLine } from '../options.ts';
 import {
   isSameStore,
@@ -32,6 +33,7 @@ import {
   skipUidsUpTo,
   usersWithData,
 } from './accounts.ts';
+import { stageAllowList } from './allow-list.ts';
 import { unpackInto } from './archive.ts';
 import { checkDatabases } from './checking.ts';
 import { checkpointDatabase, immutableUri, isIntact } from './databases.ts';
@@ -57,6 +59,8 @@ import { type ArchiveSource, openSource } from './streams.ts';
 const LOCKS = ['box', ACCOUNTS_FILE];
 const SECURITY_ROLLBACK =
   'Two-step authentication, recovery keys and account locks went back too: later ones are gone, and backup codes and recovery keys that were used since then work again. Tell your users.';
+const RETIREMENT_ROLLBACK =
+  'Users who were retired since the backup are no longer retired: run `picl-idp users retire` again.';
 
 interface RestoreOptions {
   readonly data: string;
@@ -111,8 +115,10 @@ async function restoreInto(
       const manifest = await unpackInto(staging, { source: source.stream, owner: findServiceOwner(folder), onBytes });
       progress.print('checking');
       await checkDatabases(staging);
+      // The checkpoint destroys the evidence.
+      const hasLostCommits = findLostLog(join(folder, ACCOUNTS_FILE)) !== undefined;
       for (const name of DATABASES) checkpointDatabase(join(folder, name));
-      const prepared = await prepare(staging, { folder, contents: manifest, mysql });
+      const prepared = await prepare(staging, { folder, contents: manifest, mysql, hasLostCommits });
       if (keepAccounts === true && prepared.accounts === 'restored') throw new Error(ACCOUNTS_NOT_KEPT);
       // This `await` also lets a signal that arrived during the synchronous steps be handled before the commit.
       await checkSpaceForMounted(folder, staging);
@@ -186,7 +192,9 @@ async function prepare(
     folder,
     contents: manifest,
     mysql,
-  }: Pick<RestoreOptions, 'mysql'> & { readonly folder: string; readonly contents: BackupManifest },
+    hasLostCommits,
+  }: Pick<RestoreOptions, 'mysql'> &
+    Pick<AccountsChoice, 'folder' | 'hasLostCommits'> & { readonly contents: BackupManifest },
 ): Promise<PreparedRestore> {
   const now = Date.now();
   const recordsFile = join(folder, RECORDS_FILE);
@@ -196,11 +204,21 @@ async function prepare(
   const isOnMysql = mysql !== undefined || usesMysql(folder) || USER_LIST_FILE in manifest.files;
   const accounts = isOnMysql
     ? { keepsAccounts: true, ...(await matchCurrentAccounts({ staging, folder, file: mysql, isFolderNewer })) }
-    : await prepareSqliteAccounts(staging, { folder, isFolderNewer, now, manifest });
+    : await prepareSqliteAccounts(staging, { folder, isFolderNewer, hasLostCommits, now, manifest });
   const { keepsAccounts, keepsKeyring, users } = accounts;
   // Accounts in MySQL are always kept, even if the folder's secrets and records are outdated or belong to another box.
   const isFolderCurrent = keepsAccounts && isFolderNewer;
-  const secrets = await stageSecrets({ staging, folder, isFolderNewer, keepsAccounts: isFolderCurrent, keepsKeyring });
+  const hasLocalAccounts = manifest.format === LOCAL_ACCOUNTS_FORMAT;
+  makeFolder(join(staging, 'secrets'), findServiceOwner(folder));
+  const listWarnings = hasLocalAccounts ? [] : await stageAllowList({ staging, folder, isFolderNewer });
+  const secrets = await stageSecrets({
+    staging,
+    folder,
+    isFolderNewer,
+    keepsAccounts: isFolderCurrent,
+    keepsKeyring,
+    hasLocalAccounts,
+  });
   // The backup of a box with external storage has no Sync records. If the folder's accounts are replaced, its records
   // database is still replaced too, because those records belong to the old accounts.
   const hasRecords = manifest.files[RECORDS_FILE] !== undefined || (!isFolderCurrent && existsSync(recordsFile));
@@ -216,13 +234,15 @@ async function prepare(
   for (const name of [MANIFEST_FILE, USER_LIST_FILE]) unstage(staging, name);
   if (keepsAccounts) unstage(staging, ACCOUNTS_FILE);
   if (isFolderCurrent) unstage(staging, BACKUPS_FILE);
-  const warnings = [...accounts.warnings, ...secrets.warnings];
+  const warnings = [...accounts.warnings, ...listWarnings, ...secrets.warnings];
   return { accounts: keepsAccounts ? 'kept' : 'restored', ...secrets, warnings, usersWithDeletedData };
 }
 
 interface AccountsChoice {
   readonly folder: string;
   readonly isFolderNewer: boolean;
+  /** Whether the folder's accounts have lost their write-ahead log, and so may be older than the backup's. */
+  readonly hasLostCommits: boolean;
   /** ms since the epoch */
   readonly now: number;
   readonly manifest: BackupManifest;
@@ -232,10 +252,14 @@ interface AccountsChoice {
  * Chooses between the folder's accounts and the backup's. If the backup's are used, revokes their credentials, and skips
  * the Sync uids that may have been assigned since.
  */
-async function prepareSqliteAccounts(staging: string, { folder, isFolderNewer, now, manifest }: AccountsChoice) {
+async function prepareSqliteAccounts(
+  staging: string,
+  { folder, isFolderNewer, hasLostCommits, now, manifest }: AccountsChoice,
+) {
   const accountsFile = join(folder, ACCOUNTS_FILE);
   const stagedAccounts = realPathOf(join(staging, ACCOUNTS_FILE));
-  const hasNewerAccounts = isFolderNewer && (await isSameStore(accountsFile, immutableUri(stagedAccounts)));
+  const hasNewerAccounts =
+    isFolderNewer && !hasLostCommits && (await isSameStore(accountsFile, immutableUri(stagedAccounts)));
   const keyringChoice = await chooseKeyring({ staging, folder, hasNewerAccounts });
   const keepsAccounts = keyringChoice.decryptsNewerAccounts;
   if (!keepsAccounts) {
@@ -244,8 +268,8 @@ async function prepareSqliteAccounts(staging: string, { folder, isFolderNewer, n
     const lastUid = Math.max(readLastUid(stagedAccounts), lastUidOfFolder);
     skipUidsUpTo(stagedAccounts, uidAfterRestore(lastUid, { backupAt: manifest.madeAt, now }));
   }
-  const security = manifest.format === LOCAL_ACCOUNTS_FORMAT ? [SECURITY_ROLLBACK] : [];
-  const rollback = keepsAccounts ? [] : [...rollbackWarnings(folder, { isFolderNewer, hasNewerAccounts }), ...security];
+  const security = manifest.format === LOCAL_ACCOUNTS_FORMAT ? SECURITY_ROLLBACK : RETIREMENT_ROLLBACK;
+  const rollback = keepsAccounts ? [] : [...rollbackWarnings(folder, { isFolderNewer, hasNewerAccounts }), security];
   return {
     keepsAccounts,
     keepsKeyring: keyringChoice.from === 'folder',
@@ -307,7 +331,7 @@ function formatReport({ folder, madeAt, replaced, hasLocalAccounts, ...prepared 
   const keptNote = hasLocalAccounts ? 'accounts, passwords and sessions' : 'users';
   const restoredNote = hasLocalAccounts
     ? 'All users must sign in again.'
-    : 'Check `picl-idp users list` after the start.';
+    : 'Start the box with the same --accounts option as before.';
   return [
     accounts === 'kept'
       ? `${folder} has the Sync data of ${madeAt}. Its newer ${keptNote} were kept.`

@@ -8,12 +8,14 @@ import { existsSync } from 'node:fs';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type * as z from 'zod';
+import { ALLOWED_USERS_FILE } from '../../box/external-accounts-files.ts';
 import { ignoreMissing, RECORDS_FILE } from '../../box/restore/layout.ts';
-import { findServiceOwner, isReadOnly, makeFolder } from '../../box/restore/ownership.ts';
+import { isReadOnly } from '../../box/restore/ownership.ts';
 import { OLD_NODE_SECRETS, unstage } from '../../box/restore/replacing.ts';
 import { createSigningSecret, signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
 import { decodeText } from '../../platform/user-json.ts';
 import { createKeySet } from '../../services/keysigner/key-set.ts';
+import { BackupRefused } from './manifest.ts';
 
 export const KEYRING = 'secrets/sealing-keyring.json';
 /** The file with the secrets that the token server shares with Sync storage nodes. */
@@ -22,7 +24,7 @@ export const SIGNING_SECRET = 'secrets/token-signing.json';
  * The keys that sign certificates and access tokens. They are regenerated rather than restored, which revokes
  * everything that they signed.
  */
-const SIGNING_KEYS = ['secrets/key-set.json', 'secrets/token-key-set.json'];
+export const SIGNING_KEYS = ['secrets/key-set.json', 'secrets/token-key-set.json'];
 
 interface SecretsOptions {
   /** The unpacked backup. */
@@ -33,6 +35,7 @@ interface SecretsOptions {
   /** Whether the folder keeps its accounts. */
   readonly keepsAccounts: boolean;
   readonly keepsKeyring: boolean;
+  readonly hasLocalAccounts: boolean;
 }
 
 export interface StagedSecrets {
@@ -43,10 +46,9 @@ export interface StagedSecrets {
   readonly warnings: readonly string[];
 }
 
-/** Stages exactly the secrets and certificates that must be written to the folder. */
+/** Stages exactly the secrets and certificates that must be written to the folder. Stage the allow list first. */
 export async function stageSecrets(options: SecretsOptions): Promise<StagedSecrets> {
-  const { staging, folder, keepsAccounts, keepsKeyring } = options;
-  makeFolder(join(staging, 'secrets'), findServiceOwner(folder));
+  const { staging, keepsAccounts, keepsKeyring } = options;
   for (const name of SIGNING_KEYS) await writeJson(join(staging, name), await createKeySet(Date.now()));
   if (keepsKeyring) unstage(staging, KEYRING);
   const signing = await stageSigningSecret(options);
@@ -64,13 +66,21 @@ async function stageSigningSecret({
   staging,
   folder,
   isFolderNewer,
+  keepsAccounts,
+  hasLocalAccounts,
 }: SecretsOptions): Promise<Omit<StagedSecrets, 'lostSecrets'>> {
   const folderSecret = await readSecretFile(join(folder, SIGNING_SECRET), signingSecretSchema);
   const backupSecret = await readSecretFile(join(staging, SIGNING_SECRET), signingSecretSchema);
   // Rotations never change the `metricsKey` field, so two versions of the same secret have the same value. If the
   // values differ, the folder's secret was regenerated after a loss or belongs to another deployment.
-  const isFolderSecretValid =
+  const isSameSecret =
     folderSecret !== undefined && folderSecret.metricsKey === (backupSecret ?? folderSecret).metricsKey;
+  // The secret names the accounts service, which must be that of the users in the database.
+  const hasBackupsHost =
+    backupSecret === undefined
+      ? hasLocalAccounts === (folderSecret?.accountsHost === undefined)
+      : backupSecret.accountsHost === folderSecret?.accountsHost;
+  const isFolderSecretValid = isSameSecret && (keepsAccounts || hasBackupsHost);
   // Prefer the folder's secret, so that a restore does not undo rotations made after the backup.
   if (isFolderSecretValid && (isFolderNewer || backupSecret === undefined || isReadOnly(folder, SIGNING_SECRET))) {
     unstage(staging, SIGNING_SECRET);
@@ -79,6 +89,10 @@ async function stageSigningSecret({
   }
   if (backupSecret !== undefined)
     return { oldNodeSecrets: await markOldNodeSecrets(staging, backupSecret), warnings: [] };
+  if (!hasLocalAccounts)
+    throw new BackupRefused(
+      `it has no usable ${SIGNING_SECRET}, which names its accounts service: create one in ${folder} as docs/self-hosting/data-folder.md says`,
+    );
   await writeJson(join(staging, SIGNING_SECRET), createSigningSecret());
   const warning = `The backup has no usable ${SIGNING_SECRET}: other storage servers need new secrets.`;
   return { oldNodeSecrets: [], warnings: [warning] };
@@ -89,7 +103,9 @@ async function stageSigningSecret({
  * @returns the files that stay only because they are read-only
  */
 async function stageOtherFiles({ staging, folder, keepsAccounts }: SecretsOptions): Promise<readonly string[]> {
-  const secrets = (await listFiles(staging, 'secrets')).filter((name) => name !== KEYRING && name !== SIGNING_SECRET);
+  const secrets = (await listFiles(staging, 'secrets')).filter(
+    (name) => ![KEYRING, SIGNING_SECRET, ALLOWED_USERS_FILE].includes(name),
+  );
   const httpsFiles = await listFiles(staging, 'https');
   // Keep the folder's HTTPS files only if all of them exist, because a certificate must match its key.
   const hasCertificate = httpsFiles.every((name) => existsSync(join(folder, name)));

@@ -4,11 +4,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Output, progressLine } from '../options.ts';
 import { unpackInto } from './archive.ts';
-import { checkRestorable, operatorNotes, undecryptableAccountsError } from './checking.ts';
+import { checkCopy, operatorNotes } from './checking.ts';
 import { explainFullDisk } from './disk.ts';
 import { withWorkFolder } from './files.ts';
 import { BackupRefused } from './manifest.ts';
 import { createProgressReporter } from './progress.ts';
+import { SIGNING_KEYS } from './secrets.ts';
 import { openSource, PIPE } from './streams.ts';
 
 export async function verify(file: string, { json }: { readonly json: boolean }, output: Output): Promise<void> {
@@ -20,9 +21,9 @@ export async function verify(file: string, { json }: { readonly json: boolean },
     const onBytes = createProgressReporter(progress, { what: 'unpacked', all: size });
     const manifest = await unpackInto(copyFolder, { source: stream, owner: undefined, onBytes });
     progress.print('checking');
-    const summary = await checkRestorable(copyFolder);
-    const decryptionError = undecryptableAccountsError(summary);
-    if (decryptionError !== undefined) throw decryptionError;
+    // A restore replaces the signing keys.
+    const { summary, problems } = await checkCopy(copyFolder, SIGNING_KEYS);
+    if (problems.length > 0) throw new BackupRefused(problems.join('; '));
     return { madeAt: new Date(manifest.madeAt).toISOString(), ...summary };
   })
     .catch((error: unknown) => {

@@ -60,10 +60,6 @@ test.each<[string, () => unknown, RegExp]>([
   ['a view in a database', () => execute('accounts.sqlite', 'CREATE VIEW v AS SELECT 1'), /not a database of picl/],
   ['incomplete accounts', () => execute('accounts.sqlite', 'DROP TABLE devices'), /lacks table devices/],
   ['incomplete records', () => execute('records.sqlite', 'DROP TABLE addresses'), /lacks table addresses/],
-  ['no keyring', () => rm(at(KEYRING)), /sealing-keyring\.json is missing/],
-  ["another box's keyring", () => writeFile(at(KEYRING), JSON.stringify(createKeyring())), /opens none of the 1 acc/],
-  ['no node secrets', () => rm(at(SIGNING)), /token-signing\.json is missing/],
-  ['a truncated secret', () => writeFile(at('secrets/webhead-dbwriter.json'), '{'), /dbwriter\.json is damaged/],
 ])('a folder with %s is not backed up, and its archive fails verification', async (_what, damage, reason) => {
   await damage();
   await expect(backUp()).rejects.toMatchObject(failure(reason));
@@ -72,14 +68,38 @@ test.each<[string, () => unknown, RegExp]>([
   await expect(command('backup', '--verify', file)).rejects.toMatchObject(failure(reason));
 });
 
-test.each(['records.sqlite', 'https', KEYRING])(
-  'a folder whose %s links to a missing volume is not backed up',
-  async (name) => {
-    await rm(at(name), { force: true });
-    await symlink(join(folder.path, 'volume', name), at(name));
-    await expect(backUp()).rejects.toMatchObject(failure(/is a link to .*volume.*, which does not exist/));
-  },
-);
+async function linkToMissingVolume(name: string): Promise<void> {
+  await rm(at(name), { force: true });
+  await symlink(join(folder.path, 'volume', name), at(name));
+}
+
+test.each<[string, () => unknown, RegExp]>([
+  ['no keyring', () => rm(at(KEYRING)), /sealing-keyring\.json is missing/],
+  ["another box's keyring", () => writeFile(at(KEYRING), JSON.stringify(createKeyring())), /does not open 1 of 1/],
+  ['a keyring on a missing volume', () => linkToMissingVolume(KEYRING), /sealing-keyring\.json.* is missing/],
+  ['no node secrets', () => rm(at(SIGNING)), /token-signing\.json is missing/],
+  ['damaged node secrets', () => writeFile(at(SIGNING), '{'), /token-signing\.json is damaged/],
+  ['a truncated secret', () => writeFile(at('secrets/webhead-dbwriter.json'), '{'), /dbwriter\.json is damaged/],
+  ['an empty allow list', () => writeFile(at('secrets/allowed-users.json'), ''), /allowed-users\.json is damaged/],
+])('a folder with %s is backed up with an error, and its archive fails verification', async (_what, damage, reason) => {
+  await damage();
+  await expect(backUp()).rejects.toMatchObject(failure(new RegExp(`was written to .*${reason.source}`)));
+  await expect(command('backup', '--verify', file)).rejects.toMatchObject(failure(reason));
+});
+
+test.each<[string, () => unknown, RegExp]>([
+  ['damaged signing keys', () => writeFile(at('secrets/key-set.json'), '{'), /was written .*key-set\.json is damaged/],
+  ['certificates on a missing volume', () => linkToMissingVolume('https'), /was written .*https cannot be read/],
+])('a folder with %s is backed up with an error, but its archive would start', async (_what, damage, reason) => {
+  await damage();
+  await expect(backUp()).rejects.toMatchObject(failure(reason));
+  expect(await command('backup', '--verify', file)).toMatchObject({ code: 0 });
+});
+
+test('a folder whose records link to a missing volume is not backed up', async () => {
+  await linkToMissingVolume('records.sqlite');
+  await expect(backUp()).rejects.toMatchObject(failure(/is a link to .*volume.*, which does not exist/));
+});
 
 test('a folder that has lost its records is not backed up', async () => {
   await writeFile(at('records.sqlite.expected'), '');

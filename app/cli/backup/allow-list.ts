@@ -1,0 +1,33 @@
+/** Chooses the allow list that a restore leaves in the data folder of a box with external accounts. */
+
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { ALLOWED_USERS_FILE } from '../../box/external-accounts-files.ts';
+import { isReadOnly } from '../../box/restore/ownership.ts';
+import { unstage } from '../../box/restore/replacing.ts';
+import { allowListSchema, EMPTY_ALLOW_LIST } from '../../services/tokenserver/allowed-users.ts';
+import { readSecretFile } from './secrets.ts';
+
+interface AllowListOptions {
+  /** The unpacked backup. */
+  readonly staging: string;
+  readonly folder: string;
+  /** Whether the folder's own files are at least as new as the backup's. */
+  readonly isFolderNewer: boolean;
+}
+
+/** Keeps the folder's list if it is newer, so that a disallowed user stays out. @returns warnings */
+export async function stageAllowList({ staging, folder, isFolderNewer }: AllowListOptions): Promise<readonly string[]> {
+  const hasList = async (root: string) =>
+    (await readSecretFile(join(root, ALLOWED_USERS_FILE), allowListSchema)) !== undefined;
+  if ((await hasList(folder)) && (isFolderNewer || isReadOnly(folder, ALLOWED_USERS_FILE))) {
+    unstage(staging, ALLOWED_USERS_FILE);
+    return [];
+  }
+  if (await hasList(staging))
+    return [
+      'The allow list went back to the time of the backup: users who were disallowed since can sync again, and those who were allowed since cannot. Check `picl-idp users list`.',
+    ];
+  await writeFile(join(staging, ALLOWED_USERS_FILE), JSON.stringify(EMPTY_ALLOW_LIST), { mode: 0o600 });
+  return ['The backup has no usable allow list, so the list went back to empty: run `picl-idp users allow UID`.'];
+}

@@ -1,0 +1,69 @@
+/** Tests what a backup and a restore do with the allow list and the accounts host of a box with external accounts. */
+
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeEach, expect, test } from '@jest/globals';
+import { openAccessFiles } from '../../../../app/box/access-files.ts';
+import { command } from '../../../support/cli/backups.ts';
+import { makeStoppedBox } from '../../../support/cli/stopped-box.ts';
+import { memoryTmpdir } from '../../../support/memory-tmpdir.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
+
+const LIST = 'secrets/allowed-users.json';
+const SIGNING = 'secrets/token-signing.json';
+const WENT_BACK = expect.stringContaining('allow list went back');
+
+let parent: string;
+const at = (name: string) => join(parent, 'data', name);
+const read = (name: string) => JSON.parse(readFileSync(at(name), 'utf8'));
+const setHost = (accountsHost: string) =>
+  writeFileSync(at(SIGNING), JSON.stringify({ ...read(SIGNING), accountsHost }));
+const backUp = () => command('backup', join(parent, 'box.tar.gz'), '--data', at(''));
+const restore = async () =>
+  JSON.parse((await command('restore', join(parent, 'box.tar.gz'), '--data', at(''), '--json')).stdout);
+
+beforeEach(async () => {
+  parent = tempDir(memoryTmpdir());
+  await makeStoppedBox(at(''));
+  setHost('accounts.example');
+  await openAccessFiles(at(''), 'closed');
+  writeFileSync(at(LIST), '{"uids":["ana","bob"]}');
+});
+
+test.each<[string, () => void, string[]]>([
+  ['nothing', () => undefined, ['bob']],
+  ['the accounts', () => rmSync(at('accounts.sqlite')), ['bob']],
+  ['the list', () => rmSync(at(LIST)), ['ana', 'bob']],
+  ['the format of the list', () => writeFileSync(at(LIST), '["bob"]'), ['ana', 'bob']],
+  ['the list of backups', () => rmSync(at('backups')), ['ana', 'bob']],
+])('after the loss of %s, a restore keeps the newer list or says that it went back', async (_what, lose, uids) => {
+  await backUp();
+  writeFileSync(at(LIST), '{"uids":["bob"]}');
+  lose();
+  const { warnings } = await restore();
+  expect(read(LIST)).toEqual({ uids });
+  if (uids.includes('ana')) expect(warnings).toContainEqual(WENT_BACK);
+  else expect(warnings).not.toContainEqual(WENT_BACK);
+});
+
+test('a lost list fails the backup, and its restore begins an empty one', async () => {
+  rmSync(at(LIST));
+  await expect(backUp()).rejects.toMatchObject({ stderr: expect.stringMatching(/written .*users\.json is missing/) });
+  expect((await restore()).warnings).toEqual([expect.stringContaining('went back to empty')]);
+  expect(read(LIST)).toEqual({ uids: [] });
+});
+
+test("restored users keep their accounts host, even if the emptied folder's has changed", async () => {
+  await backUp();
+  rmSync(at('accounts.sqlite'));
+  setHost('other.example');
+  await restore();
+  expect(read(SIGNING).accountsHost).toBe('accounts.example');
+});
+
+test('a backup without the record of its accounts host is not restored as one with local accounts', async () => {
+  rmSync(at(SIGNING));
+  await expect(backUp()).rejects.toMatchObject({ code: 1 });
+  await expect(restore()).rejects.toMatchObject({ stderr: expect.stringContaining('names its accounts service') });
+  expect(existsSync(at(SIGNING))).toBe(false);
+});
