@@ -1,0 +1,247 @@
+/**
+ * Damages each file of a real data folder, the clock and the disk. In every case, either a known user syncs while a
+ * stranger is rejected, or the start or the heartbeat fails and the log names the fix.
+ */
+
+import { execFileSync } from 'node:child_process';
+import { chmodSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from '@jest/globals';
+import { createAccountsClient } from '../../../../app/client/client.ts';
+import { DAY_MS, HOUR_MS } from '../../../../app/platform/durations.ts';
+import { findAccess } from '../../../releases/users.ts';
+import { type AccountsStandIn, startAccountsStandIn } from '../../../support/accounts-stand-in.ts';
+import { downloadTab, keyIdAt, requestStorageToken, uploadTab } from '../../../support/sync-requests.ts';
+import { eventually, until } from '../../../support/until.ts';
+import { prepareServer, type Run, type Server } from './server.ts';
+
+const [ANA, STRANGER] = ['a0'.repeat(16), 'b0'.repeat(16)] as const;
+const PAGE_BYTES = 4096;
+const FIX =
+  /copy\b.* back|picl-idp restore|chmod|delete it|restart the server|free some space|not full|correct the clock/i;
+const TIMES = ['before the start', 'while running'] as const;
+
+/** Keeps the file's inode and its first bytes. */
+function overwrite(path: string, keptBytes: number): void {
+  const content = Buffer.alloc(Math.max(statSync(path).size, PAGE_BYTES), 'garbage ');
+  readFileSync(path).copy(content, 0, 0, keptBytes);
+  writeFileSync(path, content, { flag: 'r+' });
+}
+
+const DAMAGES: readonly [name: string, damage: (path: string) => void, appliesTo?: RegExp][] = [
+  ['missing', (path) => rmSync(path)],
+  ['empty', (path) => writeFileSync(path, '')],
+  ['garbage', (path) => overwrite(path, 0)],
+  ['unreadable', (path) => chmodSync(path, 0)],
+  ['garbage after its first page', (path) => overwrite(path, PAGE_BYTES), /\.sqlite(-wal)?$/],
+];
+
+export function describeDamage(mode: 'local' | 'external'): void {
+  jest.setTimeout(1_800_000);
+  let accounts: AccountsStandIn;
+  let server: Server;
+  let run: Run | undefined;
+  let files: string[];
+  let getAccess: () => Promise<{ accessToken: string; rotated: number }>;
+
+  const copyFolder = (from: string, to: string) => {
+    rmSync(to, { recursive: true, force: true });
+    execFileSync('cp', ['-a', from, to]);
+  };
+  const resetFolder = async () => {
+    await run?.stop('SIGKILL');
+    server.setClock(0);
+    accounts.state.failure = undefined;
+    copyFolder(join(server.temporary, 'template'), server.folder);
+  };
+  const startUntilReady = async () => {
+    const started = server.start();
+    run = started;
+    await until('the start', () => started.isReady() || started.exitCode() !== undefined);
+    if (!started.isReady()) throw new Error(started.output());
+    return started;
+  };
+  const getToken = async () => {
+    const { accessToken, rotated } = await getAccess();
+    const { status, body } = await requestStorageToken(server.tokensUrl, accessToken, keyIdAt(rotated));
+    expect({ status, error: body.status }).toEqual({ status: 200 });
+    return body;
+  };
+  const askAsStranger = async () => (await requestStorageToken(server.tokensUrl, await accounts.sign(STRANGER))).status;
+  const heartbeat = () =>
+    fetch(`${server.url}/__heartbeat__`).then(
+      ({ status }) => status,
+      () => 'no response',
+    );
+  const expectSync = async () => {
+    const token = await getToken();
+    const results = [
+      await downloadTab(token, 'old'),
+      await downloadTab(token, 'recent'),
+      await uploadTab(token, 'new', 'c'),
+    ];
+    expect([...results, await askAsStranger()]).toEqual(['a', 'b', 200, 401]);
+  };
+  const expectHealthySync = () => eventually(() => expectSync().then(async () => expect(await heartbeat()).toBe(200)));
+
+  /** @param subject what a line with the fix must mention */
+  async function expectSyncOrNamedFix(current: Run, subject: string): Promise<void> {
+    const namesFix = () =>
+      current
+        .output()
+        .split('\n')
+        .some((line) => line.includes(subject) && FIX.test(line));
+    await eventually(
+      async () => {
+        const syncError = await expectSync().catch((error: Error) => error);
+        if (syncError === undefined && current.isReady()) return;
+        const status = current.exitCode() === undefined ? await heartbeat() : `exit ${current.exitCode()}`;
+        if (status !== 200 && status !== 'exit 0' && namesFix()) return;
+        throw new Error(`heartbeat: ${status}; Sync: ${syncError?.message}; log: ${current.output().slice(-1500)}`);
+      },
+      { timeoutMs: 40_000, everyMs: 250 },
+    );
+    expect(await askAsStranger().catch(() => 'no response')).not.toBe(200);
+  }
+
+  /** Applies the damage to a fresh copy of the folder. */
+  async function startWith(time: (typeof TIMES)[number], damage: () => void): Promise<Run> {
+    await resetFolder();
+    if (time === 'while running') {
+      const started = await startUntilReady();
+      // A result from before the damage must not hide it.
+      expect(await heartbeat()).toBe(200);
+      damage();
+      return started;
+    }
+    damage();
+    const started = server.start();
+    run = started;
+    await until(
+      'the start',
+      () => started.isReady() || started.exitCode() !== undefined || /"level":[56]0/.test(started.output()),
+    );
+    return started;
+  }
+
+  beforeAll(async () => {
+    accounts = await startAccountsStandIn();
+    server = await prepareServer(mode === 'local' ? ['--processes', '1'] : ['--accounts', accounts.url]);
+    const first = await startUntilReady();
+    if (mode === 'local') {
+      const client = createAccountsClient({ url: server.url });
+      const { sessionToken } = await client.createAccount({
+        email: 'ana@example.org',
+        password: 'a password',
+        preVerified: true,
+      });
+      getAccess = () => findAccess(client, sessionToken);
+    } else {
+      server.command('users', 'allow', ANA);
+      const rotated = Date.now();
+      getAccess = async () => ({ accessToken: await accounts.sign(ANA, { 'fxa-generation': undefined }), rotated });
+    }
+    expect(await uploadTab(await getToken(), 'old', 'a')).toBe(200);
+    server.command('backup', join(server.temporary, 'backup.tar.gz'));
+    await first.stop('SIGTERM');
+    // A killed server leaves the most files, and its last upload only in the write-ahead log.
+    const second = await startUntilReady();
+    expect(await uploadTab(await getToken(), 'recent', 'b')).toBe(200);
+    await second.stop('SIGKILL');
+    copyFolder(server.folder, join(server.temporary, 'template'));
+    const names = readdirSync(server.folder, { recursive: true, encoding: 'utf8' });
+    files = names.filter((name) => statSync(join(server.folder, name)).isFile()).sort();
+    expect(files).toEqual(expect.arrayContaining(['records.sqlite-wal', 'secrets/token-signing.json']));
+  });
+  afterEach(() => run?.stop('SIGKILL'));
+  afterAll(() => {
+    server?.close();
+    accounts.stop();
+  });
+
+  describe.each(TIMES)('%s', (time) => {
+    test.each(DAMAGES.map(([name, damage, appliesTo = /./]) => ({ name, damage, appliesTo })))(
+      'each file is $name',
+      async ({ damage, appliesTo }) => {
+        const failures: Record<string, string> = {};
+        for (const file of files.filter((name) => appliesTo.test(name) && !name.startsWith('logs/'))) {
+          const started = await startWith(time, () => damage(join(server.folder, file)));
+          await expectSyncOrNamedFix(started, basename(file).replace(/-(wal|shm)$/, '')).catch(({ message }) => {
+            failures[file] = message;
+          });
+        }
+        expect(failures).toEqual({});
+      },
+    );
+
+    test.each(DAMAGES.slice(0, 4).map(([name, damage]) => ({ name, damage })))(
+      'the server is healthy if its logs are $name',
+      async ({ damage }) => {
+        const logs = join(server.folder, 'logs');
+        await startWith(time, () => {
+          for (const name of readdirSync(logs)) damage(join(logs, name));
+          chmodSync(logs, 0);
+        });
+        await expectHealthySync();
+      },
+    );
+
+    test.each([2 * HOUR_MS, 400 * DAY_MS])('Sync continues if the clock goes back by %d ms', async (ms) => {
+      await startWith(time, () => server.setClock(-ms));
+      await expectHealthySync();
+      writeFileSync(join(server.folder, 'secrets/sealing-keyring.json'), '');
+      await until('the heartbeat to notice a new problem', async () => (await heartbeat()) === 503, { everyMs: 250 });
+    });
+
+    test.each([2 * HOUR_MS, 3 * DAY_MS])('the clock goes forward by %d ms, and is then corrected', async (ms) => {
+      await expectSyncOrNamedFix(await startWith(time, () => server.setClock(ms)), 'clock');
+      server.setClock(0);
+      await expectHealthySync();
+    });
+
+    test('the disk is full', async () => {
+      const fill = () =>
+        expect(() => writeFileSync(join(server.folder, 'filler'), Buffer.alloc(2 ** 26))).toThrow('ENOSPC');
+      const started = await startWith(time, fill);
+      await expectSyncOrNamedFix(started, 'disk');
+      await until('the failure', async () => started.exitCode() !== undefined || (await heartbeat()) === 503);
+    });
+  });
+
+  test('the only storage node is closed and its users are unassigned', async () => {
+    const started = await startWith('while running', () => server.command('nodes', 'compromise', server.storageUrl));
+    await expect(getToken()).rejects.toThrow('503');
+    await until(
+      'the failure',
+      async () => (await heartbeat()) === 503 && /open one with picl-idp nodes/.test(started.output()),
+    );
+    server.command('nodes', 'update', server.storageUrl, '--no-closed');
+    await until('the recovery', async () => (await heartbeat()) === 200, { everyMs: 250 });
+  });
+
+  if (mode === 'local') return;
+  const beginOutage = () => {
+    accounts.state.failure = { status: 503, body: '' };
+  };
+
+  test.each(TIMES)(
+    'the server is healthy if the accounts service fails %s, while its keys are stored',
+    async (time) => {
+      await startWith(time, beginOutage);
+      await expectHealthySync();
+    },
+  );
+
+  test('without stored keys, the server is ready but unhealthy until the accounts service returns', async () => {
+    await resetFolder();
+    rmSync(join(server.folder, 'accounts-keys.json'));
+    beginOutage();
+    const started = await startUntilReady();
+    expect(await heartbeat()).toBe(503);
+    await until('the fix', () =>
+      started.output().includes(`check its URL, and that this host can reach ${accounts.url}`),
+    );
+    accounts.state.failure = undefined;
+    await until('the recovery', async () => (await heartbeat()) === 200, { everyMs: 250 });
+  });
+}
