@@ -9,10 +9,13 @@ const BROWSER_SCOPE = `profile ${SYNC_SCOPES.join(' ')}`;
 /** The only level that this service asserts, because sessions do not record a second factor. @see NIST SP 800-63B */
 const PASSWORD_LEVEL = 'AAL1';
 
-interface AuthorizationRequest {
+interface ScopeRequest {
   readonly clientId: string;
   /** Space-separated. If empty, the client's default scopes apply. */
   readonly scope: string;
+}
+
+interface AuthorizationRequest extends ScopeRequest {
   /** Defaults to the client's registered URI. */
   readonly redirectUri: string | undefined;
   readonly responseType: string;
@@ -51,28 +54,43 @@ export function decideAuthorization(
   return { ...scopeDecision, codeChallenge: request.codeChallenge };
 }
 
-/** @returns the client and its granted scopes, or the reason for rejection. */
-export function decideScope(
-  clients: OAuthClients,
-  { clientId, scope }: { readonly clientId: string; readonly scope: string },
-): GrantDecision<{ client: OAuthClient; scope: string }> {
+type ScopeDecision = GrantDecision<{ client: OAuthClient; scope: string }>;
+
+/**
+ * Decides the scopes of a sign-in. A browser's unsupported scopes are dropped, because browsers request every scope
+ * that they know and abort sign-in on an error. Other clients get all requested scopes or none.
+ * @returns the client and its granted scopes, or the reason for rejection.
+ */
+export function decideScope(clients: OAuthClients, { clientId, scope }: ScopeRequest): ScopeDecision {
   const client = clients.get(clientId);
   if (client === undefined) return { refusal: 'UNKNOWN_CLIENT' };
-  const asked = scope || (client.isBrowser ? BROWSER_SCOPE : client.scope);
-  const narrowed = restrictScope(client.scope, { client, asked });
-  return narrowed === undefined ? { refusal: 'INVALID_SCOPES' } : { client, scope: narrowed };
+  const granted = client.isBrowser
+    ? keepAllowedScopes(scope || BROWSER_SCOPE, client.scope)
+    : requireAllAllowed(scope || client.scope, client.scope);
+  return granted === undefined ? { refusal: 'INVALID_SCOPES' } : { client, scope: granted };
 }
 
 /**
- * Restricts the requested scopes (`asked`) to `allowed`. A browser's unsupported scopes are dropped, because browsers
- * request every scope that they know and abort sign-in on an error.
- * @returns undefined if no scope remains, or if a non-browser client requests a disallowed scope.
+ * Decides the scopes of a single access token, which gets all requested scopes or none. Firefox ignores the granted
+ * scopes, and would send a `profile` token that it requested for Mozilla's VPN or Relay to that service.
  */
-export function restrictScope(
-  allowed: string,
-  { client, asked }: { readonly client: OAuthClient; readonly asked: string },
+export function decideAccessScope(clients: OAuthClients, request: ScopeRequest): ScopeDecision {
+  const decision = decideScope(clients, request);
+  if (decision.refusal !== undefined || request.scope === '') return decision;
+  return requireAllAllowed(request.scope, decision.scope) === undefined ? { refusal: 'INVALID_SCOPES' } : decision;
+}
+
+/**
+ * Decides the scopes of a refresh. Each requested scope must be in the grant, and still be allowed for the client. A
+ * request without scopes gets those of the grant that are still allowed.
+ * @returns undefined if the request must be rejected.
+ */
+export function decideRefreshScope(
+  client: OAuthClient,
+  { granted, requested }: { readonly granted: string; readonly requested: string },
 ): string | undefined {
-  return client.isBrowser ? keepAllowedScopes(asked, allowed) : requireAllAllowed(asked, allowed);
+  if (requested === '') return keepAllowedScopes(granted, client.scope);
+  return requireAllAllowed(requested, granted) && requireAllAllowed(requested, client.scope);
 }
 
 /** Returns the requested scopes if all of them are allowed, and otherwise undefined. */
@@ -83,7 +101,7 @@ function requireAllAllowed(requested: string, allowed: string): string | undefin
 }
 
 /** Drops the requested scopes that are not allowed. Returns undefined if no scope remains. */
-export function keepAllowedScopes(requested: string, allowed: string): string | undefined {
+function keepAllowedScopes(requested: string, allowed: string): string | undefined {
   const allowedScopes = parseScopes(allowed) ?? [];
   return (
     parseScopes(requested)

@@ -34,7 +34,7 @@ const CLIENT = z.strictObject({
   scope: scopeList,
   /**
    * Marks a first-party client such as Firefox. It can exchange a session directly for access tokens, and unsupported
-   * scopes are dropped from its requests. Other clients are rejected if they request a disallowed scope.
+   * scopes are dropped when it signs in. Other clients are rejected if they request a disallowed scope.
    */
   isBrowser: z.boolean().optional(),
 });

@@ -5,7 +5,7 @@ import { storedTokenId } from '../../../domain/accounts/sealing.ts';
 import { serviceError } from '../../../domain/accounts/service-errors.ts';
 import { deriveToken, storedBearerId, TOKEN_BYTES } from '../../../domain/accounts/tokens.ts';
 import { ACCESS_TOKEN_SECONDS_MAX } from '../../../domain/oauth/access-token.ts';
-import { decideScope, keepAllowedScopes, restrictScope } from '../../../domain/oauth/authorization.ts';
+import { decideAccessScope, decideRefreshScope, decideScope } from '../../../domain/oauth/authorization.ts';
 import { checkRedemption, deriveRefreshToken, parseStoredGrant } from '../../../domain/oauth/authorization-code.ts';
 import { requestedScope } from '../../../domain/oauth/clients.ts';
 import { parseScopes, SYNC_SCOPES } from '../../../domain/oauth/scopes.ts';
@@ -199,11 +199,7 @@ async function refresh(
   if (live === undefined || live.token.clientId !== body.client_id) throw serviceError('INVALID_TOKEN');
   const client = clients.get(body.client_id);
   if (client === undefined) throw serviceError('UNKNOWN_CLIENT');
-  const { scope: grantedScope } = live.token;
-  const narrowed =
-    body.scope === ''
-      ? keepAllowedScopes(grantedScope, client.scope)
-      : restrictScope(grantedScope, { client, asked: body.scope });
+  const narrowed = decideRefreshScope(client, { granted: live.token.scope, requested: body.scope });
   if (narrowed === undefined) throw serviceError('INVALID_SCOPES');
   const proof = { authorization: `Bearer ${token}`, method: 'POST', path: '/' } as const;
   toucher.touch({ ...live, proof, context, isForSync: isForSync(narrowed) });
@@ -235,9 +231,11 @@ async function grantToSession(service: WebheadService, { body, live, proof, cont
   if (live === undefined) throw serviceError('MISSING_AUTHENTICATION');
   if (service.clients.get(body.client_id)?.isBrowser !== true) throw serviceError('UNKNOWN_CLIENT');
   if (!live.account.verified) throw serviceError('UNVERIFIED_ACCOUNT');
-  service.toucher.touch({ ...live, proof, context, isForSync: isForSync(body.scope) });
-  const decision = decideScope(service.clients, { clientId: body.client_id, scope: body.scope });
+  // An offline grant replaces a sign-in, so it names every scope that the client knows.
+  const decide = body.access_type === 'online' ? decideAccessScope : decideScope;
+  const decision = decide(service.clients, { clientId: body.client_id, scope: body.scope });
   if (decision.refusal !== undefined) throw serviceError(decision.refusal);
+  service.toucher.touch({ ...live, proof, context, isForSync: isForSync(body.scope) });
   const requested = { clientId: body.client_id, scope: decision.scope };
   const grant = async (sessionStoredId: string) => ({
     ...(await issueAccessToken(service, {

@@ -78,6 +78,41 @@ describe('Firefox for Android', () => {
   });
 });
 
+describe('an access token for a service that does not exist here', () => {
+  const DESKTOP = '5882386c6d801776';
+  const grant = (scope: string, changes: object = {}) =>
+    post('/v1/oauth/token', { grant_type: 'fxa-credentials', client_id: DESKTOP, scope, ...changes }, session);
+
+  test.each([
+    `${VPN} profile`,
+    'https://identity.mozilla.com/apps/relay profile',
+    'https://identity.mozilla.com/apps/smartwindow profile:uid',
+  ])('is not issued to a session that requests %s', async (scope) =>
+    expect(await grant(scope)).toMatchObject({ status: 400, errno: 163 }),
+  );
+
+  test.each([
+    [SYNC, SYNC],
+    ['profile', 'profile'],
+    ['profile:write', 'profile:write'],
+    [`profile:uid ${SYNC} ${SYNC}`, `profile:uid ${SYNC}`],
+    ['', `profile ${SYNC}`],
+  ])('is not confused with a request for %j', async (scope, granted) =>
+    expect(await grant(scope)).toMatchObject({ status: 200, scope: granted }),
+  );
+
+  test('is not issued for a refresh token, although the offline grant drops the scope', async () => {
+    const offline = await grant(`profile ${SYNC} ${VPN}`, { access_type: 'offline' });
+    expect(offline).toMatchObject({ status: 200, scope: `profile ${SYNC}` });
+    const fields = { grant_type: 'refresh_token', client_id: DESKTOP, refresh_token: offline.refresh_token };
+    const refresh = (scope: string) => post('/v1/oauth/token', { ...fields, scope });
+    expect(await refresh(`${VPN} profile`)).toMatchObject({ status: 400, errno: 163 });
+    // The client may have this scope, but the refresh token does not.
+    expect(await refresh(`profile:write ${SYNC}`)).toMatchObject({ status: 400, errno: 163 });
+    expect(await refresh(SYNC)).toMatchObject({ status: 200, scope: SYNC });
+  });
+});
+
 test('Thunderbird signs in, gets key data for its Sync scope and registers a device', async () => {
   const thunderbird = '8269bacd7bbc7f80';
   const sync = 'https://identity.thunderbird.net/apps/sync';

@@ -153,6 +153,7 @@ test('withdrawing a client or scope also applies to existing grants', async () =
     clients.set(ANDROID, { ...android, scope: 'profile' });
     expect(await refresh()).toMatchObject({ status: 200, scope: 'profile' });
     expect(await refresh({ scope: SYNC })).toMatchObject({ errno: 163 });
+    expect(await refresh({ scope: `profile ${SYNC}` })).toMatchObject({ errno: 163 });
     clients.set(ANDROID, { ...android, scope: 'openid' });
     expect(await refresh()).toMatchObject({ errno: 163 });
     clients.delete(ANDROID);
