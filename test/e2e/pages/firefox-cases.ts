@@ -41,9 +41,13 @@ export function firefoxCases(on: OpenedPages): void {
     };
     /** Redeems the code that Firefox received. */
     const redeemed = async (): Promise<unknown> => {
-      const { code, state, action } = firefox.told.at(-1)?.data ?? {};
+      const { code, state, action, services } = firefox.told.at(-1)?.data ?? {};
       const asked = new URLSearchParams(firefox.query);
-      expect({ state, action }).toEqual({ state: asked.get('state'), action: 'signin' });
+      expect({ state, action, services }).toEqual({
+        state: asked.get('state'),
+        action: 'signin',
+        services: { sync: {} },
+      });
       const answer = await fetch(`${on.accountsUrl}/v1/token`, {
         method: 'POST',
         headers: { 'content-type': 'application/json' },

@@ -98,7 +98,7 @@ export async function sendAccount(
 
 /**
  * Sends the authorization code, which Firefox exchanges for tokens and keys. Mobile Firefox reads the engine choice
- * only from this message.
+ * only from this message's top-level fields. Mozilla is moving `services`, which turns Sync on, to this message too.
  */
 export async function sendCode(
   firefox: Firefox,
@@ -109,6 +109,7 @@ export async function sendCode(
   await sendCommand(firefox, 'fxaccounts:oauth_login', {
     ...grant,
     action: 'signin',
+    services: { sync: choice ?? {} },
     ...(choice === undefined ? {} : { offeredSyncEngines, declinedSyncEngines }),
   });
 }
