@@ -13,6 +13,10 @@ export interface SimulatedFirefox {
   readonly failsAt: Set<string>;
   /** Whether the channel is closed, as after a sign-out. */
   isClosed: boolean;
+  /** Whether messages get lost, as in a page that loaded before Firefox for Android had set up its channel. */
+  isSilent: boolean;
+  /** The number of messages that got lost. */
+  lost: number;
   /** The query string that Firefox appends to the sign-in URL. */
   readonly query: string;
   /** The PKCE code verifier. */
@@ -41,7 +45,16 @@ export async function simulateFirefox(
   const flow = beginFlow({ clientId: CLIENT_IDS[kind], syncScope, verifier });
   const told: { command: string; data: Record<string, unknown> }[] = [];
   const query = String(new URLSearchParams({ context: 'oauth_webchannel_v1', service: 'sync', ...flow }));
-  const firefox: SimulatedFirefox = { told, user: undefined, failsAt: new Set(), isClosed: false, query, verifier };
+  const firefox: SimulatedFirefox = {
+    told,
+    user: undefined,
+    failsAt: new Set(),
+    isClosed: false,
+    isSilent: false,
+    lost: 0,
+    query,
+    verifier,
+  };
 
   const respondTo = (command: string, { scopes }: { readonly scopes?: readonly string[] }): object => {
     if (firefox.failsAt.has(command)) return { error: { message: 'as the test wants it' } };
@@ -55,6 +68,10 @@ export async function simulateFirefox(
   await context.exposeFunction('askSimulatedFirefox', (detail: string) => {
     const { id, message } = JSON.parse(detail);
     const { command, messageId, data } = message;
+    if (firefox.isSilent) {
+      firefox.lost += 1;
+      return undefined;
+    }
     if (firefox.isClosed) return { id, message: { errno: 2, error: 'No Such Channel' } };
     told.push({ command, data });
     firefox.isClosed = command === 'fxaccounts:logout' || command === 'fxaccounts:delete';

@@ -4,7 +4,14 @@
  */
 
 import * as z from 'zod';
-import { parseScopes, SESSION_SCOPE, SYNC_SCOPE, THUNDERBIRD_ID, THUNDERBIRD_SYNC_SCOPE } from './scopes.ts';
+import {
+  ANDROID_ID,
+  parseScopes,
+  SESSION_SCOPE,
+  SYNC_SCOPE,
+  THUNDERBIRD_ID,
+  THUNDERBIRD_SYNC_SCOPE,
+} from './scopes.ts';
 
 const CLIENTS_MAX = 64;
 /** The redirect URI of browsers, which receive the code in a WebChannel message instead of a redirect. */
@@ -57,7 +64,7 @@ const browser = (id: string, name: string, { sync = SYNC_SCOPE } = {}): OAuthCli
 /** These client ids are hard-coded in Firefox. */
 const FIREFOX_CLIENTS: readonly OAuthClient[] = [
   browser('5882386c6d801776', 'Firefox'),
-  browser('a2270f727f45f648', 'Firefox for Android'),
+  browser(ANDROID_ID, 'Firefox for Android'),
   browser('1b1a3e44c54fbb58', 'Firefox for iOS'),
 ];
 

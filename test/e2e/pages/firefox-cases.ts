@@ -34,6 +34,8 @@ export function firefoxCases(on: OpenedPages): void {
       await on.page.locator('#sign-in [name=password]').fill(PASSWORD);
       await on.page.keyboard.press('Enter');
     };
+    /** The page offers the engines once Firefox has responded. */
+    const firefoxDetected = () => on.page.locator('#engines:not([hidden])').waitFor({ state: 'attached' });
     /** Gives Firefox an existing session. */
     const haveSession = async () => {
       const session = await client().login({ email, password: PASSWORD });
@@ -158,6 +160,7 @@ export function firefoxCases(on: OpenedPages): void {
         await on.openAnew();
         firefox = await simulateFirefox(on.context, kind);
         await on.page.goto(`${on.accountsUrl}/authorization?action=email&${firefox.query}`);
+        await firefoxDetected();
         await signIn();
         // A page that waited for a response from the phone would show an error instead.
         await on.status('Firefox is signed in');
@@ -166,6 +169,113 @@ export function firefoxCases(on: OpenedPages): void {
       },
       STEP_MS,
     );
+
+    describe('without a channel in the first page', () => {
+      /** How often the page has been requested. */
+      let loads: number;
+      /** Opens the page with its timers stopped. The default user agent is a computer's, as on a tablet. */
+      const open = async (
+        kind: 'android' | 'desktop',
+        { path, userAgent }: { path?: string; userAgent?: string } = {},
+      ) => {
+        await on.openAnew();
+        firefox = await simulateFirefox(on.context, kind);
+        firefox.isSilent = true;
+        if (userAgent !== undefined)
+          await on.context.addInitScript(
+            (value) => Object.defineProperty(navigator, 'userAgent', { value }),
+            userAgent,
+          );
+        loads = 0;
+        on.page.on('request', (request) => {
+          if (request.isNavigationRequest()) loads += 1;
+        });
+        await on.page.clock.install({ time: 0 });
+        await on.page.clock.pauseAt(3_600_000);
+        await on.page.goto(on.accountsUrl + (path ?? `/authorization?${firefox.query}`));
+        await until('the first query is lost', () => firefox.lost === 1);
+      };
+      const awaitReload = () => Promise.all([on.page.waitForEvent('load'), on.page.clock.runFor(2000)]);
+      /** Lets the page's query time out, and restarts its timers. */
+      const timeOut = async () => {
+        await on.page.clock.runFor(15_000);
+        await on.page.clock.resume();
+      };
+
+      test(
+        'reload on Android, and sign in',
+        async () => {
+          await open('android');
+          firefox.isSilent = false;
+          await awaitReload();
+          await firefoxDetected();
+          await timeOut();
+          await signIn();
+          await on.status('Firefox is signed in');
+          expect(loads).toBe(2);
+          expect(await redeemed()).toMatchObject({ keys_jwe: expect.any(String) });
+        },
+        STEP_MS,
+      );
+
+      test(
+        'reload the account settings on Android, whose URL names no client',
+        async () => {
+          const userAgent = 'Mozilla/5.0 (Android 16; Mobile; rv:156.0) Gecko/156.0 Firefox/156.0';
+          await open('android', { path: '/settings?context=oauth_webchannel_v1', userAgent });
+          await haveSession();
+          firefox.isSilent = false;
+          await awaitReload();
+          await on.page.getByRole('heading', { name: 'Your account' }).waitFor();
+        },
+        STEP_MS,
+      );
+
+      test(
+        'reload only once, then advise a reload, and ask again at the next attempt',
+        async () => {
+          await open('android');
+          await awaitReload();
+          await on.page.clock.runFor(15_000);
+          await signIn();
+          await until('the third query is lost', () => firefox.lost === 3);
+          await timeOut();
+          await on.status('Firefox did not respond. Reload this page');
+          firefox.isSilent = false;
+          await signIn();
+          await on.status('Firefox is signed in');
+          expect(loads).toBe(2);
+        },
+        STEP_MS,
+      );
+
+      test(
+        'do not reload on a computer, and ask again at the first attempt',
+        async () => {
+          await open('desktop');
+          await timeOut();
+          firefox.isSilent = false;
+          await signIn();
+          await on.status('Firefox is signed in');
+          expect(loads).toBe(1);
+        },
+        STEP_MS,
+      );
+
+      test(
+        'do not reload during a sign-in whose own query was answered',
+        async () => {
+          await open('android');
+          firefox.isSilent = false;
+          await signIn();
+          await until('Firefox has the code', () => commands().includes('oauth_login'));
+          await timeOut();
+          await on.status('Firefox is signed in');
+          expect(loads).toBe(1);
+        },
+        STEP_MS,
+      );
+    });
 
     test(
       'sign in Thunderbird with keys for its own Sync scope',

@@ -30,6 +30,7 @@ const ENGLISH = {
   mailTriedAgain: 'The last attempt to send the email failed. We are retrying now.',
   firefoxSignedIn: 'Firefox is signed in, and syncs. You can close this page.',
   openFromFirefox: 'To sign in, begin in the settings of Firefox.',
+  reloadPage: 'Firefox did not respond. Reload this page, or begin again in the settings of Firefox.',
   // Shown if the user declines Firefox's prompt to link this account. With several profiles, it offers no merge.
   notLinked:
     'Nothing was changed in this browser, because it has synced with another account. To keep its data, sign in again and agree to merge. If Firefox offers only a new profile, first set browser.profiles.sync.allow-danger-merge to true in about:config.',
@@ -134,6 +135,7 @@ const BRAZILIAN_PORTUGUESE: Record<MessageName, string> = {
   mailTriedAgain: 'A última tentativa de enviar o e-mail falhou. Estamos tentando de novo agora.',
   firefoxSignedIn: 'O Firefox está conectado e sincroniza. Você pode fechar esta página.',
   openFromFirefox: 'Para entrar, comece nas configurações do Firefox.',
+  reloadPage: 'O Firefox não respondeu. Recarregue esta página ou comece de novo nas configurações do Firefox.',
   notLinked:
     'Nada foi alterado neste navegador, porque ele já sincronizou com outra conta. Para manter os dados, entre de novo e aceite combinar. Se o Firefox só oferecer um novo perfil, defina antes browser.profiles.sync.allow-danger-merge como true em about:config.',
   insecure: 'Seu navegador só cria chaves em páginas que chegam por https. Abra esta pelo endereço https.',

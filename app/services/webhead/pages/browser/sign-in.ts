@@ -8,6 +8,7 @@
 
 import type { AccountsClient, MailStatus } from '../../../../client/client.ts';
 import { DEVICES_MAX } from '../../../../domain/accounts/device-limit.ts';
+import { ANDROID_ID } from '../../../../domain/oauth/scopes.ts';
 import {
   authorizeRelyingService,
   type NewSession,
@@ -24,9 +25,12 @@ import { isRejection } from './retries.ts';
 import { createSignInSteps } from './sign-in-steps.ts';
 import { forgetSession, type StoredSession, storedSession, storeSession } from './stored-session.ts';
 import { show } from './views.ts';
+import { reloadOnceIfSilent } from './web-channel.ts';
 
 /** Stops an abandoned page from polling forever. */
 const MAX_POLLS = 1800;
+/** Short, because a reload discards what the user has typed. */
+const ANDROID_RELOAD_AFTER_MS = 2000;
 
 interface SignInOptions {
   readonly query: URLSearchParams;
@@ -49,6 +53,11 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
   let pendingVerification: { readonly opened: NewSession; readonly engines: EngineChoice | undefined } | undefined;
   let hasStartedSignIn = false;
 
+  // For a custom server, Firefox for Android sets up its channel while the first page is loading, which can be too late
+  // for that page.
+  const isAndroid = query.get('client_id') === ANDROID_ID || navigator.userAgent.includes('Android');
+  if (isForFirefox && isAndroid) reloadOnceIfSilent(ANDROID_RELOAD_AFTER_MS);
+
   const showInitialForm = () => {
     pendingVerification = undefined;
     show(query.get('action') === 'signup' ? 'signing-up' : 'signing-in');
@@ -61,13 +70,15 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
    */
   const findRequestingFirefox = async (): Promise<Firefox | undefined> => {
     if (!isForFirefox) return undefined;
-    // Check that Firefox still responds. Skip the check if Firefox did not respond at page load, because another
-    // timeout would take seconds.
-    const detectedFirefox = (await firefox) && (await findFirefox());
+    // Ask again, because the channel can have opened or closed since the page was loaded.
+    const detectedFirefox = await findFirefox();
+    if (detectedFirefox !== undefined) {
+      offerEngines(detectedFirefox.engines);
+      return detectedFirefox;
+    }
     // Firefox never responds to a page that is not served over HTTPS.
-    if (detectedFirefox === undefined)
-      throw new UserFacingError(message(isSecureContext ? 'openFromFirefox' : 'insecure'));
-    return detectedFirefox;
+    if (!isSecureContext) throw new UserFacingError(message('insecure'));
+    throw new UserFacingError(message(isAndroid ? 'reloadPage' : 'openFromFirefox'));
   };
 
   const startAttempt = async (): Promise<void> => {

@@ -27,6 +27,19 @@ interface BrowserMessage {
 
 let lastMessageId = 0;
 
+/**
+ * Reloads the page unless the browser sends a message in time. The history entry records the reload, so it happens at
+ * most once for each time that the browser opens the page.
+ */
+export function reloadOnceIfSilent(timeoutMs: number): void {
+  if (history.state?.hasReloaded === true) return;
+  const timer = setTimeout(() => {
+    history.replaceState({ hasReloaded: true }, '');
+    location.reload();
+  }, timeoutMs);
+  addEventListener(FROM_BROWSER, () => clearTimeout(timer), { once: true });
+}
+
 /** Sends a message without waiting for a response. */
 export function sendToBrowser(command: string, data: object): void {
   send({ command, data });
