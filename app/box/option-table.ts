@@ -232,7 +232,7 @@ export const BOX_OPTIONS = {
   ),
   BOX_HAWK_SKEW_SECONDS: option(
     '--hawk-skew <seconds>',
-    'accept only Hawk-signed requests whose timestamp is this close; locks out current phones, which do not sign (default: off)',
+    'accept only Hawk-signed requests whose timestamp is this close; locks out current Firefox on desktops and phones, which does not sign (default: off)',
     integerFrom(1, 3600).optional(),
   ),
   BOX_METRICS_PORT: option(

@@ -44,6 +44,11 @@ function collectWarnings(config: BoxConfig, plan: Endpoints): readonly string[] 
     ...(config.BOX_ACCOUNTS !== undefined && config.BOX_SIGN_UP === 'open'
       ? ['BOX_SIGN_UP: is open, so every user of the accounts service can store data here']
       : []),
+    ...(config.BOX_HAWK_SKEW_SECONDS === undefined
+      ? []
+      : [
+          'BOX_HAWK_SKEW_SECONDS: locks out current Firefox on desktops and phones, which does not sign requests; remove it unless all your clients use Hawk',
+        ]),
     ...openInboxWarnings(config),
     ...(tokensUrl === undefined
       ? noTokenServerWarnings(config)

@@ -78,7 +78,7 @@ export const WEBHEAD_SETTINGS = z
     WEBHEAD_HAWK_SKEW_SECONDS: integerFrom(1, 3600)
       .optional()
       .describe(
-        'enables strict Hawk with this maximum clock skew, rejecting replayed and unsigned requests; if unset, checks are lenient, as clients expect',
+        'enables strict Hawk with this maximum clock skew, rejecting replayed and unsigned requests, which locks out current Firefox on desktops and phones; if unset, checks are lenient',
       ),
     WEBHEAD_SESSION_IDLE_MS: sessionIdleMs,
     WEBHEAD_SESSION_TOUCH_AFTER_MS: integerFrom(0, 30 * DAY_MS)

@@ -14,6 +14,10 @@ export async function startPrimary(
   { stretcherProgram, socketVariable }: { stretcherProgram: string; socketVariable: string },
 ): Promise<RunningService> {
   const config = readWebheadConfig(environment);
+  if (config.WEBHEAD_HAWK_SKEW_SECONDS !== undefined)
+    log.warn(
+      'WEBHEAD_HAWK_SKEW_SECONDS: locks out current Firefox on desktops and phones, which does not sign requests; remove it unless all your clients use Hawk',
+    );
   const stretcher = await startStretcher({
     program: stretcherProgram,
     threads: config.WEBHEAD_STRETCHER_THREADS,

@@ -58,6 +58,7 @@ test.each([
     ['--listen', '192.168.1.9', '--https'],
     ['--listen', '--storage-url'],
   ],
+  [['--hawk-skew', '60'], ['--hawk-skew']],
   [PRODUCTION, ['--token-url']],
   [
     [...PRODUCTION, '--token-port', '9002', '--storage-node', 'https://s.example.org'],
