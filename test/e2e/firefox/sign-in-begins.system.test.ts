@@ -9,6 +9,20 @@ import { hasFirefox, startFirefox, type TestFirefox } from '../../support/firefo
 
 const STEP_MS = 90_000;
 
+declare const openPreferences: (pane: string) => Promise<void>;
+declare const gBrowser: { selectedBrowser: { contentDocument: Document | null } };
+
+/** Runs inside Firefox. */
+async function syncPaneTitle(): Promise<string> {
+  await openPreferences('paneSync');
+  for (let waits = 0; waits < 600; waits += 1) {
+    const title = gBrowser.selectedBrowser.contentDocument?.getElementById('category-sync')?.textContent?.trim();
+    if (title) return title;
+    await new Promise((resolve) => setTimeout(resolve, 50));
+  }
+  throw new Error('the settings page has no pane for Sync');
+}
+
 (hasFirefox() ? describe : describe.skip)("Firefox configured with the box's URL and certificate", () => {
   let box: TestBox;
   let firefox: TestFirefox;
@@ -39,6 +53,17 @@ const STEP_MS = 90_000;
       });
       expect(await firefox.preference('identity.sync.tokenserver.uri')).toBe(box.tokensUrl);
       expect(await firefox.signedInUser()).toBeUndefined();
+    },
+    STEP_MS,
+  );
+
+  test(
+    'has the settings pane that the connection page names',
+    async () => {
+      const pane = await firefox.run(syncPaneTitle);
+      const page = await firefox.browser.newPage();
+      await page.goto(`${box.accountsUrl}/connect_another_device`);
+      expect(await page.content()).toContain(`Open Settings, <em>${pane}</em>, and sign in.`);
     },
     STEP_MS,
   );

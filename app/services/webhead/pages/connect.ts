@@ -5,6 +5,7 @@ import type { PageLanguage } from './texts.ts';
 
 const DESKTOP_PREFERENCE = 'identity.fxaccounts.autoconfig.uri';
 const HTTP_PREFERENCE = 'identity.fxaccounts.allowHttp';
+const ENABLED_PREFERENCE = 'identity.fxaccounts.enabled';
 
 /** Phones show their hidden settings only in English, so those names are not translated. */
 const ENGLISH = {
@@ -14,9 +15,9 @@ const ENGLISH = {
   signOut: 'If Firefox is signed in to another account, sync once more and sign out. Keep the data on the device.',
   desktop: 'Computer',
   desktopSteps: [
-    `Open <code>about:config</code>, and set <code>${DESKTOP_PREFERENCE}</code> to the URL.`,
+    `Open <code>about:config</code>, and set <code>${DESKTOP_PREFERENCE}</code> to the URL. In LibreWolf, also set <code>${ENABLED_PREFERENCE}</code> to <code>true</code>.`,
     'Restart Firefox.',
-    'Open Settings, <em>Sync</em>, and sign in.',
+    'Open Settings, <em>Account and sync</em>, and sign in.',
   ],
   allowHttp: `Also create <code>${HTTP_PREFERENCE}</code> with the value <code>true</code>.`,
   android: 'Android',
@@ -44,9 +45,9 @@ const BRAZILIAN_PORTUGUESE: typeof ENGLISH = {
     'Se o Firefox estiver conectado a outra conta, sincronize mais uma vez e saia. Mantenha os dados no dispositivo.',
   desktop: 'Computador',
   desktopSteps: [
-    `Abra <code>about:config</code> e defina <code>${DESKTOP_PREFERENCE}</code> como a URL.`,
+    `Abra <code>about:config</code> e defina <code>${DESKTOP_PREFERENCE}</code> como a URL. No LibreWolf, defina também <code>${ENABLED_PREFERENCE}</code> como <code>true</code>.`,
     'Reinicie o Firefox.',
-    'Abra Configurações, <em>Sincronização</em>, e entre.',
+    'Abra Configurações, <em>Conta e sincronização</em>, e entre.',
   ],
   allowHttp: `Crie também <code>${HTTP_PREFERENCE}</code> com o valor <code>true</code>.`,
   android: 'Android',
