@@ -1,6 +1,6 @@
 /** Implements `picl-idp nodes list`, `add`, `update`, `compromise` and `remove`, which manage Sync storage nodes. */
 
-import { changeNodeSecrets } from '../../box/node-secrets/signing-secret-store.ts';
+import { changeNodeSecrets, findNodeCopy } from '../../box/node-secrets/signing-secret-store.ts';
 import { formatSecretsLine } from '../../domain/assignments/node-secrets.ts';
 import { withNewNodeSecret, withNodeSecret, withoutPendingSecret } from '../../domain/assignments/signing-secret.ts';
 import type { NodeWriter } from '../../storage/commands/table.ts';
@@ -8,6 +8,7 @@ import { withDbwriters } from '../dbwriter-target.ts';
 import { EXIT_FAILURE, EXIT_OK, type Output } from '../options.ts';
 import { alignedLines } from '../table-lines.ts';
 import { printOutcome, type ServiceOptions } from './outcomes.ts';
+import { reloadMessage, secretInstructions } from './secret-instructions.ts';
 
 const COLUMNS = ['node', 'users', 'capacity', 'state'] as const;
 
@@ -42,11 +43,14 @@ export function addNode(
     const alreadyExists = added.outcome === 'known-node';
     if (added.outcome !== 'added' && !alreadyExists)
       return printOutcome(added, 'added', { json, output, subject: service });
-    if (alreadyExists)
+    if (alreadyExists) {
       output.error(`node ${node} already exists: change it with picl-idp nodes update. Its secret is still:`);
-    else output.log("added; put this line in the node's secrets file, or use its last part as the master secret:");
-    output.log(line);
-    return alreadyExists ? EXIT_FAILURE : EXIT_OK;
+      output.log(line);
+      return EXIT_FAILURE;
+    }
+    if (await findNodeCopy(signingSecret, node)) output.log(`added; ${reloadMessage(node)}`);
+    else output.log(`added; give the node its secret:\n${secretInstructions({ reference: signingSecret, line })}`);
+    return EXIT_OK;
   });
 }
 
@@ -65,10 +69,11 @@ const NODE_CACHE_SECONDS = 5;
 
 export async function compromiseNode(node: string, options: ServiceOptions, output: Output): Promise<number> {
   const { service, json } = options;
-  const { revoked, renewed } = await withDbwriters(options, async (writer, signingSecret) => {
+  const { revoked, renewed, reference } = await withDbwriters(options, async (writer, signingSecret) => {
     const result = await writer.revokeNode({ service, node });
     return {
       revoked: result,
+      reference: signingSecret,
       renewed: result.outcome === 'revoked' ? await renewSecret(signingSecret, node) : undefined,
     };
   });
@@ -83,10 +88,11 @@ export async function compromiseNode(node: string, options: ServiceOptions, outp
     'the node accepts existing tokens until they expire or its secrets are replaced. The built-in storage service replaces its secrets within 10 s; on any other node, do this now:',
   );
   if ('secretsLine' in renewed) {
-    output.log(
-      "  replace the node's line in its secrets file with this one, or use the last part as the master secret, and restart storage:",
-    );
-    output.log(`  ${renewed.secretsLine}`);
+    if (await findNodeCopy(reference, node)) output.log(`  nothing: ${reloadMessage(node)}`);
+    else {
+      output.log(secretInstructions({ reference, line: renewed.secretsLine }));
+      output.log("restart the node. If it had a copy of the signing secret, the other nodes' secrets are exposed too");
+    }
     output.log(
       `then wait at least 30 s and, once the node can be trusted again, run: picl-idp nodes update ${node} --no-closed`,
     );

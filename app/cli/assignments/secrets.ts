@@ -12,6 +12,7 @@ import { HOUR_MS } from '../../platform/durations.ts';
 import { withDbwriters } from '../dbwriter-target.ts';
 import { EXIT_FAILURE, EXIT_OK, type Output, progressLine } from '../options.ts';
 import { printOutcome, type ServiceOptions } from './outcomes.ts';
+import { reloadMessage, secretInstructions } from './secret-instructions.ts';
 
 const POLL_INTERVAL_MS = 2000;
 /**
@@ -23,7 +24,6 @@ const WAIT_TIMEOUT_MS = 1.1 * HOUR_MS;
 const SECRET_CACHE_SECONDS = 30;
 /** The default activation delay when neither a box nor this command polls the node. */
 const DEFAULT_DELAY_HOURS = 1;
-const INSTRUCTIONS = 'put this line in its secrets file, or the part after the last colon in SYNC_MASTER_SECRET:';
 
 interface RotateOptions extends ServiceOptions {
   /**
@@ -64,11 +64,11 @@ export function rotateSecret(node: string, options: RotateOptions, output: Outpu
   });
 }
 
-function printActivationTime({ node, signsFrom, line }: Rotation, output: Output): void {
+function printActivationTime({ node, reference, signsFrom, line }: Rotation, output: Output): void {
   const isLater = Date.parse(signsFrom) > Date.now();
   const when = isLater ? `from ${signsFrom} on: configure the node before then` : 'from now on: restart it now';
-  output.log(`tokens for ${node} are signed with its new secret ${when}; ${INSTRUCTIONS}`);
-  output.log(line);
+  output.log(`tokens for ${node} are signed with its new secret ${when}`);
+  output.log(secretInstructions({ reference, line }));
 }
 
 interface Rotation {
@@ -103,8 +103,8 @@ async function waitForNode(
   }
   if (reloads) output.log(reloadMessage(node));
   else {
-    output.log(`give ${node} its new secret and restart it now; ${INSTRUCTIONS}`);
-    output.log(line);
+    output.log(`give ${node} its new secret and restart it now:`);
+    output.log(secretInstructions({ reference, line }));
   }
   output.log(
     'tokens are signed with the new secret as soon as the node accepts it; if this host cannot reach the node, run this command again with --in 0 after the restart',
@@ -124,10 +124,6 @@ async function waitForNode(
     `${node} does not accept its new secret yet: tokens are signed with the old one. Run this command again`,
   );
   return EXIT_FAILURE;
-}
-
-function reloadMessage(node: string): string {
-  return `${node} loads its new secret without a restart`;
 }
 
 function acceptedMessage(node: string): string {

@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { changeNodeSecrets, readSigningSecret } from '../../../app/box/node-secrets/signing-secret-store.ts';
-import { addNode, removeNode } from '../../../app/cli/assignments/nodes.ts';
+import { addNode, compromiseNode, removeNode } from '../../../app/cli/assignments/nodes.ts';
 import { resetNode } from '../../../app/cli/assignments/reset.ts';
 import { rotateSecret } from '../../../app/cli/assignments/secrets.ts';
 import { migrateUser, pinUser, showUser } from '../../../app/cli/assignments/users.ts';
@@ -106,7 +106,7 @@ test.each([true, false])(
 
 test('on a terminal, rotate activates the secret once the node accepts it', async () => {
   const giveSecrets = (line: string) => {
-    if (line.startsWith(`${node.url},`)) node.secrets.push(line.split(':').at(-1) ?? '');
+    if (line.includes(`\n${node.url},`)) node.secrets.push(line.split(':').at(-1) ?? '');
   };
   const rotate = () => run((output) => rotateSecret(node.url, options, output), giveSecrets);
   const { code, said } = await onTerminal(true, rotate);
@@ -153,4 +153,19 @@ test('removing a node drops its pending secret and keeps its active ones', async
   expect(await remove(true)).toEqual({ code: 0, said: 'removed' });
   const left = await readSigningSecret(reference);
   expect([pendingSecrets(left).size, secretsOf(left.nodeSecrets, node.url)]).toEqual([0, known]);
+});
+
+test('each command that prints a new secret says how each kind of node gets it', async () => {
+  const url = 'https://storage.example';
+  const commands: Parameters<typeof run>[0][] = [
+    (output) => addNode(url, { ...options, capacity: 10 }, output),
+    (output) => rotateSecret(url, { ...options, in: 1 }, output),
+    (output) => compromiseNode(url, options, output),
+  ];
+  for (const command of commands) {
+    const { said } = await run(command);
+    expect(said).toContain(`picl-idp's storage service: set SYNCSTORAGE_SIGNING_SECRET to ${reference}, or to`);
+    expect(said).toContain('syncstorage-rs: set SYNC_MASTER_SECRET');
+    expect(said).toMatch(/^https:\/\/storage\.example,\d+:[0-9a-f]{64}/m);
+  }
 });

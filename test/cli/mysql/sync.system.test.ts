@@ -144,7 +144,9 @@ test.each(['https://us-east-1.sync.example.net', 'https://eu-west-1.sync.example
 
 test('a compromised node loses its old secrets, and sync init leaves it closed', async () => {
   const old = await copiedSecrets();
-  await captureCommand((output) => compromiseNode(NODE, target, output));
+  const { stdout } = await captureCommand((output) => compromiseNode(NODE, target, output));
+  expect(stdout).toContain(`${NODE} loads its new secret without a restart`);
+  expect(stdout).not.toContain('SYNCSTORAGE_SIGNING_SECRET');
   expect((await copiedSecrets()).map((secret) => old.includes(secret))).toEqual([false]);
   expect(await setUp(true)).toContain('registered and closed');
 });
