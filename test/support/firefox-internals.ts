@@ -28,6 +28,7 @@ interface FirefoxModules {
   'resource://gre/modules/FxAccounts.sys.mjs': {
     getFxAccountsSingleton(): {
       checkAccountStatus(): Promise<boolean>;
+      getOAuthToken(options: { scope: readonly string[] }): Promise<string>;
       _internal: {
         getUserAccountData(): Promise<
           (Omit<SignedInUser, 'deviceId' | 'scopedKeys'> & Partial<SignedInUser> & { device?: { id: string } }) | null
@@ -72,6 +73,8 @@ export interface FirefoxInternals {
   signedInUser(): Promise<SignedInUser | undefined>;
   /** Checks the session with the accounts service, as Firefox does after a rejected request. */
   checkSession(): Promise<boolean>;
+  /** Returns whether Firefox gets an access token for these scopes. The token is not used. */
+  getsAccessToken(scopes: readonly string[]): Promise<boolean>;
   /** Waits for any running sync, then syncs and returns the status. */
   sync(): Promise<SyncStatus>;
   /** Signs out as the menu item does, keeping the synced data in the profile. */
@@ -99,6 +102,7 @@ export function internalsOf(browser: Browser): FirefoxInternals {
     run,
     signedInUser: () => run(readUser),
     checkSession: () => run(checkSession),
+    getsAccessToken: (scopes) => run(getsAccessToken, scopes),
     sync: () => run(syncNow),
     signOut: async () => void (await run(() => gSync.disconnect({ confirm: false }))),
     preference: (name) => run((key: string) => Services.prefs.getStringPref(key, ''), name),
@@ -129,6 +133,16 @@ function checkSession(): Promise<boolean> {
   return ChromeUtils.importESModule('resource://gre/modules/FxAccounts.sys.mjs')
     .getFxAccountsSingleton()
     .checkAccountStatus();
+}
+
+function getsAccessToken(scope: readonly string[]): Promise<boolean> {
+  return ChromeUtils.importESModule('resource://gre/modules/FxAccounts.sys.mjs')
+    .getFxAccountsSingleton()
+    .getOAuthToken({ scope })
+    .then(
+      () => true,
+      () => false,
+    );
 }
 
 async function syncNow(): Promise<SyncStatus> {

@@ -112,6 +112,17 @@ const BOOKMARK = { title: 'The tide tables', url: 'https://tides.example/lisbon'
   );
 
   test(
+    "gets no token to send to Mozilla's VPN, and keeps syncing",
+    async () => {
+      expect(await first.getsAccessToken(['profile', 'https://identity.mozilla.com/apps/vpn'])).toBe(false);
+      expect(await first.getsAccessToken(['profile:uid'])).toBe(true);
+      expect(await first.checkSession()).toBe(true);
+      await syncs(first);
+    },
+    STEP_MS,
+  );
+
+  test(
     'gets the bookmark in a second Firefox after a server restart',
     async () => {
       await box.stop({ keepData: true });
