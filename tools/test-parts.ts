@@ -1,6 +1,6 @@
 /** The parts of CI: which commands and test files each runs. `.ci/run` runs the default parts, `.ci/run full` the others. */
 
-import { globSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import { matchesGlob } from 'node:path';
 import { SCENARIOS } from './prove/scenarios/all.ts';
 import { type Lane, laneOf, NOT_QUICK } from './test-lanes.ts';
@@ -8,6 +8,7 @@ import { type Lane, laneOf, NOT_QUICK } from './test-lanes.ts';
 export const DEFAULT_PARTS = ['plain', 'slow', 'tools', 'system', 'cassandra-core'] as const;
 export const FULL_PARTS = [
   'system-extra',
+  'newest-firefox',
   'cassandra',
   'mysql',
   'container',
@@ -117,6 +118,13 @@ function partOf(path: string): Part {
   return (moved?.[0] as Part | undefined) ?? PART_OF_LANE[lane];
 }
 
+/** Returns the system tests that drive Firefox. Each also belongs to another part, which uses Debian's ESR. */
+function firefoxTests(): readonly string[] {
+  return globSync('test/**/*.system.test.ts')
+    .filter((path) => readFileSync(path, 'utf8').includes('hasFirefox()'))
+    .sort();
+}
+
 const SHORT_PROOF = ['prove', '--', '--safety-only', '--scale', '0.01', '--seed', '1'];
 
 /** @returns the arguments of each `npm run` of a part, in order. */
@@ -126,6 +134,7 @@ export function commandsOf(part: Part): readonly (readonly string[])[] {
     const rows = SCENARIOS.filter(({ isLong }) => isLong).map(({ name }) => name);
     return [[...SHORT_PROOF, '--only', ...rows]];
   }
+  if (part === 'newest-firefox') return [['test:firefox', '--', '--runTestsByPath', ...firefoxTests()]];
   const files = globSync('test/**/*.test.ts')
     .filter((path) => partOf(path) === part)
     .sort();

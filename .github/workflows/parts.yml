@@ -25,7 +25,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        arguments: ${{ fromJSON(inputs.parts || '["system-extra", "cassandra", "mysql", "container package benchmarks", "proofs", "rehearsal", "drills"]') }}
+        arguments: ${{ fromJSON(inputs.parts || '["system-extra", "newest-firefox", "cassandra", "mysql", "container package benchmarks", "proofs", "rehearsal", "drills"]') }}
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ inputs.parts && 45 || 300 }}
     container:
@@ -38,7 +38,7 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      # For MySQL, which Debian does not package.
+      # For MySQL and the newest Firefox, which Debian does not package.
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba

@@ -135,6 +135,7 @@ const VARIABLES = { MOZ_CRASHREPORTER_DISABLE: '1', MOZ_REMOTE_SETTINGS_DEVTOOLS
 const QUIET: Preferences = {
   ...NO_WELCOME_PAGES,
   'app.normandy.enabled': false,
+  'app.update.disabledForTesting': true,
   'browser.newtab.preload': false,
   'browser.newtabpage.activity-stream.unifiedAds.tiles.enabled': false,
   'browser.region.network.url': '',

@@ -23,12 +23,20 @@ function listTests(...command: readonly string[]): readonly string[] {
 }
 
 describe('the parts', () => {
-  test('run every test file exactly once', () => {
-    const named = [...DEFAULT_PARTS, ...FULL_PARTS].flatMap(commandsOf).flat();
+  test('run every test file exactly once, apart from the run with the newest Firefox', () => {
+    const parts = [...DEFAULT_PARTS, ...FULL_PARTS].filter((part) => part !== 'newest-firefox');
+    const named = parts.flatMap(commandsOf).flat();
     // `npm test` selects its files itself.
     expect(commandsOf('plain')).toEqual([['test']]);
     const run = [...listTests('tools/test.ts', 'plain'), ...named.filter((word) => word.endsWith('.test.ts'))];
     expect(run.toSorted()).toEqual(TEST_FILES.toSorted());
+  });
+
+  test('repeat every system test that starts Firefox with the newest one', () => {
+    const startsFirefox = (path: string) => /\bstart(Syncing)?Firefox\(/.test(readFileSync(path, 'utf8'));
+    const expected = TEST_FILES.filter((path) => laneOf(path) === 'system' && startsFirefox(path)).toSorted();
+    expect(expected).toContain('test/e2e/firefox/journey.system.test.ts');
+    expect(commandsOf('newest-firefox')).toEqual([['test:firefox', '--', '--runTestsByPath', ...expected]]);
   });
 
   test('leave to plain Jest the same files as to npm test', () => {
@@ -70,6 +78,36 @@ describe('the parts', () => {
     expect(commandsOf('proofs').map((command) => command.join(' '))).toEqual([
       'prove -- --safety-only --scale 0.01 --seed 1 --only commit.lost restore.node grow region.anew restore years',
     ]);
+  });
+});
+
+describe('npm run test:firefox', () => {
+  /** Runs it with stand-ins for the programs that it calls. @param install what micromamba does in the prefix, `$5` */
+  function run(install: string) {
+    const folder = tempDir();
+    const programs = {
+      micromamba: install,
+      mysqld: 'echo mysqld Ver 8.4.2',
+      unshare: 'echo "unshare $*"; firefox; exit 3',
+      firefox: 'echo the system Firefox',
+    };
+    for (const [name, script] of Object.entries(programs))
+      writeFileSync(join(folder, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+    const env = { PATH: `${folder}:${process.env['PATH']}` };
+    return spawnSync(process.execPath, ['tools/test-newest-firefox.ts', 'journey'], { env, encoding: 'utf8' });
+  }
+
+  test('runs the tests with the installed Firefox in a network namespace, and returns their status', () => {
+    const install =
+      'mkdir -p "$5/bin/FirefoxApp" && cd "$5/bin/FirefoxApp" && echo "#!/bin/sh\necho newest" > firefox && chmod +x firefox';
+    expect(run(install)).toMatchObject({
+      status: 3,
+      stdout: expect.stringMatching(/^newest\nunshare --net .* test:system -- journey\nnewest\n$/),
+    });
+  });
+
+  test.each(['exit 1', 'exit 0'])('runs no test if micromamba installs nothing (%s)', (install) => {
+    expect(run(install)).toMatchObject({ status: 1, stdout: '' });
   });
 });
 

@@ -33,6 +33,7 @@ interface FirefoxModules {
   'resource://services-sync/SyncedTabs.sys.mjs': {
     SyncedTabs: { getTabClients(): Promise<readonly { readonly tabs: readonly { readonly url: string }[] }[]> };
   };
+  'resource://gre/modules/addons/XPIExports.sys.mjs': { XPIExports: { XPIDatabase: { SIGNED_TYPES: Set<string> } } };
   'resource://gre/modules/AddonManager.sys.mjs': {
     AddonManager: {
       getAddonByID(id: string): Promise<Addon | null>;
@@ -49,7 +50,6 @@ declare const Cc: Readonly<Record<string, { createInstance(type: object | undefi
 declare const IOUtils: { writeUTF8(path: string, text: string): Promise<number> };
 declare const Services: {
   readonly dirsvc: { get(name: string, type: object | undefined): File };
-  readonly prefs: { setBoolPref(name: string, value: boolean): void };
   readonly logins: {
     addLoginAsync(login: unknown): Promise<object>;
     removeLoginAsync(login: StoredLogin): Promise<void>;
@@ -124,8 +124,9 @@ async function tabsElsewhere(): Promise<string[]> {
 }
 
 async function installAddon(id: string): Promise<void> {
-  // The test add-on is unsigned.
-  Services.prefs.setBoolPref('xpinstall.signatures.required', false);
+  // The test add-on is unsigned, and only ESR has a preference that allows that.
+  const { XPIExports } = ChromeUtils.importESModule('resource://gre/modules/addons/XPIExports.sys.mjs');
+  XPIExports.XPIDatabase.SIGNED_TYPES.delete('extension');
   const fileOf = (name: string) => {
     const file = Services.dirsvc.get('ProfD', Ci['nsIFile']);
     file.append(name);
