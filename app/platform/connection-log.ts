@@ -2,6 +2,7 @@
 
 import type { FastifyInstance } from 'fastify';
 import type { Log } from './log.ts';
+import { limitedLog } from './log-limit.ts';
 
 /** Logs malformed requests, oversized headers, requests that time out or break off, and failed TLS handshakes. */
 export function logConnectionFailures({ server }: FastifyInstance, log: Log): void {
@@ -9,6 +10,7 @@ export function logConnectionFailures({ server }: FastifyInstance, log: Log): vo
   server.on('clientError', ({ code }: NodeJS.ErrnoException) => {
     // Ignore resets, because load balancers routinely reset idle connections. Log only the code, because the error
     // object also contains the raw request.
-    if (code !== 'ECONNRESET') log.info({ code }, 'a connection failed before its request was complete');
+    if (code !== 'ECONNRESET')
+      limitedLog(log, code).info({ code }, 'a connection failed before its request was complete');
   });
 }

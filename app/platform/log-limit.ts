@@ -9,6 +9,8 @@ import { outsideRequests } from './request-id.ts';
 
 /** Beyond this many keys of one kind, the oldest is forgotten. The total limit still applies. */
 const KEYS_MAX = 1000;
+/** Bounds the memory of a key, which may be an error message. */
+const KEY_CHARACTERS_MAX = 200;
 const KEY_LIMIT = { burst: 10, perMinute: 1, keysMax: KEYS_MAX };
 /**
  * The limit for all keys of one kind. It applies separately to the lines of new keys and to all others, so that clients
@@ -36,12 +38,12 @@ const limitsByLog = new WeakMap<Log, Map<string, KindLimit>>();
  *
  * @example limitedLog(log, `${route} ${statusCode}`).info({ route, statusCode }, 'refused a request');
  * @param key what distinguishes lines of one kind, such as a uid or an error code. It may come from a client.
- * @param kind must be a constant. @default the message, which must then be a constant
+ * @param kind one of a fixed set of names, never client input. @default the message, which must then be a constant
  */
 export function limitedLog(log: Log, key = '', kind?: string): Log {
   const writer = (level: Level) => (fieldsOrMessage: LogFields | string, message?: string) => {
     const text = message ?? String(fieldsOrMessage);
-    if (!limitOf(log, level, kind ?? text).take(key)) return;
+    if (!limitOf(log, level, kind ?? text).take(key.slice(0, KEY_CHARACTERS_MAX))) return;
     if (typeof fieldsOrMessage === 'string') log[level](text);
     else log[level](fieldsOrMessage, text);
   };

@@ -3,6 +3,7 @@
 import type { FastifyInstance } from 'fastify';
 import { createHttpServer, registerProbes } from '../../platform/http-server.ts';
 import type { Log } from '../../platform/log.ts';
+import { limitedLog } from '../../platform/log-limit.ts';
 import { readReleaseVersion } from '../../platform/version.ts';
 import { escapeHtml } from '../render.ts';
 import type { Mailboxes, SinkMail } from './mailboxes.ts';
@@ -43,7 +44,7 @@ export function createHttpSink({
     });
   });
   app.setErrorHandler((error, _request, reply) => {
-    log.warn({ err: error }, 'the mail sink rejected a request');
+    limitedLog(log).warn({ err: error }, 'the mail sink rejected a request');
     return reply.code(400).send({ error: 'Bad Request' });
   });
   registerProbes(app, { version: readReleaseVersion(), heartbeat: async () => undefined, hasRoot: true });

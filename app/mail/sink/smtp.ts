@@ -4,6 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { simpleParser } from 'mailparser';
 import { SMTPServer } from 'smtp-server';
 import type { Log } from '../../platform/log.ts';
+import { limitedLog } from '../../platform/log-limit.ts';
 import type { Mailboxes, SinkMail } from './mailboxes.ts';
 
 const MESSAGE_BYTES_MAX = 1_048_576;
@@ -41,13 +42,13 @@ export function createSmtpSink({ mailboxes, log }: { mailboxes: Mailboxes; log: 
           callback();
         },
         (error: unknown) => {
-          log.warn({ err: error }, 'failed to parse email');
+          limitedLog(log).warn({ err: error }, 'failed to parse email');
           callback(new Error('message could not be read'));
         },
       );
     },
   });
-  server.on('error', (error) => log.warn({ err: error }, 'SMTP connection error'));
+  server.on('error', (error) => limitedLog(log).warn({ err: error }, 'SMTP connection error'));
   return server;
 }
 

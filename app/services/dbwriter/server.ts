@@ -7,6 +7,7 @@ import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest } from
 import { logConnectionFailures } from '../../platform/connection-log.ts';
 import { createHttpServer, type HttpServerOptions, registerProbes } from '../../platform/http-server.ts';
 import type { Log } from '../../platform/log.ts';
+import { limitedLog } from '../../platform/log-limit.ts';
 import { processMetrics } from '../../platform/metrics.ts';
 import type { PairSecrets } from '../../platform/secrets.ts';
 import { createServiceCallVerifier } from '../../platform/service-call/verifier.ts';
@@ -28,6 +29,12 @@ import { extractAuditFields, withAudit } from './command-audit.ts';
  */
 const BODY_BYTES_MAX = 3 * DEVICE_COMMAND_CHARACTERS_MAX + 16_384;
 const RETRY_AFTER_SECONDS = 5;
+/** Outcomes of commands without a token that change an account, prove a secret, or count against a rate limit. */
+const ALWAYS_LOGGED_OUTCOMES = [
+  ...['created', 'verified', 'unlocked', 'destroyed', 'deleted', 'banned'],
+  ...['session', 'pending-session', 'started', 'redeemed', 'correct', 'code-required'],
+  ...['sent', 'wrong-password'],
+];
 
 /** A calling service: its shared secrets and the commands that it may run. */
 interface Caller {
@@ -82,7 +89,8 @@ export function createDbwriterServer(options: DbwriterServerOptions): FastifyIns
   registerErrorHandlers(app, log);
   logConnectionFailures(app, log);
   const reject = (reply: FastifyReply, statusCode: number, body: { error: string; faults?: string[] }) => {
-    log.warn({ statusCode, reason: [body.error, ...(body.faults ?? [])].join('; ') }, 'refused a call');
+    const reason = [body.error, ...(body.faults ?? [])].join('; ');
+    limitedLog(log, reason).warn({ statusCode, reason }, 'refused a call');
     return reply.code(statusCode).send(body);
   };
 
@@ -95,7 +103,8 @@ export function createDbwriterServer(options: DbwriterServerOptions): FastifyIns
   let writesInFlight = 0;
   processMetrics.gauge('commands.inFlight', () => writesInFlight);
   app.post<CommandRoute>('/v1/commands/:name', async (request, reply) => {
-    const caller = callers[verifier.verify(request)];
+    const callerName = verifier.verify(request);
+    const caller = callers[callerName];
     const { name } = request.params;
     const definition = caller !== undefined && Object.hasOwn(caller.table, name) ? caller.table[name] : undefined;
     const command = caller?.commands[name];
@@ -114,7 +123,11 @@ export function createDbwriterServer(options: DbwriterServerOptions): FastifyIns
       const outcome = await withAudit(audit, () => command(input.data as never));
       const ms = now() - startedAt;
       processMetrics.measure(`commands.${name}`, ms);
-      log.info({ command: name, outcome: outcome.outcome, ms, ...audit }, 'command');
+      const isLimited = callerName === 'webhead' && isRepeatableByAnyone(input.data as object, outcome.outcome);
+      const target = isLimited
+        ? limitedLog(log, audit.uid ?? audit.client, `command: ${name} ${outcome.outcome}`)
+        : log;
+      target.info({ command: name, outcome: outcome.outcome, ms, ...audit }, 'command');
       return outcome;
     };
     try {
@@ -124,6 +137,11 @@ export function createDbwriterServer(options: DbwriterServerOptions): FastifyIns
     }
   });
   return app;
+}
+
+/** Whether a client without credentials can cause a webhead's command, with this outcome, any number of times. */
+function isRepeatableByAnyone(input: { readonly proof?: unknown }, outcome: string): boolean {
+  return input.proof === undefined && !ALWAYS_LOGGED_OUTCOMES.includes(outcome);
 }
 
 /** Runs a command only on an active dbwriter, and adds a position for callers that read from a replica. */
@@ -141,20 +159,21 @@ async function runAsWriter(
 function registerErrorHandlers(app: FastifyInstance, log: Log): void {
   app.setNotFoundHandler((_request, reply) => reply.code(404).send({ error: 'no such route' }));
   app.setErrorHandler((error: FastifyError, _request, reply) => {
+    const limited = limitedLog(log, `${error.message} ${error.cause}`);
     if (error instanceof StoreUnavailable) {
       const cause = error.cause === undefined ? { reason: error.message } : { err: error };
-      log.warn(cause, 'the store is unavailable');
+      limited.warn(cause, 'the store is unavailable');
       return reply.code(503).header('retry-after', RETRY_AFTER_SECONDS).send({ error: 'store unavailable' });
     }
     if (error.statusCode !== undefined && error.statusCode < 500) {
-      log.warn({ reason: error.message, statusCode: error.statusCode }, 'refused a call');
+      limited.warn({ reason: error.message, statusCode: error.statusCode }, 'refused a call');
       return reply.code(error.statusCode).send({ error: error.message });
     }
     if (error.name === 'CallTimedOut') {
-      log.warn({ statusCode: 503, reason: 'no answer in time' }, 'refused a call');
+      limited.warn({ statusCode: 503, reason: 'no answer in time' }, 'refused a call');
       return reply.code(503).send({ error: 'no answer in time' });
     }
-    log.error({ err: error }, 'a command failed');
+    limited.error({ err: error }, 'a command failed');
     return reply.code(500).send({ error: 'internal error' });
   });
 }

@@ -7,6 +7,7 @@ import type { FastifyError, FastifyInstance, FastifyReply } from 'fastify';
 import { logConnectionFailures } from '../../platform/connection-log.ts';
 import { createHttpServer, type HttpServerOptions, registerProbes } from '../../platform/http-server.ts';
 import type { Log } from '../../platform/log.ts';
+import { limitedLog } from '../../platform/log-limit.ts';
 import { batchedRequestIds, withRequestId } from '../../platform/request-id.ts';
 import type { PairSecrets } from '../../platform/secrets.ts';
 import { createServiceCallVerifier } from '../../platform/service-call/verifier.ts';
@@ -99,14 +100,15 @@ function send(reply: FastifyReply, { statusCode, body, retryAfter }: SignatureRe
 
 /** Logs an error and converts it to a response. */
 function errorResponse(error: FastifyError, log: Log): SignatureResponse {
+  const limited = limitedLog(log, error.message);
   if (error instanceof SigningUnavailable || error.name === 'CallTimedOut') {
-    log.warn({ err: error }, 'signing is unavailable');
+    limited.warn({ err: error }, 'signing is unavailable');
     return { statusCode: 503, body: { error: 'signing unavailable' }, retryAfter: RETRY_AFTER_SECONDS };
   }
   if (error.statusCode !== undefined && error.statusCode < 500) {
-    log.warn({ reason: error.message, statusCode: error.statusCode }, 'refused a call');
+    limited.warn({ reason: error.message, statusCode: error.statusCode }, 'refused a call');
     return { statusCode: error.statusCode, body: { error: error.message } };
   }
-  log.error({ err: error }, 'signing failed');
+  limited.error({ err: error }, 'signing failed');
   return { statusCode: 500, body: { error: 'internal error' } };
 }

@@ -4,7 +4,8 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { parseHawkHeader } from '../../platform/hawk/header.ts';
 import { portOf, verifyHawkMac } from '../../platform/hawk/mac.ts';
 import { createHttpServer, type HttpServerOptions, registerProbes } from '../../platform/http-server.ts';
-import { createLogThrottle, type Log } from '../../platform/log.ts';
+import type { Log } from '../../platform/log.ts';
+import { limitedLog } from '../../platform/log-limit.ts';
 import { readReleaseVersion } from '../../platform/version.ts';
 import { createConflicts } from './conflicts.ts';
 import { limitConnections } from './connections.ts';
@@ -30,7 +31,6 @@ const WIPE_ON_404_PATHS = /\/(?:info\/collections|storage\/(?:meta\/global|crypt
  * that upload forever.
  */
 const REQUEST_TIMEOUT_MS = 120_000;
-const HEALTH_LOG_EVERY_MS = 10_000;
 /** Body limit for dbwriter calls. Uploads have a separate limit. */
 const CALL_BYTES_MAX = 65_536;
 
@@ -57,7 +57,7 @@ interface ServerOptions {
 export function createStorageServer(options: ServerOptions): FastifyInstance {
   const { log, now, drainMs, tls, store, boundGarbage: collectGarbageIfNeeded } = options;
   const serverTimestamp = () => formatSyncTime(toSyncTime(now()));
-  const { report, summarize } = createFailureLog(log, now);
+  const report = createFailureLog(log);
   const app = createHttpServer({
     bodyBytesMax: CALL_BYTES_MAX,
     requestTimeoutMs: REQUEST_TIMEOUT_MS,
@@ -75,7 +75,6 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
   app.server.on('clientError', ({ code }: NodeJS.ErrnoException) => {
     if (code !== 'ECONNRESET') report({ reason: `the request is malformed or incomplete: ${code}` });
   });
-  app.addHook('onClose', async () => summarize());
   app.decorateRequest('user', undefined);
   app.removeAllContentTypeParsers();
   // Disable Fastify's body parsing. Each route reads the body after the request has passed admission control.
@@ -106,7 +105,6 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
     done();
   });
   app.setErrorHandler((error, _request, reply) => sendError(reply, toStorageError(error)));
-  const mayLogHealth = createLogThrottle({ everyMs: HEALTH_LOG_EVERY_MS, now });
   const version = readReleaseVersion();
   registerProbes(app, {
     version,
@@ -115,7 +113,7 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
       await store.admin.ping();
     },
     describe: (error) => {
-      if (error !== undefined && mayLogHealth()) log.error({ err: error }, 'the health check failed');
+      if (error !== undefined) limitedLog(log, String(error)).error({ err: error }, 'the health check failed');
       const state = error === undefined ? 'Ok' : 'Err';
       return { status: state, database: state, version: version.version };
     },

@@ -5,6 +5,7 @@
 
 import type { FastifyError, FastifyInstance } from 'fastify';
 import type { Log } from '../../platform/log.ts';
+import { limitedLog } from '../../platform/log-limit.ts';
 import type { PairSecrets } from '../../platform/secrets.ts';
 import { createServiceCallVerifier } from '../../platform/service-call/verifier.ts';
 import { callInput, ownershipInput, STORAGE_CALLS, sumUsage, WRONG_NODE_STATUS } from './client.ts';
@@ -39,8 +40,9 @@ export function registerServiceCalls(app: FastifyInstance, options: ServiceCallO
     scope.setErrorHandler((error: FastifyError, { routeOptions }, reply) => {
       const { statusCode = 503, message } = error;
       const logFields = { route: routeOptions.url, statusCode, reason: message };
-      if (statusCode >= 500) log.error({ ...logFields, err: error }, 'a call failed');
-      else log.warn(logFields, 'refused a call');
+      const limited = limitedLog(log, message);
+      if (statusCode >= 500) limited.error({ ...logFields, err: error }, 'a call failed');
+      else limited.warn(logFields, 'refused a call');
       if (statusCode >= 500) reply.header('retry-after', RETRY_AFTER_SECONDS);
       return reply.code(statusCode).send({ error: message });
     });

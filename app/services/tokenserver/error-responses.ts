@@ -2,6 +2,7 @@
 
 import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { Log } from '../../platform/log.ts';
+import { limitedLog } from '../../platform/log-limit.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import { VerifierUnavailable } from './signature-verifier.ts';
 import { TOKEN_ERRORS, TokenRefused, tokenErrorBody } from './token-errors.ts';
@@ -27,9 +28,14 @@ export function sendError(
   if (statusCode >= 500) {
     const { cause = thrown } = tokenError;
     const logFields = { err: cause, code: tokenError.code, reason: tokenError.reason, route: request.routeOptions.url };
-    if (statusCode === 503) log.warn(logFields, 'returned 503: a dependency is unavailable');
-    else log.error(logFields, 'a request failed');
-  } else log.info(rejectionLogFields(tokenError, request), 'refused a request');
+    const limited = limitedLog(log, `${tokenError.code} ${tokenError.reason} ${cause}`);
+    if (statusCode === 503) limited.warn(logFields, 'returned 503: a dependency is unavailable');
+    else limited.error(logFields, 'a request failed');
+  } else {
+    const logFields = rejectionLogFields(tokenError, request);
+    // A client can vary the reason, so each error code has its own total.
+    limitedLog(log, logFields.reason, `refused a request: ${tokenError.code}`).info(logFields, 'refused a request');
+  }
   if (statusCode === 503)
     reply.header('retry-after', RETRY_AFTER_SECONDS + Math.floor(Math.random() * RETRY_JITTER_SECONDS));
   if (tokenError.code === 'UNSUPPORTED_SCHEME') reply.header('www-authenticate', 'BrowserID');

@@ -6,6 +6,7 @@ import { endpointOf } from '../../domain/assignments/token-payload.ts';
 import { logConnectionFailures } from '../../platform/connection-log.ts';
 import { createHttpServer, type HttpServerOptions, registerProbes } from '../../platform/http-server.ts';
 import type { Log } from '../../platform/log.ts';
+import { limitedLog } from '../../platform/log-limit.ts';
 import type { Count } from '../../platform/metrics.ts';
 import { pathPrefixOf, rootAndPrefix } from '../../platform/path-prefix.ts';
 import { readReleaseVersion } from '../../platform/version.ts';
@@ -62,7 +63,7 @@ export function createTokenServer(options: TokenServerOptions): FastifyInstance 
   logConnectionFailures(app, log);
   const version = readReleaseVersion();
   const describe = (error?: unknown) => {
-    if (error !== undefined) log.warn({ err: error }, 'the health check failed');
+    if (error !== undefined) limitedLog(log, String(error)).warn({ err: error }, 'the health check failed');
     const state = error === undefined ? { database: 'Ok', status: 'Ok' } : { database: 'Unknown', status: 'Err' };
     return { version: version.version, ...state };
   };

@@ -8,6 +8,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { serviceError } from '../../domain/accounts/service-errors.ts';
 import { cachedCall } from '../../platform/bounded-calls.ts';
 import type { Log } from '../../platform/log.ts';
+import { limitedLog } from '../../platform/log-limit.ts';
 import { errorBody } from './error-responses.ts';
 
 /** How long a result is cached. */
@@ -55,7 +56,7 @@ export function addBoxHealth(app: FastifyInstance, { health, log }: { health: Bo
   const check = async (request: FastifyRequest, reply: FastifyReply) => {
     const failing = request.url.endsWith('?self') ? [] : await health();
     if (failing.length === 0) return undefined;
-    log.warn({ statusCode: 503, unwell: failing }, 'the health check failed');
+    limitedLog(log, failing.join()).warn({ statusCode: 503, unwell: failing }, 'the health check failed');
     const error = serviceError('SERVICE_UNAVAILABLE', { extras: { retryAfter: RETRY_AFTER_SECONDS } });
     return reply
       .code(503)

@@ -4,6 +4,7 @@ import { STATUS_CODES } from 'node:http';
 import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { isServiceError, type ServiceError, serviceError } from '../../domain/accounts/service-errors.ts';
 import type { Log } from '../../platform/log.ts';
+import { limitedLog } from '../../platform/log-limit.ts';
 import { processMetrics } from '../../platform/metrics.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import { KeysignerUnavailable } from '../keysigner/client.ts';
@@ -55,12 +56,15 @@ export function sendError(
       thrown instanceof StretcherBusy || (thrown instanceof StoreUnavailable && thrown.cause === undefined);
     const cause = omitsStack ? { reason: thrown.message } : { err: thrown };
     const logFields = { ...cause, errno: error.errno, method: request.method, route: request.routeOptions.url };
-    if (error.statusCode === 503) log.warn(logFields, 'returned 503: a dependency is unavailable');
-    else log.error(logFields, 'a request failed with an unexpected error');
+    const limited = limitedLog(log, `${logFields.route} ${thrown}`);
+    if (error.statusCode === 503) limited.warn(logFields, 'returned 503: a dependency is unavailable');
+    else limited.error(logFields, 'a request failed with an unexpected error');
   } else if (!hasOwnLogLine(request)) {
     const { statusCode, errno, code } = error;
     // Log the route rather than the URL, which may contain a secret code.
-    log.info({ statusCode, errno, code, method: request.method, route: request.routeOptions.url }, 'refused a request');
+    const route = request.routeOptions.url;
+    const logFields = { statusCode, errno, code, method: request.method, route };
+    limitedLog(log, `${route} ${code}`).info(logFields, 'refused a request');
   }
   const { retryAfter } = error.extras;
   if (typeof retryAfter === 'number') reply.header('retry-after', retryAfter);

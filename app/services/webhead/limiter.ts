@@ -7,14 +7,13 @@ import { LRUCache } from 'lru-cache';
 import { normalizeEmail } from '../../domain/accounts/email-address.ts';
 import { serviceError } from '../../domain/accounts/service-errors.ts';
 import { createSiteResolver, type SiteResolver } from '../../platform/client-sites.ts';
-import { createLogThrottle, type Log } from '../../platform/log.ts';
+import type { Log } from '../../platform/log.ts';
+import { limitedLog } from '../../platform/log-limit.ts';
 import type { LimitedAction } from '../../storage/commands/limit-commands.ts';
 import type { AccountWriter } from '../../storage/commands/table.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 
 const BLOCKS_MAX = 10_000;
-/** Throttles logging so that a store outage does not flood the log. */
-const LOG_EVERY_MS = 10_000;
 
 interface LimitedRequest {
   readonly action: LimitedAction;
@@ -47,15 +46,13 @@ export function createLimiter({
   log: Log;
 }): Limiter {
   const blockedUntil = new LRUCache<string, number>({ max: BLOCKS_MAX });
-  const mayLog = createLogThrottle({ everyMs: LOG_EVERY_MS, now });
 
   const checkRemote = async (request: LimitedRequest) => {
     try {
       return await writer.checkLimit({ ...request });
     } catch (error) {
       if (!(error instanceof StoreUnavailable)) throw error;
-      if (mayLog())
-        log.error({ err: error, action: request.action }, 'rate limits cannot be checked: allowing requests');
+      limitedLog(log).error({ err: error, action: request.action }, 'rate limits cannot be checked: allowing requests');
       return { outcome: 'allowed' } as const;
     }
   };

@@ -12,6 +12,7 @@ import type { TokenKind } from '../../domain/accounts/tokens.ts';
 import { parseHawkHeader } from '../../platform/hawk/header.ts';
 import { verifyHawkPayload } from '../../platform/hawk/mac.ts';
 import type { Log } from '../../platform/log.ts';
+import { limitedLog } from '../../platform/log-limit.ts';
 import type { HawkProof, RequestContext } from '../../storage/commands/values.ts';
 import type { LiveToken, SignInRecord } from '../../storage/live-tokens.ts';
 import type { OneTimeTokenRecord, SessionRecord } from '../../storage/records.ts';
@@ -127,6 +128,12 @@ interface RouteDeps {
 /** A placeholder for unauthenticated requests, which dbwriters always reject. */
 const NO_PROOF: HawkProof = { authorization: '', method: 'GET', path: '' };
 
+/**
+ * Routes without a Hawk or bearer token whose success proves a credential or creates an account. Operators compare the
+ * lines of the token routes with the keysigners' signatures, so none may be missing.
+ */
+const SIGN_IN_PATHS = ['/v1/account/create', '/v1/account/login', '/v1/oauth/token', '/v1/token'];
+
 declare module 'fastify' {
   interface FastifyRequest {
     /** The authenticated token. */
@@ -161,7 +168,7 @@ export function defineRoute<
         config: { ignoresBody: body === undefined, takesForms },
         ...(definition.bodyBytesMax === undefined ? {} : { bodyLimit: definition.bodyBytesMax }),
         ...(authenticate === undefined ? {} : { onRequest: authenticate }),
-        ...(method === 'POST' ? { onResponse: postRequestLogger(url, deps.log) } : {}),
+        ...(method === 'POST' ? { onResponse: postRequestLogger(path, deps) } : {}),
         handler: (request, reply) => {
           if (signedPayload) checkPayload(request, deps.tokens);
           else checkOptionalPayloadHash(request);
@@ -195,13 +202,17 @@ function withEtag(responseBody: unknown, { request, reply }: { request: FastifyR
 
 /**
  * Logs each POST. GETs are not logged here, because they are mostly polling and the load balancer logs them. The log
- * has the route rather than the URL, which may contain a secret code.
+ * has the route rather than the URL, which may contain a secret code. Lines of anonymous requests are limited.
  */
-function postRequestLogger(route: string, log: Log) {
+function postRequestLogger(path: string, { pathPrefix, log }: RouteDeps) {
+  const route = pathPrefix + path;
+  const isSignIn = SIGN_IN_PATHS.includes(path);
   return (request: FastifyRequest, reply: FastifyReply, done: () => void) => {
     const { statusCode, elapsedTime } = reply;
     const { errno } = request;
-    log.info({ route, statusCode, errno, ms: Math.round(elapsedTime) }, 'request');
+    const isAuthenticated = request.live !== undefined || (isSignIn && statusCode === 200);
+    const target = isAuthenticated ? log : limitedLog(log, `${route} ${statusCode} ${errno}`);
+    target.info({ route, statusCode, errno, ms: Math.round(elapsedTime) }, 'request');
     done();
   };
 }

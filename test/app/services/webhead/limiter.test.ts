@@ -68,15 +68,12 @@ test('does not cache a block that a password reset can lift', async () => {
 });
 
 test('allows requests while the dbwriter is down, with throttled logging', async () => {
-  const { limiter, clock, errors } = makeLimiter(() => {
+  const { limiter, errors } = makeLimiter(() => {
     throw new StoreUnavailable('gone');
   });
-  for (let count = 0; count < 5; count += 1) await limiter.check(REQUEST);
-  expect(errors).toHaveLength(1);
+  for (let count = 0; count < 50; count += 1) await limiter.check(REQUEST);
+  expect(errors).toHaveLength(10);
   expect(JSON.stringify(errors)).not.toContain('example.org');
-  clock.now += 10_001;
-  await limiter.check(REQUEST);
-  expect(errors).toHaveLength(2);
 });
 
 test('propagates unexpected errors', async () => {

@@ -18,7 +18,7 @@ export function inputsCases(open: OpenService): void {
 
   const ids = (count: number) => Array.from({ length: count }, (_, index) => ({ id: `r${index}` }));
   const nested = (depth: number) => '['.repeat(depth) + ']'.repeat(depth);
-  const logged = () => lines.map((line) => JSON.parse(line) as { statusCode?: number; lostLines?: number });
+  const logged = () => lines.map((line) => JSON.parse(line) as { statusCode?: number });
 
   test('a null id in a PUT counts as not sent', async () => {
     expect((await ask('PUT', '/storage/tabs/a', { body: { id: null, payload: 'x' } })).status).toBe(200);
@@ -94,14 +94,10 @@ export function inputsCases(open: OpenService): void {
       expect(logged().map(({ statusCode }) => statusCode)).toEqual([404, 404, 405, 406, 412, 413, 415, 200]);
     });
 
-    test('has 10 lines of one client, still the lines of others, and the number left out at the latest on shutdown', async () => {
+    test('has 10 lines of one client, and still the lines of others', async () => {
       for (let index = 0; index < 50; index += 1) await service.app.inject(`/1.5/7/${index}`);
       await ask('GET', '/storage/no%20collection');
-      await service.app.close();
-      expect(logged().map(({ statusCode, lostLines }) => statusCode ?? lostLines)).toEqual([
-        ...Array(11).fill(404),
-        40,
-      ]);
+      expect(logged().map(({ statusCode }) => statusCode)).toEqual(Array(11).fill(404));
     });
   });
 }
