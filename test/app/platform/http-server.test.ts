@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { afterEach, describe, expect, test } from '@jest/globals';
+import { afterEach, describe, expect, jest, test } from '@jest/globals';
 import type { FastifyInstance } from 'fastify';
 import { openCertificate } from '../../../app/box/certificate.ts';
 import {
@@ -132,6 +132,25 @@ describe('the health check routes', () => {
     const responses = await Promise.all(Array.from({ length: 10 }, () => app.inject('/__heartbeat__')));
     expect(responses.map(({ statusCode }) => statusCode)).toEqual(Array(10).fill(200));
     expect(checks).toBe(1);
+  });
+
+  test('keep checking dependencies after the system clock is set back', async () => {
+    let checks = 0;
+    const [systemMs, monotonicMs] = [Date.now(), performance.now()];
+    const systemClock = jest.spyOn(Date, 'now').mockReturnValue(systemMs);
+    const monotonicClock = jest.spyOn(performance, 'now').mockReturnValue(monotonicMs);
+    try {
+      const { app } = await startServer({}, async () => {
+        checks += 1;
+      });
+      await app.inject('/__heartbeat__');
+      systemClock.mockReturnValue(systemMs - 3_600_000);
+      monotonicClock.mockReturnValue(monotonicMs + 2000);
+      await app.inject('/__heartbeat__');
+    } finally {
+      jest.restoreAllMocks();
+    }
+    expect(checks).toBe(2);
   });
 
   test('fail the heartbeat but not the load balancer check when a dependency fails', async () => {
