@@ -45,6 +45,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
       'roles',
       'server-check',
       'session',
+      'write-probe',
     ].map((name) => `storage/mysql/${name}.ts`),
     ...['batching', 'dialect/dialect', 'dialect/mysql', 'migrate', 'schema', 'unavailable'].map(
       (name) => `storage/sql/${name}.ts`,

@@ -72,7 +72,7 @@ export interface AccountReader extends MailReader {
   sessionsOf(account: Pick<AccountKey, 'uid'>): Promise<readonly SessionRecord[]>;
   /** Lists a device's queued messages, oldest first. */
   deviceCommands(device: Pick<DeviceRecord, 'uid' | 'id'>): Promise<readonly DeviceCommandRecord[]>;
-  /** Resolves if the store is reachable. */
+  /** Resolves if the store is reachable. A writable store on MySQL must also be able to commit. */
   ping(): Promise<void>;
   close(): Promise<void>;
 }

@@ -17,6 +17,8 @@ const READ_ONLY = [1290, 1792, 1836];
 const INTERRUPTED = [1053, 1180, 1317];
 /** A null, duplicate, locked, out-of-range, malformed or oversized value. */
 const CAUSED_BY_ROW = [1048, 1062, 1205, 1213, 1264, 1366, 1406];
+/** A table or another file cannot grow. */
+const DISK_FULL = [1021, 1114, 3675];
 /** The host, the user, its password or its authentication plugin is rejected. */
 const LOGIN_REJECTED = [1129, 1130, 1251, 1524, 1698, 1820, 1862, 3118, 3955];
 /** These messages name only users, tables, columns and options. Others may quote a value, such as an email address. */
@@ -54,6 +56,10 @@ export class MysqlError extends Error {
 
   get isReadOnly(): boolean {
     return this.errno !== undefined && READ_ONLY.includes(this.errno);
+  }
+
+  get isDiskFull(): boolean {
+    return this.errno !== undefined && DISK_FULL.includes(this.errno);
   }
 
   /** Whether the statement was rolled back, and might succeed without one of its rows. */

@@ -27,10 +27,15 @@ interface Names {
 /** Converts a permanent MysqlError to a MysqlUnsupported with the fix. Returns any other error unchanged. */
 export function withFix(error: unknown): unknown {
   if (!(error instanceof MysqlError)) return error;
-  const fix = fixFor(error, { username: 'USER', database: 'DATABASE' });
+  const fix = fixOf(error);
   return fix === undefined
     ? error
     : new MysqlUnsupported(`${error.message.replace(/\.$/, '')}. ${fix}`, { cause: error });
+}
+
+/** Like {@link fixFor}, with placeholders for the names. */
+export function fixOf(error: MysqlError): string | undefined {
+  return fixFor(error, { username: 'USER', database: 'DATABASE' });
 }
 
 /** @returns undefined if the error may be temporary. */

@@ -18,6 +18,7 @@ import { withReadBack } from './read-back.ts';
 import { createSqlReader } from './reader.ts';
 import { createTokenOperations } from './token-operations.ts';
 import { withStoreErrors } from './unavailable.ts';
+import { withWriteHealth } from './write-health.ts';
 
 /** Creates the store on an open connection. The schema must be current. Closing the store closes the connection. */
 export function createSqlStore(context: SqlStoreContext): AccountStore & AssignmentStore {
@@ -47,5 +48,5 @@ export function createSqlStore(context: SqlStoreContext): AccountStore & Assignm
     takeFeed: (reader, lease) => withStoreErrors(() => takeFeed(context, reader, lease)),
     prune: (options) => withStoreErrors(() => pruneRows(context, options)),
   };
-  return connection.dialect === 'mysql' ? withReadBack(store, connection.database) : store;
+  return connection.dialect === 'mysql' ? withWriteHealth(withReadBack(store, connection.database), connection) : store;
 }

@@ -8,14 +8,14 @@ import { hasErrno } from '../../../storage/mysql/errors.ts';
 import { withFix } from '../../../storage/mysql/fixes.ts';
 import { isWritable, type Session } from '../../../storage/mysql/session.ts';
 import { openMysql } from '../../../storage/sql/dialect/mysql.ts';
-import type { RecordStore, Task } from '../ports.ts';
+import type { RecordStore, Target, Task, Upload } from '../ports.ts';
 import { readOnlyError } from './access.ts';
 import { clean } from './cleaner.ts';
-import type { Context } from './database.ts';
+import { type Context, query } from './database.ts';
 import { createPageReader } from './lists.ts';
 import { createReader } from './reader.ts';
 import { assertRecordsDatabase } from './schema.ts';
-import { createWriter, probeUpload } from './writer.ts';
+import { createUploadProbe, createWriter } from './writer.ts';
 
 /** `unix_timestamp(now(2))` is ambiguous when daylight saving time ends in the server's time zone. */
 const DATABASE_CLOCK = "(timestampdiff(microsecond, '1970-01-01', utc_timestamp(2)) div 10000)";
@@ -75,14 +75,23 @@ async function connect({ settings, quotaBytes, now }: MysqlOptions) {
     largeReads: createWorkQueue(queueLimits),
     largeWrites: createWorkQueue(queueLimits),
   };
+  const writer = createWriter(context);
+  const probe = createUploadProbe(context);
   return {
     ...createReader(context),
-    ...createWriter(context),
+    ...writer,
+    upload: (target: Target, upload: Upload) =>
+      writer.upload(target, upload).catch((error: unknown) => {
+        probe.noteFailure(error);
+        throw error;
+      }),
     page: createPageReader(context),
     clean: () => clean(context),
     ping: async () => {
+      await probe.check().catch(throwWithFix);
+      // The probe's result may be several seconds old.
       await pool.use(assertWriter);
-      await probeUpload(context).catch(throwWithFix);
+      await query(connection.database, 'select uid from users limit 1').catch(throwWithFix);
     },
     close: connection.close,
   };
@@ -95,7 +104,9 @@ async function assertWriter(session: Session): Promise<void> {
 }
 
 function throwWithFix(error: unknown): never {
-  if (!CONNECTION_LIMIT_ERRNOS.some((errno) => hasErrno(error, errno))) throw withFix(error);
+  // The probe wraps MySQL's error.
+  const { cause = error } = error as Error;
+  if (!CONNECTION_LIMIT_ERRNOS.some((errno) => hasErrno(cause, errno))) throw withFix(error);
   const fix = 'lower SYNCSTORAGE_MYSQL_CONNECTIONS_MAX, or raise max_connections and max_user_connections';
   throw new Error(`MySQL allows no more connections: ${fix}`, { cause: error });
 }

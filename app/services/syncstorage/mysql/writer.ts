@@ -3,7 +3,9 @@
 import { randomInt } from 'node:crypto';
 import { sql } from 'kysely';
 import { OPERATOR_VALID_AT } from '../../../domain/assignments/token-payload.ts';
+import { createWriteProbe, type WriteProbe } from '../../../storage/mysql/write-probe.ts';
 import type { Database } from '../../../storage/sql/schema.ts';
+import { LIMITS } from '../limits.ts';
 import type { Caller, Deletion, Precondition, RecordChange, Target, Upload, UploadResult } from '../ports.ts';
 import { type BatchSize, bytesOnDisk, checkQuota, checkUpload, newBatchId, sizeOfChanges } from '../rules.ts';
 import { applyBatch, growBatch, measureReplaced, type StagedChange, stageRecords } from './batches.ts';
@@ -59,17 +61,26 @@ export function createWriter(context: Context) {
   };
 }
 
-/** Uploads a batch, and rolls the transaction back. @throws if uploads would fail */
-export async function probeUpload(context: Context): Promise<void> {
+/** Creates the test write of the health check, which uploads a batch and deletes it in one committed transaction. */
+export function createUploadProbe(context: Context): WriteProbe {
   // No user has a negative uid, and a random one does not wait for the lock of another instance's probe.
   const target = { uid: -randomInt(1, 2 ** 31), validAt: OPERATOR_VALID_AT, collection: 'probe' };
-  const changes = [{ id: 'probe', payload: '', sortindex: undefined, ttl: undefined }];
-  const upload = { changes, batch: undefined, isLast: false, check: () => undefined };
-  await withUserLock(context, target, async (transaction) => {
-    const { batch } = await storeUpload(context, { transaction, target, upload });
-    await storeUpload(context, { transaction, target, upload: { ...upload, batch, isLast: true } });
-    await query(transaction, 'rollback');
-  });
+  const withoutQuota = { ...context, quotaBytes: undefined };
+  return createWriteProbe(({ isLarge }) =>
+    withUserLock(context, target, async (transaction) => {
+      const payload = isLarge ? 'x'.repeat(LIMITS.max_record_payload_bytes) : '';
+      const changes = [{ id: 'probe', payload, sortindex: undefined, ttl: undefined }];
+      const upload = { changes, batch: undefined, isLast: false, check: () => undefined };
+      const { batch } = await storeUpload(withoutQuota, { transaction, target, upload });
+      const commit = { ...upload, changes: [], batch, isLast: true };
+      await storeUpload(withoutQuota, { transaction, target, upload: commit });
+      const { collection, records } = await readWriteState(context, transaction, { target, ids: idsOf(changes) });
+      if (collection === null || records === null) throw new Error('the test upload was not stored');
+      await deleteRecords(transaction, collection, records);
+      await query(transaction, 'delete from collections where uid = ? and name = ?', [target.uid, target.collection]);
+      await query(transaction, 'delete from users where uid = ?', [target.uid]);
+    }),
+  );
 }
 
 interface LockedUpload {

@@ -9,6 +9,7 @@ import { StoreUnavailable } from '../../errors.ts';
 import type { SqlConnection } from '../../sql/dialect/dialect.ts';
 import { connectMysql, type MysqlSettings } from '../connect.ts';
 import { MysqlError } from '../errors.ts';
+import { cannotWrite } from '../write-probe.ts';
 import { advancePosition, type Position, type ReplicationRow, readReplicationRow } from './position.ts';
 import { NOT_WRITER, type ReplicaReport, type WriterStatus } from './protocol.ts';
 import { storeReport, waitForReports } from './reports.ts';
@@ -78,7 +79,8 @@ export async function startWriterRole({ settings, region, startWork, log }: Writ
       error = cause;
       return undefined;
     });
-    failure = isExpectedOnStandby(error) ? undefined : error;
+    if (isExpectedOnStandby(error)) failure = undefined;
+    else failure = error instanceof MysqlError ? cannotWrite(error) : error;
     if (failure !== undefined && mayLog()) log.error({ err: failure }, 'the store cannot be written');
     if (isActive !== (position !== undefined))
       log[isActive ? 'warn' : 'info'](

@@ -259,7 +259,26 @@ test('the health check fails, and names the fix, if records cannot be stored', a
 });
 
 test('the health check stores nothing', async () => {
+  await (await open()).close();
+  const { admin } = await openStore(1);
+  await admin.ping().finally(admin.close);
+  for (const table of ['users', 'collections', 'deletedCollections', 'records', 'batches', 'batchRecords'])
+    expect(await sql(`select '${table}' from ${table}`)).toEqual([]);
+});
+
+test("the health check passes after one user's uploads have failed", async () => {
   await using cleanup = new AsyncDisposableStack();
-  await cleanup.adopt(await open(), ({ close }) => close()).admin.ping();
-  expect(await sql('select uid from users union select collection from records')).toEqual([]);
+  await (await open()).close();
+  const options = { address: NODE, quotaBytes: 1000, log: SILENT };
+  const store = await openMysqlRecords({ ...options, settings: { ...settings(), MYSQL_REQUEST_MS_MAX: 10_000 } });
+  const service = cleanup.adopt(serveStore(store, clock, {}), ({ close }) => close());
+  const put = async (body: object) => (await service.user(1)('PUT', '/storage/tabs/a', { body })).status;
+  expect([await put({}), await put({ ttl: -1 }), await put({ payload: 'x'.repeat(2000) })]).toEqual([200, 400, 403]);
+  await server()
+    .operator.database.transaction()
+    .execute(async (transaction) => {
+      await query(transaction, 'select uid from users where uid = 1 for update');
+      expect(await put({ payload: 'x' })).toBe(503);
+      await service.admin.ping();
+    });
 });
