@@ -22,7 +22,7 @@ import { readKeyring } from '../services/dbwriter/keyring.ts';
 import { openAccessFiles } from './access-files.ts';
 import { resolveStorageNode, storageListenHost, storagePort, withFallbackStorageNode } from './built-in-storage.ts';
 import type { BoxCassandraPorts, CassandraConnection } from './cassandra/cluster.ts';
-import { buildCaBundle, openCertificate } from './certificate.ts';
+import { buildCaBundle, futureCertificateWarning, openCertificate } from './certificate.ts';
 import { type BoxConfig, storeKindOf } from './config.ts';
 import { checkData, checkSchemas, readFolderContents, writeKeyringCanary, writeRecordsMarker } from './data-checks.ts';
 import { DataFolderInvalid, ensureStorageNodeSecret, openDataFolder, writeOperatorsFile } from './data-folder.ts';
@@ -119,6 +119,8 @@ export async function runBox({
     for (const warning of dataWarnings) output.log.warn(warning);
     if (certificate?.isReplaced === true)
       output.log.warn(`the HTTPS certificate was replaced: import ${certificate.authorityFile} into browsers again`);
+    const certificateWarning = certificate && futureCertificateWarning(certificate, Date.now());
+    if (certificateWarning !== undefined) output.log.warn(certificateWarning);
     const slowStartMs = SLOW_START_MS[store];
     const slowStartTimer = setTimeout(
       () => output.log.error({ readyMsMax: slowStartMs }, 'not ready yet; see the lines above'),

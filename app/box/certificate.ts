@@ -4,6 +4,7 @@
  */
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { dirname, join } from 'node:path';
@@ -23,9 +24,8 @@ export interface BoxCertificate {
 }
 
 /**
- * Loads the certificate from the folder. Creates one on the first start, when the address changes, when the clock
- * was set back before its two-year validity, and 30 days before that ends.
- * The CA key is discarded after signing, so an attacker who copies the folder cannot issue
+ * Loads the certificate from the folder. Creates one on the first start, when the address changes, and 30 days before
+ * its two-year validity ends. The CA key is discarded after signing, so an attacker who copies the folder cannot issue
  * other certificates.
  * @param listenHost the address on which the box listens.
  * @param now ms since the epoch.
@@ -52,6 +52,16 @@ export async function openCertificate(
   await write(files.keyFile, `${leaf.privateKeyPem}\n`);
   await write(files.certificateFile, `${leaf.certificatePem}\n${ca.certificatePem}\n`);
   return { ...files, isReplaced: storedPems.some((pem) => pem !== undefined) };
+}
+
+/**
+ * Warns of a certificate from the future. It is not replaced, because the clock may be the one that is wrong, and users
+ * would have to import a new CA.
+ */
+export function futureCertificateWarning({ certificateFile }: BoxCertificate, now: number): string | undefined {
+  const { validFromDate } = new X509Certificate(readFileSync(certificateFile));
+  if (validFromDate.getTime() <= now) return undefined;
+  return `the HTTPS certificate is valid only from ${validFromDate.toISOString()}: correct the clock, or if that is right, delete ${dirname(certificateFile)} and restart`;
 }
 
 function readIfPresent(path: string): Promise<string | undefined> {
@@ -97,8 +107,7 @@ function isValidFor(
   { host, now }: { readonly host: string; readonly now: number },
 ): boolean {
   const matchedName = isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host);
-  const hasBegun = certificate.validFromDate.getTime() <= now;
-  return matchedName !== undefined && hasBegun && certificate.validToDate.getTime() - RENEW_BEFORE_MS > now;
+  return matchedName !== undefined && certificate.validToDate.getTime() - RENEW_BEFORE_MS > now;
 }
 
 function subjectAltNames(host: string): CertificateIdentity {

@@ -186,6 +186,8 @@ function keysignerSettings({ config, ports, data, publicUrl }: RoleContext) {
     KEYSIGNER_KEY_SET_SECRET: data.secrets.keySet,
     KEYSIGNER_TOKEN_KEY_SET_SECRET: data.secrets.tokenKeySet,
     KEYSIGNER_WEBHEAD_SECRET: data.secrets.webheadToKeysigner,
+    // A single host's clock may be set back by years. Its webhead can read the keys anyway.
+    KEYSIGNER_FUTURE_TIMES: true,
     KEYSIGNER_DRAIN_MS: 0,
     ...inDevelopment(config, {
       KEYSIGNER_SIGNATURES_PER_MINUTE_PER_UID: 1_000_000,

@@ -68,7 +68,8 @@ function commonFields(): string {
 export function createLogThrottle({ everyMs, now }: { everyMs: number; now: () => number }): () => boolean {
   let writtenAt = Number.NEGATIVE_INFINITY;
   return () => {
-    if (now() - writtenAt < everyMs) return false;
+    // A clock that was set back must not silence the message.
+    if (Math.abs(now() - writtenAt) < everyMs) return false;
     writtenAt = now();
     return true;
   };

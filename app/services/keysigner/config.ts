@@ -5,6 +5,7 @@ import {
   checkTlsFiles,
   createIssueReporter,
   type Environment,
+  flag,
   httpUrl,
   integerFrom,
   oneOf,
@@ -58,6 +59,9 @@ export const KEYSIGNER_SETTINGS = z
     ),
     KEYSIGNER_WEBHEAD_SECRET: secretReference.describe('secret shared with the webheads'),
     KEYSIGNER_DURATION_MS_MAX: integerFrom(1, DAY_MS).default(DAY_MS).describe('maximum certificate lifetime'),
+    KEYSIGNER_FUTURE_TIMES: flag
+      .optional()
+      .describe('sign account timestamps more than a day ahead, with which a compromised webhead could lock users out'),
     KEYSIGNER_SIGNATURES_PER_MINUTE_PER_UID: integerFrom(1, 1_000_000)
       .default(120)
       .describe("rate limit per account; should exceed what one user's devices need"),

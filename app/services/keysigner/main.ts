@@ -27,6 +27,7 @@ await runService({
       issuer: config.KEYSIGNER_ISSUER,
       domain: config.KEYSIGNER_DOMAIN,
       maxDurationMs: config.KEYSIGNER_DURATION_MS_MAX,
+      allowsFutureTimes: config.KEYSIGNER_FUTURE_TIMES,
       url: config.KEYSIGNER_URL,
       webheadSecrets: await readPairSecrets(config.KEYSIGNER_WEBHEAD_SECRET),
       perUid: rateLimit(config.KEYSIGNER_SIGNATURES_PER_MINUTE_PER_UID, UIDS_MAX),

@@ -61,6 +61,8 @@ export interface SignerOptions {
   /** The accounts service's public URL: the issuer of access tokens. */
   readonly issuer: string;
   readonly maxDurationMs: number;
+  /** Signs account timestamps however far in the future they are. @default false */
+  readonly allowsFutureTimes?: boolean | undefined;
   readonly perUid: RateLimit;
   readonly perCaller: RateLimit;
   readonly signaturesMax: number;
@@ -88,11 +90,12 @@ export function createSigners(options: SignerOptions): ReadonlyMap<string, Signa
   return new Map(Object.entries(signers));
 }
 
-function certificateSigner({ keys, domain, maxDurationMs, now }: SignerOptions, sign: LimitedSigner): SignatureHandler {
+function certificateSigner(options: SignerOptions, sign: LimitedSigner): SignatureHandler {
+  const { keys, domain, maxDurationMs, now } = options;
   return async (caller, body) => {
     const parsed = certificateRequest.safeParse(body);
     if (!parsed.success) return badRequest('wrong request', formatIssues(parsed.error));
-    const timestampErrors = futureTimestampErrors(parsed.data, now());
+    const timestampErrors = futureTimestampErrors(parsed.data, options);
     if (timestampErrors.length > 0) return badRequest('wrong request', timestampErrors);
     const { uid, publicKey, durationMs, generation } = parsed.data;
     const missing = missingKeyField(publicKey);
@@ -110,11 +113,12 @@ function certificateSigner({ keys, domain, maxDurationMs, now }: SignerOptions, 
   };
 }
 
-function accessTokenSigner({ tokenKeys, issuer, now }: SignerOptions, sign: LimitedSigner): SignatureHandler {
+function accessTokenSigner(options: SignerOptions, sign: LimitedSigner): SignatureHandler {
+  const { tokenKeys, issuer, now } = options;
   return async (caller, body) => {
     const parsed = accessTokenRequest.safeParse(body);
     if (!parsed.success) return badRequest('wrong request', formatIssues(parsed.error));
-    const timestampErrors = futureTimestampErrors(parsed.data, now());
+    const timestampErrors = futureTimestampErrors(parsed.data, options);
     if (timestampErrors.length > 0) return badRequest('wrong request', timestampErrors);
     const { uid, clientId, scope, lifeSeconds, generation } = parsed.data;
     const id = randomBytes(TOKEN_ID_BYTES).toString('hex');
@@ -134,10 +138,14 @@ export function badRequest(error: string, faults: readonly string[]): SignatureR
 }
 
 /** Returns an error for each account timestamp that is too far in the future. */
-function futureTimestampErrors(parsed: { readonly generation: number; readonly keysChangedAt: number }, now: number) {
+function futureTimestampErrors(
+  parsed: { readonly generation: number; readonly keysChangedAt: number },
+  { now, allowsFutureTimes }: SignerOptions,
+) {
+  if (allowsFutureTimes === true) return [];
   const times = ['generation', 'keysChangedAt'] as const;
   return times
-    .filter((name) => parsed[name] > now + MAX_FUTURE_MS)
+    .filter((name) => parsed[name] > now() + MAX_FUTURE_MS)
     .map((name) => `${name}: ${parsed[name]} is yet to come`);
 }
 

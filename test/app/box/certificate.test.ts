@@ -8,7 +8,7 @@ import { join, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { beforeEach, expect, test } from '@jest/globals';
 import { SMTPServer } from 'smtp-server';
-import { buildCaBundle, openCertificate } from '../../../app/box/certificate.ts';
+import { buildCaBundle, futureCertificateWarning, openCertificate } from '../../../app/box/certificate.ts';
 import { forkRole } from '../../../app/box/role-process.ts';
 import { DAY_MS } from '../../../app/platform/durations.ts';
 import { tempDir } from '../../support/temp-dir.ts';
@@ -46,6 +46,13 @@ test('reuses the certificate until 30 days before it expires', async () => {
   const last = await opened(NOW + 701 * DAY_MS);
   expect(last.own?.fingerprint256).not.toBe(first.own?.fingerprint256);
   expect(last.own?.checkIssued(last.authority as X509Certificate)).toBe(true);
+});
+
+test('keeps a certificate from the future, and names both possible fixes', async () => {
+  expect(futureCertificateWarning(await openCertificate(folder, NOW), NOW)).toBeUndefined();
+  const files = await openCertificate(folder, 0);
+  expect(files.isReplaced).toBe(false);
+  expect(futureCertificateWarning(files, 0)).toContain(`correct the clock, or if that is right, delete ${folder}`);
 });
 
 test.each([

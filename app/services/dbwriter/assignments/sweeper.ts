@@ -20,6 +20,8 @@ import type { AccountLookup } from './accounts.ts';
 
 const SWEEP_INTERVAL_MS = 5000;
 const PAGE_SIZE = 100;
+/** The latest time that fits Cassandra's cursors of 13 digits, in the year 2286. */
+const END_OF_TIME_MS = 10 ** 13 - 1;
 /**
  * Entries younger than this are re-read on every sweep. Entries are sorted by the time at which their write started, so
  * a slow write can insert an entry before entries that were already read.
@@ -174,8 +176,8 @@ function createSweep({
       processedUids.delete(entry.uid);
       processedCursor = entry.cursor;
     }
-    // Process recent entries without advancing the cursor. There is no cutoff, because an entry's timestamp
-    // can be ahead of this clock.
-    for await (const left of entriesBefore(Number.MAX_SAFE_INTEGER)) await processEntry(left);
+    // Process recent entries without advancing the cursor. The cutoff is far in the future, because this clock
+    // may have been set back since an entry was written.
+    for await (const left of entriesBefore(END_OF_TIME_MS)) await processEntry(left);
   };
 }

@@ -67,6 +67,15 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
     expect({ revoked: [...storage.revoked], deleted: [...storage.deleted] }).toEqual(expected);
   };
 
+  test('uids are still revoked after the clock was set back', async () => {
+    const [first, second] = [await newUid(), await newUid()];
+    aheadMs = 3_600_000;
+    await expectSwept({ revoked: [first], deleted: [] });
+    aheadMs = -3_600_000;
+    await newUid();
+    await expectSwept({ revoked: [first, second], deleted: [first] });
+  });
+
   test('all left uids are revoked, and all but the last one deleted, however long ago they were left', async () => {
     const [first, second] = [await newUid(), await newUid()];
     await expectSwept({ revoked: [first], deleted: [] });

@@ -60,6 +60,13 @@ test('a new secret is used only from its start time', async () => {
   expect(await signedBy()).toBe(1);
 });
 
+test('after the clock was set back, the first secret still signs, and a rotation makes a different one', async () => {
+  now -= 2 * HOUR_MS;
+  expect(await signedBy()).toBe(0);
+  stored = withNewNodeSecret(stored, { node: NODE, now, from: now, others: 'kept' });
+  expect(new Set(secretsOf(stored.nodeSecrets, NODE)).size).toBe(2);
+});
+
 test('a dropped secret is no longer used after 30 s', async () => {
   stored = withNewNodeSecret(stored, { node: NODE, now, from: now, others: 'dropped' });
   now += 30_001;
