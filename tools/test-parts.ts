@@ -8,6 +8,7 @@ import { type Lane, laneOf, NOT_QUICK } from './test-lanes.ts';
 export const DEFAULT_PARTS = ['plain', 'slow', 'tools', 'system', 'cassandra-core'] as const;
 export const FULL_PARTS = [
   'system-extra',
+  'damage',
   'newest-firefox',
   'cassandra',
   'mysql',
@@ -32,7 +33,7 @@ export const MOVED_FILES: Readonly<Record<Lane, Partial<Record<Part, readonly st
       'test/cli/escrow/escrow.system.test.ts',
       'test/releases/servers.system.test.ts',
       'test/releases/store-move.system.test.ts',
-      'test/app/storage/mysql/connections.system.test.ts',
+      'test/app/storage/mysql/{connections,full-disk}.system.test.ts',
       'test/app/services/syncstorage/instances.system.test.ts',
       'test/app/services/syncstorage/reset.system.test.ts',
       'test/app/services/dbwriter/cleanup.system.test.ts',
@@ -49,6 +50,7 @@ export const MOVED_FILES: Readonly<Record<Lane, Partial<Record<Part, readonly st
       'test/cli/mysql/sync.system.test.ts',
       'test/cli/deploy/sync-plan.system.test.ts',
     ],
+    damage: ['test/app/box/damage/**'],
     container: ['test/e2e/container/**'],
     package: ['test/e2e/package/{cdk-app,tarball}.system.test.ts'],
     // These test the AWS emulation, or deploy whole environments to it.
@@ -74,7 +76,7 @@ export const MOVED_FILES: Readonly<Record<Lane, Partial<Record<Part, readonly st
       'test/app/cli/backup/{backup,hosts}.system.test.ts',
       'test/app/cli/log-search/**',
       'test/app/host/log-agent/**',
-      'test/app/platform/process-cluster.system.test.ts',
+      'test/app/platform/{log-floods,process-cluster}.system.test.ts',
       'test/app/services/syncstorage/firefox.system.test.ts',
       'test/cli/{backups,cassandra,destroy,images,init}/**',
       'test/cli/deploy/{account-picture,box,failed-creation,refusals}.system.test.ts',
