@@ -44,11 +44,11 @@ describe.each(releasesWith('external'))('the box of %s with external accounts', 
       ]);
       expect(JSON.parse((await piclIdp(['users', 'list', '--json', '--data', dataFolder])).stdout).users).toMatchObject(
         [
-          { state: 'active', allowed: true },
-          { state: 'active', allowed: true },
-          { state: 'active', allowed: false },
-          { state: 'retired', allowed: true },
-          { state: 'never synced', allowed: true },
+          { state: 'active', allowed: true, admitted: true },
+          { state: 'active', allowed: true, admitted: true },
+          { state: 'active', allowed: false, admitted: false },
+          { state: 'retired', allowed: true, admitted: false },
+          { state: 'never synced', allowed: true, admitted: true },
         ],
       );
     },

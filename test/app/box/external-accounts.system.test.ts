@@ -11,13 +11,14 @@ import { type AccountsStandIn, startAccountsStandIn } from '../../support/accoun
 import { runStart, startBox, type TestBox } from '../../support/box.ts';
 import { piclIdp } from '../../support/cli/picl-idp.ts';
 import { callStorageNode } from '../../support/storage-node.ts';
+import { downloadTab, requestStorageToken, uploadTab } from '../../support/sync-requests.ts';
+import { createSyncUser } from '../../support/sync-user.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 import { until } from '../../support/until.ts';
 
 jest.setTimeout(120_000);
 
 const [ANA, BOB] = ['a0'.repeat(16), 'b0'.repeat(16)] as const;
-const KEY_ID = `1700000000000-${Buffer.alloc(16, 1).toString('base64url')}`;
 const folder = tempDir();
 let dataFolder = join(folder, 'data');
 let accounts: AccountsStandIn;
@@ -43,28 +44,19 @@ const run = (...parameters: string[]) => piclIdp([...parameters, '--data', dataF
 const listUsers = async () => JSON.parse((await run('users', 'list', '--json')).stdout).users;
 const userOf = (uid: string) => `${uid}@${new URL(accounts.url).host}`;
 
-async function requestToken(uid: string, claims?: JWTPayload) {
-  const headers = { authorization: `Bearer ${await accounts.sign(uid, claims)}`, 'x-keyid': KEY_ID };
-  const response = await fetch(box.tokensUrl, { headers });
-  return { status: response.status, body: (await response.json()) as Parameters<typeof callStorageNode>[0] };
-}
+const requestToken = async (uid: string, claims?: JWTPayload) =>
+  requestStorageToken(box.tokensUrl, await accounts.sign(uid, claims));
+const upload = async (id: string, payload: string) => uploadTab((await requestToken(ANA)).body, id, payload);
+const download = async () => downloadTab((await requestToken(ANA)).body, 'a');
 
-async function upload(id: string, payload: string): Promise<number> {
-  const request = { method: 'PUT', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ payload }) };
-  return (await callStorageNode((await requestToken(ANA)).body, { ...request, path: `/storage/tabs/${id}` })).status;
-}
-
-const download = async () =>
-  (await callStorageNode((await requestToken(ANA)).body, { path: '/storage/tabs/a' })).body['payload'];
-
-test('runs only three services, prints one preference, and is healthy without asking the accounts service', async () => {
+test('runs only three services, prints one preference, and asks the accounts service only for its keys', async () => {
   const programs = (await box.processes()).map(({ command }) => /(\w[\w-]*)\.js/.exec(command)?.[1]);
   expect(programs.toSorted()).toEqual(['dbwriter', 'syncstorage', 'tokenserver']);
   expect(box.printed()).toContain(`firefox services.sync.tokenServerURI=${box.tokensUrl}\n`);
   expect(await (await fetch(`${box.accountsUrl}/__heartbeat__`)).json()).toEqual({});
   expect((await fetch(`${box.accountsUrl}/v1/account/create`, { method: 'POST' })).status).toBe(404);
   expect((await run('accounts', 'invite', 'ana@example.org')).stderr).toContain('manage them with picl-idp users');
-  expect(accounts.state.requests).toEqual([]);
+  expect(accounts.state.requests).toEqual(['/v1/jwks']);
 });
 
 test('rejects a user, and logs the command that admits them without a restart', async () => {
@@ -76,12 +68,20 @@ test('rejects a user, and logs the command that admits them without a restart', 
   expect((await requestToken(BOB)).status).toBe(401);
 });
 
-test('checks the issuer, scope and expiry locally, and accepts no BrowserID', async () => {
+test('checks JWTs locally and opaque tokens remotely, and accepts no BrowserID', async () => {
   for (const claims of [{ iss: 'https://accounts.example.org' }, { scope: 'profile' }, { exp: 1_700_000_000 }])
     expect(await requestToken(ANA, claims)).toMatchObject({ status: 401, body: { status: 'invalid-credentials' } });
   for (const authorization of [`Bearer ${'ab'.repeat(32)}`, 'BrowserID a.b.c~d.e.f'])
     expect((await fetch(box.tokensUrl, { headers: { authorization } })).status).toBe(401);
-  expect(accounts.state.requests).toEqual(['/v1/jwks']);
+  expect((await requestStorageToken(box.tokensUrl, accounts.issueOpaque(ANA))).status).toBe(200);
+  expect(accounts.state.requests).toEqual(['/v1/jwks', '/v1/verify', '/v1/verify']);
+});
+
+test("a stranger's flood logs ten warnings, and does not hide the next user", async () => {
+  const [noisy, next] = ['c0'.repeat(16), 'd0'.repeat(16)];
+  for (const uid of [...Array(50).fill(noisy), next]) expect((await requestToken(uid)).status).toBe(401);
+  await until('the log line', () => box.logs().includes(`picl-idp users allow ${next}`));
+  expect(box.logs().split(`picl-idp users allow ${noisy}`)).toHaveLength(11);
 });
 
 test('lists users with their storage, enforces the quota, and reports metrics', async () => {
@@ -144,8 +144,10 @@ test('store move keeps the record and the users, and a restore afterwards keeps 
 test('--sign-up open admits everyone, and purge deletes the data of a retired user', async () => {
   await restart('--sign-up', 'open');
   expect((await requestToken(BOB)).status).toBe(200);
+  expect((await run('users', 'disallow', ANA)).stderr).toContain('can still sync: --sign-up open admits everyone');
   const { body: token } = await requestToken(ANA);
-  await run('users', 'retire', userOf(ANA));
+  await run('users', 'retire', ANA);
+  expect((await run('users', 'allow', ANA)).stderr).toContain('still cannot sync, because they are retired');
   expect((await requestToken(ANA)).status).toBe(401);
   using database = new DatabaseSync(join(dataFolder, 'accounts.sqlite'), { timeout: 5000 });
   database.exec('UPDATE users SET replaced_at = replaced_at - 8 * 86400000');
@@ -158,11 +160,27 @@ test('--sign-up open admits everyone, and purge deletes the data of a retired us
 test('a folder with local accounts cannot get external ones', async () => {
   await box.stop({ keepData: true });
   dataFolder = join(folder, 'local');
-  await (await startBox({ dataFolder })).stop({ keepData: true });
+  box = await startBox({ dataFolder });
+  await createSyncUser(box, 'ana@example.org');
+  await box.stop({ keepData: true });
   expect((await run('users', 'allow', ANA)).stderr).toContain('no box has run with --accounts');
   expect(await runStart(['--data', dataFolder, '--port', '0', '--accounts', accounts.url])).toMatchObject({
     code: 78,
     err: expect.stringMatching(/was created for local accounts.*pass --data with an empty folder/),
+  });
+});
+
+test.each(['sqlite', 'mysql'])('on %s, a folder changes its accounts until it has a user', async (store) => {
+  dataFolder = join(folder, `unused-${store}`);
+  const mistyped = ['--store', store, '--accounts', accounts.url.replace('127.0.0.1', 'localhost')];
+  for (const parameters of [mistyped, ['--store', store]])
+    await (await startBox({ dataFolder, parameters })).stop({ keepData: true });
+  await restart('--store', store, '--sign-up', 'open');
+  expect((await requestToken(ANA)).status).toBe(200);
+  await box.stop({ keepData: true });
+  expect(await runStart(['--data', dataFolder, '--port', '0', ...mistyped])).toMatchObject({
+    code: 78,
+    err: expect.stringContaining('its users would lose their Sync data'),
   });
 });
 

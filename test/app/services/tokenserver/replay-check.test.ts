@@ -1,0 +1,45 @@
+/** Tests when failed token requests make the heartbeat fail. */
+
+import { beforeEach, expect, test } from '@jest/globals';
+import { createReplayCheck, type ReplayCheck } from '../../../../app/services/tokenserver/replay-check.ts';
+import { type TokenErrorCode, TokenRefused } from '../../../../app/services/tokenserver/token-errors.ts';
+
+let replay: ReplayCheck;
+let errors: Record<string, TokenErrorCode>;
+beforeEach(() => {
+  replay = createReplayCheck();
+  errors = {};
+});
+
+const request = (user: string) =>
+  replay
+    .watch(async () => (errors[user] ? Promise.reject(new TokenRefused(errors[user])) : user))
+    .catch(() => undefined);
+const isHealthy = () =>
+  replay.check().then(
+    () => true,
+    () => false,
+  );
+
+test('fails while requests fail, and recovers without a new request', async () => {
+  errors = { ana: 'UNAVAILABLE' };
+  await request('ana');
+  expect([await isHealthy(), await isHealthy()]).toEqual([false, false]);
+  errors = {};
+  expect(await isHealthy()).toBe(true);
+});
+
+test("one user's failure counts only if the user before them fails too", async () => {
+  await request('bob');
+  errors = { ana: 'UNAVAILABLE' };
+  await request('ana');
+  expect(await isHealthy()).toBe(true);
+  errors = { ana: 'UNAVAILABLE', bob: 'UNAVAILABLE' };
+  expect(await isHealthy()).toBe(false);
+});
+
+test.each(['NEW_USERS_DISABLED', 'STALE_CLIENT_STATE', 'NO_CAPACITY'] as const)('%s does not count', async (code) => {
+  errors = { ana: code };
+  await request('ana');
+  expect(await isHealthy()).toBe(true);
+});
