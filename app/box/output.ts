@@ -86,7 +86,7 @@ export function printReady(
   if (storageUrl !== undefined) process.stdout.write(`storage ${storageUrl}\n`);
   // The Firefox menu path in this message is the same on every operating system.
   if (authorityFile !== undefined)
-    process.stdout.write(`trust ${authorityFile} (Firefox: Settings, View Certificates, Authorities, Import)\n`);
+    process.stdout.write(`trust ${authorityFile} (Firefox: Settings, Manage certificates, Authorities, Import)\n`);
   const urls = [publicUrl, ...(mailUrl === undefined ? [] : [mailUrl])].join(' ');
   process.stdout.write(`ready ${urls} in ${startupMs} ms\n`);
 }

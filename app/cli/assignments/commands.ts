@@ -171,7 +171,10 @@ export function secretsCommand(): Command {
     'Manages the secrets that storage nodes share with token servers.',
   );
   secrets.addCommand(
-    subcommand('show', "Prints the line for a node's secrets file.")
+    subcommand(
+      'show',
+      "Prints a node's secrets as a line for a secrets file. picl-idp's storage service reads the signing secret instead.",
+    )
       .argument('<node>', 'node URL', parseExistingNodeUrl)
       .action(async (node: string, options) => {
         const { showSecrets } = await import('./secrets.ts');
