@@ -4,12 +4,13 @@
  */
 
 import { randomBytes } from 'node:crypto';
-import { accessSync, constants, existsSync, statSync, writeFileSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
+import { constants, existsSync, statSync, writeFileSync } from 'node:fs';
+import { access, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { CASSANDRA_ROLES } from '../cassandra/admin/logins.ts';
 import { openWithKeyring, SealBroken, type SealingKeyring, sealWithKeyring } from '../domain/accounts/sealing.ts';
+import { ignoreMissing } from '../platform/file-errors.ts';
 import { writeSecretFile } from '../platform/secret-file.ts';
 import { countDecryptable } from '../services/dbwriter/decryption-check.ts';
 import { MIGRATIONS as RECORDS_MIGRATIONS } from '../services/syncstorage/store/database.ts';
@@ -43,9 +44,9 @@ export async function checkData(data: DataFolder, options: CheckOptions): Promis
   const { store, keyring, needsRecords } = options;
   const { sqliteFile, recordsFile } = data;
   for (const file of [sqliteFile, recordsFile]) {
-    checkAccess(file);
+    await checkAccess(file);
     // This must come first, because opening the database destroys the evidence.
-    const lostLog = findLostLog(file);
+    const lostLog = await findLostLog(file);
     if (lostLog !== undefined) throw new DataFolderInvalid(lostLog);
   }
   if (needsRecords) checkRecords(recordsFile);
@@ -121,9 +122,9 @@ function markerPath(recordsFile: string): string {
 }
 
 /** @throws a file system error unless the database's existing files are readable and writable */
-export function checkAccess(database: string): void {
+export async function checkAccess(database: string): Promise<void> {
   for (const file of ['', '-wal', '-shm', '.writer'].map((suffix) => database + suffix))
-    if (existsSync(file)) accessSync(file, constants.R_OK | constants.W_OK);
+    await access(file, constants.R_OK | constants.W_OK).catch(ignoreMissing);
 }
 
 /** @throws DataFolderInvalid if the Sync records database was lost or is damaged. */

@@ -1,6 +1,5 @@
 /** Health checks of a box (the single-host deployment). They cover everything that users need to sign in and sync. */
 
-import { existsSync } from 'node:fs';
 import { rm, statfs, writeFile } from 'node:fs/promises';
 import { type ClientRequest, get, type IncomingMessage } from 'node:http';
 import { get as getByTls } from 'node:https';
@@ -9,7 +8,7 @@ import { createSecureContext, getCACertificates, type SecureContext } from 'node
 import type { SealingKeyring } from '../domain/accounts/sealing.ts';
 import { describeFileError, isFileError } from '../platform/file-errors.ts';
 import { missingKeyId, readKeyring } from '../services/dbwriter/keyring.ts';
-import { DAMAGE_FIX, findFileDamage } from '../storage/sqlite-damage.ts';
+import { findFileDamage } from '../storage/sqlite-damage.ts';
 import { checkAccess } from './data-checks.ts';
 import type { DataFolder } from './data-folder.ts';
 import { findSecretProblems } from './folder-secrets.ts';
@@ -109,14 +108,12 @@ async function checkDisk(folder: string, databases: readonly string[]): Promise<
  */
 async function checkDatabases(files: readonly string[]): Promise<void> {
   for (const file of files) {
-    if (!existsSync(file)) throw new Error(`${file} is missing. ${DAMAGE_FIX}`);
-    try {
-      checkAccess(file);
-    } catch (error) {
-      if (!isFileError(error)) throw error;
-      throw new Error(`${error.path} cannot be used: ${describeFileError(error, error.path)}`);
-    }
-    const damage = findFileDamage(file);
+    await checkAccess(file).catch((error: unknown) => {
+      throw isFileError(error)
+        ? new Error(`${error.path} cannot be used: ${describeFileError(error, error.path)}`)
+        : error;
+    });
+    const damage = await findFileDamage(file);
     if (damage !== undefined) throw new Error(damage);
   }
 }

@@ -12,6 +12,12 @@ export function isFileError(error: unknown): error is NodeJS.ErrnoException & { 
   return typeof code === 'string' && typeof path === 'string';
 }
 
+/** Rethrows every error but ENOENT. */
+export function ignoreMissing(error: unknown): undefined {
+  if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+  return undefined;
+}
+
 export function isTemporaryFileError(error: unknown): boolean {
   return TEMPORARY_ERROR_CODES.has((error as NodeJS.ErrnoException | undefined)?.code ?? '');
 }

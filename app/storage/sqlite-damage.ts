@@ -1,7 +1,9 @@
 /** Detects damage to a SQLite database that SQLite does not report, or reports only to the request that meets it. */
 
-import { closeSync, existsSync, openSync, readSync, realpathSync } from 'node:fs';
+import { open, realpath } from 'node:fs/promises';
+import { ignoreMissing } from '../platform/file-errors.ts';
 import { StoreUnavailable } from './errors.ts';
+import { observeFailures } from './observe-failures.ts';
 import { isCorruptionError } from './sqlite-errors.ts';
 
 /** @see https://www.sqlite.org/fileformat2.html */
@@ -15,43 +17,40 @@ const LOG_INDEX_VERSION = 3_007_000;
 export const DAMAGE_FIX = 'Stop the server, and copy the file back or run `picl-idp restore BACKUP`';
 
 /**
- * Checks the headers of an existing database's files. SQLite would silently ignore a lost write-ahead log, and with it
+ * Checks the headers of a database's files. SQLite would silently ignore a lost write-ahead log, and with it
  * the latest commits.
  * The calling process must not have the database open, because closing a file releases the process's locks on it.
  * @returns the problem and its fix, or undefined if the files look intact
  */
-export function findFileDamage(file: string): string | undefined {
-  if (!readStart(file, DATABASE_MAGIC.length).equals(DATABASE_MAGIC))
-    return `${file} is empty or damaged. ${DAMAGE_FIX}`;
-  return findLostLog(file);
+export async function findFileDamage(file: string): Promise<string | undefined> {
+  return (await startsWith(file, DATABASE_MAGIC)) ? findLostLog(file) : `${file} is missing or damaged. ${DAMAGE_FIX}`;
 }
 
 /** The part of {@link findFileDamage} that concerns the write-ahead log. A missing database has no such problem. */
-export function findLostLog(file: string): string | undefined {
-  if (!existsSync(file)) return undefined;
-  const [log, index] = [`${realpathSync(file)}-wal`, `${realpathSync(file)}-shm`];
+export async function findLostLog(file: string): Promise<string | undefined> {
+  const path = await realpath(file).catch(ignoreMissing);
+  if (path === undefined) return undefined;
+  const [log, index] = [`${path}-wal`, `${path}-shm`];
   // Read the index first. SQLite flushes the log's header before the index counts any frame.
-  if (!hasPendingFrames(index) || readStart(log, LOG_MAGIC.length).equals(LOG_MAGIC)) return undefined;
+  if (!(await hasPendingFrames(index)) || (await startsWith(log, LOG_MAGIC))) return undefined;
   return `${log} is missing or damaged, but held the latest changes. ${DAMAGE_FIX}. To continue without those changes, stop the server and delete ${index}`;
 }
 
-function hasPendingFrames(indexFile: string): boolean {
-  const words = new Uint32Array(Uint8Array.from(readStart(indexFile, 4 * LOG_INDEX.words)).buffer);
+async function hasPendingFrames(indexFile: string): Promise<boolean> {
+  const words = await readStart(indexFile, new Uint32Array(LOG_INDEX.words));
   const [committed = 0, checkpointed = 0] = [words[LOG_INDEX.committedFrames], words[LOG_INDEX.checkpointedFrames]];
   return words[LOG_INDEX.version] === LOG_INDEX_VERSION && committed > checkpointed;
 }
 
-/** Returns a file's first bytes. Those that it lacks are zero. */
-function readStart(file: string, bytes: number): Buffer {
-  const start = Buffer.alloc(bytes);
-  if (!existsSync(file)) return start;
-  const descriptor = openSync(file, 'r');
-  try {
-    readSync(descriptor, start);
-  } finally {
-    closeSync(descriptor);
-  }
-  return start;
+async function startsWith(file: string, magic: Buffer): Promise<boolean> {
+  return magic.equals(await readStart(file, Buffer.alloc(magic.length)));
+}
+
+/** Fills `target` with a file's first bytes, as far as they exist. */
+async function readStart<Target extends Buffer | Uint32Array>(file: string, target: Target): Promise<Target> {
+  await using handle = await open(file, 'r').catch(ignoreMissing);
+  await handle?.read(target, 0, target.byteLength, 0);
+  return target;
 }
 
 /**
@@ -60,15 +59,10 @@ function readStart(file: string, bytes: number): Buffer {
  */
 export function withDamageCheck<Store extends { ping(): Promise<unknown> }>(store: Store, file: string): Store {
   let damage: StoreUnavailable | undefined;
-  const noteDamage = (error: Error) => {
-    if (isCorruptionError(error.cause))
-      damage ??= new StoreUnavailable(`${file} is damaged. ${DAMAGE_FIX}`, { cause: error.cause });
-    throw error;
-  };
-  const methods = Object.entries(store as unknown as Record<string, (...input: unknown[]) => Promise<unknown>>);
-  const watched = Object.fromEntries(
-    methods.map(([name, method]) => [name, (...input: unknown[]) => method(...input).catch(noteDamage)]),
-  ) as unknown as Store;
+  const watched = observeFailures(store, (error) => {
+    const { cause } = error as Error;
+    if (isCorruptionError(cause)) damage ??= new StoreUnavailable(`${file} is damaged. ${DAMAGE_FIX}`, { cause });
+  });
   const ping = async () => {
     await watched.ping().catch((error: unknown) => Promise.reject(damage ?? error));
     if (damage !== undefined) throw damage;

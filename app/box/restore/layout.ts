@@ -5,10 +5,13 @@
 
 import { accessSync, constants, existsSync, lstatSync, readFileSync, readlinkSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
+import { ignoreMissing } from '../../platform/file-errors.ts';
 
 export const ACCOUNTS_FILE = 'accounts.sqlite';
 export const RECORDS_FILE = 'records.sqlite';
 export const DATABASES: readonly string[] = [ACCOUNTS_FILE, RECORDS_FILE];
+/** What a running box locks. `lockForWriting` adds the `.writer` suffix. */
+export const LOCKS: readonly string[] = ['box', ACCOUNTS_FILE];
 /**
  * Suffixes of SQLite's auxiliary files. These files can hold committed data, and would corrupt a different database
  * that took the original's place.
@@ -71,10 +74,4 @@ function isMountPoint(realPath: string): boolean {
   return readFileSync(mountTable, 'utf8')
     .split('\n')
     .some((line) => line.split(' ')[4] === escaped);
-}
-
-/** Rethrows every error but ENOENT. */
-export function ignoreMissing(error: unknown): undefined {
-  if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
-  return undefined;
 }

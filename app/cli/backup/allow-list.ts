@@ -16,15 +16,18 @@ interface AllowListOptions {
   readonly isFolderNewer: boolean;
 }
 
+/** @throws if the list cannot be read, so that it is not treated as lost */
+export async function hasUsableAllowList(folder: string): Promise<boolean> {
+  return (await readSecretFile(join(folder, ALLOWED_USERS_FILE), allowListSchema)) !== undefined;
+}
+
 /** Keeps the folder's list if it is newer, so that a disallowed user stays out. @returns warnings */
 export async function stageAllowList({ staging, folder, isFolderNewer }: AllowListOptions): Promise<readonly string[]> {
-  const hasList = async (root: string) =>
-    (await readSecretFile(join(root, ALLOWED_USERS_FILE), allowListSchema)) !== undefined;
-  if ((await hasList(folder)) && (isFolderNewer || isReadOnly(folder, ALLOWED_USERS_FILE))) {
+  if ((await hasUsableAllowList(folder)) && (isFolderNewer || isReadOnly(folder, ALLOWED_USERS_FILE))) {
     unstage(staging, ALLOWED_USERS_FILE);
     return [];
   }
-  if (await hasList(staging))
+  if (await hasUsableAllowList(staging))
     return [
       'The allow list went back to the time of the backup: users who were disallowed since can sync again, and those who were allowed since cannot. Check `picl-idp users list`.',
     ];

@@ -3,13 +3,10 @@
  * restored, and writes the archive.
  */
 
-import { accessSync, constants, existsSync, type Stats, statSync } from 'node:fs';
+import { existsSync, type Stats, statSync } from 'node:fs';
 import { mkdir, readFile, rename, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import { expectsAllowList } from '../../box/access-files.ts';
-import { ALLOWED_USERS_FILE } from '../../box/external-accounts-files.ts';
-import { isPresent } from '../../box/folder-secrets.ts';
 import {
   ACCOUNTS_FILE,
   DATABASES,
@@ -19,9 +16,6 @@ import {
   refuseBrokenLink,
 } from '../../box/restore/layout.ts';
 import { flushToDisk, isRestoreInterrupted } from '../../box/restore/replacing.ts';
-import { signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
-import { describeFileError } from '../../platform/file-errors.ts';
-import { readJsonSecret } from '../../platform/secrets.ts';
 import { lockForWriting, readClosedNotice } from '../../storage/sql/dialect/sqlite.ts';
 import { findLostLog } from '../../storage/sqlite-damage.ts';
 import { type Output, progressLine } from '../options.ts';
@@ -34,7 +28,7 @@ import { BACKUPS_FILE, BackupRefused, MANIFEST_FILE, quoteUntrusted, writeManife
 import { usesMysql } from './mysql.ts';
 import { createProgressReporter } from './progress.ts';
 import { isS3Url, uploadToS3 } from './s3.ts';
-import { SIGNING_SECRET } from './secrets.ts';
+import { inspectSourceFolder } from './source-folder.ts';
 import { PIPE, refuseTerminalOutput, writeToStandardOutput } from './streams.ts';
 
 interface BackupOptions {
@@ -52,7 +46,7 @@ export async function backUp(file: string, { data, json, storageClass }: BackupO
   // When writing to stdout or S3, this path only determines the work folder.
   const target = isFile ? resolve(file) : join(tmpdir(), 'picl-idp-backup');
   if (isPipe) refuseTerminalOutput();
-  checkSourceFolder(folder);
+  await checkSourceFolder(folder);
   if (isFile) checkTarget(target);
   const progress = progressLine({ json });
   const totalBytes = [...databaseStats(folder), ...databaseStats(folder, '-wal')].reduce(
@@ -132,7 +126,7 @@ async function takeSnapshot(
   const copied = await copyData(folder, copyFolder, createProgressReporter(progress, { what: 'copied', all: 1 }));
   progress.print('checking');
   const { summary, problems } = await checkCopy(copyFolder, [...copied.unreadable.keys()]);
-  const hasLocalAccounts = await readHasLocalAccounts(folder, summary);
+  const { hasLocalAccounts, folderProblems } = await inspectSourceFolder(folder, summary);
   if (isRestoreInterrupted(folder) || readInodes().join() !== inodesBefore.join())
     throw new Error(`the databases in ${folder} were replaced during the backup: run it again`);
   // A restore assumes that a data folder that lists a backup's id is at least as new as that backup. Recording the id
@@ -141,29 +135,8 @@ async function takeSnapshot(
   await writeFile(join(copyFolder, BACKUPS_FILE), await readFile(join(folder, BACKUPS_FILE)));
   const names = [BACKUPS_FILE, ...copied.names];
   await writeManifest(copyFolder, { id, madeAt, names, hasLocalAccounts });
-  const allProblems = [...copied.unreadable.values(), ...problems, ...findFolderProblems(folder, hasLocalAccounts)];
+  const allProblems = [...copied.unreadable.values(), ...problems, ...folderProblems];
   return { madeAt, summary, problems: allProblems, leftOut: copied.leftOut, names: [MANIFEST_FILE, ...names] };
-}
-
-function readHasLocalAccounts(folder: string, { accounts }: BackupSummary): Promise<boolean> {
-  return readJsonSecret(`file:${join(folder, SIGNING_SECRET)}`, signingSecretSchema).then(
-    ({ accountsHost }) => accountsHost === undefined,
-    // Without that record, an allow list is the best evidence of external accounts.
-    () => accounts > 0 || !expectsAllowList(folder),
-  );
-}
-
-/** Finds what would stop a start, but does not show in the copy. */
-function findFolderProblems(folder: string, hasLocalAccounts: boolean): readonly string[] {
-  const hasLostList = !hasLocalAccounts && expectsAllowList(folder) && !isPresent(join(folder, ALLOWED_USERS_FILE));
-  const problems = hasLostList ? [`${ALLOWED_USERS_FILE} is missing`] : [];
-  for (const lockFile of ['box', ACCOUNTS_FILE].map((name) => join(folder, `${name}.writer`)))
-    try {
-      if (existsSync(lockFile)) accessSync(lockFile, constants.R_OK | constants.W_OK);
-    } catch (error) {
-      problems.push(`${lockFile} cannot be used: ${describeFileError(error, lockFile)}`);
-    }
-  return problems;
 }
 
 /** Writes the archive, and renames it to the target once it is complete and durable. @returns its size in bytes */
@@ -186,12 +159,12 @@ function checkTarget(target: string): void {
 }
 
 /** @throws Error unless the folder holds the complete data of a box that uses SQLite or MySQL */
-function checkSourceFolder(folder: string): void {
+async function checkSourceFolder(folder: string): Promise<void> {
   if (isRestoreInterrupted(folder))
     throw new Error(`a restore into ${folder} was interrupted: start the box to complete it`);
   for (const name of DATABASES) {
     refuseBrokenLink(join(folder, name));
-    const lostLog = findLostLog(join(folder, name));
+    const lostLog = await findLostLog(join(folder, name));
     if (lostLog !== undefined) throw new Error(lostLog);
   }
   // The box writes the `.expected` marker once it has a storage service.

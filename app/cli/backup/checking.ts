@@ -13,10 +13,10 @@ import { findSecretProblems } from '../../box/folder-secrets.ts';
 import { ACCOUNTS_FILE, RECORDS_FILE } from '../../box/restore/layout.ts';
 import type { SealingKeyring } from '../../domain/accounts/sealing.ts';
 import { MIGRATIONS, openRecords } from '../../services/syncstorage/store/database.ts';
-import { readAllowedUids } from '../../services/tokenserver/allowed-users.ts';
 import { describeGaps } from '../../storage/completeness.ts';
 import { accountsGaps, recordsGaps } from '../../storage/sqlite-completeness.ts';
 import { ACCOUNT_TABLES, decryptAccounts, hasKnownSchema, usersWithData } from './accounts.ts';
+import { hasUsableAllowList } from './allow-list.ts';
 import { findCorruption, hasTablesAndNoViews, immutableUri } from './databases.ts';
 import { readFolderKeyring } from './keyrings.ts';
 import { BackupRefused, USER_LIST_FILE } from './manifest.ts';
@@ -87,8 +87,7 @@ async function findUnusableFiles(copyFolder: string): Promise<readonly string[]>
   const secretProblems = await findSecretProblems(join(copyFolder, 'secrets'), copyFolder);
   const names = secretProblems.filter(({ stopsStart }) => stopsStart).map(({ file }) => `secrets/${file}`);
   const [allowList, certificate] = [join(copyFolder, ALLOWED_USERS_FILE), join(copyFolder, CERTIFICATE)];
-  if (existsSync(allowList) && (await readAllowedUids(allowList).catch(() => undefined)) === undefined)
-    names.push(ALLOWED_USERS_FILE);
+  if (existsSync(allowList) && !(await hasUsableAllowList(copyFolder))) names.push(ALLOWED_USERS_FILE);
   if (existsSync(certificate) && !isCertificate(await readFile(certificate))) names.push(CERTIFICATE);
   return names;
 }

@@ -5,9 +5,10 @@ import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { appendFile, lstat, readdir, readFile, rm } from 'node:fs/promises';
 import { constants } from 'node:os';
 import { basename, dirname, join } from 'node:path';
-import { ignoreMissing, realPathOf } from '../../box/restore/layout.ts';
+import { realPathOf } from '../../box/restore/layout.ts';
 import { assertWritable, findServiceOwner, setOwner } from '../../box/restore/ownership.ts';
 import { flushToDisk } from '../../box/restore/replacing.ts';
+import { ignoreMissing } from '../../platform/file-errors.ts';
 import { lockForWriting } from '../../storage/sql/dialect/sqlite.ts';
 import { BACKUPS_FILE } from './manifest.ts';
 

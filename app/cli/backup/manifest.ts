@@ -28,7 +28,7 @@ const BACKUPS_BYTES_MAX = 16_777_216;
  * accounts, whose users a release that reads only format 1 would retire. Other backups keep format 1.
  */
 const FORMAT_VERSION = 2;
-export const LOCAL_ACCOUNTS_FORMAT = 1;
+const LOCAL_ACCOUNTS_FORMAT = 1;
 const QUOTED_CHARACTERS_MAX = 100;
 
 /** The paths that a backup may contain. They have at most 100 characters, the limit of a tar header. */
@@ -45,6 +45,10 @@ const manifestSchema = z.object({
   files: z.record(pathSchema, z.string().regex(/^[0-9a-f]{64}$/)),
 });
 export type BackupManifest = z.infer<typeof manifestSchema>;
+
+export function isOfLocalAccounts({ format }: BackupManifest): boolean {
+  return format === LOCAL_ACCOUNTS_FORMAT;
+}
 
 /** The data is damaged or incomplete, is not a backup, or comes from a newer release. */
 export class BackupRefused extends Error {
@@ -69,14 +73,13 @@ export function quoteUntrusted(text: string): string {
 
 interface ManifestOptions extends Pick<BackupManifest, 'id' | 'madeAt'> {
   readonly names: readonly string[];
-  /** @default true */
-  readonly hasLocalAccounts?: boolean;
+  readonly hasLocalAccounts: boolean;
 }
 
 /** Hashes the named files and writes the manifest to the same folder. */
 export async function writeManifest(
   folder: string,
-  { id, madeAt, names, hasLocalAccounts = true }: ManifestOptions,
+  { id, madeAt, names, hasLocalAccounts }: ManifestOptions,
 ): Promise<void> {
   if (names.length >= FILES_MAX)
     throw new BackupRefused(`it has ${names.length} files, and a backup holds fewer than ${FILES_MAX}`);

@@ -11,6 +11,7 @@ import {
   ACCOUNTS_FILE,
   DATABASES,
   isLink,
+  LOCKS,
   RECORDS_FILE,
   realPathOf,
   refuseBrokenLink,
@@ -45,7 +46,7 @@ import {
   BACKUPS_FILE,
   type BackupManifest,
   BackupRefused,
-  LOCAL_ACCOUNTS_FORMAT,
+  isOfLocalAccounts,
   MANIFEST_FILE,
   PLAIN_FOLDERS,
   USER_LIST_FILE,
@@ -56,7 +57,6 @@ import { prepareRestoredRecords } from './records.ts';
 import { type StagedSecrets, stageSecrets } from './secrets.ts';
 import { type ArchiveSource, openSource } from './streams.ts';
 
-const LOCKS = ['box', ACCOUNTS_FILE];
 const SECURITY_ROLLBACK =
   'Two-step authentication, recovery keys and account locks went back too: later ones are gone, and backup codes and recovery keys that were used since then work again. Tell your users.';
 const RETIREMENT_ROLLBACK =
@@ -116,14 +116,14 @@ async function restoreInto(
       progress.print('checking');
       await checkDatabases(staging);
       // The checkpoint destroys the evidence.
-      const hasLostCommits = findLostLog(join(folder, ACCOUNTS_FILE)) !== undefined;
+      const hasLostCommits = (await findLostLog(join(folder, ACCOUNTS_FILE))) !== undefined;
       for (const name of DATABASES) checkpointDatabase(join(folder, name));
       const prepared = await prepare(staging, { folder, contents: manifest, mysql, hasLostCommits });
       if (keepAccounts === true && prepared.accounts === 'restored') throw new Error(ACCOUNTS_NOT_KEPT);
       // This `await` also lets a signal that arrived during the synchronous steps be handled before the commit.
       await checkSpaceForMounted(folder, staging);
       const replaced = [...replaceData(folder, staging), ...replacedEarlier];
-      const hasLocalAccounts = manifest.format === LOCAL_ACCOUNTS_FORMAT;
+      const hasLocalAccounts = isOfLocalAccounts(manifest);
       const madeAt = new Date(manifest.madeAt).toISOString();
       return { folder, madeAt, ...prepared, replaced, hasLocalAccounts };
     });
@@ -208,7 +208,7 @@ async function prepare(
   const { keepsAccounts, keepsKeyring, users } = accounts;
   // Accounts in MySQL are always kept, even if the folder's secrets and records are outdated or belong to another box.
   const isFolderCurrent = keepsAccounts && isFolderNewer;
-  const hasLocalAccounts = manifest.format === LOCAL_ACCOUNTS_FORMAT;
+  const hasLocalAccounts = isOfLocalAccounts(manifest);
   makeFolder(join(staging, 'secrets'), findServiceOwner(folder));
   const listWarnings = hasLocalAccounts ? [] : await stageAllowList({ staging, folder, isFolderNewer });
   const secrets = await stageSecrets({
@@ -268,7 +268,7 @@ async function prepareSqliteAccounts(
     const lastUid = Math.max(readLastUid(stagedAccounts), lastUidOfFolder);
     skipUidsUpTo(stagedAccounts, uidAfterRestore(lastUid, { backupAt: manifest.madeAt, now }));
   }
-  const security = manifest.format === LOCAL_ACCOUNTS_FORMAT ? SECURITY_ROLLBACK : RETIREMENT_ROLLBACK;
+  const security = isOfLocalAccounts(manifest) ? SECURITY_ROLLBACK : RETIREMENT_ROLLBACK;
   const rollback = keepsAccounts ? [] : [...rollbackWarnings(folder, { isFolderNewer, hasNewerAccounts }), security];
   return {
     keepsAccounts,

@@ -33,11 +33,11 @@ type StoredUser = Pick<UserClaims, 'generation'> | undefined;
  */
 export async function isAccountRetired(
   { email, user }: { readonly email: string; readonly user: StoredUser },
-  findUser: (email: string) => Promise<StoredUser>,
+  findUser: (email: string) => Promise<{ readonly user: StoredUser }>,
 ): Promise<boolean> {
   if (user?.generation === RETIRED_GENERATION) return true;
   const firefoxName = firefoxUser(email);
   if (email === firefoxName && user !== undefined) return false;
-  const otherUser = await findUser(email === firefoxName ? thunderbirdUser(email) : firefoxName);
+  const { user: otherUser } = await findUser(email === firefoxName ? thunderbirdUser(email) : firefoxName);
   return otherUser?.generation === RETIRED_GENERATION;
 }

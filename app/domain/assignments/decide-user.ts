@@ -91,7 +91,7 @@ function findRefusal(stored: KnownUser, claims: UserClaims): Refusal | undefined
     return 'keys-newer-than-generation';
   const stateRefusal = claims.clientState === stored.clientState ? undefined : checkClientStateChange(stored, claims);
   if (stateRefusal !== undefined) return stateRefusal;
-  // The token server's replica may not have shown the retirement yet.
+  // Token servers reject retired users earlier, but from a replica. The dbwriter relies on this check.
   if (stored.generation === RETIRED_GENERATION) return 'old-generation';
   if (generation > 0n && generation < stored.generation) return 'old-generation';
   return keysChangedAt < stored.keysChangedAt ? 'old-keys' : undefined;

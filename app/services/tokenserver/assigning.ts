@@ -41,7 +41,7 @@ export function createAssigner(options: AssigningOptions): (request: AssignReque
     const { email } = identity;
     const { pattern, user } = await reader.findUser({ service, email });
     if (pattern === undefined) throw unknownEndpoint(service);
-    const findOtherUser = async (name: string) => (await reader.findUser({ service, email: name })).user;
+    const findOtherUser = (name: string) => reader.findUser({ service, email: name });
     await admit({ email, isRetired: await isAccountRetired({ email, user }, findOtherUser) });
     onAdmitted?.(identity);
     const result = decideUser(user, identity, { newUsers });
@@ -81,6 +81,7 @@ async function assign(
       throw userRejectionError(assigned.refusal);
     case 'no-capacity':
       count('token.no_capacity');
+      // A known user without a node fails the heartbeat, but a new user on a full server does not.
       throw new TokenRefused(isKnown ? 'UNAVAILABLE' : 'NO_CAPACITY', {
         cause: new Error(`no node of ${service} has capacity for another user: add or open one with picl-idp nodes`),
       });

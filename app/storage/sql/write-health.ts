@@ -2,14 +2,13 @@
 
 import { randomBytes } from 'node:crypto';
 import { createWriteProbe } from '../mysql/write-probe.ts';
+import { observeFailures } from '../observe-failures.ts';
 import type { AccountStore } from '../ports.ts';
 import type { SqlConnection } from './dialect/dialect.ts';
 import { runTransaction } from './unavailable.ts';
 
 /** More than any command writes, and more than fits into the pages of a new table. */
 const LARGE_BYTES = 262_144;
-
-type Operation = (...parameters: unknown[]) => Promise<unknown>;
 
 export function withWriteHealth<Store extends AccountStore>(store: Store, connection: SqlConnection): Store {
   // No account has this uid. The table of emails is used because it accepts large values.
@@ -22,17 +21,9 @@ export function withWriteHealth<Store extends AccountStore>(store: Store, connec
       await transaction.deleteFrom('mails').where('uid', '=', key.uid).where('kind', '=', key.kind).execute();
     }),
   );
-  const noteAndThrow = (error: unknown): never => {
-    probe.noteFailure(error);
-    throw error;
-  };
-  const operations = Object.entries(store as unknown as Record<string, Operation>).map(([name, operation]) => [
-    name,
-    (...parameters: unknown[]) => operation(...parameters).catch(noteAndThrow),
-  ]);
   const ping = async () => {
     await probe.check();
     await store.ping();
   };
-  return { ...(Object.fromEntries(operations) as Store), ping };
+  return { ...observeFailures(store, probe.noteFailure), ping };
 }

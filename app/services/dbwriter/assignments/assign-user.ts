@@ -114,10 +114,10 @@ async function assignUid(
   // just before the insert, that change found no user record and had no effect.
   const [account, isRetired] = await Promise.all([
     lookUpAccount(user.email),
-    isAccountRetired({ email: user.email, user: undefined }, async (email) => {
-      const otherUser = await store.confirmedUser({ service: user.service, email }, { clientAddress: user.email });
-      return otherUser.user;
-    }),
+    // The record that was just inserted says nothing about the account yet.
+    isAccountRetired({ email: user.email, user: undefined }, (email) =>
+      store.confirmedUser({ service: user.service, email }, { clientAddress: user.email }),
+    ),
   ]);
   if (!isRetired && !isRevoked(account, claims)) return successOutcome(pattern, assigned.user);
   if (!isRetired && account.state === 'live')

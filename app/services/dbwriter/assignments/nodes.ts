@@ -38,10 +38,7 @@ export function createNodeCommands({
   readonly minUid?: number;
 }): NodeWriter {
   const isRetired = ({ service, email }: ServiceUser, user: Assignment | undefined) =>
-    isAccountRetired(
-      { email, user },
-      async (name) => (await store.confirmedUser({ service, email: name }, REQUESTER)).user,
-    );
+    isAccountRetired({ email, user }, (name) => store.confirmedUser({ service, email: name }, REQUESTER));
   return {
     listNodes: async ({ service }) => ({ outcome: 'listed', nodes: [...(await store.nodesOf(service))] }),
     addNode: async ({ service, ...node }) => ({ outcome: await store.addNode(service, node) }),
@@ -63,6 +60,7 @@ export function createNodeCommands({
     }),
 
     findAccount: async ({ email }) => {
+      // A uid is not looked up, because external and deleted accounts have no row.
       if (ACCOUNT_UID.test(email)) return { outcome: 'found', email: `${email}@${accountsHost}` };
       const account = await findAccountByAddress(store, email, REQUESTER);
       return account === undefined

@@ -20,8 +20,8 @@ import type { AccountLookup } from './accounts.ts';
 
 const SWEEP_INTERVAL_MS = 5000;
 const PAGE_SIZE = 100;
-/** The latest time that fits Cassandra's cursors of 13 digits, in the year 2286. */
-const END_OF_TIME_MS = 10 ** 13 - 1;
+/** The latest time that fits Cassandra's cursors of 15 digits. */
+const END_OF_TIME_MS = 10 ** 15 - 1;
 /**
  * Entries younger than this are re-read on every sweep. Entries are sorted by the time at which their write started, so
  * a slow write can insert an entry before entries that were already read.

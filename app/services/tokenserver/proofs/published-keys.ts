@@ -59,11 +59,11 @@ export function createPublishedKeys(oauthUrl: string, keysFile?: KeysFile): Publ
   let lastFetch: Promise<void> = Promise.resolve();
   let isFetching = false;
   let attemptedAt = Number.NEGATIVE_INFINITY;
-  let successes = 0;
+  let successfulFetches = 0;
   /** How far our clock was ahead of the server's at the last fetch, or 0 if that failed. */
   let clockLeadMs = 0;
   const limit = createRateLimit({ ...FETCH_LIMIT, keysMax: 1, now: () => Date.now() });
-  /** The value of `successes` when each unknown key was first requested. */
+  /** The value of `successfulFetches` when each unknown key was first requested. */
   const unknownKids = new LRUCache<string, number>({ max: UNKNOWN_KIDS_MAX });
 
   const load = async () => {
@@ -73,7 +73,7 @@ export function createPublishedKeys(oauthUrl: string, keysFile?: KeysFile): Publ
     });
     keys = createLocalJWKSet(keySet);
     clockLeadMs = Date.now() - (serverTime ?? Date.now());
-    successes += 1;
+    successfulFetches += 1;
     if (keysFile !== undefined)
       await writeSecretFile(keysFile.file, JSON.stringify({ url, keySet }), { replace: true }).catch((err: unknown) =>
         keysFile.log.warn({ err }, "cannot store the OAuth server's keys"),
@@ -99,7 +99,7 @@ export function createPublishedKeys(oauthUrl: string, keysFile?: KeysFile): Publ
 
   return {
     getKey: async (header, token) => {
-      const successesBefore = successes;
+      const fetchesBefore = successfulFetches;
       // Only the request that triggers a periodic reload waits for it. Others use the cached keys.
       const isDue = isReloadDue();
       if (isDue) await reload().catch(() => undefined);
@@ -108,11 +108,13 @@ export function createPublishedKeys(oauthUrl: string, keysFile?: KeysFile): Publ
       } catch (error) {
         if (!(error instanceof errors.JWKSNoMatchingKey)) throw error;
       }
+      // Reject a key only if a fetch has succeeded since it was first requested.
       const kid = String(header.kid).slice(0, KID_CHARACTERS_MAX);
-      const successesAtFirstRequest = unknownKids.get(kid) ?? successesBefore;
-      unknownKids.set(kid, successesAtFirstRequest);
+      const fetchesAtFirstRequest = unknownKids.get(kid) ?? fetchesBefore;
+      unknownKids.set(kid, fetchesAtFirstRequest);
       await (isDue ? lastFetch : reload());
-      if (successes === successesAtFirstRequest) throw new KeyUnconfirmed(`${url} was fetched too often just now`);
+      if (successfulFetches === fetchesAtFirstRequest)
+        throw new KeyUnconfirmed(`${url} was fetched too often just now`);
       return findKey(header, token);
     },
     prefetch: async () => {

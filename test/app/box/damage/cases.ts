@@ -174,7 +174,7 @@ export function describeDamage(mode: 'local' | 'external'): void {
       },
     );
 
-    test.each(DAMAGES.slice(0, 4).map(([name, damage]) => ({ name, damage })))(
+    test.each(DAMAGES.filter(([, , appliesTo]) => appliesTo === undefined).map(([name, damage]) => ({ name, damage })))(
       'the server is healthy if its logs are $name',
       async ({ damage }) => {
         const logs = join(server.folder, 'logs');
@@ -186,12 +186,15 @@ export function describeDamage(mode: 'local' | 'external'): void {
       },
     );
 
-    test.each([2 * HOUR_MS, 400 * DAY_MS])('Sync continues if the clock goes back by %d ms', async (ms) => {
-      await startWith(time, () => server.setClock(-ms));
-      await expectHealthySync();
-      writeFileSync(join(server.folder, 'secrets/sealing-keyring.json'), '');
-      await until('the heartbeat to notice a new problem', async () => (await heartbeat()) === 503, { everyMs: 250 });
-    });
+    test.each([2 * HOUR_MS, 400 * DAY_MS])(
+      'Sync and health checks go on if the clock goes back by %d ms',
+      async (ms) => {
+        await startWith(time, () => server.setClock(-ms));
+        await expectHealthySync();
+        writeFileSync(join(server.folder, 'secrets/sealing-keyring.json'), '');
+        await until('the heartbeat to notice a new problem', async () => (await heartbeat()) === 503, { everyMs: 250 });
+      },
+    );
 
     test.each([2 * HOUR_MS, 3 * DAY_MS])('the clock goes forward by %d ms, and is then corrected', async (ms) => {
       await expectSyncOrNamedFix(await startWith(time, () => server.setClock(ms)), 'clock');

@@ -48,7 +48,7 @@ function execute(name: string, sql: string): void {
 async function packUnchecked(): Promise<void> {
   const secrets = (await readdir(at('secrets'))).map((name) => `secrets/${name}`);
   const names = ['accounts.sqlite', 'records.sqlite', ...secrets];
-  await writeManifest(box.folder, { id: 'a'.repeat(32), madeAt: 0, names });
+  await writeManifest(box.folder, { id: 'a'.repeat(32), madeAt: 0, names, hasLocalAccounts: true });
   await writeFile(file, packFiles(box.folder, { names: [...names, 'contents.json'], onBytes: () => undefined }));
 }
 

@@ -34,7 +34,7 @@ async function backUpOnMysql(owner = accountOf(1).uid): Promise<void> {
   );
   const secrets = (await readdir(at('secrets'))).map((name) => `secrets/${name}`);
   const names = ['backups', 'mysql-users.json', 'records.sqlite', ...secrets];
-  await writeManifest(box.folder, { id, madeAt: 0, names });
+  await writeManifest(box.folder, { id, madeAt: 0, names, hasLocalAccounts: true });
   await writeFile(file, packFiles(box.folder, { names: [...names, 'contents.json'], onBytes: () => undefined }));
 }
 

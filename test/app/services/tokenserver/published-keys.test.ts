@@ -42,15 +42,15 @@ function startServer(url = accounts.url) {
 }
 
 test.each([
-  ['up', undefined],
-  ['down', DOWN],
-])('unknown keys cause three fetches, then four a minute, while the service is %s', async (_, failure) => {
+  ['up', undefined, ['INVALID_CREDENTIALS', 'ISSUER_UNAVAILABLE']],
+  ['down', DOWN, ['ISSUER_UNAVAILABLE']],
+])('unknown keys cause three fetches, then four a minute, while the service is %s', async (_, failure, expected) => {
   const verify = startServer();
   accounts.state.failure = failure;
+  const results = [];
   for (let second = 0; second <= 61; second += 1, now += 1000)
-    expect(await Promise.all(['a', 'b'].map((kid) => verify(accounts.sign(UID, {}, kid + second))))).not.toContain(
-      'accepted',
-    );
+    results.push(...(await Promise.all(['a', 'b'].map((kid) => verify(accounts.sign(UID, {}, kid + second))))));
+  expect(new Set(results)).toEqual(new Set(expected));
   expect(accounts.state.requests).toEqual(Array(7).fill('/v1/jwks'));
 });
 

@@ -3,7 +3,7 @@
 import { expect, test } from '@jest/globals';
 import { startBox } from '../../../support/box.ts';
 
-test('a webhead with strict Hawk starts, and warns once that it locks out Firefox', async () => {
+test('a webhead with strict Hawk starts, and only one of its processes warns that it locks out Firefox', async () => {
   const box = await startBox({ parameters: ['--hawk-skew', '60', '--processes', '2'] });
   try {
     const lines = box.logs().split('\n');

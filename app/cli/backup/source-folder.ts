@@ -1,0 +1,34 @@
+/** Reads what a backup must know about the data folder, but cannot see in its copy. */
+
+import { access, constants } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expectsAllowList } from '../../box/access-files.ts';
+import { ALLOWED_USERS_FILE } from '../../box/external-accounts-files.ts';
+import { isPresent } from '../../box/folder-secrets.ts';
+import { LOCKS } from '../../box/restore/layout.ts';
+import { signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
+import { describeFileError, ignoreMissing } from '../../platform/file-errors.ts';
+import type { BackupSummary } from './checking.ts';
+import { readSecretFile, SIGNING_SECRET } from './secrets.ts';
+
+interface SourceFolder {
+  readonly hasLocalAccounts: boolean;
+  /** Why a box would not start on the folder. */
+  readonly folderProblems: readonly string[];
+}
+
+export async function inspectSourceFolder(folder: string, { accounts }: BackupSummary): Promise<SourceFolder> {
+  const secret = await readSecretFile(join(folder, SIGNING_SECRET), signingSecretSchema).catch(() => undefined);
+  // Without the secret's record, an allow list is the best evidence of external accounts.
+  const hasLocalAccounts =
+    secret === undefined ? accounts > 0 || !expectsAllowList(folder) : secret.accountsHost === undefined;
+  const hasLostList = !hasLocalAccounts && expectsAllowList(folder) && !isPresent(join(folder, ALLOWED_USERS_FILE));
+  const folderProblems = hasLostList ? [`${ALLOWED_USERS_FILE} is missing`] : [];
+  for (const lockFile of LOCKS.map((name) => join(folder, `${name}.writer`)))
+    await access(lockFile, constants.R_OK | constants.W_OK)
+      .catch(ignoreMissing)
+      .catch((error: unknown) =>
+        folderProblems.push(`${lockFile} cannot be used: ${describeFileError(error, lockFile)}`),
+      );
+  return { hasLocalAccounts, folderProblems };
+}
